@@ -12,7 +12,7 @@ void buf_init(struct buf *buf)
     *buf = (struct buf){0};
 }
 
-void buf_finish(struct buf *buf)
+void buf_deinit(struct buf *buf)
 {
     mem_free(buf->data);
     *buf = (struct buf){0};
@@ -23,7 +23,7 @@ void buf_wipe(struct buf *buf)
     if (buf->data != NULL) {
         explicit_bzero(buf->data, buf->len);
     }
-    buf_finish(buf);
+    buf_deinit(buf);
 }
 
 void buf_clear(struct buf *buf)

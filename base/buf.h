@@ -13,8 +13,8 @@ struct buf {
 
 void buf_init(struct buf *buf);
 /* Frees the buffer's memory and leaves the buffer empty. */
-void buf_finish(struct buf *buf);
-/* Like buf_finish(), but first zeroes the contents. Use this for secrets. */
+void buf_deinit(struct buf *buf);
+/* Like buf_deinit(), but first zeroes the contents. Use this for secrets. */
 void buf_wipe(struct buf *buf);
 void buf_clear(struct buf *buf); /* Empties the buffer but keeps its memory. */
 /* Appends n uninitialized bytes and returns a pointer to them. */

@@ -69,7 +69,7 @@ void hash_table_init(struct hash_table *table)
     table->buckets_count = BUCKETS_MIN;
 }
 
-void hash_table_finish(struct hash_table *table)
+void hash_table_deinit(struct hash_table *table)
 {
     for (size_t i = 0; i * SEGMENT_SIZE < table->buckets_allocated; i++) {
         mem_free(table->segments[i]);

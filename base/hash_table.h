@@ -47,7 +47,7 @@ struct hash_table {
 
 void hash_table_init(struct hash_table *table);
 /* Frees the table's buckets, but not its elements. */
-void hash_table_finish(struct hash_table *table);
+void hash_table_deinit(struct hash_table *table);
 void hash_table_add(struct hash_table *table, struct hash_link *link,
                     uint32_t hash);
 /* Grows the table to hold `count` elements, rehashing all existing elements at
@@ -58,7 +58,7 @@ void hash_table_remove(struct hash_table *table, struct hash_link *link);
  * the caller to free, and returns their number. *at is a cursor that must be 0
  * for the first call. Returns 0 when no elements remain, and *at then equals
  * hash_table_drain_end(). Once draining has begun, the table may only be
- * drained further or passed to hash_table_finish(). */
+ * drained further or passed to hash_table_deinit(). */
 size_t hash_table_drain(struct hash_table *table, size_t *at,
                         struct hash_link **links, size_t max);
 size_t hash_table_drain_end(const struct hash_table *table);

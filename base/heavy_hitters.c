@@ -19,7 +19,7 @@ static struct heavy_hitter *find_item(struct heavy_hitter *items, size_t count,
     return NULL;
 }
 
-static struct heavy_hitter *find_lightest(struct heavy_hitters *hitters)
+static struct heavy_hitter *find_lowest_weight_item(struct heavy_hitters *hitters)
 {
     struct heavy_hitter *lightest = &hitters->items[0];
 
@@ -49,7 +49,7 @@ void heavy_hitters_add(struct heavy_hitters *hitters, struct slice key,
             /* The table is full, so replace the item with the lowest weight.
              * The new key inherits that weight, because the key may have been
              * evicted earlier with at most that much. */
-            item = find_lightest(hitters);
+            item = find_lowest_weight_item(hitters);
             weight = item->weight;
         }
         *item = (struct heavy_hitter){

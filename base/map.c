@@ -11,9 +11,9 @@ void map_init(struct map *map, uint64_t seed)
     list_init(&map->order);
 }
 
-void map_finish(struct map *map)
+void map_deinit(struct map *map)
 {
-    hash_table_finish(&map->table);
+    hash_table_deinit(&map->table);
     *map = (struct map){0};
 }
 
@@ -34,7 +34,7 @@ struct map_link *map_find_number(const struct map *map, uint64_t key)
     return map_link_from_hash_link(link);
 }
 
-static struct map_link *find_bytes(const struct map *map, struct slice key,
+static struct map_link *find_by_bytes_key(const struct map *map, struct slice key,
                                    uint32_t hash)
 {
     struct hash_link *link = hash_table_first(&map->table, hash);
@@ -49,7 +49,7 @@ static struct map_link *find_bytes(const struct map *map, struct slice key,
 
 struct map_link *map_find_bytes(const struct map *map, struct slice key)
 {
-    return find_bytes(map, key, (uint32_t)hash_bytes(map->seed, key));
+    return find_by_bytes_key(map, key, (uint32_t)hash_bytes(map->seed, key));
 }
 
 static void insert_link(struct map *map, struct map_link *link, uint32_t hash)
@@ -69,7 +69,7 @@ void map_add_bytes(struct map *map, struct map_link *link, struct slice key)
 {
     uint32_t hash = (uint32_t)hash_bytes(map->seed, key);
 
-    CHECK(find_bytes(map, key, hash) == NULL);
+    CHECK(find_by_bytes_key(map, key, hash) == NULL);
     link->key.bytes = key;
     insert_link(map, link, hash);
 }

@@ -30,7 +30,7 @@ struct map {
 
 void map_init(struct map *map, uint64_t seed);
 /* Frees the buckets. The caller is responsible for freeing the elements. */
-void map_finish(struct map *map);
+void map_deinit(struct map *map);
 static inline size_t map_count(const struct map *map)
 {
     return map->table.count;

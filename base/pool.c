@@ -92,7 +92,7 @@ void pool_destroy(struct pool *pool)
         CHECK(region->blocks == 0);
         region_destroy(pool, region);
     }
-    map_finish(&pool->regions);
+    map_deinit(&pool->regions);
     mem_free(pool);
 }
 

@@ -14,7 +14,7 @@ void ring_init(struct ring *ring, size_t item_size)
     *ring = (struct ring){.item_size = item_size};
 }
 
-void ring_finish(struct ring *ring)
+void ring_deinit(struct ring *ring)
 {
     mem_free(ring->items);
     *ring = (struct ring){0};

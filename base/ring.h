@@ -14,7 +14,7 @@ struct ring {
 };
 
 void ring_init(struct ring *ring, size_t item_size);
-void ring_finish(struct ring *ring);
+void ring_deinit(struct ring *ring);
 /* Appends an item and returns a pointer to it. The caller must initialize the
  * item immediately. */
 void *ring_push(struct ring *ring);

@@ -18,7 +18,7 @@ SIZED_ASSERT_NO_PADDING(struct corral_create_options, acl);
  * calculations cannot overflow. */
 static int check_size(const struct corral *client, size_t size)
 {
-    int code = client_check(client);
+    int code = client_check_usable(client);
 
     if (code == CORRAL_OK && size > client->options.request_size_max) {
         return reason_too_big(size, client->options.request_size_max,
@@ -34,7 +34,7 @@ bool api_is_sequential(const struct corral_create_options *options)
            options->kind == CORRAL_TTL_SEQUENTIAL;
 }
 
-void acl_copy_finish(struct acl_copy *copy)
+void acl_copy_deinit(struct acl_copy *copy)
 {
     mem_free(copy->owned);
 }
@@ -44,7 +44,7 @@ int acl_copy_init(struct acl_copy *copy, const struct corral *client,
                   size_t *count)
 {
     struct zk_acl *items = copy->small;
-    int code = client_check(client);
+    int code = client_check_usable(client);
 
     copy->owned = NULL;
     if (code != CORRAL_OK) {
@@ -62,7 +62,7 @@ int acl_copy_init(struct acl_copy *copy, const struct corral *client,
         const struct corral_acl *from = &list->items[i];
 
         if (from->scheme == NULL || from->id == NULL) {
-            acl_copy_finish(copy);
+            acl_copy_deinit(copy);
             return reason_bad_arguments(
                 "an ACL entry without a scheme or an id");
         }
@@ -76,7 +76,7 @@ int acl_copy_init(struct acl_copy *copy, const struct corral *client,
     return CORRAL_OK;
 }
 
-int api_create_request(const struct corral *client,
+int api_build_create_request(const struct corral *client,
                        const struct corral_create_options *options,
                        struct client_request *request, struct acl_copy *acl)
 {
@@ -121,7 +121,7 @@ int corral_create_sized(struct corral *client, const char *path,
                              : sized_copy(&full, sizeof(full), given, size);
 
     if (code == CORRAL_OK) {
-        code = api_create_request(client, &full, &request, &acl);
+        code = api_build_create_request(client, &full, &request, &acl);
     }
     if (code != CORRAL_OK) {
         return code;
@@ -134,9 +134,9 @@ int corral_create_sized(struct corral *client, const char *path,
         request.create.path = whole.path;
         request.create.data = api_data_slice(data, len);
         code = client_submit(client, &request, &asked);
-        full_path_finish(&whole);
+        full_path_deinit(&whole);
     }
-    acl_copy_finish(&acl);
+    acl_copy_deinit(&acl);
     return code;
 }
 
@@ -170,7 +170,7 @@ static int submit_path_request(struct corral *client,
                                           whole.path, watching->watch);
     }
     code = client_submit(client, request, &asked);
-    full_path_finish(&whole);
+    full_path_deinit(&whole);
     return code;
 }
 
@@ -224,7 +224,7 @@ int corral_set_acl(struct corral *client, const char *path,
     if (code == CORRAL_OK) {
         code = submit_path_request(client, &request, &request.set_acl.path,
                                    path, NULL, done, arg);
-        acl_copy_finish(&copy);
+        acl_copy_deinit(&copy);
     }
     return code;
 }
@@ -365,7 +365,7 @@ int corral_add_auth(struct corral *client, const char *scheme, const void *cert,
     }
     code = check_size(client, len);
     if (code == CORRAL_OK) {
-        code = reason_check_data(cert, len);
+        code = reason_check_data_not_null(cert, len);
     }
     if (code != CORRAL_OK) {
         return code;
@@ -468,6 +468,6 @@ int client_find(struct corral *client, const char *path,
     }
     whole_request.find.path = whole.path;
     code = client_submit(client, &whole_request, &asked);
-    full_path_finish(&whole);
+    full_path_deinit(&whole);
     return code;
 }

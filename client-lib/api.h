@@ -12,16 +12,16 @@ struct acl_copy {
     struct zk_acl small[4];
 };
 /* Converts list and returns the converted entries in *acl and *count. Returns
- * OK, after which the caller must call acl_copy_finish(), or BAD_ARGUMENTS. */
+ * OK, after which the caller must call acl_copy_deinit(), or BAD_ARGUMENTS. */
 int acl_copy_init(struct acl_copy *copy, const struct corral *client,
                   const struct corral_acl_list *list, const struct zk_acl **acl,
                   size_t *count);
-void acl_copy_finish(struct acl_copy *copy);
+void acl_copy_deinit(struct acl_copy *copy);
 
 /* Fills in every field of a create request except the path and the data.
- * Returns OK, after which the caller must call acl_copy_finish(acl), or
+ * Returns OK, after which the caller must call acl_copy_deinit(acl), or
  * BAD_ARGUMENTS. */
-int api_create_request(const struct corral *client,
+int api_build_create_request(const struct corral *client,
                        const struct corral_create_options *options,
                        struct client_request *request, struct acl_copy *acl);
 bool api_is_sequential(const struct corral_create_options *options);

@@ -45,7 +45,7 @@ static void *job_thread_main(void *arg)
     }
     (void)pthread_mutex_unlock(&job->lock);
     release_job(job);
-    tls_thread_finish();
+    tls_thread_cleanup();
     return NULL;
 }
 
@@ -105,7 +105,7 @@ void blocking_job_destroy(struct blocking_job *job)
 /* ---- on the job's thread --------------------------------------------------
  */
 
-bool blocking_job_is_wanted(struct blocking_job *job)
+bool blocking_job_has_owner(struct blocking_job *job)
 {
     bool wanted;
 

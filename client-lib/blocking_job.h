@@ -27,7 +27,7 @@ blocking_job_start_with_wake(void (*wake)(void *arg), void *arg,
                              const struct blocking_work *work);
 /* Returns false if the job's owner has abandoned the job, so that run() can
  * stop early. */
-bool blocking_job_is_wanted(struct blocking_job *job);
+bool blocking_job_has_owner(struct blocking_job *job);
 /* Returns true if the job has finished. */
 bool blocking_job_is_done(struct blocking_job *job);
 /* Returns the work->arg of a finished job. The job retains ownership. */

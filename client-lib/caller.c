@@ -32,30 +32,30 @@ struct process_stamp process_stamp(void)
     return (struct process_stamp){generation};
 }
 
-bool process_inherited(struct process_stamp stamp)
+bool stamp_predates_fork(struct process_stamp stamp)
 {
     return stamp.generation != 0 && stamp.generation != generation;
 }
 
-struct process_stamp client_stamp(const struct corral *client)
+struct process_stamp client_owner_process_stamp(const struct corral *client)
 {
     return client->stamp;
 }
 
-int refuse_inherited(void)
+int fail_inherited_handle(void)
 {
     reason_set("the client belongs to the parent process: open a new client "
                "after fork()");
     return CORRAL_INVALID_STATE;
 }
 
-int client_check(const struct corral *client)
+int client_check_usable(const struct corral *client)
 {
     if (client == NULL) {
         (void)reason_null_argument("the client or recipe handle");
         return CORRAL_BAD_ARGUMENTS;
     }
-    return process_inherited(client->stamp) ? refuse_inherited() : CORRAL_OK;
+    return stamp_predates_fork(client->stamp) ? fail_inherited_handle() : CORRAL_OK;
 }
 
 void client_warn(const struct corral *client, const char *what,
@@ -65,14 +65,14 @@ void client_warn(const struct corral *client, const char *what,
                corral_code_text(code));
 }
 
-void cancel_block(void)
+void thread_cancel_disable(void)
 {
     if (cancel_depth++ == 0) {
         (void)pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &cancel_state);
     }
 }
 
-void cancel_unblock(void)
+void thread_cancel_restore(void)
 {
     if (--cancel_depth == 0) {
         (void)pthread_setcancelstate(cancel_state, NULL);

@@ -19,28 +19,28 @@ struct process_stamp process_stamp(void);
 /* Returns true if the stamp belongs to an ancestor process, which means that
  * the stamped handle was inherited through fork(). The handle's threads do not
  * exist in this process, and its locks may be held forever. */
-bool process_inherited(struct process_stamp stamp);
+bool stamp_predates_fork(struct process_stamp stamp);
 
 /* Returns the stamp of the process that owns the client. The stamp is zero,
  * meaning any process, unless the client runs a dedicated thread. */
-struct process_stamp client_stamp(const struct corral *client);
+struct process_stamp client_owner_process_stamp(const struct corral *client);
 /* Returns OK if this process may use the client. Otherwise, sets the
  * corral_reason() message and returns BAD_ARGUMENTS for NULL, or INVALID_STATE
  * for a client that was inherited through fork(). */
-int client_check(const struct corral *client);
+int client_check_usable(const struct corral *client);
 /* Sets the corral_reason() message to explain that the handle was inherited
  * through fork(), and returns INVALID_STATE. */
-int refuse_inherited(void);
+int fail_inherited_handle(void);
 
 /* Logs the warning "WHAT PATH: CODE" for an error that no callback can report
  * to the caller. */
 void client_warn(const struct corral *client, const char *what,
                  const char *path, int code);
 
-/* Defers the cancellation of this thread until the matching cancel_unblock().
+/* Defers the cancellation of this thread until the matching thread_cancel_restore().
  * Use this pair around code that reaches a cancellation point while holding a
  * lock or another resource. The calls may be nested. */
-void cancel_block(void);
-void cancel_unblock(void);
+void thread_cancel_disable(void);
+void thread_cancel_restore(void);
 
 #endif

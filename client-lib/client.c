@@ -108,7 +108,7 @@ static uint64_t random_seed(void)
     return number;
 }
 
-static int init_guarded(struct corral *client,
+static int init_session_guard(struct corral *client,
                         const struct corral_options *options)
 {
     struct buf warning = {0};
@@ -117,7 +117,7 @@ static int init_guarded(struct corral *client,
     if (warning.len > 0) {
         client_log(client, CORRAL_LOG_WARN, "%s", buf_text(&warning));
     }
-    buf_finish(&warning);
+    buf_deinit(&warning);
     return code;
 }
 
@@ -157,7 +157,7 @@ int client_create(const struct corral_options *options, enum driver driver,
         code = sasl_user_create(options, &user);
     }
     if (code == CORRAL_OK) {
-        code = init_guarded(made, options);
+        code = init_session_guard(made, options);
     }
     if (code != CORRAL_OK) {
         client_log(made, CORRAL_LOG_ERROR, "%s", corral_reason());
@@ -165,7 +165,7 @@ int client_create(const struct corral_options *options, enum driver driver,
         code = init_fds_and_locks(made);
     }
     if (code != CORRAL_OK) {
-        guarded_finish(&made->guarded);
+        guarded_deinit(&made->guarded);
         secure_release(secure);
         sasl_user_destroy(user);
         hosts_destroy(hosts);
@@ -196,16 +196,16 @@ int client_create(const struct corral_options *options, enum driver driver,
 void client_destroy(struct corral *client)
 {
     if (!client->closed) {
-        client_finish(client);
+        client_finish_shutdown(client);
     }
     if (client->close.ending == ENDING_LEAVE) {
         guarded_remove_session(&client->guarded);
     }
-    guarded_finish(&client->guarded);
-    conn_finish(&client->conn);
+    guarded_deinit(&client->guarded);
+    conn_deinit(&client->conn);
     hosts_destroy(client->new_hosts);
-    buf_finish(&client->inbox.bytes);
-    buf_finish(&client->work.taken.bytes);
+    buf_deinit(&client->inbox.bytes);
+    buf_deinit(&client->work.taken.bytes);
     mem_free(client->inbox.items);
     mem_free(client->work.taken.items);
     while (!list_empty(&client->listeners.all)) {
@@ -252,9 +252,9 @@ void client_wake_locked(struct corral *client)
     client->wake.signaled = true;
     /* The write to the eventfd must succeed. Its counter cannot overflow,
      * because the client's thread resets the counter before each sleep. */
-    cancel_block(); /* write() is a cancellation point */
+    thread_cancel_disable(); /* write() is a cancellation point */
     CHECK(write(client->wake.fd, &one, sizeof(one)) == sizeof(one));
-    cancel_unblock();
+    thread_cancel_restore();
 }
 
 void client_wake(struct corral *client)
@@ -329,12 +329,12 @@ int client_state_error(const struct corral *client)
 
 /* Locks a const client. The cast is safe, because locking does not change the
  * client's observable state. */
-static void lock_const(const struct corral *client)
+static void lock_const_client(const struct corral *client)
 {
     (void)pthread_mutex_lock((pthread_mutex_t *)(uintptr_t)&client->lock);
 }
 
-static void unlock_const(const struct corral *client)
+static void unlock_const_client(const struct corral *client)
 {
     (void)pthread_mutex_unlock((pthread_mutex_t *)(uintptr_t)&client->lock);
 }
@@ -344,9 +344,9 @@ struct corral_session corral_session(const struct corral *client)
     struct corral_session session = {.id = 0};
 
     if (client_usable(client)) {
-        lock_const(client);
+        lock_const_client(client);
         session = client->session;
-        unlock_const(client);
+        unlock_const_client(client);
     }
     return session;
 }
@@ -359,9 +359,9 @@ int corral_timeout_ms(const struct corral *client)
 void client_get_server_address(const struct corral *client, char *text,
                                size_t size)
 {
-    lock_const(client);
+    lock_const_client(client);
     (void)snprintf(text, size, "%s", client->server);
-    unlock_const(client);
+    unlock_const_client(client);
 }
 
 void client_set_failure(struct corral *client, const char *what,
@@ -373,14 +373,14 @@ void client_set_failure(struct corral *client, const char *what,
     (void)pthread_mutex_unlock(&client->lock);
 }
 
-void client_report_failure(const struct corral *client)
+void client_copy_failure_to_reason(const struct corral *client)
 {
-    lock_const(client);
+    lock_const_client(client);
     reason_set(client->failure);
-    unlock_const(client);
+    unlock_const_client(client);
 }
 
-struct watch_audit *client_watch_audit(struct corral *client)
+struct watch_audit *client_get_watch_audit_state(struct corral *client)
 {
     return &client->audit;
 }
@@ -436,12 +436,12 @@ static int set_hosts(struct corral *client, const char *text)
 
 int corral_set_hosts(struct corral *client, const char *hosts)
 {
-    int code = client_check(client);
+    int code = client_check_usable(client);
 
     if (code == CORRAL_OK) {
-        cancel_block();
+        thread_cancel_disable();
         code = set_hosts(client, hosts);
-        cancel_unblock();
+        thread_cancel_restore();
     }
     return code;
 }

@@ -119,7 +119,7 @@ struct work {
 
 /* A timer that keeps running during system suspend, unlike poll() timeouts. */
 struct sleep_timer {
-    int fd;         /* a timerfd (see drive_sleep_fd()); never changes */
+    int fd;         /* a timerfd (see drive_suspend_timer_fd()); never changes */
     int64_t due_ms; /* when the timer fires; 0 if it is not armed */
 };
 
@@ -165,7 +165,7 @@ struct corral {
     _Atomic int64_t alive_since_ms;
     _Atomic bool stepping;
     /* True if the client's thread appears to be blocked:
-     * waiter_end_with_timeout() timed out, and the thread has not run a posted
+     * waiter_timed_wait_and_release() timed out, and the thread has not run a posted
      * function since then. */
     _Atomic bool unresponsive;
     /* the thread that is currently running drive_step() */
@@ -205,14 +205,14 @@ struct watch_action {
  * SYSTEM_ERROR. */
 int client_create(const struct corral_options *options, enum driver driver,
                   struct corral **client);
-/* Frees a client. The client must either be closed (see drive_closed()) or
+/* Frees a client. The client must either be closed (see drive_is_closed()) or
  * never have been started. */
 void client_destroy(struct corral *client);
 /* Returns true if the client is not NULL and was not inherited through fork().
- * Unlike client_check(), does not set corral_reason(). */
+ * Unlike client_check_usable(), does not set corral_reason(). */
 static inline bool client_usable(const struct corral *client)
 {
-    return client != NULL && !process_inherited(client->stamp);
+    return client != NULL && !stamp_predates_fork(client->stamp);
 }
 /* Returns the connection's phase. May be called on any thread, but the phase
  * can change at any time. */
@@ -235,7 +235,7 @@ void client_get_server_address(const struct corral *client, char *text,
 void client_set_failure(struct corral *client, const char *what,
                         const char *cause);
 /* Copies the recorded failure to this thread's corral_reason(). */
-void client_report_failure(const struct corral *client);
+void client_copy_failure_to_reason(const struct corral *client);
 /* Allocates the next request xid. The caller must hold the client's lock. */
 int32_t client_next_xid_locked(struct corral *client);
 /* Allocates an xid for an internal request that bypasses the inbox. Acquires
@@ -300,27 +300,27 @@ struct full_path {
     char small[224];
 };
 /* Validates path and prepends the chroot. Returns OK, after which the caller
- * must call full_path_finish(), or BAD_ARGUMENTS. */
+ * must call full_path_deinit(), or BAD_ARGUMENTS. */
 int full_path_init(struct full_path *whole, const struct corral *client,
                    const char *path, bool sequential);
-void full_path_finish(struct full_path *whole);
+void full_path_deinit(struct full_path *whole);
 
 /* ---- inbox.c and listeners.c: on the client's thread --------------------- */
 
 /* Moves submitted requests to the connection's outbox, and picks up posted
  * functions, host list changes and close requests. */
-void client_take_inbox(struct corral *client);
+void client_drain_inbox(struct corral *client);
 /* Returns true if no work has been submitted, in which case the thread is
  * marked as sleeping so that the next API call wakes it. */
 bool client_prepare_to_sleep(struct corral *client);
 /* Runs the posted functions that are due. */
-void client_run_posts(struct corral *client, int64_t now_ms);
+void client_run_posted_functions(struct corral *client, int64_t now_ms);
 /* Returns the milliseconds until the next posted function is due, or -1 if
  * there is none. */
-int client_post_wait_ms(const struct corral *client, int64_t now_ms);
+int client_ms_until_next_post(const struct corral *client, int64_t now_ms);
 /* Closes the connection, fails all pending requests and runs all remaining
  * callbacks. */
-void client_finish(struct corral *client);
+void client_finish_shutdown(struct corral *client);
 
 /* ---- complete.c: on the client's thread ---------------------------------- */
 

@@ -54,7 +54,7 @@ static int remove_watches(struct corral *client,
     if (code != CORRAL_OK) {
         return code;
     }
-    if (!watches_has(watches, path, kind, watch)) {
+    if (!watches_has_matching(watches, path, kind, watch)) {
         return CORRAL_NO_WATCHER;
     }
     watches_remove(watches, path, kind, watch, corral_state(client),
@@ -76,7 +76,7 @@ static void remove_server_side_watch(struct corral *client,
                                      .path_type = {.path = path, .type = kind}};
     struct completion asked = {.done = NULL};
 
-    if (!watches_has(client->conn.session.watches, path, kind, NULL)) {
+    if (!watches_has_matching(client->conn.session.watches, path, kind, NULL)) {
         asked.extra =
             watch_action_create(WATCH_ACTION_REMOVE, kind, path, &nobody);
         (void)client_submit(client, &request, &asked);
@@ -129,9 +129,9 @@ void client_fail_request(struct corral *client, struct pending *pending,
      * as a possible cause, because Apache ZooKeeper rejects an oversized
      * request by closing the connection. */
     if (code == CORRAL_CONNECTION_LOSS && pending->size > CLIENT_REQUEST_SIZE) {
-        reason_maybe_too_big(pending->size - 4);
+        reason_set_possibly_oversized(pending->size - 4);
     } else if (code == CORRAL_CONNECTION_LOSS || code == CORRAL_AUTH_FAILED) {
-        client_report_failure(client);
+        client_copy_failure_to_reason(client);
     }
     client_complete_request(client, pending, &result);
 }

@@ -58,7 +58,7 @@ void conn_init(struct conn *conn, struct hosts *hosts, uint64_t entropy)
     list_init(&session->history_listeners);
 }
 
-void conn_finish(struct conn *conn)
+void conn_deinit(struct conn *conn)
 {
     struct session *session = &conn->session;
     struct search *search = &conn->search;
@@ -71,8 +71,8 @@ void conn_finish(struct conn *conn)
     secure_release(conn->secure);
     sasl_user_destroy(conn->user);
     mem_free(search->addresses);
-    buf_finish(&outbox->bytes);
-    request_queue_finish(&outbox->sent);
+    buf_deinit(&outbox->bytes);
+    request_queue_deinit(&outbox->sent);
     mem_free(conn->in);
     arena_destroy(conn->arena);
     watches_destroy(session->watches);
@@ -220,7 +220,7 @@ static void queue_next_set_watches(struct conn *conn)
     link->set_watches.at += size;
     link->set_watches.sent_ms = clock_boot_ms();
     if (link->set_watches.at == link->set_watches.bytes.len) {
-        buf_finish(&link->set_watches.bytes);
+        buf_deinit(&link->set_watches.bytes);
         link->set_watches.at = 0;
     }
 }
@@ -341,7 +341,7 @@ void conn_flush(struct corral *client)
             outbox->at = 0;
             buf_clear(&outbox->bytes);
             if (outbox->bytes.capacity > OUT_KEPT) {
-                buf_finish(&outbox->bytes);
+                buf_deinit(&outbox->bytes);
             }
         }
     }
@@ -372,10 +372,10 @@ void conn_close_socket(struct corral *client)
         client->hooks.fd_closing(client->hooks.arg);
     }
     stream_close(&link->stream);
-    login_end(&link->login);
+    login_deinit(&link->login);
     blocking_job_destroy(link->probe.job);
-    buf_finish(&link->urgent);
-    buf_finish(&link->set_watches.bytes);
+    buf_deinit(&link->urgent);
+    buf_deinit(&link->set_watches.bytes);
     *link = (struct link){.stream.fd = -1};
     (void)pthread_mutex_lock(&client->lock);
     client->server[0] = '\0';
@@ -403,8 +403,8 @@ void conn_fail_all(struct corral *client, int code)
 void conn_attempt_failed(struct corral *client)
 {
     if (client->options.fail_fast && !client->closing &&
-        !hosts_other_family_left(client->conn.search.hosts)) {
-        client_take_inbox(client);
+        !hosts_has_untried_ip_family(client->conn.search.hosts)) {
+        client_drain_inbox(client);
         conn_fail_all(client, CORRAL_CONNECTION_LOSS);
         handshake_expire_auths(client, INT64_MAX);
     }
@@ -442,9 +442,9 @@ static void handle_connection_loss(struct corral *client)
 
     /* Collect the requests that have been submitted so far, so that they fail
      * with this connection instead of being sent on the next one. */
-    client_take_inbox(client);
+    client_drain_inbox(client);
     if (conn->phase != CONN_UP) {
-        /* client_take_inbox() applied a new host list and has already
+        /* client_drain_inbox() applied a new host list and has already
          * disconnected. */
         return;
     }
@@ -542,7 +542,7 @@ void conn_begin_close(struct corral *client, int64_t now_ms)
     }
 }
 
-bool conn_may_close(const struct corral *client, int64_t now_ms)
+bool conn_close_can_complete(const struct corral *client, int64_t now_ms)
 {
     const struct conn *conn = &client->conn;
 

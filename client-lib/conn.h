@@ -191,7 +191,7 @@ struct conn {
 
 /* Initializes conn and takes ownership of hosts. */
 void conn_init(struct conn *conn, struct hosts *hosts, uint64_t entropy);
-void conn_finish(struct conn *conn);
+void conn_deinit(struct conn *conn);
 
 /* Handles the socket's readiness: continues connecting, or reads and processes
  * input. If the socket is writable, the next conn_flush() resumes sending. */
@@ -231,7 +231,7 @@ void conn_begin_close(struct corral *client, int64_t now_ms);
 /* Queues a closeSession request. The client must be connected. */
 void conn_send_close(struct corral *client);
 /* Returns true if a closing client has nothing left to wait for. */
-bool conn_may_close(const struct corral *client, int64_t now_ms);
+bool conn_close_can_complete(const struct corral *client, int64_t now_ms);
 
 /* ---- dial.c -------------------------------------------------------------- */
 
@@ -253,7 +253,7 @@ void handshake_handle_reply(struct corral *client, struct slice frame);
  * notifies the application. */
 void handshake_finish(struct corral *client);
 /* Handles a frame received after sending closeSession for a stale session. */
-void handshake_on_stale_reply(struct corral *client, struct slice frame);
+void handshake_on_stale_close_reply(struct corral *client, struct slice frame);
 /* Records the session in the state file, and sends the session and its
  * credentials to the helper process. */
 void handshake_publish_session(struct corral *client);
@@ -285,7 +285,7 @@ void login_handle_reply(struct corral *client, struct slice frame);
 /* Continues the SASL exchange if its background step has finished. */
 void login_tick(struct corral *client);
 /* Frees the SASL state. May be called at any point in the exchange. */
-void login_end(struct login *login);
+void login_deinit(struct login *login);
 
 /* ---- input.c ------------------------------------------------------------- */
 

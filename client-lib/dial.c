@@ -55,7 +55,7 @@ static void warn_about_failed_round(struct corral *client)
     }
 }
 
-static void finish_round(struct corral *client, int64_t now_ms)
+static void schedule_next_connect_round(struct corral *client, int64_t now_ms)
 {
     struct search *search = &client->conn.search;
     int pause_ms = hosts_backoff_ms(search->hosts);
@@ -91,7 +91,7 @@ void dial_resolve_hosts(struct corral *client, int64_t now_ms)
                             : RESOLVE_WAIT_MAX_MS);
 }
 
-static void begin_round(struct corral *client)
+static void begin_connect_round(struct corral *client)
 {
     struct search *search = &client->conn.search;
 
@@ -99,7 +99,7 @@ static void begin_round(struct corral *client)
     mem_free(search->addresses);
     search->addresses = MEM_ARRAY(struct host_address, ADDRESSES_MAX);
     search->addresses_count =
-        names_addresses(search->names, search->addresses, ADDRESSES_MAX);
+        names_copy_addresses(search->names, search->addresses, ADDRESSES_MAX);
     search->addresses =
         mem_realloc(search->addresses,
                     (search->addresses_count + 1) * sizeof(*search->addresses));
@@ -125,8 +125,8 @@ static void apply_resolved_addresses(struct corral *client)
         names_version(search->names) == search->names_version) {
         return;
     }
-    begin_round(client);
-    if (conn->phase != CONN_IDLE && !hosts_contains_last(search->hosts)) {
+    begin_connect_round(client);
+    if (conn->phase != CONN_IDLE && !hosts_contains_last_tried(search->hosts)) {
         conn_disconnect(client, "its name leads elsewhere");
     }
 }
@@ -142,9 +142,9 @@ static void verify_server_still_listed(struct corral *client)
     if (conn->phase != CONN_UP) {
         return;
     }
-    begin_round(client);
+    begin_connect_round(client);
     memset(&there, 0, sizeof(there));
-    if (search->addresses_count > 0 && names_are_conclusive(search->names) &&
+    if (search->addresses_count > 0 && names_have_definite_answers(search->names) &&
         getpeername(conn->link.stream.fd, (struct sockaddr *)&there, &len) ==
             0 &&
         !hosts_contains(search->hosts, (struct sockaddr *)&there, len)) {
@@ -157,8 +157,8 @@ static void poll_name_lookups(struct corral *client, int64_t now_ms)
     struct conn *conn = &client->conn;
     struct search *search = &conn->search;
 
-    if (conn->phase == CONN_RESOLVING && names_ready(search->names, now_ms)) {
-        begin_round(client);
+    if (conn->phase == CONN_RESOLVING && names_ready_to_connect(search->names, now_ms)) {
+        begin_connect_round(client);
         conn->phase = CONN_IDLE;
         search->idle_until_ms = 0;
         if (search->addresses_count == 0) {
@@ -232,7 +232,7 @@ void dial_on_connect_done(struct corral *client)
         }
         link->stream.tls = secure_create_stream(
             conn->secure, link->stream.fd,
-            host_address_name(hosts_last(conn->search.hosts), text));
+            host_address_name(hosts_last_tried(conn->search.hosts), text));
         conn->phase = CONN_TLS;
         dial_continue_tls(client);
     }
@@ -279,7 +279,7 @@ static void try_next_address(struct corral *client, int64_t now_ms)
     const struct host_address *address = NULL;
 
     if (!search->pausing) {
-        address = hosts_next(search->hosts);
+        address = hosts_next_address(search->hosts);
     }
     if (address != NULL) {
         connect_to_address(client, address, now_ms);
@@ -288,7 +288,7 @@ static void try_next_address(struct corral *client, int64_t now_ms)
         conn->phase = CONN_RESOLVING;
         start_resolving(client, now_ms);
     } else {
-        finish_round(client, now_ms);
+        schedule_next_connect_round(client, now_ms);
     }
 }
 
@@ -396,7 +396,7 @@ static int64_t reply_deadline_ms(const struct corral *client)
                                               : oldest_ms + timeout_ms / 6;
 }
 
-static void poll_writable_probe(struct corral *client, int64_t now_ms)
+static void poll_writable_server_search(struct corral *client, int64_t now_ms)
 {
     struct conn *conn = &client->conn;
     struct search *search = &conn->search;
@@ -414,7 +414,7 @@ static void poll_writable_probe(struct corral *client, int64_t now_ms)
              * connection itself when it becomes writable again. */
             if (client->hooks.connect == NULL) {
                 probe->job =
-                    find_server_writable(client, search->addresses,
+                    find_server_start_rw_probe(client, search->addresses,
                                          search->addresses_count, conn->secure);
             }
         }
@@ -443,7 +443,7 @@ static void poll_writable_probe(struct corral *client, int64_t now_ms)
     probe->at_ms = now_ms + probe->pause_ms;
 }
 
-static void tick_connected(struct corral *client, int64_t now_ms)
+static void check_connection_timers(struct corral *client, int64_t now_ms)
 {
     struct conn *conn = &client->conn;
     struct link *link = &conn->link;
@@ -462,7 +462,7 @@ static void tick_connected(struct corral *client, int64_t now_ms)
         queue_ping(conn, now_ms);
     }
     if (corral_state(client) == CORRAL_STATE_READ_ONLY) {
-        poll_writable_probe(client, now_ms);
+        poll_writable_server_search(client, now_ms);
     }
 }
 
@@ -514,7 +514,7 @@ void conn_tick(struct corral *client, int64_t now_ms)
             }
             break;
         case CONN_UP:
-            tick_connected(client, now_ms);
+            check_connection_timers(client, now_ms);
             break;
     }
     if (conn->phase != CONN_UP && conn->phase != CONN_OVER) {
@@ -592,8 +592,8 @@ int conn_wait_ms(const struct corral *client, int64_t now_ms)
             shorten_wait(&wait_ms, search->idle_until_ms, now_ms);
             break;
         case CONN_RESOLVING:
-            if (names_due_ms(search->names) != 0) {
-                shorten_wait(&wait_ms, names_due_ms(search->names), now_ms);
+            if (names_ready_deadline_ms(search->names) != 0) {
+                shorten_wait(&wait_ms, names_ready_deadline_ms(search->names), now_ms);
             }
             break;
         case CONN_DIALING:

@@ -46,7 +46,7 @@ static int min_timeout(int a, int b)
     return a < b ? a : b;
 }
 
-void drive_get_interest(struct corral *client, struct drive_interest *wants)
+void drive_get_poll_events(struct corral *client, struct drive_interest *wants)
 {
     const struct conn *conn = &client->conn;
     int64_t now_ms = clock_boot_ms();
@@ -63,7 +63,7 @@ void drive_get_interest(struct corral *client, struct drive_interest *wants)
         return;
     }
     wants->timeout_ms = min_timeout(conn_wait_ms(client, now_ms),
-                                    client_post_wait_ms(client, now_ms));
+                                    client_ms_until_next_post(client, now_ms));
     if (client->closing) {
         int64_t left_ms = client->close_until_ms - now_ms;
 
@@ -82,21 +82,21 @@ void drive_step(struct corral *client, bool readable, bool writable)
     }
     atomic_store(&client->stepper, pthread_self());
     atomic_store(&client->stepping, true);
-    client_take_inbox(client);
+    client_drain_inbox(client);
     conn_handle_io(client, readable, writable);
     for (int rounds = 0; rounds < ROUNDS_MAX && !settled; rounds++) {
         int64_t now_ms = clock_boot_ms();
 
-        client_run_posts(client, now_ms);
+        client_run_posted_functions(client, now_ms);
         conn_tick(client, now_ms);
-        if (client->closing && conn_may_close(client, now_ms)) {
-            client_finish(client);
+        if (client->closing && conn_close_can_complete(client, now_ms)) {
+            client_finish_shutdown(client);
             break;
         }
         conn_flush(client);
         settled = client_prepare_to_sleep(client);
         if (!settled) {
-            client_take_inbox(client);
+            client_drain_inbox(client);
         }
     }
     client->work.left =
@@ -109,7 +109,7 @@ void drive_wait(struct corral *client)
     struct drive_interest wants;
     struct pollfd fds[3];
 
-    drive_get_interest(client, &wants);
+    drive_get_poll_events(client, &wants);
     fds[0] = (struct pollfd){.fd = client->wake.fd, .events = POLLIN};
     fds[1] = (struct pollfd){.fd = wants.fd};
     fds[2] = (struct pollfd){.fd = client->sleep.fd, .events = POLLIN};
@@ -138,7 +138,7 @@ void drive_flush_requests(struct corral *client)
     if (conn->phase != CONN_UP || !only_requests) {
         return;
     }
-    client_take_inbox(client);
+    client_drain_inbox(client);
     conn->pushing = true;
     conn_flush(client);
     conn->pushing = false;
@@ -151,7 +151,7 @@ int drive_wake_fd(const struct corral *client)
     return client->wake.fd;
 }
 
-int drive_sleep_fd(const struct corral *client)
+int drive_suspend_timer_fd(const struct corral *client)
 {
     return client->sleep.fd;
 }
@@ -164,7 +164,7 @@ void drive_close(struct corral *client, bool leave)
     client_request_close(client, &request);
 }
 
-bool drive_closed(const struct corral *client)
+bool drive_is_closed(const struct corral *client)
 {
     return client->closed;
 }

@@ -22,7 +22,7 @@ struct drive_interest {
     bool read, write;
     int timeout_ms;
 };
-void drive_get_interest(struct corral *client, struct drive_interest *wants);
+void drive_get_poll_events(struct corral *client, struct drive_interest *wants);
 
 /* Runs one iteration of the client without blocking: connects, reads, writes,
  * handles timeouts and invokes callbacks. Host names are resolved on other
@@ -45,13 +45,13 @@ int drive_wake_fd(const struct corral *client);
 /* Returns a timerfd that becomes readable when timeout_ms has elapsed,
  * including time in system suspend, which poll() and libevent do not count.
  * Call drive_step() when it is readable. */
-int drive_sleep_fd(const struct corral *client);
+int drive_suspend_timer_fd(const struct corral *client);
 
 /* Starts closing the client. If leave is true, the session stays open. Keep
- * running steps until drive_closed() returns true, which takes at most one
+ * running steps until drive_is_closed() returns true, which takes at most one
  * second, and then call drive_free(). */
 void drive_close(struct corral *client, bool leave);
-bool drive_closed(const struct corral *client);
+bool drive_is_closed(const struct corral *client);
 void drive_free(struct corral *client);
 
 #endif

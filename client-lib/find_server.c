@@ -47,7 +47,7 @@ static void resolve_name(struct blocking_job *job, void *arg)
                                 ADDRESSES_MAX, &find->error);
 }
 
-struct blocking_job *find_server_by_name(struct corral *client,
+struct blocking_job *find_server_start_dns_lookup(struct corral *client,
                                          const struct host_name *name,
                                          int family)
 {
@@ -72,7 +72,7 @@ static bool server_is_writable(const struct find_job *find, size_t index)
         four_letter_send(&server, "isro", PROBE_MS, &answer, &why) == 0 &&
         slice_equal(buf_bytes(&answer), SLICE_LITERAL("rw"));
 
-    buf_finish(&answer);
+    buf_deinit(&answer);
     return writable;
 }
 
@@ -82,7 +82,7 @@ static void probe_servers(struct blocking_job *job, void *arg)
     size_t found = 0;
 
     for (size_t i = 0; i < find->count && found == 0; i++) {
-        if (!blocking_job_is_wanted(job)) {
+        if (!blocking_job_has_owner(job)) {
             break;
         }
         if (server_is_writable(find, i)) {
@@ -93,7 +93,7 @@ static void probe_servers(struct blocking_job *job, void *arg)
     find->count = found;
 }
 
-struct blocking_job *find_server_writable(struct corral *client,
+struct blocking_job *find_server_start_rw_probe(struct corral *client,
                                           const struct host_address *addresses,
                                           size_t count, struct secure *secure)
 {

@@ -28,7 +28,7 @@
  * needs a separate connection. The request asks for the minimum timeout, so
  * that the session expires quickly even if the client lacks the credentials to
  * close it. */
-static void request_stale_session(struct corral *client,
+static void set_stale_session_to_resume(struct corral *client,
                                   struct saved_session *stale,
                                   struct zk_connect_request *request)
 {
@@ -41,7 +41,7 @@ static void request_stale_session(struct corral *client,
     }
 }
 
-static void finish_stale_session(struct corral *client)
+static void stop_tracking_stale_session(struct corral *client)
 {
     struct conn *conn = &client->conn;
 
@@ -76,7 +76,7 @@ static void close_stale_session(struct corral *client)
 static void on_stale_session_resumed(struct corral *client, bool alive)
 {
     if (!alive || ++client->conn.session.stale_resumes > STALE_RESUMES_MAX) {
-        finish_stale_session(client);
+        stop_tracking_stale_session(client);
     } else if (client->conn.user != NULL) {
         login_begin(client);
     } else {
@@ -84,7 +84,7 @@ static void on_stale_session_resumed(struct corral *client, bool alive)
     }
 }
 
-void handshake_on_stale_reply(struct corral *client, struct slice frame)
+void handshake_on_stale_close_reply(struct corral *client, struct slice frame)
 {
     struct zk_reply_header header;
 
@@ -95,7 +95,7 @@ void handshake_on_stale_reply(struct corral *client, struct slice frame)
                    header.err == ZK_OK ? CORRAL_LOG_INFO : CORRAL_LOG_WARN,
                    "the end of the last run's session 0x%" PRIx64 ": %s",
                    client->conn.link.stale_id, corral_code_text(header.err));
-        finish_stale_session(client);
+        stop_tracking_stale_session(client);
     }
 }
 
@@ -149,7 +149,7 @@ void handshake_begin(struct corral *client, int64_t now_ms)
         connect.request.password = slice_make(nothing, PASSWORD_SIZE);
     }
     if (client->guarded.session == 0) {
-        request_stale_session(client, &stale, &connect.request);
+        set_stale_session_to_resume(client, &stale, &connect.request);
     }
     conn->phase = CONN_HANDSHAKE;
     link->handshake_ms = now_ms;
@@ -192,7 +192,7 @@ static void resend_auths_and_watches(struct corral *client)
         watches_drop_all(session->watches);
         return;
     }
-    (void)watches_encode_set(session->watches, (int64_t)session->last_zxid,
+    (void)watches_encode_set_watches(session->watches, (int64_t)session->last_zxid,
                              min_size(max, WATCHES_BYTES_MAX),
                              &link->set_watches.bytes);
 }
@@ -291,7 +291,7 @@ struct auth *handshake_store_auth(struct corral *client, struct slice frame,
 static void free_auth(struct auth *auth)
 {
     explicit_bzero(auth->frame.data, auth->frame.len);
-    buf_finish(&auth->frame);
+    buf_deinit(&auth->frame);
     mem_free(auth);
 }
 

@@ -24,7 +24,7 @@ struct hosts {
     struct prng prng;
     struct host_address *round;
     size_t round_count, at; /* `at` indexes the next address to try */
-    bool round_open;        /* hosts_next() has not returned NULL yet */
+    bool round_open;        /* hosts_next_address() has not returned NULL yet */
     struct host_address last;
     bool has_last; /* `last` holds the most recently tried address */
     int step_ms;   /* backoff limit, doubled after each failed round */
@@ -100,7 +100,7 @@ static int split_host(struct slice text, struct slice *name, struct slice *port,
  * semicolon or a space instead of a comma. Both characters are legal in a
  * chroot, so the remaining text counts as a host only if it has a port or
  * repeats the chroot. */
-static bool has_other_host(struct slice path)
+static bool chroot_contains_another_host(struct slice path)
 {
     for (size_t i = 0; i < path.len; i++) {
         struct slice rest = trim_spaces(slice_after(path, i + 1));
@@ -221,7 +221,7 @@ static int parse_connect_string(struct hosts *hosts, struct slice text,
         if (part.len == 0) {
             continue;
         }
-        if (parse_until(part, ';').len < slash || has_other_host(path)) {
+        if (parse_until(part, ';').len < slash || chroot_contains_another_host(path)) {
             *reason = "hosts are separated by commas";
             return ERR_MALFORMED;
         }
@@ -404,7 +404,7 @@ void hosts_begin_round(struct hosts *hosts,
     hosts->round_open = true;
 }
 
-const struct host_address *hosts_next(struct hosts *hosts)
+const struct host_address *hosts_next_address(struct hosts *hosts)
 {
     if (hosts->at < hosts->round_count) {
         hosts->last = hosts->round[hosts->at++];
@@ -425,12 +425,12 @@ const struct host_address *hosts_next(struct hosts *hosts)
     return NULL;
 }
 
-const struct host_address *hosts_last(const struct hosts *hosts)
+const struct host_address *hosts_last_tried(const struct hosts *hosts)
 {
     return &hosts->last;
 }
 
-bool hosts_other_family_left(const struct hosts *hosts)
+bool hosts_has_untried_ip_family(const struct hosts *hosts)
 {
     for (size_t i = hosts->at; i < hosts->round_count && hosts->has_last; i++) {
         const struct host_address *address = &hosts->round[i];
@@ -460,7 +460,7 @@ bool hosts_contains(const struct hosts *hosts, const struct sockaddr *addr,
     return find_address(hosts, addr, len) < hosts->round_count;
 }
 
-bool hosts_contains_last(const struct hosts *hosts)
+bool hosts_contains_last_tried(const struct hosts *hosts)
 {
     return hosts->has_last &&
            hosts_contains(hosts, (const void *)&hosts->last.addr,

@@ -59,14 +59,14 @@ void hosts_begin_round(struct hosts *hosts,
 /* Returns the next address to try, which is valid until the next call. Returns
  * NULL at the end of the round, when the caller should resolve the names
  * again. */
-const struct host_address *hosts_next(struct hosts *hosts);
+const struct host_address *hosts_next_address(struct hosts *hosts);
 /* Returns the most recently tried address, which must exist. The result is
- * valid until the next hosts_next(). */
-const struct host_address *hosts_last(const struct hosts *hosts);
+ * valid until the next hosts_next_address(). */
+const struct host_address *hosts_last_tried(const struct hosts *hosts);
 /* Returns true if the round has an untried address of another family for the
  * most recently tried host. A server should not be considered down because only
  * IPv4 or only IPv6 fails. */
-bool hosts_other_family_left(const struct hosts *hosts);
+bool hosts_has_untried_ip_family(const struct hosts *hosts);
 /* Returns the backoff in milliseconds before the next round, which is 0
  * initially and after a success. Otherwise, the backoff is a random value
  * between half and all of a limit that starts at HOSTS_PAUSE_FIRST_MS and
@@ -80,7 +80,7 @@ bool hosts_contains(const struct hosts *hosts, const struct sockaddr *addr,
                     socklen_t len);
 /* Returns true if the current round includes the most recently tried
  * address. */
-bool hosts_contains_last(const struct hosts *hosts);
+bool hosts_contains_last_tried(const struct hosts *hosts);
 /* The buffer size for a numeric IPv4 or IPv6 address. */
 #define HOST_TEXT_SIZE 46
 /* Returns the host name from the connect string that resolved to address. If

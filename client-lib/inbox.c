@@ -133,7 +133,7 @@ static bool server_watch_still_needed(const struct conn *conn,
 /* Handles the bookkeeping for an auth or watch request. Converts a watch
  * removal to checkWatches if the server-side watch must be kept. Returns false
  * if the request must not be queued for sending. */
-static bool prepare_special_request(struct corral *client, struct pending *item,
+static bool prepare_auth_or_watch_request(struct corral *client, struct pending *item,
                                     uint8_t *frame)
 {
     struct conn *conn = &client->conn;
@@ -167,7 +167,7 @@ static bool prepare_special_request(struct corral *client, struct pending *item,
 static void shrink_inbox(struct inbox *inbox)
 {
     if (inbox->bytes.capacity > KEPT_BYTES) {
-        buf_finish(&inbox->bytes);
+        buf_deinit(&inbox->bytes);
     }
     if (inbox->capacity > KEPT_ITEMS) {
         mem_free(inbox->items);
@@ -200,7 +200,7 @@ static void enqueue_requests(struct corral *client)
 
         item->at_ms = now_ms;
         if (!taken->special ||
-            prepare_special_request(client, item, taken->bytes.data + from)) {
+            prepare_auth_or_watch_request(client, item, taken->bytes.data + from)) {
             /* If an earlier frame was dropped from the buffer, move this frame
              * down so that the frames stay contiguous. */
             if (kept != from) {
@@ -219,7 +219,7 @@ static void enqueue_requests(struct corral *client)
     shrink_inbox(taken);
 }
 
-void client_take_inbox(struct corral *client)
+void client_drain_inbox(struct corral *client)
 {
     struct hosts *hosts = NULL;
     bool ends = swap_inbox(client, &hosts);
@@ -256,7 +256,7 @@ bool client_prepare_to_sleep(struct corral *client)
 
 /* ---- shutdown ------------------------------------------------------------ */
 
-void client_finish(struct corral *client)
+void client_finish_shutdown(struct corral *client)
 {
     struct conn *conn = &client->conn;
 
@@ -266,18 +266,18 @@ void client_finish(struct corral *client)
     }
     (void)pthread_mutex_unlock(&client->lock);
     client->closing = true;
-    client_take_inbox(client);
+    client_drain_inbox(client);
     conn_terminate(client, CORRAL_STATE_CLOSED, CORRAL_CLOSING);
     watches_drop_all(conn->session.watches);
     /* Run the functions that the final callbacks have posted. New delayed
      * functions are dropped, so periodic timers cannot keep this loop
      * running. */
     for (;;) {
-        client_take_inbox(client);
+        client_drain_inbox(client);
         if (list_empty(&client->work.due) && list_empty(&client->work.timers)) {
             break;
         }
-        client_run_posts(client, INT64_MAX);
+        client_run_posted_functions(client, INT64_MAX);
     }
     client->closed = true;
 }

@@ -114,7 +114,7 @@ static void on_ping_reply(struct corral *client)
 }
 
 /* Removes auth requests from the head of the queue. They are queued only to
- * preserve the send order, and on_auth() handles their replies. */
+ * preserve the send order, and on_auth_reply() handles their replies. */
 static void pop_auth_requests(struct corral *client)
 {
     struct outbox *outbox = &client->conn.outbox;
@@ -128,7 +128,7 @@ static void pop_auth_requests(struct corral *client)
     }
 }
 
-static void on_auth(struct corral *client, int32_t code)
+static void on_auth_reply(struct corral *client, int32_t code)
 {
     struct conn *conn = &client->conn;
     struct auth *auth = NULL;
@@ -252,7 +252,7 @@ static void on_frame(struct corral *client, struct slice frame)
         return;
     }
     if (link->closing_stale) {
-        handshake_on_stale_reply(client, frame);
+        handshake_on_stale_close_reply(client, frame);
         return;
     }
     if (conn->phase == CONN_LOGIN) {
@@ -271,7 +271,7 @@ static void on_frame(struct corral *client, struct slice frame)
             on_ping_reply(client);
             return;
         case ZK_XID_AUTH:
-            on_auth(client, header.err);
+            on_auth_reply(client, header.err);
             return;
         case ZK_XID_SET_WATCHES:
             if (header.err != ZK_OK) {

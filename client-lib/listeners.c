@@ -23,7 +23,7 @@ static void set_reason_for_state(const struct corral *client,
                                  enum corral_state state)
 {
     if (state == CORRAL_STATE_AUTH_FAILED) {
-        client_report_failure(client);
+        client_copy_failure_to_reason(client);
     } else {
         reason_set(state == CORRAL_STATE_LOST ? REASON_NO_SERVER : "");
     }
@@ -86,7 +86,7 @@ struct corral_listener *corral_listen(struct corral *client,
 {
     struct corral_listener *listener;
 
-    if (client_check(client) != CORRAL_OK) {
+    if (client_check_usable(client) != CORRAL_OK) {
         return NULL;
     }
     if (fn == NULL) {
@@ -114,11 +114,11 @@ void corral_unlisten(struct corral *client, struct corral_listener *listener)
     }
     list_remove(&listener->link);
     if (!corral_on_thread(client)) {
-        cancel_block();
+        thread_cancel_disable();
         while (client->listeners.running == listener) {
             (void)pthread_cond_wait(&client->changed, &client->lock);
         }
-        cancel_unblock();
+        thread_cancel_restore();
     }
     (void)pthread_mutex_unlock(&client->lock);
     mem_free(listener);
@@ -163,7 +163,7 @@ static void collect_due_timers(struct corral *client, int64_t now_ms)
     }
 }
 
-void client_run_posts(struct corral *client, int64_t now_ms)
+void client_run_posted_functions(struct corral *client, int64_t now_ms)
 {
     struct list now;
 
@@ -188,7 +188,7 @@ void client_run_posts(struct corral *client, int64_t now_ms)
     }
 }
 
-int client_post_wait_ms(const struct corral *client, int64_t now_ms)
+int client_ms_until_next_post(const struct corral *client, int64_t now_ms)
 {
     const struct post *first;
 

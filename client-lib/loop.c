@@ -71,7 +71,7 @@ int loop_start(struct corral *client, struct event_base *base)
     loop->wake =
         event_new(base, client->wake.fd, EV_READ | EV_PERSIST, on_wake, loop);
     loop->timer = event_new(base, -1, 0, on_wake, loop);
-    loop->sleep = event_new(base, drive_sleep_fd(client), EV_READ | EV_PERSIST,
+    loop->sleep = event_new(base, drive_suspend_timer_fd(client), EV_READ | EV_PERSIST,
                             on_wake, loop);
     if (loop->wake == NULL || loop->timer == NULL || loop->sleep == NULL ||
         event_add(loop->wake, NULL) != 0 || event_add(loop->sleep, NULL) != 0 ||
@@ -135,10 +135,10 @@ static void destroy_closed_client(struct loop *loop)
     void (*closed)(void *arg) = client->close.closed;
     void *arg = client->close.arg;
 
-    cancel_block();
+    thread_cancel_disable();
     loop_free(loop);
     client_destroy(client);
-    cancel_unblock();
+    thread_cancel_restore();
     if (closed != NULL) {
         closed(arg);
     }
@@ -148,14 +148,14 @@ static void run_step(struct loop *loop, bool readable, bool writable)
 {
     struct drive_interest wants;
 
-    cancel_block();
+    thread_cancel_disable();
     drive_step(loop->client, readable, writable);
-    cancel_unblock();
-    if (drive_closed(loop->client)) {
+    thread_cancel_restore();
+    if (drive_is_closed(loop->client)) {
         destroy_closed_client(loop);
         return;
     }
-    drive_get_interest(loop->client, &wants);
+    drive_get_poll_events(loop->client, &wants);
     watch_socket(loop, &wants);
     if (wants.timeout_ms >= 0) {
         struct timeval wait = {wants.timeout_ms / 1000,

@@ -44,7 +44,7 @@ static int start_make_path(const struct make_path_job *given, const char *path)
     job->looking = whole.path.len == 1;
     job->refusal = CORRAL_NO_AUTH;
     job->steps_left = STEPS_MAX;
-    full_path_finish(&whole);
+    full_path_deinit(&whole);
     code = send_next_request(job);
     if (code != CORRAL_OK) {
         mem_free(job->path);

@@ -64,7 +64,7 @@ static int build_create_request(struct corral *client,
                                 struct client_request *request,
                                 struct part *part)
 {
-    int code = api_create_request(client, &op->create, request, &part->acl);
+    int code = api_build_create_request(client, &op->create, request, &part->acl);
 
     if (code == CORRAL_OK) {
         part->has_acl = true;
@@ -129,13 +129,13 @@ static int build_op_request(struct corral *client, const struct corral_op *op,
     return reason_bad_arguments("no operation: %d", (int)op->type);
 }
 
-static void finish_part(struct part *part)
+static void part_deinit(struct part *part)
 {
     if (part->has_path) {
-        full_path_finish(&part->whole);
+        full_path_deinit(&part->whole);
     }
     if (part->has_acl) {
-        acl_copy_finish(&part->acl);
+        acl_copy_deinit(&part->acl);
     }
 }
 
@@ -149,7 +149,7 @@ int corral_multi_sized(struct corral *client, const struct corral_op *ops,
     struct client_request *requests;
     struct part *parts;
     bool reads = false;
-    int code = client_check(client);
+    int code = client_check_usable(client);
 
     if (code == CORRAL_OK) {
         code = ops == NULL && count > 0 ? reason_null_argument("ops")
@@ -173,7 +173,7 @@ int corral_multi_sized(struct corral *client, const struct corral_op *ops,
         code = client_submit(client, &request, &asked);
     }
     for (size_t i = 0; i < count; i++) {
-        finish_part(&parts[i]);
+        part_deinit(&parts[i]);
     }
     mem_free(parts);
     mem_free(requests);

@@ -192,7 +192,7 @@ static void start_queued_lookups(struct names *names)
 
             store_lookup_result(names, lookup, &found, count, error);
         } else if (names->jobs < JOBS_MAX) {
-            lookup->job = find_server_by_name(names->client, lookup->host,
+            lookup->job = find_server_start_dns_lookup(names->client, lookup->host,
                                               lookup->family);
             if (lookup->job == NULL) {
                 store_lookup_result(names, lookup, NULL, 0, EAI_AGAIN);
@@ -286,7 +286,7 @@ static bool all_names_resolved(const struct names *names)
     return true;
 }
 
-bool names_ready(struct names *names, int64_t now_ms)
+bool names_ready_to_connect(struct names *names, int64_t now_ms)
 {
     bool answered = names_all_lookups_done(names);
 
@@ -297,14 +297,14 @@ bool names_ready(struct names *names, int64_t now_ms)
            (any_name_resolved(names) && now_ms >= ready_deadline_ms(names));
 }
 
-int64_t names_due_ms(const struct names *names)
+int64_t names_ready_deadline_ms(const struct names *names)
 {
     return names->jobs > 0 && any_name_resolved(names)
                ? ready_deadline_ms(names)
                : 0;
 }
 
-bool names_are_conclusive(const struct names *names)
+bool names_have_definite_answers(const struct names *names)
 {
     for (size_t i = 0; i < names->count; i++) {
         if (is_resolver_failure(names->items[i].error) &&
@@ -315,7 +315,7 @@ bool names_are_conclusive(const struct names *names)
     return true;
 }
 
-size_t names_addresses(const struct names *names,
+size_t names_copy_addresses(const struct names *names,
                        struct host_address *addresses, size_t max)
 {
     size_t count = 0;

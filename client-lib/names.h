@@ -17,7 +17,7 @@ void names_destroy(struct names *names); /* accepts NULL */
 
 /* Starts a lookup for each name that has none in progress. Each result wakes
  * the client. Addresses that are already known can be used immediately.
- * Otherwise, names_ready() waits for the first address, and waits for the
+ * Otherwise, names_ready_to_connect() waits for the first address, and waits for the
  * remaining lookups until lookup_wait_ms after this call. */
 void names_start_lookups(struct names *names, struct corral *client,
                          int64_t now_ms, int lookup_wait_ms);
@@ -25,18 +25,18 @@ void names_start_lookups(struct names *names, struct corral *client,
 bool names_all_lookups_done(struct names *names);
 /* Collects finished lookups, and returns true if a round of connection attempts
  * can start. */
-bool names_ready(struct names *names, int64_t now_ms);
+bool names_ready_to_connect(struct names *names, int64_t now_ms);
 /* Returns true if every name either has an address or is known not to exist,
  * and false if a DNS failure left a name unresolved. */
-bool names_are_conclusive(const struct names *names);
-/* Returns the time at which names_ready() will become true even if no further
+bool names_have_definite_answers(const struct names *names);
+/* Returns the time at which names_ready_to_connect() will become true even if no further
  * lookup finishes, or 0 if there is no such time. */
-int64_t names_due_ms(const struct names *names);
+int64_t names_ready_deadline_ms(const struct names *names);
 /* Copies up to max known addresses, in the order of the connect string, and
  * returns their number. */
-size_t names_addresses(const struct names *names,
+size_t names_copy_addresses(const struct names *names,
                        struct host_address *addresses, size_t max);
-/* Returns a counter that increases whenever the result of names_addresses()
+/* Returns a counter that increases whenever the result of names_copy_addresses()
  * changes. */
 unsigned names_version(const struct names *names);
 /* Returns the static error message of the most recent failed lookup, or NULL if

@@ -37,7 +37,7 @@ int reason_null_argument(const char *argument)
     return reason_bad_arguments("%s must not be NULL", argument);
 }
 
-int reason_check_data(const void *data, size_t len)
+int reason_check_data_not_null(const void *data, size_t len)
 {
     return data == NULL && len > 0
                ? reason_bad_arguments("the data is NULL, but its length is %zu",
@@ -50,12 +50,12 @@ bool reason_is_too_big(void)
     return strncmp(reason, TOO_BIG, strlen(TOO_BIG)) == 0;
 }
 
-void reason_maybe_too_big(size_t size)
+void reason_set_possibly_oversized(size_t size)
 {
     (void)reason_bad_arguments(MAYBE_TOO_BIG "%zu bytes", size);
 }
 
-bool reason_is_maybe_too_big(void)
+bool reason_is_possibly_oversized(void)
 {
     return strncmp(reason, MAYBE_TOO_BIG, strlen(MAYBE_TOO_BIG)) == 0;
 }

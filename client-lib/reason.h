@@ -27,13 +27,13 @@ int reason_too_big(size_t size, size_t max, const char *by);
 /* Like reason_bad_arguments(), for a required argument that is NULL. */
 int reason_null_argument(const char *argument);
 /* Returns OK, or BAD_ARGUMENTS if data is NULL although len is not 0. */
-int reason_check_data(const void *data, size_t len);
+int reason_check_data_not_null(const void *data, size_t len);
 /* Returns true if the current reason was set by reason_too_big(). */
 bool reason_is_too_big(void);
 /* Sets the reason for a request that may have been too large. Apache ZooKeeper
  * refuses such a request by closing the connection. */
-void reason_maybe_too_big(size_t size);
-bool reason_is_maybe_too_big(void);
+void reason_set_possibly_oversized(size_t size);
+bool reason_is_possibly_oversized(void);
 /* Sets this thread's reason to a copy of text. Pass "" to clear it. */
 void reason_set(const char *text);
 

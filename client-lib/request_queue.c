@@ -7,7 +7,7 @@
 #define FIRST_CAPACITY 64
 #define KEPT_CAPACITY 4096
 
-void request_queue_finish(struct request_queue *queue)
+void request_queue_deinit(struct request_queue *queue)
 {
     CHECK(request_queue_empty(queue));
     mem_free(queue->items);
@@ -38,6 +38,6 @@ void request_queue_reserve(struct request_queue *queue, size_t more)
 void request_queue_shrink(struct request_queue *queue)
 {
     if (request_queue_empty(queue) && queue->capacity > KEPT_CAPACITY) {
-        request_queue_finish(queue);
+        request_queue_deinit(queue);
     }
 }

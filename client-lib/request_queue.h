@@ -29,7 +29,7 @@ struct request_queue {
     size_t bytes; /* total size of the requests in flight */
 };
 
-void request_queue_finish(
+void request_queue_deinit(
     struct request_queue *queue); /* the queue must be empty */
 void request_queue_reserve(struct request_queue *queue, size_t more);
 /* Frees the buffer if the queue is empty and has grown large during a burst. */

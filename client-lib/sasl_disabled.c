@@ -64,19 +64,19 @@ enum sasl_status sasl_handle_reply(struct sasl *sasl, struct slice frame)
     UNREACHABLE();
 }
 
-const char *sasl_reason(const struct sasl *sasl)
+const char *sasl_error_message(const struct sasl *sasl)
 {
     (void)sasl;
     UNREACHABLE();
 }
 
-struct blocking_work sasl_create_step_work(struct sasl *sasl)
+struct blocking_work sasl_make_step_job(struct sasl *sasl)
 {
     (void)sasl;
     UNREACHABLE();
 }
 
-enum sasl_status sasl_work_result(void *arg, struct sasl **sasl)
+enum sasl_status sasl_step_job_result(void *arg, struct sasl **sasl)
 {
     (void)arg;
     (void)sasl;

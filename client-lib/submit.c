@@ -74,7 +74,7 @@ int client_submit(struct corral *client, struct client_request *request,
 {
     void (*asked_fn)(void *arg) = NULL;
     void *asked_arg = NULL;
-    int code = client_check(client);
+    int code = client_check_usable(client);
 
     if (code != CORRAL_OK) {
         mem_free(asked->extra);
@@ -145,7 +145,7 @@ int full_path_init(struct full_path *whole, const struct corral *client,
 {
     struct slice given = slice_from_text(path == NULL ? "" : path);
     char *at = whole->small;
-    int code = client_check(client);
+    int code = client_check_usable(client);
     size_t len;
 
     whole->owned = NULL;
@@ -177,7 +177,7 @@ int full_path_init(struct full_path *whole, const struct corral *client,
     return CORRAL_OK;
 }
 
-void full_path_finish(struct full_path *whole)
+void full_path_deinit(struct full_path *whole)
 {
     mem_free(whole->owned);
 }

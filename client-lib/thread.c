@@ -20,7 +20,7 @@ static void *client_thread_main(void *arg)
     /* Wait until start_thread() has set client->thread. */
     (void)pthread_mutex_lock(&client->lock);
     (void)pthread_mutex_unlock(&client->lock);
-    while (!drive_closed(client)) {
+    while (!drive_is_closed(client)) {
         drive_wait(client);
     }
     (void)pthread_mutex_lock(&client->lock);
@@ -35,7 +35,7 @@ static void *client_thread_main(void *arg)
     if (closed != NULL) {
         closed(closed_arg);
     }
-    tls_thread_finish();
+    tls_thread_cleanup();
     return NULL;
 }
 
@@ -93,9 +93,9 @@ int corral_open_sized(const struct corral_options *options,
     if (client == NULL) {
         return reason_null_argument("client");
     }
-    cancel_block();
+    thread_cancel_disable();
     code = open_client(options, client, size);
-    cancel_unblock();
+    thread_cancel_restore();
     return code;
 }
 
@@ -114,7 +114,7 @@ static void shut_down_client(struct corral *client, enum ending ending)
     if (!client_usable(client)) {
         return;
     }
-    cancel_block();
+    thread_cancel_disable();
     if (ending == ENDING_LEAVE) {
         /* Remove the session from the state file and the helper now. On the
          * client's own thread the close is deferred, and the process may exit
@@ -128,7 +128,7 @@ static void shut_down_client(struct corral *client, enum ending ending)
         close_and_join(client, ending);
         client_destroy(client);
     }
-    cancel_unblock();
+    thread_cancel_restore();
 }
 
 void corral_close(struct corral *client)

@@ -14,20 +14,20 @@
 struct waiter;
 
 /* Returns OK if this thread may wait for the client's callbacks. Otherwise
- * returns WOULD_DEADLOCK or the code of client_check(). */
+ * returns WOULD_DEADLOCK or the code of client_check_usable(). */
 int client_may_wait(const struct corral *client);
 
-/* Returns a waiter, which the caller must pass to waiter_end() in every case.
+/* Returns a waiter, which the caller must pass to waiter_wait_and_release() in every case.
  */
 struct waiter *waiter_create(void);
 /* Creates *waiter and returns the result of client_may_wait(). The caller may
  * start the asynchronous call only if the result is OK. If wants_result is
- * true, waiter_done() copies the result of the call. */
+ * true, waiter_complete_with_result() copies the result of the call. */
 int waiter_begin(struct waiter **waiter, const struct corral *client,
                  bool wants_result);
 
 /* Callbacks that complete the call. arg is the waiter. */
-void waiter_done(void *arg, const struct corral_result *result);
+void waiter_complete_with_result(void *arg, const struct corral_result *result);
 void waiter_complete_with_code(void *arg, int code);
 /* Completes the call with a value, which may be NULL. If the waiting thread
  * does not take ownership of the value, the value is freed with discard. */
@@ -38,15 +38,15 @@ void waiter_complete_with_value(void *arg, int code, void *value,
  * code. code is the return value of the asynchronous call; if it is not OK,
  * this function does not wait. The caller owns *value, which is NULL if the
  * call produced no value. Pass NULL as value to discard the value. */
-int waiter_end(struct waiter *waiter, int code, void **value);
-/* Like waiter_end(), but with a timeout and without a value. Use this function
+int waiter_wait_and_release(struct waiter *waiter, int code, void **value);
+/* Like waiter_wait_and_release(), but with a timeout and without a value. Use this function
  * if the caller may hold a lock that a callback needs. Returns
  * OPERATION_TIMEOUT after timeout_ms, or earlier if waiting longer could cause
  * the session to expire. This function is not a cancellation point. */
-int waiter_end_with_timeout(struct waiter *waiter, struct corral *client,
+int waiter_timed_wait_and_release(struct waiter *waiter, struct corral *client,
                             int code, int timeout_ms);
-/* Like waiter_end(), for a call that is completed by waiter_done(). */
-int waiter_end_result(struct waiter *waiter, int code,
+/* Like waiter_wait_and_release(), for a call that is completed by waiter_complete_with_result(). */
+int waiter_wait_for_result(struct waiter *waiter, int code,
                       struct corral_result **result);
 
 /* Expands to the body of a blocking function that has a parameter named
@@ -56,6 +56,6 @@ int waiter_end_result(struct waiter *waiter, int code,
     struct waiter *waiting;                                      \
     int code = waiter_begin(&waiting, client, (result) != NULL); \
                                                                  \
-    return waiter_end_result(waiting, code == CORRAL_OK ? (call) : code, result)
+    return waiter_wait_for_result(waiting, code == CORRAL_OK ? (call) : code, result)
 
 #endif

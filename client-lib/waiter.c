@@ -38,7 +38,7 @@ static void release_waiter(void *arg)
 
 int client_may_wait(const struct corral *client)
 {
-    int code = client_check(client);
+    int code = client_check_usable(client);
 
     if (code != CORRAL_OK) {
         return code;
@@ -88,7 +88,7 @@ static void discard_result(void *result)
     corral_result_free(result);
 }
 
-void waiter_done(void *arg, const struct corral_result *result)
+void waiter_complete_with_result(void *arg, const struct corral_result *result)
 {
     const struct waiter *waiter = arg;
 
@@ -99,7 +99,7 @@ void waiter_done(void *arg, const struct corral_result *result)
 
 void waiter_complete_with_code(void *arg, int code)
 {
-    waiter_done(arg, &(struct corral_result){.code = code});
+    waiter_complete_with_result(arg, &(struct corral_result){.code = code});
 }
 
 static void wait_for_completion(struct waiter *waiter)
@@ -111,7 +111,7 @@ static void wait_for_completion(struct waiter *waiter)
     pthread_cleanup_pop(0);
 }
 
-int waiter_end(struct waiter *waiter, int code, void **value)
+int waiter_wait_and_release(struct waiter *waiter, int code, void **value)
 {
     if (code != CORRAL_OK) {
         /* The call failed to start, so drop the reference of its callback,
@@ -132,7 +132,7 @@ int waiter_end(struct waiter *waiter, int code, void **value)
     return code;
 }
 
-static void set_responsive(void *arg)
+static void mark_client_thread_responsive(void *arg)
 {
     struct corral *client = arg;
 
@@ -152,7 +152,7 @@ static int safe_wait_ms(const struct corral *client, int timeout_ms)
     return timeout_ms < max_ms ? timeout_ms : max_ms;
 }
 
-int waiter_end_with_timeout(struct waiter *waiter, struct corral *client,
+int waiter_timed_wait_and_release(struct waiter *waiter, struct corral *client,
                             int code, int timeout_ms)
 {
     struct timespec until =
@@ -160,31 +160,31 @@ int waiter_end_with_timeout(struct waiter *waiter, struct corral *client,
     int err;
 
     if (code != CORRAL_OK) {
-        return waiter_end(waiter, code, NULL);
+        return waiter_wait_and_release(waiter, code, NULL);
     }
-    cancel_block();
+    thread_cancel_disable();
     do {
         err = portable_sem_wait_until(&waiter->done, &until);
     } while (err != 0 && errno == EINTR);
-    cancel_unblock();
+    thread_cancel_restore();
     if (err != 0 && !atomic_exchange(&client->unresponsive, true)) {
-        corral_post(client, 0, set_responsive, client);
+        corral_post(client, 0, mark_client_thread_responsive, client);
     }
     code = err == 0 ? waiter->code : CORRAL_OPERATION_TIMEOUT;
     release_waiter(waiter);
     return code;
 }
 
-int waiter_end_result(struct waiter *waiter, int code,
+int waiter_wait_for_result(struct waiter *waiter, int code,
                       struct corral_result **result)
 {
     void *value;
 
     if (result == NULL) {
-        return waiter_end(waiter, code, NULL);
+        return waiter_wait_and_release(waiter, code, NULL);
     }
     *result = NULL; /* The caller's cancellation handler may read *result. */
-    code = waiter_end(waiter, code, &value);
+    code = waiter_wait_and_release(waiter, code, &value);
     *result = value;
     return code;
 }

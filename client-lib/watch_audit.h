@@ -20,6 +20,6 @@ struct watch_audit {
 
 /* Returns the client's lists of watches and deletions to check. The result may
  * be used only on the client's thread. */
-struct watch_audit *client_watch_audit(struct corral *client);
+struct watch_audit *client_get_watch_audit_state(struct corral *client);
 
 #endif

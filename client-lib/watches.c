@@ -127,7 +127,7 @@ void watches_destroy(struct watches *watches)
 {
     if (watches != NULL) {
         watches_drop_all(watches);
-        map_finish(&watches->paths);
+        map_deinit(&watches->paths);
         mem_free(watches);
     }
 }
@@ -420,7 +420,7 @@ bool watches_table_matches_kind(enum watch_table table, int kind)
     }
 }
 
-static bool is_removed_by(const struct watcher *watcher, int kind,
+static bool matches_removal_request(const struct watcher *watcher, int kind,
                           const struct corral_watch *watch)
 {
     return watches_table_matches_kind(watcher->table, kind) &&
@@ -441,7 +441,7 @@ static bool has_matching_watch(const struct watches *watches, struct slice path,
                 LIST_ENTRY(link, struct watcher, link);
 
             if (watches_table_matches_kind(watcher->table, kind) &&
-                is_removed_by(watcher, kind, watch) == taken) {
+                matches_removal_request(watcher, kind, watch) == taken) {
                 return true;
             }
         }
@@ -449,7 +449,7 @@ static bool has_matching_watch(const struct watches *watches, struct slice path,
     return false;
 }
 
-bool watches_has(const struct watches *watches, struct slice path, int kind,
+bool watches_has_matching(const struct watches *watches, struct slice path, int kind,
                  const struct corral_watch *watch)
 {
     return has_matching_watch(watches, path, kind, watch, true);
@@ -491,7 +491,7 @@ void watches_remove(struct watches *watches, struct slice path, int kind,
     LIST_EACH (&at->watchers, link, after) {
         struct watcher *watcher = LIST_ENTRY(link, struct watcher, link);
 
-        if (is_removed_by(watcher, kind, watch)) {
+        if (matches_removal_request(watcher, kind, watch)) {
             add_notification(&round, watcher);
             round.items[round.count - 1].removed =
                 removal_event_type(watcher->table);
@@ -563,7 +563,7 @@ static void encode_set_watches_chunk(struct chunk *chunk, int64_t relative_zxid,
     chunk->bytes = 0;
 }
 
-size_t watches_encode_set(const struct watches *watches, int64_t relative_zxid,
+size_t watches_encode_set_watches(const struct watches *watches, int64_t relative_zxid,
                           size_t bytes_max, struct buf *out)
 {
     struct chunk chunk = {.bytes = 0};

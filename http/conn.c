@@ -67,9 +67,9 @@ void http_conn_destroy(struct http_conn *conn)
         event_free(conn->event);
     }
     stream_close(&conn->stream);
-    buf_finish(&conn->id);
-    buf_finish(&conn->in);
-    buf_finish(&conn->out);
+    buf_deinit(&conn->id);
+    buf_deinit(&conn->in);
+    buf_deinit(&conn->out);
     mem_free(conn);
     if (request != NULL) {
         request->conn = NULL;
@@ -77,7 +77,7 @@ void http_conn_destroy(struct http_conn *conn)
     }
 }
 
-static bool has_unsent(const struct http_conn *conn)
+static bool has_unsent_output(const struct http_conn *conn)
 {
     return conn->out.len > conn->out_at || stream_has_output(&conn->stream);
 }
@@ -97,7 +97,7 @@ void http_conn_check_timeout(struct http_conn *conn, int64_t now_ms)
             break;
         case CONN_ANSWER: /* handlers have no time limit */
         case CONN_SENT:
-            limit = has_unsent(conn) ? HTTP_STALL_MS : INT64_MAX;
+            limit = has_unsent_output(conn) ? HTTP_STALL_MS : INT64_MAX;
             break;
         case CONN_LINGER:
             limit = LINGER_MS;
@@ -269,7 +269,7 @@ static void compact_output(struct http_conn *conn)
     struct buf *out = &conn->out;
 
     if (conn->out_at == out->len && out->capacity > OUT_KEPT) {
-        buf_finish(out);
+        buf_deinit(out);
     } else if (conn->out_at == out->len) {
         buf_clear(out);
     } else if (conn->out_at < out->len / 2) {
@@ -285,7 +285,7 @@ static void compact_output(struct http_conn *conn)
  * remains. */
 static bool send_output(struct http_conn *conn)
 {
-    bool had_some = has_unsent(conn);
+    bool had_some = has_unsent_output(conn);
 
     while (conn->out.len > conn->out_at) {
         ssize_t sent = stream_send(&conn->stream, conn->out.data + conn->out_at,
@@ -303,14 +303,14 @@ static bool send_output(struct http_conn *conn)
         conn->failed = true;
     }
     compact_output(conn);
-    if (conn->failed || has_unsent(conn)) {
+    if (conn->failed || has_unsent_output(conn)) {
         return false;
     }
     if (had_some && conn->state == CONN_ANSWER &&
         conn->request->drained != NULL) {
         conn->request->drained(conn->request->drained_arg);
     }
-    return !has_unsent(conn);
+    return !has_unsent_output(conn);
 }
 
 /* Shuts down the sending side and waits for the client to close first. Closing
@@ -362,7 +362,7 @@ static void run_state_machine(struct http_conn *conn)
     conn->advancing = false;
 }
 
-static void on_ready(evutil_socket_t fd, short what, void *arg)
+static void on_socket_ready(evutil_socket_t fd, short what, void *arg)
 {
     struct http_conn *conn = arg;
 
@@ -377,7 +377,7 @@ static void on_ready(evutil_socket_t fd, short what, void *arg)
     } while (!conn->failed && stream_has_input(&conn->stream) &&
              conn->in.len < IN_MAX && (what |= EV_READ) != 0);
     if (conn->in.len == 0) {
-        buf_finish(&conn->in);
+        buf_deinit(&conn->in);
     }
     http_account_conn_memory(conn);
     if (conn->failed) {
@@ -391,14 +391,14 @@ static void update_socket_events(struct http_conn *conn)
 {
     short events =
         (short)((!conn->ended && conn->in.len < IN_MAX ? EV_READ : 0) |
-                (has_unsent(conn) ? EV_WRITE : 0));
+                (has_unsent_output(conn) ? EV_WRITE : 0));
     int priority = conn->request != NULL && conn->request->in_handler
                        ? HTTP_PRIORITY_LOW
                        : HTTP_PRIORITY_HIGH;
 
     if (conn->event == NULL) {
         conn->event = event_new(conn->http->base, conn->stream.fd, EV_PERSIST,
-                                on_ready, conn);
+                                on_socket_ready, conn);
         CHECK(conn->event != NULL &&
               event_priority_set(conn->event, HTTP_PRIORITY_HIGH) == 0);
     }
@@ -407,7 +407,7 @@ static void update_socket_events(struct http_conn *conn)
     }
     (void)event_del(conn->event);
     CHECK(event_assign(conn->event, conn->http->base, conn->stream.fd,
-                       (short)(events | EV_PERSIST), on_ready, conn) == 0 &&
+                       (short)(events | EV_PERSIST), on_socket_ready, conn) == 0 &&
           event_priority_set(conn->event, priority) == 0);
     if (events != 0) {
         CHECK(event_add(conn->event, NULL) == 0);

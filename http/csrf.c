@@ -39,7 +39,7 @@ void csrf_init(struct csrf *csrf, const char *names, int64_t now_ms)
     csrf->renewed_ms = now_ms;
 }
 
-void csrf_finish(struct csrf *csrf)
+void csrf_deinit(struct csrf *csrf)
 {
     mem_free(csrf->names);
     csrf->names = NULL;
@@ -98,7 +98,7 @@ static const char *origin_host(const char *origin)
 /* Returns true if a Sec-Fetch-Site header indicates a cross-site request. The
  * browser computes this header, so it is reliable even if a proxy has changed
  * the Host header. */
-static bool is_other_site(const char *site)
+static bool is_cross_site_fetch(const char *site)
 {
     return site != NULL && strcmp(site, "same-origin") != 0 &&
            strcmp(site, "none") != 0;
@@ -124,7 +124,7 @@ bool csrf_is_cross_site(const struct http_fields *headers)
     const char *host = http_find_header(headers, "Host");
     const char *name = origin == NULL ? NULL : origin_host(origin);
 
-    return is_other_site(site) ||
+    return is_cross_site_fetch(site) ||
            (origin != NULL &&
             (name == NULL || host == NULL || strcasecmp(name, host) != 0));
 }
@@ -140,7 +140,7 @@ static bool is_behind_proxy(const struct csrf *csrf,
     const char *origin = http_find_header(headers, "Origin");
     const char *name = origin == NULL ? NULL : origin_host(origin);
 
-    return !is_other_site(http_find_header(headers, "Sec-Fetch-Site")) &&
+    return !is_cross_site_fetch(http_find_header(headers, "Sec-Fetch-Site")) &&
            http_find_header(headers, CSRF_TOKEN_HEADER) != NULL &&
            name != NULL && csrf_host_is_allowed(csrf, name);
 }

@@ -32,7 +32,7 @@ struct csrf {
 };
 
 void csrf_init(struct csrf *csrf, const char *names, int64_t now_ms);
-void csrf_finish(struct csrf *csrf);
+void csrf_deinit(struct csrf *csrf);
 /* Rotates the token when its period has elapsed. Must be called
  * periodically. */
 void csrf_rotate_token_if_due(struct csrf *csrf, int64_t now_ms);

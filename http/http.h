@@ -136,7 +136,7 @@ const char *http_header_at(const struct http_request *request, const char *name,
 struct slice http_body(const struct http_request *request);
 /* Returns the client's IP address as text, such as "192.0.2.7" or
  * "2001:db8::7". */
-const char *http_client(const struct http_request *request);
+const char *http_client_ip(const struct http_request *request);
 const struct sockaddr_storage *
 http_client_address(const struct http_request *request);
 /* Returns the address of this machine that the client connected to. */

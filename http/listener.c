@@ -213,7 +213,7 @@ static bool run_posted_callback(struct http *http)
     return true;
 }
 
-static void on_posts(evutil_socket_t fd, short what, void *arg)
+static void on_callbacks_posted(evutil_socket_t fd, short what, void *arg)
 {
     (void)fd;
     (void)what;
@@ -255,7 +255,7 @@ int http_open(const struct http_settings *settings, struct http **opened,
         event_new(http->base, fd, EV_READ | EV_PERSIST, on_accept, http);
     http->sweep = event_new(http->base, -1, EV_PERSIST, on_timeout_sweep, http);
     http->wake = event_new(http->base, http->posts.fd, EV_READ | EV_PERSIST,
-                           on_posts, http);
+                           on_callbacks_posted, http);
     CHECK(http->accept != NULL && http->sweep != NULL && http->wake != NULL);
     CHECK(event_priority_set(http->accept, HTTP_PRIORITY_HIGH) == 0 &&
           event_priority_set(http->sweep, HTTP_PRIORITY_HIGH) == 0 &&
@@ -367,8 +367,8 @@ void http_stop(struct http *http)
     event_free(http->sweep);
     event_free(http->wake);
     event_base_free(http->base);
-    csrf_finish(&http->csrf);
-    mailbox_finish(&http->posts);
+    csrf_deinit(&http->csrf);
+    mailbox_deinit(&http->posts);
     (void)close(http->fd);
     CHECK(pthread_mutex_destroy(&http->tls_mutex) == 0);
     mem_free(http);

@@ -35,8 +35,8 @@ void http_request_destroy(struct http_request *request)
     request->http->held -= request->held;
     request->http->in_handler -= request->in_handler;
     request->http->long_lived_count -= request->long_lived;
-    buf_finish(&request->body);
-    buf_finish(&request->headers);
+    buf_deinit(&request->body);
+    buf_deinit(&request->headers);
     mem_free(request->text);
     mem_free(request->certificate);
     mem_free(request);
@@ -257,7 +257,7 @@ struct slice http_body(const struct http_request *request)
     return buf_bytes(&request->body);
 }
 
-const char *http_client(const struct http_request *request)
+const char *http_client_ip(const struct http_request *request)
 {
     return request->client;
 }

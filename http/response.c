@@ -160,7 +160,7 @@ static void write_response_head(struct http_request *request, int status,
     buf_append(&out, buf_bytes(&request->headers));
     buf_append_text(&out, "\r\n");
     http_conn_append(conn, buf_bytes(&out));
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 static void finish_response(struct http_request *request)
@@ -201,7 +201,7 @@ void http_error(struct http_request *request, int status, const char *name,
     json_close(&json, '}');
     buf_append_text(&body, "\n");
     http_answer(request, status, "application/json", buf_bytes(&body));
-    buf_finish(&body);
+    buf_deinit(&body);
 }
 
 void http_refuse_method(struct http_request *request, const char *allowed,

@@ -17,7 +17,7 @@ void mailbox_init(struct mailbox *box)
     list_init(&box->messages);
 }
 
-void mailbox_finish(struct mailbox *box)
+void mailbox_deinit(struct mailbox *box)
 {
     CHECK(list_empty(&box->messages));
     CHECK(pthread_mutex_destroy(&box->mutex) == 0);

@@ -15,7 +15,7 @@ struct mailbox {
 };
 
 void mailbox_init(struct mailbox *box);
-void mailbox_finish(struct mailbox *box); /* the mailbox must be empty */
+void mailbox_deinit(struct mailbox *box); /* the mailbox must be empty */
 /* Appends a message, given by its embedded list entry, and transfers its
  * ownership to the receiver. Can be called from any thread. */
 void mailbox_put(struct mailbox *box, struct list *message);

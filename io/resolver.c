@@ -71,7 +71,7 @@ static void *lookup_thread_main(void *arg)
     return NULL;
 }
 
-void lookup_end(struct lookup *lookup)
+void lookup_release(struct lookup *lookup)
 {
     if (lookup != NULL) {
         CHECK(pthread_mutex_lock(&lookup->mutex) == 0);
@@ -98,7 +98,7 @@ struct lookup *lookup_start(const char *host, int family)
         !thread_try_start(&thread, lookup_thread_main, lookup)) {
         (void)atomic_fetch_sub(&lookups, 1);
         lookup->users = 1;
-        lookup_end(lookup);
+        lookup_release(lookup);
         return NULL;
     }
     /* Never join the thread, because getaddrinfo() can block for a long
@@ -223,7 +223,7 @@ int resolve(const char *host, uint16_t port, int timeout_ms, int stop_fd,
         for (; *end != NULL; end = &(*end)->ai_next) {
             resolver_set_port((*end)->ai_addr, port);
         }
-        lookup_end(asked[i]);
+        lookup_release(asked[i]);
     }
     return error;
 }

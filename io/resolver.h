@@ -23,12 +23,12 @@ struct lookup *lookup_start(const char *host, int family);
 int lookup_fd(const struct lookup *lookup);
 /* Returns false if the lookup has not completed yet. Otherwise, sets *error to
  * 0 or an EAI_* code and *found to the addresses, which remain valid until
- * lookup_end(). */
+ * lookup_release(). */
 bool lookup_get_result(struct lookup *lookup, int *error,
                        const struct addrinfo **found);
 /* Releases a lookup. If it has not completed, its result is discarded. Accepts
  * NULL. */
-void lookup_end(struct lookup *lookup);
+void lookup_release(struct lookup *lookup);
 /* Returns true if the error means that the name does not exist or has no
  * address of this family, as opposed to a failure of the lookup itself. */
 bool lookup_error_is_not_found(int error);

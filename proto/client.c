@@ -149,7 +149,7 @@ static bool read_next_multi_header(struct jute_reader *reader, int32_t *type)
     return reader->err == 0 && !header.done;
 }
 
-static void write_part_header(struct jute_writer *writer, int32_t type,
+static void write_multi_op_header(struct jute_writer *writer, int32_t type,
                               int32_t code)
 {
     write_multi_header(writer, &(struct zk_multi_header){type, false, code});
@@ -284,7 +284,7 @@ static void write_request(struct jute_writer *writer,
 
     if (is_multi_op(request->op)) {
         for (size_t i = 0; i < request->multi.count; i++) {
-            write_part_header(writer, request->multi.ops[i].op, -1);
+            write_multi_op_header(writer, request->multi.ops[i].op, -1);
             write_request(writer, &request->multi.ops[i]);
         }
         write_multi_terminator(writer);
@@ -452,11 +452,11 @@ static void write_multi_results(struct jute_writer *writer,
             part->op == ZK_OP_CREATE_CONTAINER || part->op == ZK_OP_CREATE_TTL;
 
         if (is_error_result(part)) {
-            write_part_header(writer, ZK_OP_ERROR, part->code);
+            write_multi_op_header(writer, ZK_OP_ERROR, part->code);
             jute_write_int(writer, part->code);
         } else {
             /* Label every create whose result includes a stat as create2. */
-            write_part_header(writer, creates ? ZK_OP_CREATE2 : part->op,
+            write_multi_op_header(writer, creates ? ZK_OP_CREATE2 : part->op,
                               ZK_OK);
             write_reply(writer, part);
         }
@@ -492,7 +492,7 @@ void client_reply_write(const struct client_reply *reply, uint8_t *to)
     if (reply->code == ZK_OK) {
         write_reply(&writer, reply);
     } else if (is_rejected_multi(reply)) {
-        write_part_header(&writer, ZK_OP_ERROR, reply->code);
+        write_multi_op_header(&writer, ZK_OP_ERROR, reply->code);
         jute_write_int(&writer, reply->code);
         write_multi_terminator(&writer);
     }

@@ -88,5 +88,5 @@ void digest_md5_set_name(struct slice token, const char *name, struct buf *out)
         token = slice_after(token, hashed.len);
     }
     buf_append(out, token);
-    buf_finish(&hashed);
+    buf_deinit(&hashed);
 }

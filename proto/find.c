@@ -79,7 +79,7 @@ static bool char_set_matches(struct slice *pattern, uint32_t character)
 
 /* Consumes the first element of the pattern, which must not be "*", and returns
  * true if it matches the character. */
-static bool element_matches(struct slice *pattern, uint32_t character)
+static bool pattern_element_matches(struct slice *pattern, uint32_t character)
 {
     if (pattern->ptr[0] == '?') {
         (void)consume_char(pattern);
@@ -112,7 +112,7 @@ bool find_glob_matches(struct slice pattern, struct slice name)
             continue;
         }
         if (name.len > 0 && pattern.len > 0 &&
-            element_matches(&pattern, consume_char(&rest))) {
+            pattern_element_matches(&pattern, consume_char(&rest))) {
             name = rest;
             continue;
         }

@@ -79,9 +79,9 @@ const char *members_text_parse_server(struct slice line, struct arena *arena,
             (struct member){.id = server_id_from_number(number),
                             .weight = server.observer ? 0 : 1,
                             .address = arena_copy(arena, buf_bytes(&text))};
-        buf_finish(&text);
+        buf_deinit(&text);
     }
-    server_line_finish(&server);
+    server_line_deinit(&server);
     return error;
 }
 
@@ -95,9 +95,9 @@ void members_text_set_role(struct member *member, bool observer,
         line.observer = observer;
         server_line_print(&line, "0.0.0.0:", &text);
         member->address = arena_copy(arena, buf_bytes(&text));
-        buf_finish(&text);
+        buf_deinit(&text);
     }
-    server_line_finish(&line);
+    server_line_deinit(&line);
     member->weight = observer ? 0 : 1;
 }
 
@@ -243,7 +243,7 @@ const char *members_text_parse(struct slice text, struct arena *arena,
     return NULL;
 }
 
-bool members_text_set_host(struct slice text, uint64_t id, const char *host,
+bool members_text_replace_local_host(struct slice text, uint64_t id, const char *host,
                            struct buf *out)
 {
     bool set = false;
@@ -269,7 +269,7 @@ bool members_text_set_host(struct slice text, uint64_t id, const char *host,
             buf_append(out, line);
         }
         buf_append_text(out, text.len > 0 ? "\n" : "");
-        server_line_finish(&server);
+        server_line_deinit(&server);
     }
     return set;
 }
@@ -326,7 +326,7 @@ const struct member *members_find_unreachable(const struct member_list *list)
         } else if (hidden == NULL) {
             hidden = &list->items[i];
         }
-        server_line_finish(&line);
+        server_line_deinit(&line);
     }
     return others ? hidden : NULL;
 }
@@ -443,9 +443,9 @@ bool members_address_conflicts(const struct member *member,
         collide = list->items[i].id != member->id &&
                   server_line_parse(list->items[i].address, &other) == NULL &&
                   server_lines_conflict(&line, &other);
-        server_line_finish(&other);
+        server_line_deinit(&other);
     }
-    server_line_finish(&line);
+    server_line_deinit(&line);
     return collide;
 }
 

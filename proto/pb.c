@@ -76,7 +76,7 @@ bool pb_acl_is_open(const struct zk_acl *acl, size_t count)
            slice_equal(acl->id.id, open_acl.id.id);
 }
 
-void pb_acl_put(struct pb_acls *storage, const struct zk_acl *acl, size_t count,
+void pb_acl_to_protobuf(struct pb_acls *storage, const struct zk_acl *acl, size_t count,
                 Disk__Acl ***items)
 {
     CHECK(count <= storage->capacity - storage->used);
@@ -93,7 +93,7 @@ void pb_acl_put(struct pb_acls *storage, const struct zk_acl *acl, size_t count,
     }
 }
 
-void pb_acl_get(Disk__Acl *const *items, size_t items_count, bool empty,
+void pb_acl_from_protobuf(Disk__Acl *const *items, size_t items_count, bool empty,
                 struct arena *arena, const struct zk_acl **acl, size_t *count)
 {
     struct zk_acl *list;

@@ -70,7 +70,7 @@ static uint8_t *put_bytes(uint8_t *to, unsigned field,
     return to + bytes->len;
 }
 
-static uint8_t *put_slice(uint8_t *to, unsigned field, struct slice bytes)
+static uint8_t *put_slice_field(uint8_t *to, unsigned field, struct slice bytes)
 {
     ProtobufCBinaryData data = pb_bytes_from_slice(bytes);
 
@@ -80,14 +80,14 @@ static uint8_t *put_slice(uint8_t *to, unsigned field, struct slice bytes)
 static uint8_t *put_path(uint8_t *to, struct slice path)
 {
     CHECK(path.len > 0);
-    return put_slice(to, 3, path);
+    return put_slice_field(to, 3, path);
 }
 
-static uint8_t *put_create(uint8_t *to, const struct txn *txn)
+static uint8_t *put_create_fields(uint8_t *to, const struct txn *txn)
 {
     to = put_path(to, txn->create.path);
     if (!slice_is_absent(txn->create.data)) {
-        to = put_slice(to, 4, txn->create.data);
+        to = put_slice_field(to, 4, txn->create.data);
     }
     if (txn->create.ephemeral_owner != 0) {
         to = put_fixed64_field(to, 6, txn->create.ephemeral_owner);
@@ -98,23 +98,23 @@ static uint8_t *put_create(uint8_t *to, const struct txn *txn)
     return to;
 }
 
-static uint8_t *put_set_data(uint8_t *to, const struct txn *txn)
+static uint8_t *put_set_data_fields(uint8_t *to, const struct txn *txn)
 {
     to = put_path(to, txn->set_data.path);
     if (!slice_is_absent(txn->set_data.data)) {
-        to = put_slice(to, 4, txn->set_data.data);
+        to = put_slice_field(to, 4, txn->set_data.data);
     }
     return put_sint32_field(to, 5, txn->set_data.version);
 }
 
-static uint8_t *put_change(uint8_t *to, const struct txn *txn)
+static uint8_t *put_txn_operation(uint8_t *to, const struct txn *txn)
 {
     to = put_sint32_field(to, 1, txn->op);
     if (txn->request_op != txn->op) {
         to = put_sint32_field(to, 2, txn->request_op);
     }
-    return txn->op == ZK_OP_CREATE ? put_create(to, txn)
-                                   : put_set_data(to, txn);
+    return txn->op == ZK_OP_CREATE ? put_create_fields(to, txn)
+                                   : put_set_data_fields(to, txn);
 }
 
 /* Returns true if the fast path supports the transaction's operation. TTL
@@ -158,12 +158,12 @@ size_t pb_quick_put_txn(const struct txn *txn, struct buf *out)
     /* The length prefix is not known until the body is encoded, so encode the
      * body at an offset and then move it into position. */
     body = to + VARINT_SIZE_MAX;
-    size = (size_t)(put_change(body, txn) - body);
+    size = (size_t)(put_txn_operation(body, txn) - body);
     to = write_varint(to, size);
     memmove(to, body, size);
     to += size;
     if (!slice_is_absent(txn->who)) {
-        to = put_slice(to, 9, txn->who);
+        to = put_slice_field(to, 9, txn->who);
     }
     size = (size_t)(to - begin);
     out->len = before + size;
@@ -290,10 +290,10 @@ static bool get_optional_bytes(struct slice *from, unsigned field,
     return !consume_tag(from, TAG(field, BYTES)) || get_bytes(from, bytes);
 }
 
-static bool get_create(struct slice from, struct slice path, struct txn *txn)
+static bool get_create_fields(struct slice from, struct slice path, struct txn *txn)
 {
     txn->create.path = path;
-    pb_acl_get(NULL, 0, false, NULL, &txn->create.acl, &txn->create.acl_count);
+    pb_acl_from_protobuf(NULL, 0, false, NULL, &txn->create.acl, &txn->create.acl_count);
     return get_optional_bytes(&from, 4, &txn->create.data) &&
            get_optional_fixed64(&from, 6, &txn->create.ephemeral_owner) &&
            (!consume_tag(&from, TAG(7, VARINT)) ||
@@ -301,7 +301,7 @@ static bool get_create(struct slice from, struct slice path, struct txn *txn)
            from.len == 0;
 }
 
-static bool get_set_data(struct slice from, struct slice path, struct txn *txn)
+static bool get_set_data_fields(struct slice from, struct slice path, struct txn *txn)
 {
     txn->set_data.path = path;
     return get_optional_bytes(&from, 4, &txn->set_data.data) &&
@@ -309,7 +309,7 @@ static bool get_set_data(struct slice from, struct slice path, struct txn *txn)
            get_sint32(&from, &txn->set_data.version) && from.len == 0;
 }
 
-static bool get_change(struct slice from, struct txn *txn)
+static bool get_txn_operation(struct slice from, struct txn *txn)
 {
     struct slice path;
     int32_t op, request_op;
@@ -326,8 +326,8 @@ static bool get_change(struct slice from, struct txn *txn)
     }
     txn->op = (enum zk_op)op;
     txn->request_op = (enum zk_op)request_op;
-    return (op == ZK_OP_CREATE     ? get_create(from, path, txn)
-            : op == ZK_OP_SET_DATA ? get_set_data(from, path, txn)
+    return (op == ZK_OP_CREATE     ? get_create_fields(from, path, txn)
+            : op == ZK_OP_SET_DATA ? get_set_data_fields(from, path, txn)
                                    : false) &&
            has_fast_path(txn);
 }
@@ -358,7 +358,7 @@ bool pb_quick_get_txn(struct slice from, struct arena *arena, struct txn *txn)
     txn->time_ms = (int64_t)time_ms;
     /* Copy the change into the arena, because the transaction's path and data
      * will point into it. */
-    return get_change(arena_copy(arena, change), txn);
+    return get_txn_operation(arena_copy(arena, change), txn);
 }
 
 static bool get_optional_int32(struct slice *from, unsigned field,
@@ -401,6 +401,6 @@ bool pb_quick_get_znode(struct slice from, struct znode_record *record)
     }
     record->ctime_ms = (int64_t)ctime;
     record->mtime_ms = (int64_t)mtime;
-    pb_acl_get(NULL, 0, false, NULL, &record->acl, &record->acl_count);
+    pb_acl_from_protobuf(NULL, 0, false, NULL, &record->acl, &record->acl_count);
     return true;
 }

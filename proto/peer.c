@@ -50,7 +50,7 @@ static struct payload_limits payload_limits_for_type(uint32_t type,
     }
 }
 
-static bool is_batch(uint32_t type)
+static bool is_txn_batch_type(uint32_t type)
 {
     return type == PEER_PROPOSE || type == PEER_INFORM;
 }
@@ -63,7 +63,7 @@ static int validate_payloads(const Peer__Head *head, const struct peer_msg *msg,
     struct payload_limits rule = payload_limits_for_type(head->type, msg);
     size_t count = head->n_payload_sizes, left = bytes;
 
-    if (is_batch(head->type) && count > rule.count_max) {
+    if (is_txn_batch_type(head->type) && count > rule.count_max) {
         return ERR_TOO_BIG;
     }
     if (count < rule.count_min || count > rule.count_max) {
@@ -82,7 +82,7 @@ static int validate_payloads(const Peer__Head *head, const struct peer_msg *msg,
     }
     /* The zxids of a batch are consecutive and belong to one epoch, so the
      * counter must not overflow. */
-    if (is_batch(head->type) &&
+    if (is_txn_batch_type(head->type) &&
         count - 1 > UINT32_MAX - zxid_counter(head->zxid)) {
         return ERR_MALFORMED;
     }
@@ -135,7 +135,7 @@ int peer_msg_decode(struct slice frame, struct arena *arena,
     }
     rest = slice_after(rest, head_len);
     memset(msg, 0, sizeof(*msg));
-    err = peer_body_get(head, arena, msg);
+    err = peer_body_from_protobuf(head, arena, msg);
     if (err == 0) {
         err = validate_payloads(head, msg, rest.len);
     }
@@ -209,16 +209,16 @@ void peer_msg_encode_head(const struct peer_msg *msg, struct buf *out)
     head.n_payload_sizes = msg->payloads_count;
     head.payload_sizes = many != NULL ? many : few;
     fill_payload_sizes(msg, head.payload_sizes);
-    peer_body_put(&body, msg, &head);
+    peer_body_to_protobuf(&body, msg, &head);
     (void)buf_extend(out, LENGTH_SIZE + PREFIX_SIZE);
     pb_pack(&head.base, out);
-    peer_body_finish(&body);
+    peer_body_deinit(&body);
     mem_free(many);
     write_frame_prefix(msg, out->data + begin,
                        out->len - begin - LENGTH_SIZE - PREFIX_SIZE);
 }
 
-void peer_msg_finish(struct peer_msg *msg)
+void peer_msg_release_payloads(struct peer_msg *msg)
 {
     for (uint32_t i = 0; i < msg->payloads_count; i++) {
         blob_unref(msg->payloads[i]);

@@ -300,7 +300,7 @@ static inline size_t peer_status_entry_size(const struct peer_msg *msg)
 
 /* Decodes a message from a frame without its length prefix. The message points
  * into the frame and the arena, except for the payloads, which are new blobs
- * that the caller must release with peer_msg_finish().
+ * that the caller must release with peer_msg_release_payloads().
  *
  * Returns ERR_CORRUPT if the checksum is wrong, ERR_TOO_BIG if a limit is
  * exceeded, and ERR_MALFORMED if the frame is otherwise invalid. */
@@ -311,6 +311,6 @@ int peer_msg_decode(struct slice frame, struct arena *arena,
  * must send the payloads afterward, in order. */
 void peer_msg_encode_head(const struct peer_msg *msg, struct buf *out);
 /* Releases the message's references to its payloads. */
-void peer_msg_finish(struct peer_msg *msg);
+void peer_msg_release_payloads(struct peer_msg *msg);
 
 #endif

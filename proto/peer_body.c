@@ -211,7 +211,7 @@ static const struct body_codec *codec_for_type(uint32_t type)
     return &codecs[type];
 }
 
-void peer_body_put(struct peer_body *body, const struct peer_msg *msg,
+void peer_body_to_protobuf(struct peer_body *body, const struct peer_msg *msg,
                    Peer__Head *head)
 {
     const struct body_codec *codec = codec_for_type(msg->type);
@@ -225,13 +225,13 @@ void peer_body_put(struct peer_body *body, const struct peer_msg *msg,
     }
 }
 
-void peer_body_finish(struct peer_body *body)
+void peer_body_deinit(struct peer_body *body)
 {
     mem_free(body->many_auth);
     mem_free(body->many_pointers);
 }
 
-int peer_body_get(const Peer__Head *head, struct arena *arena,
+int peer_body_from_protobuf(const Peer__Head *head, struct arena *arena,
                   struct peer_msg *msg)
 {
     const struct body_codec *codec = codec_for_type(head->type);

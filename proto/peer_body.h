@@ -36,15 +36,15 @@ struct peer_body {
 };
 
 /* Builds the protobuf body of msg in `body` and links it to head. Both then
- * point into msg. The caller must call peer_body_finish() after packing
+ * point into msg. The caller must call peer_body_deinit() after packing
  * head. */
-void peer_body_put(struct peer_body *body, const struct peer_msg *msg,
+void peer_body_to_protobuf(struct peer_body *body, const struct peer_msg *msg,
                    Peer__Head *head);
-void peer_body_finish(struct peer_body *body);
+void peer_body_deinit(struct peer_body *body);
 /* Validates the body in head and copies it into msg's union. Some message types
  * have no body. Returns ERR_MALFORMED if the body is invalid or does not match
  * the type, and ERR_TOO_BIG if it exceeds a limit. */
-int peer_body_get(const Peer__Head *head, struct arena *arena,
+int peer_body_from_protobuf(const Peer__Head *head, struct arena *arena,
                   struct peer_msg *msg);
 
 #endif

@@ -45,7 +45,7 @@ static void finish_entry(struct buf *list, size_t key_len, size_t value_at)
 
 /* Appends an entry header and reserves space for the key. Returns the address
  * at which the caller must write the key. */
-static uint8_t *put_header(struct buf *list, size_t key_len, uint32_t size)
+static uint8_t *put_entry_header(struct buf *list, size_t key_len, uint32_t size)
 {
     uint8_t *to;
 
@@ -62,7 +62,7 @@ static void put_znode_key(struct buf *list, struct slice path, uint32_t size)
     uint8_t *key;
 
     CHECK(path.len > 0);
-    key = put_header(list, path.len + 1, size);
+    key = put_entry_header(list, path.len + 1, size);
     key[0] = KEY_ZNODE;
     memcpy(key + 1, path.ptr, path.len);
 }
@@ -103,7 +103,7 @@ void record_put_znode(struct buf *list, const struct znode_record *record)
         message.has_acl_empty = record->acl_count == 0;
         message.acl_empty = record->acl_count == 0;
         message.n_acl = record->acl_count;
-        pb_acl_put(&acls, record->acl, record->acl_count, &message.acl);
+        pb_acl_to_protobuf(&acls, record->acl, record->acl_count, &message.acl);
     }
     put_znode_key(list, record->path, 0);
     value_at = list->len;
@@ -119,7 +119,7 @@ void record_put_znode(struct buf *list, const struct znode_record *record)
 
 /* Completes the entry whose key is at the end of the list by appending the
  * message as its value. */
-static void put_message(struct buf *list, size_t key_len,
+static void finish_entry_with_message(struct buf *list, size_t key_len,
                         const ProtobufCMessage *message)
 {
     size_t value_at = list->len;
@@ -143,8 +143,8 @@ void record_put_session(struct buf *list, const struct session_record *record)
     message.password =
         pb_bytes_from_slice(slice_make(record->password, PASSWORD_SIZE));
     message.zxid = record->zxid;
-    put_session_key(put_header(list, SESSION_KEY_SIZE, 0), record->id);
-    put_message(list, SESSION_KEY_SIZE, &message.base);
+    put_session_key(put_entry_header(list, SESSION_KEY_SIZE, 0), record->id);
+    finish_entry_with_message(list, SESSION_KEY_SIZE, &message.base);
 }
 
 void record_put_marker(struct buf *list, const struct marker_record *record)
@@ -157,8 +157,8 @@ void record_put_marker(struct buf *list, const struct marker_record *record)
     message.session_digest = record->session_digest;
     message.znode_count = record->znode_count;
     message.session_count = record->session_count;
-    *put_header(list, 1, 0) = KEY_MARKER;
-    put_message(list, 1, &message.base);
+    *put_entry_header(list, 1, 0) = KEY_MARKER;
+    finish_entry_with_message(list, 1, &message.base);
 }
 
 void record_put_members(struct buf *list, const struct kept_members *record)
@@ -168,8 +168,8 @@ void record_put_members(struct buf *list, const struct kept_members *record)
     disk__kept_members__init(&message);
     message.zxid = record->zxid;
     message.payload = pb_bytes_from_slice(record->payload);
-    *put_header(list, 1, 0) = KEY_MEMBERS;
-    put_message(list, 1, &message.base);
+    *put_entry_header(list, 1, 0) = KEY_MEMBERS;
+    finish_entry_with_message(list, 1, &message.base);
 }
 
 void record_delete_znode(struct buf *list, struct slice path)
@@ -179,7 +179,7 @@ void record_delete_znode(struct buf *list, struct slice path)
 
 void record_delete_session(struct buf *list, uint64_t id)
 {
-    put_session_key(put_header(list, SESSION_KEY_SIZE, DELETED), id);
+    put_session_key(put_entry_header(list, SESSION_KEY_SIZE, DELETED), id);
 }
 
 int record_next(struct slice *list, struct record_entry *entry)
@@ -217,7 +217,7 @@ void record_put_raw(struct buf *list, struct slice key, struct slice sealed)
     uint8_t *to;
 
     CHECK(sealed.len < DELETED);
-    to = put_header(list, key.len, (uint32_t)sealed.len);
+    to = put_entry_header(list, key.len, (uint32_t)sealed.len);
     memcpy(to, key.ptr, key.len);
     buf_append(list, sealed);
 }
@@ -269,7 +269,7 @@ int record_get_znode(const struct record_entry *entry, struct arena *arena,
     record->aversion = message->aversion;
     record->sequence = message->sequence;
     record->ephemeral_owner = message->ephemeral_owner;
-    pb_acl_get(message->acl, message->n_acl, message->acl_empty, arena,
+    pb_acl_from_protobuf(message->acl, message->n_acl, message->acl_empty, arena,
                &record->acl, &record->acl_count);
     return 0;
 }

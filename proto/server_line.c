@@ -139,7 +139,7 @@ const char *server_line_parse(struct slice text, struct server_line *line)
                         : parse_client_address(part, line);
 }
 
-void server_line_finish(struct server_line *line)
+void server_line_deinit(struct server_line *line)
 {
     mem_free(line->host);
     mem_free(line->client_host);
@@ -150,7 +150,7 @@ void server_line_finish(struct server_line *line)
 void server_lines_free(struct server_line *lines, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
-        server_line_finish(&lines[i]);
+        server_line_deinit(&lines[i]);
     }
     mem_free(lines);
 }

@@ -25,11 +25,11 @@ struct server_line {
 
 /* Parses the text after "server.N=" into line, leaving line->id unchanged.
  * Returns NULL on success, or a static error message. The caller must call
- * server_line_finish() in either case. */
+ * server_line_deinit() in either case. */
 const char *server_line_parse(struct slice text, struct server_line *line);
-void server_line_finish(struct server_line *line);
+void server_line_deinit(struct server_line *line);
 void server_lines_free(struct server_line *lines, size_t count);
-/* Returns a deep copy, which the caller must free with server_line_finish(). */
+/* Returns a deep copy, which the caller must free with server_line_deinit(). */
 struct server_line server_line_copy(const struct server_line *line);
 bool server_line_equal(const struct server_line *a,
                        const struct server_line *b);

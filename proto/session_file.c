@@ -12,7 +12,7 @@
 
 static const char first_line[] = "corral sessions 1";
 
-void session_file_finish(struct session_file *file)
+void session_file_deinit(struct session_file *file)
 {
     if (file->sessions != NULL) {
         explicit_bzero(file->sessions,

@@ -54,7 +54,7 @@ struct session_file {
     size_t bad_line;
 };
 
-void session_file_finish(struct session_file *file);
+void session_file_deinit(struct session_file *file);
 /* Parses text into file, which must be empty. Unknown lines are skipped.
  * Returns ERR_MALFORMED if the text is not a session file. */
 int session_file_parse(struct slice text, struct session_file *file);

@@ -116,7 +116,7 @@ struct store_result {
 };
 
 /* Releases the blobs that a result refers to. */
-static inline void store_result_finish(const struct store_result *result)
+static inline void store_result_release_blobs(const struct store_result *result)
 {
     blob_unref(result->payload);
     blob_unref(result->members.payload);

@@ -42,7 +42,7 @@ void text_append_quoted(struct buf *out, struct slice bytes)
     buf_append_text(out, shown < bytes.len ? "...\"" : "\"");
 }
 
-static void append_op(struct buf *out, enum zk_op op)
+static void append_op_name(struct buf *out, enum zk_op op)
 {
     const struct client_op *row = client_op_find((int32_t)op);
 
@@ -53,7 +53,7 @@ static void append_op(struct buf *out, enum zk_op op)
     }
 }
 
-static void append_size(struct buf *out, const char *key, struct slice bytes)
+static void append_size_field(struct buf *out, const char *key, struct slice bytes)
 {
     if (slice_is_absent(bytes)) {
         buf_printf(out, " %s=null", key);
@@ -87,12 +87,12 @@ static void append_txn_fields(const struct txn *txn, struct buf *out)
         text_append_quoted(out, txn_path(txn));
     }
     if (txn->op == ZK_OP_CREATE) {
-        append_size(out, "data", txn->create.data);
+        append_size_field(out, "data", txn->create.data);
         buf_printf(out, " acls=%zu owner=0x%" PRIx64 " sequence=%" PRIu64,
                    txn->create.acl_count, txn->create.ephemeral_owner,
                    txn->create.parent_sequence);
     } else if (txn->op == ZK_OP_SET_DATA) {
-        append_size(out, "data", txn->set_data.data);
+        append_size_field(out, "data", txn->set_data.data);
         buf_printf(out, " version=%" PRId32, txn->set_data.version);
     } else if (txn->op == ZK_OP_SET_ACL) {
         buf_printf(out, " acls=%zu version=%" PRId32, txn->set_acl.acl_count,
@@ -104,7 +104,7 @@ static void append_txn_fields(const struct txn *txn, struct buf *out)
         buf_append_text(out, " [");
         for (size_t i = 0; append_multi_separator(out, i, txn->multi.count);
              i++) {
-            append_op(out, txn->multi.ops[i].op);
+            append_op_name(out, txn->multi.ops[i].op);
             append_txn_fields(&txn->multi.ops[i], out);
         }
     }
@@ -112,7 +112,7 @@ static void append_txn_fields(const struct txn *txn, struct buf *out)
 
 void txn_format(const struct txn *txn, struct buf *out)
 {
-    append_op(out, txn->op);
+    append_op_name(out, txn->op);
     buf_printf(out, " session=0x%" PRIx64 " cxid=%" PRId32, txn->session_id,
                txn->cxid);
     append_txn_fields(txn, out);

@@ -28,7 +28,7 @@ static int decode_path(const Disk__Change *change, struct slice *path)
     return 0;
 }
 
-static bool owner_is_valid(uint64_t owner)
+static bool ephemeral_owner_is_valid(uint64_t owner)
 {
     /* A TTL owner consists of the byte 0xff, a 16-bit feature number and the
      * TTL. Only feature 0 is defined, and the TTL must not be 0. */
@@ -40,13 +40,13 @@ static bool owner_is_valid(uint64_t owner)
 static int decode_create(const Disk__Change *change, struct arena *arena,
                          struct txn *txn)
 {
-    if (!owner_is_valid(change->ephemeral_owner)) {
+    if (!ephemeral_owner_is_valid(change->ephemeral_owner)) {
         return ERR_MALFORMED;
     }
     txn->create.data = pb_get_optional_bytes(change->has_data, &change->data);
     txn->create.ephemeral_owner = change->ephemeral_owner;
     txn->create.parent_sequence = change->parent_sequence;
-    pb_acl_get(change->acl, change->n_acl, change->acl_empty, arena,
+    pb_acl_from_protobuf(change->acl, change->n_acl, change->acl_empty, arena,
                &txn->create.acl, &txn->create.acl_count);
     return decode_path(change, &txn->create.path);
 }
@@ -71,7 +71,7 @@ static int decode_session_change(const Disk__Change *change, struct txn *txn)
 
 /* Returns true if a request of type request_op can produce a transaction of
  * type op. nested is true within a multi. */
-static bool ops_are_valid(int32_t op, int32_t request_op, bool nested)
+static bool op_matches_request_op(int32_t op, int32_t request_op, bool nested)
 {
     switch (op) {
         case ZK_OP_CREATE:
@@ -116,7 +116,7 @@ static int decode_change(const Disk__Change *change, bool nested,
     int32_t request_op =
         change->has_request_op ? change->request_op : change->op;
 
-    if (!ops_are_valid(change->op, request_op, nested) ||
+    if (!op_matches_request_op(change->op, request_op, nested) ||
         change->op == ZK_OP_MULTI) {
         return ERR_MALFORMED;
     }
@@ -138,7 +138,7 @@ static int decode_change(const Disk__Change *change, bool nested,
         return decode_path(change, &txn->set_data.path);
     }
     if (txn->op == ZK_OP_SET_ACL && change->has_version) {
-        pb_acl_get(change->acl, change->n_acl, change->acl_empty, arena,
+        pb_acl_from_protobuf(change->acl, change->n_acl, change->acl_empty, arena,
                    &txn->set_acl.acl, &txn->set_acl.acl_count);
         txn->set_acl.version = change->version;
         return decode_path(change, &txn->set_acl.path);
@@ -233,10 +233,10 @@ static void fill_change_acl(Disk__Change *change, const struct zk_acl *acl,
     change->has_acl_empty = count == 0;
     change->acl_empty = count == 0;
     change->n_acl = count;
-    pb_acl_put(acls, acl, count, &change->acl);
+    pb_acl_to_protobuf(acls, acl, count, &change->acl);
 }
 
-static void fill_change(Disk__Change *change, const struct txn *txn,
+static void txn_to_protobuf_change(Disk__Change *change, const struct txn *txn,
                         struct pb_acls *acls)
 {
     disk__change__init(change);
@@ -247,7 +247,7 @@ static void fill_change(Disk__Change *change, const struct txn *txn,
         put_path(change, txn->create.path);
         pb_set_optional_bytes(&change->has_data, &change->data,
                               txn->create.data);
-        CHECK(owner_is_valid(txn->create.ephemeral_owner));
+        CHECK(ephemeral_owner_is_valid(txn->create.ephemeral_owner));
         change->has_ephemeral_owner = txn->create.ephemeral_owner != 0;
         change->ephemeral_owner = txn->create.ephemeral_owner;
         change->has_parent_sequence = txn->create.parent_sequence != 0;
@@ -290,10 +290,10 @@ static void wire_change_init(struct wire_change *wire, const struct txn *txn)
         wire->acls.pointers = MEM_ARRAY(Disk__Acl *, acls);
         wire->acls.capacity = acls;
     }
-    fill_change(&wire->change, txn, &wire->acls);
+    txn_to_protobuf_change(&wire->change, txn, &wire->acls);
 }
 
-static void wire_change_finish(struct wire_change *wire)
+static void wire_change_deinit(struct wire_change *wire)
 {
     if (wire->acls.items != wire->few_acls) {
         mem_free(wire->acls.items);
@@ -312,12 +312,12 @@ static size_t encode_multi_op(const struct txn *part, struct buf *out)
     Disk__Change *change = &wire.change;
     size_t size;
 
-    CHECK(ops_are_valid(part->op, part->request_op, true));
+    CHECK(op_matches_request_op(part->op, part->request_op, true));
     wire_change_init(&wire, part);
     message.n_parts = 1;
     message.parts = &change;
     size = pack_or_measure(&message.base, out);
-    wire_change_finish(&wire);
+    wire_change_deinit(&wire);
     return size;
 }
 
@@ -333,7 +333,7 @@ static size_t encode_or_measure(const struct txn *txn, struct buf *out)
     if (size != 0) {
         return size;
     }
-    CHECK(ops_are_valid(txn->op, txn->request_op, false));
+    CHECK(op_matches_request_op(txn->op, txn->request_op, false));
     message.session_id = txn->session_id;
     message.time_ms = (uint64_t)txn->time_ms;
     message.has_origin_id = txn->origin_id != 0;
@@ -347,7 +347,7 @@ static size_t encode_or_measure(const struct txn *txn, struct buf *out)
         wire_change_init(&wire, txn);
         message.change = &wire.change;
         size = pack_or_measure(&message.base, out);
-        wire_change_finish(&wire);
+        wire_change_deinit(&wire);
         return size;
     }
     size = pack_or_measure(&message.base, out);

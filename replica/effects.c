@@ -37,7 +37,7 @@ void replica_effects_clear(struct replica_effects *effects)
     arena_reset(effects->bytes);
 }
 
-void replica_effects_finish(struct replica_effects *effects)
+void replica_effects_deinit(struct replica_effects *effects)
 {
     if (effects->bytes != NULL) {
         replica_effects_clear(effects);

@@ -99,9 +99,9 @@ void inspect_server(const struct replica *replica,
         .sessions = session_count(replica->sessions),
         .local_sessions = session_count(replica->locals),
         .watches = watch_count(replica->watches),
-        .watches_data = watch_count_data(replica->watches),
-        .watch_paths = watch_count_paths_data(replica->watches),
-        .watch_conns = watch_count_conns_data(replica->watches),
+        .watches_data = watch_count_data_watches(replica->watches),
+        .watch_paths = watch_count_data_watch_paths(replica->watches),
+        .watch_conns = watch_count_data_watch_conns(replica->watches),
         .tree_digest = tree_digest(replica->tree),
         .session_digest = session_digest(replica->sessions),
         .auth_failed = replica->counts.auth_failed,
@@ -156,7 +156,7 @@ void inspect_not_serving_reason(const struct replica *replica, char *text,
     }
 }
 
-bool inspect_misses_voters(const struct replica *replica)
+bool inspect_voters_are_missing(const struct replica *replica)
 {
     return zab_may_be_missing_voters(replica->zab);
 }
@@ -198,7 +198,7 @@ size_t inspect_members(const struct replica *replica, struct arena *arena,
     return count;
 }
 
-bool inspect_members_changed(const struct replica *replica, zxid_t *zxid,
+bool inspect_last_members_change(const struct replica *replica, zxid_t *zxid,
                              struct slice *text)
 {
     const struct znode *node =
@@ -290,7 +290,7 @@ static bool next_session(const struct session_table *table, uint64_t *cursor,
         at = session_find(table, *cursor);
         if (at == NULL) {
             /* The session has ended, which cannot happen during
-             * inspect_hold(). */
+             * inspect_freeze_state(). */
             return false;
         }
     }
@@ -390,12 +390,12 @@ size_t inspect_digests(const struct replica *replica,
     return replica->digests.count;
 }
 
-void inspect_hold(struct replica *replica)
+void inspect_freeze_state(struct replica *replica)
 {
     replica->server.inspections++;
 }
 
-void inspect_release(struct replica *replica)
+void inspect_unfreeze_state(struct replica *replica)
 {
     CHECK(replica->server.inspections > 0);
     replica->server.inspections--;
@@ -437,7 +437,7 @@ bool inspect_session_owner(const struct replica *replica, uint64_t id,
         return false;
     }
     *server_id = session_owner(session);
-    *attachment = session_attachment(session);
+    *attachment = session_owner_conn_token(session);
     return true;
 }
 
@@ -450,7 +450,7 @@ bool inspect_record_next(const struct replica *replica, const void **cursor,
 
     *cursor = node;
     if (node != NULL) {
-        tree_record(replica->tree, node, path, record);
+        tree_fill_znode_record(replica->tree, node, path, record);
     }
     return node != NULL;
 }

@@ -1,10 +1,10 @@
 /* Provides read-only views of a replica for four-letter commands, metrics and
  * test checkers. Returned pointers and slices are valid until the next step.
  *
- * For a long iteration, call inspect_hold(). It defers client frames and
+ * For a long iteration, call inspect_freeze_state(). It defers client frames and
  * committed transactions, while sockets, ticks and the disk keep running, so
  * the iteration sees one consistent state across many wake-ups of the event
- * loop. Holds are counted, and inspect_release() releases one. */
+ * loop. Holds are counted, and inspect_unfreeze_state() releases one. */
 #ifndef CORRAL_REPLICA_INSPECT_H
 #define CORRAL_REPLICA_INSPECT_H
 
@@ -133,7 +133,7 @@ void inspect_not_serving_reason(const struct replica *replica, char *text,
                                 size_t size);
 /* Returns true if no leader is known and some voter is not connected to this
  * server. */
-bool inspect_misses_voters(const struct replica *replica);
+bool inspect_voters_are_missing(const struct replica *replica);
 /* Returns the number of times that this server has started looking for a
  * leader. */
 uint64_t inspect_election_count(const struct replica *replica);
@@ -176,7 +176,7 @@ size_t inspect_members(const struct replica *replica, struct arena *arena,
 /* Gets the zxid of the last completed membership change and the current
  * contents of /zookeeper/config. Returns false if there has been no change or
  * one is in progress. *text is valid until the next step. */
-bool inspect_members_changed(const struct replica *replica, zxid_t *zxid,
+bool inspect_last_members_change(const struct replica *replica, zxid_t *zxid,
                              struct slice *text);
 
 /* Gets the cluster ID. Returns false if this server has no data and therefore
@@ -185,7 +185,7 @@ bool inspect_cluster_id(const struct replica *replica,
                         uint8_t id[PEER_CLUSTER_ID_SIZE]);
 
 /* Returns the digest ID of this machine's operator, or an absent slice. */
-struct slice inspect_operator(const struct replica *replica);
+struct slice inspect_operator_digest_id(const struct replica *replica);
 
 struct inspect_conn {
     uint64_t conn_id;
@@ -246,7 +246,7 @@ bool inspect_watch_next(const struct replica *replica, bool by_path,
 
 /* Returns false if a subtree ACL prevents some clients from reading the path.
  * Dumps omit such paths. */
-bool inspect_is_public(const struct replica *replica, struct slice path);
+bool inspect_path_is_public(const struct replica *replica, struct slice path);
 
 /* A quota and its usage. inspect_quota_next() returns quotas in no particular
  * order. Set *cursor to NULL before the first call. */
@@ -270,12 +270,12 @@ struct inspect_digest {
 size_t inspect_digests(const struct replica *replica,
                        const struct inspect_digest **digests);
 
-void inspect_hold(struct replica *replica);
-void inspect_release(struct replica *replica);
+void inspect_freeze_state(struct replica *replica);
+void inspect_unfreeze_state(struct replica *replica);
 
 /* inspect_record_next() iterates over all znodes in their on-disk format,
  * parents first. Set the cursor to NULL before the first call. The caller must
- * have called inspect_hold(). The record's path is stored in the path
+ * have called inspect_freeze_state(). The record's path is stored in the path
  * buffer. */
 struct znode_record;
 bool inspect_record_next(const struct replica *replica, const void **cursor,
@@ -305,7 +305,7 @@ bool inspect_session_owner(const struct replica *replica, uint64_t id,
 
 /* inspect_redactions_version() returns a value that changes whenever the
  * redactions in the tree change. inspect_redactions() copies the redactions
- * into the arena. Both functions require replica_applied() to be nonzero. */
+ * into the arena. Both functions require replica_applied_zxid() to be nonzero. */
 zxid_t inspect_redactions_version(const struct replica *replica);
 struct redaction_list inspect_redactions(const struct replica *replica,
                                          struct arena *arena);

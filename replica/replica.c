@@ -114,7 +114,7 @@ struct replica *replica_create(const struct replica_config *config,
     return r;
 }
 
-bool replica_is_complete(const struct replica *r)
+bool replica_is_ready_to_migrate(const struct replica *r)
 {
     return !r->server.fatal && !r->load.active && !r->load.tree_outdated &&
            !r->server.work_left && r->job.type == JOB_NONE &&
@@ -132,7 +132,7 @@ replica_create_migrated(const struct replica_config *config,
         config, zab_create_migrated(&config->zab, before->zab, cluster_id),
         before->tree, before->sessions);
 
-    CHECK(replica_is_complete(before));
+    CHECK(replica_is_ready_to_migrate(before));
     r->zxid_delivered = before->zxid_delivered;
     r->zxid_permissions = before->zxid_delivered;
     r->checkpoint = before->checkpoint;
@@ -152,34 +152,34 @@ void replica_destroy(struct replica *r)
     if (r == NULL) {
         return;
     }
-    job_finish(r);
-    multi_finish(r);
-    deliver_finish(r);
-    backup_finish(r);
-    find_finish(r);
-    missed_events_finish(r);
-    fence_stats_finish(r);
-    restore_finish(r);
-    containers_finish(r);
-    learner_queue_finish(r);
-    conns_finish(r);
-    forwarded_finish(r);
-    identities_finish(r);
-    route_finish(r);
-    observer_master_finish(r);
-    write_timing_finish(r);
-    activity_finish(r);
-    ring_finish(&r->proposals.barriers);
-    ring_finish(&r->ordered_replies);
+    job_deinit(r);
+    multi_deinit(r);
+    deliver_deinit(r);
+    backup_deinit(r);
+    find_deinit(r);
+    missed_events_deinit(r);
+    fence_stats_deinit(r);
+    restore_deinit(r);
+    containers_deinit(r);
+    learner_queue_deinit(r);
+    conns_deinit(r);
+    forwarded_deinit(r);
+    identities_deinit(r);
+    route_deinit(r);
+    observer_master_deinit(r);
+    write_timing_deinit(r);
+    activity_deinit(r);
+    ring_deinit(&r->proposals.barriers);
+    ring_deinit(&r->ordered_replies);
     watch_table_destroy(r->watches);
     session_table_destroy(r->sessions);
     session_table_destroy(r->locals);
     prep_destroy(r->prep);
     tree_destroy(r->tree);
     zab_destroy(r->zab);
-    buf_finish(&r->proposals.txn_bytes);
-    buf_finish(&r->scratch);
-    buf_finish(&r->status.touched);
+    buf_deinit(&r->proposals.txn_bytes);
+    buf_deinit(&r->scratch);
+    buf_deinit(&r->status.touched);
     arena_destroy(r->arena);
     arena_destroy(r->texts);
     blob_unref(r->members.record.payload);
@@ -195,7 +195,7 @@ static void handle_conn_input(struct replica *r,
         return;
     }
     if (input->type == REPLICA_CLIENT_CLOSED) {
-        admit_last_frames(r, conn);
+        admit_frames_after_disconnect(r, conn);
         if (conn->state != CONN_DISCONNECTED) {
             r->counts.traffic.connections_dropped++;
             conn_close(r, conn, NULL);
@@ -404,7 +404,7 @@ static void dispatch_input(struct replica *r, const struct replica_input *input)
             admit_queued_reads(r);
             break;
         case REPLICA_CLIENT_OPENED:
-            conn_opened(r, input);
+            conn_handle_opened(r, input);
             break;
         case REPLICA_CLIENT_CLOSED:
         case REPLICA_CLIENT_DRAINED:
@@ -505,7 +505,7 @@ void replica_step(struct replica *r, const struct replica_input *input,
     } else if (!r->server.work_left && scheduler_has_work(r)) {
         scheduler_run(r);
     }
-    if (status_outdated(r)) {
+    if (status_must_be_resent(r)) {
         status_send_now(r);
     }
     flush_delayed_commits(r);
@@ -514,17 +514,17 @@ void replica_step(struct replica *r, const struct replica_input *input,
     r->out = NULL;
 }
 
-bool replica_appends_may_wait(const struct replica *r)
+bool replica_can_defer_append_results(const struct replica *r)
 {
     return zab_can_defer_append_results(r->zab);
 }
 
-bool replica_only_acks_appends(const struct replica *r, struct peer_msg *ack)
+bool replica_append_needs_only_ack(const struct replica *r, struct peer_msg *ack)
 {
     return zab_append_needs_only_ack(r->zab, ack);
 }
 
-zxid_t replica_applied(const struct replica *r)
+zxid_t replica_applied_zxid(const struct replica *r)
 {
     return r->load.active || r->load.tree_outdated ? 0 : r->zxid_delivered;
 }
@@ -540,7 +540,7 @@ bool replica_is_backlogged(const struct replica *r)
     return r->route.queued_bytes > r->config.backlog_max;
 }
 
-int64_t replica_due_ms(const struct replica *r)
+int64_t replica_next_deadline_ms(const struct replica *r)
 {
     return r->server.fatal ? 0 : r->server.commits_due_ms;
 }

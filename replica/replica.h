@@ -331,7 +331,7 @@ void replica_effects_init(struct replica_effects *effects);
 /* Empties the list, and releases the references that the caller has not taken
  * over. */
 void replica_effects_clear(struct replica_effects *effects);
-void replica_effects_finish(struct replica_effects *effects);
+void replica_effects_deinit(struct replica_effects *effects);
 
 /* Creates a replica, copying the data that config and durable point to. The
  * caller must free it with replica_destroy(). */
@@ -347,7 +347,7 @@ replica_create_migrated(const struct replica_config *config,
                         const uint8_t cluster_id[PEER_CLUSTER_ID_SIZE]);
 /* Returns true if the replica can be passed to replica_create_migrated():
  * everything in its log has been applied, and no work is pending. */
-bool replica_is_complete(const struct replica *replica);
+bool replica_is_ready_to_migrate(const struct replica *replica);
 /* Frees the replica, which may be NULL. */
 void replica_destroy(struct replica *replica);
 /* Processes one input and appends the resulting effects to the list. */
@@ -356,7 +356,7 @@ void replica_step(struct replica *replica, const struct replica_input *input,
 /* Returns the last applied zxid. Returns 0 while the tree is being replaced,
  * from the step that requests the new tree from the store until it is
  * loaded. */
-zxid_t replica_applied(const struct replica *replica);
+zxid_t replica_applied_zxid(const struct replica *replica);
 /* Returns true if work is pending, in which case the caller should soon run a
  * REPLICA_CONTINUE step. */
 bool replica_has_work(const struct replica *replica);
@@ -365,14 +365,14 @@ bool replica_has_work(const struct replica *replica);
 bool replica_is_backlogged(const struct replica *replica);
 /* Returns true if the caller may postpone the REPLICA_STORE_RESULT inputs of
  * completed log appends until it has another input for the replica. */
-bool replica_appends_may_wait(const struct replica *replica);
+bool replica_can_defer_append_results(const struct replica *replica);
 /* Returns true if the only consequence of a completed append would be an ACK to
  * the leader with the append's zxid. In that case, fills in *ack. */
-bool replica_only_acks_appends(const struct replica *replica,
+bool replica_append_needs_only_ack(const struct replica *replica,
                                struct peer_msg *ack);
 /* Returns the monotonic time at which REPLICA_CONTINUE is due unless another
  * input arrives first, or 0 if there is no such deadline. */
-int64_t replica_due_ms(const struct replica *replica);
+int64_t replica_next_deadline_ms(const struct replica *replica);
 
 /* The maximum number of upcoming frames per call of replica_prefetch(). That
  * function loads the memory that the frames will use into the CPU cache, and

@@ -53,7 +53,7 @@
 /* State that lasts for the lifetime of the process (replica.c). */
 struct server_state {
     int64_t started_ms;
-    unsigned inspections; /* The number of unreleased inspect_hold() calls. */
+    unsigned inspections; /* The number of unreleased inspect_freeze_state() calls. */
     bool started;
     /* True once REPLICA_FATAL has been emitted. All later inputs are
      * ignored. */
@@ -264,7 +264,7 @@ static inline bool fence_authorize_read(struct replica *r, struct conn *conn,
                                         struct slice path)
 {
     return !fences_exist(r->fences.table) ||
-           fence_pass_covers(r->fences.table, conn->fence_pass, path) ||
+           fence_read_cache_covers(r->fences.table, conn->fence_pass, path) ||
            fence_check_read(r, conn, path);
 }
 
@@ -280,7 +280,7 @@ static inline struct conn *conn_find(const struct replica *r, uint64_t id)
 static inline void conn_touch(struct replica *r, struct conn *conn)
 {
     if (conn->touched_ms != r->now_ms || !r->role.leading) {
-        conn_touch_now(r, conn);
+        conn_extend_session(r, conn);
     }
 }
 

@@ -7,8 +7,8 @@ bool scheduler_has_work(const struct replica *r)
     return r->route.queue.count > 0 || r->delivery.active || r->multi.active ||
            r->job.type != JOB_NONE || r->conns.inboxes_wake ||
            (r->ordered_replies.count > 0 && from_leader_reply_due(r)) ||
-           (r->learners.requests.count > 0 && from_learners_due(r)) ||
-           role_due(r) || members_finalize_due(r) ||
+           (r->learners.requests.count > 0 && from_learners_queue_is_ready(r)) ||
+           role_can_begin(r) || members_change_needs_finalizing(r) ||
            r->conns.unwatched.count > 0 || !list_empty(&r->conns.job_waiters) ||
            linear_round_due(r) || admin_query_due(r) ||
            r->scheduler.cleanup_due ||
@@ -118,13 +118,13 @@ static bool task_is_ready(const struct replica *r, enum task task)
         case TASK_COMMITTED:
             return committed_work_is_ready(r);
         case TASK_ROLE:
-            return role_due(r) && is_caught_up(r);
+            return role_can_begin(r) && is_caught_up(r);
         case TASK_MEMBERS:
-            return members_finalize_due(r) && is_caught_up(r);
+            return members_change_needs_finalizing(r) && is_caught_up(r);
         case TASK_CLEANUP:
             return r->scheduler.cleanup_due;
         case TASK_LEARNERS:
-            return from_learners_due(r);
+            return from_learners_queue_is_ready(r);
         case TASK_READS:
             return !list_empty(&r->conns.job_waiters) && job_may_begin(r);
         case TASK_INBOXES:
@@ -166,7 +166,7 @@ static void run_task(struct replica *r, enum task task)
             replies_resume_next_conn(r);
             break;
         case TASK_INBOXES:
-            admit_inboxes(r);
+            admit_waiting_frames(r);
             break;
         case TASK_LINEAR:
             linear_begin_round(r);
@@ -217,8 +217,8 @@ void scheduler_run(struct replica *r)
         }
         if (r->delivery.active) {
             deliver_continue(r);
-        } else if (multi_due(r)) {
-            multi_continue(r);
+        } else if (large_multi_can_continue(r)) {
+            large_multi_continue(r);
         } else if (find_ready_task(r)) {
             run_task(r, r->scheduler.task);
         } else {

@@ -121,7 +121,7 @@ static struct member *make_members(const struct config *config, size_t *count)
         members[i] = list.items[i];
         members[i].address = (struct slice){NULL, 0};
     }
-    buf_finish(&text);
+    buf_deinit(&text);
     arena_destroy(arena);
     return members;
 }
@@ -257,7 +257,7 @@ static int open_store(const struct config *config, struct store **store)
     if (zookeeper_data_find(config->data_dir, config->log_dir,
                             &zookeeper_message)) {
         err = log_start_failure(buf_text(&zookeeper_message));
-        buf_finish(&zookeeper_message);
+        buf_deinit(&zookeeper_message);
         return err;
     }
     err = store_open(&options, store, error, sizeof(error));
@@ -300,7 +300,7 @@ int boot_open(struct config *config, struct restart_state *previous,
     }
     config->follows_sources =
         config->sources_count > 0 &&
-        (cluster_is_following(cluster_id) || cluster_is_none(cluster_id));
+        (cluster_is_following(cluster_id) || cluster_id_is_unset(cluster_id));
     if (config->sources_count > 0 && !config->follows_sources &&
         !cluster_has_joined(cluster_id)) {
         log_event(LOG_WARN, "migrate_not",
@@ -329,10 +329,10 @@ int boot_open(struct config *config, struct restart_state *previous,
                    : replica_create(&settings, store_durable_state(*store));
     replica_destroy(previous->replica);
     *previous = (struct restart_state){0};
-    buf_finish(&members_text);
-    buf_finish(&own_address);
+    buf_deinit(&members_text);
+    buf_deinit(&own_address);
     explicit_bzero(password.data, password.len);
-    buf_finish(&password);
+    buf_deinit(&password);
     mem_free(members);
     return 0;
 }

@@ -70,7 +70,7 @@ int certificates_finish_load(struct certificate_load *load,
         *accepts = load->accepts;
         *dials = load->dials;
     }
-    buf_finish(&load->why);
+    buf_deinit(&load->why);
     mem_free(load);
     return err;
 }

@@ -1,5 +1,5 @@
 /* Implements the timer that wakes the event loop at the time returned by
- * replica_due_ms(). */
+ * replica_next_deadline_ms(). */
 #include "server/deferred_timer.h"
 
 #include <event2/event.h>

@@ -616,7 +616,7 @@ static void free_completed_ops(struct completed_ops *completed)
 {
     for (size_t i = 0; i < completed->count; i++) {
         blob_unref(completed->items[i].payload);
-        store_result_finish(&completed->items[i].result);
+        store_result_release_blobs(&completed->items[i].result);
     }
     mem_free(completed->items);
 }
@@ -637,10 +637,10 @@ struct store *disk_stop_keep_store(struct disk *disk)
     }
     CHECK(disk->shared.submitted.count + disk->own.incoming.count == 0);
     CHECK(disk->own.log_queue.count + disk->own.background_queue.count == 0);
-    ring_finish(&disk->shared.submitted);
-    ring_finish(&disk->own.incoming);
-    ring_finish(&disk->own.log_queue);
-    ring_finish(&disk->own.background_queue);
+    ring_deinit(&disk->shared.submitted);
+    ring_deinit(&disk->own.incoming);
+    ring_deinit(&disk->own.log_queue);
+    ring_deinit(&disk->own.background_queue);
     free_completed_ops(&disk->shared.completed);
     free_completed_ops(&disk->loop.collected);
     mem_free(disk->loop.passed);

@@ -22,10 +22,10 @@ bool early_ack_prepare_sleep(struct disk *disk, const struct replica *replica,
 {
     struct peer_msg ack;
 
-    if (replica_appends_may_wait(replica)) {
+    if (replica_can_defer_append_results(replica)) {
         return disk_prepare_loop_sleep(disk, defer_append_result, NULL);
     }
-    if (disk_queued(disk) > 0 && replica_only_acks_appends(replica, &ack) &&
+    if (disk_queued(disk) > 0 && replica_append_needs_only_ack(replica, &ack) &&
         net_peer_lend_leader_link(peers, &ack)) {
         return disk_prepare_loop_sleep(disk, send_early_ack, peers);
     }

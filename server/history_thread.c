@@ -100,7 +100,7 @@ static struct history_message *message_pop(struct mailbox *box)
 static void message_destroy(struct history_message *message)
 {
     arena_destroy(message->arena);
-    buf_finish(&message->bytes);
+    buf_deinit(&message->bytes);
     mem_free(message);
 }
 
@@ -335,7 +335,7 @@ struct history_thread *history_thread_start(struct event_base *base,
     if (!thread_try_start(&thread->thread, history_thread_main, thread)) {
         history_close(thread->history);
         thread->history = NULL;
-        mailbox_finish(&thread->queries);
+        mailbox_deinit(&thread->queries);
         thread->status = (struct history_status){
             .state = HISTORY_PAUSED,
             .reason = "cannot start the history's thread; raise the task limit "
@@ -355,7 +355,7 @@ static void destroy_mailbox(struct mailbox *box)
     while ((message = message_pop(box)) != NULL) {
         message_destroy(message);
     }
-    mailbox_finish(box);
+    mailbox_deinit(box);
 }
 
 void history_thread_stop(struct history_thread *thread)
@@ -402,7 +402,7 @@ static void pass_redactions(struct history_thread *thread,
 void history_thread_advance(struct history_thread *thread,
                             const struct replica *replica)
 {
-    zxid_t zxid = replica_applied(replica);
+    zxid_t zxid = replica_applied_zxid(replica);
 
     if (zxid != 0 && thread->history != NULL &&
         zxid != atomic_load_explicit(&thread->zxid, memory_order_relaxed)) {

@@ -67,7 +67,7 @@ bool loop_should_restart(const struct loop *loop)
  * load the data tree again. Does nothing if the tree lags behind the log. */
 static void save_restart_state(struct loop *loop)
 {
-    if (loop_should_restart(loop) && replica_is_complete(loop->replica)) {
+    if (loop_should_restart(loop) && replica_is_ready_to_migrate(loop->replica)) {
         loop->restart_state->store = disk_stop_keep_store(loop->disk);
         loop->restart_state->replica = loop->replica;
         memcpy(loop->restart_state->cluster_id, loop->cluster_id,
@@ -90,7 +90,7 @@ void loop_destroy(struct loop *loop)
     save_restart_state(loop);
     disk_stop(loop->disk);
     members_file_close(loop->members_file);
-    replica_effects_finish(&loop->effects);
+    replica_effects_deinit(&loop->effects);
     replica_destroy(loop->replica);
     mem_free(loop->ops);
     event_base_free(loop->base);
@@ -241,7 +241,7 @@ static void on_disk_done(void *arg, struct store_result *results, size_t count)
                                       .result = &results[i]};
 
         loop_input(loop, &input);
-        store_result_finish(&results[i]);
+        store_result_release_blobs(&results[i]);
     }
 }
 
@@ -372,7 +372,7 @@ static void run_one_wakeup(struct loop *loop)
         end_timed_section(loop);
     }
     loop_run_effects(loop);
-    deferred_timer_set(&loop->deferred_timer, replica_due_ms(loop->replica),
+    deferred_timer_set(&loop->deferred_timer, replica_next_deadline_ms(loop->replica),
                        loop->now_ms);
     if (loop->shutdown.handing_over_since_ms != 0) {
         stop_if_handed_over(loop);
@@ -419,7 +419,7 @@ int loop_run(struct loop *loop, loop_ready_fn *ready, void *arg)
     net_peer_serve(loop->peers);
     /* Accept clients now, because forming a quorum may take a long time. */
     if (loop->peers != NULL) {
-        net_client_serve(loop->clients);
+        net_client_start_accepting(loop->clients);
     }
     loop_input(loop, &first); /* start without waiting for the first tick */
     loop_run_effects(loop);
@@ -534,7 +534,7 @@ static void set_serving(struct loop *loop, bool on)
         return; /* During a migration, ZooKeeper still serves the clients. */
     }
     if (on) {
-        net_client_serve(loop->clients);
+        net_client_start_accepting(loop->clients);
     }
     if (on && loop->ready != NULL) {
         portable_trim_heap(); /* release the memory used to load the tree */
@@ -561,7 +561,7 @@ static void run_link_effect(struct loop *loop, struct replica_effect *e)
             net_peer_connect(loop->peers, e->peers, e->why);
         }
     } else if (loop->migrate != NULL) {
-        migrate_drop(loop->migrate, e->link);
+        migrate_drop_link(loop->migrate, e->link);
     } else {
         net_peer_drop(loop->peers, e->link, e->peers, e->why);
     }
@@ -653,7 +653,7 @@ uint32_t loop_min_peer_version(const struct loop *loop)
 
 struct slice loop_operator_digest(const struct loop *loop)
 {
-    return inspect_operator(loop->replica);
+    return inspect_operator_digest_id(loop->replica);
 }
 
 void loop_stop_as_replaced(struct loop *loop)

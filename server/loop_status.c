@@ -37,7 +37,7 @@ void loop_view(struct loop *loop, struct loop_view *view)
         .certificate_days = days,
     };
     waiting_fill_view(&loop->waiting, loop->peers, loop->now_ms, view);
-    net_client_memory(loop->clients, &view->client_memory);
+    net_client_get_memory_usage(loop->clients, &view->client_memory);
     history_thread_status(loop->history, &view->history);
     store_stats(disk_store(loop->disk), &view->store);
 }
@@ -79,7 +79,7 @@ uint32_t loop_migration_attempt(const struct loop *loop)
 int loop_run_migrate_command(struct loop *loop, struct slice order,
                              char why[LOOP_WHY_SIZE])
 {
-    return migrate_order(loop, loop->migrate, order, why);
+    return migrate_run_command(loop, loop->migrate, order, why);
 }
 
 void loop_join_cluster(struct loop *loop, const uint8_t *id)

@@ -381,7 +381,7 @@ static bool check_hash_algorithms(void)
         (void)fprintf(stderr, "corrald: %.*s\n", (int)why.len,
                       (const char *)why.data);
     }
-    buf_finish(&why);
+    buf_deinit(&why);
     return err == 0;
 }
 
@@ -404,7 +404,7 @@ static void print_buffered_log(void *arg)
         lines = &marked;
     }
     (void)fwrite(lines->data, 1, lines->len, stderr);
-    buf_finish(&marked);
+    buf_deinit(&marked);
     buf_clear(held);
 }
 
@@ -514,8 +514,8 @@ static void announce_ready(void *arg, uint16_t port, const char *page)
         journal_append(buf_bytes(&text), &marked);
     }
     line = text_copy(buf_bytes(marked.len > 0 ? &marked : &text));
-    buf_finish(&marked);
-    buf_finish(&text);
+    buf_deinit(&marked);
+    buf_deinit(&text);
     if (poll(&out, 1, 0) == 1) {
         (void)write_ready_message(line);
     } else { /* nobody may be reading the pipe, and the loop must not block */
@@ -577,11 +577,11 @@ static void print_config_check(const struct config *config)
         log_single_field(LOG_WARN, "config", "text",
                          buf_text(&zookeeper_message));
     }
-    buf_finish(&zookeeper_message);
+    buf_deinit(&zookeeper_message);
     config_print(config, &text);
     (void)printf("# %s: ok\n%.*s", config->file, (int)text.len,
                  (const char *)text.data);
-    buf_finish(&text);
+    buf_deinit(&text);
 }
 
 /* Reads the configuration file and applies the command-line options. Returns -1
@@ -682,7 +682,7 @@ static bool import_before_first_start(const struct options *options,
     if (zookeeper_data_is_newer(config->data_dir, config->log_dir, &newer)) {
         log_flush();
         (void)fprintf(stderr, "corrald: %s\n", buf_text(&newer));
-        buf_finish(&newer);
+        buf_deinit(&newer);
         return false;
     }
     if (!zookeeper_data_needs_import(config->data_dir, config->log_dir)) {
@@ -747,7 +747,7 @@ int main(int argc, char **argv)
         log_flush();
     }
     ephemeral_remove_dir(&service.ephemeral);
-    config_finish(&service.config);
-    buf_finish(&held);
+    config_deinit(&service.config);
+    buf_deinit(&held);
     return status;
 }

@@ -35,7 +35,7 @@ static void resolve_server_lines(struct member_addresses *table,
             server_line_parse(member->address, &table->lines[i]) == NULL) {
             table->changed = true;
         } else {
-            server_line_finish(&table->lines[i]);
+            server_line_deinit(&table->lines[i]);
             if (known != NULL) {
                 table->lines[i] = server_line_copy(known);
             }
@@ -58,8 +58,8 @@ static bool matches_current_member(const struct member_addresses *table,
             same = slice_equal(buf_bytes(&ours), buf_bytes(&theirs));
         }
     }
-    buf_finish(&ours);
-    buf_finish(&theirs);
+    buf_deinit(&ours);
+    buf_deinit(&theirs);
     return same;
 }
 
@@ -90,7 +90,7 @@ static void warn_about_ignored_edits(const struct member_addresses *table,
                  "corral member");
         log_end(&line);
     }
-    buf_finish(&names);
+    buf_deinit(&names);
 }
 
 /* Replaces the server lines in config with the current members, sorted by id
@@ -118,7 +118,7 @@ static void update_config_members(const struct member_addresses *table,
         lines[at] = server_line_copy(&table->lines[i]);
         count++;
     }
-    (void)inspect_members_changed(replica, &zxid, &text);
+    (void)inspect_last_members_change(replica, &zxid, &text);
     config_members_set(config, lines, count, zxid);
 }
 
@@ -159,7 +159,7 @@ static void apply_membership(const struct replica *replica,
         update_config_members(table, replica, config);
     }
     for (size_t i = 0; i < table->count; i++) {
-        server_line_finish(&table->lines[i]);
+        server_line_deinit(&table->lines[i]);
     }
     mem_free(table);
     arena_destroy(arena);

@@ -50,8 +50,8 @@ static void job_free(struct members_write_job *job)
         mem_free(job->config_file);
         mem_free(job->my_id_file);
         mem_free(job->kept_file);
-        server_line_finish(&job->own);
-        buf_finish(&job->members);
+        server_line_deinit(&job->own);
+        buf_deinit(&job->members);
         mem_free(job);
     }
 }
@@ -150,7 +150,7 @@ static int write_config_files(const struct members_write_job *job,
     buf_wipe(&text);
     buf_wipe(&after);
     mem_free(backup);
-    buf_finish(&my_id);
+    buf_deinit(&my_id);
     return err;
 }
 
@@ -164,7 +164,7 @@ static bool is_foreign_file(const char *kept_file)
         bytes.len > 0 &&
         !slice_starts_with(buf_bytes(&bytes), SLICE_LITERAL("version="));
 
-    buf_finish(&bytes);
+    buf_deinit(&bytes);
     return foreign;
 }
 
@@ -189,8 +189,8 @@ static int write_members_to_data_dir(const struct members_write_job *job)
     if (err == 0) {
         owner_inherit_from_parent(job->kept_file);
     }
-    buf_finish(&text);
-    buf_finish(&my_id);
+    buf_deinit(&text);
+    buf_deinit(&my_id);
     return err;
 }
 
@@ -293,7 +293,7 @@ static void format_dynamic_config(struct slice text,
             buf_printf(out, "weight.%" PRIu64 "=0\n", server_number(self->id));
         }
     }
-    buf_finish(&key);
+    buf_deinit(&key);
 }
 
 struct members_file *members_file_open(const struct config *config)
@@ -315,7 +315,7 @@ void members_file_write(struct members_file *file,
     zxid_t zxid;
 
     if (file == NULL || config->file == NULL || self == NULL ||
-        !inspect_members_changed(replica, &zxid, &text)) {
+        !inspect_last_members_change(replica, &zxid, &text)) {
         return;
     }
     if (zxid <= file->zxid) {

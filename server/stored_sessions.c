@@ -23,7 +23,7 @@ static void set_session_open(struct map *sessions, uint64_t id, bool open)
     }
 }
 
-static int scan_records(struct slice list, struct map *sessions)
+static int scan_checkpoint_records(struct slice list, struct map *sessions)
 {
     struct session_record session;
     struct record_entry entry;
@@ -78,11 +78,11 @@ static int scan_for_sessions(struct store *store, struct store_op op,
         err = result.err;
         if (err == 0 && result.payload != NULL) {
             err = op.type == STORE_READ_SNAP
-                      ? scan_records(blob_bytes(result.payload), sessions)
+                      ? scan_checkpoint_records(blob_bytes(result.payload), sessions)
                       : scan_transactions(blob_bytes(result.payload), sessions);
         }
         op.zxid = result.zxid;
-        store_result_finish(&result);
+        store_result_release_blobs(&result);
     }
     return err;
 }
@@ -118,7 +118,7 @@ static int append_close_session_txns(struct store *store,
         err = err != 0 ? err : results[i].err;
         blob_unref(ops[i].payload);
     }
-    buf_finish(&bytes);
+    buf_deinit(&bytes);
     mem_free(results);
     mem_free(ops);
     return err;
@@ -148,6 +148,6 @@ int stored_sessions_close(struct store *store, int64_t time_ms, zxid_t *last,
     while ((link = map_first(&sessions)) != NULL) {
         set_session_open(&sessions, link->key.number, false);
     }
-    map_finish(&sessions);
+    map_deinit(&sessions);
     return err;
 }

@@ -142,7 +142,7 @@ static void finish_certificate_load(struct web *web)
         tls_context_destroy(web->tls);
         web->tls = made;
     }
-    buf_finish(&why);
+    buf_deinit(&why);
     web->certificate_load = NULL;
 }
 
@@ -181,7 +181,7 @@ static void open_admin_listener(struct web *web)
                                "admin.serverPort", &why);
         }
     }
-    buf_finish(&why);
+    buf_deinit(&why);
 }
 
 static void open_metrics_listener(struct web *web)
@@ -198,7 +198,7 @@ static void open_metrics_listener(struct web *web)
     if (http_open(&settings, &web->metrics, &why) != 0) {
         log_listener_error(LOG_WARN, "metricsProvider.httpPort", &why);
     }
-    buf_finish(&why);
+    buf_deinit(&why);
 }
 
 static void log_listener_opened(const char *what, const char *address,

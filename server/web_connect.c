@@ -74,7 +74,7 @@ void web_connect_destroy(struct web_connect *connect)
         pending_client_free(client);
     }
     event_free(connect->wake);
-    mailbox_finish(&connect->waiting);
+    mailbox_deinit(&connect->waiting);
     mem_free(connect);
 }
 

@@ -20,7 +20,7 @@
 #define SHA1_SIZE 20
 #define SHA1_BASE64_SIZE 28
 
-void auth_list_finish(struct auth_list *list)
+void auth_list_deinit(struct auth_list *list)
 {
     for (size_t i = 0; i < list->count; i++) {
         /* The scheme and the ID share one allocation (see auth_list_add()). */
@@ -246,7 +246,7 @@ struct slice auth_digest_id(struct slice user_and_password, struct arena *arena)
     return slice_make(text, write_digest_id(user_and_password, text));
 }
 
-struct slice auth_user(const struct zk_auth *auth)
+struct slice auth_user_name(const struct zk_auth *auth)
 {
     return slice_equal_text(auth->scheme, "digest") ? parse_until(auth->id, ':')
                                                     : auth->id;
@@ -310,7 +310,7 @@ static void author_append_identity(struct author_text *author,
                                                : SLICE_LITERAL(","));
     author_append_escaped(author, id->scheme);
     author_append(author, SLICE_LITERAL(":"));
-    author_append_escaped(author, auth_user(id));
+    author_append_escaped(author, auth_user_name(id));
 }
 
 /* Formats the identities as the author of a transaction. Digest users are

@@ -14,7 +14,7 @@ struct auth_list {
     struct zk_auth *items;
     size_t count, capacity;
 };
-void auth_list_finish(struct auth_list *list);
+void auth_list_deinit(struct auth_list *list);
 /* Returns the amount of heap memory that the list uses. */
 size_t auth_list_bytes(const struct auth_list *list);
 /* Adds a copy of an identity, unless the list already contains it. */
@@ -68,7 +68,7 @@ bool auth_name_list_contains(struct slice names, struct slice name);
 
 /* Returns the user name of an identity for logging, which omits the hash of a
  * digest ID. The result points into *auth. */
-struct slice auth_user(const struct zk_auth *auth);
+struct slice auth_user_name(const struct zk_auth *auth);
 
 /* Returns the id that identifies a client: the first id whose scheme is not
  * "ip", or else the client's address. Returns NULL if count is 0. */

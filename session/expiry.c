@@ -16,10 +16,10 @@ void expiry_init(struct expiry *expiry, uint64_t hash_seed, int32_t bucket_ms)
     expiry->shift_ms = 0;
 }
 
-void expiry_finish(struct expiry *expiry)
+void expiry_deinit(struct expiry *expiry)
 {
     CHECK(map_count(&expiry->buckets) == 0);
-    map_finish(&expiry->buckets);
+    map_deinit(&expiry->buckets);
 }
 
 void expiry_remove_session(struct expiry *expiry, struct session *session)

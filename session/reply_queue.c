@@ -125,7 +125,7 @@ static void push_item(struct reply_queue *queue, struct reply_queue_item item)
     queue->end++;
 }
 
-void reply_queue_push_waiting(struct reply_queue *queue,
+void reply_queue_push_placeholder(struct reply_queue *queue,
                               uint64_t origin_request)
 {
     push_item(queue,

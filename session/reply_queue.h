@@ -38,7 +38,7 @@ size_t reply_queue_read_count(const struct reply_queue *queue);
 size_t reply_queue_bytes(const struct reply_queue *queue);
 
 /* Appends a placeholder for the reply to a write or sync. */
-void reply_queue_push_waiting(struct reply_queue *queue,
+void reply_queue_push_placeholder(struct reply_queue *queue,
                               uint64_t origin_request);
 /* Appends a read request and takes ownership of the frame reference. */
 void reply_queue_push_frame(struct reply_queue *queue, struct blob *frame);

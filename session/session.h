@@ -64,8 +64,8 @@ int32_t session_timeout_ms(const struct session *session);
  * ZooKeeper allows. The timeout applies from the next session_touch() until the
  * session is resumed again or the server restarts. The replicated timeout does
  * not change. */
-void session_renegotiate(struct session *session, int32_t timeout_ms);
-zxid_t session_zxid(const struct session *session);
+void session_set_negotiated_timeout(struct session *session, int32_t timeout_ms);
+zxid_t session_created_at_zxid(const struct session *session);
 /* Returns true if the password is correct. Compares in constant time. */
 bool session_password_equal(const struct session *session,
                             struct slice password);
@@ -88,7 +88,7 @@ void session_set_owner(struct session *session, uint64_t server_id,
 /* Returns the ID of the server that owns the session. */
 uint64_t session_owner(const struct session *session);
 /* Returns the value that identifies the owning connection on its server. */
-uint64_t session_attachment(const struct session *session);
+uint64_t session_owner_conn_token(const struct session *session);
 
 /* Returns true if the session's transaction at this zxid must include its
  * author (the `who` field in proto/txn.h), and records that it does. The author

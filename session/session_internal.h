@@ -71,7 +71,7 @@ struct session_table {
 
 void expiry_init(struct expiry *expiry, uint64_t hash_seed, int32_t bucket_ms);
 /* Frees the expiry state. No session may still have a deadline. */
-void expiry_finish(struct expiry *expiry);
+void expiry_deinit(struct expiry *expiry);
 /* Clears a session's deadline, and frees its bucket if that becomes empty. */
 void expiry_remove_session(struct expiry *expiry, struct session *session);
 

@@ -46,8 +46,8 @@ void session_table_destroy(struct session_table *table)
         return;
     }
     remove_all_sessions(table);
-    expiry_finish(&table->expiry);
-    map_finish(&table->sessions);
+    expiry_deinit(&table->expiry);
+    map_deinit(&table->sessions);
     mem_free(table->removed);
     mem_free(table);
 }
@@ -152,12 +152,12 @@ int32_t session_timeout_ms(const struct session *session)
     return session->lease_ms;
 }
 
-void session_renegotiate(struct session *session, int32_t timeout_ms)
+void session_set_negotiated_timeout(struct session *session, int32_t timeout_ms)
 {
     session->lease_ms = timeout_ms;
 }
 
-zxid_t session_zxid(const struct session *session)
+zxid_t session_created_at_zxid(const struct session *session)
 {
     return session->zxid;
 }
@@ -234,7 +234,7 @@ uint64_t session_owner(const struct session *session)
     return session->owner;
 }
 
-uint64_t session_attachment(const struct session *session)
+uint64_t session_owner_conn_token(const struct session *session)
 {
     return session->attachment;
 }

@@ -250,8 +250,8 @@ int archive_next_segment(struct archive *archive)
         (void)snprintf(archive->error, sizeof(archive->error), "%s",
                        job->fs.failure);
     }
-    buf_finish(&job->records);
-    buf_finish(&job->bytes);
+    buf_deinit(&job->records);
+    buf_deinit(&job->bytes);
     if (err != 0) {
         err = ERR_IO;
     } else {

@@ -77,7 +77,7 @@ size_t changes_bytes(const struct changes *changes)
 
 void changes_clear(struct changes *changes)
 {
-    buf_finish(&changes->list);
+    buf_deinit(&changes->list);
     mem_free(changes->entries);
     *changes = (struct changes){0};
 }

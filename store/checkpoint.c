@@ -150,7 +150,7 @@ static int reload_delta(struct checkpoint *checkpoint, struct run *delta)
     return err;
 }
 
-static int write_changes(struct checkpoint *checkpoint)
+static int write_changes_to_run(struct checkpoint *checkpoint)
 {
     struct checkpoint_files *live = &checkpoint->live;
     uint64_t last = live->count == 0 ? 0 : live->runs[live->count - 1]->number;
@@ -175,7 +175,7 @@ int checkpoint_flush(struct checkpoint *checkpoint)
     } else if (checkpoint->changes.list.len == 0) {
         return 0;
     } else {
-        err = write_changes(checkpoint);
+        err = write_changes_to_run(checkpoint);
     }
     if (err == 0) {
         live->marker = checkpoint->marker;

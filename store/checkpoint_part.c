@@ -57,7 +57,7 @@ int checkpoint_read_marker(struct checkpoint_files *part, struct store_fs *fs)
         err = store_fs_report_corruption(
             fs, part->dir, 0, "the checkpoint's marker does not parse");
     }
-    buf_finish(&raw);
+    buf_deinit(&raw);
     return err;
 }
 
@@ -200,7 +200,7 @@ int checkpoint_read_members(const struct checkpoint_files *part,
             members->payload = blob_copy(kept.payload);
         }
     }
-    buf_finish(&raw);
+    buf_deinit(&raw);
     arena_destroy(arena);
     return err;
 }

@@ -19,7 +19,7 @@ find_reader(struct checkpoint *checkpoint, enum store_owner owner, uint64_t id)
     return NULL;
 }
 
-static int skip_marker(struct checkpoint_reader *reader)
+static int skip_marker_record(struct checkpoint_reader *reader)
 {
     const struct run_entry *entry = run_merge_entry(&reader->merge);
 
@@ -46,7 +46,7 @@ static int open_reader(struct checkpoint *checkpoint, const struct store_op *op,
     *reader = made;
     record_put_marker(list, &live->marker);
     err = run_merge_open(&made->merge, checkpoint->fs, live->runs, live->count);
-    return err != 0 ? err : skip_marker(made);
+    return err != 0 ? err : skip_marker_record(made);
 }
 
 static void close_reader(struct checkpoint *checkpoint,
@@ -82,7 +82,7 @@ int checkpoint_read(struct checkpoint *checkpoint, const struct store_op *op,
            list->len < op->size_max) {
         buf_append(list, entry->raw);
         err = run_merge_next(&reader->merge);
-        err = err != 0 ? err : skip_marker(reader);
+        err = err != 0 ? err : skip_marker_record(reader);
     }
     *last = err != 0 || entry == NULL;
     if (*last) {

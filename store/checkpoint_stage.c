@@ -101,7 +101,7 @@ void checkpoint_stage_abort(struct checkpoint *checkpoint)
     struct checkpoint_stage *stage = &checkpoint->stage;
 
     run_write_discard(&stage->base);
-    buf_finish(&stage->last);
+    buf_deinit(&stage->last);
     changes_clear(&stage->changes);
     *stage = (struct checkpoint_stage){0};
     checkpoint_files_close(&checkpoint->next);
@@ -130,7 +130,7 @@ int checkpoint_stage_begin(struct checkpoint *checkpoint)
 /* Writes an entry to the base if its key is in order, and otherwise buffers it
  * for a delta. Deltas override the base, so after one key has arrived out of
  * order, all later entries must be buffered as well. */
-static int stage_entry(struct checkpoint *checkpoint,
+static int stage_snapshot_entry(struct checkpoint *checkpoint,
                        const struct record_entry *entry, struct slice raw)
 {
     struct checkpoint_stage *stage = &checkpoint->stage;
@@ -182,7 +182,7 @@ int checkpoint_stage_records(struct checkpoint *checkpoint,
             record_verify_value(entry.key, sealed, &value) != 0) {
             return ERR_CORRUPT;
         }
-        err = stage_entry(checkpoint, &entry,
+        err = stage_snapshot_entry(checkpoint, &entry,
                           slice_make(begin, (size_t)(records.ptr - begin)));
         begin = records.ptr;
     }

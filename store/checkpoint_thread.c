@@ -33,7 +33,7 @@ static int read_snapshot(struct store *store, const struct store_op *op,
     if (err == 0) {
         result->payload = blob_copy(buf_bytes(&list));
     }
-    buf_finish(&list);
+    buf_deinit(&list);
     return err;
 }
 

@@ -62,7 +62,7 @@ void log_close(struct log *log)
     log->segments = NULL;
     log->epoch_ends = NULL;
     log->members = NULL;
-    buf_finish(&log->staging);
+    buf_deinit(&log->staging);
 }
 
 /* Returns true if archiving is enabled and the last segment is at least ms
@@ -143,7 +143,7 @@ int log_commit(struct log *log)
     last->end += log->staging.len;
     log->last = log->staged;
     if (log->staging.capacity > STAGING_KEPT) {
-        buf_finish(&log->staging);
+        buf_deinit(&log->staging);
     }
     buf_clear(&log->staging);
     return 0;
@@ -194,7 +194,7 @@ static int preallocate_segment(struct log *log, uint64_t size)
 /* Starts a new segment of at least `size` bytes, named after the zxid of its
  * first record. A record that exceeds the normal segment size gets a
  * correspondingly larger segment. */
-static int switch_segment(struct log *log, zxid_t first, uint64_t size)
+static int start_new_segment(struct log *log, zxid_t first, uint64_t size)
 {
     char path[STORE_PATH_SIZE];
     struct segment *segment;
@@ -247,7 +247,7 @@ static int ensure_record_fits(struct log *log, zxid_t zxid, size_t size)
         return 0;
     }
     err = log_commit(log);
-    return err != 0 ? err : switch_segment(log, zxid, need);
+    return err != 0 ? err : start_new_segment(log, zxid, need);
 }
 
 static void begin_batch(struct log *log)

@@ -62,7 +62,7 @@ static int list_segments(struct log *log)
     return 0;
 }
 
-static void handle_batch_header(struct log *log, struct segment *segment,
+static void note_scanned_batch_header(struct log *log, struct segment *segment,
                                 const struct log_walk *walk)
 {
     const struct log_header *header = &walk->header;
@@ -82,7 +82,7 @@ static void handle_batch_header(struct log *log, struct segment *segment,
     }
 }
 
-static void handle_record(struct log *log, zxid_t zxid, struct slice payload)
+static void note_scanned_record(struct log *log, zxid_t zxid, struct slice payload)
 {
     size_t count = log->epoch_ends_count;
 
@@ -152,7 +152,7 @@ static int classify_segment_end(struct log *log, size_t index,
     return ERR_NOT_FOUND;
 }
 
-static int scan_items(struct log *log, size_t index, struct log_walk *walk)
+static int scan_segment_items(struct log *log, size_t index, struct log_walk *walk)
 {
     struct segment *segment = &log->segments[index];
     uint64_t end = 0; /* The offset after the last valid item. */
@@ -163,7 +163,7 @@ static int scan_items(struct log *log, size_t index, struct log_walk *walk)
 
         switch (item) {
             case LOG_BATCH:
-                handle_batch_header(log, segment, walk);
+                note_scanned_batch_header(log, segment, walk);
                 end = walk->offset;
                 break;
             case LOG_RECORD:
@@ -173,7 +173,7 @@ static int scan_items(struct log *log, size_t index, struct log_walk *walk)
                         log->fs, walk->path, walk->item,
                         "below the zxid in the file's name");
                 }
-                handle_record(log, walk->zxid, walk->payload);
+                note_scanned_record(log, walk->zxid, walk->payload);
                 end = walk->offset;
                 break;
             case LOG_END:
@@ -234,7 +234,7 @@ static int scan_segment(struct log *log, size_t index, struct log_walk *walk)
     walk->last = before.last;
     segment->before = log->last;
     segment->size = walk->end;
-    err = scan_items(log, index, walk);
+    err = scan_segment_items(log, index, walk);
     (void)close(walk->fd); /* Nothing was written, so ignore errors. */
     walk->fd = -1;
     return err;
@@ -258,7 +258,7 @@ int log_scan(struct log *log, struct store_fs *fs, const struct state *state)
     for (size_t i = 0; err == 0 && i < log->count; i++) {
         err = scan_segment(log, i, &walk);
     }
-    buf_finish(&walk.window);
+    buf_deinit(&walk.window);
     if (err == 0 && fs->err == ERR_CORRUPT) {
         err = ERR_CORRUPT;
     }

@@ -39,7 +39,7 @@ void log_walk_close(struct log_walk *walk)
         (void)close(walk->fd); /* Nothing was written, so ignore errors. */
     }
     walk->fd = -1;
-    buf_finish(&walk->window);
+    buf_deinit(&walk->window);
 }
 
 static enum log_item reject_item(struct log_walk *walk, const char *reason)
@@ -50,7 +50,7 @@ static enum log_item reject_item(struct log_walk *walk, const char *reason)
 
 /* Points *bytes at the file range [at, at + len), reading it into the buffer if
  * necessary. The range must not extend beyond walk->end. */
-static int load_window(struct log_walk *walk, uint64_t at, size_t len,
+static int buffer_file_range(struct log_walk *walk, uint64_t at, size_t len,
                        const uint8_t **bytes)
 {
     size_t want = max_size(len, WINDOW);
@@ -109,7 +109,7 @@ static enum log_item parse_batch_header(struct log_walk *walk)
     if (walk->end - walk->offset < LOG_HEADER_SIZE) {
         return reject_item(walk, "batch header cut short");
     }
-    if (load_window(walk, walk->offset, LOG_HEADER_SIZE, &bytes) != 0) {
+    if (buffer_file_range(walk, walk->offset, LOG_HEADER_SIZE, &bytes) != 0) {
         return LOG_FAILED;
     }
     if (!header_decode(bytes, walk->salt, &walk->header)) {
@@ -145,7 +145,7 @@ static enum log_item parse_record(struct log_walk *walk, uint32_t len)
     const uint8_t *bytes;
     uint32_t crc;
 
-    if (load_window(walk, walk->offset, size, &bytes) != 0) {
+    if (buffer_file_range(walk, walk->offset, size, &bytes) != 0) {
         return LOG_FAILED;
     }
     crc = log_record_crc(walk->chain, bytes, len);
@@ -179,7 +179,7 @@ enum log_item log_walk_next(struct log_walk *walk)
     if (walk->end - walk->offset < LOG_RECORD_HEADER_SIZE) {
         return LOG_END;
     }
-    if (load_window(walk, walk->offset, LOG_RECORD_HEADER_SIZE, &bytes) != 0) {
+    if (buffer_file_range(walk, walk->offset, LOG_RECORD_HEADER_SIZE, &bytes) != 0) {
         return LOG_FAILED;
     }
     len = bytes_load32(bytes + 4);
@@ -223,7 +223,7 @@ int log_walk_skip_to_next_batch(struct log_walk *walk, bool *dirty)
             return ERR_NOT_FOUND;
         }
         stop = walk->end - at < WINDOW ? walk->end : at + WINDOW;
-        if (load_window(walk, at, (size_t)(stop - at), &bytes) != 0) {
+        if (buffer_file_range(walk, at, (size_t)(stop - at), &bytes) != 0) {
             return ERR_IO;
         }
         for (; stop - at >= 8; at += 8, bytes += 8) {

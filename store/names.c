@@ -67,7 +67,7 @@ static bool is_lock_file(const char *path, const struct stat *status)
             valid &= strchr("0123456789\n", bytes.data[i]) != NULL;
         }
     }
-    buf_finish(&bytes);
+    buf_deinit(&bytes);
     return valid;
 }
 

@@ -191,7 +191,7 @@ static int prepare_for_writing(struct store *store)
     return err;
 }
 
-static int open_data(struct store *store)
+static int verify_and_open_data(struct store *store)
 {
     int err = store_verify_files(store);
 
@@ -266,7 +266,7 @@ int store_lock_dirs(struct store *store)
 
 /* Closes the log and the checkpoint so that the store can be opened again.
  * Keeps the locks and the contents of the state files. */
-static void close_data(struct store *store)
+static void close_log_and_checkpoint(struct store *store)
 {
     log_close(&store->log);
     checkpoint_close(&store->checkpoint);
@@ -284,13 +284,13 @@ static int open_or_quarantine(struct store *store)
     int err = store_lock_dirs(store);
 
     if (err == 0) {
-        err = open_data(store);
+        err = verify_and_open_data(store);
     }
     if (err == ERR_CORRUPT && store->options.quarantine &&
         !store->fs.read_only) {
-        close_data(store);
+        close_log_and_checkpoint(store);
         err = store_quarantine(store);
-        err = err != 0 ? err : open_data(store);
+        err = err != 0 ? err : verify_and_open_data(store);
     }
     return err;
 }
@@ -324,7 +324,7 @@ static void fill_durable_state(struct store *store)
            sizeof(store->durable.cluster_id));
 }
 
-void store_measure_disk_usage(struct store *store)
+void store_update_disk_usage(struct store *store)
 {
     uint64_t data = file_dir_bytes(store->checkpoint_dir, NULL) +
                     (uint64_t)STATE_SLOTS * STATE_SIZE;
@@ -364,7 +364,7 @@ int store_open(const struct store_options *options, struct store **store,
         store_begin_chapter_if_due(made);
     }
     fill_durable_state(made);
-    store_measure_disk_usage(made);
+    store_update_disk_usage(made);
     *store = made;
     return 0;
 }

@@ -189,7 +189,7 @@ int run_verify(struct store_fs *fs, const struct run *run)
             }
         }
     }
-    buf_finish(&block);
+    buf_deinit(&block);
     return first_err;
 }
 
@@ -234,7 +234,7 @@ int run_cursor_open(struct run_cursor *cursor, struct store_fs *fs,
 
 void run_cursor_close(struct run_cursor *cursor)
 {
-    buf_finish(&cursor->block);
+    buf_deinit(&cursor->block);
     run_unref(cursor->run);
     *cursor = (struct run_cursor){0};
 }

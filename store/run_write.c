@@ -127,7 +127,7 @@ int run_write_end(struct run_writer *writer, struct run **run)
     }
     (void)close(writer->fd); /* The file is synced, so ignore errors. */
     writer->fd = -1;
-    buf_finish(&writer->block);
+    buf_deinit(&writer->block);
     return run_open(fs, writer->dir, writer->kind, writer->number, run);
 }
 
@@ -161,6 +161,6 @@ void run_write_discard(struct run_writer *writer)
         /* If this fails, the next start deletes the file. */
         (void)unlink(writer->path);
     }
-    buf_finish(&writer->block);
+    buf_deinit(&writer->block);
     *writer = (struct run_writer){.fd = -1};
 }

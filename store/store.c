@@ -102,7 +102,7 @@ static int append_record(struct store *store, const struct store_op *op)
     return err;
 }
 
-static int commit_log(struct store *store)
+static int commit_log_batch(struct store *store)
 {
     int err = log_commit(&store->log);
 
@@ -125,7 +125,7 @@ static int record_log_not_empty(struct store *store)
 
 static int write_epochs(struct store *store, const struct store_op *op)
 {
-    int err = commit_log(store);
+    int err = commit_log_batch(store);
 
     if (err != 0) {
         return err;
@@ -155,7 +155,7 @@ static int write_epochs(struct store *store, const struct store_op *op)
 static int truncate_log(struct store *store, const struct store_op *op)
 {
     struct state next = store->state;
-    int err = commit_log(store);
+    int err = commit_log_batch(store);
 
     if (op->zxid >= store->log.last || op->zxid < store->log.floor) {
         return err != 0 ? err : log_truncate(&store->log, op->zxid);
@@ -250,7 +250,7 @@ static int read_log(struct store *store, const struct store_op *op,
     if (err == 0) {
         result->payload = blob_copy(buf_bytes(&list));
     }
-    buf_finish(&list);
+    buf_deinit(&list);
     return err;
 }
 
@@ -314,7 +314,7 @@ void store_run(struct store *store, const struct store_op *ops, size_t count,
             failed = results[i].err == ERR_NOT_FOUND ? 0 : results[i].err;
         }
     }
-    failed = failed != 0 ? failed : commit_log(store);
+    failed = failed != 0 ? failed : commit_log_batch(store);
     if (failed == 0 && appended) {
         failed = record_log_not_empty(store);
     }
@@ -397,7 +397,7 @@ int store_run_idle_tasks(struct store *store)
     }
     store->idle_rounds++;
     if (store->idle_rounds % MEASURE_EVERY == 1) {
-        store_measure_disk_usage(store);
+        store_update_disk_usage(store);
     }
     store->failed = err != 0;
     return err == 0 ? 0 : ERR_IO;

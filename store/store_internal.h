@@ -113,6 +113,6 @@ int store_lock_dirs(struct store *store);
 int store_abort_open(struct store *store, int err, char *error,
                      size_t error_size);
 /* Updates the disk usage that store_stats() reports. */
-void store_measure_disk_usage(struct store *store);
+void store_update_disk_usage(struct store *store);
 
 #endif

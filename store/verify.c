@@ -33,7 +33,7 @@ static int verify_record_counts(struct store *store)
             sessions += entry.key.ptr[0] == 's';
         }
     }
-    buf_finish(&list);
+    buf_deinit(&list);
     if (err == 0 && (znodes != checkpoint->marker.znode_count ||
                      sessions != checkpoint->marker.session_count)) {
         (void)snprintf(what, sizeof(what),

@@ -124,7 +124,7 @@ bool security_set_option(struct security_options *access,
     return true;
 }
 
-void security_options_finish(struct security_options *access)
+void security_options_deinit(struct security_options *access)
 {
     wipe_and_free(access->tls_password);
     wipe_and_free(access->sasl_password);

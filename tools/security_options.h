@@ -67,6 +67,6 @@ security_client_options(const struct security_options *access);
 /* Prompts for the SASL password if it is missing and standard input is a
  * terminal. */
 void security_prompt_for_password(struct security_options *access);
-void security_options_finish(struct security_options *access);
+void security_options_deinit(struct security_options *access);
 
 #endif

@@ -81,7 +81,7 @@ void leader_on_barrier(struct zab *zab, uint64_t number, size_t learner,
 
 /* Returns how a quorum has confirmed our leadership since the barrier was
  * requested, or PROOF_NONE if it has not. */
-static enum proof leadership_proof(const struct zab *zab,
+static enum proof find_leadership_proof(const struct zab *zab,
                                    const struct zab_barrier *barrier)
 {
     uint64_t acked = zab_bit(zab->self), answered = acked;
@@ -117,7 +117,7 @@ void leader_complete_barriers(struct zab *zab, zxid_t zxid,
 
     while ((first = ring_first(&zab->barriers)) != NULL &&
            first->zxid <= zxid) {
-        enum proof proof = leadership_proof(zab, first);
+        enum proof proof = find_leadership_proof(zab, first);
 
         if (proof == PROOF_NONE) {
             break;
@@ -215,7 +215,7 @@ void barrier_run_ping_rounds(struct zab *zab, struct zab_effects *effects)
     if (zab->rounds.done == zab->rounds.sent &&
         (recovering_learner_needs_ping(zab) ||
          (last != NULL && last->zxid == zab->logged &&
-          leadership_proof(zab, last) == PROOF_NONE))) {
+          find_leadership_proof(zab, last) == PROOF_NONE))) {
         zab->rounds.sent++;
     }
     if (zab->rounds.done == zab->rounds.sent) {

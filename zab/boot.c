@@ -57,7 +57,7 @@ static void mark_tree_loaded(struct zab *zab, struct zab_effects *effects)
 
 /* Delivers committed transactions and resumes whichever phase was waiting for a
  * read. */
-static void advance_phase(struct zab *zab, struct zab_effects *effects)
+static void deliver_and_resume_phase(struct zab *zab, struct zab_effects *effects)
 {
     zab_deliver_committed(zab, effects);
     if (zab->phase == ZAB_PHASE_REPLAY) {
@@ -70,7 +70,7 @@ static void advance_phase(struct zab *zab, struct zab_effects *effects)
         }
         leader_advance(zab, effects);
     } else if (zab_is_learner(zab)) {
-        learner_advance(zab, effects);
+        learner_ack_and_try_serving(zab, effects);
     }
 }
 
@@ -90,7 +90,7 @@ static void finish_loading_tree(struct zab *zab, struct zab_effects *effects)
     if (zab->phase == ZAB_PHASE_TREE) {
         zab_set_phase(zab, ZAB_PHASE_REPLAY);
     }
-    advance_phase(zab, effects);
+    deliver_and_resume_phase(zab, effects);
 }
 
 static void on_tree_chunk(struct zab *zab, const struct store_result *read,
@@ -205,7 +205,7 @@ static void on_log_chunk(struct zab *zab, const struct store_result *read,
         zab_fatal_corruption(zab, damage, effects);
         return;
     }
-    advance_phase(zab, effects);
+    deliver_and_resume_phase(zab, effects);
 }
 
 void boot_on_read(struct zab *zab, const struct store_result *read,

@@ -101,7 +101,7 @@ const char *leader_step_down_reason(struct zab *zab)
     }
     /* Step down, because a leader with a stuck disk would keep its followers
      * but never commit anything (ZOOKEEPER-2247). */
-    if (zab_disk_stuck(zab)) {
+    if (zab_disk_is_stuck(zab)) {
         return "our disk does not respond";
     }
     if (leads || waits_only_for_own_disk(zab)) {

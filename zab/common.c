@@ -169,7 +169,7 @@ void zab_truncate(struct zab *zab, zxid_t after, struct zab_effects *effects)
     size_t count = zab->log.epoch_ends_count;
 
     CHECK(after >= zab->committed);
-    CHECK(zab_history_has(zab, after));
+    CHECK(zab_history_contains(zab, after));
     op->zxid = after;
     /* Pending appends are truncated too, so their completion must not advance
      * `stored` beyond `after`. */

@@ -43,7 +43,7 @@ static void reset_learner_timeouts(struct zab *zab)
     }
 }
 
-static bool all_voters_sent_info(const struct zab *zab)
+static bool all_voters_sent_follower_info(const struct zab *zab)
 {
     for (size_t i = 0; i < zab->peers_count; i++) {
         if (zab->peers[i].voter && i != zab->self &&
@@ -96,7 +96,7 @@ bool discovery_must_exceed_promise(const struct zab *zab,
  * FOLLOWER_INFO, so that the epoch exceeds all of their promises. */
 static void choose_epoch(struct zab *zab, struct zab_effects *effects)
 {
-    bool all = all_voters_sent_info(zab);
+    bool all = all_voters_sent_follower_info(zab);
     bool fresh = all || zab->config.bootstrap;
     uint64_t asked = 0, voting = 0;
     uint32_t highest = zab->requested.accepted;
@@ -581,7 +581,7 @@ void replace_tree_on_installed(struct zab *zab, struct zab_effects *effects)
 /* Starts discovery once the learners have closed their links in response to
  * RESIGN, or after a timeout. The leader does not close the links first,
  * because a TCP reset could discard the RESIGN. */
-void replace_tree_advance(struct zab *zab, struct zab_effects *effects)
+void replace_tree_try_discovery(struct zab *zab, struct zab_effects *effects)
 {
     bool waited = zab->ticks - zab->leader.resigned_at >= RESIGN_TICKS;
 

@@ -262,7 +262,7 @@ static void update_vote(struct zab *zab)
             is_valid_candidate(zab, zab->election.vote.candidate)) {
             best = zab->election.vote;
         } else if (zab->peers[zab->self].electable && !zab->resigning &&
-                   !zab_disk_stuck(zab)) {
+                   !zab_disk_is_stuck(zab)) {
             best = (struct zab_vote){.candidate = zab->config.self_id,
                                      .epoch = zab->epochs.current,
                                      .zxid = members_effective_last_zxid(zab)};

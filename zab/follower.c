@@ -29,7 +29,7 @@ const char *follower_on_commit(struct zab *zab, zxid_t zxid,
     }
     /* A leader always sends a proposal before its COMMIT. A zxid that is not in
      * our history could never be delivered. */
-    if (zxid > zab->committed && !zab_history_has(zab, zxid)) {
+    if (zxid > zab->committed && !zab_history_contains(zab, zxid)) {
         return "COMMIT of records that it has not sent";
     }
     if (zxid > zab->stored) {
@@ -41,7 +41,7 @@ const char *follower_on_commit(struct zab *zab, zxid_t zxid,
         zab->committed = zxid;
     }
     zab_deliver_committed(zab, effects);
-    learner_advance(zab, effects);
+    learner_ack_and_try_serving(zab, effects);
     return NULL;
 }
 

@@ -24,7 +24,7 @@ static const unsigned allowed_roles[ZAB_PHASES_COUNT] = {
 };
 #undef ROLE
 
-static void check_history(const struct zab *zab)
+static void check_zxid_invariants(const struct zab *zab)
 {
     size_t ends = zab->log.epoch_ends_count;
 
@@ -44,7 +44,7 @@ static void check_history(const struct zab *zab)
     }
 }
 
-static void check_role(const struct zab *zab)
+static void check_role_invariants(const struct zab *zab)
 {
     bool voter = zab->peers[zab->self].voter;
 
@@ -69,7 +69,7 @@ static void check_role(const struct zab *zab)
     }
 }
 
-static void check_leader(const struct zab *zab)
+static void check_leader_invariants(const struct zab *zab)
 {
     bool leader = zab_is_leader(zab);
 
@@ -101,7 +101,7 @@ static void check_leader(const struct zab *zab)
     }
 }
 
-static void check_learner(const struct zab *zab)
+static void check_learner_invariants(const struct zab *zab)
 {
     bool learner = zab_is_learner(zab);
 
@@ -132,8 +132,8 @@ void zab_check_invariants(const struct zab *zab)
          * inconsistent. */
         return;
     }
-    check_history(zab);
-    check_role(zab);
-    check_leader(zab);
-    check_learner(zab);
+    check_zxid_invariants(zab);
+    check_role_invariants(zab);
+    check_leader_invariants(zab);
+    check_learner_invariants(zab);
 }

@@ -60,7 +60,7 @@ static bool must_transfer_leadership(const struct zab *zab)
 
 /* Stops accepting proposals. Once the outstanding ones are delivered,
  * leader_advance() changes the epoch in place or resigns. */
-static void start_draining(struct zab *zab)
+static void start_draining_proposals(struct zab *zab)
 {
     zab->leader.resigned_at = zab->ticks;
     zab_set_phase(zab, ZAB_PHASE_DRAINING);
@@ -153,11 +153,11 @@ void leader_advance(struct zab *zab, struct zab_effects *effects)
     zab_deliver_committed(zab, effects);
     leader_complete_barriers(zab, zab->delivered, effects);
     if (zab->phase == ZAB_PHASE_LEADING && must_transfer_leadership(zab)) {
-        start_draining(zab);
+        start_draining_proposals(zab);
     } else if (zab->phase == ZAB_PHASE_LEADING &&
                voter_needs_higher_epoch(zab)) {
         ZAB_MARK(zab, EPOCH_IN_PLACE_VOTER);
-        start_draining(zab);
+        start_draining_proposals(zab);
     }
     if (zab_is_established(zab)) {
         barrier_run_ping_rounds(zab, effects);
@@ -231,7 +231,7 @@ bool learner_counts_in_quorum(const struct zab_peer *learner)
 /* Proposes a membership record, which takes effect immediately. Learners that
  * become voters are sent PROPOSE from now on, and their earlier ACKs count.
  * Learners that become observers are sent INFORM. */
-static void propose_members(struct zab *zab, struct blob *proposal,
+static void propose_membership_record(struct zab *zab, struct blob *proposal,
                             struct zab_effects *effects)
 {
     CHECK(members_payload_is_valid(zab, proposal));
@@ -261,7 +261,7 @@ static void propose_members(struct zab *zab, struct blob *proposal,
     }
 }
 
-static void count_proposal(struct zab_counts *counts, size_t bytes)
+static void update_proposal_stats(struct zab_counts *counts, size_t bytes)
 {
     counts->proposals++;
     counts->proposal_size_last = bytes;
@@ -294,7 +294,7 @@ static void broadcast_proposal(struct zab *zab, zxid_t before,
             learner->sync.sent != before) {
             continue;
         }
-        if (sync_window_open(zab, i, bytes)) {
+        if (sync_send_window_has_space(zab, i, bytes)) {
             learner->sync.sent = zab->logged;
             peers |= zab_bit(i);
         } else {
@@ -322,9 +322,9 @@ void leader_on_propose(struct zab *zab, struct blob *proposal, size_t waits,
     zxid_t before = zab->logged;
 
     CHECK(proposal != NULL);
-    count_proposal(&zab->counts, blob_bytes(proposal).len);
+    update_proposal_stats(&zab->counts, blob_bytes(proposal).len);
     if (members_payload_has_record(blob_bytes(proposal))) {
-        propose_members(zab, proposal, effects);
+        propose_membership_record(zab, proposal, effects);
     } else {
         zab_append(zab, zab_next_zxid(zab), blob_ref(proposal), effects);
         proposal_cache_set_waiters(&zab->proposal_cache,
@@ -333,7 +333,7 @@ void leader_on_propose(struct zab *zab, struct blob *proposal, size_t waits,
     }
     if (zxid_counter(zab->logged) >= zab->config.counter_max) {
         ZAB_MARK(zab, EPOCH_IN_PLACE_COUNTER);
-        start_draining(zab);
+        start_draining_proposals(zab);
     }
 }
 
@@ -470,7 +470,7 @@ void leader_on_tick(struct zab *zab, struct zab_effects *effects)
     const char *why;
 
     if (zab->phase == ZAB_PHASE_REPLACING) {
-        replace_tree_advance(zab, effects);
+        replace_tree_try_discovery(zab, effects);
         return;
     }
     drop_timed_out_learners(zab, effects);
@@ -500,7 +500,7 @@ void leader_raise_epoch(struct zab *zab, uint32_t epoch,
 {
     if (zab->phase == ZAB_PHASE_LEADING && epoch >= zab->epoch) {
         zab->epoch_floor = epoch;
-        start_draining(zab);
+        start_draining_proposals(zab);
         leader_advance(zab, effects);
     }
 }
@@ -508,7 +508,7 @@ void leader_raise_epoch(struct zab *zab, uint32_t epoch,
 void leader_on_link_down(struct zab *zab, struct zab_effects *effects)
 {
     if (zab->phase == ZAB_PHASE_REPLACING) {
-        replace_tree_advance(zab, effects);
+        replace_tree_try_discovery(zab, effects);
     } else if (zab->leader.resigned_to != 0) {
         finish_resign(zab, effects);
     }

@@ -17,7 +17,7 @@ static void reset_leader_link(struct zab *zab, struct zab_effects *effects)
     sync_learner_abort_snapshot(zab, effects);
 }
 
-static uint64_t leader_bit(const struct zab *zab)
+static uint64_t leader_peer_mask(const struct zab *zab)
 {
     return zab_bit(zab_member_index(zab, zab->leader_id));
 }
@@ -40,7 +40,7 @@ void learner_begin(struct zab *zab, uint64_t leader_id,
         zab->config.ticks_leader_timeout + (uint32_t)prng_below(&zab->prng, 3);
     effect = zab_emit(effects, ZAB_CONNECT);
     effect->link = PEER_LINK_LEADER;
-    effect->peers = leader_bit(zab);
+    effect->peers = leader_peer_mask(zab);
     election_send_vote(zab, effects);
 }
 
@@ -60,7 +60,7 @@ static uint32_t current_epoch(const struct zab *zab)
 
 static void send_follower_info(struct zab *zab, struct zab_effects *effects)
 {
-    struct peer_msg *msg = zab_send(zab, PEER_LINK_LEADER, leader_bit(zab),
+    struct peer_msg *msg = zab_send(zab, PEER_LINK_LEADER, leader_peer_mask(zab),
                                     PEER_FOLLOWER_INFO, effects);
 
     /* Report the accepted epoch even if it is not durable yet, so that the
@@ -185,7 +185,7 @@ void learner_ack_epoch(struct zab *zab, struct zab_effects *effects)
     if (zab->log.epoch_ends_count > PEER_EPOCH_ENDS_MAX) {
         skip = zab->log.epoch_ends_count - PEER_EPOCH_ENDS_MAX;
     }
-    msg = zab_send(zab, PEER_LINK_LEADER, leader_bit(zab), PEER_ACK_EPOCH,
+    msg = zab_send(zab, PEER_LINK_LEADER, leader_peer_mask(zab), PEER_ACK_EPOCH,
                    effects);
     msg->epoch = zab->link.epoch;
     msg->zxid = zab->logged;
@@ -279,7 +279,7 @@ static void on_ping(struct zab *zab, const struct peer_msg *msg,
                     struct zab_effects *effects)
 {
     struct peer_msg *pong =
-        zab_send(zab, PEER_LINK_LEADER, leader_bit(zab), PEER_PONG, effects);
+        zab_send(zab, PEER_LINK_LEADER, leader_peer_mask(zab), PEER_PONG, effects);
 
     pong->epoch = msg->epoch;
     pong->ping.number = msg->ping.number;
@@ -370,7 +370,7 @@ void learner_on_message(struct zab *zab, size_t peer,
 static void send_ack_new_leader(struct zab *zab, zxid_t zxid,
                                 struct zab_effects *effects)
 {
-    struct peer_msg *msg = zab_send(zab, PEER_LINK_LEADER, leader_bit(zab),
+    struct peer_msg *msg = zab_send(zab, PEER_LINK_LEADER, leader_peer_mask(zab),
                                     PEER_ACK_NEW_LEADER, effects);
 
     msg->epoch = zab->link.epoch;
@@ -423,7 +423,7 @@ void learner_on_diverged(struct zab *zab, struct zab_effects *effects)
     zab_return_to_election(zab, "our tree differs from the leader's", effects);
 }
 
-void learner_advance(struct zab *zab, struct zab_effects *effects)
+void learner_ack_and_try_serving(struct zab *zab, struct zab_effects *effects)
 {
     follower_send_ack(zab, effects);
     if (zab->phase == ZAB_PHASE_FOLLOWING && zab->link.up_to_date &&

@@ -90,7 +90,7 @@ static bool data_id_matches(const struct member *member, uint64_t data)
 
 /* Returns a small number that identifies a member's group, namely the list
  * index of the group's first member. */
-static uint32_t group_number(const struct member_list *list, size_t index)
+static uint32_t member_group_number(const struct member_list *list, size_t index)
 {
     uint32_t first = 0;
 
@@ -153,7 +153,7 @@ static void add_list_to_summary(struct zab *zab, const struct member_list *list,
             summary->electable |= zab_bit(slot);
         }
         if (votes != NULL) {
-            quorum_add(votes, slot, member->weight, group_number(list, i));
+            quorum_add(votes, slot, member->weight, member_group_number(list, i));
             if (!data_id_matches(member, peer->data)) {
                 ZAB_MARK(zab, MEMBERS_STRANGER);
                 quorum_exclude_voter(votes, slot);
@@ -162,7 +162,7 @@ static void add_list_to_summary(struct zab *zab, const struct member_list *list,
     }
 }
 
-static void emit_members(uint64_t changed, struct zab_effects *effects)
+static void emit_member_table_changed(uint64_t changed, struct zab_effects *effects)
 {
     if (changed != 0 && effects != NULL) {
         zab_emit(effects, ZAB_MEMBERS)->peers = changed;
@@ -213,7 +213,7 @@ static void rebuild_member_table(struct zab *zab, struct zab_effects *effects)
             zab->non_members |= zab_bit(i);
         }
     }
-    emit_members(changed, effects);
+    emit_member_table_changed(changed, effects);
 }
 
 const char *members_init(struct zab *zab, const struct zab_config *config,
@@ -226,7 +226,7 @@ const char *members_init(struct zab *zab, const struct zab_config *config,
 
     members_encode(&founders, &bytes);
     zab->records.configured = blob_copy(buf_bytes(&bytes));
-    buf_finish(&bytes);
+    buf_deinit(&bytes);
     append_record(zab, 0, blob_ref(zab->records.configured));
     for (size_t i = 0; i < durable->members_count; i++) {
         const struct store_members *found = &durable->members[i];
@@ -254,7 +254,7 @@ const char *members_init(struct zab *zab, const struct zab_config *config,
     return refusal;
 }
 
-void members_finish(struct zab *zab)
+void members_deinit(struct zab *zab)
 {
     while (zab->records.count > 0) {
         remove_record(zab, zab->records.count - 1);
@@ -385,7 +385,7 @@ size_t members_assign_slot(struct zab *zab, uint64_t id,
         index = find_or_allocate_slot(zab, id, &changed);
         zab->non_members |= changed;
         ZAB_MARK(zab, MEMBERS_GUEST);
-        emit_members(changed, effects);
+        emit_member_table_changed(changed, effects);
     }
     return index;
 }
@@ -409,7 +409,7 @@ void members_free_unused_slots(struct zab *zab, struct zab_effects *effects)
     while (zab->peers[zab->peers_count - 1].id == 0) {
         zab->peers_count--;
     }
-    emit_members(changed, effects);
+    emit_member_table_changed(changed, effects);
 }
 
 enum zab_role members_role(const struct zab *zab)
@@ -552,7 +552,7 @@ bool zab_can_commit_with(const struct zab *zab, const struct member_list *list)
         size_t slot = zab_member_index(zab, list->items[i].id);
 
         quorum_add(&quorum.now, i, list->items[i].weight,
-                   group_number(list, i));
+                   member_group_number(list, i));
         if (slot != SIZE_MAX && (synced & zab_bit(slot)) != 0 &&
             data_id_matches(&list->items[i], zab->peers[slot].data)) {
             ready |= zab_bit(i);

@@ -36,7 +36,7 @@ void proposal_cache_reset(struct proposal_cache *cache, zxid_t last)
     cache->last = last;
 }
 
-void proposal_cache_finish(struct proposal_cache *cache)
+void proposal_cache_deinit(struct proposal_cache *cache)
 {
     proposal_cache_reset(cache, 0);
     mem_free(cache->items);

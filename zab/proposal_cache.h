@@ -31,7 +31,7 @@ struct proposal_cache {
 
 void proposal_cache_init(struct proposal_cache *cache, zxid_t last);
 /* Releases all cached payloads and frees the ring buffer. */
-void proposal_cache_finish(struct proposal_cache *cache);
+void proposal_cache_deinit(struct proposal_cache *cache);
 /* Empties the cache. The next proposal appended must directly follow `last`. */
 void proposal_cache_reset(struct proposal_cache *cache, zxid_t last);
 

@@ -231,7 +231,7 @@ void zab_set_phase(struct zab *zab, enum zab_phase next)
     zab->phase = next;
 }
 
-bool zab_disk_stuck(const struct zab *zab)
+bool zab_disk_is_stuck(const struct zab *zab)
 {
     /* A single server has no other leader to step down for. */
     return zab->peers_count > 1 && zab->disk.log_ops.count > 0 &&
@@ -258,7 +258,7 @@ zxid_t zab_epoch_end(const struct zab *zab, uint32_t epoch)
     return zab->log.epoch_ends[low];
 }
 
-bool zab_history_has(const struct zab *zab, zxid_t zxid)
+bool zab_history_contains(const struct zab *zab, zxid_t zxid)
 {
     if (zxid == zab->log.base || zxid == zab->log.checkpoint) {
         return true;

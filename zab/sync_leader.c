@@ -68,7 +68,7 @@ static zxid_t last_sendable_zxid(const struct zab *zab,
     return zab->leader.announced;
 }
 
-bool sync_window_open(const struct zab *zab, size_t peer, size_t bytes)
+bool sync_send_window_has_space(const struct zab *zab, size_t peer, size_t bytes)
 {
     const struct zab_peer *learner = &zab->peers[peer];
     size_t limit = learner->sync.stage == LEARNER_SYNCED ? WINDOW_BYTES
@@ -168,7 +168,7 @@ static bool send_cached_batch(struct zab *zab, uint64_t peers, zxid_t end,
         size_t bytes = batch.bytes + blob_bytes(next->payload).len;
 
         if (next->zxid > end || !batch_can_add(&batch, next->zxid, bytes) ||
-            !sync_window_open(zab, peer, bytes)) {
+            !sync_send_window_has_space(zab, peer, bytes)) {
             break;
         }
         batch_add(zab, &batch, next->zxid, blob_ref(next->payload));
@@ -289,7 +289,7 @@ static uint64_t select_inform_recipients(const struct zab *zab, uint64_t peers)
             found = 0;
         }
         bytes = proposal_cache_range_bytes(&zab->proposal_cache, sent, zxid);
-        if (bytes != SIZE_MAX && sync_window_open(zab, i, bytes)) {
+        if (bytes != SIZE_MAX && sync_send_window_has_space(zab, i, bytes)) {
             found |= zab_bit(i);
         }
     }
@@ -413,7 +413,7 @@ static bool has_history_since(const struct zab *zab, zxid_t common)
         return proposal_cache_index_after(&zab->proposal_cache, common) !=
                SIZE_MAX;
     }
-    return zab_history_has(zab, common);
+    return zab_history_contains(zab, common);
 }
 
 /* Returns true if a snapshot is cheaper to send than the missing transactions.

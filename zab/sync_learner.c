@@ -34,7 +34,7 @@ static const char *on_trunc(struct zab *zab, zxid_t zxid,
     /* Never truncate committed records, because every valid leader has all of
      * them. */
     if (zxid >= zab->logged || zxid < zab->committed ||
-        !zab_history_has(zab, zxid)) {
+        !zab_history_contains(zab, zxid)) {
         return "the sync's start zxid is not in our log";
     }
     zab_truncate(zab, zxid, effects);
@@ -147,7 +147,7 @@ void sync_learner_abort_snapshot(struct zab *zab, struct zab_effects *effects)
 
 /* Resumes the election or epoch negotiation that was waiting for STORE_SNAP_END
  * to succeed or fail. */
-static void resume_phase(struct zab *zab, struct zab_effects *effects)
+static void resume_after_snapshot(struct zab *zab, struct zab_effects *effects)
 {
     if (zab->phase == ZAB_PHASE_ELECTION) {
         election_begin(zab, effects);
@@ -169,7 +169,7 @@ static void on_snapshot_rejected(struct zab *zab, struct zab_effects *effects)
         zab->leader.replacing = false;
         leader_advance(zab, effects);
     } else {
-        resume_phase(zab, effects);
+        resume_after_snapshot(zab, effects);
     }
 }
 
@@ -215,7 +215,7 @@ static void process_buffered_messages(struct zab *zab,
     if (new_leader) {
         learner_store_current_epoch(zab, effects);
     }
-    resume_phase(zab, effects);
+    resume_after_snapshot(zab, effects);
 }
 
 void sync_learner_on_result(struct zab *zab, const struct store_result *result,
@@ -247,7 +247,7 @@ void sync_learner_on_result(struct zab *zab, const struct store_result *result,
         if (zab->phase == ZAB_PHASE_DRAINING) {
             replace_tree_on_installed(zab, effects);
             boot_reload(zab, effects);
-            replace_tree_advance(zab, effects);
+            replace_tree_try_discovery(zab, effects);
             return;
         }
         members_replace(zab, &result->members, effects);

@@ -136,7 +136,7 @@ static void append_server_ids(const struct zab *zab, const char *what,
  * many have that the remaining voters cannot form a quorum. Otherwise returns
  * 0. Also returns 0 in a new ensemble, which has no data to lose, and on a
  * server waiting to be added, which does not know the voters. */
-static uint64_t voters_lost_beyond_quorum(const struct zab *zab)
+static uint64_t dataless_voters_blocking_quorum(const struct zab *zab)
 {
     bool votes = zab_may_vote(zab);
     uint64_t lost = voters_with_property(zab, EMPTIED);
@@ -249,7 +249,7 @@ void zab_describe_wait_reason(const struct zab *zab, char *text, size_t size)
                     server_number(zab->leader_id), zab_phase_name(zab));
     } else if (members_is_joining(zab) && zab->logged != 0) {
         explain_joining(zab, &line);
-    } else if (voters_lost_beyond_quorum(zab) != 0) {
+    } else if (dataless_voters_blocking_quorum(zab) != 0) {
         line_printf(&line, "%s",
                     zab->alone
                         ? "only this server has data: corrald --new-ensemble "
@@ -257,7 +257,7 @@ void zab_describe_wait_reason(const struct zab *zab, char *text, size_t size)
                         : "too many voters have lost their data: corrald "
                           "--new-ensemble goes on with what one of them has");
         append_server_ids(
-            zab, "; without data: ", voters_lost_beyond_quorum(zab), &line);
+            zab, "; without data: ", dataless_voters_blocking_quorum(zab), &line);
         append_server_ids(
             zab, "; no link to: ", voters_with_property(zab, NO_LINK), &line);
     } else if (is_voter && !zab_may_vote(zab)) {

@@ -107,13 +107,13 @@ void zab_destroy(struct zab *zab)
     if (zab == NULL) {
         return;
     }
-    proposal_cache_finish(&zab->proposal_cache);
-    proposal_cache_finish(&zab->snap.held);
-    ring_finish(&zab->disk.log_ops);
-    ring_finish(&zab->barriers);
+    proposal_cache_deinit(&zab->proposal_cache);
+    proposal_cache_deinit(&zab->snap.held);
+    ring_deinit(&zab->disk.log_ops);
+    ring_deinit(&zab->barriers);
     arena_destroy(zab->arena);
     mem_free(zab->log.epoch_ends);
-    members_finish(zab);
+    members_deinit(zab);
     mem_free(zab->peers);
     mem_free(zab);
 }
@@ -303,7 +303,7 @@ static void on_log_op_durable(struct zab *zab, const struct zab_log_op *op,
     }
 }
 
-static void on_stored(struct zab *zab, uint64_t seq,
+static void on_log_ops_stored(struct zab *zab, uint64_t seq,
                       struct zab_effects *effects)
 {
     const struct zab_log_op *first;
@@ -326,13 +326,13 @@ static void on_stored(struct zab *zab, uint64_t seq,
     }
     zab_deliver_committed(zab, effects);
     if (zab_is_learner(zab)) {
-        learner_advance(zab, effects);
+        learner_ack_and_try_serving(zab, effects);
     }
 }
 
 /* Dispatches the result of a read submitted for this server or for a learner.
  * Ignores late results for a reader that has been closed. */
-static void on_read(struct zab *zab, const struct store_result *read,
+static void on_store_read_result(struct zab *zab, const struct store_result *read,
                     struct zab_effects *effects)
 {
     size_t peer = zab_member_index(zab, read->reader_id);
@@ -345,13 +345,13 @@ static void on_read(struct zab *zab, const struct store_result *read,
     }
 }
 
-static void on_result(struct zab *zab, const struct store_result *result,
+static void on_store_result(struct zab *zab, const struct store_result *result,
                       struct zab_effects *effects)
 {
     switch (result->type) {
         case STORE_READ_LOG:
         case STORE_READ_SNAP:
-            on_read(zab, result, effects);
+            on_store_read_result(zab, result, effects);
             break;
         case STORE_SNAP_BEGIN:
         case STORE_SNAP_CHUNK:
@@ -422,10 +422,10 @@ static void dispatch_input(struct zab *zab, const struct zab_input *input,
                               zab_member_index(zab, input->peer_id), effects);
             break;
         case ZAB_IN_STORED:
-            on_stored(zab, input->stored_seq, effects);
+            on_log_ops_stored(zab, input->stored_seq, effects);
             break;
         case ZAB_IN_RESULT:
-            on_result(zab, input->result, effects);
+            on_store_result(zab, input->result, effects);
             break;
         case ZAB_IN_BARRIER:
             CHECK(zab->role == ZAB_LEADING);

@@ -12,13 +12,13 @@
 void zab_set_phase(struct zab *zab, enum zab_phase next);
 /* Returns true if log operations are pending and none has completed for
  * ticks_sync_max ticks. Always returns false in a single-server ensemble. */
-bool zab_disk_stuck(const struct zab *zab);
+bool zab_disk_is_stuck(const struct zab *zab);
 /* Returns true if the server has no valid data, which means that its current
  * epoch is 0 or is being set to 0. */
 bool zab_is_recovering(const struct zab *zab);
 /* Returns true if zxid is in the local history or directly precedes its first
  * record. */
-bool zab_history_has(const struct zab *zab, zxid_t zxid);
+bool zab_history_contains(const struct zab *zab, zxid_t zxid);
 /* Returns the zxid that follows the given one in the local history, or 0 if
  * there is none. */
 zxid_t zab_history_next(const struct zab *zab, zxid_t zxid);
@@ -52,7 +52,7 @@ struct store_op *zab_emit_store_op(struct zab *zab, enum store_op_type type,
  * invalid. */
 const char *members_init(struct zab *zab, const struct zab_config *config,
                          const struct durable_state *durable);
-void members_finish(struct zab *zab);
+void members_deinit(struct zab *zab);
 /* Returns false if the payload is a membership record that is invalid. Returns
  * true for all other payloads. */
 bool members_payload_is_valid(struct zab *zab, struct blob *payload);
@@ -248,7 +248,7 @@ void replace_tree_install(struct zab *zab, struct zab_effects *effects);
 void replace_tree_on_installed(struct zab *zab, struct zab_effects *effects);
 /* Starts discovery for a new epoch once all learners have disconnected or
  * RESIGN_TICKS have passed. Called only in ZAB_PHASE_REPLACING. */
-void replace_tree_advance(struct zab *zab, struct zab_effects *effects);
+void replace_tree_try_discovery(struct zab *zab, struct zab_effects *effects);
 
 /* ---- sync_leader.c (leader) */
 
@@ -276,7 +276,7 @@ bool sync_needs_ping_round(const struct zab *zab,
                            const struct zab_peer *learner);
 /* Returns true if the learner's send window has space for this many more
  * bytes. */
-bool sync_window_open(const struct zab *zab, size_t peer, size_t bytes);
+bool sync_send_window_has_space(const struct zab *zab, size_t peer, size_t bytes);
 /* Notifies the given learners of all commits up to leader.announced. Voters are
  * sent COMMIT, and observers are sent INFORM. */
 void sync_send_commits(struct zab *zab, uint64_t peers,
@@ -387,7 +387,7 @@ void learner_on_diverged(struct zab *zab, struct zab_effects *effects);
 void learner_end(struct zab *zab, const char *why, struct zab_effects *effects);
 /* Acknowledges newly durable proposals, and starts serving clients once enough
  * transactions have been delivered. */
-void learner_advance(struct zab *zab, struct zab_effects *effects);
+void learner_ack_and_try_serving(struct zab *zab, struct zab_effects *effects);
 
 /* Sends the pending ACK_EPOCH, unless the promise is not durable yet or a
  * snapshot is being installed. */

@@ -69,7 +69,7 @@ static bool id_matches_auth(const struct zk_id *id, const struct zk_auth *auth,
     return false;
 }
 
-bool acl_is_super(const struct zk_auth *auth, size_t auth_count)
+bool acl_auth_is_superuser(const struct zk_auth *auth, size_t auth_count)
 {
     for (size_t i = 0; i < auth_count; i++) {
         if (auth[i].super) {
@@ -95,7 +95,7 @@ bool acl_auth_is_listed(struct slice names, const struct zk_auth *auth,
         }
         names = slice_after(names, (size_t)(end - names.ptr) + 1);
     }
-    return acl_is_super(auth, auth_count);
+    return acl_auth_is_superuser(auth, auth_count);
 }
 
 bool acl_allows(const struct zk_acl *acl, size_t count, enum zk_perm perm,
@@ -112,7 +112,7 @@ bool acl_allows(const struct zk_acl *acl, size_t count, enum zk_perm perm,
             return true;
         }
     }
-    return acl_is_super(auth, auth_count);
+    return acl_auth_is_superuser(auth, auth_count);
 }
 
 size_t acl_stored_bytes(const struct zk_acl *acl, size_t count)
@@ -128,7 +128,7 @@ size_t acl_stored_bytes(const struct zk_acl *acl, size_t count)
     return bytes;
 }
 
-uint64_t acl_allows_cost(size_t count, size_t stored_bytes, size_t auth_count)
+uint64_t acl_check_cost(size_t count, size_t stored_bytes, size_t auth_count)
 {
     return (uint64_t)auth_count * (count * COMPARISON_BYTES + stored_bytes) /
            COMPARED_BYTES_PER_UNIT;
@@ -266,7 +266,7 @@ static size_t expand_auth(int32_t perms, const struct zk_auth *auth,
     return made;
 }
 
-enum zk_code acl_fixup(const struct zk_acl *acl, size_t count,
+enum zk_code acl_validate_and_normalize(const struct zk_acl *acl, size_t count,
                        const struct acl_author *author, struct arena *arena,
                        const struct zk_acl **fixed, size_t *fixed_count)
 {

@@ -17,7 +17,7 @@ bool acl_allows(const struct zk_acl *acl, size_t count, enum zk_perm perm,
 
 /* Returns an upper bound for the cost of acl_allows(), in the units of
  * base/budget.h. */
-uint64_t acl_allows_cost(size_t count, size_t stored_bytes, size_t auth_count);
+uint64_t acl_check_cost(size_t count, size_t stored_bytes, size_t auth_count);
 /* Returns the approximate number of bytes that the ACL adds to the record of a
  * znode. An ACL that names only world:anyone counts as 0. */
 size_t acl_stored_bytes(const struct zk_acl *acl, size_t count);
@@ -26,7 +26,7 @@ bool acl_id_is_world(const struct zk_id *id);
 /* Returns true for the SASL user "super", who matches every sasl entry. */
 bool acl_is_sasl_super(const struct zk_auth *auth);
 /* Returns true if one of the auth IDs has superuser privileges. */
-bool acl_is_super(const struct zk_auth *auth, size_t auth_count);
+bool acl_auth_is_superuser(const struct zk_auth *auth, size_t auth_count);
 /* Returns true if the client is the superuser or matches one of the IDs in
  * `names`, which contains one line "scheme:id\n" per ID. Each line is matched
  * like an ACL entry. */
@@ -57,7 +57,7 @@ struct acl_author {
  * On success, returns ZK_OK and sets *fixed to acl itself or to a list in the
  * arena. Returns ZK_INVALID_ACL if the ACL is invalid, or if it has more than
  * 1,000 entries before or after the expansion. */
-enum zk_code acl_fixup(const struct zk_acl *acl, size_t count,
+enum zk_code acl_validate_and_normalize(const struct zk_acl *acl, size_t count,
                        const struct acl_author *author, struct arena *arena,
                        const struct zk_acl **fixed, size_t *fixed_count);
 

@@ -36,16 +36,16 @@ static void entry_destroy(struct acl_entry *entry)
     }
 }
 
-void acl_table_finish(struct acl_table *table)
+void acl_table_deinit(struct acl_table *table)
 {
     for (size_t i = 0; i < table->entries_count; i++) {
         entry_destroy(table->entries[i]);
     }
-    map_finish(&table->by_list);
+    map_deinit(&table->by_list);
     mem_free(table->entries);
     mem_free(table->free_ids);
     mem_free(table->dropped);
-    buf_finish(&table->key);
+    buf_deinit(&table->key);
     *table = (struct acl_table){0};
 }
 
@@ -156,7 +156,7 @@ static void append_id(uint32_t **ids, size_t *count, size_t *capacity,
     (*ids)[(*count)++] = id;
 }
 
-void acl_table_drop(struct acl_table *table, uint32_t id)
+void acl_table_unref_deferred(struct acl_table *table, uint32_t id)
 {
     append_id(&table->dropped, &table->dropped_count, &table->dropped_capacity,
               id);
@@ -180,7 +180,7 @@ static void release_reference(struct acl_table *table, uint32_t id)
     append_id(&table->free_ids, &table->free_count, &table->free_capacity, id);
 }
 
-void acl_table_flush(struct acl_table *table)
+void acl_table_flush_unrefs(struct acl_table *table)
 {
     for (size_t i = 0; i < table->dropped_count; i++) {
         release_reference(table, table->dropped[i]);
@@ -220,7 +220,7 @@ bool acl_table_allows(const struct acl_table *table, uint32_t id,
         return acl_index_allows(entry->index, perm, auth, auth_count, budget);
     }
     budget_charge(
-        budget, acl_allows_cost(entry->count, entry->stored_bytes, auth_count));
+        budget, acl_check_cost(entry->count, entry->stored_bytes, auth_count));
     return acl_allows(entry->list, entry->count, perm, auth, auth_count);
 }
 

@@ -1,7 +1,7 @@
 /* Interns ACLs: stores each distinct ACL once, identifies it by a 32-bit ID,
  * and counts the znodes that use it. IDs are valid only within this process, so
  * records on disk contain the full ACL. An unused ACL remains available until
- * acl_table_flush() is called. */
+ * acl_table_flush_unrefs() is called. */
 #ifndef CORRAL_ZNODE_ACL_TABLE_H
 #define CORRAL_ZNODE_ACL_TABLE_H
 
@@ -18,7 +18,7 @@ struct acl_table {
     size_t entries_count, entries_capacity;
     uint32_t *free_ids;
     size_t free_count, free_capacity;
-    /* IDs whose references the next acl_table_flush() releases. */
+    /* IDs whose references the next acl_table_flush_unrefs() releases. */
     uint32_t *dropped;
     size_t dropped_count, dropped_capacity;
     struct buf key;
@@ -30,15 +30,15 @@ struct acl_table {
 
 void acl_table_init(struct acl_table *table, uint64_t hash_seed);
 /* Frees the table's contents. The table may be zero-initialized. */
-void acl_table_finish(struct acl_table *table);
+void acl_table_deinit(struct acl_table *table);
 /* Adds a reference to the ACL, interning a copy if the ACL is new, and returns
  * its ID. */
 uint32_t acl_table_ref(struct acl_table *table, const struct zk_acl *acl,
                        size_t count);
-/* Releases a reference at the next acl_table_flush(), which also frees the ACL
+/* Releases a reference at the next acl_table_flush_unrefs(), which also frees the ACL
  * if it is then unused. */
-void acl_table_drop(struct acl_table *table, uint32_t id);
-void acl_table_flush(struct acl_table *table);
+void acl_table_unref_deferred(struct acl_table *table, uint32_t id);
+void acl_table_flush_unrefs(struct acl_table *table);
 const struct zk_acl *acl_table_get(const struct acl_table *table, uint32_t id,
                                    size_t *count);
 uint64_t acl_table_digest(const struct acl_table *table, uint32_t id);

@@ -32,10 +32,10 @@ static void begin_apply(struct tree *tree, zxid_t zxid, const struct txn *txn,
 
     CHECK(tree->dirty.taken == 0);
     CHECK(!tree->loading);
-    acl_table_flush(&tree->acls);
+    acl_table_flush_unrefs(&tree->acls);
     /* Free a few znodes of any old tree that a load has replaced. Later calls
      * free the rest. */
-    (void)tree_free_retired(tree, FREED_PER_TXN);
+    (void)tree_free_replaced_znodes(tree, FREED_PER_TXN);
     *work = (struct apply_work){.txn = txn, .zxid = zxid};
     if (txn->op == ZK_OP_MULTI) {
         changes = txn->multi.count;
@@ -116,7 +116,7 @@ static void apply_create(struct apply_context *context, const struct txn *op,
     CHECK(tree_find_mutable(tree, path) == NULL);
     node = node_create(tree->pool, path_name(path), op->create.data,
                        op->create.ephemeral_owner);
-    node->flags |= (uint16_t)(ZNODE_FRESH | quota_flags(path));
+    node->flags |= (uint16_t)(ZNODE_FRESH | quota_flags_for_path(path));
     node->czxid = tree->work.zxid;
     node->mzxid = tree->work.zxid;
     node->pzxid = tree->work.zxid;
@@ -180,7 +180,7 @@ static void apply_delete(struct apply_context *context, struct znode *node,
         update_quota_usage(tree, path, -1, -bytes);
     }
     dirty_record_deletion(&tree->dirty, node, path);
-    acl_table_drop(&tree->acls, node->acl_id);
+    acl_table_unref_deferred(&tree->acls, node->acl_id);
     budget_charge_bytes(tree->budget, (size_t)bytes);
     tree_remove(tree, node, path);
     update_parent_after_delete(tree, parent, path_parent(path));
@@ -227,7 +227,7 @@ static void apply_set_acl(struct tree *tree, const struct txn *op,
 
     CHECK(node != NULL);
     tree->digest -= tree_stat_digest(tree, node, path_digest);
-    acl_table_drop(&tree->acls, node->acl_id);
+    acl_table_unref_deferred(&tree->acls, node->acl_id);
     node->acl_id =
         acl_table_ref(&tree->acls, op->set_acl.acl, op->set_acl.acl_count);
     node->aversion = op->set_acl.version;
@@ -283,7 +283,7 @@ static void apply_next_change(struct apply_context *context,
             ephemerals_first(&tree->ephemerals, txn->session_id);
 
         prefetch_ephemerals(tree, node);
-        apply_delete(context, node, tree_path(tree, node, context->arena));
+        apply_delete(context, node, tree_build_znode_path(tree, node, context->arena));
         return;
     }
     if (txn->op == ZK_OP_MULTI) {
@@ -330,7 +330,7 @@ bool tree_apply(struct tree *tree, zxid_t zxid, const struct txn *txn,
             return false;
         }
         if (quota_is_counting(&tree->quotas)) {
-            quota_count_continue(tree, COUNTED_PER_CHANGE);
+            quota_continue_counting(tree, COUNTED_PER_CHANGE);
             budget_charge(tree->budget, COST_CHANGE);
         } else {
             apply_next_change(&context, result);

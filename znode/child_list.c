@@ -38,7 +38,7 @@ static void destroy_child_list(struct child_lists *child_lists,
     mem_free(child_list);
 }
 
-void child_lists_finish(struct child_lists *child_lists)
+void child_lists_deinit(struct child_lists *child_lists)
 {
     struct map_link *link;
 
@@ -46,7 +46,7 @@ void child_lists_finish(struct child_lists *child_lists)
         destroy_child_list(child_lists,
                            MAP_ENTRY(link, struct child_list, link));
     }
-    map_finish(&child_lists->by_parent);
+    map_deinit(&child_lists->by_parent);
 }
 
 /* Returns the tracked list of a parent. Checks the most recently changed list
@@ -144,7 +144,7 @@ size_t child_lists_bytes(const struct child_lists *child_lists,
                : compute_list_bytes(parent);
 }
 
-const struct znode *child_lists_next_long(struct child_lists *child_lists)
+const struct znode *child_lists_next_newly_long(struct child_lists *child_lists)
 {
     struct child_list *child_list;
 

@@ -9,7 +9,7 @@
  * stops. This limits the time and memory of one search. */
 #define PATH_BYTES_MAX ((size_t)1024 * 1024)
 
-void container_gc_finish(struct container_gc *collect)
+void container_gc_deinit(struct container_gc *collect)
 {
     mem_free(collect->due.items);
     mem_free(collect->unused.items);

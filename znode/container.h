@@ -29,7 +29,7 @@ struct container_gc {
 };
 
 /* Frees the heaps and leaves them empty. collect may be zero-initialized. */
-void container_gc_finish(struct container_gc *collect);
+void container_gc_deinit(struct container_gc *collect);
 /* Updates the heap position of a container or TTL znode, and ignores other
  * znodes. Call this after creating a znode and after changing its mtime,
  * children or sequence counter. */

@@ -21,10 +21,10 @@
 /* The amount of memory that an empty list may keep allocated. */
 #define KEPT_MAX ((size_t)65536)
 
-void dirty_finish(struct dirty *dirty)
+void dirty_deinit(struct dirty *dirty)
 {
     mem_free(dirty->entries);
-    buf_finish(&dirty->paths);
+    buf_deinit(&dirty->paths);
     *dirty = (struct dirty){0};
 }
 
@@ -101,7 +101,7 @@ static size_t encode_znode_record(struct tree *tree, struct znode *node,
 {
     struct znode_record record;
 
-    tree_record(tree, node, &tree->scratch, &record);
+    tree_fill_znode_record(tree, node, &tree->scratch, &record);
     record_put_znode(list, &record);
     return record.data.len + record.path.len * PATH_BYTE_COST +
            tree_acl_bytes(tree, node->acl_id) * ACL_BYTE_COST;
@@ -142,7 +142,7 @@ static void reset_dirty_list(struct dirty *dirty)
     buf_clear(&dirty->paths);
     if (dirty->capacity * sizeof(struct dirty_entry) > KEPT_MAX ||
         dirty->paths.capacity > KEPT_MAX) {
-        dirty_finish(dirty);
+        dirty_deinit(dirty);
     }
 }
 

@@ -29,7 +29,7 @@ struct dirty {
 };
 
 /* Frees the list and leaves it empty. The list may be zero-initialized. */
-void dirty_finish(struct dirty *dirty);
+void dirty_deinit(struct dirty *dirty);
 /* Records that the znode has changed. Its path and its ACL count toward the
  * size of the next checkpoint, because every record contains both. */
 void dirty_mark(struct tree *tree, struct znode *node, size_t path_len);

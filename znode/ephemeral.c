@@ -26,7 +26,7 @@ void ephemerals_init(struct ephemerals *ephemerals, uint64_t hash_seed)
     map_init(&ephemerals->by_session, hash_seed);
 }
 
-void ephemerals_finish(struct ephemerals *ephemerals)
+void ephemerals_deinit(struct ephemerals *ephemerals)
 {
     struct map_link *link = map_first(&ephemerals->by_session);
 
@@ -36,7 +36,7 @@ void ephemerals_finish(struct ephemerals *ephemerals)
         mem_free(MAP_ENTRY(link, struct ephemeral_owner, link));
         link = next;
     }
-    map_finish(&ephemerals->by_session);
+    map_deinit(&ephemerals->by_session);
     ephemerals->count = 0;
 }
 

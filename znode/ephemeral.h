@@ -15,7 +15,7 @@ struct ephemerals {
 
 void ephemerals_init(struct ephemerals *ephemerals, uint64_t hash_seed);
 /* Frees the index, but not the znodes. */
-void ephemerals_finish(struct ephemerals *ephemerals);
+void ephemerals_deinit(struct ephemerals *ephemerals);
 void ephemerals_add(struct ephemerals *ephemerals, struct znode *node,
                     size_t path_len);
 void ephemerals_remove(struct ephemerals *ephemerals, struct znode *node,

@@ -44,17 +44,17 @@ void fences_clear(struct fences *fences)
     fences->changes++;
 }
 
-void fences_finish(struct fences *fences)
+void fences_deinit(struct fences *fences)
 {
     fences_clear(fences);
-    map_finish(&fences->by_path);
+    map_deinit(&fences->by_path);
     arena_destroy(fences->arena);
 }
 
 /* Returns the path whose subtree ACLs control access to `path`. For a quota
  * znode, this is the path that the quota limits. For any other znode, it is
  * `path` itself. */
-static struct slice governing_path(struct slice path)
+static struct slice access_control_path(struct slice path)
 {
     return path_is_within(path, QUOTA_ROOT) ? slice_after(path, QUOTA_ROOT.len)
                                             : path;
@@ -182,7 +182,7 @@ void fences_node_added(struct tree *tree, struct znode *node, struct slice path)
             node->flags |= ZNODE_FENCES;
         }
     } else if (fences_exist(&tree->fences) &&
-               map_find_bytes(&tree->fences.by_path, governing_path(path)) !=
+               map_find_bytes(&tree->fences.by_path, access_control_path(path)) !=
                    NULL) {
         node->flags |= ZNODE_FENCED;
     }
@@ -222,7 +222,7 @@ const struct fence *fences_next_covering(const struct fences *fences,
     if (slice_equal(path, CONFIG)) {
         return NULL;
     }
-    return next_covering_fence(fences, governing_path(path), at);
+    return next_covering_fence(fences, access_control_path(path), at);
 }
 
 bool fence_allows(const struct tree *tree, const struct fence *fence,
@@ -239,7 +239,7 @@ bool fence_allows(const struct tree *tree, const struct fence *fence,
      * data or an empty ACL. The data is reserved for access rules of a later
      * release, which might deny any client. */
     if (node->data_len > 0 || count == 0) {
-        return acl_is_super(request->auth, request->auth_count);
+        return acl_auth_is_superuser(request->auth, request->auth_count);
     }
     return tree_acl_allows(tree, node->acl_id, request->perm, request->auth,
                            request->auth_count);
@@ -257,7 +257,7 @@ static enum fence_verdict check_request(const struct tree *tree,
         return FENCE_PASSES;
     }
     if (path_is_within(request->path, FENCES)) {
-        return acl_is_super(request->auth, request->auth_count) ? FENCE_PASSES
+        return acl_auth_is_superuser(request->auth, request->auth_count) ? FENCE_PASSES
                                                                 : FENCE_REFUSES;
     }
     while ((fence = fences_next_covering(&tree->fences, request->path, &at)) !=
@@ -311,7 +311,7 @@ enum fence_verdict fences_check_read(const struct tree *tree,
     return verdict;
 }
 
-bool fence_pass_covers(const struct fences *fences, struct fence_pass pass,
+bool fence_read_cache_covers(const struct fences *fences, struct fence_pass pass,
                        struct slice path)
 {
     return pass.changes == fences->changes &&

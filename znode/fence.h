@@ -46,7 +46,7 @@ struct fences {
 
 void fences_init(struct fences *fences, uint64_t hash_seed);
 void fences_clear(struct fences *fences);
-void fences_finish(struct fences *fences);
+void fences_deinit(struct fences *fences);
 /* Updates the index for a new znode. Call this for every znode, after setting
  * its ACL and its parent. */
 void fences_node_added(struct tree *tree, struct znode *node,
@@ -114,7 +114,7 @@ enum fence_verdict fences_check_read(const struct tree *tree,
                                      const struct fence_request *request,
                                      struct fence_pass *pass);
 /* Returns true if pass is still valid and its subtree contains path. */
-bool fence_pass_covers(const struct fences *fences, struct fence_pass pass,
+bool fence_read_cache_covers(const struct fences *fences, struct fence_pass pass,
                        struct slice path);
 
 /* Returns true if the znode may have a subtree ACL of its own. If the result is

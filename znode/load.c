@@ -22,17 +22,17 @@ void tree_load_begin(struct tree *tree)
     retired->next = tree->retired;
     tree->retired = retired;
     hash_table_init(&tree->nodes);
-    acl_table_finish(&tree->acls);
+    acl_table_deinit(&tree->acls);
     acl_table_init(&tree->acls, tree->hash_seed);
-    ephemerals_finish(&tree->ephemerals);
+    ephemerals_deinit(&tree->ephemerals);
     ephemerals_init(&tree->ephemerals, tree->hash_seed);
-    quotas_finish(&tree->quotas);
+    quotas_deinit(&tree->quotas);
     quotas_init(&tree->quotas, tree->hash_seed);
     fences_clear(&tree->fences);
-    container_gc_finish(&tree->collect);
-    child_lists_finish(&tree->child_lists);
+    container_gc_deinit(&tree->collect);
+    child_lists_deinit(&tree->child_lists);
     child_lists_init(&tree->child_lists, tree->hash_seed);
-    dirty_finish(&tree->dirty);
+    dirty_deinit(&tree->dirty);
     tree->digest = 0;
     tree->data_size = 0;
     tree->load_parent = NULL;
@@ -64,7 +64,7 @@ static void copy_record_fields(struct tree *tree, struct znode *node,
 /* Loads a record for a znode that already exists. This is valid only for the
  * first record of a built-in znode, which sets that znode's fields. Any other
  * duplicate returns ERR_CORRUPT. */
-static int load_builtin(struct tree *tree, struct znode *node,
+static int load_builtin_znode(struct tree *tree, struct znode *node,
                         const struct znode_record *record)
 {
     uint64_t path_digest = digest_path(record->path);
@@ -78,7 +78,7 @@ static int load_builtin(struct tree *tree, struct znode *node,
                     tree_stat_digest(tree, node, path_digest);
     tree->data_size -= node->data_len;
     copy_record_fields(tree, node, record);
-    acl_table_drop(&tree->acls, acl_id);
+    acl_table_unref_deferred(&tree->acls, acl_id);
     node_set_data(node, record->data);
     tree->digest += digest_of_data(path_digest, node) +
                     tree_stat_digest(tree, node, path_digest);
@@ -153,17 +153,17 @@ int tree_load(struct tree *tree, const struct znode_record *record)
 
     tree->loading = true;
     /* Free a few znodes of the replaced tree. Later calls free the rest. */
-    (void)tree_free_retired(tree, FREED_PER_RECORD);
+    (void)tree_free_replaced_znodes(tree, FREED_PER_RECORD);
     while (slash > 0 && path.ptr[slash - 1] != '/') {
         slash--;
     }
     if (slash == path.len) {
         bool root = slice_equal(path, SLICE_LITERAL("/"));
 
-        return root ? load_builtin(tree, tree->root, record) : ERR_CORRUPT;
+        return root ? load_builtin_znode(tree, tree->root, record) : ERR_CORRUPT;
     }
     if (path_already_loaded(tree, path)) {
-        return load_builtin(tree, tree_find_mutable(tree, path), record);
+        return load_builtin_znode(tree, tree_find_mutable(tree, path), record);
     }
     parent =
         slash == 0 ? NULL : find_parent(tree, (struct slice){path.ptr, slash});
@@ -177,7 +177,7 @@ int tree_load(struct tree *tree, const struct znode_record *record)
         return ERR_CORRUPT;
     }
     copy_record_fields(tree, node, record);
-    node->flags |= quota_flags(path);
+    node->flags |= quota_flags_for_path(path);
     tree_insert(tree, parent, node, path);
     index_loaded_znode(tree, node, path);
     return 0;
@@ -187,13 +187,13 @@ void tree_load_end(struct tree *tree)
 {
     tree->loading = false;
     tree->load_parent = NULL;
-    buf_finish(&tree->load_last);
-    buf_finish(&tree->load_parent_path);
+    buf_deinit(&tree->load_last);
+    buf_deinit(&tree->load_parent_path);
     ephemerals_sort(&tree->ephemerals);
     quota_count_all(tree);
 }
 
 bool tree_free_old_znodes(struct tree *tree)
 {
-    return tree_free_retired(tree, FREED_PER_SLICE);
+    return tree_free_replaced_znodes(tree, FREED_PER_SLICE);
 }

@@ -168,7 +168,7 @@ bool node_has_path(const struct znode *node, struct slice path)
     return left == 0;
 }
 
-bool node_has_path_below(const struct znode *node, struct slice path,
+bool node_has_path_from_ancestor(const struct znode *node, struct slice path,
                          const struct znode *above, size_t len)
 {
     size_t left = path.len;

@@ -30,7 +30,7 @@ static bool session_is_closing(const struct pending *pending, uint64_t owner)
     return found != NULL && pending_owner_is_closing(found);
 }
 
-static void view_of_node(const struct znode *node, struct pending_view *view)
+static void fill_view_from_znode(const struct znode *node, struct pending_view *view)
 {
     *view = (struct pending_view){
         .sequence = znode_sequence(node),
@@ -58,7 +58,7 @@ bool pending_find(const struct pending *pending, struct slice path,
     if (node == NULL || session_is_closing(pending, znode_owner(node))) {
         return false;
     }
-    view_of_node(node, view);
+    fill_view_from_znode(node, view);
     return true;
 }
 
@@ -73,7 +73,7 @@ const struct zk_acl *pending_acl(const struct pending *pending,
     return view->acl->items;
 }
 
-bool pending_allows(const struct pending *pending,
+bool pending_acl_allows(const struct pending *pending,
                     const struct pending_view *view, enum zk_perm perm,
                     const struct zk_auth *auth, size_t auth_count)
 {
@@ -84,7 +84,7 @@ bool pending_allows(const struct pending *pending,
                                auth_count);
     }
     budget_charge(tree_budget(pending->tree),
-                  acl_allows_cost(acl->count, acl->stored_bytes, auth_count));
+                  acl_check_cost(acl->count, acl->stored_bytes, auth_count));
     return acl_allows(acl->items, acl->count, perm, auth, auth_count);
 }
 
@@ -177,7 +177,7 @@ uint64_t pending_ephemeral_count(const struct pending *pending,
     return (uint64_t)number;
 }
 
-bool pending_is_closing(const struct pending *pending, uint64_t session_id)
+bool pending_session_is_closing(const struct pending *pending, uint64_t session_id)
 {
     return session_is_closing(pending, session_id);
 }
@@ -224,7 +224,7 @@ static void count_rewritten_acl(struct pending *pending,
     }
 }
 
-struct pending_entry *pending_open_entry(struct pending *pending,
+struct pending_entry *pending_entry_for_change(struct pending *pending,
                                          struct slice path)
 {
     struct pending_entry *entry = find_entry(pending, path);
@@ -257,7 +257,7 @@ static struct pending_entry *get_entry_for_update(struct pending *pending,
     return entry;
 }
 
-struct pending_entry *pending_open_new_entry(struct pending *pending,
+struct pending_entry *pending_entry_for_create(struct pending *pending,
                                              struct slice path)
 {
     struct pending_entry *entry = get_entry_for_update(pending, path);
@@ -498,7 +498,7 @@ static struct pending_entry *create_entry(struct pending *pending,
         return entry;
     }
     entry->exists = true;
-    view_of_node(node, &entry->view);
+    fill_view_from_znode(node, &entry->view);
     pending_set_owner(pending, entry);
     return entry;
 }

@@ -17,7 +17,7 @@ void pending_init(struct pending *pending, const struct tree *tree,
     list_init(&pending->closing);
 }
 
-void pending_owner_release(struct pending *pending, struct pending_owner *owner)
+void pending_owner_free_if_unused(struct pending *pending, struct pending_owner *owner)
 {
     if (!list_empty(&owner->entries) || owner->changes > 0 ||
         pending_owner_is_closing(owner)) {
@@ -36,7 +36,7 @@ static void revert_count_delta(struct pending *pending,
     if (change->owner != NULL) {
         change->owner->count_change -= change->change;
         change->owner->changes--;
-        pending_owner_release(pending, change->owner);
+        pending_owner_free_if_unused(pending, change->owner);
     }
 }
 
@@ -80,7 +80,7 @@ static void discard_committed_closes(struct pending *pending, zxid_t zxid)
         }
         pending->closing_in_tree -= owner->in_tree;
         list_remove(&owner->closing);
-        pending_owner_release(pending, owner);
+        pending_owner_free_if_unused(pending, owner);
     }
 }
 
@@ -116,7 +116,7 @@ void pending_set_owner(struct pending *pending, struct pending_entry *entry)
         list_push_back(&entry->owner->entries, &entry->owned);
     }
     if (before != NULL) {
-        pending_owner_release(pending, before);
+        pending_owner_free_if_unused(pending, before);
     }
 }
 
@@ -153,18 +153,18 @@ void pending_discard_committed(struct pending *pending, zxid_t zxid)
     }
 }
 
-void pending_finish(struct pending *pending)
+void pending_deinit(struct pending *pending)
 {
     pending_discard_committed(pending, UINT64_MAX);
     CHECK(map_count(&pending->owners) == 0);
-    map_finish(&pending->entries);
-    map_finish(&pending->owners);
+    map_deinit(&pending->entries);
+    map_deinit(&pending->owners);
     pending_acl_unref(pending->last_acl);
     mem_free(pending->changes);
     mem_free(pending->undo);
 }
 
-void pending_begin(struct pending *pending, zxid_t zxid)
+void pending_begin_savepoint(struct pending *pending, zxid_t zxid)
 {
     CHECK(pending->undo_count == 0);
     CHECK(zxid >= pending->zxid);
@@ -184,7 +184,7 @@ static void end_savepoint(struct pending *pending)
     }
 }
 
-void pending_keep(struct pending *pending)
+void pending_keep_savepoint(struct pending *pending)
 {
     for (size_t i = 0; i < pending->undo_count; i++) {
         struct pending_undo *undo = &pending->undo[i];

@@ -93,7 +93,7 @@ void pending_usage_add(struct pending_usage *usage, struct slice path,
     struct tree_limit limit = {0};
     size_t accounts = 0;
 
-    while (tree_limit_next(usage->tree, path, &limit)) {
+    while (tree_next_covering_quota(usage->tree, path, &limit)) {
         struct pending_account *account =
             get_account_for_request(usage, &limit);
 
@@ -109,7 +109,7 @@ void pending_usage_add(struct pending_usage *usage, struct slice path,
     budget_charge(tree_budget(usage->tree), accounts / ACCOUNTS_PER_UNIT);
 }
 
-struct usage_excess pending_usage_excess(const struct pending_usage *usage)
+struct usage_excess pending_usage_exceeded_limit(const struct pending_usage *usage)
 {
     struct usage_excess excess = {.part = NO_PART};
 
@@ -128,7 +128,7 @@ struct usage_excess pending_usage_excess(const struct pending_usage *usage)
     return excess;
 }
 
-void pending_usage_keep(struct pending_usage *usage, zxid_t zxid)
+void pending_usage_keep_request(struct pending_usage *usage, zxid_t zxid)
 {
     LIST_EACH (&usage->touched, at, after) {
         struct pending_account *account =
@@ -166,9 +166,9 @@ void pending_usage_discard_committed(struct pending_usage *usage, zxid_t zxid)
     }
 }
 
-void pending_usage_finish(struct pending_usage *usage)
+void pending_usage_deinit(struct pending_usage *usage)
 {
     pending_usage_discard_committed(usage, UINT64_MAX);
-    map_finish(&usage->accounts);
-    ring_finish(&usage->changes);
+    map_deinit(&usage->accounts);
+    ring_deinit(&usage->changes);
 }

@@ -22,7 +22,7 @@ struct pending_usage {
 
 void pending_usage_init(struct pending_usage *usage, const struct tree *tree,
                         uint64_t hash_seed);
-void pending_usage_finish(struct pending_usage *usage);
+void pending_usage_deinit(struct pending_usage *usage);
 
 /* Adds the usage of a change at path to the current request, for every quota
  * that covers path. */
@@ -39,11 +39,11 @@ struct usage_excess {
      * and is therefore reported as failed. */
     size_t part;
 };
-struct usage_excess pending_usage_excess(const struct pending_usage *usage);
+struct usage_excess pending_usage_exceeded_limit(const struct pending_usage *usage);
 
-/* These functions finish the current request. Call pending_usage_keep() if it
+/* These functions finish the current request. Call pending_usage_keep_request() if it
  * was proposed, and pending_usage_undo() if it was rejected. */
-void pending_usage_keep(struct pending_usage *usage, zxid_t zxid);
+void pending_usage_keep_request(struct pending_usage *usage, zxid_t zxid);
 void pending_usage_undo(struct pending_usage *usage);
 /* Discards the changes up to and including zxid, which have been applied to the
  * tree. */

@@ -36,8 +36,8 @@ void prep_destroy(struct prep *prep)
         return;
     }
     prep_cancel(prep);
-    pending_finish(&prep->pending);
-    pending_usage_finish(&prep->usage);
+    pending_deinit(&prep->pending);
+    pending_usage_deinit(&prep->usage);
     mem_free(prep);
 }
 
@@ -101,7 +101,7 @@ static enum zk_code validate_create_flags(const struct prep_work *work,
         *owner = context->session_id;
         if (context->session_closing ||
             zk_owner_kind(*owner) != ZK_NODE_EPHEMERAL ||
-            pending_is_closing(&work->prep->pending, *owner)) {
+            pending_session_is_closing(&work->prep->pending, *owner)) {
             return ZK_SESSION_EXPIRED;
         }
     }
@@ -144,7 +144,7 @@ static bool parent_can_add_child(const struct prep_work *work,
  * reject. */
 static enum zk_code check_quotas(const struct prep_work *work, size_t *part)
 {
-    struct usage_excess excess = pending_usage_excess(&work->prep->usage);
+    struct usage_excess excess = pending_usage_exceeded_limit(&work->prep->usage);
 
     work->context->quota_path = excess.path;
     if (!excess.hard || !work->context->hard_quotas) {
@@ -213,7 +213,7 @@ static bool has_permission(const struct prep_work *work,
     const struct acl_author *author = &work->context->author;
 
     return work->context->skip_acl ||
-           pending_allows(&work->prep->pending, view, perm, author->auth,
+           pending_acl_allows(&work->prep->pending, view, perm, author->auth,
                           author->auth_count);
 }
 
@@ -271,7 +271,7 @@ static enum zk_code prepare_create(struct prep_work *work,
     if (code != ZK_OK) {
         return code;
     }
-    parent_entry = pending_open_entry(pending, path_parent(path));
+    parent_entry = pending_entry_for_change(pending, path_parent(path));
     if (parent_entry == NULL) {
         return ZK_NO_NODE;
     }
@@ -286,7 +286,7 @@ static enum zk_code prepare_create(struct prep_work *work,
     if (code != ZK_OK || !path_is_valid(path)) {
         return code != ZK_OK ? code : ZK_BAD_ARGUMENTS;
     }
-    entry = pending_open_new_entry(pending, path);
+    entry = pending_entry_for_create(pending, path);
     if (entry == NULL) {
         return ZK_NODE_EXISTS;
     }
@@ -377,7 +377,7 @@ static enum zk_code prepare_set_data(struct prep_work *work,
     if (code != ZK_OK) {
         return code;
     }
-    entry = pending_open_entry(pending, set->path);
+    entry = pending_entry_for_change(pending, set->path);
     /* Validate the path only if the lookup fails, because the path of an
      * existing znode is always valid. */
     if (entry == NULL) {
@@ -416,7 +416,7 @@ static enum zk_code prepare_set_acl(struct prep_work *work,
     if (!path_is_valid(set->path)) {
         return ZK_BAD_ARGUMENTS;
     }
-    code = acl_fixup(set->acl, set->acl_count, &work->context->author,
+    code = acl_validate_and_normalize(set->acl, set->acl_count, &work->context->author,
                      work->arena, &txn->set_acl.acl, &txn->set_acl.acl_count);
     if (code == ZK_OK) {
         code = prep_authorize_path(work, set->path, ZK_PERM_ADMIN);
@@ -524,15 +524,15 @@ static void begin_txn(struct prep *prep, const struct prep_context *context,
                         .origin_request = context->origin_request,
                         .cxid = context->cxid,
                         .time_ms = context->time_ms};
-    pending_begin(&prep->pending, context->zxid);
+    pending_begin_savepoint(&prep->pending, context->zxid);
 }
 
 static enum zk_code end_txn(struct prep *prep, enum zk_code code)
 {
     prep->work.request = NULL;
     if (code == ZK_OK) {
-        pending_usage_keep(&prep->usage, prep->pending.zxid);
-        pending_keep(&prep->pending);
+        pending_usage_keep_request(&prep->usage, prep->pending.zxid);
+        pending_keep_savepoint(&prep->pending);
     } else {
         pending_usage_undo(&prep->usage);
         pending_undo(&prep->pending);
@@ -588,7 +588,7 @@ bool prep_continue(struct prep *prep, uint64_t units,
     if (result->code == ZK_OK && !prep_txn_fits(work, work->txn)) {
         result->code = ZK_MARSHALLING_ERROR;
     }
-    if (result->code == ZK_OK && prep_changes_rules(request)) {
+    if (result->code == ZK_OK && prep_changes_fences_or_quotas(request)) {
         prep->rules_zxid = work->context->zxid;
     }
     (void)end_txn(prep, result->code);
@@ -619,7 +619,7 @@ enum zk_code prep_request(struct prep *prep,
     return result.code;
 }
 
-bool prep_is_ready(const struct prep *prep)
+bool prep_can_accept_request(const struct prep *prep)
 {
     return prep->rules_zxid == 0;
 }
@@ -716,10 +716,10 @@ void prep_discard_committed(struct prep *prep, zxid_t zxid)
     }
 }
 
-void prep_abandon(struct prep *prep)
+void prep_discard_all_pending(struct prep *prep)
 {
     prep_cancel(prep);
-    pending_finish(&prep->pending);
+    pending_deinit(&prep->pending);
     pending_init(&prep->pending, prep->tree, prep->hash_seed);
     pending_usage_discard_committed(&prep->usage, UINT64_MAX);
     prep->rules_zxid = 0;

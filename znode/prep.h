@@ -10,7 +10,7 @@
  * The cost of closing a session depends only on the session's in-flight
  * changes, not on its number of ephemeral znodes, and later writes can be
  * prepared immediately. Only a change to subtree ACLs or quota limits delays
- * later writes; see prep_is_ready(). */
+ * later writes; see prep_can_accept_request(). */
 #ifndef CORRAL_ZNODE_PREP_H
 #define CORRAL_ZNODE_PREP_H
 
@@ -69,7 +69,7 @@ void prep_destroy(struct prep *prep); /* prep may be NULL */
 
 /* Returns true if the request would change subtree ACLs or quota limits if it
  * succeeded. */
-bool prep_changes_rules(const struct client_request *request);
+bool prep_changes_fences_or_quotas(const struct client_request *request);
 /* Returns true if the request changes subtree ACLs or quotas, and the client is
  * authorized to make that change. */
 bool prep_may_change_rules(const struct tree *tree,
@@ -79,7 +79,7 @@ bool prep_may_change_rules(const struct tree *tree,
 /* Returns false while a change to subtree ACLs or quota limits is in flight.
  * prep_request() must not be called during that time, because it reads these
  * rules from the committed tree only. */
-bool prep_is_ready(const struct prep *prep);
+bool prep_can_accept_request(const struct prep *prep);
 /* Returns true if any client may change quota limits, as in ZooKeeper. This is
  * the case while no administrator is configured and no subtree ACL is
  * enforced. */
@@ -146,7 +146,7 @@ enum zk_code prep_delete_container(struct prep *prep,
  * tree_apply(). */
 void prep_discard_committed(struct prep *prep, zxid_t zxid);
 /* Discards all pending changes. Call this when the server loses leadership. */
-void prep_abandon(struct prep *prep);
+void prep_discard_all_pending(struct prep *prep);
 /* Returns the number of paths with pending changes. The number is high after a
  * large multi, and the caller may then delay further writes. */
 size_t prep_pending_count(const struct prep *prep);

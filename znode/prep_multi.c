@@ -56,7 +56,7 @@ static const char *check_cost(const struct prep_work *work)
 
 /* Prepares the next operation of the multi, which sees the pending changes of
  * the preceding operations. */
-static void prepare_next(struct prep_work *work, struct prep_result *result)
+static void prepare_next_op(struct prep_work *work, struct prep_result *result)
 {
     struct budget *budget = tree_budget(work->prep->tree);
     uint64_t before = budget_spent(budget);
@@ -79,7 +79,7 @@ static void prepare_next(struct prep_work *work, struct prep_result *result)
         result->code = ZK_MARSHALLING_ERROR;
         return;
     }
-    if (part->op == ZK_OP_CREATE && quota_flags(part->create.path) != 0) {
+    if (part->op == ZK_OP_CREATE && quota_flags_for_path(part->create.path) != 0) {
         work->quotas_created++;
     }
     work->context->over_budget = check_cost(work);
@@ -102,7 +102,7 @@ bool prep_multi(struct prep_work *work, uint64_t units,
         if (work->units - before >= units) {
             return false;
         }
-        prepare_next(work, result);
+        prepare_next_op(work, result);
         if (result->code != ZK_OK) {
             return true;
         }

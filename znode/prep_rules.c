@@ -10,7 +10,7 @@
 
 /* Returns true unless an enforced subtree ACL denies the access. Records the
  * most restrictive verdict in the context for logging. */
-static bool passes_fences(struct prep_work *work, struct slice path,
+static bool subtree_acls_allow(struct prep_work *work, struct slice path,
                           enum zk_perm perm)
 {
     struct prep_context *context = work->context;
@@ -36,7 +36,7 @@ static unsigned rule_kind_for_path(struct slice path, bool creates)
     if (!slice_starts_with(path, SLICE_LITERAL("/zookeeper/"))) {
         return 0;
     }
-    if (creates ? quota_flags(path) != 0 : quota_is_limits_path(path)) {
+    if (creates ? quota_flags_for_path(path) != 0 : quota_is_limits_path(path)) {
         return RULES_QUOTAS;
     }
     return path_is_within(path, FENCES) ? RULES_FENCES : 0;
@@ -44,7 +44,7 @@ static unsigned rule_kind_for_path(struct slice path, bool creates)
 
 /* Returns a bitmask that tells whether the request changes subtree ACLs, quotas
  * or both. */
-static unsigned rules_changed(const struct client_request *request)
+static unsigned changed_rule_kinds(const struct client_request *request)
 {
     unsigned rules = 0;
 
@@ -53,7 +53,7 @@ static unsigned rules_changed(const struct client_request *request)
     switch ((int)request->op) {
         case ZK_OP_MULTI:
             for (size_t i = 0; i < request->multi.count; i++) {
-                rules |= rules_changed(&request->multi.ops[i]);
+                rules |= changed_rule_kinds(&request->multi.ops[i]);
             }
             return rules;
         case ZK_OP_CREATE:
@@ -69,9 +69,9 @@ static unsigned rules_changed(const struct client_request *request)
     }
 }
 
-bool prep_changes_rules(const struct client_request *request)
+bool prep_changes_fences_or_quotas(const struct client_request *request)
 {
-    return rules_changed(request) != 0;
+    return changed_rule_kinds(request) != 0;
 }
 
 bool prep_anyone_may_set_quotas(const struct tree *tree,
@@ -85,10 +85,10 @@ bool prep_may_change_rules(const struct tree *tree,
                            struct slice administrators,
                            const struct zk_auth *auth, size_t auth_count)
 {
-    unsigned rules = rules_changed(request);
+    unsigned rules = changed_rule_kinds(request);
 
     if ((rules & RULES_FENCES) != 0) {
-        return acl_is_super(auth, auth_count);
+        return acl_auth_is_superuser(auth, auth_count);
     }
     return rules != 0 && (prep_anyone_may_set_quotas(tree, administrators) ||
                           acl_auth_is_listed(administrators, auth, auth_count));
@@ -99,7 +99,7 @@ static enum zk_code authorize_quota_access(struct prep_work *work,
 {
     const struct prep_context *context = work->context;
 
-    if (!passes_fences(work, path, ZK_PERM_READ)) {
+    if (!subtree_acls_allow(work, path, ZK_PERM_READ)) {
         return ZK_NO_AUTH;
     }
     if (perm == ZK_PERM_READ) {
@@ -125,11 +125,11 @@ enum zk_code prep_authorize_path(struct prep_work *work, struct slice path,
     if (!path_is_within(path, FENCES) &&
         (perm == ZK_PERM_READ || !path_is_within(path, REDACTIONS))) {
         return !fences_exist(tree_fences(work->prep->tree)) ||
-                       passes_fences(work, path, perm)
+                       subtree_acls_allow(work, path, perm)
                    ? ZK_OK
                    : ZK_NO_AUTH;
     }
-    if (!acl_is_super(author->auth, author->auth_count)) {
+    if (!acl_auth_is_superuser(author->auth, author->auth_count)) {
         return ZK_NO_AUTH;
     }
     /* A subtree ACL can only be replaced, not modified. This prevents a
@@ -167,7 +167,7 @@ static enum zk_code validate_new_fence(struct prep_work *work,
 
 /* Validates a create at or below REDACTIONS_PATH. Accepts only the parent znode
  * and the sequential children that replica/write/redactions.c creates. */
-static enum zk_code check_redaction(const struct client_request *request)
+static enum zk_code validate_redaction_create(const struct client_request *request)
 {
     const struct zk_create_ttl_request *create = &request->create;
     bool is_parent = create->path.len == REDACTIONS.len;
@@ -200,7 +200,7 @@ enum zk_code prep_create_acl(struct prep_work *work,
     if (path_is_within(create->path, REDACTIONS)) {
         txn->create.acl = create->acl;
         txn->create.acl_count = create->acl_count;
-        return check_redaction(request);
+        return validate_redaction_create(request);
     }
     if (path_is_within(create->path, FENCES)) {
         if (!work->context->fences_known) {
@@ -220,7 +220,7 @@ enum zk_code prep_create_acl(struct prep_work *work,
         code = validate_new_fence(work, create->path);
     }
     return code != ZK_OK ? code
-                         : acl_fixup(create->acl, create->acl_count,
+                         : acl_validate_and_normalize(create->acl, create->acl_count,
                                      &work->context->author, work->arena,
                                      &txn->create.acl, &txn->create.acl_count);
 }

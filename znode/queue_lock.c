@@ -44,7 +44,7 @@ static bool quotas_below_ceiling(const struct tree *tree,
 {
     struct tree_limit limit = {0};
 
-    while (tree_limit_next(tree, lock_path, &limit)) {
+    while (tree_next_covering_quota(tree, lock_path, &limit)) {
         if (usage_at_ceiling(limit.used.count, limit.hard.count,
                              CEILING_EXTRA_COUNT) ||
             usage_at_ceiling(limit.used.bytes, limit.hard.bytes,

@@ -36,7 +36,7 @@ void quotas_init(struct quotas *quotas, uint64_t hash_seed)
     map_init(&quotas->accounts, hash_seed);
 }
 
-void quotas_finish(struct quotas *quotas)
+void quotas_deinit(struct quotas *quotas)
 {
     struct map_link *link = map_first(&quotas->accounts);
 
@@ -46,7 +46,7 @@ void quotas_finish(struct quotas *quotas)
         mem_free(MAP_ENTRY(link, struct quota_account, link));
         link = next;
     }
-    map_finish(&quotas->accounts);
+    map_deinit(&quotas->accounts);
     *quotas = (struct quotas){0};
 }
 
@@ -57,7 +57,7 @@ static bool is_system_path(struct slice path)
     return path_is_within(path, ROOT);
 }
 
-uint16_t quota_flags(struct slice path)
+uint16_t quota_flags_for_path(struct slice path)
 {
     uint16_t flag = 0;
     struct slice end;
@@ -82,7 +82,7 @@ uint16_t quota_flags(struct slice path)
 
 bool quota_is_limits_path(struct slice path)
 {
-    return quota_flags(path) == ZNODE_LIMITS;
+    return quota_flags_for_path(path) == ZNODE_LIMITS;
 }
 
 static struct quota_account *find_account(const struct quotas *quotas,
@@ -292,7 +292,7 @@ static struct quota_account *find_innermost_account(const struct tree *tree,
     memcpy(text + QUOTA_ROOT.len, path.ptr, path.len);
     while ((len = component_end_near_middle(path, there, missing)) > 0) {
         const struct znode *found =
-            tree_find_below(tree, anchor, QUOTA_ROOT.len + there,
+            tree_find_from_ancestor(tree, anchor, QUOTA_ROOT.len + there,
                             slice_make(text, QUOTA_ROOT.len + len));
 
         if (found == NULL) {
@@ -324,7 +324,7 @@ size_t quota_update_usage(struct tree *tree, struct slice path,
     return accounts;
 }
 
-void quota_count_continue(struct tree *tree, size_t nodes_max)
+void quota_continue_counting(struct tree *tree, size_t nodes_max)
 {
     struct quotas *quotas = &tree->quotas;
     struct quota_account *account = quotas->counting;
@@ -412,7 +412,7 @@ void quota_count_all(struct tree *tree)
     mem_free(accounts);
 }
 
-bool tree_limit_next(const struct tree *tree, struct slice path,
+bool tree_next_covering_quota(const struct tree *tree, struct slice path,
                      struct tree_limit *limit)
 {
     struct quota_account *account =

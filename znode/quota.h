@@ -34,16 +34,16 @@ struct quotas {
 };
 
 void quotas_init(struct quotas *quotas, uint64_t hash_seed);
-void quotas_finish(struct quotas *quotas);
+void quotas_deinit(struct quotas *quotas);
 
 /* Returns ZNODE_LIMITS if path names a quota's zookeeper_limits znode,
  * ZNODE_USAGE if it names a zookeeper_stats znode, and 0 otherwise. */
-uint16_t quota_flags(struct slice path);
+uint16_t quota_flags_for_path(struct slice path);
 /* Returns true if path names a quota's zookeeper_limits znode. */
 bool quota_is_limits_path(struct slice path);
 /* These functions update the quota accounts when a znode with the flag
  * ZNODE_LIMITS or ZNODE_USAGE is added, changed or removed. quota_node_added()
- * may start counting a subtree. In that case, call quota_count_continue() until
+ * may start counting a subtree. In that case, call quota_continue_counting() until
  * quota_is_counting() returns false, before changing the tree again. */
 void quota_node_added(struct tree *tree, struct znode *node, struct slice path);
 void quota_node_changed(struct tree *tree, struct znode *node);
@@ -60,7 +60,7 @@ static inline bool quota_is_counting(const struct quotas *quotas)
 }
 
 /* Counts up to nodes_max more znodes of the subtree of a new account. */
-void quota_count_continue(struct tree *tree, size_t nodes_max);
+void quota_continue_counting(struct tree *tree, size_t nodes_max);
 /* Computes the usage of all accounts after the tree has been loaded. */
 void quota_count_all(struct tree *tree);
 

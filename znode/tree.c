@@ -161,7 +161,7 @@ static void free_nodes(struct pool *pool, struct hash_table *nodes, size_t *at,
     } while (count > 0 && max > 0);
 }
 
-bool tree_free_retired(struct tree *tree, size_t max)
+bool tree_free_replaced_znodes(struct tree *tree, size_t max)
 {
     struct retired_nodes *retired = tree->retired;
 
@@ -171,10 +171,10 @@ bool tree_free_retired(struct tree *tree, size_t max)
     free_nodes(tree->pool, &retired->nodes, &retired->at, max);
     if (retired->at == hash_table_drain_end(&retired->nodes)) {
         tree->retired = retired->next;
-        hash_table_finish(&retired->nodes);
+        hash_table_deinit(&retired->nodes);
         mem_free(retired);
         if (max == SIZE_MAX) {
-            return tree_free_retired(tree, max);
+            return tree_free_replaced_znodes(tree, max);
         }
     }
     return tree->retired == NULL;
@@ -188,20 +188,20 @@ void tree_destroy(struct tree *tree)
         return;
     }
     cursors_invalidate_all(tree);
-    ephemerals_finish(&tree->ephemerals);
+    ephemerals_deinit(&tree->ephemerals);
     free_nodes(tree->pool, &tree->nodes, &at, SIZE_MAX);
-    hash_table_finish(&tree->nodes);
+    hash_table_deinit(&tree->nodes);
     /* With SIZE_MAX, this frees every znode of the replaced trees. */
-    (void)tree_free_retired(tree, SIZE_MAX);
-    acl_table_finish(&tree->acls);
-    container_gc_finish(&tree->collect);
-    child_lists_finish(&tree->child_lists);
-    quotas_finish(&tree->quotas);
-    fences_finish(&tree->fences);
-    dirty_finish(&tree->dirty);
-    buf_finish(&tree->load_last);
-    buf_finish(&tree->load_parent_path);
-    buf_finish(&tree->scratch);
+    (void)tree_free_replaced_znodes(tree, SIZE_MAX);
+    acl_table_deinit(&tree->acls);
+    container_gc_deinit(&tree->collect);
+    child_lists_deinit(&tree->child_lists);
+    quotas_deinit(&tree->quotas);
+    fences_deinit(&tree->fences);
+    dirty_deinit(&tree->dirty);
+    buf_deinit(&tree->load_last);
+    buf_deinit(&tree->load_parent_path);
+    buf_deinit(&tree->scratch);
     pool_destroy(tree->pool);
     mem_free(tree);
 }
@@ -256,9 +256,9 @@ void tree_set_long_list_threshold(struct tree *tree, size_t bytes)
     tree->child_lists.long_bytes = bytes;
 }
 
-const struct znode *tree_long_list_next(struct tree *tree)
+const struct znode *tree_next_long_child_list(struct tree *tree)
 {
-    return child_lists_next_long(&tree->child_lists);
+    return child_lists_next_newly_long(&tree->child_lists);
 }
 
 size_t tree_long_list_count(const struct tree *tree)
@@ -291,7 +291,7 @@ uint64_t tree_acls_size(const struct tree *tree)
     return tree->acls.stored_bytes;
 }
 
-struct slice tree_path(const struct tree *tree, const struct znode *node,
+struct slice tree_build_znode_path(const struct tree *tree, const struct znode *node,
                        struct arena *arena)
 {
     struct slice path = znode_path(node, arena);
@@ -306,7 +306,7 @@ const struct zk_acl *tree_acl(const struct tree *tree, uint32_t acl_id,
     return acl_table_get(&tree->acls, acl_id, count);
 }
 
-void tree_record(const struct tree *tree, const struct znode *node,
+void tree_fill_znode_record(const struct tree *tree, const struct znode *node,
                  struct buf *path, struct znode_record *record)
 {
     size_t len = node_path_len(node);
@@ -370,7 +370,7 @@ void tree_advance_child_counters(struct tree *tree, struct znode *node,
     tree->digest += tree_stat_digest(tree, node, path_digest);
 }
 
-const struct znode *tree_find_below(const struct tree *tree,
+const struct znode *tree_find_from_ancestor(const struct tree *tree,
                                     const struct znode *above, size_t len,
                                     struct slice path)
 {
@@ -379,7 +379,7 @@ const struct znode *tree_find_below(const struct tree *tree,
 
     while (link != NULL &&
            (link->hash != hash ||
-            !node_has_path_below(znode_from_link(link), path, above, len))) {
+            !node_has_path_from_ancestor(znode_from_link(link), path, above, len))) {
         link = link->chain;
     }
     return link == NULL ? NULL : znode_from_link(link);

@@ -91,11 +91,11 @@ const struct znode *znode_walk_skip_subtree(const struct znode *root,
 struct slice znode_path(const struct znode *node, struct arena *arena);
 /* Returns the znode's full path, like znode_path(), and deducts the work from
  * the tree's budget. */
-struct slice tree_path(const struct tree *tree, const struct znode *node,
+struct slice tree_build_znode_path(const struct tree *tree, const struct znode *node,
                        struct arena *arena);
 /* Fills in the checkpoint record of a znode. record->path points into the
  * buffer `path`, which is overwritten. */
-void tree_record(const struct tree *tree, const struct znode *node,
+void tree_fill_znode_record(const struct tree *tree, const struct znode *node,
                  struct buf *path, struct znode_record *record);
 
 /* Returns the encoded size of the list of the znode's children in a reply. */
@@ -107,7 +107,7 @@ void tree_set_long_list_threshold(struct tree *tree, size_t bytes);
 size_t tree_long_list_count(const struct tree *tree);
 /* Returns the next znode whose list of children has become long, or NULL if
  * there is none. Each such znode is returned once. */
-const struct znode *tree_long_list_next(struct tree *tree);
+const struct znode *tree_next_long_child_list(struct tree *tree);
 
 /* Returns the ACL with the given ID. The ID of a deleted znode's ACL remains
  * valid until the next tree_apply(). */
@@ -161,7 +161,7 @@ struct tree_limit {
 /* Iterates over the quotas that cover path, innermost first. Zero *limit before
  * the first call, and leave it unchanged between calls. Returns false at the
  * end. */
-bool tree_limit_next(const struct tree *tree, struct slice path,
+bool tree_next_covering_quota(const struct tree *tree, struct slice path,
                      struct tree_limit *limit);
 
 /* The limits and the usage of one quota, for reporting. */

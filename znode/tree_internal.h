@@ -82,7 +82,7 @@ struct znode *tree_find_mutable(struct tree *tree, struct slice path);
 /* Looks up path, given that its first len bytes are the path of `above`. Only
  * the remaining components are compared, so a search that descends a deep path
  * compares each component once. */
-const struct znode *tree_find_below(const struct tree *tree,
+const struct znode *tree_find_from_ancestor(const struct tree *tree,
                                     const struct znode *above, size_t len,
                                     struct slice path);
 void tree_create_builtin(struct tree *tree);
@@ -92,6 +92,6 @@ void cursors_skip_deleted_znode(struct tree *tree, const struct znode *node);
  * destroyed. */
 void cursors_invalidate_all(struct tree *tree);
 /* Frees up to max znodes of replaced trees. Returns false if more remain. */
-bool tree_free_retired(struct tree *tree, size_t max);
+bool tree_free_replaced_znodes(struct tree *tree, size_t max);
 
 #endif

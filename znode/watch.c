@@ -27,7 +27,7 @@ struct watch_table *watch_table_create(uint64_t hash_seed)
 void watch_table_destroy(struct watch_table *table)
 {
     if (table != NULL) {
-        watch_store_finish(table);
+        watch_store_deinit(table);
         mem_free(table);
     }
 }
@@ -185,7 +185,7 @@ static uint64_t *hash_ancestors(const struct watch_table *table,
     *count = 0;
     for (size_t i = 0; i < path.len; i++) {
         if (path.ptr[i] == '/') {
-            hash = watch_hash_next(hash, slice_make(path.ptr + from, i - from));
+            hash = watch_hash_path_component(hash, slice_make(path.ptr + from, i - from));
             hashes[(*count)++] = hash;
             from = i + 1;
         }
@@ -247,7 +247,7 @@ size_t watch_fire(struct watch_table *table, enum zk_event_type type,
     return table->notified_count;
 }
 
-size_t watch_fired_one_shots(const struct watch_table *table)
+size_t watch_fired_one_shot_count(const struct watch_table *table)
 {
     return table->notified_once;
 }
@@ -257,22 +257,22 @@ size_t watch_count(const struct watch_table *table)
     return table->data_pairs + table->child_pairs;
 }
 
-size_t watch_count_data(const struct watch_table *table)
+size_t watch_count_data_watches(const struct watch_table *table)
 {
     return table->data_pairs;
 }
 
-size_t watch_count_paths_data(const struct watch_table *table)
+size_t watch_count_data_watch_paths(const struct watch_table *table)
 {
     return table->paths[SIDE_DATA].count;
 }
 
-size_t watch_count_conns_data(const struct watch_table *table)
+size_t watch_count_data_watch_conns(const struct watch_table *table)
 {
     return table->data_conns;
 }
 
-size_t watch_conn_count(const struct watch_table *table, uint64_t conn_id)
+size_t watch_count_for_conn(const struct watch_table *table, uint64_t conn_id)
 {
     const struct watch_conn *conn = watch_conn_find(table, conn_id);
 

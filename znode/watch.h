@@ -47,7 +47,7 @@ size_t watch_fire(struct watch_table *table, enum zk_event_type type,
 
 /* Returns the number of connections in the last result of watch_fire() that had
  * a one-shot watch. These connections come first in the result. */
-size_t watch_fired_one_shots(const struct watch_table *table);
+size_t watch_fired_one_shot_count(const struct watch_table *table);
 
 /* Return watch counts that match those of ZooKeeper, which has a data table and
  * a child table. The data table holds one-shot data watches and both persistent
@@ -55,13 +55,13 @@ size_t watch_fired_one_shots(const struct watch_table *table);
  * watches. Each (path, connection) pair counts once per table.
  *
  * watch_count() returns the sum of both tables, as reported by mntr. The
- * commands wchs, wchp and wchc use only the data table. watch_conn_count()
+ * commands wchs, wchp and wchc use only the data table. watch_count_for_conn()
  * counts each of a connection's watches separately. */
 size_t watch_count(const struct watch_table *table);
-size_t watch_count_data(const struct watch_table *table);
-size_t watch_count_paths_data(const struct watch_table *table);
-size_t watch_count_conns_data(const struct watch_table *table);
-size_t watch_conn_count(const struct watch_table *table, uint64_t conn_id);
+size_t watch_count_data_watches(const struct watch_table *table);
+size_t watch_count_data_watch_paths(const struct watch_table *table);
+size_t watch_count_data_watch_conns(const struct watch_table *table);
+size_t watch_count_for_conn(const struct watch_table *table, uint64_t conn_id);
 /* These functions return the approximate memory usage of the watches of all
  * open connections, and of one connection. A path with several watches is
  * counted once. */

@@ -110,14 +110,14 @@ static inline struct watch *watch_at(const struct watch_table *table,
 
 /* ---- Functions defined in watch_store.c. */
 void watch_store_init(struct watch_table *table);
-void watch_store_finish(struct watch_table *table);
+void watch_store_deinit(struct watch_table *table);
 struct watch_path *watch_path_find(const struct watch_table *table,
                                    enum watch_side side, struct slice path);
 /* Extends the hash of a path by one component. hash covers the text before a
  * slash, and name is the text between that slash and the next. Because each
  * hash builds on the parent's hash, one pass can hash all ancestors of a
  * path. */
-uint64_t watch_hash_next(uint64_t hash, struct slice name);
+uint64_t watch_hash_path_component(uint64_t hash, struct slice name);
 struct watch_path *watch_path_find_hashed(const struct watch_table *table,
                                           enum watch_side side,
                                           struct slice path, uint64_t hash);

@@ -21,7 +21,7 @@ void watch_store_init(struct watch_table *table)
     table->index.buckets_count = BUCKETS_MIN;
 }
 
-void watch_store_finish(struct watch_table *table)
+void watch_store_deinit(struct watch_table *table)
 {
     struct map_link *link = map_first(&table->conns);
 
@@ -39,7 +39,7 @@ void watch_store_finish(struct watch_table *table)
                 mem_free(links[i]);
             }
         }
-        hash_table_finish(&table->paths[side]);
+        hash_table_deinit(&table->paths[side]);
     }
     while (link != NULL) {
         struct map_link *next = map_next(&table->conns, link);
@@ -47,7 +47,7 @@ void watch_store_finish(struct watch_table *table)
         mem_free(MAP_ENTRY(link, struct watch_conn, link));
         link = next;
     }
-    map_finish(&table->conns);
+    map_deinit(&table->conns);
     for (size_t i = 0; i < table->chunks_count; i++) {
         mem_free(table->chunks[i]);
     }
@@ -75,7 +75,7 @@ struct watch_path *watch_path_find_hashed(const struct watch_table *table,
     return NULL;
 }
 
-uint64_t watch_hash_next(uint64_t hash, struct slice name)
+uint64_t watch_hash_path_component(uint64_t hash, struct slice name)
 {
     return hash_bytes(hash, name);
 }
@@ -89,7 +89,7 @@ static uint64_t path_hash(const struct watch_table *table, struct slice path)
             path.len == 0 ? NULL : memchr(path.ptr, '/', path.len);
         size_t len = slash == NULL ? path.len : (size_t)(slash - path.ptr);
 
-        hash = watch_hash_next(hash, slice_make(path.ptr, len));
+        hash = watch_hash_path_component(hash, slice_make(path.ptr, len));
         if (slash == NULL) {
             return hash;
         }
@@ -358,7 +358,7 @@ static void adjust_memory_usage(struct watch_table *table,
     }
 }
 
-static void charge_path_memory(struct watch_table *table, struct watch *watch)
+static void add_path_to_memory_usage(struct watch_table *table, struct watch *watch)
 {
     watch->owns_path = true;
     adjust_memory_usage(table, watch->conn, PATH_COST + watch->path->link.len);
@@ -374,7 +374,7 @@ void watch_link(struct watch_table *table, enum watch_kind kind,
     update_watch_counts(table, watch, true);
     adjust_memory_usage(table, conn, WATCH_COST);
     if (!is_watched(path)) {
-        charge_path_memory(table, watch);
+        add_path_to_memory_usage(table, watch);
     }
     link_to_path(table, number);
     link_to_conn(table, number);
@@ -444,14 +444,14 @@ static void unlink_from_conn(struct watch_table *table, uint32_t number)
 
 /* Subtracts the path's memory from the usage of this watch's connection, and
  * adds it to the connection of another watch on the path, if there is one. */
-static void transfer_path_charge(struct watch_table *table, struct watch *watch)
+static void transfer_path_memory_usage(struct watch_table *table, struct watch *watch)
 {
     const struct watch_path *path = watch->path;
 
     adjust_memory_usage(table, watch->conn, -(PATH_COST + path->link.len));
     for (size_t i = 0; i < WATCH_LISTS; i++) {
         if (path->first[i] != 0) {
-            charge_path_memory(table, watch_at(table, path->first[i]));
+            add_path_to_memory_usage(table, watch_at(table, path->first[i]));
             return;
         }
     }
@@ -469,7 +469,7 @@ void watch_unlink(struct watch_table *table, uint32_t number)
     update_watch_counts(table, watch, false);
     adjust_memory_usage(table, conn, -WATCH_COST);
     if (watch->owns_path) {
-        transfer_path_charge(table, watch);
+        transfer_path_memory_usage(table, watch);
     }
     if (!is_watched(path)) {
         hash_table_remove(&table->paths[watch_table_for_kind(watch->kind)],

@@ -191,7 +191,7 @@ static const struct server_state *find_leader(const struct server_state *states,
 
 /* Writes are refused unless the leader and a quorum of voters all have free
  * disk space. */
-bool diagnose_writes_refused(const struct server_state *states, size_t count)
+bool diagnose_are_writes_refused(const struct server_state *states, size_t count)
 {
     const struct server_state *leader = find_leader(states, count);
     int64_t full = 0;
@@ -336,7 +336,7 @@ static void check_missing_followers(struct server_state *leader,
     }
 }
 
-bool diagnose_sees_all_members(const struct server_state *state)
+bool diagnose_all_members_connected(const struct server_state *state)
 {
     return state->members_absent == 0 &&
            (is_leader(state) || strcmp(state->role, "follower") == 0 ||
@@ -366,7 +366,7 @@ void diagnose_absent_members(struct server_state *states, size_t count)
     }
 }
 
-static void warn_of_certificate(struct server_state *state)
+static void warn_certificate_expiry(struct server_state *state)
 {
     long long days = state->certificate_days;
 
@@ -386,7 +386,7 @@ static void diagnose_warning(struct server_state *state)
 
     if (state->certificate_days != STATE_UNKNOWN &&
         state->certificate_days < CERTIFICATE_DAYS) {
-        warn_of_certificate(state);
+        warn_certificate_expiry(state);
         advice = "renew the certificate, which it then reads by itself: "
                  "docs/security.md, \"Renew a certificate\"";
     } else if (state->damaged > 0) {
@@ -499,7 +499,7 @@ static void correct_data_loss_diagnosis(struct server_state *states,
 /* Returns true if the server is a member of an ensemble, with or without a
  * quorum. A server that is waiting to be added does not count, because it may
  * be joining a standalone server. */
-static bool is_member(const struct server_state *state)
+static bool is_ensemble_member(const struct server_state *state)
 {
     return is_leader(state) || strcmp(state->role, "follower") == 0 ||
            strncmp(state->waits, "no quorum", 9) == 0 ||
@@ -514,7 +514,7 @@ static bool is_stray_standalone(const struct server_state *state,
     bool members = false;
 
     for (size_t i = 0; i < count; i++) {
-        members |= is_member(&states[i]);
+        members |= is_ensemble_member(&states[i]);
     }
     return members && strcmp(state->role, "standalone") == 0;
 }
@@ -522,7 +522,7 @@ static bool is_stray_standalone(const struct server_state *state,
 bool diagnose_ensemble(struct server_state *states, size_t count)
 {
     const struct server_state *leader = find_leader(states, count);
-    bool refuses_writes = diagnose_writes_refused(states, count);
+    bool refuses_writes = diagnose_are_writes_refused(states, count);
     bool served = false;
 
     for (size_t i = 0; i < count; i++) {

@@ -88,14 +88,14 @@ void diagnose_parse_replies(struct server_state *state, const char *srvr,
  * hlth. */
 bool diagnose_supports_hlth(const char *reply);
 /* Returns true if the server confirms that all other members are running. */
-bool diagnose_sees_all_members(const struct server_state *state);
+bool diagnose_all_members_connected(const struct server_state *state);
 /* If no server has a problem yet, records a problem for the first server that
  * reports disconnected members. This detects failed members that were not
  * queried. Call this function after diagnose_ensemble(). */
 void diagnose_absent_members(struct server_state *states, size_t count);
 /* Returns true if the ensemble rejects writes that add data because disks are
  * full. */
-bool diagnose_writes_refused(const struct server_state *states, size_t count);
+bool diagnose_are_writes_refused(const struct server_state *states, size_t count);
 /* Compares the servers, and sets the lag, problem, warning and advice of each
  * one. A problem that is already set is preserved. Returns true if the ensemble
  * is serving clients. */

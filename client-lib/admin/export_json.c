@@ -27,7 +27,7 @@ struct export_node export_node_from_entry(const struct corral_entry *entry)
         .stat = &entry->stat};
 }
 
-bool export_node_is_masked(const struct export_node *node)
+bool export_node_has_masked_acl(const struct export_node *node)
 {
     return !node->ephemeral && acl_is_masked(node->acl.items, node->acl.count);
 }

@@ -41,7 +41,7 @@ struct export_node export_node_from_entry(const struct corral_entry *entry);
 /* Returns true if the server masked the password hashes in the znode's ACL, so
  * that an import could not restore the ACL. Returns false for ephemeral znodes,
  * which an import skips. */
-bool export_node_is_masked(const struct export_node *node);
+bool export_node_has_masked_acl(const struct export_node *node);
 
 void export_json_header(struct json *json, const char *root);
 void export_json_node(struct json *json, const struct export_node *node,

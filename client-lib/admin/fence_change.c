@@ -68,7 +68,7 @@ const char *fence_list_explain_error(int code)
 
 static void free_update(struct fence_update *update)
 {
-    fence_list_finish(&update->list);
+    fence_list_deinit(&update->list);
     mem_free(update->nodes[FENCE_ENFORCED]);
     mem_free(update->nodes[FENCE_TRIAL]);
     mem_free(update);
@@ -131,7 +131,7 @@ static void on_fences_read(void *arg, const struct corral_result *result);
 
 static int read_fences(struct fence_update *update)
 {
-    fence_list_finish(&update->list);
+    fence_list_deinit(&update->list);
     update->tries++;
     return fence_list_read(update->client, update->change->path, &update->list,
                            on_fences_read, update);
@@ -300,5 +300,5 @@ int fence_change(struct corral *client, struct fence_change *change,
 
 int fence_change_wait(struct corral *client, struct fence_change *change)
 {
-    WAIT_FOR(NULL, fence_change(client, change, waiter_done, waiting));
+    WAIT_FOR(NULL, fence_change(client, change, waiter_complete_with_result, waiting));
 }

@@ -132,7 +132,7 @@ static void on_fence_names(void *arg, const struct corral_result *result)
     read_next_acl(reader);
 }
 
-static void on_report(void *arg, const struct corral_result *result)
+static void on_fence_report(void *arg, const struct corral_result *result)
 {
     struct fence_reader *reader = arg;
 
@@ -173,7 +173,7 @@ static void on_parent_acl(void *arg, const struct corral_result *result)
         reader->list->parent = FENCES_PARENT_OURS;
         complete_on_error(reader,
                           client_report(reader->client, ZK_OP_LOAD,
-                                        FENCES_QUERY, on_report, reader));
+                                        FENCES_QUERY, on_fence_report, reader));
     }
 }
 
@@ -214,10 +214,10 @@ int fence_list_read(struct corral *client, const char *path,
 int fence_list_read_wait(struct corral *client, const char *path,
                          struct fence_list *list)
 {
-    WAIT_FOR(NULL, fence_list_read(client, path, list, waiter_done, waiting));
+    WAIT_FOR(NULL, fence_list_read(client, path, list, waiter_complete_with_result, waiting));
 }
 
-void fence_list_finish(struct fence_list *list)
+void fence_list_deinit(struct fence_list *list)
 {
     for (size_t i = 0; i < list->count; i++) {
         struct listed_fence *fence = &list->items[i];
@@ -319,16 +319,16 @@ void fence_list_add_denials(struct fence_list *list, struct reports *reports)
     }
 }
 
-bool listed_fence_is_closed(const struct listed_fence *fence)
+bool listed_fence_denies_all(const struct listed_fence *fence)
 {
     return fence->node->stat->data_length > 0;
 }
 
-void listed_fence_json(const struct listed_fence *fence, bool counted,
+void listed_fence_write_json(const struct listed_fence *fence, bool counted,
                        struct json *json)
 {
     json_bool(json, "trial", fence->kind == FENCE_TRIAL);
-    json_bool(json, "closed", listed_fence_is_closed(fence));
+    json_bool(json, "closed", listed_fence_denies_all(fence));
     json_acl(json, "acl", fence->node->acl, fence->node->acl_count, true);
     json_int(json, "time", fence->node->stat->ctime);
     if (!counted) {

@@ -53,7 +53,7 @@ struct fence_list {
  * path. */
 bool fence_overlaps_path(struct slice fenced, struct slice path);
 /* Reads the fences on path, its ancestors and its descendants into list, which
- * must be zeroed. The caller must call fence_list_finish() even after an error.
+ * must be zeroed. The caller must call fence_list_deinit() even after an error.
  *
  * Fails with CORRAL_NO_AUTH if the client is not the superuser, and with
  * CORRAL_UNIMPLEMENTED if fences exist but the server does not enforce them. */
@@ -61,7 +61,7 @@ int fence_list_read(struct corral *client, const char *path,
                     struct fence_list *list, corral_done_fn *done, void *arg);
 int fence_list_read_wait(struct corral *client, const char *path,
                          struct fence_list *list);
-void fence_list_finish(struct fence_list *list);
+void fence_list_deinit(struct fence_list *list);
 /* Returns the fence with the given path and kind, or NULL if there is none. */
 struct listed_fence *fence_list_find(const struct fence_list *list,
                                      const char *path, enum fence_kind kind);
@@ -72,10 +72,10 @@ void fence_list_add_denials(struct fence_list *list, struct reports *reports);
 /* Returns true if the fence has a format from a newer release, which this
  * release cannot interpret. Such a fence denies access to everyone except the
  * superuser. */
-bool listed_fence_is_closed(const struct listed_fence *fence);
+bool listed_fence_denies_all(const struct listed_fence *fence);
 /* Writes all fields of the fence except its path to the current JSON object.
  * The denied requests are included only if counted is true. */
-void listed_fence_json(const struct listed_fence *fence, bool counted,
+void listed_fence_write_json(const struct listed_fence *fence, bool counted,
                        struct json *json);
 
 #endif

@@ -56,7 +56,7 @@ enum zk_find_kind found_kind_from_stat(const struct corral_stat *stat)
     return stat->ephemeral_owner != 0 ? ZK_FIND_EPHEMERAL : ZK_FIND_PERSISTENT;
 }
 
-bool found_matches(const struct zk_find_request *request, const char *path,
+bool find_request_matches_znode(const struct zk_find_request *request, const char *path,
                    const struct corral_stat *stat, struct slice data)
 {
     const struct zk_stat seen = {
@@ -72,7 +72,7 @@ bool found_matches(const struct zk_find_request *request, const char *path,
            find_has_text(request, data);
 }
 
-struct found_sums found_sums_of_node(const char *path, int64_t bytes)
+struct found_sums found_size_of_znode(const char *path, int64_t bytes)
 {
     const char *slash = strrchr(path, '/');
 
@@ -80,13 +80,13 @@ struct found_sums found_sums_of_node(const char *path, int64_t bytes)
                                (int64_t)strlen(slash != NULL ? slash + 1 : "")};
 }
 
-struct found_sums found_sums_of_part(const struct zk_find_request *request,
+struct found_sums found_size_of_reply_entry(const struct zk_find_request *request,
                                      const struct corral_result *part)
 {
     struct found_node node = found_node(part);
 
     if (request->depth < 0) {
-        return found_sums_of_node(part->path, node.bytes);
+        return found_size_of_znode(part->path, node.bytes);
     }
     return node.kind == ZK_FIND_NAME_BYTES
                ? (struct found_sums){.name_bytes = node.bytes}
@@ -105,7 +105,7 @@ int64_t found_estimate_memory(const struct found_sums *sums)
     return sums->bytes + sums->name_bytes + sums->nodes * ZNODE_MEMORY;
 }
 
-bool found_retry_without_names(struct zk_find_request *request, int code)
+bool find_fall_back_to_listing(struct zk_find_request *request, int code)
 {
     if (code != CORRAL_BAD_ARGUMENTS || request->walk != 0 ||
         (request->kinds & ZK_FIND_NAME_BYTES) == 0) {
@@ -116,24 +116,24 @@ bool found_retry_without_names(struct zk_find_request *request, int code)
     return true;
 }
 
-void found_json(struct json *json, int32_t kind, const struct corral_stat *stat)
+void found_write_znode_json(struct json *json, int32_t kind, const struct corral_stat *stat)
 {
     json_text(json, "kind", found_kind_text(kind));
     json_stat(json, stat);
 }
 
-void found_json_sums(struct json *json, const struct found_sums *sums)
+void found_write_totals_json(struct json *json, const struct found_sums *sums)
 {
     json_int(json, "nodes", sums->nodes);
     json_int(json, "data_bytes", sums->bytes);
     json_int(json, "memory_bytes", found_estimate_memory(sums));
 }
 
-void found_json_summary(struct json *json, const struct search_request *asked,
+void found_write_summary_json(struct json *json, const struct search_request *asked,
                         const struct found_totals *totals)
 {
     if (asked->sums) {
-        found_json_sums(json, &totals->found);
+        found_write_totals_json(json, &totals->found);
     } else {
         json_int(json, "nodes", totals->found.nodes);
     }

@@ -3,7 +3,7 @@
 
 #include "client-lib/admin/json.h"
 
-bool json_data_missing(struct json *json, const struct corral_entry *entry)
+bool json_write_if_data_missing(struct json *json, const struct corral_entry *entry)
 {
     const char *why = (entry->flags & CORRAL_ENTRY_FORGOTTEN) != 0 ? "forgotten"
                       : (entry->flags & CORRAL_ENTRY_NOT_RECORDED) != 0
@@ -17,7 +17,7 @@ bool json_data_missing(struct json *json, const struct corral_entry *entry)
     return why != NULL;
 }
 
-void json_entry_node(struct json *json, const struct corral_entry *entry,
+void json_write_znode_state(struct json *json, const struct corral_entry *entry,
                      bool with_data)
 {
     enum corral_kind kind = entry->node_kind;
@@ -26,7 +26,7 @@ void json_entry_node(struct json *json, const struct corral_entry *entry,
         json_stat(json, NULL);
         return;
     }
-    if (!json_data_missing(json, entry) && with_data) {
+    if (!json_write_if_data_missing(json, entry) && with_data) {
         json_bytes(json, "data", slice_make(entry->data, entry->data_len));
     }
     json_text(json, "kind",
@@ -55,7 +55,7 @@ static void write_author(struct json *json, const struct corral_entry *entry)
     }
 }
 
-void json_entry(struct json *json, const struct corral_entry *entry,
+void json_write_history_entry(struct json *json, const struct corral_entry *entry,
                 bool with_data)
 {
     json_text(json, "type", corral_entry_text(entry->kind));
@@ -64,7 +64,7 @@ void json_entry(struct json *json, const struct corral_entry *entry,
     if (entry->kind != CORRAL_ENTRY_GAP) {
         json_text(json, "path", entry->path);
         write_author(json, entry);
-        json_entry_node(json, entry, with_data);
+        json_write_znode_state(json, entry, with_data);
     }
 }
 
@@ -75,7 +75,7 @@ void json_point_in_time(struct json *json, int64_t zxid, int notes)
               (notes & CORRAL_PAGE_CLOCK_WENT_BACK) != 0);
 }
 
-void json_chapters(struct json *json, const struct corral_page *page)
+void json_write_retained_ranges(struct json *json, const struct corral_page *page)
 {
     json_open(json, "chapters", '[');
     for (size_t i = 0; i < page->chapters_count; i++) {
@@ -110,7 +110,7 @@ void json_page_error(struct json *json, const struct corral_page *page,
         json_error(json, page->code, about);
     }
     if (page->code == CORRAL_HISTORY_UNKNOWN) {
-        json_chapters(json, page);
+        json_write_retained_ranges(json, page);
     }
 }
 
@@ -120,7 +120,7 @@ void json_feed_event(struct json *json, const struct corral_feed_event *event)
         json_text(json, "id", event->id);
     }
     if (event->entry != NULL) {
-        json_entry(json, event->entry, true);
+        json_write_history_entry(json, event->entry, true);
     }
     if (event->type == CORRAL_FEED_END) {
         json_error_with_message(json, event->code,

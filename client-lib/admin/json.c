@@ -55,7 +55,7 @@ void json_base64(struct json *json, const char *key, struct slice bytes)
     base64_encode(&text, bytes);
     json_slice(json, name,
                bytes.len == 0 ? SLICE_LITERAL("") : buf_bytes(&text));
-    buf_finish(&text);
+    buf_deinit(&text);
 }
 
 void json_bytes(struct json *json, const char *key, struct slice bytes)
@@ -133,7 +133,7 @@ void json_error(struct json *json, int code, const char *about)
         buf_printf(&message, ": %s", about);
     }
     json_error_with_message(json, code, buf_text(&message));
-    buf_finish(&message);
+    buf_deinit(&message);
 }
 
 int http_status_for_code(int code)

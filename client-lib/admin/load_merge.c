@@ -85,14 +85,14 @@ static void add_rate(struct rates *rates, const char *name, double requests,
 
 /* Returns the load that a rate represents. One kilobyte counts as much as one
  * request, as it does on the servers. */
-static double rate_weight(const struct rate *rate)
+static double compute_weighted_load(const struct rate *rate)
 {
     return rate->requests + rate->bytes / 1024;
 }
 
 static int compare_by_weight(const void *a, const void *b)
 {
-    double more = rate_weight(b) - rate_weight(a);
+    double more = compute_weighted_load(b) - compute_weighted_load(a);
 
     return more > 0 ? 1 : more < 0 ? -1 : 0;
 }
@@ -105,7 +105,7 @@ static int compare_by_latency(const void *a, const void *b)
     return left < right ? 1 : left > right ? -1 : 0;
 }
 
-static void add_top_list(struct rates *rates, const cJSON *server,
+static void add_top_consumer_rates(struct rates *rates, const cJSON *server,
                          const char *list, const char *key, double seconds)
 {
     const cJSON *loudest = json_get(server, "loudest");
@@ -135,15 +135,15 @@ static void add_server_report(struct merge *merge, const cJSON *server)
                      item->valuedouble / seconds, 0);
         }
     }
-    add_top_list(&merge->addresses, server, "addresses", "address", seconds);
-    add_top_list(&merge->identities, server, "identities", "identity", seconds);
-    add_top_list(&merge->subtrees, server, "subtrees", "path", seconds);
+    add_top_consumer_rates(&merge->addresses, server, "addresses", "address", seconds);
+    add_top_consumer_rates(&merge->identities, server, "identities", "identity", seconds);
+    add_top_consumer_rates(&merge->subtrees, server, "subtrees", "path", seconds);
     merge->has_clients |= cJSON_IsObject(json_get(server, "loudest"));
 }
 
 /* Removes client identities and paths from a report, as a server does when the
  * requester is not an administrator. */
-static void hide_clients(cJSON *server)
+static void strip_client_details(cJSON *server)
 {
     static const char *const hidden[] = {"path", "address", "identity",
                                          "session"};
@@ -161,7 +161,7 @@ static void hide_clients(cJSON *server)
     }
 }
 
-static void merge_begin(struct merge *merge, const struct reports *reports,
+static void merge_load_reports(struct merge *merge, const struct reports *reports,
                         bool show_clients)
 {
     struct rates *const lists[] = {&merge->operations, &merge->addresses,
@@ -177,7 +177,7 @@ static void merge_begin(struct merge *merge, const struct reports *reports,
                 (const char *)report->lines.data, report->lines.len);
         }
         if (merge->read[i] != NULL && !show_clients) {
-            hide_clients(merge->read[i]);
+            strip_client_details(merge->read[i]);
         }
         if (merge->read[i] != NULL) {
             add_server_report(merge, merge->read[i]);
@@ -191,7 +191,7 @@ static void merge_begin(struct merge *merge, const struct reports *reports,
     }
 }
 
-static void merge_end(struct merge *merge)
+static void merge_deinit(struct merge *merge)
 {
     for (size_t i = 0; i < merge->reports->count; i++) {
         cJSON_Delete(merge->read[i]);
@@ -346,7 +346,7 @@ static const struct rate *find_dominant_by_requests(const struct merge *merge,
 /* Returns the fraction of all requests that one entry of rates accounts for.
  * The entries are estimated by sampling, so their sum can exceed the measured
  * total. In that case, the fraction is relative to their sum. */
-static double request_share(const struct merge *merge,
+static double fraction_of_all_requests(const struct merge *merge,
                             const struct rates *rates, const struct rate *rate)
 {
     double all = 0;
@@ -373,7 +373,7 @@ static bool describe_dominant_client(const struct merge *merge, struct buf *out)
             "%s makes %.0f %% of all requests: corral sessions --address "
             "%s",
             address->name,
-            request_share(merge, &merge->addresses, address) * 100,
+            fraction_of_all_requests(merge, &merge->addresses, address) * 100,
             address->name);
     } else if (identity != NULL) {
         /* Keep the identity out of the suggested command, because the client
@@ -382,10 +382,10 @@ static bool describe_dominant_client(const struct merge *merge, struct buf *out)
         buf_printf(out,
                    "%s makes %.0f %% of all requests: corral sessions --by who",
                    identity->name,
-                   request_share(merge, &merge->identities, identity) * 100);
+                   fraction_of_all_requests(merge, &merge->identities, identity) * 100);
     } else if (subtree != NULL) {
         buf_printf(out, "%.0f %% of all requests are for %s.",
-                   request_share(merge, &merge->subtrees, subtree) * 100,
+                   fraction_of_all_requests(merge, &merge->subtrees, subtree) * 100,
                    subtree->name);
     }
     return out->len > 0;
@@ -398,10 +398,10 @@ static const struct rate *find_dominant_by_weight(const struct rates *rates)
     double all = 0;
 
     for (size_t i = 0; i < rates->count; i++) {
-        all += rate_weight(&rates->items[i]);
+        all += compute_weighted_load(&rates->items[i]);
     }
     return rates->count > 1 && rates->items[0].name != NULL &&
-                   rate_weight(&rates->items[0]) > all * DOMINANT_SHARE
+                   compute_weighted_load(&rates->items[0]) > all * DOMINANT_SHARE
                ? &rates->items[0]
                : NULL;
 }
@@ -497,7 +497,7 @@ static void write_top_clients(const struct merge *merge, struct json *json)
         for (size_t k = 0; k < lists[i].rates->count && k < TOP_CLIENTS_MAX;
              k++) {
             const struct rate *rate = &lists[i].rates->items[k];
-            double share = request_share(merge, lists[i].rates, rate);
+            double share = fraction_of_all_requests(merge, lists[i].rates, rate);
 
             json_open(json, NULL, '{');
             json_text(json, lists[i].key, rate->name);
@@ -578,7 +578,7 @@ void load_merge(const struct reports *reports, bool show_clients,
     struct merge merge;
     bool complete = true;
 
-    merge_begin(&merge, reports, show_clients);
+    merge_load_reports(&merge, reports, show_clients);
     for (size_t i = 0; i < reports->count; i++) {
         complete &= merge.read[i] != NULL;
     }
@@ -601,6 +601,6 @@ void load_merge(const struct reports *reports, bool show_clients,
     }
     json_close(json, ']');
     json_close(json, '}');
-    buf_finish(&summary);
-    merge_end(&merge);
+    buf_deinit(&summary);
+    merge_deinit(&merge);
 }

@@ -31,7 +31,7 @@ lock_queue_find_session(const struct corral_result *node,
     return NULL;
 }
 
-void lock_queue_node_json(const struct corral_result *node,
+void lock_queue_write_znode_json(const struct corral_result *node,
                           const struct listed_session *session,
                           struct json *json)
 {
@@ -49,5 +49,5 @@ void lock_queue_node_json(const struct corral_result *node,
     } else {
         json_int(json, "age_ms", lock_queue_node_age_ms(node));
     }
-    session_list_client_json(session, json);
+    listed_session_write_client_json(session, json);
 }

@@ -18,7 +18,7 @@ lock_queue_find_session(const struct corral_result *node,
                         const struct session_list *list);
 /* Writes the znode and its client to the current JSON object. session may be
  * NULL. */
-void lock_queue_node_json(const struct corral_result *node,
+void lock_queue_write_znode_json(const struct corral_result *node,
                           const struct listed_session *session,
                           struct json *json);
 

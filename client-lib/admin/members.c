@@ -106,7 +106,7 @@ static void append_address(struct buf *out, struct slice host,
         size_t len = comma == NULL ? rest.len : (size_t)(comma - rest.ptr);
 
         if (slice_equal(slice_make(rest.ptr, len), buf_bytes(&one))) {
-            buf_finish(&one);
+            buf_deinit(&one);
             return;
         }
         len += comma != NULL;
@@ -114,7 +114,7 @@ static void append_address(struct buf *out, struct slice host,
     }
     buf_append_text(out, out->len == 0 ? "" : ",");
     buf_append(out, buf_bytes(&one));
-    buf_finish(&one);
+    buf_deinit(&one);
 }
 
 /* The address at which a member accepts clients. port is empty if the member's
@@ -290,7 +290,7 @@ uint64_t members_find_server_id(const char *text, const char *address)
     return same_host == 1 ? number : 0;
 }
 
-bool members_have_address(const char *text, const char *address)
+bool members_contain_address(const char *text, const char *address)
 {
     const char *colon = strrchr(address, ':');
     struct client_endpoint end;

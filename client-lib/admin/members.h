@@ -30,6 +30,6 @@ uint64_t members_find_server_id(const char *text, const char *address);
 size_t members_count_voters(const char *text);
 /* Returns true if any member in the membership text has this "host:port" as its
  * client address. */
-bool members_have_address(const char *text, const char *address);
+bool members_contain_address(const char *text, const char *address);
 
 #endif

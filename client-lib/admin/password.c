@@ -80,7 +80,7 @@ bool password_is_empty(const struct corral_acl *entry)
                  password_hash(&plain, &id) == NULL &&
                  strcmp(buf_text(&id), entry->id) == 0;
 
-    buf_finish(&id);
+    buf_deinit(&id);
     mem_free(login);
     return empty;
 }

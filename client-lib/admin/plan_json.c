@@ -33,7 +33,7 @@ static void write_masked_entry(struct json *json, const char *key,
     arena_destroy(arena);
 }
 
-void json_difference(struct json *json, const struct corral_difference *item,
+void json_write_diff_item(struct json *json, const struct corral_difference *item,
                      bool with_data)
 {
     json_text(json, "path", item->path);
@@ -44,8 +44,8 @@ void json_difference(struct json *json, const struct corral_difference *item,
         }
     }
     json_close(json, ']');
-    write_masked_entry(json, "from", item->from, with_data, json_entry_node);
-    write_masked_entry(json, "to", item->to, with_data, json_entry_node);
+    write_masked_entry(json, "from", item->from, with_data, json_write_znode_state);
+    write_masked_entry(json, "to", item->to, with_data, json_write_znode_state);
 }
 
 void json_diff(struct json *json, const struct corral_diff *diff,
@@ -58,7 +58,7 @@ void json_diff(struct json *json, const struct corral_diff *diff,
     json_open(json, "differences", '[');
     for (size_t i = 0; i < diff->count; i++) {
         json_open(json, NULL, '{');
-        json_difference(json, &diff->items[i], with_data);
+        json_write_diff_item(json, &diff->items[i], with_data);
         json_close(json, '}');
     }
     json_close(json, ']');
@@ -74,8 +74,8 @@ static void write_plan_step(struct json *json, const struct corral_step *step,
     json_text(json, "path", step->path);
     json_text(json, "why", has_why ? corral_why_word(step->why) : NULL);
     json_text(json, "because", has_why ? corral_why_text(step->why) : NULL);
-    write_masked_entry(json, "then", step->then, with_data, json_entry_node);
-    write_masked_entry(json, "now", step->now, with_data, json_entry_node);
+    write_masked_entry(json, "then", step->then, with_data, json_write_znode_state);
+    write_masked_entry(json, "now", step->now, with_data, json_write_znode_state);
     json_bool(json, "done", step->done);
     if (step->code != CORRAL_OK) {
         json_text(json, "failed", corral_code_name(step->code));
@@ -88,7 +88,7 @@ void json_plan(struct json *json, const struct corral_plan *plan,
 {
     json_point_in_time(json, plan->zxid, plan->notes);
     json_hex(json, "base", plan->base);
-    write_masked_entry(json, "cause", plan->cause, false, json_entry);
+    write_masked_entry(json, "cause", plan->cause, false, json_write_history_entry);
     json_int(json, "changes", (int64_t)plan->changes);
     if (plan->applied != 0) {
         json_hex(json, "applied", plan->applied);
@@ -106,7 +106,7 @@ void json_plan(struct json *json, const struct corral_plan *plan,
     json_close(json, ']');
 }
 
-struct corral_page diff_as_page(const struct corral_diff *diff)
+struct corral_page diff_error_to_page(const struct corral_diff *diff)
 {
     return (struct corral_page){.code = diff->code,
                                 .reason = diff->reason,
@@ -114,7 +114,7 @@ struct corral_page diff_as_page(const struct corral_diff *diff)
                                 .chapters_count = diff->chapters_count};
 }
 
-struct corral_page plan_as_page(const struct corral_plan *plan)
+struct corral_page plan_error_to_page(const struct corral_plan *plan)
 {
     return (struct corral_page){.code = plan->code,
                                 .reason = plan->reason,

@@ -11,7 +11,7 @@
 /* Writes one difference as "path", "differs" (the names of the attributes that
  * differ), and the znode states "from" and "to". A state is null if the znode
  * did not exist. */
-void json_difference(struct json *json, const struct corral_difference *item,
+void json_write_diff_item(struct json *json, const struct corral_difference *item,
                      bool with_data);
 /* Writes a diff as the zxids "from" and "to", the flag "clock_went_back" and
  * the array "differences". */
@@ -30,7 +30,7 @@ void json_plan(struct json *json, const struct corral_plan *plan,
 /* These functions wrap the error of a failed diff or plan in a struct
  * corral_page, so that json_page_error() can write it. Only the error code, the
  * reason and the retained history ranges (chapters) are set. */
-struct corral_page diff_as_page(const struct corral_diff *diff);
-struct corral_page plan_as_page(const struct corral_plan *plan);
+struct corral_page diff_error_to_page(const struct corral_diff *diff);
+struct corral_page plan_error_to_page(const struct corral_plan *plan);
 
 #endif

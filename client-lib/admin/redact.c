@@ -7,7 +7,7 @@
 /* Returns true if the live tree still has data at the path, or if the check
  * fails. For a non-recursive request, also limits options to older versions, so
  * that the current value, which has replaced the secret, is not redacted. */
-static bool check_live_tree(struct corral *client,
+static bool live_tree_has_data(struct corral *client,
                             const struct forget_request *request,
                             struct corral_history_options *options)
 {
@@ -45,7 +45,7 @@ static int redact_on_server(struct corral *client, const void *arg,
     if (code != CORRAL_OK) {
         return code;
     }
-    in_tree = check_live_tree(client, request, &options);
+    in_tree = live_tree_has_data(client, request, &options);
     code = corral_history_wait(client, request->path, &options, &page);
     if (code == CORRAL_OK) {
         report->notes = page->notes | (in_tree ? FORGET_STILL_IN_TREE : 0);
@@ -54,15 +54,15 @@ static int redact_on_server(struct corral *client, const void *arg,
     return code;
 }
 
-int forget_on_all_servers(const struct server_access *access,
+int redact_history_on_all_servers(const struct server_access *access,
                           const struct forget_request *request,
                           struct reports *reports, const char **why)
 {
-    return reports_collect_with(access, redact_on_server, request, reports,
+    return reports_collect_with_callback(access, redact_on_server, request, reports,
                                 why);
 }
 
-bool forget_is_replicated(const struct reports *reports)
+bool redaction_is_replicated(const struct reports *reports)
 {
     bool replicated = false;
 
@@ -86,16 +86,16 @@ static void write_servers_with_flag(const struct reports *reports, int note,
     json_close(json, ']');
 }
 
-void forget_json(const struct reports *reports, struct json *json)
+void redaction_write_json(const struct reports *reports, struct json *json)
 {
     int notes = 0;
 
     for (size_t i = 0; i < reports->count; i++) {
         notes |= reports->items[i].notes;
     }
-    reports_json(reports, json);
+    reports_write_json(reports, json);
     json_bool(json, "still_in_tree", (notes & FORGET_STILL_IN_TREE) != 0);
-    json_bool(json, "replicated", forget_is_replicated(reports));
+    json_bool(json, "replicated", redaction_is_replicated(reports));
     write_servers_with_flag(reports, CORRAL_PAGE_STILL_ON_DISK, "still_on_disk",
                             json);
     write_servers_with_flag(reports, CORRAL_PAGE_HAS_ARCHIVE, "archives", json);

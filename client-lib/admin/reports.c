@@ -103,7 +103,7 @@ static void *fetch_server_report(void *arg)
 
 /* Initializes a server's report. A server that did not reply to the four-letter
  * commands is marked as failed, so that it is not queried again. */
-static void begin_report(struct report *report, const struct server *server)
+static void init_server_report(struct report *report, const struct server *server)
 {
     (void)snprintf(report->server, sizeof(report->server), "%s",
                    server->address);
@@ -114,7 +114,7 @@ static void begin_report(struct report *report, const struct server *server)
     }
 }
 
-int reports_collect_with(const struct server_access *access, report_fn *ask,
+int reports_collect_with_callback(const struct server_access *access, report_fn *ask,
                          const void *arg, struct reports *reports,
                          const char **why)
 {
@@ -131,7 +131,7 @@ int reports_collect_with(const struct server_access *access, report_fn *ask,
     reports->items = MEM_ARRAY(struct report, reports->count + 1);
     tasks = MEM_ARRAY(struct report_task, reports->count + 1);
     for (size_t i = 0; i < reports->count; i++) {
-        begin_report(&reports->items[i], &servers.items[i]);
+        init_server_report(&reports->items[i], &servers.items[i]);
         tasks[i] = (struct report_task){.access = access,
                                         .ask = ask,
                                         .arg = arg,
@@ -140,7 +140,7 @@ int reports_collect_with(const struct server_access *access, report_fn *ask,
     thread_run_parallel(fetch_server_report, tasks, reports->count,
                         sizeof(*tasks));
     mem_free(tasks);
-    servers_finish(&servers);
+    servers_deinit(&servers);
     return 0;
 }
 
@@ -148,15 +148,15 @@ int reports_collect(const struct server_access *access, enum zk_op op,
                     const char *query, struct reports *reports,
                     const char **why)
 {
-    return reports_collect_with(access, fetch_report_pages,
+    return reports_collect_with_callback(access, fetch_report_pages,
                                 &(struct report_query){op, query}, reports,
                                 why);
 }
 
-void reports_finish(struct reports *reports)
+void reports_deinit(struct reports *reports)
 {
     for (size_t i = 0; i < reports->count; i++) {
-        buf_finish(&reports->items[i].lines);
+        buf_deinit(&reports->items[i].lines);
     }
     mem_free(reports->items);
     *reports = (struct reports){0};
@@ -189,7 +189,7 @@ bool reports_are_complete(const struct reports *reports)
     return whole;
 }
 
-void reports_json(const struct reports *reports, struct json *json)
+void reports_write_json(const struct reports *reports, struct json *json)
 {
     json_bool(json, "whole", reports_are_complete(reports));
     json_int(json, "missing", (int64_t)reports->missing);

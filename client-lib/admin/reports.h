@@ -29,20 +29,20 @@ struct reports {
 
 /* Discovers the servers with servers_query_status(), and requests the report op
  * from each one. query is an operation-specific argument, or NULL. Returns the
- * same errors as servers_query_status(). The caller must call reports_finish().
+ * same errors as servers_query_status(). The caller must call reports_deinit().
  */
 int reports_collect(const struct server_access *access, enum zk_op op,
                     const char *query, struct reports *reports,
                     const char **why);
 /* Requests a report from one server, and returns the report's code.
- * reports_collect_with() works like reports_collect(), but calls this function
+ * reports_collect_with_callback() works like reports_collect(), but calls this function
  * on a separate thread for each server. */
 typedef int report_fn(struct corral *client, const void *arg,
                       struct report *report);
-int reports_collect_with(const struct server_access *access, report_fn *ask,
+int reports_collect_with_callback(const struct server_access *access, report_fn *ask,
                          const void *arg, struct reports *reports,
                          const char **why);
-void reports_finish(struct reports *reports);
+void reports_deinit(struct reports *reports);
 /* Returns CORRAL_OK if any server replied. Otherwise, returns the most
  * informative error code. */
 int reports_overall_code(const struct reports *reports);
@@ -50,6 +50,6 @@ int reports_overall_code(const struct reports *reports);
 bool reports_are_complete(const struct reports *reports);
 /* Writes the JSON fields "whole", "missing" and "servers", which show which
  * servers replied. */
-void reports_json(const struct reports *reports, struct json *json);
+void reports_write_json(const struct reports *reports, struct json *json);
 
 #endif

@@ -9,7 +9,7 @@
 
 #define SESSION_MS 10000
 
-void owned_access_init(struct owned_access *own,
+void server_access_copy_init(struct owned_access *own,
                        const struct corral_options *options, int timeout_ms)
 {
     struct corral_options *client = &own->access.client;
@@ -32,7 +32,7 @@ void owned_access_init(struct owned_access *own,
     }
 }
 
-void owned_access_finish(struct owned_access *own)
+void server_access_copy_deinit(struct owned_access *own)
 {
     for (size_t i = 0; i < ARRAY_SIZE(own->texts); i++) {
         mem_free(own->texts[i]);

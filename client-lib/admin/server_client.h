@@ -33,10 +33,10 @@ struct server_client {
 };
 
 /* Initializes own with a copy of options and of its strings. The caller must
- * call owned_access_finish(). */
-void owned_access_init(struct owned_access *own,
+ * call server_access_copy_deinit(). */
+void server_access_copy_init(struct owned_access *own,
                        const struct corral_options *options, int timeout_ms);
-void owned_access_finish(struct owned_access *own);
+void server_access_copy_deinit(struct owned_access *own);
 
 /* Connects to one of hosts, and accepts a read-only server that has no quorum.
  * Blocks until the client connects or the timeout expires. *opened must remain

@@ -83,7 +83,7 @@ static bool supports_hlth(const struct status_query *query, const char *srvr)
     knows =
         send_four_letter_command(query, FRAME_VERSION_QUERY, &envi, &ignored) &&
         diagnose_supports_hlth((char *)envi.data);
-    buf_finish(&envi);
+    buf_deinit(&envi);
     return knows;
 }
 
@@ -117,9 +117,9 @@ static void *query_server_status(void *arg)
             !more && !health && server->state.role[0] != '\0';
         server->members = health ? copy_members((char *)hlth.data) : NULL;
     }
-    buf_finish(&srvr);
-    buf_finish(&mntr);
-    buf_finish(&hlth);
+    buf_deinit(&srvr);
+    buf_deinit(&mntr);
+    buf_deinit(&hlth);
     return NULL;
 }
 
@@ -214,7 +214,7 @@ static const char *find_newest_membership(const struct servers *servers)
  * bound is based on the size of the member list and on the leader's voter
  * count. If neither is available but the ensemble is serving, at least the
  * leader is missing. */
-static size_t count_missing(const struct servers *servers, size_t members)
+static size_t count_unqueried_members(const struct servers *servers, size_t members)
 {
     bool leads = false;
 
@@ -313,14 +313,14 @@ static void drop_wrong_port_guesses(struct servers *servers, const char *hosts,
     size_t kept = 0;
 
     for (size_t i = 0; i < servers->count; i++) {
-        all_running |= diagnose_sees_all_members(&servers->items[i].state);
+        all_running |= diagnose_all_members_connected(&servers->items[i].state);
     }
     for (size_t i = 0; i < servers->count; i++) {
         const struct server *server = &servers->items[i];
 
         if (!all_running || !server->refused ||
             is_in_connect_string(hosts, server->address) ||
-            members_have_address(members, server->address)) {
+            members_contain_address(members, server->address)) {
             servers->items[kept++] = *server;
         }
     }
@@ -342,9 +342,9 @@ static void diagnose_servers(struct servers *servers, const char *members,
         }
     }
     servers->serves = diagnose_ensemble(states, servers->count);
-    servers->refuses_writes = diagnose_writes_refused(states, servers->count);
+    servers->refuses_writes = diagnose_are_writes_refused(states, servers->count);
     servers->missing =
-        count_missing(servers, members_count + servers->newcomers);
+        count_unqueried_members(servers, members_count + servers->newcomers);
     if (servers->missing > 0) {
         diagnose_absent_members(states, servers->count);
     }
@@ -362,7 +362,7 @@ static void diagnose_servers(struct servers *servers, const char *members,
     mem_free(states);
 }
 
-void servers_finish(struct servers *servers)
+void servers_deinit(struct servers *servers)
 {
     for (size_t i = 0; i < servers->count; i++) {
         mem_free(servers->items[i].members);
@@ -388,7 +388,7 @@ static bool update_known_membership(const struct servers *servers, char **known)
 
 /* Returns true if any server is serving clients and none is standalone, which
  * means that /zookeeper/config may list members. */
-static bool may_list_members_in_config(const struct servers *servers)
+static bool config_znode_may_have_members(const struct servers *servers)
 {
     bool serves = false;
 
@@ -414,7 +414,7 @@ static bool read_membership_znode(const struct server_access *access,
     struct buf members = {0};
     char *hosts;
 
-    if (!may_list_members_in_config(servers)) {
+    if (!config_znode_may_have_members(servers)) {
         return false;
     }
     hosts = mem_copy_text(access->client.hosts);
@@ -429,7 +429,7 @@ static bool read_membership_znode(const struct server_access *access,
     }
     corral_result_free(result);
     server_client_close(&opened);
-    buf_finish(&members);
+    buf_deinit(&members);
     mem_free(hosts);
     return (*known)[0] != '\0';
 }
@@ -474,17 +474,17 @@ static int discover_and_query_servers(const struct server_access *access,
             if (by_name && named.items == NULL) {
                 named = earlier;
             } else {
-                servers_finish(&earlier);
+                servers_deinit(&earlier);
             }
         }
-        buf_finish(&all);
+        buf_deinit(&all);
     }
     if (err == 0) {
         drop_wrong_port_guesses(servers, hosts, known);
         servers->newcomers = append_non_members(&named, servers);
         diagnose_servers(servers, known, count);
     }
-    servers_finish(&named);
+    servers_deinit(&named);
     mem_free(known);
     return err;
 }
@@ -593,7 +593,7 @@ static void write_server_status(struct json *json, const struct server *server)
     json_close(json, '}');
 }
 
-void servers_json(const struct servers *servers, struct json *json)
+void servers_write_json(const struct servers *servers, struct json *json)
 {
     json_open(json, NULL, '{');
     json_bool(json, "serves", servers->serves);

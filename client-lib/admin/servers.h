@@ -38,7 +38,7 @@ struct servers {
 };
 
 /* Discovers all servers of an ensemble, starting from the hosts in access, and
- * queries the status of each one. The caller must call servers_finish().
+ * queries the status of each one. The caller must call servers_deinit().
  *
  * members is the content of /zookeeper/config, or "" if it is unknown. Corral
  * servers report the membership themselves, even without a quorum, unless they
@@ -52,9 +52,9 @@ struct servers {
 int servers_query_status(const struct server_access *access,
                          const char *members, struct servers *servers,
                          const char **why);
-void servers_finish(struct servers *servers);
+void servers_deinit(struct servers *servers);
 /* Writes the status of the ensemble as a JSON object. Unknown values are
  * written as null. */
-void servers_json(const struct servers *servers, struct json *json);
+void servers_write_json(const struct servers *servers, struct json *json);
 
 #endif

@@ -103,7 +103,7 @@ static void parse_session(const struct session_list *list,
 
 /* Returns true if the session is one of those that were opened to collect the
  * reports. */
-static bool is_query_session(const struct reports *reports, int64_t id)
+static bool session_was_opened_for_report(const struct reports *reports, int64_t id)
 {
     for (size_t i = 0; i < reports->count; i++) {
         if (reports->items[i].session == id) {
@@ -126,7 +126,7 @@ static void parse_report(struct session_list *list, struct report *report)
         }
         parse_session(list, report, object, &list->items[list->count]);
         list->parsed[list->parsed_count++] = object;
-        if (is_query_session(&list->reports, list->items[list->count].id)) {
+        if (session_was_opened_for_report(&list->reports, list->items[list->count].id)) {
             mem_free(list->items[list->count].who);
         } else {
             list->count++;
@@ -183,7 +183,7 @@ static size_t count_lines(const struct reports *reports)
     return count;
 }
 
-void session_list_make(struct reports *reports, struct session_list *list)
+void session_list_from_reports(struct reports *reports, struct session_list *list)
 {
     size_t capacity = count_lines(reports);
 
@@ -203,7 +203,7 @@ void session_list_make(struct reports *reports, struct session_list *list)
     remove_duplicates(list);
 }
 
-void session_list_finish(struct session_list *list)
+void session_list_deinit(struct session_list *list)
 {
     for (size_t i = 0; i < list->count; i++) {
         mem_free(list->items[i].who);
@@ -213,7 +213,7 @@ void session_list_finish(struct session_list *list)
     }
     mem_free(list->items);
     mem_free(list->parsed);
-    reports_finish(&list->reports);
+    reports_deinit(&list->reports);
     *list = (struct session_list){0};
 }
 
@@ -227,7 +227,7 @@ static void write_number_or_null(struct json *json, const char *key,
     }
 }
 
-void session_list_client_json(const struct listed_session *session,
+void listed_session_write_client_json(const struct listed_session *session,
                               struct json *json)
 {
     static const struct listed_session unknown = {.maybe_connected = true};
@@ -253,11 +253,11 @@ void session_list_client_json(const struct listed_session *session,
     json_close(json, ']');
 }
 
-void session_list_json(const struct listed_session *session, struct json *json)
+void listed_session_write_json(const struct listed_session *session, struct json *json)
 {
     json_open(json, NULL, '{');
     json_hex(json, "session", session->id);
-    session_list_client_json(session, json);
+    listed_session_write_client_json(session, json);
     write_number_or_null(json, "ephemerals", session->ephemerals);
     write_number_or_null(json, "watches", session->watches);
     write_number_or_null(json, "connected_ms", session->connected_ms);

@@ -52,14 +52,14 @@ struct session_list {
  * if the text is invalid or the ID is 0. */
 bool session_id_parse(const char *text, int64_t *id);
 /* Builds the list from the replies to ZK_OP_SESSIONS, and takes ownership of
- * reports. The caller must call session_list_finish(). */
-void session_list_make(struct reports *reports, struct session_list *list);
-void session_list_finish(struct session_list *list);
+ * reports. The caller must call session_list_deinit(). */
+void session_list_from_reports(struct reports *reports, struct session_list *list);
+void session_list_deinit(struct session_list *list);
 /* Writes the connection and the identities of the session's client to the
  * current JSON object. session is NULL if it is unknown. */
-void session_list_client_json(const struct listed_session *session,
+void listed_session_write_client_json(const struct listed_session *session,
                               struct json *json);
 /* Writes the session as an object in the current JSON array. */
-void session_list_json(const struct listed_session *session, struct json *json);
+void listed_session_write_json(const struct listed_session *session, struct json *json);
 
 #endif

@@ -42,7 +42,7 @@ void walk_stop(struct walk *walk)
 {
     walk->stopped = true;
     walk->queue_at = 0;
-    buf_finish(&walk->queue);
+    buf_deinit(&walk->queue);
 }
 
 /* Removes the next path from the queue. The result is valid until the queue
@@ -119,7 +119,7 @@ static bool check_reply(const struct step *step, int code, bool listing)
 /* Marks one of the znode's requests as answered. After the last reply, frees
  * the znode's state and resumes the traversal, which can now start another
  * znode. */
-static void finish_reply(struct step *step)
+static void mark_request_answered(struct step *step)
 {
     struct walk *walk = step->walk;
 
@@ -148,7 +148,7 @@ static void on_page(void *arg, const struct corral_result *result)
                 true);
         }
     }
-    finish_reply(step);
+    mark_request_answered(step);
 }
 
 static void on_children(void *arg, const struct corral_result *result)
@@ -174,7 +174,7 @@ static void on_children(void *arg, const struct corral_result *result)
             corral_children_page(walk->client, step->path, NULL, on_page, step),
             true);
     }
-    finish_reply(step);
+    mark_request_answered(step);
 }
 
 static void request_children(struct step *step)
@@ -202,7 +202,7 @@ static void on_content(void *arg, const struct corral_result *result)
             request_children(step);
         }
     }
-    finish_reply(step);
+    mark_request_answered(step);
 }
 
 static void on_acl(void *arg, const struct corral_result *result)
@@ -210,7 +210,7 @@ static void on_acl(void *arg, const struct corral_result *result)
     struct step *step = arg;
 
     step->acl = result_copy(result);
-    finish_reply(step);
+    mark_request_answered(step);
 }
 
 /* Requests the ACL, the content and the children of the next znode, as far as

@@ -50,7 +50,7 @@ void kerberos_init(struct kerberos *kerberos, const char *principal,
                                   .principal = mem_copy_text(principal)};
 }
 
-void kerberos_finish(struct kerberos *kerberos)
+void kerberos_deinit(struct kerberos *kerberos)
 {
     mem_free(kerberos->keytab);
     mem_free(kerberos->principal);
@@ -158,11 +158,11 @@ const char *kerberos_select_credentials(struct kerberos *kerberos)
         (void)library.gss_krb5_ccache_name(&minor, (const char *)cache.data,
                                            NULL);
     }
-    buf_finish(&cache);
+    buf_deinit(&cache);
     return reason;
 }
 
-const char *kerberos_ticket_error(struct kerberos *kerberos,
+const char *kerberos_diagnose_ticket_error(struct kerberos *kerberos,
                                   const char *service, const char *host)
 {
     /* GSS_C_NT_HOSTBASED_SERVICE: 1.2.840.113554.1.2.1.4 */
@@ -193,6 +193,6 @@ const char *kerberos_ticket_error(struct kerberos *kerberos,
     (void)library.gss_delete_sec_context(&ignored, &context, GSS_C_NO_BUFFER);
     (void)library.gss_release_buffer(&ignored, &token);
     (void)library.gss_release_name(&ignored, &name);
-    buf_finish(&service_name);
+    buf_deinit(&service_name);
     return reason;
 }

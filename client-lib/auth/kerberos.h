@@ -18,16 +18,16 @@ bool kerberos_keytab_readable(const char *keytab);
 /* Initializes kerberos with copies of the given strings, which may be NULL. */
 void kerberos_init(struct kerberos *kerberos, const char *principal,
                    const char *keytab);
-void kerberos_finish(struct kerberos *kerberos); /* accepts a zeroed struct */
+void kerberos_deinit(struct kerberos *kerberos); /* accepts a zeroed struct */
 
 /* Acquires tickets if necessary, and makes them this thread's default for
  * GSSAPI. May block while contacting a KDC. Returns NULL on success, or an
- * error message that is valid until kerberos_finish(). */
+ * error message that is valid until kerberos_deinit(). */
 const char *kerberos_select_credentials(struct kerberos *kerberos);
 /* Tries to get a ticket for service@host in order to diagnose a failure. Must
  * be called after kerberos_select_credentials(). Returns NULL on success, or an
- * error message that is valid until kerberos_finish(). */
-const char *kerberos_ticket_error(struct kerberos *kerberos,
+ * error message that is valid until kerberos_deinit(). */
+const char *kerberos_diagnose_ticket_error(struct kerberos *kerberos,
                                   const char *service, const char *host);
 
 #endif

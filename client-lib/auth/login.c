@@ -10,7 +10,7 @@
 static void start_sasl_step(struct corral *client)
 {
     struct login *login = &client->conn.link.login;
-    struct blocking_work work = sasl_create_step_work(login->sasl);
+    struct blocking_work work = sasl_make_step_job(login->sasl);
 
     login->sasl = NULL;
     login->step_job = blocking_job_start(client, &work);
@@ -30,11 +30,11 @@ void login_begin(struct corral *client)
      * still alive when it completes. */
     link->attempt_until_ms = clock_boot_ms() + corral_timeout_ms(client) / 3;
     link->login.sasl = sasl_create(
-        conn->user, host_address_name(hosts_last(conn->search.hosts), text));
+        conn->user, host_address_name(hosts_last_tried(conn->search.hosts), text));
     start_sasl_step(client);
 }
 
-void login_end(struct login *login)
+void login_deinit(struct login *login)
 {
     blocking_job_destroy(login->step_job);
     sasl_destroy(login->sasl);
@@ -50,18 +50,18 @@ void login_tick(struct corral *client)
     if (login->step_job == NULL || !blocking_job_is_done(login->step_job)) {
         return;
     }
-    status = sasl_work_result(blocking_job_arg(login->step_job), &login->sasl);
+    status = sasl_step_job_result(blocking_job_arg(login->step_job), &login->sasl);
     blocking_job_destroy(login->step_job);
     login->step_job = NULL;
     if (status == SASL_CONTINUE) {
         login->xid = client_next_xid(client);
         sasl_encode_request(login->sasl, login->xid, &client->conn.link.urgent);
     } else if (status == SASL_DONE) {
-        login_end(login);
+        login_deinit(login);
         handshake_finish(client);
     } else {
         (void)snprintf(search->reason_text, sizeof(search->reason_text),
-                       "SASL: %s", sasl_reason(login->sasl));
+                       "SASL: %s", sasl_error_message(login->sasl));
         conn_disconnect(client, search->reason_text);
     }
 }
@@ -88,11 +88,11 @@ void login_handle_reply(struct corral *client, struct slice frame)
             start_sasl_step(client);
             break;
         case SASL_DONE:
-            login_end(login);
+            login_deinit(login);
             handshake_finish(client);
             break;
         case SASL_FAILED:
-            fail_authentication(client, sasl_reason(login->sasl));
+            fail_authentication(client, sasl_error_message(login->sasl));
             break;
         case SASL_MALFORMED:
             conn_disconnect(client, "an answer of SASL that does not parse");

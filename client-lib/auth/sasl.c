@@ -178,7 +178,7 @@ static void set_password(struct sasl *sasl, const struct sasl_user *user)
                                      (const char *)name.data);
     (void)library.gsasl_property_set(sasl->session, GSASL_PASSWORD,
                                      user->password);
-    buf_finish(&name);
+    buf_deinit(&name);
 }
 
 struct sasl *sasl_create(const struct sasl_user *user, const char *host)
@@ -214,7 +214,7 @@ void sasl_destroy(struct sasl *sasl)
     if (sasl->session != NULL) {
         library.gsasl_finish(sasl->session);
     }
-    kerberos_finish(&sasl->kerberos);
+    kerberos_deinit(&sasl->kerberos);
     buf_wipe(&sasl->token);
     mem_free(sasl->name);
     mem_free(sasl);
@@ -227,7 +227,7 @@ static const char *step_error_message(struct sasl *sasl, int code)
     const char *reason = NULL;
 
     if (code == GSASL_GSSAPI_INIT_SEC_CONTEXT_ERROR) {
-        reason = kerberos_ticket_error(
+        reason = kerberos_diagnose_ticket_error(
             &sasl->kerberos,
             library.gsasl_property_fast(sasl->session, GSASL_SERVICE),
             library.gsasl_property_fast(sasl->session, GSASL_HOSTNAME));
@@ -304,7 +304,7 @@ enum sasl_status sasl_handle_reply(struct sasl *sasl, struct slice frame)
     return status;
 }
 
-const char *sasl_reason(const struct sasl *sasl)
+const char *sasl_error_message(const struct sasl *sasl)
 {
     return sasl->reason;
 }
@@ -333,7 +333,7 @@ static void free_sasl_step_job(void *arg)
     mem_free(step);
 }
 
-struct blocking_work sasl_create_step_work(struct sasl *sasl)
+struct blocking_work sasl_make_step_job(struct sasl *sasl)
 {
     struct sasl_step_job *step = MEM_NEW(struct sasl_step_job);
 
@@ -341,7 +341,7 @@ struct blocking_work sasl_create_step_work(struct sasl *sasl)
     return (struct blocking_work){run_sasl_step_job, free_sasl_step_job, step};
 }
 
-enum sasl_status sasl_work_result(void *arg, struct sasl **sasl)
+enum sasl_status sasl_step_job_result(void *arg, struct sasl **sasl)
 {
     struct sasl_step_job *step = arg;
 

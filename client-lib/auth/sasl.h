@@ -32,7 +32,7 @@ void sasl_destroy(struct sasl *sasl); /* accepts NULL */
 enum sasl_status {
     SASL_CONTINUE, /* the exchange needs another step, request or reply */
     SASL_DONE,     /* authentication has succeeded */
-    SASL_FAILED,   /* see sasl_reason() */
+    SASL_FAILED,   /* see sasl_error_message() */
     SASL_MALFORMED /* the reply cannot be decoded */
 };
 /* Computes the client's next token. May block, because Kerberos contacts its
@@ -44,13 +44,13 @@ void sasl_encode_request(const struct sasl *sasl, int32_t xid, struct buf *out);
  * means that the server has refused the client. */
 enum sasl_status sasl_handle_reply(struct sasl *sasl, struct slice frame);
 /* Returns the error message after SASL_FAILED. The caller must not free it. */
-const char *sasl_reason(const struct sasl *sasl);
+const char *sasl_error_message(const struct sasl *sasl);
 
 /* Wraps sasl_step() in a blocking job, which takes ownership of sasl. */
-struct blocking_work sasl_create_step_work(struct sasl *sasl);
-/* Returns the status of a completed job from sasl_create_step_work(), where arg
+struct blocking_work sasl_make_step_job(struct sasl *sasl);
+/* Returns the status of a completed job from sasl_make_step_job(), where arg
  * is the job's argument. Stores the exchange in *sasl, which the caller owns
  * again. */
-enum sasl_status sasl_work_result(void *arg, struct sasl **sasl);
+enum sasl_status sasl_step_job_result(void *arg, struct sasl **sasl);
 
 #endif

@@ -90,7 +90,7 @@ static int load_tls_context(struct secure *secure)
         code = reason_bad_arguments("TLS: %.*s", (int)why.len,
                                     (const char *)why.data);
     }
-    buf_finish(&why);
+    buf_deinit(&why);
     return code;
 }
 

@@ -28,7 +28,7 @@ void acls_init(struct acls *acls, const struct ACL_vector *from)
     acls->list = (struct corral_acl_list){.items = acls->items, .count = count};
 }
 
-void acls_finish(struct acls *acls)
+void acls_deinit(struct acls *acls)
 {
     if (acls->items != acls->small) {
         mem_free(acls->items);

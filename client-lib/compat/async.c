@@ -42,7 +42,7 @@ static void on_reply(void *arg, const struct corral_result *result)
 {
     struct app_completion *completion = arg;
 
-    watchers_before_reply(completion->base.zh, result->code);
+    watchers_notify_session_error(completion->base.zh, result->code);
     adaptor_deliver(&completion->base, result);
 }
 
@@ -54,7 +54,7 @@ static void complete_on_client_thread(void *arg,
 {
     struct app_completion *completion = arg;
 
-    watchers_before_reply(completion->base.zh, result->code);
+    watchers_notify_session_error(completion->base.zh, result->code);
     completion->base.result = result;
     completion->base.run(&completion->base);
 }
@@ -63,7 +63,7 @@ static void fill_multi_results(struct app_completion *completion)
 {
     const struct corral_result *result = completion->base.result;
 
-    answers_copy_multi(completion->results_count, completion->results, result);
+    results_copy_multi(completion->results_count, completion->results, result);
     /* If the multi failed without per-operation results, report its error for
      * every operation. */
     for (int i = 0; result->parts_count == 0 && i < completion->results_count;
@@ -89,14 +89,14 @@ static void invoke_completion(struct delivery *delivery)
     bool ok;
 
     if (completion->answers == ANSWERS_acl && rc == ZOK &&
-        answers_copy_acl(result, &acl) != 0) {
+        results_copy_acl(result, &acl) != 0) {
         rc = ZSYSTEMERROR;
     }
     if (completion->results != NULL) {
         fill_multi_results(completion);
     }
     if (result->stat != NULL) {
-        answers_copy_stat(result->stat, &stat);
+        results_copy_stat(result->stat, &stat);
     }
     ok = rc == ZOK;
     switch (completion->fn.nothing == NULL ? -1 : (int)completion->answers) {
@@ -330,7 +330,7 @@ int zoo_amulti(zhandle_t *zh, int count, const zoo_op_t *ops,
     rest->fn.nothing = completion;
     rest->results_count = count;
     rest->results = results;
-    answers_prepare_multi(count, ops, results);
+    results_prepare_multi(count, ops, results);
     return end_async_call(zh, calls_multi(zh, count, ops, &answer), rest);
 }
 

@@ -100,7 +100,7 @@ int calls_create(zhandle_t *zh, const struct create_args *create,
     code = corral_create(
         zh->client, create->path, data_or_null(create->value, create->len),
         data_length(create->len), &options, answer->done, answer->arg);
-    acls_finish(&acls);
+    acls_deinit(&acls);
     return handle_map_call_error(code);
 }
 
@@ -272,7 +272,7 @@ int calls_set_acl(zhandle_t *zh, const char *path, int version,
     acls_init(&acls, acl);
     code = corral_set_acl(zh->client, path, &acls.list, version, answer->done,
                           answer->arg);
-    acls_finish(&acls);
+    acls_deinit(&acls);
     return handle_map_call_error(code);
 }
 
@@ -376,7 +376,7 @@ int calls_multi(zhandle_t *zh, int count, const zoo_op_t *ops,
         code = ZMARSHALLINGERROR;
     }
     while (made > 0) {
-        acls_finish(&acls[--made]);
+        acls_deinit(&acls[--made]);
     }
     mem_free(acls);
     mem_free(converted);
@@ -404,11 +404,11 @@ static void watch_lookup(void *arg)
     watch_lookup->code =
         full_path_init(&whole, client, watch_lookup->removal->path, false);
     if (watch_lookup->code == CORRAL_OK) {
-        if (!watches_has(client->conn.session.watches, whole.path,
+        if (!watches_has_matching(client->conn.session.watches, whole.path,
                          watch_lookup->removal->type, watch_lookup->watch)) {
             watch_lookup->code = CORRAL_NO_WATCHER;
         }
-        full_path_finish(&whole);
+        full_path_deinit(&whole);
     }
 }
 
@@ -439,14 +439,14 @@ int calls_remove_watches(zhandle_t *zh, const struct watch_removal *removal,
     struct full_path whole;
     int code;
 
-    if (zh != NULL && process_inherited(zh->stamp)) {
+    if (zh != NULL && stamp_predates_fork(zh->stamp)) {
         return ZINVALIDSTATE;
     }
     if (zh == NULL ||
         full_path_init(&whole, zh->client, removal->path, false) != CORRAL_OK) {
         return ZBADARGUMENTS;
     }
-    full_path_finish(&whole);
+    full_path_deinit(&whole);
     code = removal->local == 0 ? is_unrecoverable(zh) : ZOK;
     if (code != ZOK) {
         return code;

@@ -70,21 +70,21 @@ int calls_remove_watches(zhandle_t *zh, const struct watch_removal *removal,
 
 /* ---- results.c: copying results into the structs of Apache's API ---- */
 
-void answers_copy_stat(const struct corral_stat *from, struct Stat *to);
+void results_copy_stat(const struct corral_stat *from, struct Stat *to);
 /* Copies a string into a buffer of the given size, truncating it if necessary
  * and adding a terminating NUL. Writes nothing if size is 0. */
-void answers_copy_string(const char *from, char *to, int size);
+void results_copy_string(const char *from, char *to, int size);
 /* These functions copy the child names and the ACL, respectively, from a
  * result. The caller must deallocate the vector. They return 0 or -ENOMEM. */
-int answers_copy_children(const struct corral_result *from,
+int results_copy_children(const struct corral_result *from,
                           struct String_vector *to);
-int answers_copy_acl(const struct corral_result *from, struct ACL_vector *to);
-/* answers_prepare_multi() saves the output pointers of ops in results before
- * the multi is sent. answers_copy_multi() later copies the reply to those
+int results_copy_acl(const struct corral_result *from, struct ACL_vector *to);
+/* results_prepare_multi() saves the output pointers of ops in results before
+ * the multi is sent. results_copy_multi() later copies the reply to those
  * locations. */
-void answers_prepare_multi(int count, const zoo_op_t *ops,
+void results_prepare_multi(int count, const zoo_op_t *ops,
                            zoo_op_result_t *results);
-void answers_copy_multi(int count, zoo_op_result_t *results,
+void results_copy_multi(int count, zoo_op_result_t *results,
                         const struct corral_result *from);
 
 /* ---- acls.c ---- */
@@ -96,8 +96,8 @@ struct acls {
     struct corral_acl *items;
 };
 /* Converts an ACL_vector, borrowing its strings. NULL yields an empty list,
- * which servers reject. The caller must call acls_finish(). */
+ * which servers reject. The caller must call acls_deinit(). */
 void acls_init(struct acls *acls, const struct ACL_vector *from);
-void acls_finish(struct acls *acls);
+void acls_deinit(struct acls *acls);
 
 #endif

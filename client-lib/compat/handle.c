@@ -40,7 +40,7 @@ static void set_options(struct corral_options *options,
 
 void handle_free(zhandle_t *zh)
 {
-    map_finish(&zh->watchers);
+    map_deinit(&zh->watchers);
     (void)pthread_mutex_destroy(&zh->lock);
     (void)pthread_mutex_destroy(&zh->auth_lock);
     mem_free(zh->chroot);
@@ -155,9 +155,9 @@ zhandle_t *handle_open(const struct init_args *opening,
 {
     zhandle_t *zh;
 
-    cancel_block();
+    thread_cancel_disable();
     zh = create_handle(opening, access);
-    cancel_unblock();
+    thread_cancel_restore();
     return zh;
 }
 
@@ -194,11 +194,11 @@ int zookeeper_close(zhandle_t *zh)
          * session and connection belong to the parent process. */
         return ZOK;
     }
-    cancel_block();
+    thread_cancel_disable();
     LOG_INFO(LOGCALLBACK(zh), "closing session=%#llx",
              (unsigned long long)zh->session.client_id);
     adaptor_close(zh);
-    cancel_unblock();
+    thread_cancel_restore();
     return ZOK;
 }
 
@@ -217,7 +217,7 @@ int zoo_state(zhandle_t *zh)
     if (zh == NULL || zh->client == NULL) {
         return 0; /* a callback closed the handle during zookeeper_interest() */
     }
-    if (process_inherited(zh->stamp)) {
+    if (stamp_predates_fork(zh->stamp)) {
         return ZOO_EXPIRED_SESSION_STATE;
     }
     state = atomic_load(&zh->state);
@@ -244,7 +244,7 @@ int zoo_state(zhandle_t *zh)
 int is_unrecoverable(zhandle_t *zh)
 {
     return zh != NULL &&
-                   (atomic_load(&zh->state) < 0 || process_inherited(zh->stamp))
+                   (atomic_load(&zh->state) < 0 || stamp_predates_fork(zh->stamp))
                ? ZINVALIDSTATE
                : ZOK;
 }

@@ -117,6 +117,6 @@ void watchers_on_state_change(void *arg, const struct corral_event *event);
 /* Delivers the session event implied by a reply's code (connection loss or
  * session expiry), unless the client has already reported that event. Call this
  * function before delivering the reply. */
-void watchers_before_reply(zhandle_t *zh, int code);
+void watchers_notify_session_error(zhandle_t *zh, int code);
 
 #endif

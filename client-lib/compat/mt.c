@@ -83,7 +83,7 @@ static void *completion_thread_main(void *arg)
         destroy_adaptor(zh);
         handle_free(zh);
     }
-    tls_thread_finish();
+    tls_thread_cleanup();
     return NULL;
 }
 
@@ -147,12 +147,12 @@ static void run_posted_call(void *arg)
 
 bool adaptor_is_owner_process(const zhandle_t *zh)
 {
-    return !process_inherited(zh->stamp);
+    return !stamp_predates_fork(zh->stamp);
 }
 
 void adaptor_enter(zhandle_t *zh)
 {
-    cancel_block();
+    thread_cancel_disable();
     if (zh != NULL && adaptor_is_owner_process(zh)) {
         (void)pthread_rwlock_rdlock(&zh->adaptor->calls);
     }
@@ -163,7 +163,7 @@ void adaptor_leave(zhandle_t *zh)
     if (zh != NULL && adaptor_is_owner_process(zh)) {
         (void)pthread_rwlock_unlock(&zh->adaptor->calls);
     }
-    cancel_unblock();
+    thread_cancel_restore();
 }
 
 bool adaptor_run_on_client(zhandle_t *zh, void (*fn)(void *arg), void *arg)

@@ -5,7 +5,7 @@
 
 #include "client-lib/compat/calls.h"
 
-void answers_copy_stat(const struct corral_stat *from, struct Stat *to)
+void results_copy_stat(const struct corral_stat *from, struct Stat *to)
 {
     *to = (struct Stat){
         .czxid = from->czxid,
@@ -22,7 +22,7 @@ void answers_copy_stat(const struct corral_stat *from, struct Stat *to)
     };
 }
 
-void answers_copy_string(const char *from, char *to, int size)
+void results_copy_string(const char *from, char *to, int size)
 {
     size_t len;
 
@@ -34,7 +34,7 @@ void answers_copy_string(const char *from, char *to, int size)
     to[len] = '\0';
 }
 
-int answers_copy_children(const struct corral_result *from,
+int results_copy_children(const struct corral_result *from,
                           struct String_vector *to)
 {
     if (allocate_String_vector(to, (int32_t)from->names_count) != 0) {
@@ -50,7 +50,7 @@ int answers_copy_children(const struct corral_result *from,
     return 0;
 }
 
-int answers_copy_acl(const struct corral_result *from, struct ACL_vector *to)
+int results_copy_acl(const struct corral_result *from, struct ACL_vector *to)
 {
     if (allocate_ACL_vector(to, (int32_t)from->acl_count) != 0) {
         return -ENOMEM;
@@ -71,7 +71,7 @@ int answers_copy_acl(const struct corral_result *from, struct ACL_vector *to)
 
 /* Copies the output pointers from ops to results before the multi is sent,
  * because the application may free ops before the reply arrives. */
-void answers_prepare_multi(int count, const zoo_op_t *ops,
+void results_prepare_multi(int count, const zoo_op_t *ops,
                            zoo_op_result_t *results)
 {
     for (int i = 0; i < count; i++) {
@@ -88,7 +88,7 @@ void answers_prepare_multi(int count, const zoo_op_t *ops,
     }
 }
 
-void answers_copy_multi(int count, zoo_op_result_t *results,
+void results_copy_multi(int count, zoo_op_result_t *results,
                         const struct corral_result *from)
 {
     for (size_t i = 0; i < from->parts_count && i < (size_t)count; i++) {
@@ -101,9 +101,9 @@ void answers_copy_multi(int count, zoo_op_result_t *results,
             results[i].stat = NULL;
             continue;
         }
-        answers_copy_string(part->path, results[i].value, results[i].valuelen);
+        results_copy_string(part->path, results[i].value, results[i].valuelen);
         if (part->stat != NULL && results[i].stat != NULL) {
-            answers_copy_stat(part->stat, results[i].stat);
+            results_copy_stat(part->stat, results[i].stat);
         }
     }
 }

@@ -54,7 +54,7 @@ char *servers_normalize(const char *hosts)
         size_t len = strcspn(hosts, ",/");
 
         if (len > 0 && !add_host(&out, slice_make(hosts, len))) {
-            buf_finish(&out);
+            buf_deinit(&out);
             return NULL;
         }
         hosts += len;
@@ -63,7 +63,7 @@ char *servers_normalize(const char *hosts)
         hosts += hosts[len] == ',' ? len + 1 : len;
     }
     if (out.len == 0) {
-        buf_finish(&out);
+        buf_deinit(&out);
         return NULL;
     }
     buf_append(&out, slice_make("", 1));
@@ -139,12 +139,12 @@ int zoo_set_servers(zhandle_t *zh, const char *hosts)
     if (zh == NULL || hosts == NULL || strchr(hosts, '/') != NULL) {
         return ZBADARGUMENTS;
     }
-    if (process_inherited(zh->stamp)) {
+    if (stamp_predates_fork(zh->stamp)) {
         return ZINVALIDSTATE;
     }
-    cancel_block(); /* resolving names is a cancellation point */
+    thread_cancel_disable(); /* resolving names is a cancellation point */
     code = set_servers(zh, hosts);
-    cancel_unblock();
+    thread_cancel_restore();
     return code;
 }
 
@@ -159,12 +159,12 @@ static void advance_to_next_server(void *arg)
 {
     zhandle_t *zh = arg;
     struct conn *conn = &zh->client->conn;
-    const struct host_address *next = hosts_next(conn->search.hosts);
+    const struct host_address *next = hosts_next_address(conn->search.hosts);
 
     if (next == NULL && conn->search.addresses_count > 0) {
         hosts_begin_round(conn->search.hosts, conn->search.addresses,
                           conn->search.addresses_count);
-        next = hosts_next(conn->search.hosts);
+        next = hosts_next_address(conn->search.hosts);
     }
     if (next != NULL) {
         (void)pthread_mutex_lock(&zh->lock);
@@ -190,7 +190,7 @@ const char *zoo_get_current_server(zhandle_t *zh)
     if (zh == NULL) {
         return NULL;
     }
-    if (process_inherited(zh->stamp)) {
+    if (stamp_predates_fork(zh->stamp)) {
         return "";
     }
     (void)pthread_mutex_lock(&zh->lock);

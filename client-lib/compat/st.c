@@ -66,19 +66,19 @@ void adaptor_deliver(struct delivery *delivery,
 
 bool adaptor_is_owner_process(const zhandle_t *zh)
 {
-    return !process_inherited(zh->adaptor->user);
+    return !stamp_predates_fork(zh->adaptor->user);
 }
 
 void adaptor_enter(zhandle_t *zh)
 {
     (void)zh; /* no lock is needed with a single thread */
-    cancel_block();
+    thread_cancel_disable();
 }
 
 void adaptor_leave(zhandle_t *zh)
 {
     (void)zh;
-    cancel_unblock();
+    thread_cancel_restore();
 }
 
 bool adaptor_run_on_client(zhandle_t *zh, void (*fn)(void *arg), void *arg)
@@ -100,9 +100,9 @@ static void run_io_step(zhandle_t *zh, bool readable, bool writable)
     adaptor->depth++;
     adaptor->broken = false;
     adaptor->user = process_stamp();
-    cancel_block();
+    thread_cancel_disable();
     drive_step(zh->client, readable, writable);
-    cancel_unblock();
+    thread_cancel_restore();
     adaptor->depth--;
 }
 
@@ -126,13 +126,13 @@ static int last_step_error_code(const zhandle_t *zh)
 static void close_client(zhandle_t *zh)
 {
     zh->adaptor->depth++;
-    cancel_block();
+    thread_cancel_disable();
     drive_close(zh->client, false);
-    while (!drive_closed(zh->client)) {
+    while (!drive_is_closed(zh->client)) {
         drive_wait(zh->client);
     }
     drive_free(zh->client);
-    cancel_unblock();
+    thread_cancel_restore();
     zh->client = NULL;
     /* Make further API calls fail. */
     atomic_store(&zh->state, ZOO_EXPIRED_SESSION_STATE);
@@ -160,7 +160,7 @@ int zookeeper_interest(zhandle_t *zh, int *fd, int *interest,
     }
     run_io_step(zh, false, false);
     if (zh->adaptor->depth == 0 && !zh->adaptor->closing) {
-        drive_get_interest(zh->client, &wants);
+        drive_get_poll_events(zh->client, &wants);
         wait_ms = wants.timeout_ms;
         if ((zh->client->conn.phase == CONN_RESOLVING ||
              zh->client->conn.link.login.step_job != NULL) &&

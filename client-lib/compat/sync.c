@@ -27,7 +27,7 @@ static void on_reply(void *arg, const struct corral_result *result)
 {
     struct sync_call *wait = arg;
 
-    watchers_before_reply(wait->zh, result->code);
+    watchers_notify_session_error(wait->zh, result->code);
     waiter_complete_with_value(wait->waiter, CORRAL_OK, result_copy(result),
                                discard_result);
     mem_free(wait);
@@ -78,17 +78,17 @@ static void copy_data(const struct corral_result *result,
 static int copy_result(const struct corral_result *result,
                        const struct output_buffers *to)
 {
-    answers_copy_string(result->path, to->path, to->path_size);
+    results_copy_string(result->path, to->path, to->path_size);
     if (to->data_len != NULL) {
         copy_data(result, to);
     }
     if ((to->strings != NULL &&
-         answers_copy_children(result, to->strings) != 0) ||
-        (to->acl != NULL && answers_copy_acl(result, to->acl) != 0)) {
+         results_copy_children(result, to->strings) != 0) ||
+        (to->acl != NULL && results_copy_acl(result, to->acl) != 0)) {
         return ZSYSTEMERROR;
     }
     if (to->stat != NULL && result->stat != NULL) {
-        answers_copy_stat(result->stat, to->stat);
+        results_copy_stat(result->stat, to->stat);
     }
     return ZOK;
 }
@@ -105,12 +105,12 @@ static int end_sync_call(zhandle_t *zh, int code, struct waiter *waiter,
     if (code != ZOK) {
         mem_free(answer->arg);
     }
-    if (waiter_end_result(waiter, code, &result) != CORRAL_OK) {
+    if (waiter_wait_for_result(waiter, code, &result) != CORRAL_OK) {
         return code;
     }
     code = handle_map_reply_error(result->code);
     if (to->results != NULL) {
-        answers_copy_multi(to->results_count, to->results, result);
+        results_copy_multi(to->results_count, to->results, result);
     }
     if (code == ZOK) {
         code = copy_result(result, to);
@@ -271,7 +271,7 @@ int zoo_multi(zhandle_t *zh, int count, const zoo_op_t *ops,
     if (count > 0 && (ops == NULL || results == NULL)) {
         return ZBADARGUMENTS;
     }
-    answers_prepare_multi(count, ops, results);
+    results_prepare_multi(count, ops, results);
     BLOCK_ON(calls_multi(zh, count, ops, &answer), .results = results,
              .results_count = count);
 }

@@ -258,7 +258,7 @@ void watchers_on_state_change(void *arg, const struct corral_event *event)
     deliver_session_event(zh, session_state_to_report(zh, event->state));
 }
 
-void watchers_before_reply(zhandle_t *zh, int code)
+void watchers_notify_session_error(zhandle_t *zh, int code)
 {
     if (code == CORRAL_CONNECTION_LOSS || code == CORRAL_SESSION_EXPIRED) {
         int state = session_state_to_report(zh, corral_state(zh->client));

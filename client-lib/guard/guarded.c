@@ -83,7 +83,7 @@ int guarded_init(struct guarded *guarded, const struct corral_options *options,
         if (warnings.len > 0) {
             buf_printf(warning, "state_file: %s", buf_text(&warnings));
         }
-        buf_finish(&warnings);
+        buf_deinit(&warnings);
     }
     /* If the state file is locked, only warn, so that the program can still
      * start. A process left over from the program's previous run may hold the
@@ -97,7 +97,7 @@ int guarded_init(struct guarded *guarded, const struct corral_options *options,
         code = start_helper(guarded, options, warning);
     }
     if (code != CORRAL_OK) {
-        guarded_finish(guarded);
+        guarded_deinit(guarded);
     } else if (options->resume != NULL && guarded->own != NULL) {
         /* Remove the session that the client will resume from the file, so that
          * it is not closed as stale. Until it is resumed, the session may also
@@ -107,7 +107,7 @@ int guarded_init(struct guarded *guarded, const struct corral_options *options,
     return code;
 }
 
-void guarded_finish(struct guarded *guarded)
+void guarded_deinit(struct guarded *guarded)
 {
     helper_stop(atomic_exchange(&guarded->helper, NULL));
     if (guarded->own != NULL) {

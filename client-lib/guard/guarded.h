@@ -31,7 +31,7 @@ int guarded_init(struct guarded *guarded, const struct corral_options *options,
                  struct buf *warning);
 /* Stops the helper and closes the state file. A session that is still recorded
  * remains in the file as a stale session. */
-void guarded_finish(struct guarded *guarded);
+void guarded_deinit(struct guarded *guarded);
 
 /* Records the client's current session in the state file and the helper.
  * Returns false and sets errno if the file could not be written. */

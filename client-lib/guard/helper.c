@@ -120,7 +120,7 @@ void helper_send_session(const struct helper *helper,
     send_message(helper, HELPER_SESSION, buf_bytes(&text),
                  session == NULL ? 0 : MSG_DONTWAIT);
     buf_wipe(&text);
-    session_file_finish(&file);
+    session_file_deinit(&file);
 }
 
 static void send_options(const struct helper *helper,

@@ -52,7 +52,7 @@ static void register_fork_handlers(void)
     CHECK(pthread_atfork(lock_files, unlock_files, unlock_files) == 0);
 }
 
-static struct own_sessions *create_instance(void)
+static struct own_sessions *create_session_registry(void)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     struct own_sessions *own = MEM_NEW(struct own_sessions);
@@ -66,11 +66,11 @@ static struct own_sessions *create_instance(void)
     return own;
 }
 
-static void destroy_instance(struct own_sessions *own)
+static void destroy_session_registry(struct own_sessions *own)
 {
     list_remove(&own->link);
     state_close(&own->state);
-    session_file_finish(&own->stale);
+    session_file_deinit(&own->stale);
     (void)pthread_mutex_destroy(&own->lock);
     mem_free(own);
 }
@@ -81,7 +81,7 @@ static bool save_state_file(struct own_sessions *own)
 }
 
 static struct own_sessions *
-find_open_instance(const struct own_sessions *wanted)
+find_registry_for_same_file(const struct own_sessions *wanted)
 {
     LIST_EACH (&files, at, after) {
         struct own_sessions *own = LIST_ENTRY(at, struct own_sessions, link);
@@ -132,7 +132,7 @@ static int acquire_state_file(struct own_sessions *own, const char *path)
 int own_sessions_open(const char *path, struct own_sessions **own,
                       struct buf *warnings)
 {
-    struct own_sessions *made = create_instance();
+    struct own_sessions *made = create_session_registry();
     const char *why;
     int code = CORRAL_OK;
 
@@ -142,7 +142,7 @@ int own_sessions_open(const char *path, struct own_sessions **own,
         code = reason_bad_arguments("state_file: %s: %s", why, path);
     } else {
         CHECK(fstat(made->state.fd, &made->identity) == 0);
-        *own = find_open_instance(made);
+        *own = find_registry_for_same_file(made);
         code = *own == NULL ? acquire_state_file(made, path) : CORRAL_OK;
     }
     if (*own != NULL) {
@@ -153,15 +153,15 @@ int own_sessions_open(const char *path, struct own_sessions **own,
         *own = made;
     }
     if (*own != made) {
-        destroy_instance(made);
+        destroy_session_registry(made);
     }
     unlock_files();
     return code;
 }
 
-struct own_sessions *own_sessions_from_stale(const struct saved_session *stale)
+struct own_sessions *own_sessions_create_with_stale(const struct saved_session *stale)
 {
-    struct own_sessions *own = create_instance();
+    struct own_sessions *own = create_session_registry();
 
     session_file_add(&own->stale, stale);
     return own;
@@ -183,7 +183,7 @@ void own_sessions_close(struct own_sessions *own)
             /* Unlock explicitly, because child processes share the lock. */
             (void)flock(own->state.fd, LOCK_UN);
         }
-        destroy_instance(own);
+        destroy_session_registry(own);
     }
     unlock_files();
 }
@@ -195,7 +195,7 @@ bool own_sessions_add(struct own_sessions *own,
 
     (void)pthread_mutex_lock(&own->lock);
     (void)session_file_remove(&own->stale, session->id);
-    saved = state_add(&own->state, session) == 0;
+    saved = state_add_session(&own->state, session) == 0;
     (void)pthread_mutex_unlock(&own->lock);
     return saved;
 }

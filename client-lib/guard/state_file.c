@@ -47,7 +47,7 @@ static void discard_foreign_records(struct state *state,
 
     state->copied = file->inode != 0 && file->inode != status->st_ino;
     if (state->copied) {
-        session_file_finish(file);
+        session_file_deinit(file);
     }
     file->inode = status->st_ino;
     if (text_file_read_first_line("/proc/sys/kernel/random/boot_id", &boot,
@@ -57,7 +57,7 @@ static void discard_foreign_records(struct state *state,
         }
         (void)snprintf(file->boot, sizeof(file->boot), "%s", buf_text(&boot));
     }
-    buf_finish(&boot);
+    buf_deinit(&boot);
 }
 
 static int read_and_parse(struct state *state, const char **why)
@@ -73,7 +73,7 @@ static int read_and_parse(struct state *state, const char **why)
         text.len -= READ_SIZE - (n > 0 ? (size_t)n : 0);
     } while (n > 0 && text.len < SESSION_FILE_SIZE_MAX);
     state->written = 0;
-    session_file_finish(&state->file);
+    session_file_deinit(&state->file);
     err = n < 0 ? ERR_IO : session_file_parse(buf_bytes(&text), &state->file);
     *why = n < 0 ? errno_text(errno) : "another kind of file";
     buf_wipe(&text);
@@ -146,7 +146,7 @@ void state_close(struct state *state)
         (void)close(state->fd);
     }
     state->fd = -1;
-    session_file_finish(&state->file);
+    session_file_deinit(&state->file);
 }
 
 /* Writes text at offset `at` and truncates the file after it. Wipes and frees
@@ -179,7 +179,7 @@ int state_save(struct state *state)
     return write_and_truncate(state, &text, 0);
 }
 
-int state_add(struct state *state, const struct saved_session *session)
+int state_add_session(struct state *state, const struct saved_session *session)
 {
     const struct saved_session *old =
         session_file_find(&state->file, session->id);
@@ -232,7 +232,7 @@ struct saved_process saved_process_from_pid(int64_t pid)
         state != 'Z' && state != 'X') {
         process.pid = pid;
     }
-    buf_finish(&text);
+    buf_deinit(&text);
     return process;
 }
 

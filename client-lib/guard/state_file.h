@@ -32,7 +32,7 @@ void state_close(struct state *state);
 int state_save(struct state *state);
 /* Adds or replaces a session and updates the file, appending to it when
  * possible. */
-int state_add(struct state *state, const struct saved_session *session);
+int state_add_session(struct state *state, const struct saved_session *session);
 /* Locks the file without blocking and rereads it. Returns false if a process
  * recorded in the file, or one of its descendants, is still running, or if the
  * file cannot be read. */

@@ -50,7 +50,7 @@ static void finish_comparison(struct comparison *job, int code,
 {
     corral_page_free(job->from.page);
     corral_page_free(job->to.page);
-    buf_finish(&job->last);
+    buf_deinit(&job->last);
     job->diff.code = code;
     job->diff.reason = entries_copy_text(job->arena, reason);
     job->diff.items = job->items;
@@ -101,7 +101,7 @@ static int request_page(struct comparison *job, struct side *side)
     };
 
     if (!side->resolved) {
-        options = entries_zxid_query(side->moment, side->at);
+        options = entries_make_zxid_lookup(side->moment, side->at);
     }
     options.cluster = job->cluster;
     job->asked = side;
@@ -113,7 +113,7 @@ static void record_difference(struct comparison *job, const char *path,
                               const struct corral_entry *from,
                               const struct corral_entry *to)
 {
-    int differs = entries_differ(from, to);
+    int differs = entries_difference_mask(from, to);
     struct corral_difference *item;
 
     if (differs == 0 ||
@@ -302,7 +302,7 @@ int corral_compare_wait_sized(struct corral *client, const char *path,
         code = corral_compare_sized(client, path, options, wake_waiter, waiting,
                                     size);
     }
-    code = waiter_end(waiting, code, diff == NULL ? NULL : &value);
+    code = waiter_wait_and_release(waiting, code, diff == NULL ? NULL : &value);
     if (diff != NULL) {
         *diff = value;
     }

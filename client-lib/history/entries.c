@@ -90,7 +90,7 @@ bool entry_is_unreadable(const struct corral_entry *entry)
     return entry != NULL && (entry->flags & CORRAL_ENTRY_NAME_ONLY) != 0;
 }
 
-static int data_differ(const struct corral_entry *a,
+static int data_difference_mask(const struct corral_entry *a,
                        const struct corral_entry *b)
 {
     if (((a->flags | b->flags) & NO_VALUE) != 0) {
@@ -105,7 +105,7 @@ static int data_differ(const struct corral_entry *a,
                : CORRAL_DIFFERS_DATA;
 }
 
-static int acls_differ(const struct corral_entry *a,
+static int acl_difference_mask(const struct corral_entry *a,
                        const struct corral_entry *b)
 {
     bool masked = ((a->flags | b->flags) & CORRAL_ENTRY_ACL_MASKED) != 0;
@@ -129,7 +129,7 @@ static int acls_differ(const struct corral_entry *a,
                : 0;
 }
 
-int entries_differ(const struct corral_entry *from,
+int entries_difference_mask(const struct corral_entry *from,
                    const struct corral_entry *to)
 {
     int unreadable = entry_is_unreadable(from) || entry_is_unreadable(to)
@@ -144,7 +144,7 @@ int entries_differ(const struct corral_entry *from,
         return unreadable;
     }
     return (from->stat.czxid != to->stat.czxid ? CORRAL_DIFFERS_REPLACED : 0) |
-           data_differ(from, to) | acls_differ(from, to);
+           data_difference_mask(from, to) | acl_difference_mask(from, to);
 }
 
 const char *entries_difference_name(int bit)
@@ -156,7 +156,7 @@ const char *entries_difference_name(int bit)
     return words[__builtin_ctz((unsigned)bit)];
 }
 
-struct corral_history_options entries_zxid_query(enum corral_moment moment,
+struct corral_history_options entries_make_zxid_lookup(enum corral_moment moment,
                                                  int64_t at)
 {
     if (moment == CORRAL_AT_START) {

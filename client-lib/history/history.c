@@ -154,7 +154,7 @@ void client_history_add_listener(struct corral *client,
     list_push_back(&client->conn.session.history_listeners, &bell->link);
 }
 
-const char *client_history_cluster(const struct corral *client)
+const char *client_history_cluster_id(const struct corral *client)
 {
     return client->conn.link.cluster;
 }
@@ -187,7 +187,7 @@ static uint32_t stable_hash(uint32_t hash, struct slice bytes)
     return hash;
 }
 
-static uint16_t credential_tag(struct slice scheme, struct slice credential)
+static uint16_t hash_credential(struct slice scheme, struct slice credential)
 {
     uint32_t hash = stable_hash(UINT32_C(2166136261), scheme);
 
@@ -199,7 +199,7 @@ static uint16_t credential_tag(struct slice scheme, struct slice credential)
     return (uint16_t)(1 + stable_hash(hash, credential) % UINT16_MAX);
 }
 
-size_t client_history_credentials(const struct corral *client, uint16_t *tags,
+size_t client_history_credential_hashes(const struct corral *client, uint16_t *tags,
                                   size_t max)
 {
     struct arena *arena = arena_create(FIRST_CHUNK);
@@ -207,7 +207,7 @@ size_t client_history_credentials(const struct corral *client, uint16_t *tags,
 
     if (client->conn.user != NULL && count < max) {
         tags[count++] =
-            credential_tag(SLICE_LITERAL("sasl"),
+            hash_credential(SLICE_LITERAL("sasl"),
                            slice_from_text(sasl_user_name(client->conn.user)));
     }
     LIST_EACH (&client->conn.session.auths, at, after) {
@@ -219,7 +219,7 @@ size_t client_history_credentials(const struct corral *client, uint16_t *tags,
             client_request_decode(slice_after(frame, sizeof(int32_t)), arena,
                                   &request) == 0) {
             tags[count++] =
-                credential_tag(request.auth.scheme, request.auth.auth);
+                hash_credential(request.auth.scheme, request.auth.auth);
         }
     }
     arena_destroy(arena);
@@ -228,7 +228,7 @@ size_t client_history_credentials(const struct corral *client, uint16_t *tags,
 
 /* ---- on any thread ------------------------------------------------------- */
 
-int client_history_check_moment(enum corral_moment moment, int64_t at)
+int client_history_validate_time(enum corral_moment moment, int64_t at)
 {
     switch (moment) {
         case CORRAL_AT_NOW:
@@ -247,7 +247,7 @@ int client_history_check_moment(enum corral_moment moment, int64_t at)
     }
 }
 
-int client_history_check_size(const struct corral *client)
+int client_history_check_reply_limit(const struct corral *client)
 {
     return client->options.reply_size_max >= REPLY_SIZE_MIN
                ? CORRAL_OK
@@ -304,7 +304,7 @@ static int make_request(const struct corral_history_options *options,
         !history_parse_page_token(options->next, arena, request)) {
         return reason_bad_arguments("not the `next` of a page");
     }
-    return client_history_check_moment(options->moment, options->at);
+    return client_history_validate_time(options->moment, options->at);
 }
 
 int client_history_query(struct corral *client, const char *path,
@@ -325,7 +325,7 @@ int client_history_query(struct corral *client, const char *path,
         .arg = arg,
     };
     reason_set("");
-    code = client_check(client);
+    code = client_check_usable(client);
     if (code == CORRAL_OK) {
         code = make_request(options, arena, &question->request.history);
     }
@@ -340,7 +340,7 @@ int client_history_query(struct corral *client, const char *path,
         return code;
     }
     question->request.history.path = arena_copy(arena, whole.path);
-    full_path_finish(&whole);
+    full_path_deinit(&whole);
     corral_post(client, 0, start_query, question);
     return CORRAL_OK;
 }
@@ -392,7 +392,7 @@ int corral_history_wait_sized(struct corral *client, const char *path,
         code = corral_history_sized(client, path, options, wake_waiter, waiting,
                                     size);
     }
-    code = waiter_end(waiting, code, page == NULL ? NULL : &value);
+    code = waiter_wait_and_release(waiting, code, page == NULL ? NULL : &value);
     if (page != NULL) {
         *page = value;
     }

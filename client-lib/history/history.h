@@ -20,12 +20,12 @@ int client_history_query(struct corral *client, const char *path,
 int client_history_probe(struct corral *client, corral_done_fn *done,
                          void *arg);
 /* Validates a point in time. Returns CORRAL_OK or CORRAL_BAD_ARGUMENTS. */
-int client_history_check_moment(enum corral_moment moment, int64_t at);
+int client_history_validate_time(enum corral_moment moment, int64_t at);
 
 /* Returns CORRAL_BAD_ARGUMENTS if the client's reply_size_max is too small for
  * a history page. An oversized page would break the connection each time the
  * query was retried. */
-int client_history_check_size(const struct corral *client);
+int client_history_check_reply_limit(const struct corral *client);
 
 /* A listener for the ZK_EVENT_CHANGES notifications of a path. Listeners may be
  * added, removed and called only on the client's thread. */
@@ -40,7 +40,7 @@ void client_history_add_listener(struct corral *client,
 
 /* Returns the cluster ID from the last page received on this connection, or ""
  * if there was none. Must be called on the client's thread. */
-const char *client_history_cluster(const struct corral *client);
+const char *client_history_cluster_id(const struct corral *client);
 /* Returns a hash of the client's credentials and chroot, which together
  * determine what the client can see in the history. Must be called on the
  * client's thread. */
@@ -49,7 +49,7 @@ uint64_t client_history_auth_hash(const struct corral *client);
  * the number of tags. Tags become part of change feed cursors, so a tag is a
  * stable hash that reveals only 16 bits of information about a password. Must
  * be called on the client's thread. */
-size_t client_history_credentials(const struct corral *client, uint16_t *tags,
+size_t client_history_credential_hashes(const struct corral *client, uint16_t *tags,
                                   size_t max);
 
 #endif

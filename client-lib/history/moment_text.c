@@ -303,7 +303,7 @@ static const char *parse_date_time(const char *text, int64_t now_ms,
     return error;
 }
 
-const char *moment_parse(const char *text, int64_t now_ms,
+const char *parse_point_in_time(const char *text, int64_t now_ms,
                          struct moment *moment)
 {
     const char *rest;

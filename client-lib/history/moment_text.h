@@ -25,7 +25,7 @@ struct moment {
  * A time without a zone is in the process's local time zone. A time without a
  * date means its most recent occurrence up to now_ms. Returns NULL on success,
  * or a static error message. */
-const char *moment_parse(const char *text, int64_t now_ms,
+const char *parse_point_in_time(const char *text, int64_t now_ms,
                          struct moment *moment);
 
 #endif

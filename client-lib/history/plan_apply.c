@@ -347,8 +347,8 @@ int corral_plan_apply_wait(struct corral *client, struct corral_plan *plan)
 {
     int code;
 
-    cancel_block();
+    thread_cancel_disable();
     code = apply_plan_and_wait(client, plan);
-    cancel_unblock();
+    thread_cancel_restore();
     return code;
 }

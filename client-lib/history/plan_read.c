@@ -320,7 +320,7 @@ static void begin_revert(struct plan_reader *job, enum corral_moment moment,
  * A recursive deletion consists of one transaction per znode, children first.
  * The session IDs in the entries are 0 unless the client is an
  * administrator. */
-static bool extend_recursive_deletion(struct plan *plan,
+static bool trace_back_recursive_deletion(struct plan *plan,
                                       const struct corral_entry *entry)
 {
     const struct corral_entry *first = plan->out.cause;
@@ -357,7 +357,7 @@ static void handle_deletions_page(struct plan_reader *job,
 
     for (size_t i = 0; more && i < page->entries_count; i++) {
         job->saw_gap |= page->entries[i].kind == CORRAL_ENTRY_GAP;
-        more = extend_recursive_deletion(plan, &page->entries[i]) &&
+        more = trace_back_recursive_deletion(plan, &page->entries[i]) &&
                !(alone && plan->out.cause != NULL);
     }
     cause = plan->out.cause;
@@ -435,7 +435,7 @@ static void on_synced(void *arg, const struct corral_result *result)
 
     (void)result;
     job->question =
-        entries_zxid_query(base == 0 ? CORRAL_AT_NOW : CORRAL_AT_ZXID, base);
+        entries_make_zxid_lookup(base == 0 ? CORRAL_AT_NOW : CORRAL_AT_ZXID, base);
     job->handle_page = handle_base_zxid_page;
     send_query(job, job->path, NULL);
 }
@@ -472,7 +472,7 @@ int corral_plan_make_sized(struct corral *client, const char *path,
         return reason_bad_arguments("no options, or no callback");
     }
     code = sized_copy(&options, sizeof(options), given, size);
-    code = code == CORRAL_OK ? client_check(client) : code;
+    code = code == CORRAL_OK ? client_check_usable(client) : code;
     code = code == CORRAL_OK ? check_options(&options) : code;
     if (code != CORRAL_OK) {
         return code;
@@ -521,7 +521,7 @@ int corral_plan_make_wait_sized(struct corral *client, const char *path,
         code = corral_plan_make_sized(client, path, options, wake_waiter,
                                       waiting, size);
     }
-    code = waiter_end(waiting, code, plan == NULL ? NULL : &value);
+    code = waiter_wait_and_release(waiting, code, plan == NULL ? NULL : &value);
     if (plan != NULL) {
         *plan = value;
     }

@@ -56,7 +56,7 @@ void corral_plan_free(struct corral_plan *out)
     struct plan *plan = (struct plan *)out;
 
     if (plan != NULL) {
-        map_finish(&plan->rows);
+        map_deinit(&plan->rows);
         corral_diff_free(plan->diff);
         arena_destroy(plan->arena);
         mem_free(plan);
@@ -153,7 +153,7 @@ static enum corral_why delete_skip_reason(const struct corral_entry *after,
     if (now->node_kind == CORRAL_EPHEMERAL) {
         return CORRAL_WHY_HELD;
     }
-    return entries_differ(after, now) != 0 ? CORRAL_WHY_CHANGED
+    return entries_difference_mask(after, now) != 0 ? CORRAL_WHY_CHANGED
                                            : CORRAL_WHY_NONE;
 }
 
@@ -166,9 +166,9 @@ static void add_update_steps(struct plan_row *row)
     const struct corral_entry *then = row->states[PLAN_THEN];
     const struct corral_entry *after = row->states[PLAN_AFTER];
     const struct corral_entry *now = row->states[PLAN_NOW];
-    int wanted = entries_differ(then, now),
-        changed = entries_differ(then, after);
-    int since = entries_differ(after, now);
+    int wanted = entries_difference_mask(then, now),
+        changed = entries_difference_mask(then, after);
+    int since = entries_difference_mask(after, now);
 
     if ((wanted & CORRAL_DIFFERS_REPLACED) != 0 &&
         (now->node_kind == CORRAL_EPHEMERAL ||
@@ -226,7 +226,7 @@ static void add_row_steps(const struct plan *plan, struct plan_row *row)
         add_step(row, CORRAL_STEP_CREATE, create_skip_reason(row));
     } else if (after != NULL) {
         add_update_steps(row);
-    } else if ((entries_differ(then, now) & ~CORRAL_DIFFERS_REPLACED) != 0) {
+    } else if ((entries_difference_mask(then, now) & ~CORRAL_DIFFERS_REPLACED) != 0) {
         add_step(row, CORRAL_STEP_STAYS, CORRAL_WHY_CHANGED);
     }
 }

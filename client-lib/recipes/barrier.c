@@ -22,7 +22,7 @@ static void on_barrier_updated(void *arg, const struct corral_result *result)
     mem_free(update);
 }
 
-static int send_raise(void *arg, corral_done_fn *done, void *done_arg)
+static int send_create_barrier(void *arg, corral_done_fn *done, void *done_arg)
 {
     const struct path_call *call = arg;
 
@@ -35,7 +35,7 @@ int corral_barrier_raise(struct corral *client, const char *path,
     struct barrier_update update = {
         .call = {.client = client, .path = path}, .done = done, .arg = arg};
 
-    return path_call_start(&update.call, sizeof(update), send_raise,
+    return path_call_start(&update.call, sizeof(update), send_create_barrier,
                            on_barrier_updated);
 }
 
@@ -45,7 +45,7 @@ int corral_barrier_raise_wait(struct corral *client, const char *path)
                                         waiting));
 }
 
-static int send_lift(void *arg, corral_done_fn *done, void *done_arg)
+static int send_delete_barrier(void *arg, corral_done_fn *done, void *done_arg)
 {
     const struct path_call *call = arg;
 
@@ -58,7 +58,7 @@ int corral_barrier_lift(struct corral *client, const char *path,
     struct barrier_update update = {
         .call = {.client = client, .path = path}, .done = done, .arg = arg};
 
-    return path_call_start(&update.call, sizeof(update), send_lift,
+    return path_call_start(&update.call, sizeof(update), send_delete_barrier,
                            on_barrier_updated);
 }
 
@@ -84,7 +84,7 @@ struct await {
 };
 
 /* Reports the result to the caller, at most once, and destroys the wait. */
-static void finish_wait(struct await *await, int code)
+static void complete_barrier_wait(struct await *await, int code)
 {
     if (await->finished) {
         return;
@@ -101,11 +101,11 @@ static void on_barrier_exists(void *arg, const struct corral_result *result)
     struct await *await = arg;
 
     if (result->code == CORRAL_NO_NODE) {
-        finish_wait(await, CORRAL_OK);
+        complete_barrier_wait(await, CORRAL_OK);
     } else if (result->code != CORRAL_OK) {
-        finish_wait(await, result->code);
+        complete_barrier_wait(await, result->code);
     } else if (await->wait_ms == 0) {
-        finish_wait(await, CORRAL_OPERATION_TIMEOUT);
+        complete_barrier_wait(await, CORRAL_OPERATION_TIMEOUT);
     }
 }
 
@@ -117,7 +117,7 @@ static void start_wait(void *arg)
 
     await->started = true;
     if (code != CORRAL_OK) {
-        finish_wait(await, code);
+        complete_barrier_wait(await, code);
         return;
     }
     if (await->wait_ms >= 0) {
@@ -130,7 +130,7 @@ static void start_wait(void *arg)
 
 static void on_wait_timeout(void *await)
 {
-    finish_wait(await, CORRAL_OPERATION_TIMEOUT);
+    complete_barrier_wait(await, CORRAL_OPERATION_TIMEOUT);
 }
 
 static void on_session_state(void *recipe, enum corral_state state)
@@ -141,7 +141,7 @@ static void on_session_state(void *recipe, enum corral_state state)
     /* Ignore state changes until start_wait() has run, because start_wait()
      * checks the state itself. */
     if (code != CORRAL_OK && await->started) {
-        finish_wait(await, code);
+        complete_barrier_wait(await, code);
     }
 }
 
@@ -178,7 +178,7 @@ int corral_barrier_await(struct corral *client, const char *path, int wait_ms,
         await->arg = arg;
         recipe_init(&await->recipe, client, &type);
         recipe_timer_init(&await->timer, &await->recipe, on_wait_timeout);
-        recipe_call(&await->recipe, start_wait, await);
+        recipe_post_call(&await->recipe, start_wait, await);
     }
     return code;
 }

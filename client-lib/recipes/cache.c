@@ -210,7 +210,7 @@ static void cache_free(void *recipe)
     struct corral_cache *cache = recipe;
 
     cache_cancel_reads(cache);
-    map_finish(&cache->queued);
+    map_deinit(&cache->queued);
     cache_free_nodes(cache);
     mem_free(cache->path);
     mem_free(cache);
@@ -254,7 +254,7 @@ static int create_cache(struct corral *client, const char *path,
     recipe_init(&made->recipe, client, &type);
     recipe_timer_init(&made->retry_timer, &made->recipe, on_retry_timer);
     recipe_timer_init(&made->cursor_timer, &made->recipe, on_cursor_timer);
-    recipe_call(&made->recipe, start_cache, made);
+    recipe_post_call(&made->recipe, start_cache, made);
     *cache = made;
     return CORRAL_OK;
 }
@@ -300,7 +300,7 @@ int corral_cache_await(struct corral_cache *cache, int wait_ms,
 
     return code != CORRAL_OK
                ? code
-               : settled_await(&cache->settled, wait_ms, done, arg);
+               : settled_wait_async(&cache->settled, wait_ms, done, arg);
 }
 
 /* Returns a cached znode's data, stat and child names as a result, which the
@@ -347,7 +347,7 @@ int corral_cache_get(const struct corral_cache *cache, const char *path,
     recipe_lock(&locked->recipe);
     node = cache_find(cache, path);
     if (!cache->ever_known) {
-        code = recipe_invalid_state(
+        code = recipe_set_invalid_state_error(
             "the cache has not been loaded: see corral_cache_wait()");
     } else if (cache->denied) {
         code = CORRAL_NO_AUTH;

@@ -41,11 +41,11 @@ static void save_cluster_id(struct corral_cache *cache)
 {
     recipe_lock(&cache->recipe);
     (void)snprintf(cache->place.cluster, CLUSTER_TEXT_SIZE, "%s",
-                   client_history_cluster(cache->recipe.client));
+                   client_history_cluster_id(cache->recipe.client));
     recipe_unlock(&cache->recipe);
 }
 
-static void on_chapters(void *arg, const struct corral_page *page)
+static void on_cluster_id_reply(void *arg, const struct corral_page *page)
 {
     struct corral_cache *cache = arg;
 
@@ -71,8 +71,8 @@ static void reload_subtree(struct corral_cache *cache)
     recipe_unlock(&cache->recipe);
     save_cluster_id(cache);
     if (cache->place.cluster[0] == '\0' &&
-        client_history_check_size(client) == CORRAL_OK &&
-        corral_history(client, "/", &chapters, on_chapters, cache) ==
+        client_history_check_reply_limit(client) == CORRAL_OK &&
+        corral_history(client, "/", &chapters, on_cluster_id_reply, cache) ==
             CORRAL_OK) {
         recipe_ref(&cache->recipe);
     }
@@ -101,7 +101,7 @@ static bool request_changes(struct catch_up *catch_up, const char *next,
 
 /* Returns true if the query's result is still needed, which means that the
  * cache still exists and has not started a newer refresh. */
-static bool is_current(const struct catch_up *catch_up)
+static bool query_is_still_needed(const struct catch_up *catch_up)
 {
     return !catch_up->cache->recipe.ended &&
            catch_up->walk == catch_up->cache->walk;
@@ -137,7 +137,7 @@ static void on_changes(void *arg, const struct corral_page *page)
     struct corral_cache *cache = catch_up->cache;
 
     catch_up->changes += PAGE_COST + page->entries_count;
-    if (!is_current(catch_up)) {
+    if (!query_is_still_needed(catch_up)) {
         /* Ignore the page, because a newer refresh has superseded this one. */
     } else if (recipe_session_ended(page->code)) {
         cache_fail(cache, page->code);
@@ -148,7 +148,7 @@ static void on_changes(void *arg, const struct corral_page *page)
         reload_subtree(cache);
     } else {
         queue_changed_nodes(catch_up, page);
-        if (is_current(catch_up) && page->next != NULL) {
+        if (query_is_still_needed(catch_up) && page->next != NULL) {
             if (request_changes(catch_up, page->next, on_changes)) {
                 return;
             }
@@ -166,7 +166,7 @@ void cache_catch_up(struct corral_cache *cache)
 
     if (cache->place.zxid == 0 || cache->place.cluster[0] == '\0' ||
         cache->place.auth_generation != client_history_auth_hash(client) ||
-        client_history_check_size(client) != CORRAL_OK) {
+        client_history_check_reply_limit(client) != CORRAL_OK) {
         reload_subtree(cache);
         return;
     }
@@ -196,7 +196,7 @@ static void finish_permission_check(struct catch_up *check, int64_t zxid)
 {
     struct corral_cache *cache = check->cache;
 
-    if (is_current(check) && zxid > cache->place.checked) {
+    if (query_is_still_needed(check) && zxid > cache->place.checked) {
         recipe_lock(&cache->recipe);
         cache->place.checked = zxid;
         recipe_unlock(&cache->recipe);
@@ -206,7 +206,7 @@ static void finish_permission_check(struct catch_up *check, int64_t zxid)
     recipe_unref(&cache->recipe);
 }
 
-static bool changes_permissions(const struct corral_page *page)
+static bool page_has_permission_change(const struct corral_page *page)
 {
     for (size_t i = 0; i < page->entries_count; i++) {
         if (page->entries[i].kind == CORRAL_ENTRY_GONE ||
@@ -225,10 +225,10 @@ static void on_permission_page(void *arg, const struct corral_page *page)
 {
     struct catch_up *check = arg;
     struct corral_cache *cache = check->cache;
-    bool unchanged = page->code == CORRAL_OK && !changes_permissions(page);
+    bool unchanged = page->code == CORRAL_OK && !page_has_permission_change(page);
 
     check->changes += PAGE_COST + page->entries_count;
-    if (!is_current(check) || page->code == CORRAL_CONNECTION_LOSS ||
+    if (!query_is_still_needed(check) || page->code == CORRAL_CONNECTION_LOSS ||
         recipe_session_ended(page->code)) {
         finish_permission_check(check, 0);
     } else if (unchanged && page->next == NULL) {
@@ -248,7 +248,7 @@ static void on_permission_probe(void *arg, const struct corral_result *result)
 {
     struct catch_up *check = arg;
 
-    if (!is_current(check) || result->code != CORRAL_OK) {
+    if (!query_is_still_needed(check) || result->code != CORRAL_OK) {
         finish_permission_check(check, 0);
     } else if (result->stat->mzxid <= check->from.zxid) {
         /* Do not record the check as complete if the mzxid is 0. Servers of

@@ -243,5 +243,5 @@ void cache_free_nodes(struct corral_cache *cache)
         map_remove(&cache->nodes, link);
         node_free(MAP_ENTRY(link, struct cache_node, link));
     }
-    map_finish(&cache->nodes);
+    map_deinit(&cache->nodes);
 }

@@ -56,7 +56,7 @@ static void remove_node(struct corral_claim *claim, struct recipe_node **node)
 /* Marks the lock as free in the state that other threads see. Returns false if
  * the application has already released the lock or started acquiring it
  * again. */
-static bool publish_released(struct corral_claim *claim, int loss)
+static bool publish_lock_released(struct corral_claim *claim, int loss)
 {
     struct claim_shared *shared = &claim->shared;
     bool ours;
@@ -77,8 +77,8 @@ static bool publish_released(struct corral_claim *claim, int loss)
 
 /* Returns the lock to the IDLE state and removes all of its znodes. A pending
  * acquire call fails with code. cause describes why the lock was lost, as in
- * recipe_lost_error(). The caller must not use the claim afterward. */
-static void abandon_claim_with_cause(struct corral_claim *claim, int code,
+ * recipe_set_lost_error(). The caller must not use the claim afterward. */
+static void abandon_lock_with_cause(struct corral_claim *claim, int code,
                                      int cause)
 {
     struct claim_request request = claim->request;
@@ -92,7 +92,7 @@ static void abandon_claim_with_cause(struct corral_claim *claim, int code,
     /* Save the corral_reason() message, because the requests below may
      * overwrite it. */
     (void)snprintf(reason, sizeof(reason), "%s", corral_reason());
-    ours = publish_released(claim, held ? cause : CORRAL_OK);
+    ours = publish_lock_released(claim, held ? cause : CORRAL_OK);
     claim->state = CLAIM_IDLE;
     recipe_timer_stop(&claim->timer);
     recipe_unwatch(&claim->own);
@@ -105,23 +105,23 @@ static void abandon_claim_with_cause(struct corral_claim *claim, int code,
     if (!held && request.done != NULL) {
         reason_set(reason);
         request.done(request.arg,
-                     code == CORRAL_LOST ? recipe_lost_error(cause) : code);
+                     code == CORRAL_LOST ? recipe_set_lost_error(cause) : code);
     } else if (held && ours && !claim->recipe.ended && claim->changed != NULL) {
-        claim->changed(claim->changed_arg, recipe_lost_error(cause));
+        claim->changed(claim->changed_arg, recipe_set_lost_error(cause));
     }
 }
 
-static void abandon_claim(struct corral_claim *claim, int code)
+static void abandon_lock(struct corral_claim *claim, int code)
 {
-    abandon_claim_with_cause(claim, code, code);
+    abandon_lock_with_cause(claim, code, code);
 }
 
 static void on_session_checked(void *arg, const struct corral_result *result)
 {
     if (recipe_session_ended(result->code)) {
-        abandon_claim(arg, result->code);
+        abandon_lock(arg, result->code);
     } else {
-        abandon_claim_with_cause(arg, CORRAL_LOST, CORRAL_NO_NODE);
+        abandon_lock_with_cause(arg, CORRAL_LOST, CORRAL_NO_NODE);
     }
 }
 
@@ -139,14 +139,14 @@ static void handle_node_error(struct corral_claim *claim, int code)
         recipe_read(&claim->own, claim->recipe.client, RECIPE_EXISTS,
                     claim->queue_path, on_session_checked, claim);
     } else {
-        abandon_claim_with_cause(
+        abandon_lock_with_cause(
             claim, code == CORRAL_NO_NODE ? CORRAL_LOST : code, code);
     }
 }
 
 void claim_on_timeout(void *claim)
 {
-    abandon_claim(claim, CORRAL_OPERATION_TIMEOUT);
+    abandon_lock(claim, CORRAL_OPERATION_TIMEOUT);
 }
 
 /* ---- the contender's own znode ------------------------------------------- */
@@ -189,7 +189,7 @@ static void on_own_node_data(void *arg, const struct corral_result *result)
 
 /* Marks the lock as held in the state that other threads see. Returns false if
  * the application has already called release, and that call is still queued. */
-static bool publish_held(struct corral_claim *claim)
+static bool publish_lock_held(struct corral_claim *claim)
 {
     struct claim_shared *shared = &claim->shared;
     bool ours;
@@ -219,10 +219,10 @@ static void complete_acquire(struct corral_claim *claim)
     if (corral_time_left_ms(claim->recipe.client) <= 0) {
         /* Give up the lock, because the replies arrived so late that the
          * session may already have expired. */
-        abandon_claim(claim, CORRAL_LOST);
+        abandon_lock(claim, CORRAL_LOST);
         return;
     }
-    if (!publish_held(claim)) {
+    if (!publish_lock_held(claim)) {
         return;
     }
     claim->state = CLAIM_HELD;
@@ -324,7 +324,7 @@ static void on_lease_limit(void *arg, const struct corral_result *result)
     memcpy(text, result->data, result->data_len);
     leases = strtol(text, &end, 10);
     if (*end == '\0' && leases != claim->leases) {
-        abandon_claim(
+        abandon_lock(
             claim, reason_bad_arguments("others use it with %ld leases, not %d",
                                         leases, claim->leases));
     }
@@ -337,7 +337,7 @@ static void on_lease_created(void *arg, int code)
     int len;
 
     if (code != CORRAL_OK) {
-        abandon_claim(claim, code);
+        abandon_lock(claim, code);
         return;
     }
     if (claim->size_missing) {
@@ -358,14 +358,14 @@ static void on_lease_list(void *arg, const struct corral_result *result)
     bool kazoo = claim->layout == CORRAL_LAYOUT_KAZOO;
 
     if (result->code != CORRAL_OK && result->code != CORRAL_NO_NODE) {
-        abandon_claim(claim, result->code);
+        abandon_lock(claim, result->code);
     } else if (result->names_count < (size_t)claim->leases) {
         claim->state = CLAIM_LEASING;
         recipe_unwatch(&claim->queue_watch);
         claim->lease = create_contender_node(
             claim, claim->lease_path, kazoo ? "" : "lease-", on_lease_created);
     } else if (claim->request.wait_ms == 0) {
-        abandon_claim(claim, CORRAL_OPERATION_TIMEOUT);
+        abandon_lock(claim, CORRAL_OPERATION_TIMEOUT);
     }
 }
 
@@ -377,7 +377,7 @@ static void on_lease_parent_created(void *arg,
     if (result->code == CORRAL_OK) {
         watch_free_leases(arg);
     } else if (result->code != CORRAL_NO_NODE) {
-        abandon_claim(arg, result->code);
+        abandon_lock(arg, result->code);
     }
 }
 
@@ -389,9 +389,9 @@ static void on_free_lease_check(void *arg, const struct corral_result *result)
         recipe_watch(&claim->vacancy, claim->recipe.client, RECIPE_EXISTS,
                      claim->lease_path, on_lease_parent_created, claim);
     } else if (result->code != CORRAL_OK) {
-        abandon_claim(claim, result->code);
+        abandon_lock(claim, result->code);
     } else if (result->names_count >= (size_t)claim->leases) {
-        abandon_claim(claim, CORRAL_OPERATION_TIMEOUT);
+        abandon_lock(claim, CORRAL_OPERATION_TIMEOUT);
     }
 }
 
@@ -414,7 +414,7 @@ static void on_predecessor_stat(void *arg, const struct corral_result *result)
     if (result->code == CORRAL_NO_NODE) {
         read_wait_queue(arg);
     } else if (result->code != CORRAL_OK) {
-        abandon_claim(arg, result->code);
+        abandon_lock(arg, result->code);
     }
 }
 
@@ -438,7 +438,7 @@ static void on_wait_queue_listed(void *arg, const struct corral_result *result)
         handle_node_error(claim, CORRAL_NO_NODE);
     } else if (before != NULL && claim->request.wait_ms == 0 &&
                claim->lease_path == NULL) {
-        abandon_claim(claim, CORRAL_OPERATION_TIMEOUT);
+        abandon_lock(claim, CORRAL_OPERATION_TIMEOUT);
     } else if (before != NULL) {
         char *path = recipe_join_path(claim->queue_path, before);
 
@@ -471,7 +471,7 @@ static void on_queue_node_created(void *arg, int code)
         watch_own_node(arg);
         read_wait_queue(arg);
     } else {
-        abandon_claim(arg, code);
+        abandon_lock(arg, code);
     }
 }
 
@@ -508,7 +508,7 @@ void claim_handle_acquire(void *arg)
     mem_free(request);
     claim->state = CLAIM_JOINING;
     if (code != CORRAL_OK) {
-        abandon_claim(claim, code);
+        abandon_lock(claim, code);
         return;
     }
     if (claim->request.wait_ms >= 0) {
@@ -526,16 +526,16 @@ void claim_handle_acquire(void *arg)
 }
 
 /* Handles a release call on the client's thread. The call completes only after
- * the lock's znodes, whose deletion abandon_claim() starts, have been
+ * the lock's znodes, whose deletion abandon_lock() starts, have been
  * deleted. */
 void claim_handle_release(void *arg)
 {
     struct claim_request *request = arg;
     struct corral_claim *claim = request->claim;
 
-    (void)settled_await(&claim->removed, -1, request->done, request->arg);
+    (void)settled_wait_async(&claim->removed, -1, request->done, request->arg);
     mem_free(request);
-    abandon_claim(claim, CORRAL_REVOKED);
+    abandon_lock(claim, CORRAL_REVOKED);
 }
 
 void claim_handle_session_loss(void *arg)
@@ -547,7 +547,7 @@ void claim_handle_session_loss(void *arg)
 
     mem_free(request);
     if (ours) {
-        abandon_claim(claim, CORRAL_LOST);
+        abandon_lock(claim, CORRAL_LOST);
     }
 }
 
@@ -556,17 +556,17 @@ void claim_handle_session_loss(void *arg)
 static void on_session_state(void *claim, enum corral_state state)
 {
     if (state == CORRAL_STATE_LOST) {
-        abandon_claim(claim, CORRAL_LOST);
+        abandon_lock(claim, CORRAL_LOST);
     } else if (result_code_for_state(state) != CORRAL_OK) {
-        abandon_claim(claim, result_code_for_state(state));
+        abandon_lock(claim, result_code_for_state(state));
     }
 }
 
-static void stop_claim(void *recipe)
+static void stop_lock_handle(void *recipe)
 {
     struct corral_claim *claim = recipe;
 
-    abandon_claim(claim, CORRAL_CLOSING);
+    abandon_lock(claim, CORRAL_CLOSING);
     settled_set_result(&claim->removed, CORRAL_CLOSING);
 }
 
@@ -583,4 +583,4 @@ static void claim_free(void *recipe)
 }
 
 const struct recipe_type claim_type = {
-    .state = on_session_state, .end = stop_claim, .free = claim_free};
+    .state = on_session_state, .end = stop_lock_handle, .free = claim_free};

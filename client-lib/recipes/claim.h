@@ -42,7 +42,7 @@ struct claim_shared {
     uint64_t ticket; /* incremented by each acquire call */
     int64_t token;   /* the fencing token, or 0 if the lock is not held */
     /* Why the lock was last lost, as an error code to pass to
-     * recipe_lost_error(), or OK if the lock was not lost. */
+     * recipe_set_lost_error(), or OK if the lock was not lost. */
     int loss;
     char *node; /* the name of the contender's znode, or NULL */
 };
@@ -89,7 +89,7 @@ struct corral_claim {
 };
 
 /* These functions process an acquire or release call on the client's thread.
- * They are scheduled with recipe_call_locked(). arg is a struct claim_request,
+ * They are scheduled with recipe_post_call_locked(). arg is a struct claim_request,
  * which they free. */
 void claim_handle_acquire(void *arg);
 void claim_handle_release(void *arg);

@@ -54,7 +54,7 @@ static int check_options(const struct corral_claim_options *options)
 static struct corral_result *
 build_node_contents(const struct corral_claim_options *options)
 {
-    char *identity = options->data == NULL ? recipe_identity(NULL) : NULL;
+    char *identity = options->data == NULL ? recipe_describe_process(NULL) : NULL;
     struct corral_result *contents = recipe_copy_contents(
         identity == NULL ? options->data : identity,
         identity == NULL ? options->data_len : strlen(identity), options->acl);
@@ -69,7 +69,7 @@ int corral_claim_create_sized(struct corral *client, const char *path,
 {
     struct corral_claim_options options = {.kind = CORRAL_LOCK};
     struct corral_claim *c;
-    int code = client_check(client);
+    int code = client_check_usable(client);
 
     if (claim == NULL) {
         return reason_null_argument("claim");
@@ -91,9 +91,9 @@ int corral_claim_create_sized(struct corral *client, const char *path,
     c->leases = options.leases;
     set_znode_paths(c, path);
     /* Block cancellation, because building the default data reads a file. */
-    cancel_block();
+    thread_cancel_disable();
     c->contents = build_node_contents(&options);
-    cancel_unblock();
+    thread_cancel_restore();
     c->default_data = options.data == NULL;
     c->changed = options.changed;
     c->changed_arg = options.changed_arg;
@@ -105,7 +105,7 @@ int corral_claim_create_sized(struct corral *client, const char *path,
     return CORRAL_OK;
 }
 
-void claim_describe_owner(struct corral_claim *claim, const char *description)
+void claim_set_owner_description(struct corral_claim *claim, const char *description)
 {
     struct corral_result *old = claim->contents;
     const struct corral_acl_list acl = {old->acl, old->acl_count};
@@ -134,7 +134,7 @@ static void forward_request(struct corral_claim *claim,
     *request = *given;
     request->claim = claim;
     request->ticket = claim->shared.ticket;
-    recipe_call_locked(&claim->recipe, fn, request);
+    recipe_post_call_locked(&claim->recipe, fn, request);
 }
 
 /* Starts acquiring the lock. The lock's shared state is updated on the calling
@@ -154,7 +154,7 @@ int corral_claim_acquire(struct corral_claim *claim, int wait_ms,
     if (claim->recipe.ended) {
         code = CORRAL_CLOSING;
     } else if (claim->shared.phase != CLAIM_FREE) {
-        code = recipe_invalid_state("the claim is already held or waiting");
+        code = recipe_set_invalid_state_error("the claim is already held or waiting");
     } else {
         claim->shared.loss = CORRAL_OK;
         claim->shared.phase = CLAIM_REQUESTED;
@@ -178,7 +178,7 @@ int corral_claim_release(struct corral_claim *claim, corral_code_fn *done,
     if (claim->recipe.ended) {
         code = CORRAL_CLOSING;
     } else if (claim->shared.phase == CLAIM_FREE) {
-        code = recipe_invalid_state("the claim is neither held nor waiting");
+        code = recipe_set_invalid_state_error("the claim is neither held nor waiting");
     } else {
         claim->shared.phase = CLAIM_FREE;
         claim->shared.token = 0;
@@ -206,7 +206,7 @@ int corral_claim_acquire_wait(struct corral_claim *claim, int wait_ms)
                                     waiting);
     }
     pthread_cleanup_push(release_on_cancel, claim);
-    code = waiter_end(waiting, code, NULL);
+    code = waiter_wait_and_release(waiting, code, NULL);
     pthread_cleanup_pop(0);
     return code;
 }
@@ -242,7 +242,7 @@ int64_t corral_claim_token(const struct corral_claim *claim)
     }
     token = self->shared.token;
     if (self->shared.loss != CORRAL_OK) {
-        (void)recipe_lost_error(self->shared.loss);
+        (void)recipe_set_lost_error(self->shared.loss);
     }
     recipe_unlock(&self->recipe);
     return token;

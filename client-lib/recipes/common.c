@@ -45,11 +45,11 @@ uint64_t recipe_random(void)
     uint64_t number;
 
     /* getrandom() never returns a partial result for such a small request. */
-    cancel_block();
+    thread_cancel_disable();
     while (getrandom(&number, sizeof(number), 0) != sizeof(number)) {
         CHECK(errno == EINTR);
     }
-    cancel_unblock();
+    thread_cancel_restore();
     return number;
 }
 
@@ -135,7 +135,7 @@ int recipe_denied_backoff_ms(int refusals)
                : DENIED_PAUSE_MAX_MS;
 }
 
-int recipe_lost_error(int cause)
+int recipe_set_lost_error(int cause)
 {
     switch (cause) {
         case CORRAL_NO_NODE:
@@ -155,7 +155,7 @@ int recipe_lost_error(int cause)
     return CORRAL_LOST;
 }
 
-int recipe_invalid_state(const char *reason)
+int recipe_set_invalid_state_error(const char *reason)
 {
     reason_set(reason);
     return CORRAL_INVALID_STATE;
@@ -169,7 +169,7 @@ bool recipe_session_ended(int code)
 
 int recipe_check_client_path(const struct corral *client, const char *path)
 {
-    int code = client_check(client);
+    int code = client_check_usable(client);
 
     if (code != CORRAL_OK) {
         return code;
@@ -200,9 +200,9 @@ int recipe_check_handle(const void *handle)
     const struct recipe *recipe = handle;
 
     if (recipe == NULL) {
-        return client_check(NULL);
+        return client_check_usable(NULL);
     }
-    return process_inherited(recipe->stamp) ? refuse_inherited() : CORRAL_OK;
+    return stamp_predates_fork(recipe->stamp) ? fail_inherited_handle() : CORRAL_OK;
 }
 
 int recipe_check_session(const void *handle)
@@ -251,7 +251,7 @@ void recipe_init(struct recipe *recipe, struct corral *client,
                  const struct recipe_type *type)
 {
     recipe->client = client;
-    recipe->stamp = client_stamp(client);
+    recipe->stamp = client_owner_process_stamp(client);
     recipe->type = type;
     recipe->client_closed = false;
     recipe->ended = false;
@@ -300,7 +300,7 @@ static void on_calls_posted(void *arg)
     recipe_unref(recipe);
 }
 
-void recipe_call_locked(struct recipe *recipe, void (*fn)(void *arg), void *arg)
+void recipe_post_call_locked(struct recipe *recipe, void (*fn)(void *arg), void *arg)
 {
     struct queued_call *call = MEM_NEW(struct queued_call);
 
@@ -310,10 +310,10 @@ void recipe_call_locked(struct recipe *recipe, void (*fn)(void *arg), void *arg)
     corral_post(recipe->client, 0, on_calls_posted, recipe_ref(recipe));
 }
 
-void recipe_call(struct recipe *recipe, void (*fn)(void *arg), void *arg)
+void recipe_post_call(struct recipe *recipe, void (*fn)(void *arg), void *arg)
 {
     recipe_lock(recipe);
-    recipe_call_locked(recipe, fn, arg);
+    recipe_post_call_locked(recipe, fn, arg);
     recipe_unlock(recipe);
 }
 
@@ -350,7 +350,7 @@ void recipe_destroy(void *arg)
 {
     struct recipe *recipe = arg;
 
-    if (recipe == NULL || process_inherited(recipe->stamp)) {
+    if (recipe == NULL || stamp_predates_fork(recipe->stamp)) {
         return;
     }
     if (recipe->client_closed) {
@@ -363,12 +363,12 @@ void recipe_destroy(void *arg)
         struct stop_request request = {.recipe = recipe};
 
         (void)sem_init(&request.ended, 0, 0);
-        recipe_call(recipe, handle_stop_request, &request);
-        cancel_block();
+        recipe_post_call(recipe, handle_stop_request, &request);
+        thread_cancel_disable();
         /* Retry if interrupted by a signal. */
         while (sem_wait(&request.ended) != 0) {
         }
-        cancel_unblock();
+        thread_cancel_restore();
         (void)sem_destroy(&request.ended);
     }
     recipe_unref(recipe);

@@ -67,10 +67,10 @@ int recipe_denied_backoff_ms(int refusals);
 /* Describes a loss of ownership in corral_reason(), and returns CORRAL_LOST.
  * cause is NO_NODE if the znode was deleted, LOST if no server has replied in
  * time, or the error that made the znode unreadable. */
-int recipe_lost_error(int cause);
+int recipe_set_lost_error(int cause);
 
 /* Sets the text of corral_reason(), and returns CORRAL_INVALID_STATE. */
-int recipe_invalid_state(const char *reason);
+int recipe_set_invalid_state_error(const char *reason);
 
 /* Returns true if code means that the session is permanently unusable:
  * SESSION_EXPIRED, AUTH_FAILED or CLOSING. */
@@ -126,7 +126,7 @@ void recipe_init(struct recipe *recipe, struct corral *client,
                  const struct recipe_type *type);
 
 /* recipe_client() returns the client of a public recipe handle, or NULL if the
- * handle is NULL. recipe_check_handle() is the equivalent of client_check() for
+ * handle is NULL. recipe_check_handle() is the equivalent of client_check_usable() for
  * a recipe handle. Both may be called on any thread. */
 struct corral *recipe_client(const void *handle);
 int recipe_check_handle(const void *handle);
@@ -148,12 +148,12 @@ void recipe_unlock(struct recipe *recipe);
  * responsible for freeing arg. Calls that were queued before recipe_destroy()
  * run before it returns, and no calls may be queued afterward. May be called on
  * any thread. */
-void recipe_call(struct recipe *recipe, void (*fn)(void *arg), void *arg);
+void recipe_post_call(struct recipe *recipe, void (*fn)(void *arg), void *arg);
 
-/* Like recipe_call(), for a caller that holds recipe_lock(). This guarantees
+/* Like recipe_post_call(), for a caller that holds recipe_lock(). This guarantees
  * that calls run in the same order as the changes that were made under the
  * lock. */
-void recipe_call_locked(struct recipe *recipe, void (*fn)(void *arg),
+void recipe_post_call_locked(struct recipe *recipe, void (*fn)(void *arg),
                         void *arg);
 
 /* Destroys a recipe on behalf of the application: runs the queued calls, calls
@@ -266,7 +266,7 @@ void recipe_read(struct recipe_watch **slot, struct corral *client,
 /* Disables the periodic check for dropped events (see recipe_watch()) on a
  * watch that was just started. The check stays disabled when the watch is
  * renewed after a change. */
-void recipe_watch_skip_audit(struct recipe_watch *watch);
+void recipe_watch_disable_polling(struct recipe_watch *watch);
 
 /* Returns true once the watch's current read has succeeded, which includes
  * NO_NODE for RECIPE_EXISTS. Returns false while the znode is being read,

@@ -118,7 +118,7 @@ static void restart_search(void *node);
 /* Reports a failure to the caller. If the znode's removal has been requested,
  * also frees node, unless the znode may exist and must still be found and
  * deleted. */
-static void fail_node(struct recipe_node *node, int code)
+static void report_znode_failure(struct recipe_node *node, int code)
 {
     corral_code_fn *done = node->done;
     void *arg = node->arg;
@@ -149,7 +149,7 @@ static void on_deferred_failure(void *arg)
 {
     struct recipe_node *node = arg;
 
-    fail_node(node, node->code);
+    report_znode_failure(node, node->code);
 }
 
 /* Sends the request that belongs to the current state. */
@@ -273,10 +273,10 @@ static void search_children(struct recipe_node *node,
     }
     node->may_exist = false;
     if (node->remove_requested) {
-        fail_node(node, CORRAL_NO_NODE);
+        report_znode_failure(node, CORRAL_NO_NODE);
     } else if (is_request_too_large(node)) {
-        reason_maybe_too_big(node->contents->data_len);
-        fail_node(node, CORRAL_CONNECTION_LOSS);
+        reason_set_possibly_oversized(node->contents->data_len);
+        report_znode_failure(node, CORRAL_CONNECTION_LOSS);
     } else {
         enter_state(node, NODE_CREATING);
     }
@@ -308,7 +308,7 @@ static void on_reply(void *arg, const struct corral_result *result)
                (code == CORRAL_OK || code == CORRAL_NO_NODE)) {
         search_children(node, result);
     } else {
-        fail_node(node, code);
+        report_znode_failure(node, code);
     }
 }
 

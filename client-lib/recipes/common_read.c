@@ -68,7 +68,7 @@ static int64_t last_change_zxid(const struct recipe_watch *watch,
 /* Handles the reply to a periodic check. A watch event always arrives before
  * any reply that reflects the change. If the znode has changed and the watch
  * has not fired, the server must have dropped the event. */
-static void on_audit_reply(void *arg, const struct corral_result *result)
+static void on_missed_event_check_reply(void *arg, const struct corral_result *result)
 {
     struct recipe_watch *watch = arg;
     int code = result->code;
@@ -87,9 +87,9 @@ static void on_audit_reply(void *arg, const struct corral_result *result)
  * fired since the previous check. All watches of a client share one timer,
  * because corral_post() cannot be canceled and most watches fire long before
  * their check is due. */
-static void audit_idle_watches(void *client)
+static void check_for_missed_events(void *client)
 {
-    struct watch_audit *audit = client_watch_audit(client);
+    struct watch_audit *audit = client_get_watch_audit_state(client);
 
     LIST_EACH (&audit->watches, at, after) {
         struct recipe_watch *watch =
@@ -97,7 +97,7 @@ static void audit_idle_watches(void *client)
 
         if (watch->audit_due && !watch->auditing &&
             corral_state(client) == CORRAL_STATE_CONNECTED &&
-            corral_exists(client, watch->path, NULL, on_audit_reply, watch) ==
+            corral_exists(client, watch->path, NULL, on_missed_event_check_reply, watch) ==
                 CORRAL_OK) {
             watch->auditing = true;
             watch->refs++;
@@ -106,20 +106,20 @@ static void audit_idle_watches(void *client)
     }
     audit->scheduled = !list_empty(&audit->watches);
     if (audit->scheduled) {
-        corral_post(client, AUDIT_EVERY_MS, audit_idle_watches, client);
+        corral_post(client, AUDIT_EVERY_MS, check_for_missed_events, client);
     }
 }
 
-static void audit_add(struct recipe_watch *watch,
+static void schedule_missed_event_check(struct recipe_watch *watch,
                       const struct corral_result *result)
 {
-    struct watch_audit *audit = client_watch_audit(watch->client);
+    struct watch_audit *audit = client_get_watch_audit_state(watch->client);
 
     watch->seen = last_change_zxid(watch, result);
     list_push_back(&audit->watches, &watch->in_audit);
     if (!audit->scheduled) {
         audit->scheduled = true;
-        corral_post(watch->client, AUDIT_EVERY_MS, audit_idle_watches,
+        corral_post(watch->client, AUDIT_EVERY_MS, check_for_missed_events,
                     watch->client);
     }
 }
@@ -194,7 +194,7 @@ static void on_read_reply(void *arg, const struct corral_result *result)
     if (watch->slot != NULL) {
         watch->answered = is_set;
         if (is_set && watch->watched && !watch->skips_audit) {
-            audit_add(watch, result);
+            schedule_missed_event_check(watch, result);
         }
         watch->answer(watch->arg, result);
     } else if (watch->watched && is_set) {
@@ -283,7 +283,7 @@ void recipe_read(struct recipe_watch **slot, struct corral *client,
     retry_start_detached(client, send_read, on_read_reply, watch);
 }
 
-void recipe_watch_skip_audit(struct recipe_watch *watch)
+void recipe_watch_disable_polling(struct recipe_watch *watch)
 {
     watch->skips_audit = true;
 }

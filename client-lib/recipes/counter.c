@@ -156,7 +156,7 @@ static int send_step(void *arg, corral_done_fn *done, void *done_arg)
     return CORRAL_BAD_ARGUMENTS;
 }
 
-static void finish_add(struct counter *counter, int code)
+static void complete_counter_add(struct counter *counter, int code)
 {
     if (counter->done != NULL) {
         counter->done(counter->arg, code, code == CORRAL_OK ? counter->sum : 0);
@@ -175,7 +175,7 @@ static void start_step(struct counter *counter, enum counter_step step)
                              counter);
 }
 
-static void write_sum(struct counter *counter)
+static void write_new_counter_value(struct counter *counter)
 {
     char name[sizeof("add-") + RECIPE_ID_SIZE] = "add-";
     int code = CORRAL_OK;
@@ -186,7 +186,7 @@ static void write_sum(struct counter *counter)
         code = encode_sum(counter);
     }
     if (code != CORRAL_OK || counter->add == 0) {
-        finish_add(counter, code);
+        complete_counter_add(counter, code);
         return;
     }
     recipe_generate_id(name + strlen(name));
@@ -198,7 +198,7 @@ static void write_sum(struct counter *counter)
 /* Returns true if a setData request whose reply was lost was certainly not
  * applied. That is the case if the counter is now at version before + 1 but
  * holds a different value, which another client must have written. */
-static bool set_was_not_applied(const struct counter *counter, int32_t before)
+static bool write_was_not_applied(const struct counter *counter, int32_t before)
 {
     const struct encoded_value *ours = &counter->sum_bytes;
 
@@ -221,15 +221,15 @@ static void on_read(struct counter *counter, const struct corral_result *result)
         reason_set("the znode's data is not a number in the chosen layout");
     }
     if (counter->step == STEP_VERIFY &&
-        (found ? !set_was_not_applied(counter, before)
+        (found ? !write_was_not_applied(counter, before)
                : code == CORRAL_NO_NODE)) {
-        finish_add(counter, CORRAL_CONNECTION_LOSS);
+        complete_counter_add(counter, CORRAL_CONNECTION_LOSS);
     } else if (code == CORRAL_OK) {
-        write_sum(counter);
+        write_new_counter_value(counter);
     } else if (code == CORRAL_NO_NODE && counter->add != 0) {
         start_step(counter, STEP_PATH);
     } else { /* a missing counter reads as 0 */
-        finish_add(counter, code == CORRAL_NO_NODE ? CORRAL_OK : code);
+        complete_counter_add(counter, code == CORRAL_NO_NODE ? CORRAL_OK : code);
     }
 }
 
@@ -276,7 +276,7 @@ static void on_step_reply(void *arg, const struct corral_result *result)
     if (changed) {
         start_step(counter, STEP_READ);
     } else {
-        finish_add(counter, code);
+        complete_counter_add(counter, code);
     }
 }
 
@@ -311,7 +311,7 @@ int corral_counter_add_wait(struct corral *client, const char *path,
     if (code == CORRAL_OK) {
         code = corral_counter_add(client, path, layout, add, on_added, waiting);
     }
-    code = waiter_end(waiting, code, &sum);
+    code = waiter_wait_and_release(waiting, code, &sum);
     if (code == CORRAL_OK && value != NULL) {
         memcpy(value, sum, sizeof(*value));
     }

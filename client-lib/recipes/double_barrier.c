@@ -114,7 +114,7 @@ static void delete_own_node(struct corral_double_barrier *barrier)
     }
 }
 
-static void finish_call(struct corral_double_barrier *barrier, int code)
+static void complete_enter_or_leave(struct corral_double_barrier *barrier, int code)
 {
     corral_code_fn *done = barrier->done;
 
@@ -171,7 +171,7 @@ static void update_member_list(struct corral_double_barrier *barrier,
 /* Sends the multi that opens the barrier, after checking that the members'
  * znodes still exist. If more members than required have arrived, checks only
  * the required number, because the size of a multi is limited. */
-static int send_admit_multi(const struct corral_double_barrier *barrier,
+static int send_open_barrier_multi(const struct corral_double_barrier *barrier,
                             corral_done_fn *done, void *arg)
 {
     size_t count = (size_t)barrier->count;
@@ -230,7 +230,7 @@ static int send_step(void *arg, corral_done_fn *done, void *done_arg)
             return corral_multi(client, (struct corral_op[]){create, check}, 2,
                                 done, done_arg);
         case STEP_ADMIT:
-            return send_admit_multi(barrier, done, done_arg);
+            return send_open_barrier_multi(barrier, done, done_arg);
         case STEP_WITHDRAW:
             return corral_multi(client, (struct corral_op[]){removal, check}, 2,
                                 done, done_arg);
@@ -255,7 +255,7 @@ next_step_after_count(const struct corral_double_barrier *barrier, int *code)
     if (!barrier->has_node) {
         /* The session is alive, so another client must have deleted this
          * member's znode. */
-        *code = recipe_lost_error(CORRAL_NO_NODE);
+        *code = recipe_set_lost_error(CORRAL_NO_NODE);
         return STEP_OUT;
     }
     if (barrier->others_count + 1 >= (size_t)barrier->count) {
@@ -446,7 +446,7 @@ static void start_step(struct corral_double_barrier *barrier,
     switch (step) {
         case STEP_OUT:
         case STEP_IN:
-            finish_call(barrier, step == STEP_IN ? CORRAL_OK : code);
+            complete_enter_or_leave(barrier, step == STEP_IN ? CORRAL_OK : code);
             return;
         case STEP_WAIT:
             return;
@@ -543,7 +543,7 @@ int corral_double_barrier_create(struct corral *client, const char *path,
     static const struct recipe_type type = {
         .state = on_session_state, .end = stop_barrier, .free = barrier_free};
     struct corral_double_barrier *made;
-    int code = client_check(client);
+    int code = client_check_usable(client);
 
     if (barrier == NULL) {
         return reason_null_argument("barrier");
@@ -584,7 +584,7 @@ static void handle_enter_or_leave(void *arg)
     int code = result_code_for_state(corral_state(barrier->recipe.client));
 
     if (code == CORRAL_OK && barrier->step != request->from) {
-        code = recipe_invalid_state(request->from == STEP_OUT
+        code = recipe_set_invalid_state_error(request->from == STEP_OUT
                                         ? "the barrier has already been entered"
                                         : "the barrier has not been entered");
     }
@@ -608,7 +608,7 @@ static void handle_enter_or_leave(void *arg)
         barrier->lost = false;
         start_step(barrier, STEP_READ, CORRAL_OK);
     } else if (barrier->lost) {
-        start_step(barrier, STEP_OUT, recipe_lost_error(CORRAL_LOST));
+        start_step(barrier, STEP_OUT, recipe_set_lost_error(CORRAL_LOST));
     } else {
         start_step(barrier, STEP_LIST, CORRAL_OK);
     }
@@ -626,7 +626,7 @@ static int submit_enter_or_leave(struct corral_double_barrier *barrier,
         struct barrier_request *request = MEM_NEW(struct barrier_request);
 
         *request = (struct barrier_request){barrier, from, wait_ms, done, arg};
-        recipe_call(&barrier->recipe, handle_enter_or_leave, request);
+        recipe_post_call(&barrier->recipe, handle_enter_or_leave, request);
     }
     return code;
 }

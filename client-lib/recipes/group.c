@@ -146,7 +146,7 @@ static void watch_entry(struct group_entry *entry)
 {
     recipe_watch(&entry->watch, entry->group->recipe.client, RECIPE_GET,
                  entry->path, on_member_data, entry);
-    recipe_watch_skip_audit(entry->watch);
+    recipe_watch_disable_polling(entry->watch);
 }
 
 /* Records that name is in the current listing, and starts watching the member
@@ -304,7 +304,7 @@ static void group_free(void *recipe)
     struct corral_group *group = recipe;
 
     stop_group(group);
-    map_finish(&group->entries);
+    map_deinit(&group->entries);
     mem_free(group->path);
     mem_free(group);
 }
@@ -333,7 +333,7 @@ int corral_group_subscribe(struct corral *client, const char *path,
         recipe_timer_init(&made->retry, &made->recipe, watch_member_list);
         recipe_init(&made->recipe, client, &type);
         *group = made;
-        recipe_call(&made->recipe, start_group, made);
+        recipe_post_call(&made->recipe, start_group, made);
     }
     return code;
 }
@@ -350,9 +350,9 @@ static bool is_listing_denied(struct corral *client, const char *path)
         return false;
     }
     waiting = waiter_create();
-    return waiter_end_with_timeout(
+    return waiter_timed_wait_and_release(
                waiting, client,
-               corral_children(client, path, NULL, waiter_done, waiting),
+               corral_children(client, path, NULL, waiter_complete_with_result, waiting),
                FIRST_READ_MS) == CORRAL_NO_AUTH;
 }
 

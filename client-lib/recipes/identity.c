@@ -16,7 +16,7 @@ enum { USERS_SIZE_MAX = 1024 * 1024, HOST_SIZE = 256 };
 /* Appends name to out, replacing control characters and invalid UTF-8, because
  * kazoo and Curator decode the description as UTF-8, and operators expect a
  * single line. */
-void recipe_identity_append(struct buf *out, struct slice name)
+void recipe_append_printable_name(struct buf *out, struct slice name)
 {
     bool text = utf8_is_text(name);
 
@@ -49,11 +49,11 @@ static void append_user_name(struct buf *out)
             break;
         }
     }
-    recipe_identity_append(out, name);
-    buf_finish(&users);
+    recipe_append_printable_name(out, name);
+    buf_deinit(&users);
 }
 
-char *recipe_identity(const char *program)
+char *recipe_describe_process(const char *program)
 {
     struct buf out = {0};
     char host[HOST_SIZE] = "";
@@ -64,9 +64,9 @@ char *recipe_identity(const char *program)
     slash = strrchr(program, '/');
     append_user_name(&out);
     buf_append_text(&out, "@");
-    recipe_identity_append(&out, slice_from_text(host));
+    recipe_append_printable_name(&out, slice_from_text(host));
     buf_printf(&out, " pid %ld ", (long)getpid());
-    recipe_identity_append(
+    recipe_append_printable_name(
         &out, slice_from_text(slash == NULL ? program : slash + 1));
     return buf_text(&out);
 }

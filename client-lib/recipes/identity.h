@@ -10,16 +10,16 @@
  * who is not in /etc/passwd is shown as a numeric ID. The caller must free the
  * result with mem_free(). This function is thread-safe, and never contacts DNS
  * or a directory service. */
-char *recipe_identity(const char *program);
+char *recipe_describe_process(const char *program);
 
 /* Appends name to a description, replacing unprintable bytes with "?". */
-void recipe_identity_append(struct buf *out, struct slice name);
+void recipe_append_printable_name(struct buf *out, struct slice name);
 
 struct corral_claim;
 
 /* Replaces the default description of the owner of a new claim. Has no effect
  * if the claim was created with data. Unlike data supplied by the caller, the
  * description is omitted if it would exceed a quota. */
-void claim_describe_owner(struct corral_claim *claim, const char *description);
+void claim_set_owner_description(struct corral_claim *claim, const char *description);
 
 #endif

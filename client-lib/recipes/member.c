@@ -81,7 +81,7 @@ static void report_membership_lost(struct corral_member *member, int cause)
 {
     if (has_joined(member)) {
         settled_set_result(&member->settled, CORRAL_BUSY);
-        notify_change(member, recipe_lost_error(cause));
+        notify_change(member, recipe_set_lost_error(cause));
     }
 }
 
@@ -206,7 +206,7 @@ int corral_member_set(struct corral_member *member, const void *data,
     int code = recipe_check_handle(member);
 
     if (code == CORRAL_OK) {
-        code = reason_check_data(data, len);
+        code = reason_check_data_not_null(data, len);
     }
     if (code != CORRAL_OK) {
         return code;
@@ -217,7 +217,7 @@ int corral_member_set(struct corral_member *member, const void *data,
     update->arg = arg;
     update->data = recipe_copy_bytes(data, len);
     update->len = len;
-    recipe_call(&member->recipe, handle_set_data, update);
+    recipe_post_call(&member->recipe, handle_set_data, update);
     return CORRAL_OK;
 }
 
@@ -400,7 +400,7 @@ int corral_member_join(struct corral *client, const char *path,
         return reason_null_argument("member");
     }
     *member = NULL;
-    if (!recipe_path_ok(path) || reason_check_data(data, len) != CORRAL_OK) {
+    if (!recipe_path_ok(path) || reason_check_data_not_null(data, len) != CORRAL_OK) {
         return CORRAL_BAD_ARGUMENTS;
     }
     if (name == NULL || strchr(name, '/') != NULL) {
@@ -424,7 +424,7 @@ int corral_member_join(struct corral *client, const char *path,
     settled_init(&made->settled, &made->recipe);
     settled_init(&made->left, &made->recipe);
     recipe_init(&made->recipe, client, &type);
-    recipe_call(&made->recipe, start_member, made);
+    recipe_post_call(&made->recipe, start_member, made);
     *member = made;
     return CORRAL_OK;
 }
@@ -443,20 +443,20 @@ int corral_member_await(struct corral_member *member, int wait_ms,
 
     return code != CORRAL_OK
                ? code
-               : settled_await(&member->settled, wait_ms, done, arg);
+               : settled_wait_async(&member->settled, wait_ms, done, arg);
 }
 
 void corral_member_leave(struct corral_member *member)
 {
-    if (member == NULL || process_inherited(member->recipe.stamp)) {
+    if (member == NULL || stamp_predates_fork(member->recipe.stamp)) {
         return;
     }
     if (!member->recipe.client_closed) {
-        recipe_call(&member->recipe, leave_group, member);
+        recipe_post_call(&member->recipe, leave_group, member);
         /* If the wait times out, the deletion continues in the background. */
-        cancel_block();
+        thread_cancel_disable();
         (void)settled_wait(&member->left, LEAVE_MS);
-        cancel_unblock();
+        thread_cancel_restore();
     }
     recipe_destroy(member);
 }

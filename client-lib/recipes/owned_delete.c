@@ -109,7 +109,7 @@ static void retry_denied_removal(struct owned *owned)
     corral_code_fn *done = owned->done;
 
     if (owned->refusals == 0) {
-        list_push_back(&client_watch_audit(owned->client)->removals,
+        list_push_back(&client_get_watch_audit_state(owned->client)->removals,
                        &owned->link);
     }
     owned->done = NULL;
@@ -169,7 +169,7 @@ void owned_node_remove(struct corral *client, const struct owned_node *node,
 
 void owned_cancel_removal(struct corral *client, const char *path)
 {
-    LIST_EACH (&client_watch_audit(client)->removals, at, after) {
+    LIST_EACH (&client_get_watch_audit_state(client)->removals, at, after) {
         struct owned *owned = LIST_ENTRY(at, struct owned, link);
 
         if (strcmp(owned->path, path) == 0) {

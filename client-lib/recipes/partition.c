@@ -22,7 +22,7 @@ SIZED_ASSERT_NO_PADDING(struct corral_partition_options, arg);
 
 /* Allocates the partitions and validates their names. If names is NULL, each
  * partition is named after its index. */
-static int init_shares(struct corral_partition *partition,
+static int init_partitions(struct corral_partition *partition,
                        const char *const *names)
 {
     partition->shares = MEM_ARRAY(struct share, partition->count);
@@ -50,13 +50,13 @@ static int init_shares(struct corral_partition *partition,
     return CORRAL_OK;
 }
 
-static void unwatch_held_shares(struct corral_partition *partition)
+static void unwatch_held_partitions(struct corral_partition *partition)
 {
     retry_stop(&partition->making);
     recipe_unwatch(&partition->taken);
 }
 
-static void mark_shares_lost(struct corral_partition *partition, int cause)
+static void mark_partitions_lost(struct corral_partition *partition, int cause)
 {
     for (size_t i = 0; i < partition->count && !partition->recipe.ended; i++) {
         share_mark_lost(&partition->shares[i], cause);
@@ -65,7 +65,7 @@ static void mark_shares_lost(struct corral_partition *partition, int cause)
 
 static void handle_session_loss(void *partition)
 {
-    mark_shares_lost(partition, CORRAL_LOST);
+    mark_partitions_lost(partition, CORRAL_LOST);
 }
 
 /* Deletes this member's znode and stops its watches, so that the other members
@@ -73,7 +73,7 @@ static void handle_session_loss(void *partition)
 static void leave_member_list(struct corral_partition *partition)
 {
     recipe_unwatch(&partition->members);
-    unwatch_held_shares(partition);
+    unwatch_held_partitions(partition);
     if (partition->node != NULL) {
         recipe_node_remove(partition->node, NULL, NULL);
         partition->node = NULL;
@@ -90,7 +90,7 @@ void partition_fail(struct corral_partition *partition, int code)
         (void)snprintf(reason, sizeof(reason), "%s", corral_reason());
         partition->failed = true;
         leave_member_list(partition);
-        mark_shares_lost(partition, code);
+        mark_partitions_lost(partition, code);
         for (size_t i = 0; i < partition->count && !recipe->ended; i++) {
             share_cancel_acquire(&partition->shares[i]);
         }
@@ -114,7 +114,7 @@ static int compare_newest_first(const void *a, const void *b)
 /* Requests that the application release the excess partitions, starting with
  * the most recently acquired. An excess partition that is still being acquired
  * is released when its create request completes. */
-static void request_excess_release(struct corral_partition *partition)
+static void ask_app_to_release_excess(struct corral_partition *partition)
 {
     struct share **held = MEM_ARRAY(struct share *, partition->count);
     struct recipe *recipe = recipe_ref(&partition->recipe);
@@ -138,7 +138,7 @@ static void request_excess_release(struct corral_partition *partition)
 /* Tries to acquire free partitions until the member reaches its quota. Each
  * member starts at a different index, so that members that start together
  * rarely compete for the same partition. */
-static void acquire_free_shares(struct corral_partition *partition)
+static void acquire_free_partitions(struct corral_partition *partition)
 {
     size_t first = partition->before * partition->quota;
 
@@ -163,17 +163,17 @@ void partition_rebalance(struct corral_partition *partition)
         return;
     }
     if (partition->have > partition->quota) {
-        request_excess_release(partition);
+        ask_app_to_release_excess(partition);
     } else if (partition->have == partition->quota) {
-        unwatch_held_shares(partition);
+        unwatch_held_partitions(partition);
     } else if (partition->taken == NULL) {
         partition_watch_held_shares(partition);
     } else if (partition->taken_known) {
-        acquire_free_shares(partition);
+        acquire_free_partitions(partition);
     }
 }
 
-static int send_create_shares_parent(void *arg, corral_done_fn *done,
+static int send_create_partitions_parent(void *arg, corral_done_fn *done,
                                      void *done_arg)
 {
     const struct corral_partition *partition = arg;
@@ -183,7 +183,7 @@ static int send_create_shares_parent(void *arg, corral_done_fn *done,
                                    done, done_arg);
 }
 
-static void on_shares_parent_created(void *arg,
+static void on_partitions_parent_created(void *arg,
                                      const struct corral_result *result)
 {
     if (result->code == CORRAL_OK) {
@@ -194,13 +194,13 @@ static void on_shares_parent_created(void *arg,
 }
 
 /* Records which partitions are currently held by any member, and rebalances. */
-static void on_held_shares_listed(void *arg, const struct corral_result *result)
+static void on_held_partitions_listed(void *arg, const struct corral_result *result)
 {
     struct corral_partition *partition = arg;
 
     if (result->code == CORRAL_NO_NODE) {
         retry_start(&partition->making, &partition->recipe,
-                    send_create_shares_parent, on_shares_parent_created,
+                    send_create_partitions_parent, on_partitions_parent_created,
                     partition);
         return;
     }
@@ -228,7 +228,7 @@ void partition_watch_held_shares(struct corral_partition *partition)
     partition->taken_known = false;
     retry_stop(&partition->making);
     recipe_watch(&partition->taken, partition->recipe.client, RECIPE_CHILDREN,
-                 partition->shares_path, on_held_shares_listed, partition);
+                 partition->shares_path, on_held_partitions_listed, partition);
 }
 
 /* ---- the member list ----------------------------------------------------- */
@@ -296,7 +296,7 @@ static void partition_free(void *recipe)
         mem_free(partition->shares[i].name);
         mem_free(partition->shares[i].path);
     }
-    map_finish(&partition->names);
+    map_deinit(&partition->names);
     mem_free(partition->shares);
     mem_free(partition->members_path);
     mem_free(partition->shares_path);
@@ -346,7 +346,7 @@ int corral_partition_join_sized(struct corral *client, const char *path,
         code = recipe_check_client_path(client, path);
     }
     if (code == CORRAL_OK) {
-        code = reason_check_data(options.data, options.data_len);
+        code = reason_check_data_not_null(options.data, options.data_len);
     }
     if (code != CORRAL_OK) {
         return code;
@@ -364,7 +364,7 @@ int corral_partition_join_sized(struct corral *client, const char *path,
     made->count = (size_t)options.count;
     /* A fixed hash seed is safe, because the application chooses the keys. */
     map_init(&made->names, 0);
-    code = init_shares(made, options.names);
+    code = init_partitions(made, options.names);
     if (code != CORRAL_OK) {
         partition_free(&made->recipe);
         return code;
@@ -375,7 +375,7 @@ int corral_partition_join_sized(struct corral *client, const char *path,
     made->ended = options.ended;
     made->arg = options.arg;
     recipe_init(&made->recipe, client, &partition_type);
-    recipe_call(&made->recipe, join_member_list, made);
+    recipe_post_call(&made->recipe, join_member_list, made);
     *partition = made;
     return CORRAL_OK;
 }
@@ -426,7 +426,7 @@ int corral_partition_give(struct corral_partition *partition, int number,
     if (partition->recipe.ended) {
         code = CORRAL_CLOSING;
     } else if (!share->asked) {
-        code = recipe_invalid_state("the share was not asked for, or is lost");
+        code = recipe_set_invalid_state_error("the share was not asked for, or is lost");
     } else {
         share->asked = false;
         share->token = 0;
@@ -434,7 +434,7 @@ int corral_partition_give(struct corral_partition *partition, int number,
         request->share = share;
         request->done = done;
         request->arg = arg;
-        recipe_call_locked(&partition->recipe, handle_release, request);
+        recipe_post_call_locked(&partition->recipe, handle_release, request);
     }
     recipe_unlock(&partition->recipe);
     return code;
@@ -463,7 +463,7 @@ int64_t corral_partition_token(const struct corral_partition *partition,
             self->shares[i].token = 0;
             self->shares[i].asked = false;
         }
-        recipe_call_locked(&self->recipe, handle_session_loss, self);
+        recipe_post_call_locked(&self->recipe, handle_session_loss, self);
     }
     token = self->shares[number].token;
     recipe_unlock(&self->recipe);

@@ -74,7 +74,7 @@ static void on_share_node_stat(void *arg, const struct corral_result *result)
         publish_share_state(share, 0, false);
         set_share_step(share, SHARE_NONE);
         if (held) {
-            (void)recipe_lost_error(CORRAL_NO_NODE);
+            (void)recipe_set_lost_error(CORRAL_NO_NODE);
             notify_change(share, CORRAL_SHARE_LOST);
         }
         partition_rebalance(share->partition);
@@ -210,7 +210,7 @@ void share_mark_lost(struct share *share, int cause)
     if (share->step == SHARE_HELD || share->step == SHARE_ASKED) {
         publish_share_state(share, 0, false);
         share_remove(share, false);
-        (void)recipe_lost_error(cause);
+        (void)recipe_set_lost_error(cause);
         notify_change(share, CORRAL_SHARE_LOST);
     }
 }

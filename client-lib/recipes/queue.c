@@ -20,8 +20,8 @@ static void on_session_state(void *recipe, enum corral_state state)
     int code = result_code_for_state(state);
 
     if (code != CORRAL_OK) {
-        queue_put_fail(queue, code);
-        queue_take_fail(queue, code);
+        queue_fail_pending_puts(queue, code);
+        queue_fail_pending_takes(queue, code);
     }
 }
 
@@ -30,15 +30,15 @@ static void stop_queue(void *recipe)
     struct corral_queue *queue = recipe;
 
     retry_stop(&queue->paths);
-    queue_put_shutdown(queue);
-    queue_take_shutdown(queue);
+    queue_producer_shutdown(queue);
+    queue_consumer_shutdown(queue);
 }
 
 static void queue_free(void *recipe)
 {
     struct corral_queue *queue = recipe;
 
-    queue_take_free(queue);
+    queue_consumer_deinit(queue);
     mem_free(queue->path);
     mem_free(queue->entries);
     mem_free(queue->taken);
@@ -55,7 +55,7 @@ int corral_queue_create(struct corral *client, const char *path,
                         struct corral_queue **queue)
 {
     struct corral_queue *made;
-    int code = client_check(client);
+    int code = client_check_usable(client);
 
     if (queue == NULL) {
         return reason_null_argument("queue");
@@ -73,8 +73,8 @@ int corral_queue_create(struct corral *client, const char *path,
     made->taken = recipe_join_path(path, "taken");
     made->puts = recipe_join_path(path, "puts");
     made->waiting_path = recipe_join_path(path, "waiting");
-    queue_put_init(made);
-    queue_take_init(made);
+    queue_producer_init(made);
+    queue_consumer_init(made);
     recipe_init(&made->recipe, client, &queue_type);
     *queue = made;
     return CORRAL_OK;
@@ -118,7 +118,7 @@ int corral_queue_count(struct corral_queue *queue, corral_done_fn *done,
 static int wait_for_count(struct corral *client, struct corral_queue *queue,
                           struct corral_result **result)
 {
-    WAIT_FOR(result, corral_queue_count(queue, waiter_done, waiting));
+    WAIT_FOR(result, corral_queue_count(queue, waiter_complete_with_result, waiting));
 }
 
 int corral_queue_count_wait(struct corral_queue *queue)
@@ -169,11 +169,11 @@ static void on_parent_created(void *arg, const struct corral_result *result)
     }
     queue->making = 0;
     if (result->code != CORRAL_OK) {
-        queue_put_fail(queue, result->code);
-        queue_take_fail(queue, result->code);
+        queue_fail_pending_puts(queue, result->code);
+        queue_fail_pending_takes(queue, result->code);
     } else {
         queue_put_send_next(queue);
-        queue_take_advance(queue);
+        queue_serve_pending_takes(queue);
     }
 }
 

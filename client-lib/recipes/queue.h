@@ -94,26 +94,26 @@ struct corral_queue {
  * and takes. */
 void queue_create_parents(struct corral_queue *queue);
 
-void queue_put_init(struct corral_queue *queue);
+void queue_producer_init(struct corral_queue *queue);
 
 /* Sends the next batch of pending puts, unless a request is already in
  * flight. */
 void queue_put_send_next(struct corral_queue *queue);
 
 /* Fails all pending puts with code. */
-void queue_put_fail(struct corral_queue *queue, int code);
-void queue_put_shutdown(struct corral_queue *queue);
+void queue_fail_pending_puts(struct corral_queue *queue, int code);
+void queue_producer_shutdown(struct corral_queue *queue);
 
-void queue_take_init(struct corral_queue *queue);
+void queue_consumer_init(struct corral_queue *queue);
 
 /* Advances the pending takes: assigns available entries to them, lists the
  * entries again, or joins the wait queue of consumers. */
-void queue_take_advance(struct corral_queue *queue);
+void queue_serve_pending_takes(struct corral_queue *queue);
 
 /* Fails all pending takes with code. */
-void queue_take_fail(struct corral_queue *queue, int code);
-void queue_take_shutdown(struct corral_queue *queue);
-void queue_take_free(struct corral_queue *queue);
+void queue_fail_pending_takes(struct corral_queue *queue, int code);
+void queue_consumer_shutdown(struct corral_queue *queue);
+void queue_consumer_deinit(struct corral_queue *queue);
 
 /* Tries to lock the named entry for take, and reports the outcome to
  * queue_take_handle_lock_result(). */

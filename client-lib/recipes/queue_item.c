@@ -33,7 +33,7 @@ struct corral_item {
     int tries;             /* the number of times that request has been sent */
     bool no_parent;        /* the parent of the lock znode does not exist */
     atomic_bool locked;    /* this handle holds the item's lock znode */
-    atomic_int loss;       /* why the lock was lost, for recipe_lost_error() */
+    atomic_int loss;       /* why the lock was lost, for recipe_set_lost_error() */
     struct recipe_watch *lock_watch;
     struct retry *reading;       /* the request that reads the entry's data */
     struct corral_result *entry; /* the result of reading the entry */
@@ -130,7 +130,7 @@ static void watch_lock_node(struct corral_item *item)
                  item->lock_node, on_lock_node_data, item);
 }
 
-static void complete_finish_call(struct corral_item *item, int code)
+static void destroy_item_and_notify(struct corral_item *item, int code)
 {
     corral_code_fn *done = item->done;
     void *arg = item->arg;
@@ -201,7 +201,7 @@ static void on_step_reply(void *arg, const struct corral_result *result)
             break;
         case ITEM_REMOVE:
             if (code == CORRAL_SESSION_EXPIRED && !repeated) {
-                code = recipe_lost_error(code);
+                code = recipe_set_lost_error(code);
             } else if (code == CORRAL_NO_NODE || code == CORRAL_BAD_VERSION) {
                 /* Clean up the lock znode, which may still exist if only the
                  * entry was deleted. */
@@ -210,20 +210,20 @@ static void on_step_reply(void *arg, const struct corral_result *result)
                     start_step(item, ITEM_CHECK);
                     break;
                 }
-                code = recipe_lost_error(CORRAL_NO_NODE);
+                code = recipe_set_lost_error(CORRAL_NO_NODE);
             } else if (code == CORRAL_NO_AUTH) {
                 /* Put the item back in the queue, because its handle is about
                  * to be freed. */
                 remove_lock_node(item, false, NULL, NULL);
             }
-            complete_finish_call(item, code);
+            destroy_item_and_notify(item, code);
             break;
         /* In ITEM_CHECK, a missing entry means that an earlier attempt to
          * finish the item succeeded, because its multi deletes the entry and
          * the lock znode atomically. */
         default:
-            code = code == CORRAL_OK ? recipe_lost_error(CORRAL_NO_NODE) : code;
-            complete_finish_call(item,
+            code = code == CORRAL_OK ? recipe_set_lost_error(CORRAL_NO_NODE) : code;
+            destroy_item_and_notify(item,
                                  code == CORRAL_NO_NODE ? CORRAL_OK : code);
     }
 }
@@ -296,7 +296,7 @@ bool corral_item_held(const struct corral_item *item)
     if (item->locked && corral_time_left_ms(item->recipe.client) > 0) {
         return true;
     }
-    (void)recipe_lost_error(item->locked ? CORRAL_LOST : item->loss);
+    (void)recipe_set_lost_error(item->locked ? CORRAL_LOST : item->loss);
     return false;
 }
 
@@ -325,7 +325,7 @@ static int forward_item_call(struct corral_item *item, void (*fn)(void *item),
     }
     item->done = done;
     item->arg = arg;
-    recipe_call(&item->recipe, fn, item);
+    recipe_post_call(&item->recipe, fn, item);
     return CORRAL_OK;
 }
 
@@ -337,8 +337,8 @@ static void handle_item_finish(void *arg)
         start_step(item, ITEM_REMOVE);
     } else {
         remove_lock_node(item, item->locked, NULL, NULL);
-        complete_finish_call(
-            item, recipe_lost_error(item->locked ? CORRAL_LOST : item->loss));
+        destroy_item_and_notify(
+            item, recipe_set_lost_error(item->locked ? CORRAL_LOST : item->loss));
     }
 }
 

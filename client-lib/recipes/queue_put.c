@@ -19,7 +19,7 @@ enum {
     NAME_SIZE = sizeof("entry-999-")
 };
 
-void queue_put_init(struct corral_queue *queue)
+void queue_producer_init(struct corral_queue *queue)
 {
     list_init(&queue->puts_waiting);
     list_init(&queue->puts_sent);
@@ -54,7 +54,7 @@ static void on_receipt_created(void *arg, const struct corral_result *result)
     } else if (result->code == CORRAL_NO_NODE) {
         queue_create_parents(queue);
     } else {
-        queue_put_fail(queue, result->code);
+        queue_fail_pending_puts(queue, result->code);
     }
 }
 
@@ -219,7 +219,7 @@ static size_t requeue_batch(struct corral_queue *queue)
 /* Handles a rejected batch by resending its puts individually, so that only the
  * offending put fails. Fails the whole batch if it cannot be split or safely
  * resent. */
-static void split_rejected_batch(struct corral_queue *queue, int code)
+static void retry_batch_puts_individually(struct corral_queue *queue, int code)
 {
     bool single = queue->puts_sent.next == queue->puts_sent.prev;
 
@@ -249,7 +249,7 @@ static void on_batch_reply(void *arg, const struct corral_result *result)
         if (result->code == CORRAL_NO_NODE) {
             queue_create_parents(queue);
         } else {
-            split_rejected_batch(queue, result->code);
+            retry_batch_puts_individually(queue, result->code);
         }
     } else {
         handle_receipt_error(queue, result->code);
@@ -282,7 +282,7 @@ static void handle_put(void *arg)
 
     list_push_back(&queue->puts_waiting, &put->link);
     if (code != CORRAL_OK) {
-        queue_put_fail(queue, code);
+        queue_fail_pending_puts(queue, code);
     } else {
         queue_put_send_next(queue);
     }
@@ -298,7 +298,7 @@ int corral_queue_put(struct corral_queue *queue, const void *data, size_t len,
         return reason_bad_arguments("a priority is 0 to 999: %d", priority);
     }
     if (code == CORRAL_OK) {
-        code = reason_check_data(data, len);
+        code = reason_check_data_not_null(data, len);
     }
     if (code != CORRAL_OK) {
         return code;
@@ -310,7 +310,7 @@ int corral_queue_put(struct corral_queue *queue, const void *data, size_t len,
     put->priority = priority;
     put->done = done;
     put->arg = arg;
-    recipe_call(&queue->recipe, handle_put, put);
+    recipe_post_call(&queue->recipe, handle_put, put);
     return CORRAL_OK;
 }
 
@@ -325,7 +325,7 @@ int corral_queue_put_wait(struct corral_queue *queue, const void *data,
 
 /* ---- failure and shutdown ------------------------------------------------ */
 
-void queue_put_fail(struct corral_queue *queue, int code)
+void queue_fail_pending_puts(struct corral_queue *queue, int code)
 {
     retry_stop(&queue->put);
     recipe_ref(&queue->recipe);
@@ -334,8 +334,8 @@ void queue_put_fail(struct corral_queue *queue, int code)
     recipe_unref(&queue->recipe);
 }
 
-void queue_put_shutdown(struct corral_queue *queue)
+void queue_producer_shutdown(struct corral_queue *queue)
 {
     delete_receipt(queue);
-    queue_put_fail(queue, CORRAL_CLOSING);
+    queue_fail_pending_puts(queue, CORRAL_CLOSING);
 }

@@ -50,7 +50,7 @@ static void handle_listing_error(struct corral_queue *queue, int code)
         queue->stale = true;
         queue_create_parents(queue);
     } else {
-        queue_take_fail(queue, code);
+        queue_fail_pending_takes(queue, code);
     }
 }
 
@@ -107,7 +107,7 @@ static void on_locks_listed(void *arg, const struct corral_result *result)
     } else if (recipe_watch_has_result(queue->entries_read)) {
         compute_available_entries(queue, result);
         queue->listing = false;
-        queue_take_advance(queue);
+        queue_serve_pending_takes(queue);
     }
 }
 
@@ -126,7 +126,7 @@ static void on_entries_listed(void *arg, const struct corral_result *result)
         list_children(queue, &queue->taken_read, queue->taken, on_locks_listed);
     } else {
         queue->listing = false;
-        queue_take_advance(queue);
+        queue_serve_pending_takes(queue);
     }
 }
 
@@ -162,7 +162,7 @@ static void on_wait_queue_result(void *arg, int code)
     queue->position = code == CORRAL_LOST ? CONSUMER_IDLE : CONSUMER_FIRST;
     recipe_timer_stop(&queue->take_poll);
     queue->stale = true;
-    queue_take_advance(queue);
+    queue_serve_pending_takes(queue);
 }
 
 static void on_wait_queue_change(void *arg, int code)
@@ -172,7 +172,7 @@ static void on_wait_queue_change(void *arg, int code)
     if (code == CORRAL_LOST && queue->position == CONSUMER_FIRST) {
         queue->position = CONSUMER_IDLE;
         queue->stale = true;
-        queue_take_advance(queue);
+        queue_serve_pending_takes(queue);
     }
 }
 
@@ -213,7 +213,7 @@ static void on_wait_queue_left(void *arg, int code)
     (void)code;
     if (queue->position == CONSUMER_LEAVING) {
         queue->position = CONSUMER_IDLE;
-        queue_take_advance(queue);
+        queue_serve_pending_takes(queue);
     }
 }
 
@@ -263,7 +263,7 @@ static void fail_nonblocking_takes(struct corral_queue *queue)
     run_take_callbacks(queue);
 }
 
-void queue_take_advance(struct corral_queue *queue)
+void queue_serve_pending_takes(struct corral_queue *queue)
 {
     if (queue->recipe.ended || queue->making != 0) {
         return;
@@ -289,7 +289,7 @@ static void on_poll_timer(void *recipe)
 
     if (queue->position == CONSUMER_WAITING) {
         queue->stale = true;
-        queue_take_advance(queue);
+        queue_serve_pending_takes(queue);
     }
 }
 
@@ -332,7 +332,7 @@ static void expire_takes(struct corral_queue *queue, int64_t until_ms, int code)
                          next_ms > now_ms ? (int)(next_ms - now_ms) : 0);
     }
     run_take_callbacks(queue);
-    queue_take_advance(queue);
+    queue_serve_pending_takes(queue);
     recipe_unref(&queue->recipe);
 }
 
@@ -341,12 +341,12 @@ static void expire_overdue_takes(void *queue)
     expire_takes(queue, clock_boot_ms(), CORRAL_OPERATION_TIMEOUT);
 }
 
-void queue_take_fail(struct corral_queue *queue, int code)
+void queue_fail_pending_takes(struct corral_queue *queue, int code)
 {
     expire_takes(queue, INT64_MAX, code);
 }
 
-void queue_take_init(struct corral_queue *queue)
+void queue_consumer_init(struct corral_queue *queue)
 {
     list_init(&queue->takes_waiting);
     list_init(&queue->takes_locking);
@@ -363,7 +363,7 @@ static void handle_take(void *arg)
 
     list_push_back(&queue->takes_waiting, &take->link);
     if (code != CORRAL_OK) {
-        queue_take_fail(queue, code);
+        queue_fail_pending_takes(queue, code);
         return;
     }
     if (take->wait_ms >= 0) {
@@ -395,7 +395,7 @@ int corral_queue_take(struct corral_queue *queue, int wait_ms,
     take->due_ms = INT64_MAX;
     take->done = done;
     take->arg = arg;
-    recipe_call(&queue->recipe, handle_take, take);
+    recipe_post_call(&queue->recipe, handle_take, take);
     return CORRAL_OK;
 }
 
@@ -428,7 +428,7 @@ int corral_queue_take_wait(struct corral_queue *queue, int wait_ms,
         code =
             corral_queue_take(queue, wait_ms, on_blocking_take_done, waiting);
     }
-    code = waiter_end(waiting, code, item == NULL ? NULL : &value);
+    code = waiter_wait_and_release(waiting, code, item == NULL ? NULL : &value);
     if (item != NULL) {
         *item = value;
     }
@@ -437,7 +437,7 @@ int corral_queue_take_wait(struct corral_queue *queue, int wait_ms,
 
 /* ---- shutdown and lock results ------------------------------------------- */
 
-void queue_take_shutdown(struct corral_queue *queue)
+void queue_consumer_shutdown(struct corral_queue *queue)
 {
     recipe_timer_stop(&queue->take_due);
     recipe_timer_stop(&queue->take_poll);
@@ -445,10 +445,10 @@ void queue_take_shutdown(struct corral_queue *queue)
     queue->position = CONSUMER_IDLE;
     corral_claim_destroy(queue->claim);
     queue->claim = NULL;
-    queue_take_fail(queue, CORRAL_CLOSING);
+    queue_fail_pending_takes(queue, CORRAL_CLOSING);
 }
 
-void queue_take_free(struct corral_queue *queue)
+void queue_consumer_deinit(struct corral_queue *queue)
 {
     stop_reads(queue);
     corral_claim_destroy(queue->claim);
@@ -464,7 +464,7 @@ void queue_take_handle_lock_result(struct queue_take *take, int code,
         recipe_ref(&queue->recipe);
         mark_take_done(take, code);
         run_take_callbacks(queue);
-        queue_take_advance(queue);
+        queue_serve_pending_takes(queue);
         recipe_unref(&queue->recipe);
         return;
     }
@@ -477,6 +477,6 @@ void queue_take_handle_lock_result(struct queue_take *take, int code,
         queue_create_parents(queue);
     } else {
         queue->stale |= queue->available_at == queue->available_count;
-        queue_take_advance(queue);
+        queue_serve_pending_takes(queue);
     }
 }

@@ -85,7 +85,7 @@ void retry_stop(struct retry **slot)
  * corral_reason() distinguishes such a connection loss from others. */
 static bool is_request_too_large(const struct retry *retry, int code)
 {
-    return code == CORRAL_CONNECTION_LOSS && reason_is_maybe_too_big() &&
+    return code == CORRAL_CONNECTION_LOSS && reason_is_possibly_oversized() &&
            retry->tries + 1 >= RETRY_OVERSIZE_LIMIT;
 }
 

@@ -81,7 +81,7 @@ static void add_waiter(void *arg)
     }
 }
 
-int settled_await(struct settled *settled, int wait_ms, corral_code_fn *done,
+int settled_wait_async(struct settled *settled, int wait_ms, corral_code_fn *done,
                   void *arg)
 {
     struct settled_waiter *waiter = MEM_NEW(struct settled_waiter);
@@ -90,7 +90,7 @@ int settled_await(struct settled *settled, int wait_ms, corral_code_fn *done,
     waiter->wait_ms = wait_ms;
     waiter->done = done;
     waiter->arg = arg;
-    recipe_call(settled->recipe, add_waiter, waiter);
+    recipe_post_call(settled->recipe, add_waiter, waiter);
     return CORRAL_OK;
 }
 
@@ -98,6 +98,6 @@ int settled_wait(struct settled *settled, int wait_ms)
 {
     struct corral *client = settled->recipe->client;
 
-    WAIT_FOR(NULL, settled_await(settled, wait_ms, waiter_complete_with_code,
+    WAIT_FOR(NULL, settled_wait_async(settled, wait_ms, waiter_complete_with_code,
                                  waiting));
 }

@@ -174,11 +174,11 @@ static void handle_page(struct corral_follower *subscriber,
                         const struct corral_page *page)
 {
     uint16_t tags[CREDENTIALS_MAX];
-    size_t count = client_history_credentials(subscriber->recipe.client, tags,
+    size_t count = client_history_credential_hashes(subscriber->recipe.client, tags,
                                               CREDENTIALS_MAX);
 
     if (page->code == CORRAL_OK &&
-        !feed_use_credentials(subscriber->feed, tags, count)) {
+        !feed_try_set_credentials(subscriber->feed, tags, count)) {
         end_subscription(
             subscriber, CORRAL_HISTORY_UNKNOWN,
             "the cursor was issued for other credentials, and changes could "
@@ -229,7 +229,7 @@ static void lend_feed_to_app(struct corral_follower *subscriber,
     recipe_unlock(&subscriber->recipe);
 }
 
-static bool is_feed_lent(struct corral_follower *subscriber)
+static bool app_owns_feed(struct corral_follower *subscriber)
 {
     bool lent;
 
@@ -262,7 +262,7 @@ static void advance_subscription(struct corral_follower *subscriber)
 {
     struct corral_page *answer = subscriber->answer;
 
-    if (has_ended(subscriber) || is_feed_lent(subscriber)) {
+    if (has_ended(subscriber) || app_owns_feed(subscriber)) {
         return;
     }
     if (answer != NULL) {
@@ -291,7 +291,7 @@ static void advance_subscription(struct corral_follower *subscriber)
     }
 }
 
-static void reclaim_feed(void *arg)
+static void take_feed_back_from_app(void *arg)
 {
     struct corral_follower *subscriber = arg;
 
@@ -316,7 +316,7 @@ static void on_change_notification(void *arg)
 {
     struct corral_follower *subscriber = arg;
 
-    recipe_call(&subscriber->recipe, check_for_changes, subscriber);
+    recipe_post_call(&subscriber->recipe, check_for_changes, subscriber);
 }
 
 static void on_bookmark_timer(void *arg)
@@ -382,7 +382,7 @@ static int check_client(const struct corral *client, const char *path)
 {
     int code = recipe_check_client_path(client, path);
 
-    return code == CORRAL_OK ? client_history_check_size(client) : code;
+    return code == CORRAL_OK ? client_history_check_reply_limit(client) : code;
 }
 
 /* Creates and starts a subscriber, which takes ownership of feed. */
@@ -413,7 +413,7 @@ static void create_subscriber(struct corral *client, const char *path,
     recipe_timer_init(&made->bookmark_timer, &made->recipe, on_bookmark_timer);
     recipe_init(&made->recipe, client, &type);
     *subscriber = made;
-    recipe_call(&made->recipe, start_subscription, made);
+    recipe_post_call(&made->recipe, start_subscription, made);
 }
 
 static int check_options(const struct corral_follow_options *options)
@@ -430,7 +430,7 @@ static int check_options(const struct corral_follow_options *options)
         return reason_bad_arguments(
             "mark_ms is 0 to %d, and wait_ms not negative", BOOKMARK_MAX_MS);
     }
-    return client_history_check_moment(options->moment, options->at);
+    return client_history_validate_time(options->moment, options->at);
 }
 
 int corral_follow_sized(struct corral *client, const char *path,
@@ -472,11 +472,11 @@ void corral_follow_resume(struct corral_follower *subscriber)
 {
     if (recipe_check_handle(subscriber) == CORRAL_OK &&
         subscriber->options.fn != NULL) {
-        recipe_call(&subscriber->recipe, reclaim_feed, subscriber);
+        recipe_post_call(&subscriber->recipe, take_feed_back_from_app, subscriber);
     }
 }
 
-static void handle_advance(void *subscriber)
+static void on_advance_posted(void *subscriber)
 {
     advance_subscription(subscriber);
 }
@@ -497,7 +497,7 @@ pop_event(struct corral_follower *subscriber)
     if (event == NULL && subscriber->lent) {
         subscriber->lent = false;
         if (!ended) {
-            recipe_call_locked(&subscriber->recipe, handle_advance, subscriber);
+            recipe_post_call_locked(&subscriber->recipe, on_advance_posted, subscriber);
         }
     }
     return event == NULL && ended ? &subscriber->end : event;

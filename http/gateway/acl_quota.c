@@ -10,7 +10,7 @@
 
 /* ---- ACLs ---------------------------------------------------------------- */
 
-static void on_acl(void *arg, const struct corral_result *result)
+static void on_get_acl_reply(void *arg, const struct corral_result *result)
 {
     struct call *call = arg;
     bool reads = http_method(call->request) != HTTP_PUT;
@@ -34,7 +34,7 @@ static void on_acl(void *arg, const struct corral_result *result)
 void api_acl_get(struct call *call)
 {
     call_fail_on_error(call,
-                       corral_get_acl(call->client, call->path, on_acl, call));
+                       corral_get_acl(call->client, call->path, on_get_acl_reply, call));
 }
 
 static void set_acl(struct call *call, int32_t version)
@@ -48,7 +48,7 @@ static void set_acl(struct call *call, int32_t version)
     }
     if (input_parse_acl(json, &acl, &why)) {
         call_fail_on_error(call, corral_set_acl(call->client, call->path, &acl,
-                                                version, on_acl, call));
+                                                version, on_get_acl_reply, call));
         input_acl_free(json, &acl);
     } else {
         call_refuse_input(call, "INVALID_ACL", &why);
@@ -166,7 +166,7 @@ void api_quota_get(struct call *call)
 
 /* ---- Setting a quota ---- */
 
-static void on_quota_done(void *arg, const struct corral_result *result)
+static void on_quota_written(void *arg, const struct corral_result *result)
 {
     if (result->code == CORRAL_OK) {
         call_reply_no_content(quota_call_free(arg));
@@ -195,9 +195,9 @@ static void on_quota_path_created(void *arg, const struct corral_result *result)
                                          .data = nothing_yet,
                                          .len = sizeof(nothing_yet) - 1}};
 
-        code = corral_multi(quota->call->client, ops, 2, on_quota_done, quota);
+        code = corral_multi(quota->call->client, ops, 2, on_quota_written, quota);
     }
-    buf_finish(&text);
+    buf_deinit(&text);
     fail_quota_call_on_error(quota, code);
 }
 
@@ -210,7 +210,7 @@ static void on_quota_set(void *arg, const struct corral_result *result)
             quota, corral_make_path(quota->call->client, quota->node,
                                     on_quota_path_created, quota));
     } else {
-        on_quota_done(quota, result);
+        on_quota_written(quota, result);
     }
 }
 
@@ -242,7 +242,7 @@ static int write_limits(struct quota_call *quota)
     quota_format(&quota->quota, &text);
     code = corral_set(quota->call->client, quota->limits, text.data, text.len,
                       -1, on_quota_set, quota);
-    buf_finish(&text);
+    buf_deinit(&text);
     return code;
 }
 

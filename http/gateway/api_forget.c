@@ -14,7 +14,7 @@ static void reply_with_redaction_result(struct call *call,
         return;
     }
     json = call_begin_reply(call, call->path);
-    forget_json(reports, json);
+    redaction_write_json(reports, json);
     if (!whole) {
         json_text(json, "error", "INCOMPLETE");
         json_text(json, "message", "not all servers have forgotten");

@@ -38,10 +38,10 @@ static void free_report_job(void *arg)
 {
     struct report_job *job = arg;
 
-    reports_finish(&job->reports);
+    reports_deinit(&job->reports);
     mem_free(job->redact_path);
     buf_wipe(&job->user);
-    owned_access_finish(&job->own);
+    server_access_copy_deinit(&job->own);
     mem_free(job);
 }
 
@@ -54,7 +54,7 @@ static void run_report_job(void *arg)
         const struct forget_request request = {job->redact_path,
                                                job->recursive};
 
-        (void)forget_on_all_servers(&job->own.access, &request, &job->reports,
+        (void)redact_history_on_all_servers(&job->own.access, &request, &job->reports,
                                     &why);
     } else {
         (void)reports_collect(&job->own.access, job->op, job->query,
@@ -162,7 +162,7 @@ static void enqueue_report_job(struct call *call, struct report_job *job,
         return;
     }
     job->call = call;
-    owned_access_init(&job->own, &ensemble->options, REPORT_TIMEOUT_MS);
+    server_access_copy_init(&job->own, &ensemble->options, REPORT_TIMEOUT_MS);
     job->own.access.logins = &job->login;
     if (as_operator) {
         use_operator_credentials(job, ensemble->operator_file);

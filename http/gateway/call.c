@@ -11,7 +11,7 @@ void call_free(struct call *call)
 {
     corral_result_free(call->lock_queue);
     if (call->fences != NULL) {
-        fence_list_finish(call->fences);
+        fence_list_deinit(call->fences);
         mem_free(call->fences);
     }
     api_session_release(call->session);
@@ -34,7 +34,7 @@ void call_reply(struct call *call, int status)
     buf_append_text(&call->out, "\n");
     http_answer(call->request, status, "application/json",
                 buf_bytes(&call->out));
-    buf_finish(&call->out);
+    buf_deinit(&call->out);
     call_free(call);
 }
 
@@ -71,7 +71,7 @@ void call_fail(struct call *call, int code, const char *about)
     call_reply_error(call, code);
 }
 
-void call_on_resume(struct call *call, void (*resume)(void *arg), void *arg)
+void call_set_resume_callback(struct call *call, void (*resume)(void *arg), void *arg)
 {
     http_on_drained(call->request, resume, arg);
     http_on_disconnect(call->request, resume, arg);
@@ -85,13 +85,13 @@ void call_write_line(struct call *call)
     }
     buf_append_text(&call->out, "}\n");
     http_write(call->request, buf_bytes(&call->out));
-    buf_finish(&call->out);
+    buf_deinit(&call->out);
 }
 
 void call_end_stream(struct call *call)
 {
     call_write_line(call);
-    call_on_resume(call, NULL, NULL);
+    call_set_resume_callback(call, NULL, NULL);
     http_end_stream(call->request);
     call_free(call);
 }
@@ -102,7 +102,7 @@ void call_fail_stream(struct call *call, int code, const char *about)
         json_error(call_begin_reply(call, NULL), code, about);
         call_end_stream(call);
     } else {
-        call_on_resume(call, NULL, NULL);
+        call_set_resume_callback(call, NULL, NULL);
         call_fail(call, code, about);
     }
 }
@@ -142,11 +142,11 @@ void call_refuse_input(struct call *call, const char *name, struct buf *why)
 {
     http_error(call->request, 400, name, "%.*s", (int)why->len,
                (const char *)why->data);
-    buf_finish(why);
+    buf_deinit(why);
     call_free(call);
 }
 
-bool call_require_own_session(struct call *call, const char *what)
+bool call_require_dedicated_session(struct call *call, const char *what)
 {
     bool own = call->session->token[0] != '\0';
 

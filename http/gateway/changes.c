@@ -90,7 +90,7 @@ static void write_event(struct change_stream *stream,
     buf_append_text(&out, "\n\n");
     begin_response(stream);
     http_write(stream->call->request, buf_bytes(&out));
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 static bool on_feed_event(void *arg, const struct corral_feed_event *event)

@@ -58,7 +58,7 @@ struct child_range {
 static void child_list_free(struct child_list *names)
 {
     mem_free(names->path);
-    buf_finish(&names->text);
+    buf_deinit(&names->text);
     mem_free(names->items);
     mem_free(names);
 }
@@ -204,7 +204,7 @@ static void request_child_stats(struct call *call,
             page->missing--;
         }
     }
-    buf_finish(&path);
+    buf_deinit(&path);
     if (--page->missing == 0) {
         finish_page(page);
     }
@@ -236,7 +236,7 @@ static void reply_with_range(struct call *call, const struct child_range *part)
     send_children_reply(call, shown.remaining, shown.stat);
 }
 
-static void on_page(void *arg, const struct corral_result *result)
+static void on_children_page(void *arg, const struct corral_result *result)
 {
     struct call *call = arg;
 
@@ -288,7 +288,7 @@ static void on_children(void *arg, const struct corral_result *result)
         /* The list is too long for one reply, so use server-side paging, which
          * only Corral supports. */
         code = corral_children_page(call->client, call->path,
-                                    http_query(call->request, "after"), on_page,
+                                    http_query(call->request, "after"), on_children_page,
                                     call);
         if (code == CORRAL_OK) {
             return;

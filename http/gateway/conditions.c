@@ -247,7 +247,7 @@ static bool parse_version_parameter(struct call *call, struct etag *tag)
 /* Returns true if the request's conditions reduce to a single expected version
  * (or -1), which is stored in *version. Returns false if the znode's stat is
  * needed to evaluate them. */
-static bool reduce_to_version(const struct call *call,
+static bool conditions_to_version(const struct call *call,
                               const struct etag *wanted, int32_t *version)
 {
     const char *match = http_header(call->request, "If-Match");
@@ -304,7 +304,7 @@ void call_conditional_write(struct call *call, enum etag_subject what,
         !parse_version_parameter(call, &wanted)) {
         return;
     }
-    if (reduce_to_version(call, &wanted, &version)) {
+    if (conditions_to_version(call, &wanted, &version)) {
         write(call, version);
         return;
     }

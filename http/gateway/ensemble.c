@@ -48,17 +48,17 @@ void status_poll_init(struct status_poll *status_poll)
     list_init(&status_poll->waiting);
 }
 
-void status_poll_finish(struct status_poll *status_poll)
+void status_poll_deinit(struct status_poll *status_poll)
 {
-    buf_finish(&status_poll->answer);
+    buf_deinit(&status_poll->answer);
 }
 
 static void free_poll_job(void *arg)
 {
     struct poll_job *job = arg;
 
-    owned_access_finish(&job->own);
-    servers_finish(&job->servers);
+    server_access_copy_deinit(&job->own);
+    servers_deinit(&job->servers);
     mem_free(job->members);
     mem_free(job);
 }
@@ -96,7 +96,7 @@ static void on_poll_done(void *arg)
     struct json json = {.out = &status_poll->answer};
 
     buf_clear(&status_poll->answer);
-    servers_json(&job->servers, &json);
+    servers_write_json(&job->servers, &json);
     buf_append_text(&status_poll->answer, "\n");
     status_poll->answered_ms = clock_monotonic_ms();
     reply_to_waiters(status_poll, true);
@@ -133,7 +133,7 @@ static void reply_from_status_poll(struct call *call, bool may_read)
     if (first) {
         job = MEM_NEW(struct poll_job);
         job->status_poll = status_poll;
-        owned_access_init(&job->own, &ensemble->options, POLL_TIMEOUT_MS);
+        server_access_copy_init(&job->own, &ensemble->options, POLL_TIMEOUT_MS);
         job->members = mem_copy_text(members);
         background_start(&status_poll->poller, call->session->gateway,
                          &(struct background_work){poll_servers, on_poll_done,

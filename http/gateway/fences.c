@@ -32,13 +32,13 @@ static void reply_with_fences(struct call *call, struct reports *reports)
 
     if (reports != NULL) {
         fence_list_add_denials(call->fences, reports);
-        reports_json(reports, json);
+        reports_write_json(reports, json);
     }
     json_open(json, "fences", '[');
     for (size_t i = 0; i < call->fences->count; i++) {
         json_open(json, NULL, '{');
         json_text(json, "path", call->fences->items[i].path);
-        listed_fence_json(&call->fences->items[i], reports != NULL, json);
+        listed_fence_write_json(&call->fences->items[i], reports != NULL, json);
         json_close(json, '}');
     }
     json_close(json, ']');
@@ -122,7 +122,7 @@ static const char *copy_hashed_acl(struct fence_call *fence_call,
             .perms = acl->items[i].perms,
             .scheme = copy_text(fence_call->arena, acl->items[i].scheme),
             .id = copy_text(fence_call->arena, buf_text(&id))};
-        buf_finish(&id);
+        buf_deinit(&id);
     }
     fence_call->change.acl = (struct corral_acl_list){items, acl->count};
     return problem;

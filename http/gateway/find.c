@@ -59,7 +59,7 @@ static bool parse_search_parameters(struct call *call,
 
 /* ---- Response ---- */
 
-static struct json *begin_line(struct call *call, const char *path)
+static struct json *begin_result_line(struct call *call, const char *path)
 {
     struct json *json = call_begin_reply(call, NULL);
 
@@ -72,7 +72,7 @@ static struct json *begin_line(struct call *call, const char *path)
 static void flush_child_totals(struct search *search)
 {
     if (search->child.len > 0) {
-        found_json_sums(begin_line(search->call, buf_text(&search->child)),
+        found_write_totals_json(begin_result_line(search->call, buf_text(&search->child)),
                         &search->child_sums);
         call_write_line(search->call);
     }
@@ -94,11 +94,11 @@ static struct slice containing_child_path(const char *root, const char *path)
 static void handle_search_result(struct search *search,
                                  const struct corral_result *part)
 {
-    struct found_sums sums = found_sums_of_part(&search->request.find, part);
+    struct found_sums sums = found_size_of_reply_entry(&search->request.find, part);
 
     found_sums_add(&search->totals.found, sums);
     if (!search->request.sums) {
-        found_json(begin_line(search->call, part->path), found_node(part).kind,
+        found_write_znode_json(begin_result_line(search->call, part->path), found_node(part).kind,
                    part->stat);
         call_write_line(search->call);
     } else if (strlen(part->path) > strlen(search->call->path)) {
@@ -122,13 +122,13 @@ static void finish_search(struct search *search)
 {
     struct call *call = search->call;
 
-    call_on_resume(call, NULL, NULL);
+    call_set_resume_callback(call, NULL, NULL);
     flush_child_totals(search);
-    found_json_summary(
-        begin_line(call, search->request.sums ? call->path : NULL),
+    found_write_summary_json(
+        begin_result_line(call, search->request.sums ? call->path : NULL),
         &search->request, &search->totals);
     call_end_stream(call);
-    buf_finish(&search->child);
+    buf_deinit(&search->child);
     mem_free(search);
 }
 
@@ -158,7 +158,7 @@ static void handle_search_error(struct search *search, int code)
 {
     struct call *call = search->call;
 
-    call_on_resume(call, NULL, NULL);
+    call_set_resume_callback(call, NULL, NULL);
     if (code == CORRAL_UNIMPLEMENTED && !call->streams) {
         call->session->uses_fallbacks = true;
         search->tries = TRIES;
@@ -167,17 +167,17 @@ static void handle_search_error(struct search *search, int code)
         return;
     }
     call_fail_stream(call, code, call->path);
-    buf_finish(&search->child);
+    buf_deinit(&search->child);
     mem_free(search);
 }
 
-static void on_page(void *arg, const struct corral_result *result)
+static void on_search_page(void *arg, const struct corral_result *result)
 {
     struct search *search = arg;
     struct found_page page;
 
     search->in_flight = false;
-    if (found_retry_without_names(&search->request.find, result->code)) {
+    if (find_fall_back_to_listing(&search->request.find, result->code)) {
         continue_search(search);
         return;
     }
@@ -214,7 +214,7 @@ static void continue_search(void *arg)
     } else if (http_unsent_bytes(call->request) < HTTP_UNSENT_MAX) {
         search->in_flight = true;
         code = client_find(call->client, call->path, &search->request.find,
-                           on_page, search);
+                           on_search_page, search);
         if (code != CORRAL_OK) {
             handle_search_error(search, code);
         }
@@ -238,7 +238,7 @@ static void start_search(struct call *call, bool sums)
     search = MEM_NEW(struct search);
     search->call = call;
     search->request = asked;
-    call_on_resume(call, continue_search, search);
+    call_set_resume_callback(call, continue_search, search);
     continue_search(search);
 }
 

@@ -142,7 +142,7 @@ static void reply_with_api_info(struct gateway *gateway,
     json_close(&json, '}');
     buf_append_text(&out, "\n");
     http_answer(request, 200, "application/json", buf_bytes(&out));
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 static bool is_repeated_parameter(struct http_request *request, size_t i)
@@ -265,7 +265,7 @@ static void refuse_method(struct http_request *request, const char *name,
         }
     }
     http_refuse_method(request, buf_text(&allowed), "METHOD");
-    buf_finish(&allowed);
+    buf_deinit(&allowed);
 }
 
 /* Returns the route for a valid request. Otherwise, replies with an error and
@@ -310,7 +310,7 @@ static call_fn *select_handler(const struct route *route,
 
 /* Returns true if the request may use the API. Otherwise, replies with an error
  * and returns false. */
-static bool is_admitted(const struct gateway *gateway,
+static bool check_request_admitted(const struct gateway *gateway,
                         struct http_request *request)
 {
     const char *refusal = gateway->admit == NULL
@@ -342,7 +342,7 @@ static void on_request(void *arg, struct http_request *request)
         reply_with_api_info(gateway, request);
         return;
     }
-    if (!is_admitted(gateway, request)) {
+    if (!check_request_admitted(gateway, request)) {
         return;
     }
     session = route->fn == api_session_post
@@ -400,7 +400,7 @@ void gateway_restrict(struct gateway *gateway, gateway_admit_fn *admit,
     gateway->admit_arg = arg;
 }
 
-static void begin_close(void *arg)
+static void begin_closing_sessions(void *arg)
 {
     struct gateway *gateway = arg;
 
@@ -410,7 +410,7 @@ static void begin_close(void *arg)
 
 void gateway_close(struct gateway *gateway)
 {
-    http_post(gateway->http, begin_close, gateway);
+    http_post(gateway->http, begin_closing_sessions, gateway);
 }
 
 bool gateway_has_sessions(const struct gateway *gateway)
@@ -418,7 +418,7 @@ bool gateway_has_sessions(const struct gateway *gateway)
     return gateway->sessions_count > 0;
 }
 
-static void begin_stop(void *arg)
+static void begin_gateway_shutdown(void *arg)
 {
     struct gateway *gateway = arg;
 
@@ -446,7 +446,7 @@ void gateway_stop(struct gateway *gateway)
 
     CHECK(sem_init(&stopped, 0, 0) == 0);
     gateway->stopped = &stopped;
-    http_post(gateway->http, begin_stop, gateway);
+    http_post(gateway->http, begin_gateway_shutdown, gateway);
     while (sem_wait(&stopped) != 0) {
     }
     CHECK(sem_destroy(&stopped) == 0);
@@ -460,9 +460,9 @@ void gateway_destroy(struct gateway *gateway)
     for (size_t i = 0; i < gateway->ensembles_count; i++) {
         mem_free(gateway->ensembles[i].name);
         mem_free(gateway->ensembles[i].operator_file);
-        buf_finish(&gateway->ensembles[i].members);
-        status_poll_finish(&gateway->ensembles[i].status_polls[0]);
-        status_poll_finish(&gateway->ensembles[i].status_polls[1]);
+        buf_deinit(&gateway->ensembles[i].members);
+        status_poll_deinit(&gateway->ensembles[i].status_polls[0]);
+        status_poll_deinit(&gateway->ensembles[i].status_polls[1]);
     }
     mem_free(gateway->ensembles);
     mem_free(gateway);

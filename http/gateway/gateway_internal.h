@@ -183,7 +183,7 @@ void call_end_stream(struct call *call);
 void call_fail_stream(struct call *call, int code, const char *about);
 /* Registers resume to run when the client has consumed the output so far or has
  * disconnected. NULL removes the registration. */
-void call_on_resume(struct call *call, void (*resume)(void *arg), void *arg);
+void call_set_resume_callback(struct call *call, void (*resume)(void *arg), void *arg);
 /* Sends the object from call_begin_reply() with the HTTP status that
  * corresponds to a client error code. */
 void call_reply_error(struct call *call, int code);
@@ -218,7 +218,7 @@ void call_free(struct call *call);
 
 /* Returns true if the call uses a dedicated session. Otherwise, replies with
  * 400 and returns false. what names the feature that requires the session. */
-bool call_require_own_session(struct call *call, const char *what);
+bool call_require_dedicated_session(struct call *call, const char *what);
 /* Parses the query parameter name as an integer between least and most. Leaves
  * *value unchanged if the parameter is absent. If it is invalid, replies with
  * 400 and returns false. */
@@ -300,7 +300,7 @@ void api_reports_cancel_all(struct gateway *gateway);
 
 /* ---- ensemble.c ---- */
 void status_poll_init(struct status_poll *status_poll);
-void status_poll_finish(struct status_poll *status_poll);
+void status_poll_deinit(struct status_poll *status_poll);
 /* Abandons the running poll and fails the waiting calls with 503. */
 void status_poll_cancel(struct status_poll *status_poll);
 

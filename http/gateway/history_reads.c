@@ -74,7 +74,7 @@ static void fail_read(struct historical_read *reader,
     struct call *call = reader->call;
 
     /* Discard any partially written list of children. */
-    buf_finish(&call->out);
+    buf_deinit(&call->out);
     if (call->streams) {
         json_page_error(call_begin_reply(call, NULL), page, call->path);
         finish_stream(reader);
@@ -84,7 +84,7 @@ static void fail_read(struct historical_read *reader,
     }
 }
 
-static void on_page(void *arg, const struct corral_page *page)
+static void on_history_page(void *arg, const struct corral_page *page)
 {
     struct historical_read *reader = arg;
 
@@ -123,7 +123,7 @@ static void request_next_page(void *arg)
         }
         reader->options.next = reader->next;
         code = corral_history(call->client, call->path, &reader->options,
-                              on_page, reader);
+                              on_history_page, reader);
     }
     reader->in_flight = code == CORRAL_OK;
     if (!reader->in_flight) {
@@ -181,7 +181,7 @@ static const char *explain_missing_data(const struct corral_entry *node)
 
 /* Fails the read because a znode cannot be returned as requested. why is the
  * explanation. */
-static void fail_for_node(struct historical_read *reader, int code,
+static void fail_read_of_node(struct historical_read *reader, int code,
                           const struct corral_entry *node, const char *why)
 {
     char *reason = text_printf("%s: %s", node->path, why);
@@ -196,7 +196,7 @@ static void reply_with_raw_data(struct historical_read *reader,
     struct call *call = reader->call;
 
     if (explain_missing_data(node) != NULL) {
-        fail_for_node(reader, CORRAL_HISTORY_UNKNOWN, node,
+        fail_read_of_node(reader, CORRAL_HISTORY_UNKNOWN, node,
                       explain_missing_data(node));
     } else {
         call_reply_raw(call, slice_make(node->data, node->data_len));
@@ -241,7 +241,7 @@ static void handle_node_page(struct historical_read *reader,
         json_base64(json, "data", slice_make(node->data, node->data_len));
         with_data = false;
     }
-    json_entry_node(json, node, with_data);
+    json_write_znode_state(json, node, with_data);
     finish_reply(reader);
 }
 
@@ -343,7 +343,7 @@ static void handle_tree_page(struct historical_read *reader,
 
         if (match == NULL ||
             strcasestr(strrchr(path, '/') + 1, match) != NULL) {
-            call_on_resume(call, request_next_page, reader);
+            call_set_resume_callback(call, request_next_page, reader);
             (void)call_begin_reply(call, path);
             call_write_line(call);
             reader->shown++;
@@ -373,20 +373,20 @@ static bool write_export_node(struct historical_read *reader,
     const struct export_node line = export_node_from_entry(node);
 
     if ((node->flags & CORRAL_ENTRY_NAME_ONLY) != 0) {
-        fail_for_node(reader, CORRAL_NO_AUTH, node, "you may not read it");
+        fail_read_of_node(reader, CORRAL_NO_AUTH, node, "you may not read it");
         return false;
     }
     if ((node->flags & CORRAL_ENTRY_ACL_MASKED) != 0 && !line.ephemeral) {
-        fail_for_node(reader, CORRAL_NO_AUTH, node,
+        fail_read_of_node(reader, CORRAL_NO_AUTH, node,
                       "passwords in its ACL are hidden from you");
         return false;
     }
     if (explain_missing_data(node) != NULL) {
-        fail_for_node(reader, CORRAL_HISTORY_UNKNOWN, node,
+        fail_read_of_node(reader, CORRAL_HISTORY_UNKNOWN, node,
                       explain_missing_data(node));
         return false;
     }
-    call_on_resume(call, request_next_page, reader);
+    call_set_resume_callback(call, request_next_page, reader);
     subtree_write_export(call, &line);
     reader->shown++;
     return true;

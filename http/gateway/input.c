@@ -178,7 +178,7 @@ static bool decode_base64_in_place(cJSON *item)
         item->valuestring[bytes.len] = '\0';
         item->valuedouble = (double)bytes.len;
     }
-    buf_finish(&bytes);
+    buf_deinit(&bytes);
     return valid;
 }
 

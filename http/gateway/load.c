@@ -13,11 +13,11 @@ static void reply_with_load(struct call *call, const struct reports *reports,
     load_merge(reports, show_clients, &json);
     buf_append_text(&call->out, "\n");
     http_answer(call->request, 200, "application/json", buf_bytes(&call->out));
-    buf_finish(&call->out);
+    buf_deinit(&call->out);
     call_free(call);
 }
 
-static void reply_with_clients(struct call *call, struct reports *reports)
+static void reply_with_client_details(struct call *call, struct reports *reports)
 {
     reply_with_load(call, reports, true);
 }
@@ -25,7 +25,7 @@ static void reply_with_clients(struct call *call, struct reports *reports)
 /* Replies with the load report, omitting the details of individual clients. The
  * other servers may have included those details because they treat the
  * gateway's machine as an administrator. */
-static void reply_without_clients(struct call *call, struct reports *reports)
+static void reply_without_client_details(struct call *call, struct reports *reports)
 {
     reply_with_load(call, reports, false);
 }
@@ -58,14 +58,14 @@ static void on_local_load_report(void *arg, const struct corral_result *result)
     cJSON_Delete(load);
     api_reports_collect(
         arg, ZK_OP_LOAD, select_load_query(arg, public), administers,
-        administers ? reply_with_clients : reply_without_clients);
+        administers ? reply_with_client_details : reply_without_client_details);
 }
 
 void api_load_get(struct call *call)
 {
     if (call->session->ensemble->operator_file == NULL) {
         api_reports_collect(call, ZK_OP_LOAD, select_load_query(call, false),
-                            false, reply_with_clients);
+                            false, reply_with_client_details);
     } else {
         call_fail_on_error(call, client_report(call->client, ZK_OP_LOAD, NULL,
                                                on_local_load_report, call));

@@ -20,7 +20,7 @@ static void reply_with_lock_queue(struct call *call,
         json_open(json, NULL, '{');
         json_text(json, "name", queue->names[i]);
         json_bytes(json, "data", slice_make(node->data, node->data_len));
-        lock_queue_node_json(node, lock_queue_find_session(node, sessions),
+        lock_queue_write_znode_json(node, lock_queue_find_session(node, sessions),
                              json);
         json_close(json, '}');
     }
@@ -32,9 +32,9 @@ static void on_session_reports(struct call *call, struct reports *reports)
 {
     struct session_list list;
 
-    session_list_make(reports, &list);
+    session_list_from_reports(reports, &list);
     reply_with_lock_queue(call, call->lock_queue, &list);
-    session_list_finish(&list);
+    session_list_deinit(&list);
 }
 
 static void on_lock_queue(void *arg, const struct corral_result *result);

@@ -96,10 +96,10 @@ static void describe_caller(const struct call *call, struct buf *out)
     if (user->len > 0) {
         const char *name = (const char *)user->data;
 
-        recipe_identity_append(out, slice_make(name, strcspn(name, ":")));
+        recipe_append_printable_name(out, slice_make(name, strcspn(name, ":")));
         buf_append_text(out, "@");
     }
-    buf_printf(out, "%s over HTTP", http_client(call->request));
+    buf_printf(out, "%s over HTTP", http_client_ip(call->request));
 }
 
 static int create_lock_handle(struct call *call, struct corral_claim **claim)
@@ -114,9 +114,9 @@ static int create_lock_handle(struct call *call, struct corral_claim **claim)
     code = corral_claim_create(call->client, call->path, &options, claim);
     if (code == CORRAL_OK) {
         describe_caller(call, &caller);
-        claim_describe_owner(*claim, buf_text(&caller));
+        claim_set_owner_description(*claim, buf_text(&caller));
     }
-    buf_finish(&caller);
+    buf_deinit(&caller);
     return code;
 }
 
@@ -127,7 +127,7 @@ void api_lock_post(struct call *call)
     struct lock *lock;
     int code;
 
-    if (!call_require_own_session(call, "a lock") ||
+    if (!call_require_dedicated_session(call, "a lock") ||
         !call_parse_number(call, "wait", 0, WAIT_MAX_MS, &wait_ms)) {
         return;
     }
@@ -179,7 +179,7 @@ void api_lock_delete(struct call *call)
     struct lock *lock;
     int code;
 
-    if (!call_require_own_session(call, "a lock")) {
+    if (!call_require_dedicated_session(call, "a lock")) {
         return;
     }
     lock = find_lock(call);

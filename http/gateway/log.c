@@ -27,7 +27,7 @@ bool call_parse_point_in_time(struct call *call, const char *name,
 {
     const char *text = http_query(call->request, name);
     const char *wrong =
-        text == NULL ? NULL : moment_parse(text, clock_wall_ms(), moment);
+        text == NULL ? NULL : parse_point_in_time(text, clock_wall_ms(), moment);
     struct buf why = {0};
 
     if (wrong != NULL) {
@@ -64,7 +64,7 @@ static void reply_with_log_page(const struct log_query *log,
     json_open(json, "changes", '[');
     for (size_t i = 0; i < page->entries_count; i++) {
         json_open(json, NULL, '{');
-        json_entry(json, &page->entries[i],
+        json_write_history_entry(json, &page->entries[i],
                    http_query(call->request, "values") != NULL);
         json_close(json, '}');
     }
@@ -169,7 +169,7 @@ static void on_chapters(void *arg, const struct corral_page *page)
     struct call *call = arg;
 
     if (call_check_page(call, page)) {
-        json_chapters(call_begin_reply(call, NULL), page);
+        json_write_retained_ranges(call_begin_reply(call, NULL), page);
         call_reply(call, 200);
     }
 }

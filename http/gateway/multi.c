@@ -135,7 +135,7 @@ static bool parse_op(const struct call *call, cJSON *json, struct ops *ops,
     return wrong == NULL;
 }
 
-static void ops_finish(struct ops *ops, size_t count)
+static void ops_deinit(struct ops *ops, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         if (ops->acl_json[i] != NULL) {
@@ -168,7 +168,7 @@ struct pending {
     size_t outstanding; /* requests without a reply */
 };
 
-static void pending_release(struct pending *pending)
+static void release_pending_multi(struct pending *pending)
 {
     if (--pending->outstanding > 0) {
         return;
@@ -246,7 +246,7 @@ static void reply_with_results(const struct pending *pending,
     call_reply(call, http_status_for_code(result->code));
 }
 
-static void on_multi(void *arg, const struct corral_result *result)
+static void on_multi_reply(void *arg, const struct corral_result *result)
 {
     struct pending *pending = arg;
 
@@ -255,7 +255,7 @@ static void on_multi(void *arg, const struct corral_result *result)
     } else {
         reply_with_results(pending, result);
     }
-    pending_release(pending);
+    release_pending_multi(pending);
 }
 
 static void on_parent_stat(void *arg, const struct corral_result *result)
@@ -266,7 +266,7 @@ static void on_parent_stat(void *arg, const struct corral_result *result)
         part->stat = *result->stat;
         part->has_stat = true;
     }
-    pending_release(part->pending);
+    release_pending_multi(part->pending);
 }
 
 /* Sends the multi. A multi returns the children of a znode without the znode's
@@ -294,10 +294,10 @@ static void send_ops(struct call *call, const struct ops *ops)
         }
     }
     code =
-        corral_multi(call->client, ops->items, ops->count, on_multi, pending);
+        corral_multi(call->client, ops->items, ops->count, on_multi_reply, pending);
     if (code != CORRAL_OK) {
         call_fail(call, code, NULL);
-        pending_release(pending);
+        release_pending_multi(pending);
     }
 }
 
@@ -334,6 +334,6 @@ void api_multi_post(struct call *call)
         buf_printf(&why, " (operation %zu)", ops.count + 1);
         call_refuse_input(call, "BAD_ARGUMENTS", &why);
     }
-    ops_finish(&ops, (size_t)count);
+    ops_deinit(&ops, (size_t)count);
     cJSON_Delete(json);
 }

@@ -48,7 +48,7 @@ static bool is_client_disconnected(void *arg)
     return http_is_disconnected(((struct call *)arg)->request);
 }
 
-static bool wants_values(const struct call *call)
+static bool should_include_data(const struct call *call)
 {
     return http_query(call->request, "nodata") == NULL;
 }
@@ -77,7 +77,7 @@ static bool parse_required_zxid(struct call *call, const char *name,
     const char *text = http_query(call->request, name);
     struct buf why = {0};
 
-    if (text != NULL && moment_parse(text, 0, moment) == NULL &&
+    if (text != NULL && parse_point_in_time(text, 0, moment) == NULL &&
         moment->kind == CORRAL_AT_ZXID) {
         return true;
     }
@@ -91,11 +91,11 @@ static bool parse_required_zxid(struct call *call, const char *name,
 static void on_diff(void *arg, struct corral_diff *diff)
 {
     struct call *call = arg;
-    const struct corral_page outcome = diff_as_page(diff);
+    const struct corral_page outcome = diff_error_to_page(diff);
 
     release_compare_slot(call);
     if (call_check_page(call, &outcome)) {
-        json_diff(call_begin_reply(call, call->path), diff, wants_values(call));
+        json_diff(call_begin_reply(call, call->path), diff, should_include_data(call));
         call_reply(call, 200);
     }
     corral_diff_free(diff);
@@ -144,13 +144,13 @@ static bool is_plan_outdated(const struct corral_plan *plan)
 static void reply_with_plan(void *arg, struct corral_plan *plan)
 {
     struct call *call = arg;
-    const struct corral_page outcome = plan_as_page(plan);
+    const struct corral_page outcome = plan_error_to_page(plan);
 
     release_compare_slot(call);
     if (plan->steps_count > 0 || call_check_page(call, &outcome)) {
         struct json *json = call_begin_reply(call, call->path);
 
-        json_plan(json, plan, wants_values(call));
+        json_plan(json, plan, should_include_data(call));
         if (plan->code == CORRAL_OK || !is_apply_request(call)) {
             call_reply(call, 200);
         } else {

@@ -81,7 +81,7 @@ static char *make_shared_session_key(const struct ensemble *ensemble,
     const char *login = http_header(request, LOGIN);
 
     return text_printf(
-        "%s\n%s\n%s\n%s\n%s", ensemble->name, http_client(request),
+        "%s\n%s\n%s\n%s\n%s", ensemble->name, http_client_ip(request),
         certificate == NULL ? "" : certificate, login == NULL ? "" : login,
         authorization == NULL ? "" : authorization);
 }
@@ -267,7 +267,7 @@ static struct api_session *open_session(struct gateway *gateway,
     if (user.data != NULL) {
         explicit_bzero(user.data, user.capacity);
     }
-    buf_finish(&user);
+    buf_deinit(&user);
     return session;
 }
 

@@ -13,15 +13,15 @@ static void reply_with_sessions(struct call *call, struct reports *reports)
         call_fail(call, code, NULL);
         return;
     }
-    session_list_make(reports, &list);
+    session_list_from_reports(reports, &list);
     json = call_begin_reply(call, NULL);
-    reports_json(&list.reports, json);
+    reports_write_json(&list.reports, json);
     json_open(json, "sessions", '[');
     for (size_t i = 0; i < list.count; i++) {
-        session_list_json(&list.items[i], json);
+        listed_session_write_json(&list.items[i], json);
     }
     json_close(json, ']');
-    session_list_finish(&list);
+    session_list_deinit(&list);
     call_reply(call, 200);
 }
 

@@ -47,7 +47,7 @@ struct subtree {
 
 /* Reports the memory used by the job's stored paths to the HTTP listener, which
  * counts it toward its memory limit. */
-static void account_memory(const struct subtree *job)
+static void report_job_memory_usage(const struct subtree *job)
 {
     http_set_handler_memory(job->call->request,
                             job->walk.queue.capacity + job->to_delete.capacity);
@@ -58,8 +58,8 @@ static void account_memory(const struct subtree *job)
 static void stop_job(struct subtree *job)
 {
     walk_stop(&job->walk);
-    buf_finish(&job->to_delete);
-    account_memory(job);
+    buf_deinit(&job->to_delete);
+    report_job_memory_usage(job);
 }
 
 static void fail_job(struct subtree *job, int code, const char *path)
@@ -112,7 +112,7 @@ static void write_progress(struct subtree *job)
 
 /* Sends the total size of each child's subtree, unless an error occurred, and
  * frees the totals. */
-static void write_sums(struct subtree *job)
+static void write_child_totals(struct subtree *job)
 {
     struct map_link *link;
 
@@ -120,13 +120,13 @@ static void write_sums(struct subtree *job)
         struct sum *sum = MAP_ENTRY(link, struct sum, link);
 
         if (job->code == CORRAL_OK) {
-            found_json_sums(call_begin_reply(job->call, sum->path), &sum->size);
+            found_write_totals_json(call_begin_reply(job->call, sum->path), &sum->size);
             call_write_line(job->call);
         }
         map_remove(&job->sums, link);
         mem_free(sum);
     }
-    map_finish(&job->sums);
+    map_deinit(&job->sums);
 }
 
 static void write_summary(struct subtree *job)
@@ -140,7 +140,7 @@ static void write_summary(struct subtree *job)
         json_bool(json, "done", true);
     } else if (job->kind == FIND) {
         job->totals.found.nodes = job->nodes;
-        found_json_summary(json, &job->find, &job->totals);
+        found_write_summary_json(json, &job->find, &job->totals);
     } else {
         json_int(json, "nodes", job->nodes);
         if (job->nodes >= job->limit) {
@@ -152,13 +152,13 @@ static void write_summary(struct subtree *job)
 
 static void finish_job(struct subtree *job)
 {
-    write_sums(job);
+    write_child_totals(job);
     if (job->code != CORRAL_OK) {
         call_fail_stream(job->call, job->code, job->about);
     } else {
         write_summary(job);
     }
-    buf_finish(&job->to_delete);
+    buf_deinit(&job->to_delete);
     mem_free(job->about);
     mem_free(job);
 }
@@ -171,7 +171,7 @@ static void add_to_child_total(struct subtree *job, const char *path,
 {
     const char *root = job->call->path;
     size_t begin = strcmp(root, "/") == 0 ? 0 : strlen(root), len;
-    const struct found_sums size = found_sums_of_node(path, bytes);
+    const struct found_sums size = found_size_of_znode(path, bytes);
     struct map_link *link;
     struct sum *sum;
 
@@ -209,7 +209,7 @@ static bool export_node(struct subtree *job, const struct walk_node *node)
 {
     const struct export_node line = export_node_from_walk(node);
 
-    if (export_node_is_masked(&line)) {
+    if (export_node_has_masked_acl(&line)) {
         char *about = text_printf(
             "%s (passwords in its ACL are hidden from you)", node->path);
 
@@ -226,21 +226,21 @@ static bool report_if_matching(struct subtree *job,
 {
     const struct corral_result *content = node->content;
 
-    if (!found_matches(&job->find.find, node->path, content->stat,
+    if (!find_request_matches_znode(&job->find.find, node->path, content->stat,
                        slice_make(content->data, content->data_len))) {
         return false;
     }
     if (job->find.sums) {
         add_to_child_total(job, node->path, content->stat->data_length);
     } else {
-        found_json(call_begin_reply(job->call, node->path),
+        found_write_znode_json(call_begin_reply(job->call, node->path),
                    (int32_t)found_kind_from_stat(content->stat), content->stat);
         call_write_line(job->call);
     }
     return true;
 }
 
-static void on_node(void *arg, const struct walk_node *node)
+static void on_node_visited(void *arg, const struct walk_node *node)
 {
     struct subtree *job = arg;
 
@@ -265,7 +265,7 @@ static void on_node(void *arg, const struct walk_node *node)
 
 /* Listings and searches skip unreadable znodes. Any other error ends the call.
  */
-static void on_failure(void *arg, int code, const char *path, bool listing)
+static void on_walk_failure(void *arg, int code, const char *path, bool listing)
 {
     struct subtree *job = arg;
     bool skips =
@@ -282,11 +282,11 @@ static void on_failure(void *arg, int code, const char *path, bool listing)
     }
 }
 
-static void on_queued(void *arg, const char *path)
+static void on_path_queued(void *arg, const char *path)
 {
     struct subtree *job = arg;
 
-    account_memory(job);
+    report_job_memory_usage(job);
     if (job->walk.queue.len + job->to_delete.len > PATHS_MAX) {
         fail_job(job, CORRAL_MARSHALLING_ERROR, path);
     }
@@ -338,7 +338,7 @@ static void delete_next_batch(struct subtree *job)
 
 /* ---- calls --------------------------------------------------------------- */
 
-static void on_traversed(void *arg)
+static void on_traversal_done(void *arg)
 {
     struct subtree *job = arg;
 
@@ -380,11 +380,11 @@ static void start_job(struct call *call, enum kind kind, int64_t limit,
                  .window = kind == EXPORT ? WINDOW_EXPORT : WINDOW,
                  .without_system = kind == EXPORT,
                  .list_leaves = true,
-                 .visit = on_node,
-                 .failed = on_failure,
+                 .visit = on_node_visited,
+                 .failed = on_walk_failure,
                  .paused = is_paused,
-                 .queued = on_queued,
-                 .done = on_traversed,
+                 .queued = on_path_queued,
+                 .done = on_traversal_done,
                  .arg = job}};
     if (find != NULL) {
         job->find = *find;
@@ -392,7 +392,7 @@ static void start_job(struct call *call, enum kind kind, int64_t limit,
     }
     map_init(&job->sums, 0);
     walk_init(&job->walk, call->path);
-    call_on_resume(call, resume_job, job);
+    call_set_resume_callback(call, resume_job, job);
     resume_job(job);
 }
 

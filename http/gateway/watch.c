@@ -82,7 +82,7 @@ static void write_event(struct watch_stream *stream, const char *event,
     json_close(&json, '}');
     buf_append_text(&out, "\n\n");
     http_write(stream->call->request, buf_bytes(&out));
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 static void on_client_disconnected(void *arg)

@@ -106,8 +106,8 @@ int ciphers_apply(SSL_CTX *ssl, const char *names, struct buf *why)
         errors_describe_and_clear(NULL, why);
         err = ERR_INVALID;
     }
-    buf_finish(&lists[0]);
-    buf_finish(&lists[1]);
+    buf_deinit(&lists[0]);
+    buf_deinit(&lists[1]);
     ERR_clear_error();
     return err;
 }
@@ -129,8 +129,8 @@ int tls_ciphers_check(const char *ciphers, struct buf *why)
     struct buf lists[2] = {{0}};
     int err = split_by_tls_version(ciphers, lists, why);
 
-    buf_finish(&lists[0]);
-    buf_finish(&lists[1]);
+    buf_deinit(&lists[0]);
+    buf_deinit(&lists[1]);
     ERR_clear_error();
     return err;
 }

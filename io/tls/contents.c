@@ -54,7 +54,7 @@ static void contents_init(struct contents *contents)
     CHECK(contents->certificates != NULL && contents->revoked != NULL);
 }
 
-void contents_finish(struct contents *contents)
+void contents_deinit(struct contents *contents)
 {
     sk_X509_pop_free(contents->certificates, X509_free);
     sk_X509_CRL_pop_free(contents->revoked, X509_CRL_free);
@@ -146,7 +146,7 @@ static bool parse_with_legacy_provider(struct contents *contents,
     (void)OSSL_LIB_CTX_set0_default(before);
     ok = ok && detach_from_library_context(contents);
     if (!ok) {
-        contents_finish(contents);
+        contents_deinit(contents);
         contents_init(contents);
     }
     if (legacy != NULL) {
@@ -165,7 +165,7 @@ static bool parse_with_legacy_fallback(struct contents *contents,
     if (parse_in_current_context(contents, attempt)) {
         return true;
     }
-    contents_finish(contents);
+    contents_deinit(contents);
     contents_init(contents);
     return parse_with_legacy_provider(contents, attempt);
 }
@@ -215,7 +215,7 @@ static int report_java_only_format(const struct tls_store *store,
               "-providerclass "
               "org.bouncycastle.jcajce.provider.BouncyCastleFipsProvider");
     err = contents_report_error(store, buf_text(&cause), why);
-    buf_finish(&cause);
+    buf_deinit(&cause);
     return err;
 }
 

@@ -40,7 +40,7 @@ static int read_separate_key_file(const struct tls_settings *settings,
     EVP_PKEY_free(contents->key);
     contents->key = apart.key;
     apart.key = NULL;
-    contents_finish(&apart);
+    contents_deinit(&apart);
     return err;
 }
 
@@ -94,7 +94,7 @@ static int load_cert_and_key(SSL_CTX *ssl, const struct tls_settings *settings,
                      SSL_BUILD_CHAIN_FLAG_IGNORE_ERROR |
                      SSL_BUILD_CHAIN_FLAG_CLEAR_ERROR);
     }
-    contents_finish(&contents);
+    contents_deinit(&contents);
     return err;
 }
 
@@ -130,7 +130,7 @@ static int load_trust_store(SSL_CTX *ssl, const struct tls_settings *settings,
     /* As in Java, treat every certificate in the trust store as a trust anchor,
      * even if it is not self-signed. */
     (void)X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
-    contents_finish(&contents);
+    contents_deinit(&contents);
     return err;
 }
 
@@ -158,7 +158,7 @@ static int load_crls(SSL_CTX *ssl, const struct tls_settings *settings,
     }
     (void)X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK |
                                           X509_V_FLAG_CRL_CHECK_ALL);
-    contents_finish(&contents);
+    contents_deinit(&contents);
     return err;
 }
 
@@ -178,7 +178,7 @@ static void set_key_exchange_groups(SSL_CTX *ssl, size_t count)
     if (list.len > 0) {
         CHECK(SSL_CTX_set1_groups_list(ssl, buf_text(&list)) == 1);
     }
-    buf_finish(&list);
+    buf_deinit(&list);
     ERR_clear_error();
 }
 

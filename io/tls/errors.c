@@ -127,5 +127,5 @@ void errors_describe_and_clear(const char *password, struct buf *out)
         buf_append_text(&text, "OpenSSL gives no reason");
     }
     buf_append(out, buf_bytes(&text));
-    buf_finish(&text);
+    buf_deinit(&text);
 }

@@ -113,7 +113,7 @@ void host_leave_openssl(bool hosted)
 
 /* Frees the thread's OpenSSL state explicitly, because OpenSSL's own cleanup at
  * thread exit would run without the lock. */
-void tls_thread_finish(void)
+void tls_thread_cleanup(void)
 {
     if (used) {
         if (host_enter_openssl(true)) {

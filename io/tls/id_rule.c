@@ -119,7 +119,7 @@ static const char *alt_name_text(const GENERAL_NAME *name,
 
 /* Appends the part of name that the rule's capture group matches to id. Returns
  * false if that part is missing or empty. */
-static bool extract(const char *name, const struct tls_id_rule *rule,
+static bool extract_id_from_name(const char *name, const struct tls_id_rule *rule,
                     struct buf *id)
 {
     regmatch_t found[MATCHES_MAX];
@@ -152,7 +152,7 @@ static bool find_id_in_alt_names(const GENERAL_NAMES *names,
             fitting = text;
         }
     }
-    return fitting != NULL && extract(fitting, rule, id);
+    return fitting != NULL && extract_id_from_name(fitting, rule, id);
 }
 
 static void print_subject(const X509_NAME *name, struct buf *id)
@@ -166,7 +166,7 @@ static void print_subject(const X509_NAME *name, struct buf *id)
         buf_append_text(id, UTF8_INVALID_BYTE);
         buf_append(id, buf_bytes(&other));
     }
-    buf_finish(&other);
+    buf_deinit(&other);
 }
 
 void id_from_certificate(const X509 *certificate,

@@ -231,7 +231,7 @@ static bool parse_non_key_block(struct contents *contents,
             BIO_free(in);
         }
     }
-    buf_finish(&plain);
+    buf_deinit(&plain);
     return ok;
 }
 

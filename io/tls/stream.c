@@ -232,7 +232,7 @@ int tls_flush(struct tls_stream *stream)
         }
         stream->out_at += (size_t)sent;
     }
-    buf_finish(&stream->out);
+    buf_deinit(&stream->out);
     stream->out_at = 0;
     return 0;
 }
@@ -251,8 +251,8 @@ void tls_stream_destroy(struct tls_stream *stream)
         SSL_free(stream->ssl);
     }
     host_leave_openssl(stream->hosted);
-    buf_finish(&stream->out);
-    buf_finish(&stream->reason);
+    buf_deinit(&stream->out);
+    buf_deinit(&stream->reason);
     mem_free(stream);
 }
 

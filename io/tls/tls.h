@@ -77,7 +77,7 @@ int tls_context_create(const struct tls_settings *settings,
                        struct tls_context **context, struct buf *why);
 /* Frees OpenSSL's state of the calling thread. A thread that may have used a
  * hosted context calls this before it exits. */
-void tls_thread_finish(void);
+void tls_thread_cleanup(void);
 /* Validates a list of cipher suites. If a suite is unknown, returns ERR_INVALID
  * and names it in why. */
 int tls_ciphers_check(const char *ciphers, struct buf *why);

@@ -39,11 +39,11 @@ struct contents {
 
 /* Reads certificates, keys and CRLs from a PEM, PKCS12, JKS or DER file.
  * Private keys are decrypted only if keys is true. On failure, returns
- * ERR_INVALID with the reason in why. The caller must call contents_finish() in
+ * ERR_INVALID with the reason in why. The caller must call contents_deinit() in
  * either case. */
 int contents_read(struct contents *contents, const struct tls_store *store,
                   bool keys, struct buf *why);
-void contents_finish(struct contents *contents);
+void contents_deinit(struct contents *contents);
 /* Adds a certificate and takes ownership of it. Returns false if certificate is
  * NULL. */
 bool contents_add_certificate(struct contents *contents, X509 *certificate,

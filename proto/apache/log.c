@@ -49,7 +49,7 @@ struct apache_log *apache_log_create(void)
 void apache_log_destroy(struct apache_log *log)
 {
     if (log != NULL) {
-        buf_finish(&log->input);
+        buf_deinit(&log->input);
         mem_free(log);
     }
 }

@@ -86,8 +86,8 @@ void apache_snapshot_destroy(struct apache_snapshot *s)
     if (s == NULL) {
         return;
     }
-    buf_finish(&s->input);
-    map_finish(&s->acls);
+    buf_deinit(&s->input);
+    map_deinit(&s->acls);
     arena_destroy(s->acl_arena);
     mem_free(s);
 }
@@ -173,7 +173,7 @@ static int read_header(struct apache_snapshot *s, struct apache_error *error)
     return 0;
 }
 
-static int read_count(struct apache_snapshot *s, enum snapshot_parse_phase next,
+static int read_section_item_count(struct apache_snapshot *s, enum snapshot_parse_phase next,
                       struct apache_error *error)
 {
     struct jute_reader reader;
@@ -212,7 +212,7 @@ static int read_session(struct apache_snapshot *s, struct apache_item *item,
 /* Advances the offset *at past the length-prefixed string at that offset,
  * without consuming input. Returns ERR_NOT_FOUND if the string is
  * incomplete. */
-static int skip_bytes(const struct apache_snapshot *s, size_t *at,
+static int skip_length_prefixed_string(const struct apache_snapshot *s, size_t *at,
                       struct apache_error *error)
 {
     struct slice bytes = apache_snapshot_unconsumed(s);
@@ -252,8 +252,8 @@ static int measure_acl(const struct apache_snapshot *s, size_t *size,
         int err;
 
         *size += 4; /* Skip the permissions. */
-        err = skip_bytes(s, size, error);
-        err = err != 0 ? err : skip_bytes(s, size, error);
+        err = skip_length_prefixed_string(s, size, error);
+        err = err != 0 ? err : skip_length_prefixed_string(s, size, error);
         if (err != 0) {
             return err;
         }
@@ -312,7 +312,7 @@ static void resolve_acl_id(const struct apache_snapshot *s, int64_t id,
 
 /* Returns false if the ephemeral owner has an extended type (top byte 0xff)
  * other than a valid TTL. A later ZooKeeper version could define such types. */
-static bool is_known_owner(uint64_t owner)
+static bool is_known_ephemeral_owner(uint64_t owner)
 {
     return owner >> 56 != 0xff ||
            ((owner >> 40 & 0xffff) == 0 && (owner & ZK_TTL_MS_MAX) != 0);
@@ -340,7 +340,7 @@ static int read_node(struct apache_snapshot *s, struct apache_item *item,
     struct jute_reader reader;
     size_t path_size = 0;
     size_t size;
-    int err = skip_bytes(s, &path_size, error);
+    int err = skip_length_prefixed_string(s, &path_size, error);
 
     if (err != 0) {
         return err;
@@ -352,7 +352,7 @@ static int read_node(struct apache_snapshot *s, struct apache_item *item,
         return 0;
     }
     size = path_size;
-    err = skip_bytes(s, &size, error);
+    err = skip_length_prefixed_string(s, &size, error);
     size += 8 + STAT_SIZE;
     if (err == 0 && size > apache_snapshot_unconsumed(s).len) {
         err = report_incomplete_input(s, error);
@@ -369,7 +369,7 @@ static int read_node(struct apache_snapshot *s, struct apache_item *item,
     if (node->path.len == 0) {
         node->path = SLICE_LITERAL("/");
     }
-    if (!path_is_valid(node->path) || !is_known_owner(node->ephemeral_owner)) {
+    if (!path_is_valid(node->path) || !is_known_ephemeral_owner(node->ephemeral_owner)) {
         s->at -= size;
         return report_corruption(s, "a node has an invalid path or owner",
                                  error);
@@ -439,7 +439,7 @@ static int read_signature(struct apache_snapshot *s, struct apache_item *item,
 {
     size_t size = 0;
     struct jute_reader reader;
-    int err = skip_bytes(s, &size, error);
+    int err = skip_length_prefixed_string(s, &size, error);
 
     if (err != 0) {
         return err;
@@ -466,7 +466,7 @@ int apache_snapshot_next(struct apache_snapshot *s, struct apache_item *item,
                 err = read_header(s, error);
                 break;
             case PHASE_SESSIONS_COUNT:
-                err = read_count(s, PHASE_SESSIONS, error);
+                err = read_section_item_count(s, PHASE_SESSIONS, error);
                 break;
             case PHASE_SESSIONS:
                 if (s->left > 0) {
@@ -475,7 +475,7 @@ int apache_snapshot_next(struct apache_snapshot *s, struct apache_item *item,
                 s->phase = PHASE_ACLS_COUNT;
                 break;
             case PHASE_ACLS_COUNT:
-                err = read_count(s, PHASE_ACLS, error);
+                err = read_section_item_count(s, PHASE_ACLS, error);
                 break;
             case PHASE_ACLS:
                 if (s->left > 0) {

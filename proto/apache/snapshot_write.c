@@ -37,9 +37,9 @@ void apache_writer_destroy(struct apache_writer *writer)
     if (writer == NULL) {
         return;
     }
-    map_finish(&writer->acls);
+    map_deinit(&writer->acls);
     arena_destroy(writer->arena);
-    buf_finish(&writer->key);
+    buf_deinit(&writer->key);
     mem_free(writer);
 }
 

@@ -102,7 +102,7 @@ static void make_noop_txn(struct txn *txn)
 }
 
 /* Decodes an operation that can appear either on its own or within a multi. */
-static int decode_op(struct txn_decoder *d, uint64_t session_id,
+static int decode_txn_operation(struct txn_decoder *d, uint64_t session_id,
                      struct txn *txn)
 {
     switch (d->type) {
@@ -162,7 +162,7 @@ static int decode_multi(struct txn_decoder *d, struct txn *txn)
         if (d->reader.err != 0) {
             return report_invalid_txn(d, "ends too early");
         }
-        err = decode_op(&part, txn->session_id, &ops[i]);
+        err = decode_txn_operation(&part, txn->session_id, &ops[i]);
         if (err != 0) {
             return err;
         }
@@ -261,7 +261,7 @@ int apache_txn_decode(struct slice bytes, struct arena *arena,
             err = decode_multi(&d, &txn->txn);
             break;
         default:
-            err = decode_op(&d, txn->txn.session_id, &txn->txn);
+            err = decode_txn_operation(&d, txn->txn.session_id, &txn->txn);
             break;
     }
     return err != 0 ? err : decode_digest(&d, txn);

@@ -125,11 +125,11 @@ void admit_frame(struct replica *r, const struct replica_input *input)
         defer_frame(r, conn, &frame, outcome);
     }
     if (--r->activity->until_sample == 0) {
-        activity_sample(r, conn, &frame, conn->output - output);
+        activity_record_sample(r, conn, &frame, conn->output - output);
     }
 }
 
-void admit_last_frames(struct replica *r, struct conn *conn)
+void admit_frames_after_disconnect(struct replica *r, struct conn *conn)
 {
     uint64_t end = budget_spent(&r->budget) + LAST_FRAMES_UNITS;
     bool taken = true;
@@ -149,7 +149,7 @@ void admit_last_frames(struct replica *r, struct conn *conn)
         conn_clear_long_reads(r, conn);
         taken = can_serve_request(r, conn, &held->frame) &&
                 client_dispatch_request(r, conn, &held->frame) == FRAME_HANDLED;
-        inbox_free(r, conn, held);
+        inbox_free_frame(r, conn, held);
     }
 }
 
@@ -183,7 +183,7 @@ static bool process_inbox(struct replica *r, struct conn *conn)
                    to_leader_can_send(r);
         }
         budget_charge(&r->budget, COST_FRAME);
-        inbox_free(r, conn, held);
+        inbox_free_frame(r, conn, held);
     }
     if (conn->state != CONN_DISCONNECTED && list_empty(&conn->inbox)) {
         list_remove(&conn->in_inboxes);
@@ -260,7 +260,7 @@ static void serve_waiting_inboxes(struct replica *r)
     }
 }
 
-void admit_inboxes(struct replica *r)
+void admit_waiting_frames(struct replica *r)
 {
     r->conns.inboxes_wake = false;
     if (!any_inbox_has_frames(r) || frames_must_wait(r)) {

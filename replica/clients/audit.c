@@ -29,7 +29,7 @@ static void append_user_names(struct buf *line, const struct auth_list *auth)
     bool cut = false;
 
     for (size_t i = 0; i < auth->count; i++) {
-        struct slice user = auth_user(&auth->items[i]);
+        struct slice user = auth_user_name(&auth->items[i]);
 
         if (slice_equal_text(auth->items[i].scheme, "digest")) {
             cut |= user.len > room;
@@ -223,7 +223,7 @@ static struct slice saved_client_fields(const struct blob *kept)
     return slice_make(bytes.ptr + LENGTH_SIZE, bytes_load32(bytes.ptr));
 }
 
-bool audit_decode(const struct blob *kept, struct arena *arena,
+bool audit_decode_saved_request(const struct blob *kept, struct arena *arena,
                   struct client_request *request)
 {
     struct slice frame = slice_after(
@@ -237,7 +237,7 @@ void audit_log_reply(struct replica *r, const struct blob *kept,
 {
     struct client_request request;
 
-    if (!audit_decode(kept, r->arena, &request)) {
+    if (!audit_decode_saved_request(kept, r->arena, &request)) {
         return; /* Not expected, because the request was decoded on arrival. */
     }
     if (request.op == ZK_OP_MULTI && reply != NULL && reply->code == ZK_OK) {
@@ -247,7 +247,7 @@ void audit_log_reply(struct replica *r, const struct blob *kept,
     }
 }
 
-bool audit_multi_continue(struct replica *r, struct audit_multi *multi)
+bool audit_continue_logging_multi(struct replica *r, struct audit_multi *multi)
 {
     while (multi->kept != NULL && multi->written < multi->reply.multi.count) {
         if (budget_exhausted(&r->budget)) {
@@ -262,7 +262,7 @@ bool audit_multi_continue(struct replica *r, struct audit_multi *multi)
     return true;
 }
 
-void audit_ephemeral(struct replica *r, uint64_t session_id, struct slice path)
+void audit_log_ephemeral_delete(struct replica *r, uint64_t session_id, struct slice path)
 {
     struct buf *line = &r->scratch;
 

@@ -85,9 +85,9 @@ bool auth_check_frame(struct replica *r, struct conn *conn,
 
 /* Updates the connection's identity and memory accounting after its credentials
  * have changed. */
-static void account_credentials(struct replica *r, struct conn *conn)
+static void on_credentials_changed(struct replica *r, struct conn *conn)
 {
-    identity_invalidate(r, conn);
+    conn_reset_cached_identity(r, conn);
     r->conns.held -= conn->auth_bytes;
     conn->auth_bytes = auth_list_bytes(&conn->auth);
     r->conns.held += conn->auth_bytes;
@@ -111,7 +111,7 @@ void auth_handle_auth_request(struct replica *r, struct conn *conn,
     struct client_reply reply = {.xid = request->xid, .op = ZK_OP_AUTH};
 
     reply.code = auth_handle_packet(&conn->auth, &request->auth, &r->policy);
-    account_credentials(r, conn);
+    on_credentials_changed(r, conn);
     send_reply_without_zxid(r, conn, &reply);
     if (reply.code != ZK_OK) {
         r->counts.auth_failed++;
@@ -196,7 +196,7 @@ void auth_handle_sasl_result(struct replica *r,
                 auth_list_add(&conn->auth, SLICE_LITERAL("super"),
                               SLICE_LITERAL(""), true);
             }
-            account_credentials(r, conn);
+            on_credentials_changed(r, conn);
             break;
     }
     send_token(r, conn, conn->sasl_xid, input->authenticated.token);

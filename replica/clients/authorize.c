@@ -2,7 +2,7 @@
  * the ensemble. */
 #include "replica/replica_internal.h"
 
-enum zk_code read_lookup_checked(const struct replica *r,
+enum zk_code read_lookup_with_acl_check(const struct replica *r,
                                  const struct conn *conn, struct slice path,
                                  const struct znode **node)
 {
@@ -71,7 +71,7 @@ bool access_may_backup(const struct replica *r, const struct conn *conn)
 bool access_may_restore(const struct replica *r, const struct conn *conn)
 {
     return r->fences.table->enforced > 0
-               ? acl_is_super(conn->auth.items, conn->auth.count)
+               ? acl_auth_is_superuser(conn->auth.items, conn->auth.count)
                : access_may_backup(r, conn);
 }
 
@@ -140,16 +140,16 @@ enum zk_code inspect_may_administer(const struct replica *replica,
                    ? ZK_OK
                    : ZK_NO_AUTH;
     }
-    auth_list_finish(&list);
+    auth_list_deinit(&list);
     return code;
 }
 
-struct slice inspect_operator(const struct replica *replica)
+struct slice inspect_operator_digest_id(const struct replica *replica)
 {
     return replica->policy.operator_digest;
 }
 
-struct slice read_request_path(const struct client_request *request)
+struct slice path_of_read_request(const struct client_request *request)
 {
     switch ((int)request->op) {
         case ZK_OP_GET_DATA:

@@ -27,7 +27,7 @@ struct conn *conn_next(const struct replica *r, const struct conn *conn)
     return link == NULL ? NULL : MAP_ENTRY(link, struct conn, by_id);
 }
 
-void conn_opened(struct replica *r, const struct replica_input *input)
+void conn_handle_opened(struct replica *r, const struct replica_input *input)
 {
     struct conn *conn = MEM_NEW(struct conn);
 
@@ -88,11 +88,11 @@ void conn_dec_outstanding(struct replica *r, struct conn *conn)
  * Deferring is safe because these watches no longer notify anyone. */
 static void remove_conn_watches(struct replica *r, uint64_t id)
 {
-    if (watch_conn_count(r->watches, id) == 0) {
+    if (watch_count_for_conn(r->watches, id) == 0) {
         return;
     }
     watch_mark_conn_closed(r->watches, id);
-    budget_charge(&r->budget, min_size(watch_conn_count(r->watches, id),
+    budget_charge(&r->budget, min_size(watch_count_for_conn(r->watches, id),
                                        max_watch_removals_per_step(r)));
     if (r->server.inspections == 0 &&
         watch_remove_conn(r->watches, id, max_watch_removals_per_step(r))) {
@@ -152,7 +152,7 @@ void conn_close(struct replica *r, struct conn *conn, const char *why)
  * the session, once, in its next STATUS message to the leader. A learner
  * without a leader records nothing, because it will report all of its open
  * connections to the next leader in a RECLAIM message. */
-void conn_touch_now(struct replica *r, struct conn *conn)
+void conn_extend_session(struct replica *r, struct conn *conn)
 {
     uint8_t *entry;
 
@@ -224,7 +224,7 @@ void conn_inc_outstanding(struct replica *r, struct conn *conn)
     }
 }
 
-struct origin conn_origin(const struct replica *r, const struct conn *conn)
+struct origin conn_request_origin(const struct replica *r, const struct conn *conn)
 {
     return (struct origin){
         .id = r->self_id,
@@ -263,11 +263,11 @@ void conns_remove_stale_watches(struct replica *r)
 
 static void free_conn(struct replica *r, struct conn *conn)
 {
-    inbox_drop(r, conn);
+    inbox_drop_all_frames(r, conn);
     r->conns.held -= conn->auth_bytes;
     identity_unref(r, conn->identity);
     reply_queue_destroy(conn->replies);
-    auth_list_finish(&conn->auth);
+    auth_list_deinit(&conn->auth);
     if (conn->redaction != NULL) {
         blob_unref(conn->redaction->reply);
         mem_free(conn->redaction);
@@ -286,7 +286,7 @@ void conns_free_closed(struct replica *r)
     }
 }
 
-void conns_finish(struct replica *r)
+void conns_deinit(struct replica *r)
 {
     struct conn *conn;
 
@@ -295,6 +295,6 @@ void conns_finish(struct replica *r)
         map_remove(&r->conns.by_id, &conn->by_id);
         free_conn(r, conn);
     }
-    map_finish(&r->conns.by_id);
-    ring_finish(&r->conns.unwatched);
+    map_deinit(&r->conns.by_id);
+    ring_deinit(&r->conns.unwatched);
 }

@@ -314,7 +314,7 @@ struct conns {
  * in and passes it to packet_send(). */
 uint8_t *packet_alloc(struct replica *r, size_t size);
 void packet_send(struct replica *r, struct conn *conn, struct slice packet);
-void packet_copy_send(struct replica *r, struct conn *conn,
+void packet_send_copy(struct replica *r, struct conn *conn,
                       struct slice packet);
 /* Encodes and sends a reply. The zxid in its header is raised if necessary, so
  * that it is never lower than one already sent on this connection. A read reply
@@ -344,7 +344,7 @@ void event_send(struct replica *r, struct conn *conn, enum zk_event_type type,
 /* ---- forwarded.c */
 /* Initializes the table of pending requests. Request IDs start at `first`. */
 void forwarded_init(struct replica *r, uint64_t first);
-void forwarded_finish(struct replica *r);
+void forwarded_deinit(struct replica *r);
 /* Registers a pending request and returns its request ID. Takes ownership of
  * wait->frame and wait->audit, which may be NULL. */
 uint64_t forwarded_add(struct replica *r, const struct forwarded_request *wait);
@@ -357,14 +357,14 @@ bool forwarded_id_is_ours(const struct replica *r, uint64_t origin_request);
 /* Removes a pending request and copies it to *wait. The caller then owns its
  * frame and audit blobs. Returns false if no client is waiting for the
  * request. */
-bool forwarded_take(struct replica *r, uint64_t origin_request,
+bool forwarded_take_request(struct replica *r, uint64_t origin_request,
                     struct forwarded_request *wait);
 /* Transfers the audit record of an existing entry to the caller. */
 struct blob *forwarded_take_audit(struct replica *r, uint64_t origin_request);
 /* Returns true if a request that changes subtree ACLs or quotas may be sent
  * now. Such requests are rate-limited because they block all other writes at
  * the leader. Call forwarded_record_rule_change() after sending one. */
-bool forwarded_may_change_rules(const struct replica *r);
+bool forwarded_rule_change_allowed(const struct replica *r);
 void forwarded_record_rule_change(struct replica *r, uint64_t origin_request);
 /* Discards all pending requests, and audits the writes among them with an
  * unknown outcome. */
@@ -385,19 +385,19 @@ static inline struct client_frame frame_decode(struct slice bytes,
 void inbox_add(struct replica *r, struct conn *conn,
                const struct client_frame *frame);
 /* Frees a frame that the caller has already unlinked from the inbox. */
-void inbox_free(struct replica *r, struct conn *conn, struct held_frame *held);
-void inbox_drop(struct replica *r, struct conn *conn);
+void inbox_free_frame(struct replica *r, struct conn *conn, struct held_frame *held);
+void inbox_drop_all_frames(struct replica *r, struct conn *conn);
 
 /* ---- conn.c */
 void conns_init(struct replica *r, uint64_t seed);
-void conns_finish(struct replica *r);
+void conns_deinit(struct replica *r);
 struct conn *conn_next(const struct replica *r, const struct conn *conn);
-void conn_opened(struct replica *r, const struct replica_input *input);
+void conn_handle_opened(struct replica *r, const struct replica_input *input);
 /* Closes a connection. `why` is the reason to log. Pass NULL if the client
  * closed the connection, in which case no effect is emitted to close the
  * socket. */
 void conn_close(struct replica *r, struct conn *conn, const char *why);
-void conn_touch_now(struct replica *r, struct conn *conn);
+void conn_extend_session(struct replica *r, struct conn *conn);
 /* Returns true if the client's pings may be unread because the server has
  * paused the connection or has not completed its handshake. The session must
  * not expire in that case. */
@@ -419,7 +419,7 @@ void conn_inc_outstanding(struct replica *r, struct conn *conn);
 void conn_dec_outstanding(struct replica *r, struct conn *conn);
 /* Returns the origin of a request from this open connection. It borrows the
  * connection's credentials. */
-struct origin conn_origin(const struct replica *r, const struct conn *conn);
+struct origin conn_request_origin(const struct replica *r, const struct conn *conn);
 void conns_reset_counts(struct replica *r);
 /* Removes the watches of closed connections until the budget is exhausted. */
 void conns_remove_stale_watches(struct replica *r);
@@ -475,7 +475,7 @@ bool redaction_replicate(struct replica *r, struct conn *conn,
                          struct client_reply *reply);
 /* Copies the znodes that store redactions from the current tree into `tree`,
  * and appends their checkpoint records to list. */
-void redactions_record(const struct replica *r, struct tree *tree,
+void redactions_copy_to_tree(const struct replica *r, struct tree *tree,
                        struct buf *list);
 
 /* ---- linearizable.c (used with linearizableReads=all) */
@@ -486,7 +486,7 @@ uint64_t linear_required_round(const struct replica *r,
                                const struct conn *conn);
 /* Queues the connection until the leader has confirmed that this server is up
  * to date for the connection's next read. */
-void linear_wait(struct replica *r, struct conn *conn);
+void linear_enqueue_waiter(struct replica *r, struct conn *conn);
 bool linear_round_due(const struct replica *r);
 void linear_begin_round(struct replica *r);
 void linear_end_round(struct replica *r, bool confirmed);
@@ -538,7 +538,7 @@ bool replies_run_earlier_reads(struct replica *r, struct conn *conn);
 /* Returns true if new sessions may be created as local sessions. */
 bool local_sessions_enabled(const struct replica *r);
 /* Returns an unused ID for a local session. */
-uint64_t local_session_id(struct replica *r);
+uint64_t local_session_allocate_id(struct replica *r);
 struct session *local_session_open(struct replica *r,
                                    const uint8_t password[16],
                                    int32_t timeout_ms);
@@ -616,16 +616,16 @@ void handshake_complete(struct replica *r, const struct forwarded_request *wait,
                         uint64_t session_id);
 /* Handles the leader's reply to a session resume on a learner, once all earlier
  * transactions have been applied. */
-void handshake_on_reply(struct replica *r, const struct peer_msg *msg);
+void handshake_on_resume_reply(struct replica *r, const struct peer_msg *msg);
 
 /* ---- admission.c */
 /* Processes a new frame, or stores it in the inbox if it must wait. */
 void admit_frame(struct replica *r, const struct replica_input *input);
 /* Processes the queued frames of a client that has disconnected, as far as
  * possible, so that a final closeSession is not lost. */
-void admit_last_frames(struct replica *r, struct conn *conn);
+void admit_frames_after_disconnect(struct replica *r, struct conn *conn);
 /* Processes waiting frames until the budget is exhausted. */
-void admit_inboxes(struct replica *r);
+void admit_waiting_frames(struct replica *r);
 /* Runs the reads that fair queuing has delayed, up to each identity's limit for
  * this round (fair_queue.h). The work is not deducted from the scheduler's
  * budget for this step. */

@@ -6,7 +6,7 @@
 
 #define EXPIRED_PER_TICK 128
 
-void expire_by_request(struct replica *r, const struct origin *origin,
+void expire_session_on_request(struct replica *r, const struct origin *origin,
                        uint64_t id)
 {
     struct session *session = session_find(r->sessions, id);
@@ -19,7 +19,7 @@ void expire_by_request(struct replica *r, const struct origin *origin,
         replica_log(r, REPLICA_INFO, "session_ended",
                     "session=0x%llx by=0x%llx", (unsigned long long)id,
                     (unsigned long long)origin->session_id);
-        propose_close(r, session, origin);
+        propose_session_close(r, session, origin);
         /* Reply with ZK_OK through a barrier (leader.h), which delays the reply
          * until the transaction that closes the session has committed. */
         propose_rejection(r, origin, ZK_OK);
@@ -45,7 +45,7 @@ void expire_sessions(struct replica *r)
     }
     count = session_find_expired(r->sessions, r->now_ms, EXPIRED_PER_TICK,
                                  r->arena, &ids);
-    for (size_t i = 0; i < count && propose_possible(r); i++) {
+    for (size_t i = 0; i < count && can_propose_txn(r); i++) {
         struct session *session = session_find(r->sessions, ids[i]);
         const struct conn *conn = conn_find(r, session_conn(session));
 
@@ -60,6 +60,6 @@ void expire_sessions(struct replica *r)
         replica_log(r, REPLICA_INFO, "session_expired",
                     "session=0x%llx timeout_ms=%d", (unsigned long long)ids[i],
                     session_timeout_ms(session));
-        propose_close(r, session, NULL);
+        propose_session_close(r, session, NULL);
     }
 }

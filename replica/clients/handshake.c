@@ -13,7 +13,7 @@ static void send_connect_response(struct replica *r, struct conn *conn,
     buf_clear(&r->scratch);
     client_connect_encode_reply(response, conn->has_read_only, read_only,
                                 &r->scratch);
-    packet_copy_send(r, conn, buf_bytes(&r->scratch));
+    packet_send_copy(r, conn, buf_bytes(&r->scratch));
 }
 
 /* Marks the connection as open and sends the successful ConnectResponse. */
@@ -42,7 +42,7 @@ static void open_local_session(struct replica *r, struct conn *conn,
                                int64_t received_ms)
 {
     struct session *session = local_session_open(
-        r, conn->random, owner_clamp_timeout(r, connect->request.timeout));
+        r, conn->random, owner_clamp_session_timeout(r, connect->request.timeout));
 
     session_attach(session, conn_id(conn));
     conn->has_read_only = connect->has_read_only;
@@ -61,7 +61,7 @@ static void move_session_to_conn(struct replica *r, struct conn *conn,
         conn_close(r, old, "session resumed on another connection");
     }
     session_attach(session, conn_id(conn));
-    session_renegotiate(session, owner_clamp_timeout(r, timeout_ms));
+    session_set_negotiated_timeout(session, owner_clamp_session_timeout(r, timeout_ms));
 }
 
 /* Resumes a local session. The response waits for a sync, so that all requests
@@ -78,7 +78,7 @@ static void resume_local_session(struct replica *r, struct conn *conn,
     if (session_password_equal(session, request->password)) {
         move_session_to_conn(r, conn, session, request->timeout);
     }
-    to_leader_sync(r, &origin);
+    to_leader_send_sync(r, &origin);
 }
 
 /* Returns true if the client has seen a zxid that this server has not
@@ -102,7 +102,7 @@ static void
 request_session_from_leader(struct replica *r, const struct conn *conn,
                             const struct zk_connect_request *request)
 {
-    int32_t timeout_ms = owner_clamp_timeout(r, request->timeout);
+    int32_t timeout_ms = owner_clamp_session_timeout(r, request->timeout);
     struct peer_msg msg = {0};
 
     if (request->session_id == 0) {
@@ -151,7 +151,7 @@ static void accept_read_only_conn(struct replica *r, struct conn *conn,
                                   const struct client_connect *connect)
 {
     struct zk_connect_response response = {
-        .timeout = owner_clamp_timeout(r, connect->request.timeout),
+        .timeout = owner_clamp_session_timeout(r, connect->request.timeout),
         .session_id = id,
         .password = slice_make(password, 16),
     };
@@ -168,7 +168,7 @@ static void accept_read_only_conn(struct replica *r, struct conn *conn,
  * password. For an unknown global session, the connection is closed without
  * reporting expiry, because the session may be newer than this server's
  * data. */
-static void open_read_only(struct replica *r, struct conn *conn,
+static void handle_read_only_connect(struct replica *r, struct conn *conn,
                            const struct client_connect *connect)
 {
     uint64_t id = connect->request.session_id;
@@ -177,7 +177,7 @@ static void open_read_only(struct replica *r, struct conn *conn,
 
     conn->has_read_only = connect->has_read_only;
     if (id == 0) {
-        accept_read_only_conn(r, conn, local_session_id(r), conn->random,
+        accept_read_only_conn(r, conn, local_session_allocate_id(r), conn->random,
                               connect);
     } else if (session != NULL &&
                session_password_equal(session, connect->request.password)) {
@@ -214,7 +214,7 @@ enum frame_outcome handshake_handle_connect(struct replica *r,
             r->counts.connections_refused++;
             conn_close(r, conn, "client has seen a later zxid");
         } else {
-            open_read_only(r, conn, &connect);
+            handle_read_only_connect(r, conn, &connect);
         }
         return FRAME_HANDLED;
     }
@@ -317,7 +317,7 @@ close_session_of_ahead_client(struct replica *r, struct conn *conn,
                                        .kind = WAIT_END});
     buf_clear(&r->scratch);
     client_request_encode(&request, &r->scratch);
-    to_leader_request(r, &origin, &request,
+    to_leader_send_write(r, &origin, &request,
                       slice_after(buf_bytes(&r->scratch), 4));
 }
 
@@ -370,7 +370,7 @@ static void attach_resumed_session(struct replica *r, struct conn *conn,
 /* Completes a session resume on a learner when the leader's reply is due. At
  * this point, all requests from the session's old connection have been
  * applied. */
-void handshake_on_reply(struct replica *r, const struct peer_msg *msg)
+void handshake_on_resume_reply(struct replica *r, const struct peer_msg *msg)
 {
     uint64_t origin_request = msg->revalidate_reply.origin_request;
     const struct forwarded_request *entry = forwarded_find(r, origin_request);
@@ -380,7 +380,7 @@ void handshake_on_reply(struct replica *r, const struct peer_msg *msg)
     if (entry != NULL && entry->kind != WAIT_RESUME) {
         peer_drop_link(r, PEER_LINK_LEADER, r->role.leader_id,
                        "a resume reply to another request");
-    } else if (forwarded_take(r, origin_request, &wait)) {
+    } else if (forwarded_take_request(r, origin_request, &wait)) {
         conn = conn_find(r, wait.conn_id);
         if (conn != NULL && msg->revalidate_reply.ok) {
             attach_resumed_session(r, conn, msg->revalidate_reply.timeout_ms);

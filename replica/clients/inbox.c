@@ -56,21 +56,21 @@ void inbox_add(struct replica *r, struct conn *conn,
     r->conns.held += sizeof(*held) + len;
 }
 
-void inbox_free(struct replica *r, struct conn *conn, struct held_frame *held)
+void inbox_free_frame(struct replica *r, struct conn *conn, struct held_frame *held)
 {
     conn->inbox_bytes -= sizeof(*held) + held->frame.bytes.len;
     r->conns.held -= sizeof(*held) + held->frame.bytes.len;
     mem_free(held->block);
 }
 
-void inbox_drop(struct replica *r, struct conn *conn)
+void inbox_drop_all_frames(struct replica *r, struct conn *conn)
 {
     while (!list_empty(&conn->inbox)) {
         struct held_frame *held =
             LIST_ENTRY(conn->inbox.next, struct held_frame, link);
 
         list_remove(&held->link);
-        inbox_free(r, conn, held);
+        inbox_free_frame(r, conn, held);
     }
     list_remove(&conn->in_inboxes);
 }

@@ -29,7 +29,7 @@
  * which makes them unique across restarts. IDs that are in use are skipped,
  * because a session that was upgraded to a global one may still have such an ID
  * after the clock was set back. */
-uint64_t local_session_id(struct replica *r)
+uint64_t local_session_allocate_id(struct replica *r)
 {
     uint64_t id;
 
@@ -54,7 +54,7 @@ struct session *local_session_open(struct replica *r,
                                    int32_t timeout_ms)
 {
     struct session *session =
-        session_add(r->locals, local_session_id(r), timeout_ms, password, 0);
+        session_add(r->locals, local_session_allocate_id(r), timeout_ms, password, 0);
 
     session_touch(r->locals, session, r->now_ms);
     return session;
@@ -136,7 +136,7 @@ void local_session_finish_upgrade(struct replica *r, const struct txn *txn,
     conn = conn_find(r, session_conn(local));
     if (conn != NULL && conn->session == local) {
         session_attach(session, conn_id(conn));
-        session_renegotiate(session, session_timeout_ms(local));
+        session_set_negotiated_timeout(session, session_timeout_ms(local));
         conn->session = session;
         conn->attachment = txn->origin_request;
     }

@@ -71,12 +71,12 @@ void missed_events_init(struct replica *r, uint64_t hash_seed)
     map_init(&r->missed.by_conn, hash_seed);
 }
 
-void missed_events_finish(struct replica *r)
+void missed_events_deinit(struct replica *r)
 {
     while (map_count(&r->missed.by_conn) > 0) {
         drop_backlog(r, backlog_from_link(map_first(&r->missed.by_conn)));
     }
-    map_finish(&r->missed.by_conn);
+    map_deinit(&r->missed.by_conn);
 }
 
 static struct backlog *find_or_add_backlog(struct replica *r,
@@ -145,7 +145,7 @@ static bool note_fits_limits(const struct replica *r,
 /* Adds a deferred action (a note) to the connection's backlog. If memory is
  * short, stores the action RECONNECT instead, because one reconnection makes up
  * for all events missed in the subtree. */
-static void add_note(struct replica *r, const struct conn *conn,
+static void add_backlog_note(struct replica *r, const struct conn *conn,
                      struct note note, struct slice path)
 {
     struct backlog *backlog = find_or_add_backlog(r, conn);
@@ -175,7 +175,7 @@ void missed_events_withhold(struct replica *r, const struct conn *conn,
                             enum zk_event_type type, struct slice path,
                             bool one_shot)
 {
-    add_note(r, conn,
+    add_backlog_note(r, conn,
              (struct note){.action = one_shot ? SEND_EVENT : RECONNECT,
                            .type = type},
              path);
@@ -235,7 +235,7 @@ void missed_events_restore_watch(struct replica *r, struct conn *conn,
      * getData would not set it either. Otherwise, the client could detect a
      * change to the znode by checking whether the watch still exists. */
     if (!fence_authorize_read(r, conn, path)) {
-        add_note(r, conn,
+        add_backlog_note(r, conn,
                  (struct note){.action = RESTORE_WATCH,
                                .which = which,
                                .zxid_seen = zxid_seen},
@@ -294,7 +294,7 @@ static bool process_backlog(struct replica *r, struct backlog *backlog,
     return true;
 }
 
-void missed_events_before_read(struct replica *r, struct conn *conn)
+void missed_events_send_before_read(struct replica *r, struct conn *conn)
 {
     struct map *by_conn = &r->missed.by_conn;
     struct backlog *backlog =

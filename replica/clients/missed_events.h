@@ -33,7 +33,7 @@ struct missed_events {
 };
 
 void missed_events_init(struct replica *r, uint64_t hash_seed);
-void missed_events_finish(struct replica *r);
+void missed_events_deinit(struct replica *r);
 
 /* Sets a one-shot watch again after a reconnect, or sends the event that the
  * client has missed since zxid_seen. verdicts caches the ACL checks of one
@@ -48,7 +48,7 @@ void missed_events_withhold(struct replica *r, const struct conn *conn,
 /* Sends the stored events that the connection may now receive. Call this
  * function before each read, because an old event would otherwise trigger the
  * watch that the read sets. */
-void missed_events_before_read(struct replica *r, struct conn *conn);
+void missed_events_send_before_read(struct replica *r, struct conn *conn);
 /* Notifies the connections that have regained access. If one of them must be
  * closed, stops and returns that connection for the caller to close. Otherwise,
  * returns NULL. */

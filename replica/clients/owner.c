@@ -31,7 +31,7 @@ struct origin owner_origin_from_msg(uint64_t server_id,
     return origin;
 }
 
-int32_t owner_clamp_timeout(const struct replica *r, int32_t asked_ms)
+int32_t owner_clamp_session_timeout(const struct replica *r, int32_t asked_ms)
 {
     if (asked_ms < r->config.session_timeout_ms_min) {
         return r->config.session_timeout_ms_min;
@@ -42,7 +42,7 @@ int32_t owner_clamp_timeout(const struct replica *r, int32_t asked_ms)
     return asked_ms;
 }
 
-void owner_on_open(struct replica *r, uint64_t server_id,
+void owner_on_open_session(struct replica *r, uint64_t server_id,
                    const struct peer_msg *msg)
 {
     struct origin origin = {.id = server_id,
@@ -51,7 +51,7 @@ void owner_on_open(struct replica *r, uint64_t server_id,
     struct prep_context context;
     struct txn txn;
 
-    CHECK(propose_possible(r));
+    CHECK(can_propose_txn(r));
     memcpy(password, msg->open_session.password, sizeof(password));
     origin.session_id = msg->open_session.session_id != 0
                             ? msg->open_session.session_id
@@ -63,12 +63,12 @@ void owner_on_open(struct replica *r, uint64_t server_id,
     }
     propose_init_context(r, &origin, &context);
     prep_create_session(r->prep, &context,
-                        owner_clamp_timeout(r, msg->open_session.timeout_ms),
+                        owner_clamp_session_timeout(r, msg->open_session.timeout_ms),
                         password, &txn);
     propose_txn(r, &txn);
 }
 
-static void propose_move(struct replica *r, const struct session *session,
+static void propose_session_move(struct replica *r, const struct session *session,
                          uint64_t server_id, uint64_t attachment)
 {
     struct origin origin = {.id = server_id,
@@ -125,7 +125,7 @@ static void set_owner(struct replica *r, struct session *session,
                       uint64_t server_id, uint64_t attachment)
 {
     uint64_t old_id = session_owner(session);
-    uint64_t old_attachment = session_attachment(session);
+    uint64_t old_attachment = session_owner_conn_token(session);
 
     session_set_owner(session, server_id, attachment);
     if (old_id == 0 || (old_id == server_id && old_attachment == attachment)) {
@@ -147,7 +147,7 @@ static bool is_same_owner_process(const struct session *session,
                                   uint64_t server_id, uint64_t origin_request)
 {
     return session_owner(session) == server_id &&
-           session_attachment(session) >> 32 == origin_request >> 32;
+           session_owner_conn_token(session) >> 32 == origin_request >> 32;
 }
 
 static void accept_resume(struct replica *r, struct session *session,
@@ -163,8 +163,8 @@ static void accept_resume(struct replica *r, struct session *session,
     const struct forwarded_request *wait;
 
     set_owner(r, session, server_id, origin_request);
-    session_renegotiate(session,
-                        owner_clamp_timeout(r, msg->revalidate.timeout_ms));
+    session_set_negotiated_timeout(session,
+                        owner_clamp_session_timeout(r, msg->revalidate.timeout_ms));
     session_touch(r->sessions, session, r->now_ms);
     if (server_id == r->self_id) {
         /* Attach the session before the reply is sent, so that it does not
@@ -173,7 +173,7 @@ static void accept_resume(struct replica *r, struct session *session,
         session_attach(session, wait == NULL ? 0 : wait->conn_id);
     }
     if (moves) {
-        propose_move(r, session, server_id, origin_request);
+        propose_session_move(r, session, server_id, origin_request);
     }
     propose_barrier(r,
                     &(struct barrier){.kind = BARRIER_SESSION,
@@ -232,7 +232,7 @@ static bool parse_reclaim_entry(struct slice *claims, struct origin *origin,
 static bool is_owner(const struct session *session, const struct origin *origin)
 {
     return session_owner(session) == origin->id &&
-           session_attachment(session) == origin->attachment;
+           session_owner_conn_token(session) == origin->attachment;
 }
 
 bool owner_check_request(struct replica *r, struct session *session,
@@ -264,7 +264,7 @@ static void reclaim_session(struct replica *r, const struct origin *origin,
     }
     /* Keep the timeout that the client negotiated with the previous leader. */
     if (timeout_ms > 0) {
-        session_renegotiate(session, timeout_ms);
+        session_set_negotiated_timeout(session, timeout_ms);
     }
     session_touch(r->sessions, session, r->now_ms);
 }
@@ -329,7 +329,7 @@ void owner_reset_for_new_leader(struct replica *r)
     }
 }
 
-void owner_on_moved(struct replica *r, const struct peer_msg *msg)
+void owner_on_session_moved(struct replica *r, const struct peer_msg *msg)
 {
     close_attached_conn(r, msg->session_moved.session_id,
                         msg->session_moved.attachment,
@@ -368,7 +368,7 @@ void owner_request_session(struct replica *r, struct peer_msg *msg)
         msg->epoch = zab_epoch(r->zab);
         *peer_send(r, r->role.leader_id, msg->type) = *msg;
     } else if (msg->type == PEER_OPEN_SESSION) {
-        owner_on_open(r, r->self_id, msg);
+        owner_on_open_session(r, r->self_id, msg);
     } else {
         owner_on_revalidate(r, r->self_id, msg);
     }

@@ -13,8 +13,8 @@
 static bool run_read(struct replica *r, struct conn *conn,
                      const struct client_frame *frame)
 {
-    missed_events_before_read(r, conn);
-    return read_run(r, conn, frame);
+    missed_events_send_before_read(r, conn);
+    return run_read_request(r, conn, frame);
 }
 
 void replies_send_in_order(struct replica *r, struct conn *conn,
@@ -84,7 +84,7 @@ static bool run_queued_read(struct replica *r, struct conn *conn,
     }
     if (bytes_load64(blob_bytes(held).ptr + 8) > r->linear.done &&
         conn->state == CONN_OPEN) {
-        linear_wait(r, conn);
+        linear_enqueue_waiter(r, conn);
         return false;
     }
     /* Defer the read if necessary. A reply from the disk can resume reads at
@@ -292,7 +292,7 @@ void replies_continue_job(struct replica *r)
 
     if (conn == NULL) {
         (void)job_continue(r);
-    } else if (!job_is_current(r)) {
+    } else if (!job_data_is_unchanged(r)) {
         restart_job(r, conn);
     } else if (job_continue(r)) {
         finish_queued_read(r, conn);

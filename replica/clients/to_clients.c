@@ -22,7 +22,7 @@ void packet_send(struct replica *r, struct conn *conn, struct slice packet)
     r->counts.sent++;
 }
 
-void packet_copy_send(struct replica *r, struct conn *conn, struct slice packet)
+void packet_send_copy(struct replica *r, struct conn *conn, struct slice packet)
 {
     packet_send(r, conn, arena_copy(r->out->bytes, packet));
 }
@@ -53,7 +53,7 @@ void reply_reject_oversized(struct replica *r, struct conn *conn, size_t size,
 /* Returns the zxid to put in a reply header, which is never lower than one sent
  * before. An event can overtake a reply with a lower zxid, and clients
  * overwrite their last seen zxid with every header. */
-static zxid_t raise_zxid(struct conn *conn, zxid_t zxid)
+static zxid_t monotonic_reply_zxid(struct conn *conn, zxid_t zxid)
 {
     if (zxid > conn->zxid_sent) {
         conn->zxid_sent = zxid;
@@ -71,7 +71,7 @@ void reply_send(struct replica *r, struct conn *conn,
         reply_reject_oversized(r, conn, size, reply);
         size = client_reply_size(reply);
     }
-    reply->zxid = raise_zxid(conn, reply->zxid);
+    reply->zxid = monotonic_reply_zxid(conn, reply->zxid);
     packet = packet_alloc(r, size);
     client_reply_write(reply, packet);
     packet_send(r, conn, slice_make(packet, size));
@@ -97,7 +97,7 @@ static void send_with_monotonic_zxid(struct replica *r, struct conn *conn,
                                      uint8_t *packet, size_t size)
 {
     bytes_store64(packet + ZXID_AT,
-                  raise_zxid(conn, bytes_load64(packet + ZXID_AT)));
+                  monotonic_reply_zxid(conn, bytes_load64(packet + ZXID_AT)));
     packet_send(r, conn, slice_make(packet, size));
 }
 

@@ -2,7 +2,7 @@
  * of its tree and sessions, and learners compare theirs with the leader's. */
 #include "replica/replica_internal.h"
 
-void digest_record(struct replica *r)
+void digest_record_current(struct replica *r)
 {
     if (r->digests.count == DIGESTS_MAX) {
         memmove(r->digests.items, r->digests.items + 1,
@@ -84,7 +84,7 @@ void digest_send_or_compare(struct replica *r)
 void digest_on_message(struct replica *r, const struct peer_msg *msg)
 {
     if (msg->digest.turns) {
-        identities_on_leader_hint(r);
+        fair_queue_activate_for_leader(r);
     }
     r->digests.leader_digest = *msg;
     r->digests.leader_digest.payloads_count = 0;

@@ -36,7 +36,7 @@ void from_leader_handle_message(struct replica *r, const struct peer_msg *msg)
             if (msg->observer != 0) {
                 observer_master_forward_reply(r, msg);
             } else {
-                owner_on_moved(r, msg);
+                owner_on_session_moved(r, msg);
             }
             break;
         case PEER_DIGEST:
@@ -99,7 +99,7 @@ static void complete_barrier_request(struct replica *r,
 {
     struct forwarded_request wait;
 
-    if (!forwarded_take(r, barrier->origin_request, &wait)) {
+    if (!forwarded_take_request(r, barrier->origin_request, &wait)) {
         return;
     }
     switch (wait.kind) {
@@ -195,7 +195,7 @@ void from_leader_process_reply(struct replica *r)
     } else if (ordered.msg.type == PEER_SYNC_REPLY) {
         handle_sync_reply(r, &ordered.msg);
     } else {
-        handshake_on_reply(r, &ordered.msg);
+        handshake_on_resume_reply(r, &ordered.msg);
     }
 }
 

@@ -211,7 +211,7 @@ static void dispatch_learner_request(struct replica *r, uint64_t server_id,
                 NULL) {
                 drop_learner_link(r, via, "a session to open that is known");
             } else {
-                owner_on_open(r, server_id, msg);
+                owner_on_open_session(r, server_id, msg);
             }
             break;
         case PEER_REVALIDATE:
@@ -247,7 +247,7 @@ void from_learner_handle_message(struct replica *r, uint64_t via,
     }
 }
 
-bool from_learners_due(const struct replica *r)
+bool from_learners_queue_is_ready(const struct replica *r)
 {
     const struct learner_request *first;
 
@@ -260,7 +260,7 @@ bool from_learners_due(const struct replica *r)
 
 void from_learners_process_queue(struct replica *r)
 {
-    while (!budget_exhausted(&r->budget) && from_learners_due(r)) {
+    while (!budget_exhausted(&r->budget) && from_learners_queue_is_ready(r)) {
         struct learner_request remote;
 
         learner_queue_pop(r, &remote);
@@ -273,6 +273,6 @@ void from_learners_process_queue(struct replica *r)
             dispatch_learner_request(r, remote.server_id, remote.via,
                                      &remote.msg);
         }
-        learner_queue_free(&remote);
+        learner_request_free(&remote);
     }
 }

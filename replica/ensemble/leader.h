@@ -163,13 +163,13 @@ struct large_multi {
 
 /* ---- learner_queue.c */
 void learner_queue_init(struct replica *r);
-void learner_queue_finish(struct replica *r);
+void learner_queue_deinit(struct replica *r);
 void learner_queue_add(struct replica *r, uint64_t server_id, uint64_t via,
                        const struct peer_msg *msg);
 /* Removes the oldest request and copies it to *remote. The caller must free it
- * with learner_queue_free(). */
+ * with learner_request_free(). */
 void learner_queue_pop(struct replica *r, struct learner_request *remote);
-void learner_queue_free(struct learner_request *remote);
+void learner_request_free(struct learner_request *remote);
 /* Discards the requests and barriers that arrived on a learner's link, after
  * the link has closed. */
 void learner_queue_discard_link(struct replica *r, uint64_t via);
@@ -192,14 +192,14 @@ int members_record_load(struct replica *r, const struct record_entry *entry);
  * member table has changed. */
 void members_notify_changed(struct replica *r);
 /* Appends the last membership record, if there is one, to a checkpoint. */
-void members_record_store(const struct replica *r, struct buf *list);
+void members_record_encode(const struct replica *r, struct buf *list);
 
 /* ---- propose.c */
 /* Returns true if this server is the leader and can propose a transaction
  * now. */
-bool propose_possible(const struct replica *r);
+bool can_propose_txn(const struct replica *r);
 /* Returns true if the leader can accept a client request. In addition to
- * propose_possible(), this requires that no change to subtree ACLs or quotas is
+ * can_propose_txn(), this requires that no change to subtree ACLs or quotas is
  * in flight, that no membership change is waiting to complete, and that the
  * backlog of unapplied transactions is small. */
 bool propose_accepts_requests(const struct replica *r);
@@ -213,14 +213,14 @@ void propose_init_context(const struct replica *r, const struct origin *origin,
 bool propose_request(struct replica *r, const struct origin *origin,
                      const struct client_request *request);
 /* Proposes the transaction that prep has produced, or refuses the request. */
-void propose_prepared(struct replica *r, const struct origin *origin,
+void propose_prepared_request(struct replica *r, const struct origin *origin,
                       const struct client_request *request,
                       const struct prep_context *context, struct txn *txn,
                       const struct prep_result *result);
 void propose_txn(struct replica *r, const struct txn *txn);
 /* Proposes a transaction together with a membership record. members may be
  * NULL. */
-void propose_members(struct replica *r, const struct members *members,
+void propose_txn_with_members(struct replica *r, const struct members *members,
                      const struct txn *txn);
 /* Replies to a request with the given result code without proposing a
  * transaction, using a barrier to keep the reply in order. */
@@ -232,21 +232,21 @@ struct slice propose_encode_author(struct replica *r,
                                    const struct origin *origin);
 /* Proposes closing a session. `by` is the administrator who requested it, or
  * NULL if the session has expired. */
-void propose_close(struct replica *r, struct session *session,
+void propose_session_close(struct replica *r, struct session *session,
                    const struct origin *by);
 /* Submits a barrier to zab, ordered after everything proposed so far. */
 void propose_barrier(struct replica *r, const struct barrier *barrier);
 
 /* ---- multi.c */
 void multi_init(struct replica *r);
-void multi_finish(struct replica *r);
+void multi_deinit(struct replica *r);
 /* Proposes or refuses a multi, which was decoded from frame. If the multi is
- * large, the scheduler completes it by calling multi_continue() whenever
- * multi_due() returns true. */
+ * large, the scheduler completes it by calling large_multi_continue() whenever
+ * large_multi_can_continue() returns true. */
 void multi_propose(struct replica *r, const struct origin *origin,
                    const struct client_request *request, struct slice frame);
-bool multi_due(const struct replica *r);
-void multi_continue(struct replica *r);
+bool large_multi_can_continue(const struct replica *r);
+void large_multi_continue(struct replica *r);
 
 /* ---- members.c */
 /* Updates /zookeeper/config from this server's configuration if necessary.
@@ -290,14 +290,14 @@ void members_tick(struct replica *r);
 /* Returns true if the first (JOINT) record of a membership change is committed,
  * so that the leader must now propose the FINAL record to complete the
  * change. */
-bool members_finalize_due(const struct replica *r);
+bool members_change_needs_finalizing(const struct replica *r);
 void members_finalize_change(struct replica *r);
 
 /* ---- members_change.c */
 /* Handles a reconfig request on the leader, and either starts the membership
  * change or rejects the request. members_handle_request() does the same for
  * Corral's own members request. */
-void members_reconfig(struct replica *r, const struct origin *origin,
+void members_handle_reconfig(struct replica *r, const struct origin *origin,
                       const struct zk_reconfig_request *request);
 void members_handle_request(struct replica *r, const struct origin *origin,
                             const struct zk_members_request *request);
@@ -308,7 +308,7 @@ struct origin owner_origin_from_msg(uint64_t server_id,
                                     const struct peer_msg *msg);
 /* These functions run on the leader, and open, resume and reclaim sessions for
  * the clients of any server. */
-void owner_on_open(struct replica *r, uint64_t server_id,
+void owner_on_open_session(struct replica *r, uint64_t server_id,
                    const struct peer_msg *msg);
 void owner_on_revalidate(struct replica *r, uint64_t server_id,
                          const struct peer_msg *msg);
@@ -329,18 +329,18 @@ void owner_touch_sessions(struct replica *r, uint64_t server_id,
 void owner_reset_for_new_leader(struct replica *r);
 /* Handles SESSION_MOVED on a learner by immediately closing the connection that
  * has lost its session. */
-void owner_on_moved(struct replica *r, const struct peer_msg *msg);
+void owner_on_session_moved(struct replica *r, const struct peer_msg *msg);
 /* Closes the session's local connection if the applied transaction shows that
  * the session is now in use on another server. */
 void owner_on_txn_applied(struct replica *r, const struct txn *txn);
-int32_t owner_clamp_timeout(const struct replica *r, int32_t asked_ms);
+int32_t owner_clamp_session_timeout(const struct replica *r, int32_t asked_ms);
 /* Sends an OPEN_SESSION or REVALIDATE message to the leader, or handles it
  * directly if this server is the leader. */
 void owner_request_session(struct replica *r, struct peer_msg *msg);
 
 /* ---- role.c */
 /* Returns true if zab has a new role that this server can start. */
-bool role_due(const struct replica *r);
+bool role_can_begin(const struct replica *r);
 /* Starts serving as the leader, a follower or an observer. */
 void role_begin(struct replica *r);
 /* Ends the current role when the queued ZAB_ROLE effect is processed. */
@@ -355,7 +355,7 @@ void role_set_serving(struct replica *r, bool serving);
  * message arrived. msg is borrowed. */
 void from_learner_handle_message(struct replica *r, uint64_t via,
                                  const struct peer_msg *msg);
-bool from_learners_due(const struct replica *r);
+bool from_learners_queue_is_ready(const struct replica *r);
 void from_learners_process_queue(struct replica *r);
 
 /* ---- expire.c, containers.c, long_lists.c */
@@ -363,10 +363,10 @@ void expire_extend_after_stall(struct replica *r, uint32_t ticks_late);
 void expire_sessions(struct replica *r);
 /* Handles endSession, with which an administrator closes another client's
  * session. */
-void expire_by_request(struct replica *r, const struct origin *origin,
+void expire_session_on_request(struct replica *r, const struct origin *origin,
                        uint64_t id);
 void containers_init(struct replica *r);
-void containers_finish(struct replica *r);
+void containers_deinit(struct replica *r);
 /* Discards the list of container and TTL znodes that the leader was about to
  * delete. Call this when leadership ends. */
 void containers_clear_candidates(struct replica *r);

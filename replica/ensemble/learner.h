@@ -59,7 +59,7 @@ struct digests {
  * read everything that is written in the meantime. */
 void peer_record_version(struct replica *r, uint64_t server_id,
                          uint32_t version);
-bool peer_is_older(const struct replica *r, uint64_t server_id,
+bool peer_version_is_older(const struct replica *r, uint64_t server_id,
                    uint32_t version);
 /* Returns true if no member is known to use a protocol older than version. */
 bool peers_support_version(const struct replica *r, uint32_t version);
@@ -88,7 +88,7 @@ void peer_send_zab_message(struct replica *r, const struct zab_effect *effect);
 
 /* ---- observer_master.c */
 void observer_master_init(struct replica *r);
-void observer_master_finish(struct replica *r);
+void observer_master_deinit(struct replica *r);
 /* Handles an input from an observer's link. Returns true if the input was
  * consumed, or false if the caller must process it too. */
 bool observer_master_handle_input(struct replica *r,
@@ -121,7 +121,7 @@ void status_tick(struct replica *r);
 /* Returns true if a new STATUS must be sent, because the last one allowed the
  * leader to delay commits but a client has since set a watch or an observer has
  * attached. */
-bool status_outdated(const struct replica *r);
+bool status_must_be_resent(const struct replica *r);
 void status_send_now(struct replica *r);
 void status_on_message(struct replica *r, uint64_t server_id,
                        const struct peer_msg *msg);
@@ -139,14 +139,14 @@ void leader_handle_request(struct replica *r, const struct origin *origin,
  * capacity. */
 bool to_leader_can_send(const struct replica *r);
 /* Submits a write to the leader. frame is the request as the client sent it. */
-void to_leader_request(struct replica *r, const struct origin *origin,
+void to_leader_send_write(struct replica *r, const struct origin *origin,
                        const struct client_request *request,
                        struct slice frame);
-void to_leader_sync(struct replica *r, const struct origin *origin);
+void to_leader_send_sync(struct replica *r, const struct origin *origin);
 
 /* ---- digests.c */
 /* Records the current digests. Called after every 128th transaction. */
-void digest_record(struct replica *r);
+void digest_record_current(struct replica *r);
 /* On the leader, sends the latest digest to the learners. On a learner,
  * compares the digests with the leader's. */
 void digest_send_or_compare(struct replica *r);

@@ -9,7 +9,7 @@ void learner_queue_init(struct replica *r)
     ring_init(&r->learners.barriers, sizeof(struct barrier));
 }
 
-void learner_queue_free(struct learner_request *remote)
+void learner_request_free(struct learner_request *remote)
 {
     blob_unref(remote->payload);
     mem_free(remote->auth);
@@ -18,7 +18,7 @@ void learner_queue_free(struct learner_request *remote)
 void learner_queue_clear(struct replica *r)
 {
     while (r->learners.requests.count > 0) {
-        learner_queue_free(ring_at(&r->learners.requests, 0));
+        learner_request_free(ring_at(&r->learners.requests, 0));
         ring_pop(&r->learners.requests);
     }
     ring_clear(&r->learners.barriers);
@@ -26,11 +26,11 @@ void learner_queue_clear(struct replica *r)
     memset(r->learners.bytes, 0, sizeof(r->learners.bytes));
 }
 
-void learner_queue_finish(struct replica *r)
+void learner_queue_deinit(struct replica *r)
 {
     learner_queue_clear(r);
-    ring_finish(&r->learners.requests);
-    ring_finish(&r->learners.barriers);
+    ring_deinit(&r->learners.requests);
+    ring_deinit(&r->learners.barriers);
 }
 
 /* Copies credentials into a single allocation, with the strings after the
@@ -113,7 +113,7 @@ void learner_queue_discard_link(struct replica *r, uint64_t via)
             /* Free the request now, because the learner may reconnect many
              * times before this entry reaches the head of the queue. */
             subtract_from_totals(r, remote);
-            learner_queue_free(remote);
+            learner_request_free(remote);
             *remote = (struct learner_request){0};
         }
     }

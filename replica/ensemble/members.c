@@ -44,11 +44,11 @@ void members_set_own_host(struct replica *r, struct slice host)
     char *name = text_copy(host);
     struct buf text = {0};
 
-    if (members_text_set_host(r->config.members_text, r->self_id, name,
+    if (members_text_replace_local_host(r->config.members_text, r->self_id, name,
                               &text)) {
         r->config.members_text = arena_copy(r->texts, buf_bytes(&text));
     }
-    buf_finish(&text);
+    buf_deinit(&text);
     mem_free(name);
 }
 
@@ -77,7 +77,7 @@ void members_set_peer_version(struct replica *r, uint64_t server_id,
  * before the change can be made. A member that is down and is being removed or
  * moved to another machine is exempt, because the other servers reject it if it
  * returns with an older release. */
-static bool must_read_record(const struct replica *r, size_t slot,
+static bool member_must_read_record(const struct replica *r, size_t slot,
                              const struct members *change)
 {
     uint64_t id = zab_member_id(r->zab, slot);
@@ -106,7 +106,7 @@ bool members_is_synced(const struct replica *r, uint64_t id)
 /* Returns true if the member is synchronized and can read membership records.
  * An observer that is connected to an observer master always can, because every
  * release with observer masters supports these records. */
-static bool can_read_record(const struct replica *r, size_t slot)
+static bool member_can_read_record(const struct replica *r, size_t slot)
 {
     struct zab_learner_status learner;
 
@@ -119,20 +119,20 @@ bool members_all_support_change(const struct replica *r,
                                 const struct members *change)
 {
     for (size_t i = 0; i < zab_slots_count(r->zab); i++) {
-        if (must_read_record(r, i, change) && !can_read_record(r, i)) {
+        if (member_must_read_record(r, i, change) && !member_can_read_record(r, i)) {
             return false;
         }
     }
     return true;
 }
 
-static bool all_data_ids_are_new(const struct replica *r,
+static bool no_data_from_older_release(const struct replica *r,
                                  const struct members *change)
 {
     for (size_t i = 0; i < zab_slots_count(r->zab); i++) {
         struct zab_learner_status learner;
 
-        if (must_read_record(r, i, change) &&
+        if (member_must_read_record(r, i, change) &&
             zab_get_learner_status(r->zab, i, &learner) && !learner.fed &&
             !members_data_id_is_new(learner.data)) {
             return false;
@@ -145,14 +145,14 @@ bool members_may_change(const struct replica *r, const struct members *change)
 {
     return r->members.record.payload != NULL ||
            (members_all_support_change(r, change) &&
-            all_data_ids_are_new(r, change));
+            no_data_from_older_release(r, change));
 }
 
 /* ---- /zookeeper/config ---- */
 
 /* Returns the configuration text without its final "version=" line, if it has
  * one. */
-static struct slice without_version(struct slice text)
+static struct slice strip_version_line(struct slice text)
 {
     size_t len = text.len;
 
@@ -174,8 +174,8 @@ static bool config_znode_is_current(const struct replica *r)
 
     return node == NULL || slice_equal(znode_data(node), own) ||
            (members_text_version(own) == 0 &&
-            slice_equal(without_version(znode_data(node)),
-                        without_version(own)));
+            slice_equal(strip_version_line(znode_data(node)),
+                        strip_version_line(own)));
 }
 
 /* Returns this server's configuration as the text for /zookeeper/config. If
@@ -187,10 +187,10 @@ static struct slice own_config_text(struct replica *r)
     struct buf text = {0};
 
     if (r->config.reconfig && own.len > 0 && members_text_version(own) == 0) {
-        buf_append(&text, without_version(own));
+        buf_append(&text, strip_version_line(own));
         buf_printf(&text, "version=%" PRIx64, zxid_make(zab_epoch(r->zab), 0));
         own = arena_copy(r->arena, buf_bytes(&text));
-        buf_finish(&text);
+        buf_deinit(&text);
     }
     return own;
 }
@@ -267,7 +267,7 @@ void members_begin_change(struct replica *r, const struct origin *origin,
     }
     /* Other servers will receive the transactions from now on. */
     r->standalone = false;
-    propose_members(r, members, &txn);
+    propose_txn_with_members(r, members, &txn);
 }
 
 /* Returns true if a voter's data ID differs from the one that the membership
@@ -308,7 +308,7 @@ void members_tick(struct replica *r)
     struct origin origin = {.id = r->self_id};
     struct member_list now;
 
-    if (!propose_possible(r) || !zab_can_change_members(r->zab)) {
+    if (!can_propose_txn(r) || !zab_can_change_members(r->zab)) {
         return;
     }
     members_get_current(r, &now);
@@ -341,9 +341,9 @@ void members_on_record_applied(struct replica *r)
     }
 }
 
-bool members_finalize_due(const struct replica *r)
+bool members_change_needs_finalizing(const struct replica *r)
 {
-    return r->members.joint && propose_possible(r) &&
+    return r->members.joint && can_propose_txn(r) &&
            zab_must_finalize_members(r->zab);
 }
 
@@ -369,12 +369,12 @@ void members_finalize_change(struct replica *r)
     members_text_print(&members.now, zab_next_zxid(r->zab), &text);
     code = prepare_config_update(r, &origin,
                                  arena_copy(r->arena, buf_bytes(&text)), &txn);
-    buf_finish(&text);
+    buf_deinit(&text);
     CHECK(code == ZK_OK);
     txn.request_op = ZK_OP_RECONFIG;
     txn.who = joint.who;
     reset_session_author(r, joint.session_id);
     /* ZooKeeper also sets the znode's version to -1 in a reconfig. */
     txn.set_data.version = -1;
-    propose_members(r, &members, &txn);
+    propose_txn_with_members(r, &members, &txn);
 }

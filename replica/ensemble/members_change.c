@@ -187,7 +187,7 @@ static uint64_t choose_voter_data_id(const struct replica *r, uint64_t id,
 /* Assigns each voter in the new member list the ID of the data directory that
  * it must have in order to vote, because a reconfig request does not specify
  * these IDs. Existing voters that have no data ID do not get one. */
-static void bind_voters_to_data(const struct replica *r,
+static void assign_voter_data_ids(const struct replica *r,
                                 const struct member_list *now,
                                 struct member_list *next)
 {
@@ -225,7 +225,7 @@ static bool may_write_config_znode(struct replica *r,
                           SLICE_LITERAL("/zookeeper/config"));
 }
 
-void members_reconfig(struct replica *r, const struct origin *origin,
+void members_handle_reconfig(struct replica *r, const struct origin *origin,
                       const struct zk_reconfig_request *request)
 {
     struct member_list now, next = {0};
@@ -245,7 +245,7 @@ void members_reconfig(struct replica *r, const struct origin *origin,
     } else {
         code = parse_reconfig(r, request, &now, &next);
     }
-    bind_voters_to_data(r, &now, &next);
+    assign_voter_data_ids(r, &now, &next);
     change = (struct members){.old = now, .now = next};
     if (code == ZK_OK && !members_may_change(r, &change)) {
         code = ZK_RECONFIG_DISABLED;
@@ -423,7 +423,7 @@ static bool current_data_keeps_vote(const struct replica *r, uint64_t id,
 
 /* Returns true if the request names an existing member whose new machine is not
  * yet synchronized or cannot receive the vote now. */
-static bool names_unsynced_member(const struct replica *r,
+static bool request_has_unsynced_member(const struct replica *r,
                                   const struct zk_members_request *request,
                                   const struct members *change)
 {
@@ -479,12 +479,12 @@ validate_members_request(struct replica *r, const struct origin *origin,
         /* Report a missing quorum if the only problem may be that the new
          * machine is not synchronized yet. */
         return r->config.data_is_new &&
-                       names_unsynced_member(r, request, change)
+                       request_has_unsynced_member(r, request, change)
                    ? ZK_NEW_CONFIG_NO_QUORUM
                    : ZK_RECONFIG_DISABLED;
     }
     if (request->action == ZK_MEMBERS_REPLACE &&
-        names_unsynced_member(r, request, change)) {
+        request_has_unsynced_member(r, request, change)) {
         return ZK_NEW_CONFIG_NO_QUORUM;
     }
     if (count_voters(next) == 0 || members_count(change) > MEMBERS_RECORD_MAX ||

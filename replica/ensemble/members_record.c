@@ -32,7 +32,7 @@ int members_record_load(struct replica *r, const struct record_entry *entry)
     return err;
 }
 
-void members_record_store(const struct replica *r, struct buf *list)
+void members_record_encode(const struct replica *r, struct buf *list)
 {
     if (r->members.record.payload != NULL) {
         record_put_members(list,

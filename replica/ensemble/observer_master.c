@@ -25,7 +25,7 @@ void observer_master_init(struct replica *r)
     r->observer_master = MEM_NEW(struct observer_master);
 }
 
-void observer_master_finish(struct replica *r)
+void observer_master_deinit(struct replica *r)
 {
     zab_destroy(r->observer_master->zab);
     mem_free(r->observer_master->effects.items);
@@ -151,7 +151,7 @@ static void on_observer_link_down(struct replica *r, size_t index)
     }
 }
 
-static uint64_t self_bit(const struct replica *r)
+static uint64_t own_member_bitmask(const struct replica *r)
 {
     return UINT64_C(1) << zab_member_index(r->zab, r->self_id);
 }
@@ -285,7 +285,7 @@ bool observer_master_handle_input(struct replica *r,
     /* A leader that forms a quorum by itself may have no followers to act as
      * observer masters, so it serves the observers directly. */
     if (input->type == REPLICA_PEER_DOWN || !input->to_feeder ||
-        (r->role.leading && zab_is_quorum(r->zab, self_bit(r)))) {
+        (r->role.leading && zab_is_quorum(r->zab, own_member_bitmask(r)))) {
         return false;
     }
     on_observer_link_up(r, input);

@@ -13,7 +13,7 @@
 /* Returns true if zab has a new role that this server can start. The scheduler
  * additionally waits until all queued transactions are applied, because
  * preparing requests needs the current tree. */
-bool role_due(const struct replica *r)
+bool role_can_begin(const struct replica *r)
 {
     if (r->role.leader_id != 0 || r->load.active) {
         return false;
@@ -109,7 +109,7 @@ static void reclaim_open_sessions(struct replica *r)
     if (claims.len > 0) {
         send_reclaim_message(r, &claims);
     }
-    buf_finish(&claims);
+    buf_deinit(&claims);
 }
 
 static void start_following(struct replica *r)
@@ -143,7 +143,7 @@ static void stop_leading(struct replica *r)
 {
     struct session *session = NULL;
 
-    prep_abandon(r->prep);
+    prep_discard_all_pending(r->prep);
     session_clear_deadlines(r->sessions);
     while ((session = session_next(r->sessions, session)) != NULL) {
         session_set_closing(session, false);

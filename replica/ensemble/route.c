@@ -9,13 +9,13 @@ void route_init(struct replica *r)
     ring_init(&r->route.queue, sizeof(struct queued_effect));
 }
 
-void route_finish(struct replica *r)
+void route_deinit(struct replica *r)
 {
     for (; r->route.queue.count > 0; ring_pop(&r->route.queue)) {
         blob_unref(
             ((struct queued_effect *)ring_at(&r->route.queue, 0))->payload);
     }
-    ring_finish(&r->route.queue);
+    ring_deinit(&r->route.queue);
     mem_free(r->route.effects.items);
 }
 
@@ -69,7 +69,7 @@ struct queued_effect route_pop_effect(struct replica *r)
 /* Queues a role change, so that it takes effect after the transactions that
  * precede it. If a role is ending, the server immediately stops sending
  * requests to zab or to the leader. */
-static void route_role(struct replica *r, const struct zab_effect *effect)
+static void queue_role_change(struct replica *r, const struct zab_effect *effect)
 {
     static const char *const names[] = {"looking", "following", "leading",
                                         "observing"};
@@ -135,7 +135,7 @@ static void route_effect(struct replica *r, const struct zab_effect *effect)
             }
             break;
         case ZAB_ROLE:
-            route_role(r, effect);
+            queue_role_change(r, effect);
             break;
         case ZAB_MEMBERS:
             members_notify_changed(r);

@@ -172,7 +172,7 @@ static void resign_for_full_disk(struct replica *r)
         r, &(struct zab_input){.type = ZAB_IN_RESIGN, .peer_id = successor});
 }
 
-bool status_outdated(const struct replica *r)
+bool status_must_be_resent(const struct replica *r)
 {
     return r->status.lazy && may_have_watchers(r);
 }
@@ -229,7 +229,7 @@ static void touch_reported_session(struct replica *r,
     struct session *session = session_find(r->sessions, origin->session_id);
 
     if (session != NULL && session_owner(session) == origin->id &&
-        (!by_attachment || session_attachment(session) == origin->attachment)) {
+        (!by_attachment || session_owner_conn_token(session) == origin->attachment)) {
         session_touch(r->sessions, session, r->now_ms);
     }
 }

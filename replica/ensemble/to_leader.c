@@ -28,11 +28,11 @@ void leader_handle_request(struct replica *r, const struct origin *origin,
                            struct slice frame)
 {
     if (request->op == ZK_OP_RECONFIG && !origin->session_closing) {
-        members_reconfig(r, origin, &request->reconfig);
+        members_handle_reconfig(r, origin, &request->reconfig);
     } else if (request->op == ZK_OP_MEMBERS && !origin->session_closing) {
         members_handle_request(r, origin, &request->members);
     } else if (request->op == ZK_OP_END_SESSION && !origin->session_closing) {
-        expire_by_request(r, origin, request->session.session_id);
+        expire_session_on_request(r, origin, request->session.session_id);
     } else if (request->op == ZK_OP_MULTI) {
         multi_propose(r, origin, request, frame);
     } else {
@@ -40,7 +40,7 @@ void leader_handle_request(struct replica *r, const struct origin *origin,
     }
 }
 
-void to_leader_request(struct replica *r, const struct origin *origin,
+void to_leader_send_write(struct replica *r, const struct origin *origin,
                        const struct client_request *request, struct slice frame)
 {
     struct peer_msg *msg;
@@ -61,7 +61,7 @@ void to_leader_request(struct replica *r, const struct origin *origin,
     peer_attach_payload(r, msg, blob_copy(frame));
 }
 
-void to_leader_sync(struct replica *r, const struct origin *origin)
+void to_leader_send_sync(struct replica *r, const struct origin *origin)
 {
     struct peer_msg *msg;
 

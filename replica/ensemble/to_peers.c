@@ -15,7 +15,7 @@ void peer_record_version(struct replica *r, uint64_t server_id,
     r->members.any_older |= version < PEER_VERSION_MAX;
 }
 
-bool peer_is_older(const struct replica *r, uint64_t server_id,
+bool peer_version_is_older(const struct replica *r, uint64_t server_id,
                    uint32_t version)
 {
     return r->members.last_versions[server_id] != 0 &&
@@ -26,7 +26,7 @@ bool peers_support_version(const struct replica *r, uint32_t version)
 {
     for (size_t i = 0; r->members.any_older && i < zab_slots_count(r->zab);
          i++) {
-        if (peer_is_older(r, zab_member_id(r->zab, i), version)) {
+        if (peer_version_is_older(r, zab_member_id(r->zab, i), version)) {
             return false;
         }
     }

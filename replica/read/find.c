@@ -79,7 +79,7 @@ static void walk_end(struct find_walk *walk)
     walk->conn_id = 0;
 }
 
-void find_finish(struct replica *r)
+void find_deinit(struct replica *r)
 {
     for (size_t i = 0; i < WALKS_MAX; i++) {
         if (r->finds->walks[i].conn_id != 0) {
@@ -160,7 +160,7 @@ static bool may_read(struct find_context *finding, const struct znode *node)
             read_allowed(finding->r, finding->conn, acl_id, ZK_PERM_READ);
     }
     return finding->acl_allows &&
-           fence_permits_descent(finding->r, finding->conn, node);
+           fence_permits_child_read(finding->r, finding->conn, node);
 }
 
 static void charge_search_work(struct find_context *finding, size_t units)
@@ -192,7 +192,7 @@ static void recheck_ancestor_acls(struct find_context *finding)
     }
 }
 
-static enum zk_find_kind find_kind_of_znode(const struct znode *node)
+static enum zk_find_kind classify_znode(const struct znode *node)
 {
     switch (zk_owner_kind(znode_owner(node))) {
         case ZK_NODE_EPHEMERAL:
@@ -255,7 +255,7 @@ static struct zk_found *add_result_entry(struct find_context *finding,
                                          const struct znode *node)
 {
     size_t max = min_size(REPLY_MAX, finding->r->config.reply_size_max / 2);
-    struct slice path = tree_path(finding->r->tree, node, finding->r->arena);
+    struct slice path = tree_build_znode_path(finding->r->tree, node, finding->r->arena);
     struct zk_found *found = &finding->found[finding->count];
     size_t entries = wants_name_lengths(finding->request) ? 2 : 1;
 
@@ -271,7 +271,7 @@ static struct zk_found *add_result_entry(struct find_context *finding,
     charge_search_work(finding, finding->walk->cursor.depth / PARENTS_PER_UNIT);
     *found = (struct zk_found){.path = path};
     if (may_read(finding, node)) {
-        found->kind = (int32_t)find_kind_of_znode(node);
+        found->kind = (int32_t)classify_znode(node);
         znode_stat(node, &found->stat);
     }
     return found;
@@ -319,7 +319,7 @@ static bool visit_next_znode(struct find_context *finding)
     charge_search_work(finding, 1 + request->name.len *
                                         min_size(name.len, FIND_NAME_MAX) /
                                         COMPARED_PER_UNIT);
-    if (find_matches(request, name, find_kind_of_znode(node),
+    if (find_matches(request, name, classify_znode(node),
                      readable ? &stat : NULL)) {
         search = search_data(finding, node);
         if (search == SEARCH_INCOMPLETE ||
@@ -368,7 +368,7 @@ enum zk_code find_handle_request(struct replica *r, struct conn *conn,
     if (!find_request_valid(request)) {
         return ZK_BAD_ARGUMENTS;
     }
-    code = read_lookup_checked(r, conn, request->path, &root);
+    code = read_lookup_with_acl_check(r, conn, request->path, &root);
     r->finds->requests++;
     if (request->walk != 0 && request->walk != FIND_WALK_WAITS) {
         finding.walk = resume_walk(r, conn, request->walk);

@@ -38,11 +38,11 @@ static void job_end(struct replica *r)
     job->frame = NULL;
     job->conn = NULL;
     job->type = JOB_NONE;
-    buf_finish(&job->verdicts);
+    buf_deinit(&job->verdicts);
     mem_free(job->page.items);
     job->page = (struct job_page){0};
     if (job->bytes.capacity > KEPT_MAX) {
-        buf_finish(&job->bytes);
+        buf_deinit(&job->bytes);
     }
     arena_reset(r->job.arena);
 }
@@ -50,10 +50,10 @@ static void job_end(struct replica *r)
 void job_cancel(struct replica *r)
 {
     job_end(r);
-    buf_finish(&r->job.bytes);
+    buf_deinit(&r->job.bytes);
 }
 
-void job_finish(struct replica *r)
+void job_deinit(struct replica *r)
 {
     job_cancel(r);
     arena_destroy(r->job.arena);
@@ -89,7 +89,7 @@ static struct list_version list_version_of(const struct replica *r,
                                  r->fences.table->changes};
 }
 
-static bool lists_children(const struct job *job)
+static bool job_lists_children(const struct job *job)
 {
     return job->type == JOB_NAMES || job->type == JOB_PAGE;
 }
@@ -105,7 +105,7 @@ bool job_allows_delivery(const struct replica *r)
     return r->job.type == JOB_NONE || !r->job.exclusive;
 }
 
-bool job_is_current(const struct replica *r)
+bool job_data_is_unchanged(const struct replica *r)
 {
     const struct job *job = &r->job;
     const struct znode *node;
@@ -114,8 +114,8 @@ bool job_is_current(const struct replica *r)
     if (job->zxid == r->zxid_delivered) {
         return true;
     }
-    if (!lists_children(job) ||
-        read_lookup_znode(r, read_request_path(&job->request), &node) !=
+    if (!job_lists_children(job) ||
+        read_lookup_znode(r, path_of_read_request(&job->request), &node) !=
             ZK_OK) {
         return false;
     }
@@ -144,7 +144,7 @@ void read_job_begin(struct replica *r, struct conn *conn,
     CHECK(err == 0);
     job->type = job_type_for_op(job->request.op);
     job->zxid = r->zxid_delivered;
-    job->exclusive = !lists_children(job);
+    job->exclusive = !job_lists_children(job);
     job->root = NULL;
     job->at = NULL;
     job->index = 0;
@@ -153,7 +153,7 @@ void read_job_begin(struct replica *r, struct conn *conn,
     buf_clear(&job->bytes);
     if (job->type == JOB_NAMES || job->type == JOB_COUNT ||
         job->type == JOB_PAGE) {
-        CHECK(read_lookup_znode(r, read_request_path(&job->request), &node) ==
+        CHECK(read_lookup_znode(r, path_of_read_request(&job->request), &node) ==
               ZK_OK);
         job->root = node;
         job->version = list_version_of(r, node);
@@ -173,15 +173,15 @@ static bool continue_job_by_type(struct replica *r, struct job *job)
             return checkpoint_continue(r, job);
         case JOB_NAMES:
         case JOB_EPHEMERALS:
-            return read_list_continue(r, job);
+            return continue_list_read(r, job);
         case JOB_PAGE:
-            return read_page_continue(r, job);
+            return continue_children_page(r, job);
         case JOB_COUNT:
-            return read_count_continue(r, job);
+            return continue_descendant_count(r, job);
         case JOB_MULTI_READ:
-            return read_multi_continue(r, job);
+            return continue_multi_read(r, job);
         case JOB_SET_WATCHES:
-            return read_set_watches_continue(r, job);
+            return continue_set_watches(r, job);
         case JOB_NONE:
             break;
     }
@@ -237,9 +237,9 @@ static void send_job_reply(struct replica *r, struct job *job)
                                  .op = job->request.op,
                                  .zxid = r->zxid_delivered};
 
-    r->reading = read_request_path(&job->request);
+    r->reading = path_of_read_request(&job->request);
     count_reply(r, job->conn, reply.op, reply.xid, job->received_ms);
-    activity_long_read(r, job->conn, r->reading, job->bytes.len);
+    activity_record_long_read(r, job->conn, r->reading, job->bytes.len);
     switch (job->type) {
         case JOB_COUNT:
             reply.value.value = (int32_t)job->count;

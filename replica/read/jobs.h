@@ -80,7 +80,7 @@ struct job {
     int64_t received_ms;
     /* Decoded from frame, and allocated in arena. */
     struct client_request request;
-    /* These pointers into the tree are valid only while job_is_current()
+    /* These pointers into the tree are valid only while job_data_is_unchanged()
      * returns true, which is checked each time before the job continues. */
     const struct znode *root, *at;
     zxid_t zxid; /* the last applied zxid when the job began */
@@ -130,7 +130,7 @@ struct route {
 
 /* ---- route.c */
 void route_init(struct replica *r);
-void route_finish(struct replica *r);
+void route_deinit(struct replica *r);
 /* Removes and returns the oldest queued effect. The caller owns its payload. */
 struct queued_effect route_pop_effect(struct replica *r);
 /* Passes an input to zab and routes the resulting effects. */
@@ -142,7 +142,7 @@ void peer_drop_link(struct replica *r, enum peer_link link, uint64_t peer_id,
 
 /* ---- authorize.c */
 /* Looks up a znode and checks that the client has READ permission on it. */
-enum zk_code read_lookup_checked(const struct replica *r,
+enum zk_code read_lookup_with_acl_check(const struct replica *r,
                                  const struct conn *conn, struct slice path,
                                  const struct znode **node);
 /* Returns true if the credentials belong to an administrator: the superuser,
@@ -164,7 +164,7 @@ bool access_may_redact(const struct replica *r, const struct conn *conn,
 /* Returns the path of a request that reads a single znode, so that the caller
  * can check it against the subtree ACLs. Returns an absent slice for any other
  * request. */
-struct slice read_request_path(const struct client_request *request);
+struct slice path_of_read_request(const struct client_request *request);
 
 /* ---- list.c, page.c, watches.c
  *
@@ -187,26 +187,26 @@ enum read_status read_descendant_count(struct replica *r, struct conn *conn,
 enum read_status read_multi(struct replica *r, struct conn *conn,
                             const struct client_request *request,
                             struct client_reply *reply);
-enum read_status read_set_watches(struct replica *r, struct conn *conn,
+enum read_status handle_set_watches_request(struct replica *r, struct conn *conn,
                                   const struct client_request *request,
                                   struct client_reply *reply);
-enum zk_code read_add_watch(struct replica *r, struct conn *conn,
+enum zk_code handle_add_watch_request(struct replica *r, struct conn *conn,
                             const struct client_request *request);
-enum zk_code read_check_watches(struct replica *r, struct conn *conn,
+enum zk_code handle_check_or_remove_watches(struct replica *r, struct conn *conn,
                                 const struct client_request *request);
 /* The following functions continue a job until the budget is exhausted, and
  * return true if it has finished. */
-bool read_list_continue(struct replica *r, struct job *job);
-bool read_page_continue(struct replica *r, struct job *job);
-bool read_count_continue(struct replica *r, struct job *job);
-bool read_multi_continue(struct replica *r, struct job *job);
-bool read_set_watches_continue(struct replica *r, struct job *job);
+bool continue_list_read(struct replica *r, struct job *job);
+bool continue_children_page(struct replica *r, struct job *job);
+bool continue_descendant_count(struct replica *r, struct job *job);
+bool continue_multi_read(struct replica *r, struct job *job);
+bool continue_set_watches(struct replica *r, struct job *job);
 /* Returns true if the znode has too many children to list in one step. */
-bool read_list_is_long(const struct replica *r, const struct znode *node);
+bool child_list_is_too_long_for_step(const struct replica *r, const struct znode *node);
 
 /* ---- find.c */
 void find_init(struct replica *r);
-void find_finish(struct replica *r);
+void find_deinit(struct replica *r);
 /* Ends the walks that belong to closed connections. */
 void find_tick(struct replica *r);
 enum zk_code find_handle_request(struct replica *r, struct conn *conn,
@@ -216,15 +216,15 @@ enum zk_code find_handle_request(struct replica *r, struct conn *conn,
 /* ---- read.c */
 /* Runs a read and sends its reply. Returns false, without side effects, if the
  * read is too long for one step and must run as a job. */
-bool read_run(struct replica *r, struct conn *conn,
+bool run_read_request(struct replica *r, struct conn *conn,
               const struct client_frame *frame);
 /* Returns true if the request might turn out to be a long read in
- * read_run(). */
+ * run_read_request(). */
 bool read_may_be_long(struct replica *r, const struct client_frame *frame);
 
 /* ---- job.c */
 void job_init(struct replica *r);
-void job_finish(struct replica *r);
+void job_deinit(struct replica *r);
 /* Starts a job for a long read. `held` is the blob that contains the frame, and
  * the job keeps a reference to it. */
 void read_job_begin(struct replica *r, struct conn *conn,
@@ -236,14 +236,14 @@ bool job_continue(struct replica *r);
 bool job_allows_delivery(const struct replica *r);
 /* Returns false if a transaction has modified data that the job has already
  * read. The caller must then cancel the job. */
-bool job_is_current(const struct replica *r);
+bool job_data_is_unchanged(const struct replica *r);
 /* Returns true if a long read may begin now. */
 bool job_may_begin(const struct replica *r);
 void job_cancel(struct replica *r);
 
 /* ---- deliver.c, load.c */
 void deliver_init(struct replica *r);
-void deliver_finish(struct replica *r);
+void deliver_deinit(struct replica *r);
 /* Starts applying a committed transaction. Takes ownership of payload. */
 void deliver_begin(struct replica *r, zxid_t zxid, struct blob *payload);
 /* Continues applying the current transaction. Returns true if it has

@@ -13,7 +13,7 @@ uint64_t linear_required_round(const struct replica *r, const struct conn *conn)
     return r->linear.begun + 1;
 }
 
-void linear_wait(struct replica *r, struct conn *conn)
+void linear_enqueue_waiter(struct replica *r, struct conn *conn)
 {
     list_remove(&conn->in_waiters);
     list_push_back(&r->linear.waiters, &conn->in_waiters);
@@ -51,13 +51,13 @@ void linear_begin_round(struct replica *r)
     if (conn == NULL) {
         return;
     }
-    origin = conn_origin(r, conn);
+    origin = conn_request_origin(r, conn);
     r->linear.begun++;
     r->linear.out = true;
     origin.request = forwarded_add(
         r, &(struct forwarded_request){
                .received_ms = r->now_ms, .op = ZK_OP_SYNC, .kind = WAIT_READS});
-    to_leader_sync(r, &origin);
+    to_leader_send_sync(r, &origin);
 }
 
 /* Ends a round, and resumes the waiting reads if the leader confirmed it. The
@@ -71,7 +71,7 @@ void linear_end_round(struct replica *r, bool confirmed)
         return;
     }
     if (!confirmed) {
-        linear_wait(
+        linear_enqueue_waiter(
             r, LIST_ENTRY(r->linear.waiters.next, struct conn, in_waiters));
         return;
     }

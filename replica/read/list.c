@@ -12,7 +12,7 @@
 /* The number of znodes visited per budget unit, at about 100 ns each. */
 #define NAMES_PER_UNIT 2
 
-bool read_list_is_long(const struct replica *r, const struct znode *node)
+bool child_list_is_too_long_for_step(const struct replica *r, const struct znode *node)
 {
     return znode_children_count(node) > max_names_per_step(r) ||
            tree_child_list_bytes(r->tree, node) > max_bytes_per_step(r);
@@ -47,7 +47,7 @@ enum read_status read_children(struct replica *r, struct conn *conn,
     const struct znode *node;
     struct zk_strings_response list;
 
-    reply->code = read_lookup_checked(r, conn, path, &node);
+    reply->code = read_lookup_with_acl_check(r, conn, path, &node);
     if (reply->code != ZK_OK) {
         return READ_ANSWER;
     }
@@ -107,7 +107,7 @@ enum read_status read_ephemerals(struct replica *r, struct conn *conn,
     reply->names.names_count = 0;
     while ((node = tree_ephemeral_next(r->tree, conn->session_id, node)) !=
            NULL) {
-        struct slice path = tree_path(r->tree, node, r->arena);
+        struct slice path = tree_build_znode_path(r->tree, node, r->arena);
 
         if (should_list_ephemeral(r, conn, path, prefix)) {
             paths[reply->names.names_count++] = path;
@@ -123,7 +123,7 @@ static const struct znode *next_znode_to_count(const struct replica *r,
                                                const struct znode *root,
                                                const struct znode *at)
 {
-    return fence_permits_descent(r, conn, at)
+    return fence_permits_child_read(r, conn, at)
                ? znode_walk_next(root, at)
                : znode_walk_skip_subtree(root, at);
 }
@@ -136,7 +136,7 @@ enum read_status read_descendant_count(struct replica *r, struct conn *conn,
     uint64_t end = budget_spent(&r->budget) + r->config.slice_units;
     size_t count = 0;
 
-    reply->code = read_lookup_checked(r, conn, request->path.path, &root);
+    reply->code = read_lookup_with_acl_check(r, conn, request->path.path, &root);
     if (reply->code != ZK_OK) {
         return READ_ANSWER;
     }
@@ -168,7 +168,7 @@ static size_t run_multi_read_op(struct replica *r, struct conn *conn,
     budget_charge(&r->budget, COST_MULTI_READ_OP);
     *part = (struct client_reply){.op = op->op};
     part->code = fence_authorize_read(r, conn, op->path_watch.path)
-                     ? read_lookup_checked(r, conn, op->path_watch.path, &node)
+                     ? read_lookup_with_acl_check(r, conn, op->path_watch.path, &node)
                      : ZK_NO_AUTH;
     if (part->code != ZK_OK) {
         return 0;
@@ -255,7 +255,7 @@ static bool append_ephemeral_paths(struct replica *r, struct job *job)
             return true;
         }
         budget_charge(&r->budget, 1);
-        path = tree_path(r->tree, job->at, r->arena);
+        path = tree_build_znode_path(r->tree, job->at, r->arena);
         if (should_list_ephemeral(r, job->conn, path, prefix)) {
             append_name(r, job, path);
         }
@@ -263,13 +263,13 @@ static bool append_ephemeral_paths(struct replica *r, struct job *job)
     return job->failed;
 }
 
-bool read_list_continue(struct replica *r, struct job *job)
+bool continue_list_read(struct replica *r, struct job *job)
 {
     return job->type == JOB_NAMES ? append_child_names(r, job)
                                   : append_ephemeral_paths(r, job);
 }
 
-bool read_count_continue(struct replica *r, struct job *job)
+bool continue_descendant_count(struct replica *r, struct job *job)
 {
     do {
         job->at = next_znode_to_count(r, job->conn, job->root, job->at);
@@ -296,9 +296,9 @@ static void append_multi_read_result(struct replica *r, struct job *job,
     size_t size;
 
     if (op->op == ZK_OP_GET_CHILDREN &&
-        read_lookup_checked(r, job->conn, op->path_watch.path, &node) ==
+        read_lookup_with_acl_check(r, job->conn, op->path_watch.path, &node) ==
             ZK_OK &&
-        read_list_is_long(r, node) &&
+        child_list_is_too_long_for_step(r, node) &&
         fence_permits(r, job->conn, op->path_watch.path, ZK_PERM_READ)) {
         writer.at = buf_extend(&job->bytes, 4 + 1 + 4 + 4);
         jute_write_int(&writer, ZK_OP_GET_CHILDREN);
@@ -324,7 +324,7 @@ static void append_multi_read_result(struct replica *r, struct job *job,
 
 /* Appends the results of a multiRead until the budget is exhausted. Returns
  * true if the reply is complete or too large. */
-bool read_multi_continue(struct replica *r, struct job *job)
+bool continue_multi_read(struct replica *r, struct job *job)
 {
     do {
         if (job->root != NULL) {

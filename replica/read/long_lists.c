@@ -11,7 +11,7 @@ void long_lists_tick(struct replica *r)
 {
     const struct znode *node;
 
-    while ((node = tree_long_list_next(r->tree)) != NULL) {
+    while ((node = tree_next_long_child_list(r->tree)) != NULL) {
         replica_log(r, REPLICA_WARN, "list_long",
                     "children=%zu bytes=%zu limit=%u key=replySizeMax path=%s",
                     znode_children_count(node),

@@ -26,7 +26,7 @@ enum read_status read_children_page(struct replica *r, struct conn *conn,
 {
     const struct znode *node;
 
-    reply->code = read_lookup_checked(r, conn, request->page.path, &node);
+    reply->code = read_lookup_with_acl_check(r, conn, request->page.path, &node);
     return reply->code == ZK_OK ? READ_LONG : READ_ANSWER;
 }
 
@@ -192,7 +192,7 @@ static void write_name(struct replica *r, struct job *job)
     budget_charge_bytes(&r->budget, name.len);
 }
 
-bool read_page_continue(struct replica *r, struct job *job)
+bool continue_children_page(struct replica *r, struct job *job)
 {
     struct job_page *page = &job->page;
     /* The work that has not been deducted from the budget yet, measured in

@@ -98,7 +98,7 @@ static void handle_who_am_i(struct replica *r, const struct conn *conn,
         const struct zk_auth *auth = &conn->auth.items[i];
 
         infos[i].scheme = auth->scheme;
-        infos[i].user = auth_user(auth);
+        infos[i].user = auth_user_name(auth);
     }
     reply->infos.infos = infos;
     reply->infos.infos_count = conn->auth.count;
@@ -135,21 +135,21 @@ static enum read_status dispatch_read(struct replica *r, struct conn *conn,
             return read_multi(r, conn, request, reply);
         case ZK_OP_SET_WATCHES:
         case ZK_OP_SET_WATCHES2:
-            return read_set_watches(r, conn, request, reply);
+            return handle_set_watches_request(r, conn, request, reply);
         case ZK_OP_ADD_WATCH:
-            reply->code = read_add_watch(r, conn, request);
+            reply->code = handle_add_watch_request(r, conn, request);
             reply->value.value = 0;
             break;
         case ZK_OP_CHECK_WATCHES:
         case ZK_OP_REMOVE_WATCHES:
-            reply->code = read_check_watches(r, conn, request);
+            reply->code = handle_check_or_remove_watches(r, conn, request);
             break;
         case ZK_OP_WHO_AM_I:
             handle_who_am_i(r, conn, reply);
             break;
         case ZK_OP_SESSIONS:
         case ZK_OP_LOAD:
-            reply->code = report_read(r, conn, request, &reply->report);
+            reply->code = report_handle_request(r, conn, request, &reply->report);
             break;
         default: /* The opcode table contains no other reads. */
             UNREACHABLE();
@@ -173,7 +173,7 @@ bool read_may_be_long(struct replica *r, const struct client_frame *frame)
             return request_decode(r, frame->bytes, &request) == 0 &&
                    read_lookup_znode(r, request.path_watch.path, &node) ==
                        ZK_OK &&
-                   (read_list_is_long(r, node) ||
+                   (child_list_is_too_long_for_step(r, node) ||
                     znode_children_count(node) >
                         max_names_per_step(r) / SHORT_LISTS_AT_ONCE);
         case ZK_OP_CHILDREN_PAGE:
@@ -188,7 +188,7 @@ bool read_may_be_long(struct replica *r, const struct client_frame *frame)
     }
 }
 
-bool read_run(struct replica *r, struct conn *conn,
+bool run_read_request(struct replica *r, struct conn *conn,
               const struct client_frame *frame)
 {
     struct client_request request;
@@ -203,7 +203,7 @@ bool read_run(struct replica *r, struct conn *conn,
     reply.zxid = r->zxid_delivered;
     r->reading = (struct slice){NULL, 0};
     if (reply.code == ZK_OK) {
-        r->reading = read_request_path(&request);
+        r->reading = path_of_read_request(&request);
         if (!slice_is_absent(r->reading) &&
             !fence_authorize_read(r, conn, r->reading)) {
             reply.code = ZK_NO_AUTH;

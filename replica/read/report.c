@@ -36,7 +36,7 @@ static bool report_matches_request(const struct report *report,
            (report->takes_argument || request->report.query.len == name.len);
 }
 
-enum zk_code report_read(struct replica *r, const struct conn *conn,
+enum zk_code report_handle_request(struct replica *r, const struct conn *conn,
                          const struct client_request *request,
                          struct zk_report_response *response)
 {
@@ -53,7 +53,7 @@ enum zk_code report_read(struct replica *r, const struct conn *conn,
     if ((report->readers == ADMINISTRATORS &&
          !access_is_admin(r, auth->items, auth->count)) ||
         (report->readers == SUPERUSERS &&
-         !acl_is_super(auth->items, auth->count))) {
+         !acl_auth_is_superuser(auth->items, auth->count))) {
         return ZK_NO_AUTH;
     }
     page.query = slice_after(request->report.query, strlen(report->name));

@@ -22,7 +22,7 @@ struct report_page {
 
 /* Checks the client's permissions and produces one page of a report. The
  * response is valid until r->scratch is used again. */
-enum zk_code report_read(struct replica *r, const struct conn *conn,
+enum zk_code report_handle_request(struct replica *r, const struct conn *conn,
                          const struct client_request *request,
                          struct zk_report_response *response);
 

@@ -70,7 +70,7 @@ restore_watch_at_index(struct replica *r, struct conn *conn,
     return false;
 }
 
-bool read_set_watches_continue(struct replica *r, struct job *job)
+bool continue_set_watches(struct replica *r, struct job *job)
 {
     while (restore_watch_at_index(r, job->conn, &job->request.set_watches,
                                   job->index++, &job->verdicts)) {
@@ -103,7 +103,7 @@ static bool has_null_path(const struct client_request *request)
     return false;
 }
 
-enum read_status read_set_watches(struct replica *r, struct conn *conn,
+enum read_status handle_set_watches_request(struct replica *r, struct conn *conn,
                                   const struct client_request *request,
                                   struct client_reply *reply)
 {
@@ -127,7 +127,7 @@ enum read_status read_set_watches(struct replica *r, struct conn *conn,
     return READ_ANSWER;
 }
 
-enum zk_code read_add_watch(struct replica *r, struct conn *conn,
+enum zk_code handle_add_watch_request(struct replica *r, struct conn *conn,
                             const struct client_request *request)
 {
     struct slice path = request->path_type.path;
@@ -147,7 +147,7 @@ enum zk_code read_add_watch(struct replica *r, struct conn *conn,
 }
 
 /* Handles checkWatches and removeWatches. */
-enum zk_code read_check_watches(struct replica *r, struct conn *conn,
+enum zk_code handle_check_or_remove_watches(struct replica *r, struct conn *conn,
                                 const struct client_request *request)
 {
     struct slice path = request->path_type.path;

@@ -26,7 +26,7 @@ void backup_init(struct replica *r)
     r->backups = mem_zalloc(BACKUPS_MAX * sizeof(struct backup));
 }
 
-void backup_finish(struct replica *r)
+void backup_deinit(struct replica *r)
 {
     mem_free(r->backups);
 }
@@ -42,7 +42,7 @@ uint64_t disk_add_pending_request(struct replica *r, struct conn *conn,
                                        .op = frame->op->op,
                                        .kind = WAIT_DISK});
 
-    reply_queue_push_waiting(conn_reply_queue(r, conn), request);
+    reply_queue_push_placeholder(conn_reply_queue(r, conn), request);
     conn_inc_outstanding(r, conn);
     return request;
 }
@@ -180,11 +180,11 @@ void backup_on_store_result(struct replica *r,
         backup->conn_id = 0;
     }
     r->reading = SLICE_LITERAL("");
-    if (forwarded_take(r, request, &wait)) {
+    if (forwarded_take_request(r, request, &wait)) {
         reply.xid = wait.xid;
         replies_complete_request(r, request, &wait, &reply);
     }
-    buf_finish(&bytes);
+    buf_deinit(&bytes);
 }
 
 void backup_tick(struct replica *r)

@@ -44,7 +44,7 @@ void snapshot_builder_destroy(struct snapshot_builder *builder)
     tree_destroy(builder->tree);
     session_table_destroy(builder->sessions);
     arena_destroy(builder->arena);
-    buf_finish(&builder->path);
+    buf_deinit(&builder->path);
     mem_free(builder);
 }
 
@@ -92,7 +92,7 @@ void snapshot_builder_apply_txn(struct snapshot_builder *builder, zxid_t zxid,
 
 /* ---- records ---- */
 
-static void put_marker(const struct snapshot_builder *builder, zxid_t zxid,
+static void encode_checkpoint_marker(const struct snapshot_builder *builder, zxid_t zxid,
                        struct buf *list)
 {
     struct marker_record marker = {
@@ -112,7 +112,7 @@ static void put_znode(struct snapshot_builder *builder,
 {
     struct znode_record record;
 
-    tree_record(builder->tree, node, &builder->path, &record);
+    tree_fill_znode_record(builder->tree, node, &builder->path, &record);
     record_put_znode(list, &record);
 }
 
@@ -120,7 +120,7 @@ static void put_session(const struct session *session, struct buf *list)
 {
     struct session_record record = {.id = session_id(session),
                                     .timeout_ms = session_timeout_ms(session),
-                                    .zxid = session_zxid(session)};
+                                    .zxid = session_created_at_zxid(session)};
 
     session_password_copy(session, record.password);
     record_put_session(list, &record);
@@ -135,7 +135,7 @@ bool snapshot_builder_next_chunk(struct snapshot_builder *builder, zxid_t zxid,
         builder->begun = true;
         builder->session = session_next(builder->sessions, NULL);
         builder->znode = root;
-        put_marker(builder, zxid, list);
+        encode_checkpoint_marker(builder, zxid, list);
     }
     while (builder->session != NULL && list->len < CHUNK_BYTES) {
         put_session(builder->session, list);

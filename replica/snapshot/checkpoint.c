@@ -89,7 +89,7 @@ void disk_submit_op(struct replica *r, struct store_op *op)
     effect_push(r, REPLICA_STORE)->store = *op;
 }
 
-static void put_marker(struct replica *r, struct buf *list)
+static void encode_checkpoint_marker(struct replica *r, struct buf *list)
 {
     struct marker_record marker = {
         /* tree_count() counts the root twice. */
@@ -100,7 +100,7 @@ static void put_marker(struct replica *r, struct buf *list)
         .session_count = session_count(r->sessions),
     };
 
-    members_record_store(r, list);
+    members_record_encode(r, list);
     record_put_marker(list, &marker);
 }
 
@@ -131,7 +131,7 @@ bool checkpoint_continue(struct replica *r, struct job *job)
 
     CHECK(r->checkpoint.pending_zxid == r->zxid_delivered);
     if (last) {
-        put_marker(r, &job->bytes);
+        encode_checkpoint_marker(r, &job->bytes);
     } else if (job->bytes.len <
                (size_t)r->config.slice_units * PART_BYTES_PER_UNIT) {
         return false;

@@ -50,7 +50,7 @@ void disk_submit_op(struct replica *r, struct store_op *op);
 
 /* ---- backup.c */
 void backup_init(struct replica *r);
-void backup_finish(struct replica *r);
+void backup_deinit(struct replica *r);
 /* Registers a client request that is waiting for the local disk, and returns
  * its request ID. */
 uint64_t disk_add_pending_request(struct replica *r, struct conn *conn,
@@ -68,6 +68,6 @@ enum frame_outcome restore_handle_request(struct replica *r, struct conn *conn,
 void restore_on_store_result(struct replica *r,
                              const struct store_result *result);
 void restore_tick(struct replica *r);
-void restore_finish(struct replica *r);
+void restore_deinit(struct replica *r);
 
 #endif

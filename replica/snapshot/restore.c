@@ -39,10 +39,10 @@ void restore_init(struct replica *r)
     r->restore = MEM_NEW(struct restore);
 }
 
-void restore_finish(struct replica *r)
+void restore_deinit(struct replica *r)
 {
     tree_destroy(r->restore->tree);
-    buf_finish(&r->restore->rest);
+    buf_deinit(&r->restore->rest);
     mem_free(r->restore);
 }
 
@@ -157,7 +157,7 @@ static bool add_records(struct replica *r, struct slice list)
     if (err == ERR_NOT_FOUND) {
         submit_staging_op(r, STORE_SNAP_CHUNK, buf_bytes(&staged));
     }
-    buf_finish(&staged);
+    buf_deinit(&staged);
     return err == ERR_NOT_FOUND;
 }
 
@@ -246,8 +246,8 @@ static enum frame_outcome commit_restore(struct replica *r, struct conn *conn,
         return FRAME_DEFERRED;
     }
     add_config_znode(r, zxid, &list);
-    redactions_record(r, restore->tree, &list);
-    members_record_store(r, &list);
+    redactions_copy_to_tree(r, restore->tree, &list);
+    members_record_encode(r, &list);
     marker = (struct marker_record){
         .zxid = zxid,
         .tree_digest = tree_digest(restore->tree),
@@ -256,7 +256,7 @@ static enum frame_outcome commit_restore(struct replica *r, struct conn *conn,
     };
     record_put_marker(&list, &marker);
     submit_staging_op(r, STORE_SNAP_CHUNK, buf_bytes(&list));
-    buf_finish(&list);
+    buf_deinit(&list);
     replica_log(r, REPLICA_WARN, "restore",
                 "session=0x%llx zxid=0x%llx znodes=%llu znodes_before=%zu",
                 (unsigned long long)conn->session_id, (unsigned long long)zxid,
@@ -282,7 +282,7 @@ static void abort_restore(struct replica *r)
 {
     r->restore->conn_id = 0;
     tree_load_begin(r->restore->tree);
-    buf_finish(&r->restore->rest);
+    buf_deinit(&r->restore->rest);
     if (r->role.leading && zab_role(r->zab) == ZAB_LEADING &&
         !r->load.tree_outdated) {
         submit_staging_op(r, STORE_SNAP_BEGIN, (struct slice){0});
@@ -317,7 +317,7 @@ enum frame_outcome restore_handle_request(struct replica *r, struct conn *conn,
         replies_send_in_order(r, conn, &reply, frame->received_ms);
         return FRAME_HANDLED;
     }
-    if (!propose_possible(r)) {
+    if (!can_propose_txn(r)) {
         /* Wait, because a staged tree may be replacing the current one, or this
          * server may have lost leadership and be staging its leader's
          * snapshot. */
@@ -354,7 +354,7 @@ void restore_on_store_result(struct replica *r,
     struct forwarded_request wait;
 
     if (result->seq != restore->seq || restore->conn_id == 0 ||
-        !forwarded_take(r, restore->request, &wait)) {
+        !forwarded_take_request(r, restore->request, &wait)) {
         return;
     }
     reply.xid = wait.xid;

@@ -27,7 +27,7 @@ static struct activity_totals snapshot_totals(const struct counts *counts)
     return totals;
 }
 
-struct activity_totals activity_since(const struct replica *r,
+struct activity_totals activity_totals_since(const struct replica *r,
                                       const struct activity_totals *before)
 {
     struct activity_totals since = snapshot_totals(&r->counts);
@@ -59,7 +59,7 @@ struct activity_latency activity_latency(const struct histogram *times)
     };
 }
 
-uint64_t activity_requests(const struct activity_totals *totals)
+uint64_t activity_request_count(const struct activity_totals *totals)
 {
     uint64_t count = 0;
 
@@ -87,7 +87,7 @@ static void begin_period(struct replica *r)
     struct activity *activity = r->activity;
 
     activity->periods_begun++;
-    samples_finish(&current_period(activity)->kept);
+    samples_deinit(&current_period(activity)->kept);
     *current_period(activity) = (struct activity_period){
         .begin_ms = r->now_ms, .before = snapshot_totals(&r->counts)};
 }
@@ -96,13 +96,13 @@ static void end_period(struct replica *r)
 {
     struct activity *activity = r->activity;
     const struct activity_period *period = current_period(activity);
-    struct activity_totals totals = activity_since(r, &period->before);
+    struct activity_totals totals = activity_totals_since(r, &period->before);
 
     activity->points[activity->points_made % ACTIVITY_POINTS] =
         (struct activity_point){
             .begin_ms = period->begin_ms,
             .end_ms = r->now_ms,
-            .requests = activity_requests(&totals),
+            .requests = activity_request_count(&totals),
             .connections = map_count(&r->conns.by_id),
             .reads = activity_latency(&totals.reads),
             .writes = activity_latency(&totals.writes),
@@ -147,10 +147,10 @@ void activity_init(struct replica *r)
     prng_init(&r->activity->prng, 1);
 }
 
-void activity_finish(struct replica *r)
+void activity_deinit(struct replica *r)
 {
     for (size_t i = 0; i < ACTIVITY_PERIODS; i++) {
-        samples_finish(&r->activity->periods[i].kept);
+        samples_deinit(&r->activity->periods[i].kept);
     }
     mem_free(r->activity);
 }
@@ -188,7 +188,7 @@ static struct slice format_identity(const struct conn *conn,
     size_t len = 0;
 
     if (auth != NULL && !slice_equal_text(auth->scheme, "ip")) {
-        struct slice user = auth_user(auth);
+        struct slice user = auth_user_name(auth);
 
         len = append_truncated(text, len, auth->scheme);
         len = append_truncated(text, len, slice_make(":", user.len > 0));
@@ -258,7 +258,7 @@ static void store_sample(struct replica *r, const struct conn *conn,
     char identity[IDENTITY_MAX];
 
     if (path.len > 0 && !is_admin_query(frame) &&
-        !samples_skip(kept, r->activity->gap)) {
+        !samples_try_skip(kept, r->activity->gap)) {
         samples_add(
             kept, &(struct sample){.path = path,
                                    .identity = format_identity(conn, identity),
@@ -271,7 +271,7 @@ static void store_sample(struct replica *r, const struct conn *conn,
 
 /* Records a sampled request and chooses the next one to sample. The interval is
  * random, so that a repeating pattern of requests cannot bias the samples. */
-void activity_sample(struct replica *r, const struct conn *conn,
+void activity_record_sample(struct replica *r, const struct conn *conn,
                      const struct client_frame *frame, uint64_t sent)
 {
     struct activity *activity = r->activity;
@@ -287,7 +287,7 @@ void activity_sample(struct replica *r, const struct conn *conn,
     activity->until_sample = activity->gap;
 }
 
-void activity_long_read(struct replica *r, const struct conn *conn,
+void activity_record_long_read(struct replica *r, const struct conn *conn,
                         struct slice path, uint64_t sent)
 {
     count_top_talkers(r, conn, path, 0, sent);

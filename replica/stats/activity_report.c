@@ -77,13 +77,13 @@ static void put_last_minute_stats(const struct replica *r, struct json *json)
 {
     const struct activity_period *first =
         activity_period_at(r->activity, activity_first_period(r));
-    struct activity_totals totals = activity_since(r, &first->before);
+    struct activity_totals totals = activity_totals_since(r, &first->before);
     struct activity_latency reads = activity_latency(&totals.reads);
     struct activity_latency writes = activity_latency(&totals.writes);
     struct write_stages steps = average_write_stages(&totals);
 
     json_int(json, "period_ms", r->now_ms - first->begin_ms);
-    json_int(json, "requests", (int64_t)activity_requests(&totals));
+    json_int(json, "requests", (int64_t)activity_request_count(&totals));
     json_open(json, "operations", '{');
     for (size_t i = 0; i < CLIENT_OPS_COUNT; i++) {
         if (totals.ops[i] > 0 && i != CLIENT_OP_PING) {
@@ -111,7 +111,7 @@ static void put_text_if_shown(struct json *json, const char *key,
 static bool may_show_path(const struct replica *r, const struct conn *conn,
                           struct slice path)
 {
-    return conn == NULL ? inspect_is_public(r, path)
+    return conn == NULL ? inspect_path_is_public(r, path)
                         : fence_permits(r, conn, path, ZK_PERM_READ);
 }
 
@@ -171,7 +171,7 @@ static void put_top_talkers(const struct replica *r, const struct conn *conn,
 
     json_open(json, "loudest", '{');
     if (conn != NULL && fences_exist(r->fences.table) &&
-        !acl_is_super(conn->auth.items, conn->auth.count)) {
+        !acl_auth_is_superuser(conn->auth.items, conn->auth.count)) {
         json_bool(json, "behind_fences", false);
     }
     for (size_t kind = 0; kind < ACTIVITY_KINDS; kind++) {
@@ -202,7 +202,7 @@ static void put_top_talkers(const struct replica *r, const struct conn *conn,
     json_close(json, '}');
 }
 
-static void put_history(const struct replica *r, struct json *json)
+static void put_history_json(const struct replica *r, struct json *json)
 {
     const struct activity *activity = r->activity;
     uint64_t number = activity->points_made > ACTIVITY_POINTS
@@ -258,7 +258,7 @@ enum zk_code activity_report(struct replica *r, struct report_page *page)
         json_null(&json, "loudest");
     }
     if (history) {
-        put_history(r, &json);
+        put_history_json(r, &json);
     }
     json_close(&json, '}');
     budget_charge(&r->budget, r->config.slice_units / (history ? 1 : 4));

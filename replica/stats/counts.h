@@ -56,18 +56,18 @@ struct audit_multi {
 };
 /* Writes lines until the budget is exhausted. Returns true if all are written.
  */
-bool audit_multi_continue(struct replica *r, struct audit_multi *multi);
+bool audit_continue_logging_multi(struct replica *r, struct audit_multi *multi);
 /* Decodes the result of audit_save_request(). The request refers to kept and to
  * the arena. */
-bool audit_decode(const struct blob *kept, struct arena *arena,
+bool audit_decode_saved_request(const struct blob *kept, struct arena *arena,
                   struct client_request *request);
 /* Writes the audit line for an ephemeral znode that was deleted with its
  * session. */
-void audit_ephemeral(struct replica *r, uint64_t session_id, struct slice path);
+void audit_log_ephemeral_delete(struct replica *r, uint64_t session_id, struct slice path);
 
 /* ---- slow.c */
 void write_timing_init(struct replica *r);
-void write_timing_finish(struct replica *r);
+void write_timing_deinit(struct replica *r);
 /* These functions record when a write reaches each stage on this server:
  * appended by zab, stored by the local disk, stored by a quorum, and
  * applied. */

@@ -46,7 +46,7 @@ static void halve_samples(struct samples *samples)
     samples->skip = 2 * samples->skip + 1;
 }
 
-void samples_finish(struct samples *samples)
+void samples_deinit(struct samples *samples)
 {
     for (size_t i = 0; i < samples->count; i++) {
         mem_free(samples->items[i]);
@@ -54,7 +54,7 @@ void samples_finish(struct samples *samples)
     *samples = (struct samples){0};
 }
 
-bool samples_skip(struct samples *samples, uint64_t requests)
+bool samples_try_skip(struct samples *samples, uint64_t requests)
 {
     if (samples->skipped >= samples->skip) {
         return false;

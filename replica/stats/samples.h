@@ -29,11 +29,11 @@ struct samples {
 };
 
 /* Frees all samples, which leaves the struct empty and reusable. */
-void samples_finish(struct samples *samples);
+void samples_deinit(struct samples *samples);
 /* Returns true if the next sample should be skipped, and adds its requests to
  * the weight of the last stored sample. Otherwise, the caller must pass the
  * sample to samples_add(), which copies it. */
-bool samples_skip(struct samples *samples, uint64_t requests);
+bool samples_try_skip(struct samples *samples, uint64_t requests);
 void samples_add(struct samples *samples, const struct sample *sample);
 
 #endif

@@ -101,7 +101,7 @@ static void put_connection(const struct replica *r, const struct conn *conn,
     json_open(json, "ids", '[');
     for (size_t i = 0; i < conn->auth.count; i++) {
         const struct zk_auth *auth = &conn->auth.items[i];
-        struct slice user = auth_user(auth);
+        struct slice user = auth_user_name(auth);
 
         if (slice_equal_text(auth->scheme, "ip")) {
             address = auth->id;
@@ -122,7 +122,7 @@ static void put_connection(const struct replica *r, const struct conn *conn,
     json_slice(json, "address", address);
     json_int(json, "port", conn->port);
     json_int(json, "watches",
-             (int64_t)watch_conn_count(r->watches, conn_id(conn)));
+             (int64_t)watch_count_for_conn(r->watches, conn_id(conn)));
     json_int(json, "connected_ms", connected_ms);
     /* The last reply shows when the client was last heard from, because every
      * request and ping is answered. */

@@ -30,9 +30,9 @@ void write_timing_init(struct replica *r)
     ring_init(&r->slow->writes, sizeof(struct slow_write));
 }
 
-void write_timing_finish(struct replica *r)
+void write_timing_deinit(struct replica *r)
 {
-    ring_finish(&r->slow->writes);
+    ring_deinit(&r->slow->writes);
     mem_free(r->slow);
 }
 

@@ -152,7 +152,7 @@ static struct slice add_watches(struct usage_page *page, uint64_t at)
 
 /* Writes a line for a subtree ACL if it is attached to the queried path, to an
  * ancestor of that path, or to one of its children. */
-static void put_fence(struct usage_page *page, const struct fence *fence,
+static void write_subtree_acl_line(struct usage_page *page, const struct fence *fence,
                       struct buf *out)
 {
     struct json json = {.out = out};
@@ -179,7 +179,7 @@ static void put_fence(struct usage_page *page, const struct fence *fence,
 /* Writes the subtree ACLs, skipping the first `at` of them, which earlier pages
  * covered. A path would be a more stable cursor, but could reveal a subtree ACL
  * that another one hides. */
-static struct slice put_fences(struct usage_page *page, uint64_t at,
+static struct slice write_subtree_acl_lines(struct usage_page *page, uint64_t at,
                                struct buf *out)
 {
     const struct map *map = &page->r->fences.table->by_path;
@@ -191,7 +191,7 @@ static struct slice put_fences(struct usage_page *page, uint64_t at,
             return format_cursor(page->r, 'f', number);
         }
         if (number >= at) {
-            put_fence(page, MAP_ENTRY(link, struct fence, link), out);
+            write_subtree_acl_line(page, MAP_ENTRY(link, struct fence, link), out);
         }
     }
     return (struct slice){NULL, 0};
@@ -251,7 +251,7 @@ static void write_usage_lines(struct usage_page *page, struct buf *out)
     }
 }
 
-static void put_period(const struct replica *r, struct buf *out)
+static void write_sampling_period(const struct replica *r, struct buf *out)
 {
     const struct activity_period *first =
         activity_period_at(r->activity, activity_first_period(r));
@@ -292,11 +292,11 @@ enum zk_code usage_report(struct replica *r, struct report_page *report)
     }
     page.uses = ARENA_NEW(r->arena, struct usage_entry, units);
     if (report->after.len == 0) {
-        put_period(r, lines);
+        write_sampling_period(r, lines);
     }
     report->next = part == 's'   ? add_samples(&page, at)
                    : part == 'w' ? add_watches(&page, at)
-                                 : put_fences(&page, at, lines);
+                                 : write_subtree_acl_lines(&page, at, lines);
     write_usage_lines(&page, lines);
     budget_charge(&r->budget, units - page.units);
     return ZK_OK;

@@ -99,7 +99,7 @@ struct fair_queue {
 void identities_init(struct replica *r, uint64_t seed);
 /* Frees the table. Connections and pending requests must have been freed
  * first. */
-void identities_finish(struct replica *r);
+void identities_deinit(struct replica *r);
 void identities_tick(struct replica *r);
 /* Marks the connection's identity as active and returns it. */
 struct client_identity *identity_mark_active(struct replica *r,
@@ -110,10 +110,10 @@ struct client_identity *identity_mark_active(struct replica *r,
 void identities_record_activity(struct replica *r, uint64_t hash);
 /* Activates fair queuing on a learner because the leader has reported that
  * several identities are active. */
-void identities_on_leader_hint(struct replica *r);
+void fair_queue_activate_for_leader(struct replica *r);
 /* Clears the connection's cached identity, which may have changed because the
  * client has authenticated. */
-void identity_invalidate(struct replica *r, struct conn *conn);
+void conn_reset_cached_identity(struct replica *r, struct conn *conn);
 /* Releases a reference to identity, which may be NULL. */
 void identity_unref(struct replica *r, struct client_identity *identity);
 /* Returns true if the work done in this round is within the per-identity

@@ -51,10 +51,10 @@ static void sweep_unmarked_refusals(struct map *map)
     }
 }
 
-void fence_stats_finish(struct replica *r)
+void fence_stats_deinit(struct replica *r)
 {
     sweep_unmarked_refusals(&r->fences.refusals);
-    map_finish(&r->fences.refusals);
+    map_deinit(&r->fences.refusals);
 }
 
 /* Returns the statistics for a subtree ACL's znode, or NULL if it has denied
@@ -93,7 +93,7 @@ static struct slice client_name(struct replica *r,
     if (chosen != NULL) {
         buf_append(text, chosen->scheme);
         buf_append_text(text, ":");
-        buf_append(text, auth_user(chosen));
+        buf_append(text, auth_user_name(chosen));
     }
     return arena_copy(
         r->arena, slice_make(text->data, min_size(text->len, IDENTITY_MAX)));
@@ -211,11 +211,11 @@ bool fence_permits(const struct replica *r, const struct conn *conn,
     return fences_check(r->tree, &request) != FENCE_REFUSES;
 }
 
-bool fence_permits_descent(const struct replica *r, const struct conn *conn,
+bool fence_permits_child_read(const struct replica *r, const struct conn *conn,
                            const struct znode *node)
 {
     return !fences_exist(r->fences.table) || !znode_may_be_fenced(node) ||
-           fence_permits(r, conn, tree_path(r->tree, node, r->arena),
+           fence_permits(r, conn, tree_build_znode_path(r->tree, node, r->arena),
                          ZK_PERM_READ);
 }
 
@@ -231,7 +231,7 @@ bool fence_check_read(struct replica *r, struct conn *conn, struct slice path)
     return verdict != FENCE_REFUSES;
 }
 
-bool inspect_is_public(const struct replica *replica, struct slice path)
+bool inspect_path_is_public(const struct replica *replica, struct slice path)
 {
     struct fence_request request = {.path = path, .perm = ZK_PERM_READ};
 
@@ -318,14 +318,14 @@ static void prune_removed_fences(struct replica *r)
 /* Drops the links to servers whose release does not support subtree ACLs. New
  * links from such servers are rejected (replica_min_peer_version()), but an
  * existing link may predate the first subtree ACL. */
-static void drop_fence_unaware_peers(struct replica *r)
+static void drop_peers_without_subtree_acls(struct replica *r)
 {
     static const char why[] = "its release does not know fences";
 
     for (size_t i = 0; i < zab_slots_count(r->zab); i++) {
         uint64_t id = zab_member_id(r->zab, i);
 
-        if (peer_is_older(r, id, PEER_VERSION_FENCES)) {
+        if (peer_version_is_older(r, id, PEER_VERSION_FENCES)) {
             peer_drop_link(r, PEER_LINK_LEARNER, id, why);
             peer_drop_link(r, PEER_LINK_LEADER, id, why);
         }
@@ -340,6 +340,6 @@ void fences_tick(struct replica *r)
     r->fences.changes_seen = r->fences.table->changes;
     prune_removed_fences(r);
     if (r->fences.table->enforced > 0) {
-        drop_fence_unaware_peers(r);
+        drop_peers_without_subtree_acls(r);
     }
 }

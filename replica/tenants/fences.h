@@ -15,7 +15,7 @@ struct replica_fences {
 };
 
 void fence_stats_init(struct replica *r, uint64_t hash_seed);
-void fence_stats_finish(struct replica *r);
+void fence_stats_deinit(struct replica *r);
 void fences_tick(struct replica *r);
 
 /* Returns true if the subtree ACLs allow a requested read or a watch event. A
@@ -34,7 +34,7 @@ bool fence_permits(const struct replica *r, const struct conn *conn,
 /* Returns true if the subtree ACLs allow reading a znode during a top-down
  * traversal. The caller must already have checked the znode's parent. Denials
  * are not counted. */
-bool fence_permits_descent(const struct replica *r, const struct conn *conn,
+bool fence_permits_child_read(const struct replica *r, const struct conn *conn,
                            const struct znode *node);
 
 #endif

@@ -38,10 +38,10 @@ void identities_init(struct replica *r, uint64_t seed)
     r->identities.period_fastest_ms = UINT32_MAX;
 }
 
-void identities_finish(struct replica *r)
+void identities_deinit(struct replica *r)
 {
     CHECK(map_count(&r->identities.by_hash) == 0);
-    map_finish(&r->identities.by_hash);
+    map_deinit(&r->identities.by_hash);
 }
 
 void identities_tick(struct replica *r)
@@ -116,7 +116,7 @@ static void activate_fair_queue_for(struct replica *r, int64_t ms)
     }
 }
 
-void identities_on_leader_hint(struct replica *r)
+void fair_queue_activate_for_leader(struct replica *r)
 {
     activate_fair_queue_for(r, LEADER_HINT_MS);
 }
@@ -159,7 +159,7 @@ struct client_identity *identity_mark_active(struct replica *r,
     return conn->identity;
 }
 
-void identity_invalidate(struct replica *r, struct conn *conn)
+void conn_reset_cached_identity(struct replica *r, struct conn *conn)
 {
     /* Move the connection out of its old identity's queue. It may be linked
      * there even if this frame was the last in its inbox. */

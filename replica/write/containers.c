@@ -26,7 +26,7 @@ void containers_init(struct replica *r)
     r->containers->arena = arena_create(ARENA_SIZE);
 }
 
-void containers_finish(struct replica *r)
+void containers_deinit(struct replica *r)
 {
     arena_destroy(r->containers->arena);
     mem_free(r->containers);
@@ -83,7 +83,7 @@ void containers_tick(struct replica *r)
     r->containers->credit +=
         (uint64_t)r->config.container_max_per_minute * TICK_MS;
     while (r->containers->at < r->containers->count &&
-           r->containers->credit >= MINUTE_MS && propose_possible(r)) {
+           r->containers->credit >= MINUTE_MS && can_propose_txn(r)) {
         r->containers->credit -= MINUTE_MS;
         propose_container_delete(r, r->containers->paths[r->containers->at++]);
     }

@@ -22,7 +22,7 @@ static void release_delivery(struct replica *r)
     r->delivery.active = false;
 }
 
-void deliver_finish(struct replica *r)
+void deliver_deinit(struct replica *r)
 {
     release_delivery(r);
     arena_destroy(r->delivery.arena);
@@ -115,7 +115,7 @@ static bool send_event_to_watchers(struct replica *r,
         if (!fence_authorize_read(r, conn, event->path)) {
             missed_events_withhold(r, conn, event->type, event->path,
                                    d->conn_at <=
-                                       watch_fired_one_shots(r->watches));
+                                       watch_fired_one_shot_count(r->watches));
         } else {
             /* Raise the connection's zxid now, because a ping reply may be sent
              * before the transaction's remaining events. */
@@ -187,7 +187,7 @@ static bool audit_deleted_ephemerals(struct replica *r)
         }
         d->audit_at++;
         if (event->type == ZK_EVENT_DELETED) {
-            audit_ephemeral(r, d->txn.session_id, event->path);
+            audit_log_ephemeral_delete(r, d->txn.session_id, event->path);
             budget_charge(&r->budget, COST_EVENT);
         }
     }
@@ -221,7 +221,7 @@ static bool take_pending_request(struct replica *r, const struct txn *txn,
          entry->kind != WAIT_UPGRADE && entry->kind != WAIT_END)) {
         return false;
     }
-    return forwarded_take(r, txn->origin_request, wait);
+    return forwarded_take_request(r, txn->origin_request, wait);
 }
 
 static void fill_reply(struct replica *r, const struct apply_result *result,
@@ -272,7 +272,7 @@ static void begin_multi_audit(struct replica *r)
     }
     if (entry == NULL || entry->audit == NULL ||
         !txn_answers_op(entry->op, d->txn.request_op) ||
-        !audit_decode(entry->audit, d->arena, &d->audit.request) ||
+        !audit_decode_saved_request(entry->audit, d->arena, &d->audit.request) ||
         d->audit.request.op != ZK_OP_MULTI) {
         return;
     }
@@ -360,7 +360,7 @@ static void complete_delivery(struct replica *r)
         r->checkpoint.dirty_since_ms = r->now_ms;
     }
     if (zxid_counter(d->zxid) % DIGEST_INTERVAL == 0) {
-        digest_record(r);
+        digest_record_current(r);
         digest_send_or_compare(r);
     }
     /* The transaction is fully applied, so requests may be processed again. */
@@ -402,7 +402,7 @@ bool deliver_continue(struct replica *r)
         budget_charge_bytes(&r->budget, blob_bytes(d->payload).len);
         begin_multi_audit(r);
     }
-    if (!audit_deleted_ephemerals(r) || !audit_multi_continue(r, &d->audit)) {
+    if (!audit_deleted_ephemerals(r) || !audit_continue_logging_multi(r, &d->audit)) {
         return false;
     }
     if (!send_watch_events(r)) {

@@ -68,7 +68,7 @@ static void pop_completed_requests(struct replica *r)
     }
 }
 
-bool forwarded_may_change_rules(const struct replica *r)
+bool forwarded_rule_change_allowed(const struct replica *r)
 {
     return r->now_ms >= r->waits.rules_next_ms &&
            forwarded_find(r, r->waits.rules_request) == NULL;
@@ -86,7 +86,7 @@ void forwarded_record_rule_change(struct replica *r, uint64_t origin_request)
 /* Delays the next change to subtree ACLs or quotas in proportion to how long
  * this one took. The delay is capped, because a very long wait means that the
  * leader stalled for some other reason. */
-static void charge_rule_change(struct replica *r)
+static void delay_next_rule_change(struct replica *r)
 {
     int64_t cost_ms = RULES_SHARE * (r->now_ms - r->waits.rules_sent_ms);
 
@@ -94,7 +94,7 @@ static void charge_rule_change(struct replica *r)
         cost_ms < RULES_SAVED_MS ? cost_ms : RULES_SAVED_MS;
 }
 
-bool forwarded_take(struct replica *r, uint64_t origin_request,
+bool forwarded_take_request(struct replica *r, uint64_t origin_request,
                     struct forwarded_request *wait)
 {
     struct forwarded_request *entry;
@@ -110,7 +110,7 @@ bool forwarded_take(struct replica *r, uint64_t origin_request,
         identity_write_ended(r, entry);
     }
     if (origin_request == r->waits.rules_request) {
-        charge_rule_change(r);
+        delay_next_rule_change(r);
     }
     entry->kind = WAIT_NONE;
     entry->frame = NULL;
@@ -147,8 +147,8 @@ void forwarded_drop_all(struct replica *r)
     free_all_requests(r);
 }
 
-void forwarded_finish(struct replica *r)
+void forwarded_deinit(struct replica *r)
 {
     free_all_requests(r);
-    ring_finish(&r->waits.entries);
+    ring_deinit(&r->waits.entries);
 }

@@ -13,7 +13,7 @@ void multi_init(struct replica *r)
     r->multi.arena = arena_create(ARENA_SIZE);
 }
 
-void multi_finish(struct replica *r)
+void multi_deinit(struct replica *r)
 {
     prep_cancel(r->prep);
     arena_destroy(r->multi.arena);
@@ -52,7 +52,7 @@ static bool is_abandoned(const struct replica *r)
     return r->multi.abandoned || r->route.ends_queued > 0;
 }
 
-bool multi_due(const struct replica *r)
+bool large_multi_can_continue(const struct replica *r)
 {
     return r->multi.active &&
            (r->multi.preparing || is_abandoned(r) || zab_can_propose(r->zab));
@@ -66,7 +66,7 @@ static void end_large_multi(struct replica *r)
     r->conns.inboxes_wake |= any_inbox_has_frames(r);
 }
 
-void multi_continue(struct replica *r)
+void large_multi_continue(struct replica *r)
 {
     struct large_multi *multi = &r->multi;
     struct prep_result result;
@@ -87,7 +87,7 @@ void multi_continue(struct replica *r)
         prep_cancel(r->prep);
         multi->preparing = false;
     } else if (prep_continue(r->prep, budget_left(&r->budget), &result)) {
-        propose_prepared(r, &multi->origin, &multi->request, &multi->context,
+        propose_prepared_request(r, &multi->origin, &multi->request, &multi->context,
                          &multi->txn, &result);
         end_large_multi(r);
     }

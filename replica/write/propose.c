@@ -13,7 +13,7 @@
  * sufficient, because a transaction can be far larger than its request. */
 #define UNAPPLIED_BYTES_MAX ((size_t)32 * 1024 * 1024)
 
-bool propose_possible(const struct replica *r)
+bool can_propose_txn(const struct replica *r)
 {
     return r->role.leading && r->route.ends_queued == 0 && !r->multi.active &&
            zab_can_propose(r->zab);
@@ -25,12 +25,12 @@ bool propose_possible(const struct replica *r)
  * under continuous writes. */
 bool propose_accepts_requests(const struct replica *r)
 {
-    return propose_possible(r) && prep_is_ready(r->prep) &&
+    return can_propose_txn(r) && prep_can_accept_request(r->prep) &&
            r->route.queued_bytes < UNAPPLIED_BYTES_MAX &&
            !(r->members.joint && zab_must_finalize_members(r->zab));
 }
 
-static unsigned acl_schemes(const struct replica_config *config)
+static unsigned enabled_acl_schemes(const struct replica_config *config)
 {
     return (config->sasl_acls ? ACL_SASL : 0U) |
            (config->x509_acls ? ACL_X509 : 0U) |
@@ -69,14 +69,14 @@ void propose_init_context(const struct replica *r, const struct origin *origin,
         .cxid = origin->cxid,
         .author = {.auth = origin->auth,
                    .auth_count = origin->auth_count,
-                   .schemes = acl_schemes(&r->config)},
+                   .schemes = enabled_acl_schemes(&r->config)},
         .zxid = zab_next_zxid(r->zab),
         .time_ms = r->wall_ms,
         .container_never_used_ms = r->config.container_never_used_ms,
     };
 }
 
-void propose_members(struct replica *r, const struct members *members,
+void propose_txn_with_members(struct replica *r, const struct members *members,
                      const struct txn *txn)
 {
     struct blob *proposal;
@@ -103,7 +103,7 @@ void propose_members(struct replica *r, const struct members *members,
 
 void propose_txn(struct replica *r, const struct txn *txn)
 {
-    propose_members(r, NULL, txn);
+    propose_txn_with_members(r, NULL, txn);
 }
 
 void propose_barrier(struct replica *r, const struct barrier *barrier)
@@ -125,7 +125,7 @@ void propose_barrier(struct replica *r, const struct barrier *barrier)
 /* Rejects a request. A rejection has no log record, so a barrier orders it
  * relative to transactions. `failed` is the index of the failed operation in a
  * multi, or SIZE_MAX. */
-static void reject_request_at(struct replica *r, const struct origin *origin,
+static void reject_request_at_op(struct replica *r, const struct origin *origin,
                               const struct client_request *request,
                               enum zk_code code, size_t failed)
 {
@@ -143,7 +143,7 @@ static void reject_request_at(struct replica *r, const struct origin *origin,
 void propose_rejection(struct replica *r, const struct origin *origin,
                        enum zk_code code)
 {
-    reject_request_at(r, origin, NULL, code, SIZE_MAX);
+    reject_request_at_op(r, origin, NULL, code, SIZE_MAX);
 }
 
 struct slice propose_encode_author(struct replica *r,
@@ -155,7 +155,7 @@ struct slice propose_encode_author(struct replica *r,
 /* Proposes closing the session of origin. `by` identifies who requested it. It
  * is NULL if the session has expired, and has no credentials if a server made
  * the request. */
-static void propose_close_session(struct replica *r,
+static void propose_close_session_txn(struct replica *r,
                                   const struct origin *origin,
                                   const struct origin *by)
 {
@@ -239,7 +239,7 @@ static void log_expensive_request(struct replica *r,
                 (unsigned long long)origin->session_id, reason);
 }
 
-void propose_prepared(struct replica *r, const struct origin *origin,
+void propose_prepared_request(struct replica *r, const struct origin *origin,
                       const struct client_request *request,
                       const struct prep_context *context, struct txn *txn,
                       const struct prep_result *result)
@@ -261,7 +261,7 @@ void propose_prepared(struct replica *r, const struct origin *origin,
         log_expensive_request(r, origin, context->over_budget);
     }
     if (result->code != ZK_OK) {
-        reject_request_at(r, origin, request, result->code,
+        reject_request_at_op(r, origin, request, result->code,
                           result->failed_index);
         return;
     }
@@ -308,7 +308,7 @@ bool propose_request(struct replica *r, const struct origin *origin,
         return true;
     }
     if (request->op == ZK_OP_CLOSE_SESSION) {
-        propose_close_session(r, origin, origin);
+        propose_close_session_txn(r, origin, origin);
         return true;
     }
     exempt = is_exempt_from_limits(r, origin, request);
@@ -316,7 +316,7 @@ bool propose_request(struct replica *r, const struct origin *origin,
         size_t failed = first_op_adding_data(request);
 
         if (failed != SIZE_MAX) {
-            reject_request_at(r, origin, request, ZK_QUOTA_EXCEEDED, failed);
+            reject_request_at_op(r, origin, request, ZK_QUOTA_EXCEEDED, failed);
             return true;
         }
     }
@@ -327,16 +327,16 @@ bool propose_request(struct replica *r, const struct origin *origin,
         prep_cancel(r->prep);
         return false;
     }
-    propose_prepared(r, origin, request, &context, &txn, &result);
+    propose_prepared_request(r, origin, request, &context, &txn, &result);
     return true;
 }
 
-void propose_close(struct replica *r, struct session *session,
+void propose_session_close(struct replica *r, struct session *session,
                    const struct origin *by)
 {
     struct origin origin = {.id = r->self_id,
                             .session_id = session_id(session)};
 
-    CHECK(propose_possible(r));
-    propose_close_session(r, &origin, by);
+    CHECK(can_propose_txn(r));
+    propose_close_session_txn(r, &origin, by);
 }

@@ -88,7 +88,7 @@ struct redaction_list inspect_redactions(const struct replica *replica,
     return list;
 }
 
-void redactions_record(const struct replica *r, struct tree *tree,
+void redactions_copy_to_tree(const struct replica *r, struct tree *tree,
                        struct buf *list)
 {
     const struct znode *parent = find_redactions_parent(r);
@@ -98,11 +98,11 @@ void redactions_record(const struct replica *r, struct tree *tree,
          node = znode_walk_next(parent, node)) {
         struct znode_record record;
 
-        tree_record(r->tree, node, &path, &record);
+        tree_fill_znode_record(r->tree, node, &path, &record);
         record_put_znode(list, &record);
         CHECK(tree_load(tree, &record) == 0);
     }
-    buf_finish(&path);
+    buf_deinit(&path);
 }
 
 /* Returns true if the oldest redaction must be deleted before another is added.
@@ -154,7 +154,7 @@ static void send_multi(struct replica *r, struct conn *conn,
                        const struct redaction *redaction)
 {
     struct client_request multi = make_redaction_multi(r, redaction);
-    struct origin origin = conn_origin(r, conn);
+    struct origin origin = conn_request_origin(r, conn);
     struct zk_auth *auth =
         ARENA_NEW(r->arena, struct zk_auth, origin.auth_count);
     struct buf frame = {0};
@@ -174,12 +174,12 @@ static void send_multi(struct replica *r, struct conn *conn,
                                        .bytes = (uint32_t)frame.len,
                                        .op = ZK_OP_MULTI,
                                        .kind = WAIT_WRITE});
-    reply_queue_push_waiting(conn_reply_queue(r, conn), origin.request);
+    reply_queue_push_placeholder(conn_reply_queue(r, conn), origin.request);
     conn_inc_outstanding(r, conn);
     conn->redaction->attempts++;
-    to_leader_request(r, &origin, &multi,
+    to_leader_send_write(r, &origin, &multi,
                       slice_after(buf_bytes(&frame), sizeof(int32_t)));
-    buf_finish(&frame);
+    buf_deinit(&frame);
 }
 
 /* Returns the last zxid that the redaction covers, or 0 if there is nothing to

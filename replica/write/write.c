@@ -72,7 +72,7 @@ static void register_pending_request(struct replica *r, struct conn *conn,
         identity_write_sent(r, conn, &wait);
     }
     origin->request = forwarded_add(r, &wait);
-    reply_queue_push_waiting(conn_reply_queue(r, conn), origin->request);
+    reply_queue_push_placeholder(conn_reply_queue(r, conn), origin->request);
     conn_inc_outstanding(r, conn);
 }
 
@@ -80,7 +80,7 @@ enum frame_outcome write_handle_request(struct replica *r, struct conn *conn,
                                         const struct client_frame *frame)
 {
     struct client_request request;
-    struct origin origin = conn_origin(r, conn);
+    struct origin origin = conn_request_origin(r, conn);
     bool changes_rules;
 
     if (!to_leader_can_send(r) || replies_must_delay_write(r, conn)) {
@@ -99,7 +99,7 @@ enum frame_outcome write_handle_request(struct replica *r, struct conn *conn,
     changes_rules =
         prep_may_change_rules(r->tree, &request, r->config.administrators,
                               conn->auth.items, conn->auth.count);
-    if (changes_rules && !forwarded_may_change_rules(r)) {
+    if (changes_rules && !forwarded_rule_change_allowed(r)) {
         return FRAME_DEFERRED;
     }
     if (request.op == ZK_OP_END_SESSION &&
@@ -129,7 +129,7 @@ enum frame_outcome write_handle_request(struct replica *r, struct conn *conn,
     }
     origin.cxid = request.xid;
     conn->close_received = request.op == ZK_OP_CLOSE_SESSION;
-    to_leader_request(r, &origin, &request, frame->bytes);
+    to_leader_send_write(r, &origin, &request, frame->bytes);
     return FRAME_HANDLED;
 }
 
@@ -137,7 +137,7 @@ enum frame_outcome sync_handle_request(struct replica *r, struct conn *conn,
                                        const struct client_frame *frame)
 {
     struct client_request request;
-    struct origin origin = conn_origin(r, conn);
+    struct origin origin = conn_request_origin(r, conn);
 
     if (!to_leader_can_send(r)) {
         return FRAME_DEFERRED;
@@ -147,6 +147,6 @@ enum frame_outcome sync_handle_request(struct replica *r, struct conn *conn,
         return FRAME_HANDLED;
     }
     register_pending_request(r, conn, frame, WAIT_SYNC, &origin);
-    to_leader_sync(r, &origin);
+    to_leader_send_sync(r, &origin);
     return FRAME_HANDLED;
 }

@@ -151,7 +151,7 @@ static void authorize_request(struct admin_job *job)
         credentials.auth = buf_bytes(&basic);
     }
     code = inspect_may_administer(job->replica, &credentials);
-    buf_finish(&basic);
+    buf_deinit(&basic);
     switch (code) {
         case ZK_OK:
             return;
@@ -321,7 +321,7 @@ void admin_end(struct admin_job *job)
         end_dump(job);
     }
     arena_destroy(job->arena);
-    admin_table_finish(&job->table);
-    buf_finish(&job->copy);
+    admin_table_deinit(&job->table);
+    buf_deinit(&job->copy);
     mem_free(job);
 }

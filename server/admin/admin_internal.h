@@ -183,6 +183,6 @@ admin_fn admin_scrape;                            /* scrape.c */
 admin_fn admin_version_page;                      /* version.c */
 
 /* Frees the table's buckets and rows. Defined in dump.c. */
-void admin_table_finish(struct admin_table *table);
+void admin_table_deinit(struct admin_table *table);
 
 #endif

@@ -14,7 +14,7 @@
 void admin_freeze_replica(struct admin_job *job)
 {
     CHECK(!job->holds);
-    inspect_hold(job->replica);
+    inspect_freeze_state(job->replica);
     job->holds = true;
     job->held_since_ms = loop_now_ms(job->loop);
 }
@@ -22,7 +22,7 @@ void admin_freeze_replica(struct admin_job *job)
 void admin_unfreeze_replica(struct admin_job *job)
 {
     CHECK(job->holds);
-    inspect_release(job->replica);
+    inspect_unfreeze_state(job->replica);
     job->holds = false;
     job->held_ms = loop_now_ms(job->loop) - job->held_since_ms;
 }

@@ -18,7 +18,7 @@
 #define CONNS_BUCKET_MS 10000
 #define PATH_CHUNK 4096
 
-void admin_table_finish(struct admin_table *table)
+void admin_table_deinit(struct admin_table *table)
 {
     mem_free(table->buckets);
     mem_free(table->rows);
@@ -297,7 +297,7 @@ static bool collect_ephemeral_owners(struct admin_job *job, struct buf *out)
         arena_reset(job->arena);
         if (inspect_ephemeral_next(job->replica, job->cursor, &job->iterator,
                                    job->arena, &path) &&
-            inspect_is_public(job->replica, path)) {
+            inspect_path_is_public(job->replica, path)) {
             table->rows =
                 mem_grow(table->rows, &table->rows_capacity,
                          table->rows_count + 1, sizeof(table->rows[0]));
@@ -355,7 +355,7 @@ static bool print_ephemerals(struct admin_job *job, struct buf *out)
         arena_reset(job->arena);
         while (inspect_ephemeral_next(job->replica, session_id, &job->iterator,
                                       job->arena, &path)) {
-            if (inspect_is_public(job->replica, path)) {
+            if (inspect_path_is_public(job->replica, path)) {
                 print_path(job, path, out);
             }
             arena_reset(job->arena);
@@ -371,14 +371,14 @@ static bool print_ephemerals(struct admin_job *job, struct buf *out)
     return true;
 }
 
-static void next_phase(struct admin_job *job, bool clear_table)
+static void advance_to_next_phase(struct admin_job *job, bool clear_table)
 {
     job->phase++;
     job->cursor = 0;
     job->bucket = 0;
     job->row = 0;
     if (clear_table) {
-        admin_table_finish(&job->table);
+        admin_table_deinit(&job->table);
     }
 }
 
@@ -395,7 +395,7 @@ enum phase {
     PHASES,
 };
 
-static bool dump_phase(struct admin_job *job, struct buf *out)
+static bool run_current_phase(struct admin_job *job, struct buf *out)
 {
     switch ((enum phase)job->phase) {
         case LOCALS:
@@ -446,13 +446,13 @@ bool admin_dump(struct admin_job *job, struct buf *out)
         /* Even phases fill the table, and odd phases print it. */
         bool prints = job->phase % 2 == 1;
 
-        if (!dump_phase(job, out)) {
+        if (!run_current_phase(job, out)) {
             return false;
         }
         if (phase_json_key(job) != NULL) {
             json_close(&job->json, '}');
         }
-        next_phase(job, prints && !(job->as_json && job->phase == LOCAL_ROWS));
+        advance_to_next_phase(job, prints && !(job->as_json && job->phase == LOCAL_ROWS));
         if (phase_json_key(job) != NULL) {
             json_open(&job->json, phase_json_key(job), '{');
         }

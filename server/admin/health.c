@@ -23,7 +23,7 @@ struct health_check {
  * should report readiness without a quorum. Otherwise an ensemble could not
  * start on Kubernetes, which starts the second pod only after the first is
  * ready. */
-static bool waits_for_voters(const struct loop_view *view)
+static bool voter_wait_has_expired(const struct loop_view *view)
 {
     return view->config->ready_without_voters_ms != 0 &&
            view->voters_missing_ms >= view->config->ready_without_voters_ms;
@@ -33,7 +33,7 @@ static void check_quorum(const struct admin_job *job,
                          const struct inspect_server *server,
                          struct health_check *check)
 {
-    if (!server->serving && !waits_for_voters(&job->view)) {
+    if (!server->serving && !voter_wait_has_expired(&job->view)) {
         (void)snprintf(check->problem, sizeof(check->problem), "%s",
                        job->view.waiting[0] != '\0' ? job->view.waiting
                                                     : "starting");
@@ -166,7 +166,7 @@ static void print_members(struct admin_job *job, struct buf *out)
         buf_append(out, buf_bytes(&text));
         buf_append_text(out, "\n");
     }
-    buf_finish(&text);
+    buf_deinit(&text);
 }
 
 /* Returns the number of members that are not connected to this server. A leader
@@ -228,7 +228,7 @@ bool admin_health(struct admin_job *job, struct buf *out)
     /* /v1/history and /commands/monitor provide the history's status as
      * JSON. */
     if (!job->as_json) {
-        health_history(&job->view.history, out);
+        health_print_history(&job->view.history, out);
     }
     print_members(job, out);
     return true;

@@ -5,7 +5,7 @@
 #include "base/clock.h"
 #include "server/admin/mntr.h"
 
-static bool follows_gap(const struct history_status *history, size_t i)
+static bool has_gap_before_chapter(const struct history_status *history, size_t i)
 {
     return i > 0 && history->chapters[i].first != history->chapters[i - 1].last;
 }
@@ -33,13 +33,13 @@ static uint64_t count_unindexed(const struct history_status *history)
                : zxid_counter(live->last);
 }
 
-void mntr_history(const struct history_status *history, struct metrics *to)
+void mntr_write_history(const struct history_status *history, struct metrics *to)
 {
     bool on = history->state == HISTORY_ON && history->chapters_count > 0;
     size_t gaps = 0, unbroken = 0;
 
     for (size_t i = 0; i < history->chapters_count; i++) {
-        if (follows_gap(history, i)) {
+        if (has_gap_before_chapter(history, i)) {
             gaps++;
             unbroken = i;
         }
@@ -65,7 +65,7 @@ static const char *state_text(const struct history_status *history)
                                               : "off";
 }
 
-void health_history(const struct history_status *history, struct buf *out)
+void health_print_history(const struct history_status *history, struct buf *out)
 {
     buf_printf(out, "history\t%s\n", state_text(history));
     if (history->state != HISTORY_ON && history->reason != NULL) {
@@ -80,7 +80,7 @@ void health_history(const struct history_status *history, struct buf *out)
         if (i == 0) {
             buf_printf(out, "history_since\t%" PRId64 " 0x%" PRIx64 "\n",
                        chapter->began, chapter->first);
-        } else if (follows_gap(history, i)) {
+        } else if (has_gap_before_chapter(history, i)) {
             buf_printf(
                 out, "history_gap\t%" PRId64 " 0x%" PRIx64 " 0x%" PRIx64 "\n",
                 chapter->began, history->chapters[i - 1].last, chapter->first);

@@ -101,7 +101,7 @@ bool admin_initial_conf(struct admin_job *job, struct buf *out)
     (void)out;
     config_print(job->view.config, &text);
     json_slice(&job->json, "initial_configuration", buf_bytes(&text));
-    buf_finish(&text);
+    buf_deinit(&text);
     return true;
 }
 
@@ -186,7 +186,7 @@ bool admin_envi(struct admin_job *job, struct buf *out)
     }
     admin_version(&version);
     print_property(job, out, "zookeeper.version", buf_text(&version));
-    buf_finish(&version);
+    buf_deinit(&version);
     /* On failure, host stays empty. */
     (void)gethostname(host, sizeof(host) - 1);
     print_property(job, out, "host.name", host);

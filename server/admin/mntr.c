@@ -85,7 +85,7 @@ static void add_server_metrics(struct admin_job *job,
     metric(to, "approximate_data_size", server->data_size);
     add_descriptor_metrics(job, to);
     if (!server->standalone && server->role == ZAB_LEADING) {
-        mntr_learners(server, to);
+        mntr_write_learners(server, to);
     } else if (server->role == ZAB_FOLLOWING &&
                job->view.config->observer_port != 0) {
         metric(to, "synced_observers", server->synced_observers);
@@ -107,7 +107,7 @@ static void add_traffic_metrics(const struct inspect_server *server,
     metric(to, "connection_drop_count", server->traffic.connections_dropped);
     metric(to, "connection_revalidate_count", server->traffic.resumes);
     metric(to, "revalidate_count", server->traffic.learner_resumes);
-    /* In an ensemble, mntr_peers() writes these metrics. */
+    /* In an ensemble, mntr_write_peers() writes these metrics. */
     if (server->standalone) {
         metric(to, "looking_count", 0);
         metric(to, "commit_count", server->zab.commits);
@@ -212,19 +212,19 @@ void mntr_write_metrics(struct admin_job *job,
     update_recent_histograms(job, server);
     admin_version(&version);
     metric_text(to, "version", buf_text(&version));
-    buf_finish(&version);
-    mntr_state(server, to);
+    buf_deinit(&version);
+    mntr_write_server_state(server, to);
     add_server_metrics(job, server, to);
     if (!server->standalone) {
-        mntr_peers(job, server, to);
+        mntr_write_peers(job, server, to);
     }
     /* Omit quotas from Prometheus, because users control their metric names. */
     if (to->format != METRICS_SCRAPE) {
-        mntr_quotas(job, to);
+        mntr_write_quotas(job, to);
     }
     add_traffic_metrics(server, to);
     add_resource_metrics(job, server, to);
-    mntr_history(&job->view.history, to);
+    mntr_write_history(&job->view.history, to);
     add_request_counts(server, to);
     add_latency_metrics(job, server, to);
 }

@@ -35,7 +35,7 @@ static size_t collect_quotas(const struct admin_job *job,
     size_t count = 0;
 
     while (inspect_quota_next(job->replica, &cursor, &quota)) {
-        if (!inspect_is_public(job->replica, quota.path)) {
+        if (!inspect_path_is_public(job->replica, quota.path)) {
             continue;
         }
         sums[count++] = (struct quota_sums){.space = path_namespace(quota.path),
@@ -100,10 +100,10 @@ static void add_quota_metric(const struct quota_sums *sums, const char *name,
     }
     buf_printf(&text, "_quota_%s_per_namespace%c", name, '\0');
     metric_signed(to, (const char *)text.data, value);
-    buf_finish(&text);
+    buf_deinit(&text);
 }
 
-void mntr_quotas(const struct admin_job *job, struct metrics *to)
+void mntr_write_quotas(const struct admin_job *job, struct metrics *to)
 {
     size_t count = inspect_quotas_count(job->replica);
     struct quota_sums *sums;

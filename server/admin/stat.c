@@ -107,7 +107,7 @@ static void add_server_summary(struct admin_job *job,
 
     admin_version(&version);
     json_slice(json, "version", buf_bytes(&version));
-    buf_finish(&version);
+    buf_deinit(&version);
     json_bool(json, "read_only", server->read_only);
     add_server_stats(job, server);
     if (!server->standalone && server->role == ZAB_LEADING) {
@@ -169,7 +169,7 @@ static void print_session(const struct inspect_conn *conn, struct buf *out)
                (int64_t)conn->latency_ms_avg, conn->latency_ms_max);
 }
 
-static void add_conn(struct admin_job *job, const struct inspect_conn *conn)
+static void add_conn_json_fields(struct admin_job *job, const struct inspect_conn *conn)
 {
     struct json *json = &job->json;
     char address[ADDRESS_SIZE];
@@ -183,7 +183,7 @@ static void add_conn(struct admin_job *job, const struct inspect_conn *conn)
     json_int(json, "packets_sent", (int64_t)conn->sent);
 }
 
-static void add_session(struct json *json, const struct inspect_conn *conn)
+static void add_session_json_fields(struct json *json, const struct inspect_conn *conn)
 {
     json_int(json, "session_id", (int64_t)conn->session_id);
     json_text(json, "last_operation", conn->last_op);
@@ -205,9 +205,9 @@ static void show_conn(struct admin_job *job, const struct inspect_conn *conn,
 
     if (job->as_json) {
         json_open(&job->json, NULL, '{');
-        add_conn(job, conn);
+        add_conn_json_fields(job, conn);
         if (session) {
-            add_session(&job->json, conn);
+            add_session_json_fields(&job->json, conn);
         }
         json_close(&job->json, '}');
         return;
@@ -238,7 +238,7 @@ static bool show_conns(struct admin_job *job, bool sessions, struct buf *out)
 /* Adds the JSON array "connections", which lists all connections. ZooKeeper
  * lists TLS connections separately in "secure_connections", so that array is
  * added too, but is always empty. */
-static bool add_conns(struct admin_job *job, bool sessions, struct buf *out)
+static bool add_conns_json_array(struct admin_job *job, bool sessions, struct buf *out)
 {
     if (job->phase == 0) {
         json_open(&job->json, "connections", '[');
@@ -256,7 +256,7 @@ static bool add_conns(struct admin_job *job, bool sessions, struct buf *out)
 bool admin_cons(struct admin_job *job, struct buf *out)
 {
     if (job->as_json) {
-        return add_conns(job, true, out);
+        return add_conns_json_array(job, true, out);
     }
     if (!show_conns(job, true, out)) {
         return false;
@@ -271,7 +271,7 @@ bool admin_stat(struct admin_job *job, struct buf *out)
 
     if (job->as_json) {
         return (job->phase > 0 || admin_srvr(job, out)) &&
-               add_conns(job, false, out);
+               add_conns_json_array(job, false, out);
     }
     if (job->phase == 0) {
         admin_inspect_server(job, &server);

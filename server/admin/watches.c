@@ -44,7 +44,7 @@ static void print_watch(const struct inspect_watch *watch, bool by_path,
     }
 }
 
-static void add_watch(struct admin_job *job, const struct inspect_watch *watch,
+static void add_watch_to_json(struct admin_job *job, const struct inspect_watch *watch,
                       bool by_path, bool heading)
 {
     struct json *json = &job->json;
@@ -135,7 +135,7 @@ static bool copy_watches(struct admin_job *job, bool by_path)
 
     while (job->copy.len <= job->copy_max &&
            inspect_watch_next(job->replica, by_path, &job->iterator, &watch)) {
-        if (inspect_is_public(job->replica, watch.path)) {
+        if (inspect_path_is_public(job->replica, watch.path)) {
             copy_watch(job, &watch, by_path);
         }
         if (admin_slice_expired(job)) {
@@ -145,7 +145,7 @@ static bool copy_watches(struct admin_job *job, bool by_path)
     return true;
 }
 
-static void show_watch(struct admin_job *job, bool by_path, struct buf *out)
+static void output_next_copied_watch(struct admin_job *job, bool by_path, struct buf *out)
 {
     const uint8_t *from = job->copy.data + job->copy_at;
     struct inspect_watch watch;
@@ -163,7 +163,7 @@ static void show_watch(struct admin_job *job, bool by_path, struct buf *out)
     watch = (struct inspect_watch){.path = job->group_path,
                                    .session_id = copied.session_id};
     if (job->as_json) {
-        add_watch(job, &watch, by_path, heading);
+        add_watch_to_json(job, &watch, by_path, heading);
     } else {
         print_watch(&watch, by_path, heading, out);
     }
@@ -218,7 +218,7 @@ static bool list_watches(struct admin_job *job, bool by_path, struct buf *out)
         }
     }
     while (job->copy_at < job->copy.len) {
-        show_watch(job, by_path, out);
+        output_next_copied_watch(job, by_path, out);
         if (admin_slice_expired(job)) {
             return false;
         }

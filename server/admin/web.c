@@ -81,7 +81,7 @@ static void free_web_request(struct web_request *req)
     if (req->rest != NULL) {
         admin_end(req->rest);
     }
-    buf_finish(&req->unsent);
+    buf_deinit(&req->unsent);
     mem_free(req);
 }
 
@@ -89,7 +89,7 @@ static void free_web_request(struct web_request *req)
  * request. */
 static void discard_output(struct web_request *req)
 {
-    buf_finish(&req->unsent);
+    buf_deinit(&req->unsent);
     http_set_handler_memory(req->request, 0);
     req->sent = 0;
     req->complete = req->complete || req->rest != NULL;
@@ -152,7 +152,7 @@ static void handle_output_piece(void *arg)
         http_answer(req->request, piece->status, req->type,
                     buf_bytes(&piece->text));
         free_web_request(req);
-        buf_finish(&piece->text);
+        buf_deinit(&piece->text);
         mem_free(piece);
         return;
     }
@@ -165,7 +165,7 @@ static void handle_output_piece(void *arg)
     http_set_handler_memory(req->request, req->unsent.capacity);
     req->rest = piece->rest;
     req->complete = piece->last;
-    buf_finish(&piece->text);
+    buf_deinit(&piece->text);
     mem_free(piece);
     send_pending_output(req);
 }
@@ -186,7 +186,7 @@ static void submit_request(struct web_listener *listener,
     req->wanted.exclude = http_query(request, "exclude");
     req->wanted.trace_mask = http_query(request, "traceMask");
     req->wanted.authorization = http_header(request, "Authorization");
-    req->wanted.address = http_client(request);
+    req->wanted.address = http_client_ip(request);
     req->wanted.certificate = http_certificate_id(request);
     req->type = type;
     http_on_disconnect(request, on_client_disconnected, req);
@@ -217,7 +217,7 @@ static void list_commands(struct http_request *request)
                    name, name);
     }
     http_answer(request, 200, "text/html; charset=utf-8", buf_bytes(&text));
-    buf_finish(&text);
+    buf_deinit(&text);
 }
 
 static void on_command(void *arg, struct http_request *request)
@@ -358,7 +358,7 @@ void admin_web_work(struct admin_web *web)
         list_push_back(&web->jobs, at);
         /* Do not wake the listener thread for an empty piece. */
         if (piece->text.len == 0) {
-            buf_finish(&piece->text);
+            buf_deinit(&piece->text);
             mem_free(piece);
             return;
         }
@@ -396,6 +396,6 @@ void admin_web_destroy(struct admin_web *web)
     }
     free_web_requests(&web->main);
     free_web_requests(&web->metrics);
-    mailbox_finish(&web->inbox);
+    mailbox_deinit(&web->inbox);
     mem_free(web);
 }

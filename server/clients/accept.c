@@ -28,7 +28,7 @@ static void set_accepting(struct net_client *net, bool on)
 /* Handles running out of file descriptors. Uses the reserved descriptor to
  * accept and close one connection, so that the client tries another server
  * immediately, and then pauses accepting. */
-static void refuse_client(struct net_client *net, int listener)
+static void handle_fd_exhaustion(struct net_client *net, int listener)
 {
     static const struct timeval pause = {0, ACCEPT_PAUSE_MS * 1000L};
 
@@ -122,7 +122,7 @@ static void on_accept(evutil_socket_t fd, short what, void *arg)
                 accept_client(net, accepted, listener->protocol, &from));
         } else if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS ||
                    errno == ENOMEM) {
-            refuse_client(net, fd);
+            handle_fd_exhaustion(net, fd);
             return;
         } else if (errno == EAGAIN) {
             return;
@@ -157,7 +157,7 @@ static void on_accept_pause_expired(evutil_socket_t fd, short what, void *arg)
     set_accepting(arg, true);
 }
 
-int net_accept_open(struct net_client *net)
+int net_open_listeners(struct net_client *net)
 {
     const struct config *config = net->config;
     int err = 0;
@@ -187,7 +187,7 @@ int net_accept_open(struct net_client *net)
     return err;
 }
 
-void net_accept_finish(struct net_client *net)
+void net_close_listeners(struct net_client *net)
 {
     set_accepting(net, false);
     (void)event_del(&net->pause);
@@ -213,7 +213,7 @@ bool net_client_listener(const struct net_client *net, size_t index,
     return true;
 }
 
-void net_client_serve(struct net_client *net)
+void net_client_start_accepting(struct net_client *net)
 {
     (void)event_del(&net->pause);
     net->serving = true;

@@ -41,7 +41,7 @@ static void finish_reload(struct net_certificates *certificates)
         /* The old certificates remain in use. */
         log_certificate_error("certificates_failed", &why);
     }
-    buf_finish(&why);
+    buf_deinit(&why);
     certificates->reading = NULL;
 }
 
@@ -62,7 +62,7 @@ static void run_daily_check(struct net_certificates *certificates)
 /* Starts a certificate reload if one was requested or the files have changed.
  * Changed files may still be being written, so they are read only after two
  * consecutive checks find the same file metadata. */
-static void check_files(struct net_client *net)
+static void reload_if_needed(struct net_client *net)
 {
     struct net_certificates *certificates = &net->certificates;
     uint64_t stamp;
@@ -89,14 +89,14 @@ static void on_check_timer(evutil_socket_t fd, short what, void *arg)
 {
     (void)fd;
     (void)what;
-    check_files(arg);
+    reload_if_needed(arg);
 }
 
 void net_client_reload(struct net_client *net)
 {
     if (net->certificates.context != NULL) {
         net->certificates.reload_requested = true;
-        check_files(net);
+        reload_if_needed(net);
     }
 }
 
@@ -121,7 +121,7 @@ int net_certificates_open(struct net_client *net)
                            EV_PERSIST, on_check_timer, net) == 0);
         CHECK(event_add(&certificates->check_timer, &every) == 0);
     }
-    buf_finish(&why);
+    buf_deinit(&why);
     return err;
 }
 

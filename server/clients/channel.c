@@ -61,7 +61,7 @@ static void free_batches(struct batch *batch)
     }
 }
 
-void channel_finish(struct channel *channel)
+void channel_deinit(struct channel *channel)
 {
     free_batches(channel->sent);
     free_batches(channel->returned);

@@ -107,7 +107,7 @@ struct channel {
 void channel_init(struct channel *channel, int sender_fd, int receiver_fd,
                   size_t in_flight_max);
 /* Frees the channel's resources. The other thread must have exited. */
-void channel_finish(struct channel *channel);
+void channel_deinit(struct channel *channel);
 void channel_wake(int fd);
 
 /* ---- Sender functions ---- */

@@ -100,7 +100,7 @@ void client_conn_send(struct client_conn *conn, const struct message *message)
 
     told.sock = conn->sock;
     if (conn->io_thread->thread == NULL) {
-        client_sockets_handle(&conn->io_thread->sockets, &told);
+        client_sockets_handle_message(&conn->io_thread->sockets, &told);
     } else {
         *channel_add(&conn->io_thread->down,
                      message->type == SOCKET_SEND ? message->bytes.len : 0) =
@@ -136,7 +136,7 @@ static void update_input_flow(struct net_client *net, struct client_conn *conn)
     }
 }
 
-void client_conn_finish(struct client_conn *conn, const char *why)
+void client_conn_close_after_output(struct client_conn *conn, const char *why)
 {
     conn->closing = true;
     conn->input_paused = true;
@@ -183,7 +183,7 @@ void net_client_drop(struct net_client *net, uint64_t conn_id, const char *why)
 
     if (conn != NULL) {
         conn->stopped = true;
-        client_conn_finish(conn, why);
+        client_conn_close_after_output(conn, why);
     }
 }
 
@@ -220,7 +220,7 @@ void client_conn_free_input(struct net_client *net, struct client_conn *conn)
 {
     (void)atomic_fetch_sub_explicit(&net->total.held, conn->input.capacity,
                                     memory_order_relaxed);
-    buf_finish(&conn->input);
+    buf_deinit(&conn->input);
     conn->input_at = 0;
 }
 
@@ -407,7 +407,7 @@ static void close_conn(struct net_client *net, struct client_conn *conn)
     free_conn(net, conn);
 }
 
-void client_conn_handle(struct net_client *net, const struct message *message)
+void client_conn_handle_message(struct net_client *net, const struct message *message)
 {
     struct client_conn *conn = message->conn;
 

@@ -106,7 +106,7 @@ void client_sockets_lock(struct client_sockets *sockets)
     }
 }
 
-static void on_sweep(evutil_socket_t fd, short what, void *arg)
+static void on_timeout_check(evutil_socket_t fd, short what, void *arg)
 {
     struct client_sockets *sockets = arg;
     int64_t now_ms = clock_monotonic_ms();
@@ -135,12 +135,12 @@ void client_sockets_init(struct client_sockets *sockets)
     list_init(&sockets->unfinished);
     sockets->buffer = mem_alloc(SOCKETS_BUFFER);
     CHECK(pthread_mutex_init(&sockets->awake, NULL) == 0);
-    CHECK(event_assign(&sockets->sweep, sockets->base, -1, EV_PERSIST, on_sweep,
+    CHECK(event_assign(&sockets->sweep, sockets->base, -1, EV_PERSIST, on_timeout_check,
                        sockets) == 0);
     CHECK(event_add(&sockets->sweep, &every) == 0);
 }
 
-void client_sockets_finish(struct client_sockets *sockets)
+void client_sockets_deinit(struct client_sockets *sockets)
 {
     client_sockets_free_closed(sockets);
     (void)event_del(&sockets->sweep);
@@ -400,7 +400,7 @@ static void handle_message(struct client_socket *sock,
     }
 }
 
-void client_sockets_handle(struct client_sockets *sockets,
+void client_sockets_handle_message(struct client_sockets *sockets,
                            const struct message *message)
 {
     if (message->type == SOCKET_FREE) {

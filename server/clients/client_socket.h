@@ -193,9 +193,9 @@ struct client_sockets {
 
 void client_sockets_init(struct client_sockets *sockets);
 /* Frees the per-thread state. All sockets must already have been freed. */
-void client_sockets_finish(struct client_sockets *sockets);
+void client_sockets_deinit(struct client_sockets *sockets);
 /* Handles a SOCKET_* message from a connection. */
-void client_sockets_handle(struct client_sockets *sockets,
+void client_sockets_handle_message(struct client_sockets *sockets,
                            const struct message *message);
 /* Locks the sockets for their own thread, which must call this first whenever
  * it wakes up. */

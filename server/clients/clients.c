@@ -32,14 +32,14 @@ int net_client_listen(struct event_base *base, const struct config *config,
     list_init(&made->work);
     list_init(&made->words);
     list_init(&made->dumps);
-    err = net_accept_open(made);
+    err = net_open_listeners(made);
     if (err == 0 && secure) {
         err = net_certificates_open(made);
     }
     if (err != 0) {
         net_certificates_close(made);
-        net_accept_finish(made);
-        map_finish(&made->addresses);
+        net_close_listeners(made);
+        map_deinit(&made->addresses);
         mem_free(made);
         *net = NULL;
         return err;
@@ -62,9 +62,9 @@ void net_client_close(struct net_client *net)
     }
     io_threads_close(net);
     net_certificates_close(net);
-    net_accept_finish(net);
-    map_finish(&net->addresses);
-    buf_finish(&net->text);
+    net_close_listeners(net);
+    map_deinit(&net->addresses);
+    buf_deinit(&net->text);
     mem_free(net->slots.conns);
     mem_free(net->slots.free);
     mem_free(net);
@@ -112,7 +112,7 @@ size_t net_client_count(const struct net_client *net)
     return net->count;
 }
 
-void net_client_memory(const struct net_client *net, struct net_memory *memory)
+void net_client_get_memory_usage(const struct net_client *net, struct net_memory *memory)
 {
     *memory = (struct net_memory){.held = atomic_load(&net->total.held) +
                                           loop_total_client_memory(net->loop),

@@ -20,7 +20,7 @@ struct config;
 struct sockaddr_storage;
 
 /* Opens the client ports. Connections are accepted only after
- * net_client_serve(). Logs the reason and returns ERR_IO on failure. */
+ * net_client_start_accepting(). Logs the reason and returns ERR_IO on failure. */
 int net_client_listen(struct event_base *base, const struct config *config,
                       struct loop *loop, struct net_client **net);
 /* Closes all connections and listeners. net may be NULL. */
@@ -31,7 +31,7 @@ uint16_t net_client_port(const struct net_client *net);
 bool net_client_listener(const struct net_client *net, size_t index,
                          struct sockaddr_storage *address, bool *tls_only);
 /* Starts accepting connections. */
-void net_client_serve(struct net_client *net);
+void net_client_start_accepting(struct net_client *net);
 /* Takes ownership of a connected socket and serves it as if a client had
  * connected from the given address. id is the client's certificate identity, or
  * NULL. */
@@ -73,7 +73,7 @@ size_t net_client_threads(const struct net_client *net);
 const struct thread_pulse *net_client_pulse(const struct net_client *net,
                                             size_t thread);
 size_t net_client_count(const struct net_client *net);
-void net_client_memory(const struct net_client *net, struct net_memory *memory);
+void net_client_get_memory_usage(const struct net_client *net, struct net_memory *memory);
 /* Returns the number of days until the server's certificate expires, or INT_MAX
  * if TLS is not used. */
 int net_client_certificate_days(const struct net_client *net);

@@ -158,8 +158,8 @@ void net_address_format(const uint8_t key[16], char *text, size_t size);
 /* accept.c */
 /* Opens the configured client ports. Logs the reason and returns ERR_IO on
  * failure. */
-int net_accept_open(struct net_client *net);
-void net_accept_finish(struct net_client *net);
+int net_open_listeners(struct net_client *net);
+void net_close_listeners(struct net_client *net);
 
 /* certificates.c */
 /* Loads the certificates and starts monitoring their files. Logs the reason and
@@ -183,7 +183,7 @@ struct client_conn *client_conn_find(const struct net_client *net,
                                      uint64_t conn_id);
 /* Handles a CONN_* message from a socket. The caller must handle CONN_MEMORY
  * itself. */
-void client_conn_handle(struct net_client *net, const struct message *message);
+void client_conn_handle_message(struct net_client *net, const struct message *message);
 /* Prefetches the memory that the next few messages will need. Returns the
  * number of messages covered. */
 size_t client_conns_prefetch(const struct net_client *net,
@@ -191,7 +191,7 @@ size_t client_conns_prefetch(const struct net_client *net,
 void client_conn_send(struct client_conn *conn, const struct message *message);
 /* Closes the connection after all its output is sent. why is a static string
  * for the log. */
-void client_conn_finish(struct client_conn *conn, const char *why);
+void client_conn_close_after_output(struct client_conn *conn, const char *why);
 void client_conn_free_input(struct net_client *net, struct client_conn *conn);
 /* Passes buffered frames to the replica. */
 void client_conns_work(struct net_client *net);

@@ -60,7 +60,7 @@ static void send_to_loop(struct client_sockets *sockets)
     sockets->block = NULL;
 }
 
-static void on_woken(evutil_socket_t fd, short what, void *arg)
+static void on_messages_from_loop(evutil_socket_t fd, short what, void *arg)
 {
     struct net_thread *thread = arg;
     struct batch **end = &thread->taken;
@@ -74,7 +74,7 @@ static void on_woken(evutil_socket_t fd, short what, void *arg)
     *end = channel_receive(&thread->io_thread->down);
     for (struct batch *batch = *end; batch != NULL; batch = batch->next) {
         for (size_t i = 0; i < batch->count; i++) {
-            client_sockets_handle(&thread->io_thread->sockets,
+            client_sockets_handle_message(&thread->io_thread->sockets,
                                   &batch->messages[i]);
         }
     }
@@ -114,7 +114,7 @@ static void *io_thread_main(void *arg)
                                                  ? "handshakes"
                                                  : "clients");
     CHECK(event_assign(&thread->woken, sockets->base, thread->fd,
-                       EV_READ | EV_PERSIST, on_woken, thread) == 0);
+                       EV_READ | EV_PERSIST, on_messages_from_loop, thread) == 0);
     CHECK(event_add(&thread->woken, NULL) == 0);
     while (!stopping) {
         /* Read the stop flag before running the iteration, so that the last
@@ -170,7 +170,7 @@ static void start_client_thread(struct net_client *net, bool handshakes_only)
 /* Handles a message from a socket that the loop thread serves itself. */
 static void handle_local_message(void *arg, const struct message *message)
 {
-    client_conn_handle(arg, message);
+    client_conn_handle_message(arg, message);
     if (message->type == CONN_FRAMES || message->type == CONN_MEMORY) {
         net_memory_enforce_limit(arg);
     }
@@ -189,7 +189,7 @@ static void enqueue_batches(struct io_thread *io_thread, struct batch *batches)
 /* Decides whether messages from the loop's own sockets must be queued. They are
  * queued during a flush, when the replica cannot accept input, and while
  * earlier messages are pending, to preserve their order. */
-static void update_deferral(struct io_thread *own, bool flushing)
+static void update_local_message_queuing(struct io_thread *own, bool flushing)
 {
     own->sockets.defers =
         flushing || own->arrived != NULL || channel_is_filling(&own->up);
@@ -232,7 +232,7 @@ void io_threads_work(struct net_client *net)
                         client_conns_prefetch(net, &batch->messages[expected],
                                               batch->count - expected);
                 }
-                client_conn_handle(net, &batch->messages[batch->taken++]);
+                client_conn_handle_message(net, &batch->messages[batch->taken++]);
             }
             if (batch->taken < batch->count) {
                 break;
@@ -240,11 +240,11 @@ void io_threads_work(struct net_client *net)
             return_oldest_batch(io_thread);
         }
     }
-    update_deferral(net->io_threads[0], false);
+    update_local_message_queuing(net->io_threads[0], false);
     net_memory_enforce_limit(net);
 }
 
-static void on_messages(evutil_socket_t fd, short what, void *arg)
+static void on_messages_from_sockets(evutil_socket_t fd, short what, void *arg)
 {
     struct net_client *net = arg;
 
@@ -289,7 +289,7 @@ void io_threads_open(struct net_client *net, bool secure)
 
     net->messages_fd = make_eventfd();
     CHECK(event_assign(&net->messages_event, net->base, net->messages_fd,
-                       EV_READ | EV_PERSIST, on_messages, net) == 0);
+                       EV_READ | EV_PERSIST, on_messages_from_sockets, net) == 0);
     CHECK(event_add(&net->messages_event, NULL) == 0);
     own->sockets.base = net->base;
     own->sockets.loop = net->loop;
@@ -341,7 +341,7 @@ bool io_threads_have_work(const struct net_client *net)
 /* If exactly one reply is pending for a sleeping client thread, writes that
  * reply directly from the loop thread, because waking the client thread would
  * take longer than the write. */
-static void send_directly(struct io_thread *io_thread)
+static void try_send_from_loop_thread(struct io_thread *io_thread)
 {
     struct message *message = channel_sole_message(&io_thread->down);
 
@@ -365,7 +365,7 @@ void io_threads_flush(struct net_client *net, struct arena **bytes)
     for (size_t i = 1; i < net->io_threads_count; i++) {
         struct channel *down = &net->io_threads[i]->down;
 
-        send_directly(net->io_threads[i]);
+        try_send_from_loop_thread(net->io_threads[i]);
         if (channel_is_filling(down) && down->filling->size > BATCH_SIZE_MIN &&
             block == NULL) {
             struct arena *fresh;
@@ -377,14 +377,14 @@ void io_threads_flush(struct net_client *net, struct arena **bytes)
         }
         channel_send(down, block);
     }
-    update_deferral(own, true);
+    update_local_message_queuing(own, true);
     if (client_sockets_have_work(&own->sockets)) {
         client_sockets_flush(&own->sockets);
     }
     net_memory_enforce_limit(net);
     enqueue_batches(own, channel_end_batch(&own->up, own->sockets.block));
     own->sockets.block = NULL;
-    update_deferral(own, false);
+    update_local_message_queuing(own, false);
 }
 
 void io_threads_stop(struct net_client *net)
@@ -411,9 +411,9 @@ static void close_io_thread(struct io_thread *io_thread)
     while (io_thread->arrived != NULL) {
         return_oldest_batch(io_thread);
     }
-    client_sockets_finish(&io_thread->sockets);
-    channel_finish(&io_thread->up);
-    channel_finish(&io_thread->down);
+    client_sockets_deinit(&io_thread->sockets);
+    channel_deinit(&io_thread->up);
+    channel_deinit(&io_thread->down);
     message_blocks_free(&io_thread->sockets.free_blocks);
     if (thread != NULL) {
         (void)event_del(&thread->woken);

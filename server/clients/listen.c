@@ -123,7 +123,7 @@ static int listen_on_addresses(const struct net_endpoint *endpoint,
 /* Resolves the host name and listens on its addresses. Returns the number of
  * sockets or a negative errno value, or 0 if the name does not resolve to an
  * address of this machine. Sets *why on failure. */
-static int bind_name(const struct net_endpoint *endpoint,
+static int listen_on_host_name(const struct net_endpoint *endpoint,
                      int fds[NET_LISTENERS_MAX], const char **why)
 {
     struct addrinfo *found;
@@ -139,14 +139,14 @@ static int bind_name(const struct net_endpoint *endpoint,
     return count == -EADDRNOTAVAIL ? 0 : count;
 }
 
-/* Calls bind_name(), and on an ensemble member retries until the name resolves
+/* Calls listen_on_host_name(), and on an ensemble member retries until the name resolves
  * to a local address. Kubernetes publishes a pod's name or new address only
  * some time after the pod starts. */
-static int bind_name_with_retry(const struct net_endpoint *endpoint,
+static int listen_on_host_name_with_retry(const struct net_endpoint *endpoint,
                                 int fds[NET_LISTENERS_MAX], const char **why)
 {
     static const struct timespec second = {1, 0};
-    int count = bind_name(endpoint, fds, why);
+    int count = listen_on_host_name(endpoint, fds, why);
 
     for (int i = 0; count == 0 && endpoint->config->ensemble; i++) {
         if (i % LOG_EVERY_S == 0) {
@@ -158,7 +158,7 @@ static int bind_name_with_retry(const struct net_endpoint *endpoint,
             log_end(&line);
         }
         (void)nanosleep(&second, NULL);
-        count = bind_name(endpoint, fds, why);
+        count = listen_on_host_name(endpoint, fds, why);
     }
     return count;
 }
@@ -207,7 +207,7 @@ int net_listen_open(const struct net_endpoint *endpoint,
         count = fds[0] >= 0 ? 1 : 0;
         why = fds[0] < 0 ? errno_text(-fds[0]) : NULL;
     } else {
-        count = bind_name_with_retry(endpoint, fds, &why);
+        count = listen_on_host_name_with_retry(endpoint, fds, &why);
         warn_if_loopback_only(endpoint, fds, count);
     }
     if (count <= 0) {

@@ -39,7 +39,7 @@ void client_socket_free_input(struct client_socket *sock)
 {
     if (sock->input.capacity > 0) {
         client_socket_sub_memory(sock, sock->input.capacity);
-        buf_finish(&sock->input);
+        buf_deinit(&sock->input);
     }
 }
 
@@ -213,7 +213,7 @@ static void forward_buffered_frames(struct client_socket *sock)
     if (sock->stream.fd >= 0) {
         buffer_input(sock, rest);
     }
-    buf_finish(&kept);
+    buf_deinit(&kept);
 }
 
 /* Moves data from *bytes to sock->input until the buffer holds size bytes.

@@ -146,7 +146,7 @@ static void continue_handshake(struct client_socket *sock)
         client_socket_detach(sock);
         client_socket_notify(sock, CONN_OPENED, buf_bytes(&id));
     }
-    buf_finish(&id);
+    buf_deinit(&id);
 }
 
 /* Advances handshakes in progress before starting new ones. Under overload,

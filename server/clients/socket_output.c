@@ -54,7 +54,7 @@ static void set_output_full(struct client_socket *sock)
     }
 }
 
-static void after_write(struct client_socket *sock)
+static void update_state_after_write(struct client_socket *sock)
 {
     bool was_choked = sock->output_full;
 
@@ -203,7 +203,7 @@ static bool write_chunks(struct client_socket *sock)
 void client_socket_write(struct client_socket *sock)
 {
     if (write_chunks(sock) && client_socket_flush_tls(sock)) {
-        after_write(sock);
+        update_state_after_write(sock);
     } else {
         client_socket_close(sock, NULL);
     }
@@ -274,7 +274,7 @@ size_t client_socket_send_now(struct client_socket *sock, struct slice packet)
 
 /* Copies the frames that are still queued for the socket into its output
  * buffer, skipping the first `offset` bytes of the first frame. */
-static void buffer_items(struct client_socket *sock, size_t offset)
+static void buffer_queued_frames(struct client_socket *sock, size_t offset)
 {
     while (sock->output.first_item != 0) {
         const struct client_socket_item *item =
@@ -295,7 +295,7 @@ struct gather {
     uint32_t next; /* index plus 1 of the first item not included */
 };
 
-static void gather_items(const struct client_socket *sock, struct gather *g)
+static void gather_queued_frames(const struct client_socket *sock, struct gather *g)
 {
     const struct client_sockets *sockets = sock->sockets;
     bool copied = false; /* the last piece is a copy and may grow */
@@ -333,14 +333,14 @@ static void gather_items(const struct client_socket *sock, struct gather *g)
 /* Removes `sent` bytes from the socket's queued frames. If a frame was not sent
  * completely, copies its remainder and all later frames into the output
  * buffer. */
-static void drop_items(struct client_socket *sock, size_t sent)
+static void drop_sent_frames(struct client_socket *sock, size_t sent)
 {
     while (sock->output.first_item != 0) {
         const struct client_socket_item *item =
             &sock->sockets->items[sock->output.first_item - 1];
 
         if (sent < item->frame.len) {
-            buffer_items(sock, sent);
+            buffer_queued_frames(sock, sent);
             return;
         }
         sent -= item->frame.len;
@@ -350,13 +350,13 @@ static void drop_items(struct client_socket *sock, size_t sent)
 
 /* Writes the queued items directly from the replica's memory. Returns false if
  * the connection is broken. */
-static bool write_items(struct client_socket *sock)
+static bool write_queued_frames(struct client_socket *sock)
 {
     while (sock->output.first_item != 0) {
         struct gather g;
         ssize_t sent;
 
-        gather_items(sock, &g);
+        gather_queued_frames(sock, &g);
         sent = client_socket_send(sock, g.iovs, g.count);
         if (sent < 0) {
             if (errno != EAGAIN && errno != EINTR) {
@@ -367,7 +367,7 @@ static bool write_items(struct client_socket *sock)
         if ((size_t)sent == g.bytes) {
             sock->output.first_item = g.next;
         } else {
-            drop_items(sock, (size_t)sent);
+            drop_sent_frames(sock, (size_t)sent);
         }
     }
     return true;
@@ -378,18 +378,18 @@ static void flush_socket(struct client_socket *sock)
     if (sock->output.unsent > 0) {
         bool armed = sock->writes;
 
-        buffer_items(sock, 0);
+        buffer_queued_frames(sock, 0);
         /* If the write event is registered, the socket is full and
          * on_socket_ready() will continue. */
         if (!armed) {
             client_socket_write(sock);
             return;
         }
-    } else if (!write_items(sock)) {
+    } else if (!write_queued_frames(sock)) {
         client_socket_close(sock, NULL);
         return;
     }
-    after_write(sock);
+    update_state_after_write(sock);
 }
 
 /* Writes the sockets in a list until the write count or the time limit for this
@@ -429,7 +429,7 @@ void client_sockets_flush(struct client_sockets *sockets)
 
         list_remove(&sock->dirty);
         list_push_back(&sockets->late, &sock->dirty);
-        buffer_items(sock, 0);
+        buffer_queued_frames(sock, 0);
     }
     sockets->items_count = 0;
     client_sockets_free_closed(sockets);

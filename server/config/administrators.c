@@ -113,7 +113,7 @@ bool config_parse_administrators(struct config_parser *parser, char **lines,
         }
         if (fault != NULL) {
             config_error(parser, entry->line, "%s: %s", entry->key, fault);
-            buf_finish(&list);
+            buf_deinit(&list);
             return false;
         }
         rest += len;
@@ -121,11 +121,11 @@ bool config_parse_administrators(struct config_parser *parser, char **lines,
     }
     if (*typo != '\0') {
         config_error(parser, entry->line, "%s%s", entry->key, typo);
-        buf_finish(&list);
+        buf_deinit(&list);
         return false;
     }
     mem_free(*lines);
     *lines = list.len == 0 ? NULL : mem_copy_text(buf_text(&list));
-    buf_finish(&list);
+    buf_deinit(&list);
     return true;
 }

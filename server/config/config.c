@@ -139,12 +139,12 @@ void config_init(struct config *config)
     set_derived_defaults(config);
 }
 
-void config_finish(struct config *config)
+void config_deinit(struct config *config)
 {
     size_t count;
     const struct config_key *keys = config_keys(&count);
 
-    config_sasl_finish(&config->sasl);
+    config_sasl_deinit(&config->sasl);
     for (size_t i = 0; i < count; i++) {
         if (keys[i].stored && config_type_is_text(keys[i].type)) {
             char **text = (void *)((char *)config + keys[i].offset);
@@ -155,7 +155,7 @@ void config_finish(struct config *config)
     }
     server_lines_free(config->servers, config->servers_count);
     server_lines_free(config->sources, config->sources_count);
-    server_line_finish(&config->own);
+    server_line_deinit(&config->own);
     mem_free(config->votes);
     mem_free(config->file);
     mem_free(config->ignored);
@@ -243,14 +243,14 @@ static void mark_duplicate_keys(struct config_parser *parser, size_t from)
     mem_free(sorted);
 }
 
-static void parser_finish(struct config_parser *parser)
+static void parser_deinit(struct config_parser *parser)
 {
     for (size_t i = 0; i < parser->entries_count; i++) {
         mem_free(parser->entries[i].key);
         mem_free(parser->entries[i].value);
     }
     mem_free(parser->entries);
-    buf_finish(&parser->ignored);
+    buf_deinit(&parser->ignored);
 }
 
 bool config_entries_add(struct config_parser *parser, struct slice bytes)
@@ -391,7 +391,7 @@ static void parse_config_text(struct config_parser *parser, struct slice text)
     const char *name = parser->name;
     struct config *config = parser->config;
 
-    config_finish(config);
+    config_deinit(config);
     set_defaults(config);
     config->words = mem_copy_text("srvr");
     if (!config_entries_add(parser, text)) {
@@ -420,7 +420,7 @@ int config_parse(struct config *config, const char *name, const char *text,
         .config = config, .name = name, .report = report, .arg = arg};
 
     parse_config_text(&parser, slice_make(text, len));
-    parser_finish(&parser);
+    parser_deinit(&parser);
     return parser.errors == 0 ? 0 : ERR_INVALID;
 }
 
@@ -467,7 +467,7 @@ static void check_secret_files(struct config_parser *parser)
         check_secret_file(parser, "quorumSecretFile", file);
     }
     config_secrets_wipe(&secrets);
-    buf_finish(&why);
+    buf_deinit(&why);
 }
 
 /* Validates the settings that refer to files: the directories, the secrets,
@@ -522,7 +522,7 @@ int config_read(struct config *config, const char *file, const char *data_dir)
 
     if (text_file_read_raw(file, CONFIG_FILE_MAX, &bytes) != 0) {
         (void)fprintf(stderr, "corrald: %s: %s\n", file, errno_text(errno));
-        buf_finish(&bytes);
+        buf_deinit(&bytes);
         mem_free(name);
         return ERR_IO;
     }
@@ -535,8 +535,8 @@ int config_read(struct config *config, const char *file, const char *data_dir)
     if (config->ignored != NULL) {
         log_single_field(LOG_INFO, "config_ignored", "keys", config->ignored);
     }
-    buf_finish(&bytes);
-    parser_finish(&parser);
+    buf_deinit(&bytes);
+    parser_deinit(&parser);
     return parser.errors == 0 ? 0 : ERR_INVALID;
 }
 

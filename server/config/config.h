@@ -178,7 +178,7 @@ struct config {
 /* Sets the defaults for running corrald without a zoo.cfg. They need no setup
  * and allow connections only from this machine. */
 void config_init(struct config *config);
-void config_finish(struct config *config);
+void config_deinit(struct config *config);
 /* Returns the size in bytes of the largest znode that clients are guaranteed to
  * be able to read and back up. */
 uint64_t config_max_znode_size(const struct config *config);

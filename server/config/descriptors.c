@@ -22,7 +22,7 @@ enum {
 };
 
 /* Limits a number of descriptors to the range from 1 to max. */
-static size_t clamp_share(size_t of, size_t max)
+static size_t clamp_descriptor_count(size_t of, size_t max)
 {
     return of == 0 ? 1 : min_size(of, max);
 }
@@ -40,11 +40,11 @@ struct descriptors descriptors_get_limits(const struct config *config)
     left = limit.rlim_cur > reserved * 2 ? limit.rlim_cur - reserved
                                          : limit.rlim_cur / 2;
     if (config->admin.enabled) {
-        shares.http = clamp_share(left / 8, HTTP_MAX);
-        shares.http_sessions = clamp_share(left / 8 / SESSION, SESSIONS_MAX);
+        shares.http = clamp_descriptor_count(left / 8, HTTP_MAX);
+        shares.http_sessions = clamp_descriptor_count(left / 8 / SESSION, SESSIONS_MAX);
     }
     if (config->admin.metrics_port != 0) {
-        shares.metrics = clamp_share(left / 32, METRICS_MAX);
+        shares.metrics = clamp_descriptor_count(left / 32, METRICS_MAX);
     }
     shares.clients =
         left - shares.http - shares.metrics - shares.http_sessions * SESSION;

@@ -74,7 +74,7 @@ static void read_dynamic_entries(struct config_parser *parser, const char *path)
         check_dynamic_entries(parser, from);
     }
     parser->name = name;
-    buf_finish(&bytes);
+    buf_deinit(&bytes);
 }
 
 static const char *find_entry_value(const struct config_parser *parser,
@@ -110,7 +110,7 @@ static bool use_saved_members(struct config_parser *parser, const char *dynamic)
     }
     mem_free(path);
     if (version <= (dynamic != NULL ? version_from_file_name(dynamic) : 0)) {
-        buf_finish(&bytes);
+        buf_deinit(&bytes);
         return false;
     }
     for (size_t i = 0; i < from; i++) {
@@ -128,7 +128,7 @@ static bool use_saved_members(struct config_parser *parser, const char *dynamic)
         parser->entries[i].overridden |= !is_member_key(parser->entries[i].key);
     }
     parser->name = name;
-    buf_finish(&bytes);
+    buf_deinit(&bytes);
     return true;
 }
 
@@ -340,7 +340,7 @@ static void check_groups_and_weights(struct config_parser *parser)
         config_error(parser, 0, "group.N, weight.N: %s", wrong);
     }
     arena_destroy(arena);
-    buf_finish(&text);
+    buf_deinit(&text);
 }
 
 void config_ensemble_validate(struct config_parser *parser)
@@ -386,7 +386,7 @@ void config_members_set(struct config *config, struct server_line *lines,
 
     if (self != NULL) {
         config->own_was_any |= config_is_wildcard_address(self->host);
-        server_line_finish(&config->own);
+        server_line_deinit(&config->own);
         config->own = server_line_copy(self);
     }
     server_lines_free(config->servers, config->servers_count);
@@ -454,8 +454,8 @@ static void read_my_id(struct config_parser *parser)
     }
     parser->name = name;
     mem_free(path);
-    buf_finish(&bytes);
-    buf_finish(&text);
+    buf_deinit(&bytes);
+    buf_deinit(&text);
 }
 
 /* Applies the client address and port from this server's line. */

@@ -352,7 +352,7 @@ static void free_sections(struct jaas_parser *reader)
         mem_free(section->name);
         mem_free(section);
     }
-    map_finish(&reader->sections);
+    map_deinit(&reader->sections);
 }
 
 int jaas_parse(struct slice text, struct jaas *jaas)
@@ -366,11 +366,11 @@ int jaas_parse(struct slice text, struct jaas *jaas)
         (void)parse_section(&reader);
     }
     free_sections(&reader);
-    buf_finish(&reader.text);
+    buf_deinit(&reader.text);
     return jaas->error == NULL ? 0 : ERR_INVALID;
 }
 
-void jaas_finish(struct jaas *jaas)
+void jaas_deinit(struct jaas *jaas)
 {
     for (size_t i = 0; i < jaas->count; i++) {
         struct jaas_module *module = &jaas->modules[i];

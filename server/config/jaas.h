@@ -36,8 +36,8 @@ struct jaas {
 
 /* Parses text, accepting Java's syntax and also unquoted numbers. On failure,
  * returns ERR_INVALID and sets jaas->error. The caller must always call
- * jaas_finish(). */
+ * jaas_deinit(). */
 int jaas_parse(struct slice text, struct jaas *jaas);
-void jaas_finish(struct jaas *jaas);
+void jaas_deinit(struct jaas *jaas);
 
 #endif

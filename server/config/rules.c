@@ -244,7 +244,7 @@ static bool apply_rule(const struct name_rule *rule, const char *const parts[3],
     } else if (fits) {
         buf_append_text(name, text);
     }
-    buf_finish(&base);
+    buf_deinit(&base);
     return fits;
 }
 

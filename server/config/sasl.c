@@ -22,7 +22,7 @@
 #define PROVIDERS "org.apache.zookeeper.server.auth."
 #define USER_PREFIX "user_"
 
-void config_sasl_finish(struct config_sasl *sasl)
+void config_sasl_deinit(struct config_sasl *sasl)
 {
     for (size_t i = 0; i < sasl->users_count; i++) {
         mem_free(sasl->users[i].name);
@@ -427,7 +427,7 @@ void config_sasl_parse_jaas(struct config_parser *parser, struct slice bytes)
         } else {
             config_error(parser, jaas.error_line, "%s", jaas.error);
         }
-        jaas_finish(&jaas);
+        jaas_deinit(&jaas);
     }
     buf_wipe(&text);
 }
@@ -485,7 +485,7 @@ int config_sasl_reload(const struct config_sasl *sasl,
     parse_auth_to_local(&parser);
     config_sasl_read(&parser);
     if (parser.errors > 0) {
-        config_sasl_finish(&config.sasl);
+        config_sasl_deinit(&config.sasl);
     }
     *fresh = config.sasl;
     return parser.errors > 0 ? ERR_INVALID : 0;

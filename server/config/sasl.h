@@ -31,7 +31,7 @@ struct config_sasl {
     char *keytab;    /* NULL means the system's default keytab */
 };
 
-void config_sasl_finish(struct config_sasl *sasl);
+void config_sasl_deinit(struct config_sasl *sasl);
 /* Fills in fresh with the zoo.cfg settings of sasl and the current contents of
  * jaas.conf. If the file has errors, logs them, leaves fresh empty and returns
  * ERR_INVALID. Any thread may call this function. */

@@ -104,7 +104,7 @@ static bool parse_server_entry(struct config_parser *parser,
                      "%s: %s (host:quorum port:election port[:role]"
                      "[;[host:]client port])%s",
                      entry->key, wrong, config_find_typo(entry->value));
-        server_line_finish(line);
+        server_line_deinit(line);
     }
     return wrong == NULL;
 }
@@ -132,7 +132,7 @@ void config_add_server(struct config_parser *parser,
         return;
     }
     if (report_if_duplicate_id(parser, entry, line.id)) {
-        server_line_finish(&line);
+        server_line_deinit(&line);
     } else {
         size_t at =
             insert_server_line(&config->servers, &config->servers_count, &line);

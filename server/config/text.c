@@ -233,8 +233,8 @@ static void parse_entry(struct config_parser *parser,
     } else {
         add_entry(parser, &key, &value, logical->line);
     }
-    buf_finish(&key);
-    buf_finish(&value);
+    buf_deinit(&key);
+    buf_deinit(&value);
 }
 
 bool config_text_decode(struct config_parser *parser, struct slice bytes,
@@ -270,7 +270,7 @@ void config_text_split(struct config_parser *parser, struct slice text)
         }
         parse_entry(parser, &logical);
     }
-    buf_finish(&logical.text);
+    buf_deinit(&logical.text);
 }
 
 void config_text_print(const char *key, struct slice text, struct buf *out)

@@ -103,7 +103,7 @@ static int check_tls_settings(const struct config_tls *tls, struct buf *why)
             "network: name it with crlFile",
             why);
     }
-    buf_finish(&cause);
+    buf_deinit(&cause);
     return err;
 }
 
@@ -332,7 +332,7 @@ static void report_tls_error(struct config_parser *parser, struct buf *why)
     }
     (void)snprintf(key, sizeof(key), "%.*s", (int)strcspn(text, ":"), text);
     config_error(parser, config_key_line_number(parser, key), "%s", text);
-    buf_finish(why);
+    buf_deinit(why);
 }
 
 static void check_path(struct config_parser *parser,
@@ -403,7 +403,7 @@ void config_tls_validate(struct config_parser *parser)
         report_tls_error(parser, &ids);
     }
     tls_id_rule_destroy(rule);
-    buf_finish(&ids);
+    buf_deinit(&ids);
 }
 
 /* Creates and discards a TLS context to check the configured files. Warns if an

@@ -246,7 +246,7 @@ static int index_log_tail(struct chapter *chapter, zxid_t last,
     if (err != 0) {
         err = fail_and_delay_retry(chapter, indexing, reader->fs.failure);
     }
-    segment_reader_finish(reader);
+    segment_reader_deinit(reader);
     mem_free(reader);
     return err;
 }

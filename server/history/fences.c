@@ -27,7 +27,7 @@ static bool any_subtree_acl_existed(struct index *index,
 
 /* Returns true if an enforced subtree ACL on ref.path denies access. Does not
  * check the ancestors of the path. */
-static bool fence_denies_access(struct query_context *query,
+static bool subtree_acl_denies_access(struct query_context *query,
                                 struct node_ref ref, enum zk_perm perm)
 {
     struct index *index = ref.chapter->index;
@@ -70,7 +70,7 @@ static size_t common_ancestor_len(struct slice a, struct slice b)
 
 /* Returns the path length of the outermost subtree ACL that denies access to
  * ref.path, or 0 if there is none. */
-static size_t find_outermost_denying_fence(struct query_context *query,
+static size_t find_outermost_denying_acl(struct query_context *query,
                                            struct node_ref ref,
                                            enum zk_perm perm)
 {
@@ -88,7 +88,7 @@ static size_t find_outermost_denying_fence(struct query_context *query,
          denying == 0 && len <= min_size(subject.len, FENCE_PATH_MAX); len++) {
         if (len == 1 || len == subject.len || subject.ptr[len] == '/') {
             ref.path = slice_make(subject.ptr, len);
-            if (fence_denies_access(query, ref, perm)) {
+            if (subtree_acl_denies_access(query, ref, perm)) {
                 denying = len;
             } else {
                 passed = len;
@@ -124,6 +124,6 @@ size_t fences_find_denying(struct query_context *query, struct node_ref ref,
         subject = slice_after(subject, QUOTA_ROOT.len);
     }
     ref.path = subject.len == 0 ? SLICE_LITERAL("/") : subject;
-    len = find_outermost_denying_fence(query, ref, perm);
+    len = find_outermost_denying_acl(query, ref, perm);
     return len > 0 && any_subtree_acl_existed(index, ref.position) ? len : 0;
 }

@@ -46,12 +46,12 @@ void history_close(struct history *history)
     if (history == NULL) {
         return;
     }
-    subscribers_finish(&history->subscribers);
+    subscribers_deinit(&history->subscribers);
     for (size_t i = 0; i < SAVED_WALKS; i++) {
-        buf_finish(&history->sources.saved_walks[i].path);
+        buf_deinit(&history->sources.saved_walks[i].path);
     }
-    redactor_finish(&history->sources.redactor);
-    retention_finish(&history->sources.retention);
+    redactor_deinit(&history->sources.redactor);
+    retention_deinit(&history->sources.retention);
     mem_free(history);
 }
 
@@ -291,7 +291,7 @@ bool history_answer_query(struct history *history,
             "the reason");
         encode_reply(&query, packet);
     }
-    query_context_finish(&query);
+    query_context_deinit(&query);
     return answered;
 }
 
@@ -304,7 +304,7 @@ void history_reject_query(const struct history_client_query *question,
     query_context_init(&query, NULL, question);
     set_rejection(&query, outcome, reason);
     encode_reply(&query, packet);
-    query_context_finish(&query);
+    query_context_deinit(&query);
 }
 
 bool history_notify_subscribers(struct history *history,

@@ -177,7 +177,7 @@ static bool current_key_has_prefix(struct index *index, size_t prefix_len,
                              slice_make(index->key.data, prefix_len));
 }
 
-static bool seeker_is_before_key(struct index *index, size_t prefix_len)
+static bool iterator_is_before_key(struct index *index, size_t prefix_len)
 {
     struct key_value pair;
 
@@ -195,9 +195,9 @@ bool index_seek(struct index *index, size_t prefix_len, struct key_value *pair)
     if (index_iterator(index, &index->seeker) == NULL) {
         return false;
     }
-    if (seeker_is_before_key(index, prefix_len)) {
+    if (iterator_is_before_key(index, prefix_len)) {
         leveldb_iter_next(index->seeker);
-        is_next = !seeker_is_before_key(index, prefix_len);
+        is_next = !iterator_is_before_key(index, prefix_len);
     }
     if (!is_next) {
         index->work += WORK_LOOKUP + index->key.len;
@@ -332,11 +332,11 @@ static void caches_init(struct index *index)
     map_init(&index->acls_by_bytes, index->hash_seed);
 }
 
-static void caches_finish(struct index *index)
+static void caches_deinit(struct index *index)
 {
-    map_finish(&index->nodes);
-    map_finish(&index->acls_by_number);
-    map_finish(&index->acls_by_bytes);
+    map_deinit(&index->nodes);
+    map_deinit(&index->acls_by_number);
+    map_deinit(&index->acls_by_bytes);
     arena_destroy(index->peeked_acl);
     arena_destroy(index->arena);
 }
@@ -345,7 +345,7 @@ void index_trim(struct index *index, bool grows)
 {
     index_flush(index);
     if (arena_used(index->arena) > (grows ? CACHE_BYTES : READER_CACHE_BYTES)) {
-        caches_finish(index);
+        caches_deinit(index);
         caches_init(index);
     }
     index->work = 0;
@@ -450,13 +450,13 @@ void index_close(struct index *index)
     leveldb_options_destroy(index->options);
     leveldb_filterpolicy_destroy(index->filter);
     leveldb_cache_destroy(index->blocks);
-    caches_finish(index);
+    caches_deinit(index);
     for (size_t i = 0; i < SEARCHES; i++) {
-        buf_finish(&index->searches[i].key);
-        buf_finish(&index->searches[i].name);
+        buf_deinit(&index->searches[i].key);
+        buf_deinit(&index->searches[i].name);
     }
-    tail_finish(&index->tail);
-    buf_finish(&index->key);
-    buf_finish(&index->value);
+    tail_deinit(&index->tail);
+    buf_deinit(&index->key);
+    buf_deinit(&index->value);
     mem_free(index);
 }

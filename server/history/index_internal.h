@@ -73,7 +73,7 @@ struct index_tail {
     bool has_walk;
     size_t next;
 };
-void tail_finish(struct index_tail *tail);
+void tail_deinit(struct index_tail *tail);
 void tail_add(struct index_tail *tail, struct slice path,
               struct change_position position,
               const struct historical_change *change);

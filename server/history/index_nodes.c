@@ -89,7 +89,7 @@ static const struct zk_acl *find_acl(struct index *index, uint64_t acl,
     struct map_link *link;
 
     if (acl == ACL_OPEN) {
-        pb_acl_get(NULL, 0, false, NULL, &open, count);
+        pb_acl_from_protobuf(NULL, 0, false, NULL, &open, count);
         return open;
     }
     link = map_find_number(&index->acls_by_number, acl);

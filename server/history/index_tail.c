@@ -15,10 +15,10 @@ struct tail_change {
     struct historical_change change;
 };
 
-void tail_finish(struct index_tail *tail)
+void tail_deinit(struct index_tail *tail)
 {
     mem_free(tail->changes);
-    buf_finish(&tail->paths);
+    buf_deinit(&tail->paths);
 }
 
 static void discard_older_half(struct index_tail *tail)

@@ -148,13 +148,13 @@ static void add_builtin_nodes(struct base_loader *loader, struct index *index)
          node = znode_walk_next(root, node)) {
         struct znode_record record;
 
-        tree_record(tree, node, &path, &record);
+        tree_fill_znode_record(tree, node, &path, &record);
         /* This cannot fail, because parents are visited first. Built-in znodes
          * have empty data, so no file location is needed. */
         (void)add_znode(loader, index, &record,
                         (struct data_location){.kind = LOCATION_RUN});
     }
-    buf_finish(&path);
+    buf_deinit(&path);
     tree_destroy(tree);
 }
 
@@ -382,7 +382,7 @@ static bool add_ephemeral_deletions(struct txn_indexer *indexer)
                      add_deletion(indexer, buf_bytes(&path), &change);
         index_flush_if_large(indexer->index);
     }
-    buf_finish(&path);
+    buf_deinit(&path);
     return consistent;
 }
 

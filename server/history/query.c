@@ -25,7 +25,7 @@ void query_context_init(struct query_context *query,
     *query = (struct query_context){
         .sources = sources,
         .question = question,
-        .super = acl_is_super(question->auth, question->auth_count),
+        .super = acl_auth_is_superuser(question->auth, question->auth_count),
         .arena = arena_create(ARENA_SIZE),
         .scratch = arena_create(SCRATCH_SIZE),
         .window.fd = -1,
@@ -35,17 +35,17 @@ void query_context_init(struct query_context *query,
     query->request = request.history;
 }
 
-void query_context_finish(struct query_context *query)
+void query_context_deinit(struct query_context *query)
 {
     if (query->window.fd >= 0) {
         /* Nothing was written, so ignore errors. */
         (void)close(query->window.fd);
     }
-    buf_finish(&query->window.bytes);
-    buf_finish(&query->parent.path);
-    buf_finish(&query->unfenced_then.path);
-    buf_finish(&query->unfenced_now.path);
-    buf_finish(&query->deleted);
+    buf_deinit(&query->window.bytes);
+    buf_deinit(&query->parent.path);
+    buf_deinit(&query->unfenced_then.path);
+    buf_deinit(&query->unfenced_now.path);
+    buf_deinit(&query->deleted);
     mem_free(query->entries);
     arena_destroy(query->scratch);
     arena_destroy(query->arena);
@@ -120,7 +120,7 @@ bool query_acl_allows(struct query_context *query, const struct zk_acl *acl,
     const struct history_client_query *question = query->question;
 
     query->work += WORK_PER_BUDGET_UNIT *
-                   acl_allows_cost(count, acl_stored_bytes(acl, count),
+                   acl_check_cost(count, acl_stored_bytes(acl, count),
                                    question->auth_count);
     return acl_allows(acl, count, perm, question->auth, question->auth_count);
 }

@@ -116,7 +116,7 @@ struct query_context {
 void query_context_init(struct query_context *query,
                         struct query_sources *sources,
                         const struct history_client_query *question);
-void query_context_finish(struct query_context *query);
+void query_context_deinit(struct query_context *query);
 /* Returns the chapter's index if it is up to date. Otherwise does some
  * indexing, sets query->err and returns NULL. */
 struct index *query_get_index(struct query_context *query,

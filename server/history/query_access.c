@@ -121,7 +121,7 @@ static bool acl_allows_now(struct query_context *query, struct slice path,
     return state == NODE_EXISTS || existing_ancestor_is_readable(query, path);
 }
 
-static bool fences_allow_now(struct query_context *query, struct slice path,
+static bool subtree_acls_allow_now(struct query_context *query, struct slice path,
                              enum zk_perm perm)
 {
     return access_allowed_by_fences(
@@ -132,7 +132,7 @@ static bool fences_allow_now(struct query_context *query, struct slice path,
 bool access_allowed_now(struct query_context *query, struct slice path,
                         enum zk_perm perm)
 {
-    return fences_allow_now(query, path, perm) &&
+    return subtree_acls_allow_now(query, path, perm) &&
            acl_allows_now(query, path, perm);
 }
 
@@ -230,7 +230,7 @@ bool access_allowed_to_ancestors(struct query_context *query,
          slice_equal(buf_bytes(&known->path), path_parent(path)))) {
         return true;
     }
-    if (!fences_allow_now(query, path_parent(path), ZK_PERM_READ)) {
+    if (!subtree_acls_allow_now(query, path_parent(path), ZK_PERM_READ)) {
         return false;
     }
     work_max = query_total_work(query) + PAGE_WORK;

@@ -18,7 +18,7 @@
 #define TXN_PAGES_MAX 4
 
 /* Adds a change to the page. This function, report_change() and
- * report_fence_change() return false if the page is full. */
+ * report_subtree_acl_change() return false if the page is full. */
 static bool add_change_if_space(struct query_context *query,
                                 struct node_ref ref,
                                 const struct historical_change *change,
@@ -140,7 +140,7 @@ static bool overlaps_request(const struct query_context *query,
 /* If the change modifies a subtree ACL, reports its effect on the subtree and
  * on the subtree's quota znodes, which the ACL also covers. The two entries
  * start a new page, because one change cannot be split across pages. */
-static bool report_fence_change(struct query_context *query,
+static bool report_subtree_acl_change(struct query_context *query,
                                 struct node_ref ref,
                                 const struct historical_change *change)
 {
@@ -173,7 +173,7 @@ static bool report_fence_change(struct query_context *query,
             report_visibility_change(query, ref, *change, fenced.len);
         }
     }
-    buf_finish(&bytes);
+    buf_deinit(&bytes);
     return fits;
 }
 
@@ -210,7 +210,7 @@ static bool report_chapter_changes(struct query_context *query,
         }
         if (page_work_exhausted(query, cursor->part == UINT32_MAX) ||
             query->err != 0 ||
-            !report_fence_change(query, ref, &found.change) ||
+            !report_subtree_acl_change(query, ref, &found.change) ||
             (query_covers_path(query, found.path) &&
              !report_change(query, ref, found.change)) ||
             query->interrupted) {

@@ -101,7 +101,7 @@ static void set_entry_data(struct query_context *query, struct node_ref ref,
                            const struct historical_node *node,
                            struct zk_history_entry *entry)
 {
-    if (quota_flags(ref.path) == ZNODE_USAGE) {
+    if (quota_flags_for_path(ref.path) == ZNODE_USAGE) {
         entry->flags |= ZK_HISTORY_DATA_LOST | ZK_HISTORY_NOT_RECORDED;
         entry->stat.data_length = 0;
         return;

@@ -115,7 +115,7 @@ static uint64_t hash_request(const struct zk_history_request *request)
 /* Saves the progress of a walk that was interrupted while it was still
  * descending to the page cursor (request.next), so that the next attempt can
  * continue from there. Saves nothing if all slots are in use. */
-static void save_walk(const struct subtree_walk *walk)
+static void save_walk_progress(const struct subtree_walk *walk)
 {
     const struct query_context *query = walk->query;
     int64_t now_ms = query->sources->retention.now.monotonic_ms;
@@ -126,7 +126,7 @@ static void save_walk(const struct subtree_walk *walk)
         struct saved_walk *saved = &query->sources->saved_walks[i];
 
         if (now_ms >= saved->expires_ms) {
-            buf_finish(&saved->path);
+            buf_deinit(&saved->path);
             *saved = (struct saved_walk){.key = hash_request(&query->request),
                                          .conn_id = query->question->conn_id,
                                          .zxid = walk->ref.position.zxid,
@@ -143,7 +143,7 @@ static void save_walk(const struct subtree_walk *walk)
 /* Moves the walk to where the previous attempt of this query stopped, if any.
  * The saved path is compared in full, because the hash alone would not stop a
  * client from skipping the permission checks of another path. */
-static void restore_walk(struct subtree_walk *walk)
+static void restore_walk_progress(struct subtree_walk *walk)
 {
     const struct query_context *query = walk->query;
     const struct zk_history_request *request = &query->request;
@@ -162,7 +162,7 @@ static void restore_walk(struct subtree_walk *walk)
             }
             walk->readable =
                 !saved->finished && load_current_node(walk) && walk->readable;
-            buf_finish(&saved->path);
+            buf_deinit(&saved->path);
             *saved = (struct saved_walk){0};
             return;
         }
@@ -171,7 +171,7 @@ static void restore_walk(struct subtree_walk *walk)
 
 /* Descends along the path at which the previous page ended, as far as the
  * client may read, and then moves to the next znode. */
-static bool resume_walk(struct subtree_walk *walk, struct slice next)
+static bool resume_after_page_cursor(struct subtree_walk *walk, struct slice next)
 {
     struct query_context *query = walk->query;
     size_t start;
@@ -180,7 +180,7 @@ static bool resume_walk(struct subtree_walk *walk, struct slice next)
         query->code = ZK_BAD_ARGUMENTS;
         return false;
     }
-    restore_walk(walk);
+    restore_walk_progress(walk);
     start = walk->path.len;
     while (walk->path.len < next.len && walk->readable &&
            walk->depth != query->request.depth) {
@@ -199,7 +199,7 @@ static void report_nodes(struct subtree_walk *walk)
     struct query_context *query = walk->query;
     struct zk_history_response *response = &query->response;
     bool more = slice_is_absent(query->request.next) ||
-                resume_walk(walk, query->request.next);
+                resume_after_page_cursor(walk, query->request.next);
 
     for (; more && query->err == 0; more = advance_walk(walk)) {
         const struct historical_node *node =
@@ -220,7 +220,7 @@ static void report_nodes(struct subtree_walk *walk)
         response->next = response->entries[response->entries_count - 1].path;
     } else if (walk->interrupted && query->err == 0) {
         query->err = ERR_BUSY;
-        save_walk(walk);
+        save_walk_progress(walk);
     }
 }
 
@@ -247,6 +247,6 @@ void query_answer_state(struct query_context *query)
     } else {
         report_nodes(&walk);
     }
-    buf_finish(&walk.path);
-    buf_finish(&walk.name);
+    buf_deinit(&walk.path);
+    buf_deinit(&walk.name);
 }

@@ -131,7 +131,7 @@ static const char *read_redactions_file(struct redactor *redactor,
     }
     (void)close(fd); /* Nothing was written, so ignore errors. */
     valid = redactions_decode(&redactor->set, buf_bytes(&bytes));
-    buf_finish(&bytes);
+    buf_deinit(&bytes);
     return valid ? NULL
                  : "dataDir/history/forgotten is damaged: copy it from another "
                    "member, or delete it and forget the values again";
@@ -151,9 +151,9 @@ void redactor_load(struct redactor *redactor, struct retention *retention)
     apply_replicated_redactions(redactor, retention);
 }
 
-void redactor_finish(struct redactor *redactor)
+void redactor_deinit(struct redactor *redactor)
 {
-    redactions_finish(&redactor->set);
+    redactions_deinit(&redactor->set);
     arena_destroy(redactor->arena);
 }
 
@@ -181,9 +181,9 @@ static int eraser_destroy(struct eraser *eraser, int err)
                          err == ERR_BUSY ? "the disk is full"
                                          : eraser->reader.fs.failure);
     }
-    segment_reader_finish(&eraser->reader);
+    segment_reader_deinit(&eraser->reader);
     arena_destroy(eraser->arena);
-    buf_finish(&eraser->copy);
+    buf_deinit(&eraser->copy);
     mem_free(eraser);
     return err == 0 ? 0 : ERR_IO;
 }
@@ -400,7 +400,7 @@ static void erase_value_in_entry(struct eraser *eraser, struct slice raw)
 
 /* Copies a checkpoint file (run) to `writer` with redacted values erased. If
  * writer is NULL, only searches for such values. */
-static int copy_run(struct eraser *eraser, struct run *run,
+static int copy_checkpoint_file(struct eraser *eraser, struct run *run,
                     struct run_writer *writer)
 {
     struct run_cursor cursor;
@@ -417,14 +417,14 @@ static int copy_run(struct eraser *eraser, struct run *run,
     return err;
 }
 
-static int rewrite_run(struct eraser *eraser, const char *dir, struct run *run)
+static int rewrite_checkpoint_file(struct eraser *eraser, const char *dir, struct run *run)
 {
     struct run_writer writer;
     struct run *written = NULL;
     int err = run_write_begin(&writer, &eraser->reader.fs, dir, run->kind,
                               run->number, 0);
 
-    err = err != 0 ? err : copy_run(eraser, run, &writer);
+    err = err != 0 ? err : copy_checkpoint_file(eraser, run, &writer);
     err = err != 0 ? err : run_write_end(&writer, &written);
     run_write_discard(&writer);
     run_unref(written);
@@ -433,7 +433,7 @@ static int rewrite_run(struct eraser *eraser, const char *dir, struct run *run)
 
 /* Searches the checkpoint files in dir for redacted values. If `rewrites` is
  * true, also rewrites the files that contain any. */
-static int erase_values_in_runs(struct eraser *eraser, const char *dir,
+static int erase_values_in_checkpoint(struct eraser *eraser, const char *dir,
                                 bool rewrites)
 {
     struct checkpoint_files *part = MEM_NEW(struct checkpoint_files);
@@ -444,9 +444,9 @@ static int erase_values_in_runs(struct eraser *eraser, const char *dir,
     err = checkpoint_files_open(part, &eraser->reader.fs);
     for (size_t i = 0; i < part->count && err == 0; i++) {
         eraser->found = false;
-        err = copy_run(eraser, part->runs[i], NULL);
+        err = copy_checkpoint_file(eraser, part->runs[i], NULL);
         if (err == 0 && eraser->found && rewrites) {
-            err = rewrite_run(eraser, dir, part->runs[i]);
+            err = rewrite_checkpoint_file(eraser, dir, part->runs[i]);
         }
         found = found || eraser->found;
     }
@@ -463,7 +463,7 @@ static int erase_values_in_base(const struct redactor *redactor,
                                 struct chapter *chapter)
 {
     struct eraser *eraser = eraser_create(redactor, retention, &chapter->head);
-    int err = erase_values_in_runs(eraser, chapter->dir, true);
+    int err = erase_values_in_checkpoint(eraser, chapter->dir, true);
 
     if (eraser->found) {
         chapter_remove_index(chapter);
@@ -572,7 +572,7 @@ static bool search_store_for_redacted_values(const struct redactor *redactor,
     eraser = eraser_create(redactor, retention, &live->head);
     eraser->marks = marks;
     checkpoint_dir_path(retention->fs, live->head.generation, dir);
-    has = erase_values_in_runs(eraser, dir, false) != 0 || eraser->found;
+    has = erase_values_in_checkpoint(eraser, dir, false) != 0 || eraser->found;
     for (size_t i = 0; i < retention->segments.count && !has; i++) {
         const struct known_segment *segment = &retention->segments.items[i];
 

@@ -32,7 +32,7 @@ void redactor_init(struct redactor *redactor,
 /* Loads the saved redactions from their file. May be called again after a
  * failure. */
 void redactor_load(struct redactor *redactor, struct retention *retention);
-void redactor_finish(struct redactor *redactor);
+void redactor_deinit(struct redactor *redactor);
 /* Stores the redaction durably. Returns 0 or ERR_IO. */
 int redactor_add(struct redactor *redactor, struct retention *retention,
                  const struct redaction *redaction);

@@ -19,7 +19,7 @@ struct redaction_entry {
     uint8_t path[];
 };
 
-static struct redaction_entry *entry_of(struct map_link *link)
+static struct redaction_entry *redaction_entry_from_link(struct map_link *link)
 {
     return link == NULL ? NULL : MAP_ENTRY(link, struct redaction_entry, link);
 }
@@ -36,7 +36,7 @@ void redactions_sweep(struct redactions *set, bool removes)
     for (struct map *map = set->by_path; map < set->by_path + 2; map++) {
         for (struct map_link *link = map_first(map), *next; link != NULL;
              link = next) {
-            struct redaction_entry *entry = entry_of(link);
+            struct redaction_entry *entry = redaction_entry_from_link(link);
 
             next = map_next(map, link);
             if (removes && !entry->marked) {
@@ -49,11 +49,11 @@ void redactions_sweep(struct redactions *set, bool removes)
     }
 }
 
-void redactions_finish(struct redactions *set)
+void redactions_deinit(struct redactions *set)
 {
     redactions_sweep(set, true);
-    map_finish(&set->by_path[0]);
-    map_finish(&set->by_path[1]);
+    map_deinit(&set->by_path[0]);
+    map_deinit(&set->by_path[1]);
 }
 
 size_t redactions_count(const struct redactions *set)
@@ -66,7 +66,7 @@ bool redactions_add(struct redactions *set, const struct redaction *redaction,
 {
     struct map *map = &set->by_path[redaction->subtree];
     struct slice path = redaction->path;
-    struct redaction_entry *entry = entry_of(map_find_bytes(map, path));
+    struct redaction_entry *entry = redaction_entry_from_link(map_find_bytes(map, path));
 
     if (entry != NULL && entry->zxid >= redaction->zxid) {
         return false;
@@ -96,9 +96,9 @@ next_covering_redaction(const struct redactions *set, struct slice path,
         struct redaction_entry *entry = NULL;
 
         if (len == 0) {
-            entry = entry_of(map_find_bytes(&set->by_path[0], path));
+            entry = redaction_entry_from_link(map_find_bytes(&set->by_path[0], path));
         } else if (len == 1 || len == path.len || path.ptr[len] == '/') {
-            entry = entry_of(
+            entry = redaction_entry_from_link(
                 map_find_bytes(&set->by_path[1], slice_make(path.ptr, len)));
         }
         if (entry != NULL && mzxid <= entry->zxid) {
@@ -147,7 +147,7 @@ void redactions_encode(const struct redactions *set, struct buf *out)
         for (struct map_link *link = map_first(&set->by_path[i]); link != NULL;
              link = map_next(&set->by_path[i], link)) {
             encode_redaction(out, link->key.bytes, i == 1,
-                             entry_of(link)->zxid);
+                             redaction_entry_from_link(link)->zxid);
         }
     }
     encode_redaction(out, SEQUENCE_PATH, false, set->next_sequence);

@@ -19,7 +19,7 @@ struct redactions {
 };
 
 void redactions_init(struct redactions *set, uint64_t hash_seed);
-void redactions_finish(struct redactions *set);
+void redactions_deinit(struct redactions *set);
 size_t redactions_count(const struct redactions *set);
 /* Adds a copy of the redaction. Returns false if the set already covers it.
  * Otherwise, sets *from to the first zxid that was not previously covered for

@@ -79,12 +79,12 @@ static void remove_chapter_from_list(struct retention *retention,
     chapter_destroy(chapter);
 }
 
-void retention_finish(struct retention *retention)
+void retention_deinit(struct retention *retention)
 {
     while (retention->oldest != NULL) {
         remove_chapter_from_list(retention, retention->oldest);
     }
-    segments_finish(&retention->segments);
+    segments_deinit(&retention->segments);
     mem_free(retention->fs);
 }
 
@@ -162,7 +162,7 @@ static void end_replaced_chapters(struct retention *retention,
             retention->now.zxid > c->log_end) {
             c->log_end = retention->now.zxid;
         }
-        segment_reader_finish(reader);
+        segment_reader_deinit(reader);
         mem_free(reader);
     }
 }

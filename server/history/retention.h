@@ -41,7 +41,7 @@ struct retention {
 
 void retention_init(struct retention *retention,
                     const struct history_options *options);
-void retention_finish(struct retention *retention);
+void retention_deinit(struct retention *retention);
 /* Updates the current zxid and time, and adds any chapters that the store has
  * created. */
 void retention_refresh(struct retention *retention, struct history_now now);

@@ -94,7 +94,7 @@ int segments_list(struct segments *segments)
     return err;
 }
 
-void segments_finish(struct segments *segments)
+void segments_deinit(struct segments *segments)
 {
     mem_free(segments->items);
 }
@@ -142,7 +142,7 @@ void segment_reader_init(struct segment_reader *reader,
         .segments = segments, .head = head, .walk.fd = -1, .last = zxid};
 }
 
-void segment_reader_finish(struct segment_reader *reader)
+void segment_reader_deinit(struct segment_reader *reader)
 {
     log_walk_close(&reader->walk);
 }

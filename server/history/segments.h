@@ -28,7 +28,7 @@ struct segments {
 /* Refreshes the list of segments, preserving the `erased` field of retained
  * segments. On failure, empties the list and returns ERR_IO. */
 int segments_list(struct segments *segments);
-void segments_finish(struct segments *segments);
+void segments_deinit(struct segments *segments);
 /* Returns the number of segments in the chapter's log generation that may
  * contain records after zxid. */
 size_t segments_count_after(const struct segments *segments,
@@ -55,7 +55,7 @@ struct segment_reader {
 void segment_reader_init(struct segment_reader *reader,
                          struct segments *segments,
                          const struct chapter_head *head, zxid_t zxid);
-void segment_reader_finish(struct segment_reader *reader);
+void segment_reader_deinit(struct segment_reader *reader);
 /* Moves the reader directly to a position saved by segment_reader_position(),
  * which avoids searching for the next record. Returns ERR_CORRUPT if the
  * preceding record is no longer at that position, or ERR_IO. */

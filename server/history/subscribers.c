@@ -71,15 +71,15 @@ static void remove_subscriber(struct subscribers *subscribers,
     arena_destroy(subscriber->arena);
 }
 
-void subscribers_finish(struct subscribers *subscribers)
+void subscribers_deinit(struct subscribers *subscribers)
 {
     while (map_count(&subscribers->by_key) > 0) {
         remove_subscriber(
             subscribers, subscriber_from_link(map_first(&subscribers->by_key)));
     }
-    map_finish(&subscribers->by_key);
-    map_finish(&subscribers->paths);
-    buf_finish(&subscribers->key);
+    map_deinit(&subscribers->by_key);
+    map_deinit(&subscribers->paths);
+    buf_deinit(&subscribers->key);
 }
 
 static struct subscribed_path *
@@ -160,7 +160,7 @@ static void build_probe_query(struct subscriber *subscriber,
     question.administers = false;
     subscriber->question =
         history_client_query_copy(&question, subscriber->arena);
-    buf_finish(&frame);
+    buf_deinit(&frame);
 }
 
 /* Merges two subscriptions that have the same connection and path but different
@@ -242,7 +242,7 @@ static bool has_unread_changes(const struct subscribers *subscribers,
     subscriber->quiet = has_changes ? subscriber->quiet : query.response.zxid;
     *steps += STEPS_PER_FEED +
               max_size(query.steps, (size_t)(query.work / WORK_PER_STEP));
-    query_context_finish(&query);
+    query_context_deinit(&query);
     return has_changes;
 }
 

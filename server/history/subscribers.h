@@ -23,7 +23,7 @@ struct subscribers {
 };
 
 void subscribers_init(struct subscribers *subscribers, uint64_t hash_seed);
-void subscribers_finish(struct subscribers *subscribers);
+void subscribers_deinit(struct subscribers *subscribers);
 /* Records a change to path. This is a change_listener callback, and arg points
  * to the set of subscribers. */
 void subscribers_record_change(void *arg, struct slice path, zxid_t zxid);

@@ -234,7 +234,7 @@ bool corral_data_has_znodes(struct store *store, const char *data_dir)
     if (stats.data_bytes <= UNUSED_MAX) {
         is = load_store(&reader) != 0 ||
              tree_count(loaded.tree) > tree_count(unused);
-        load_finish(&loaded);
+        loaded_data_deinit(&loaded);
     }
     tree_destroy(unused);
     return is;

@@ -10,7 +10,7 @@ struct store;
 /* Loads the data, checking and repairing it as a normal start does. Returns
  * ERR_NOT_FOUND if there is no data, ERR_BUSY if a server is using it, or
  * another error from store_open(), and writes the reason to text. The caller
- * must release loaded with load_finish(). */
+ * must release loaded with loaded_data_deinit(). */
 int load_corral_data(const struct import_location *location,
                      struct loaded_data *loaded, char text[APACHE_TEXT_SIZE]);
 /* Returns true if the open store contains any user-created znode. A store that

@@ -93,7 +93,7 @@ static int write_znodes(struct export_state *state, FILE *file)
          node = znode_walk_next(root, node)) {
         struct znode_record record;
 
-        tree_record(tree, node, &path, &record);
+        tree_fill_znode_record(tree, node, &path, &record);
         apache_writer_add_znode(state->writer, &record, out);
         if (zk_owner_kind(record.ephemeral_owner) == ZK_NODE_TTL) {
             state->ttls++;
@@ -110,7 +110,7 @@ static int write_znodes(struct export_state *state, FILE *file)
         }
         count++;
     }
-    buf_finish(&path);
+    buf_deinit(&path);
     return err;
 }
 
@@ -167,7 +167,7 @@ static bool has_other_myid(const char *path, uint32_t server)
     (void)snprintf(id, sizeof(id), "%" PRIu32, server);
     other = text_file_read_raw(path, 1024, &bytes) == 0 && bytes.len > 0 &&
             !slice_equal_text(slice_trim(buf_bytes(&bytes)), id);
-    buf_finish(&bytes);
+    buf_deinit(&bytes);
     return other;
 }
 
@@ -369,7 +369,7 @@ static void print_export_summary(const struct export_state *state)
                      "-Djute.maxbuffer of more.\n",
                      state->largest);
     }
-    import_print_fences(loaded->tree, "ZooKeeper");
+    import_warn_subtree_acls(loaded->tree, "ZooKeeper");
 }
 
 int export_run(const struct export_options *options)
@@ -391,8 +391,8 @@ int export_run(const struct export_options *options)
         remove_created_paths(&state);
         (void)fprintf(stderr, "corrald: %s\n", state.text);
     }
-    buf_finish(&state.created);
-    buf_finish(&state.out);
-    load_finish(&state.loaded);
+    buf_deinit(&state.created);
+    buf_deinit(&state.out);
+    loaded_data_deinit(&state.loaded);
     return err == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

@@ -7,7 +7,7 @@
 #include "server/import/corral_data.h"
 #include "znode/fence.h"
 
-void import_print_fences(const struct tree *tree, const char *server)
+void import_warn_subtree_acls(const struct tree *tree, const char *server)
 {
     const struct znode *parent = tree_find(tree, SLICE_LITERAL(FENCES_PATH));
     struct arena *arena;
@@ -36,14 +36,14 @@ void import_print_fences(const struct tree *tree, const char *server)
                ", and count again in this release.");
 }
 
-void import_print_stored_fences(const struct import_location *location,
+void import_warn_stored_subtree_acls(const struct import_location *location,
                                 const char *server)
 {
     char why[APACHE_TEXT_SIZE];
     struct loaded_data loaded = {0};
 
     if (load_corral_data(location, &loaded, why) == 0) {
-        import_print_fences(loaded.tree, server);
+        import_warn_subtree_acls(loaded.tree, server);
     }
-    load_finish(&loaded);
+    loaded_data_deinit(&loaded);
 }

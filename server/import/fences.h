@@ -10,10 +10,10 @@ struct tree;
 /* Prints a warning that lists the subtrees that will be unprotected on the
  * named server, such as "ZooKeeper". Prints nothing if the tree has no enforced
  * subtree ACLs. */
-void import_print_fences(const struct tree *tree, const char *server);
-/* Works like import_print_fences() on the data of a stopped server. Prints
+void import_warn_subtree_acls(const struct tree *tree, const char *server);
+/* Works like import_warn_subtree_acls() on the data of a stopped server. Prints
  * nothing if the data cannot be read. */
-void import_print_stored_fences(const struct import_location *location,
+void import_warn_stored_subtree_acls(const struct import_location *location,
                                 const char *server);
 
 #endif

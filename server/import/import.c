@@ -36,7 +36,7 @@ bool import_was_interrupted(const char *data_dir)
 
         buf_printf(&path, "%s/%s", data_dir, names[i]);
         there[i] = access(buf_text(&path), F_OK) == 0;
-        buf_finish(&path);
+        buf_deinit(&path);
     }
     return there[0] && !there[1] && !there[2];
 }
@@ -62,7 +62,7 @@ static int find_logs_in_log_dir(const struct import_options *options,
 
     if (err != 0 || other.logs_count == 0) {
         if (err == 0) {
-            apache_directory_finish(&other);
+            apache_directory_deinit(&other);
         }
         return 0; /* the directory need not exist */
     }
@@ -73,10 +73,10 @@ static int find_logs_in_log_dir(const struct import_options *options,
             "ZooKeeper's logs are in %s and in %s: name the one that "
             "it used with --import-log DIR",
             options->from, options->to.log_dir);
-        apache_directory_finish(&other);
+        apache_directory_deinit(&other);
         return ERR_INVALID;
     }
-    apache_directory_finish(directory);
+    apache_directory_deinit(directory);
     *directory = other;
     return 0;
 }
@@ -112,7 +112,7 @@ static int list_zookeeper_files(const struct import_options *options,
                                                  : options->from);
         err = ERR_NOT_FOUND;
     }
-    apache_directory_finish(directory);
+    apache_directory_deinit(directory);
     return err;
 }
 
@@ -290,7 +290,7 @@ int import_run(const struct import_options *options)
                       loaded.notes.len > 0 ? (const char *)loaded.notes.data
                                            : "");
     }
-    load_finish(&loaded);
-    apache_directory_finish(&directory);
+    loaded_data_deinit(&loaded);
+    apache_directory_deinit(&directory);
     return err == 0 ? EXIT_SUCCESS : report_failure(text);
 }

@@ -251,7 +251,7 @@ static int check_tree(struct load_state *state, char text[APACHE_TEXT_SIZE])
          node = znode_walk_next(root, node)) {
         struct znode_record record;
 
-        tree_record(loaded->tree, node, &path, &record);
+        tree_fill_znode_record(loaded->tree, node, &path, &record);
         sum += apache_znode_digest(&record);
         if (has_missing_acl(&record) ||
             is_modified_after(&record, loaded->zxid)) {
@@ -262,7 +262,7 @@ static int check_tree(struct load_state *state, char text[APACHE_TEXT_SIZE])
             err = ERR_MALFORMED;
         }
     }
-    buf_finish(&path);
+    buf_deinit(&path);
     loaded->digest_known = state->digest_version == APACHE_DIGEST_VERSION &&
                            state->digest_zxid == loaded->zxid;
     loaded->digest_equal = loaded->digest_known && sum == state->digest;
@@ -318,10 +318,10 @@ int load_zookeeper_data(const struct apache_directory *directory,
     return err;
 }
 
-void load_finish(struct loaded_data *loaded)
+void loaded_data_deinit(struct loaded_data *loaded)
 {
     tree_destroy(loaded->tree);
     session_table_destroy(loaded->sessions);
-    buf_finish(&loaded->notes);
+    buf_deinit(&loaded->notes);
     *loaded = (struct loaded_data){0};
 }

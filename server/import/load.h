@@ -24,10 +24,10 @@ struct loaded_data {
 
 /* Loads the newest valid snapshot and replays the transactions after it. On
  * failure, returns ERR_IO or ERR_MALFORMED and writes the reason to text. The
- * caller must always release loaded with load_finish(). */
+ * caller must always release loaded with loaded_data_deinit(). */
 int load_zookeeper_data(const struct apache_directory *directory,
                         struct loaded_data *loaded,
                         char text[APACHE_TEXT_SIZE]);
-void load_finish(struct loaded_data *loaded); /* accepts a zeroed structure */
+void loaded_data_deinit(struct loaded_data *loaded); /* accepts a zeroed structure */
 
 #endif

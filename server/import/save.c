@@ -93,7 +93,7 @@ static int write_sessions(struct save_state *state)
         struct session_record record = {
             .id = session_id(session),
             .timeout_ms = session_timeout_ms(session),
-            .zxid = session_zxid(session),
+            .zxid = session_created_at_zxid(session),
         };
 
         session_password_copy(session, record.password);
@@ -115,7 +115,7 @@ static int write_znodes(struct save_state *state)
          node = znode_walk_next(root, node)) {
         struct znode_record record;
 
-        tree_record(tree, node, &path, &record);
+        tree_fill_znode_record(tree, node, &path, &record);
         record_put_znode(&state->list, &record);
         err = flush_records(state, CHUNK_SIZE);
         progress_show(&state->progress, state->options->data_dir,
@@ -123,7 +123,7 @@ static int write_znodes(struct save_state *state)
                       "znodes");
         count++;
     }
-    buf_finish(&path);
+    buf_deinit(&path);
     return err;
 }
 
@@ -165,15 +165,15 @@ static void make_cluster_id(const struct loaded_data *loaded, uint8_t id[16])
         }
     }
     if (oldest != NULL) {
-        tree_record(loaded->tree, oldest, &path, &record);
+        tree_fill_znode_record(loaded->tree, oldest, &path, &record);
     }
     buf_printf(&text, "corral import %llx %lld ",
                (unsigned long long)record.czxid, (long long)record.ctime_ms);
     buf_append(&text, record.path);
     CHECK(EVP_Digest(text.data, text.len, hash, &len, EVP_sha256(), NULL) == 1);
     memcpy(id, hash, 16);
-    buf_finish(&path);
-    buf_finish(&text);
+    buf_deinit(&path);
+    buf_deinit(&text);
 }
 
 static int write_checkpoint_and_epochs(struct save_state *state)
@@ -323,7 +323,7 @@ int save_data_dir(const struct loaded_data *loaded,
         }
         remove_tree(state.dir);
     }
-    buf_finish(&state.list);
+    buf_deinit(&state.list);
     mem_free(state.dir);
     return err;
 }

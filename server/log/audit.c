@@ -80,7 +80,7 @@ void audit_write_record(struct slice fields)
     } else {
         log_writer_put(buf_bytes(&line));
     }
-    buf_finish(&line);
+    buf_deinit(&line);
 }
 
 void audit_write_server_event(const char *operation, const char *result)
@@ -128,6 +128,6 @@ static size_t format_lost_lines_record(char *text, uint64_t lines)
                (unsigned long long)lines);
     len = line.len;
     memcpy(text, line.data, len);
-    buf_finish(&line);
+    buf_deinit(&line);
     return len;
 }

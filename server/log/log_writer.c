@@ -48,7 +48,7 @@ void log_writer_put(struct slice lines)
         lines = buf_bytes(&marked);
     }
     line_writer_put(&writer, lines);
-    buf_finish(&marked);
+    buf_deinit(&marked);
 }
 
 static void on_log_line(void *arg, struct slice line)

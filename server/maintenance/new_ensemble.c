@@ -57,7 +57,7 @@ static int report_failure(const char *why)
 
 /* ---- reading the existing data ---- */
 
-static int open_data(struct recovery_run *recovery)
+static int open_existing_store(struct recovery_run *recovery)
 {
     const struct config *config = recovery->config;
     const struct store_options options = {.data_dir = config->data_dir,
@@ -125,13 +125,13 @@ static int read_configured_members(struct recovery_run *recovery,
     config_format_members(recovery->config, &text);
     wrong = members_text_parse(arena_copy(recovery->arena, buf_bytes(&text)),
                                recovery->arena, members);
-    buf_finish(&text);
+    buf_deinit(&text);
     return wrong == NULL ? 0 : report_failure(wrong);
 }
 
 /* Adds this server, which the last membership record no longer contains, with
  * the address from its own configuration. */
-static int add_removed_self(struct recovery_run *recovery)
+static int add_self_to_members(struct recovery_run *recovery)
 {
     struct member_list configured;
     const struct member *self = NULL;
@@ -187,7 +187,7 @@ static int find_members(struct recovery_run *recovery)
     }
     return members_find(&recovery->members, recovery->config->my_id) != NULL
                ? 0
-               : add_removed_self(recovery);
+               : add_self_to_members(recovery);
 }
 
 /* Returns the time of the last transaction in the log, or 0 if it is
@@ -214,7 +214,7 @@ static int64_t last_txn_time_ms(const struct recovery_run *recovery)
             time_ms = txn.time_ms;
         }
     }
-    store_result_finish(&result);
+    store_result_release_blobs(&result);
     return time_ms;
 }
 
@@ -249,7 +249,7 @@ static void print_member(struct recovery_run *recovery,
                  server_number(member->id), known ? line.host : "",
                  known ? ", " : "", member->weight > 0 ? "voter" : "observer",
                  on ? ": IT IS ON" : "");
-    server_line_finish(&line);
+    server_line_deinit(&line);
 }
 
 static void print_data_loss_warning(struct recovery_run *recovery)
@@ -415,7 +415,7 @@ static int write_members(struct recovery_run *recovery)
     members_encode(&record, &bytes);
     txn_encode(&txn, &bytes);
     op.payload = blob_copy(buf_bytes(&bytes));
-    buf_finish(&bytes);
+    buf_deinit(&bytes);
     err = run_store_op(recovery, &op);
     blob_unref(op.payload);
     return err;
@@ -444,7 +444,7 @@ int new_ensemble_run(const struct config *config,
     int err;
 
     as_owner_begin(config->data_dir);
-    err = open_data(&recovery);
+    err = open_existing_store(&recovery);
     err = err != 0 ? err : find_members(&recovery);
     if (err == 0 && may_have_lost_writes(&recovery)) {
         print_plan(&recovery);

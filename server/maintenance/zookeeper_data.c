@@ -152,7 +152,7 @@ bool zookeeper_data_find(const char *data_dir, const char *log_dir,
                    buf_text(&path), data_dir);
         found = true;
     }
-    buf_finish(&path);
+    buf_deinit(&path);
     return found;
 }
 
@@ -178,7 +178,7 @@ bool zookeeper_data_needs_import(const char *data_dir, const char *log_dir)
     bool new = access(ours, F_OK) != 0 &&
                zookeeper_data_find(data_dir, log_dir, &what);
 
-    buf_finish(&what);
+    buf_deinit(&what);
     mem_free(ours);
     return new;
 }
@@ -229,7 +229,7 @@ bool zookeeper_data_is_newer(const char *data_dir, const char *log_dir,
             "move version-2 away",
             buf_text(&path), data_dir, log_dir);
     }
-    buf_finish(&path);
+    buf_deinit(&path);
     return newer;
 }
 
@@ -240,6 +240,6 @@ bool zookeeper_data_is_used(const char *data_dir, const char *log_dir)
     bool used = find_zookeeper_file(data_dir, search, &path) ||
                 find_zookeeper_file(log_dir, search, &path);
 
-    buf_finish(&path);
+    buf_deinit(&path);
     return used;
 }

@@ -21,10 +21,10 @@ void digest_check_init(struct digest_check *check)
     check->due_ms = clock_monotonic_ms() + FIRST_MS;
 }
 
-void digest_check_finish(struct digest_check *check)
+void digest_check_deinit(struct digest_check *check)
 {
-    ring_finish(&check->known);
-    buf_finish(&check->path);
+    ring_deinit(&check->known);
+    buf_deinit(&check->path);
 }
 
 void digest_check_record(struct digest_check *check, zxid_t zxid,
@@ -80,7 +80,7 @@ void digest_check_tick(struct migrate *migrate)
         return;
     }
     /* Freeze the tree until the traversal is complete. */
-    inspect_hold(replica);
+    inspect_freeze_state(replica);
     check->walking = true;
     check->cursor = NULL;
     check->sum = 0;
@@ -94,7 +94,7 @@ static void finish_check(struct migrate *migrate)
     int64_t now_ms = clock_monotonic_ms();
     int64_t pause_ms = (now_ms - check->began_ms) * PAUSE_FACTOR;
 
-    inspect_release(get_replica(migrate));
+    inspect_unfreeze_state(get_replica(migrate));
     check->walking = false;
     check->due_ms = now_ms + (pause_ms > EVERY_MS ? pause_ms : EVERY_MS);
     check->differs = check->sum != check->expected;

@@ -33,7 +33,7 @@ static bool is_following_after_abort(const uint8_t id[PEER_CLUSTER_ID_SIZE])
            memcmp(id + rest, follows + rest, sizeof(follows) - rest) == 0;
 }
 
-bool cluster_is_none(const uint8_t id[PEER_CLUSTER_ID_SIZE])
+bool cluster_id_is_unset(const uint8_t id[PEER_CLUSTER_ID_SIZE])
 {
     static const uint8_t none[PEER_CLUSTER_ID_SIZE];
 
@@ -84,6 +84,6 @@ void cluster_make_joined_id(uint32_t attempt, uint8_t id[PEER_CLUSTER_ID_SIZE])
 bool cluster_may_join(const uint8_t own[PEER_CLUSTER_ID_SIZE],
                       const uint8_t id[PEER_CLUSTER_ID_SIZE], bool most)
 {
-    return (cluster_is_following(own) || cluster_is_none(own)) &&
+    return (cluster_is_following(own) || cluster_id_is_unset(own)) &&
            (most || cluster_attempt(own) == cluster_attempt(id));
 }

@@ -21,7 +21,7 @@
 
 #include "proto/peer.h"
 
-bool cluster_is_none(const uint8_t id[PEER_CLUSTER_ID_SIZE]);
+bool cluster_id_is_unset(const uint8_t id[PEER_CLUSTER_ID_SIZE]);
 bool cluster_is_following(const uint8_t id[PEER_CLUSTER_ID_SIZE]);
 bool cluster_has_joined(const uint8_t id[PEER_CLUSTER_ID_SIZE]);
 /* Returns the attempt number in id. It is 0 before the first abort, and for ids

@@ -76,7 +76,7 @@ static int read_txns(struct slice bytes, zxid_t last, struct ring *events,
                            last, txn.zxid);
             err = ERR_INVALID;
         } else if (txn.zxid > last) {
-            translate_event(&txn, ring_push(events));
+            translate_txn_to_event(&txn, ring_push(events));
             last = txn.zxid;
         }
     }
@@ -118,7 +118,7 @@ static int handle_append_command(struct migrate *migrate, uint32_t epoch,
     for (; events.count > 0; ring_pop(&events)) {
         blob_unref(((struct source_event *)ring_at(&events, 0))->payload);
     }
-    ring_finish(&events);
+    ring_deinit(&events);
     return err;
 }
 
@@ -173,7 +173,7 @@ static int handle_join_command(struct migrate *migrate, zxid_t zxid,
 
 /* Makes the server follow ZooKeeper in a new attempt. cluster is the ensemble
  * that the server leaves, or NULL if it is still following. */
-static int begin_attempt(struct loop *loop, uint32_t attempt,
+static int begin_migration_attempt(struct loop *loop, uint32_t attempt,
                          const char *cluster, char why[LOOP_WHY_SIZE])
 {
     uint8_t own[PEER_CLUSTER_ID_SIZE], id[PEER_CLUSTER_ID_SIZE];
@@ -204,7 +204,7 @@ static int begin_attempt(struct loop *loop, uint32_t attempt,
     return 0;
 }
 
-int migrate_order(struct loop *loop, struct migrate *migrate,
+int migrate_run_command(struct loop *loop, struct migrate *migrate,
                   struct slice command, char why[LOOP_WHY_SIZE])
 {
     const uint8_t *end =
@@ -223,10 +223,10 @@ int migrate_order(struct loop *loop, struct migrate *migrate,
     }
     line[len] = '\0';
     if (sscanf(line, "abort %" SCNx32, &attempt) == 1) {
-        return begin_attempt(loop, attempt, NULL, why);
+        return begin_migration_attempt(loop, attempt, NULL, why);
     }
     if (sscanf(line, "leave %" SCNx32 " %127s", &attempt, cluster) == 2) {
-        return begin_attempt(loop, attempt, cluster, why);
+        return begin_migration_attempt(loop, attempt, cluster, why);
     }
     if (migrate == NULL) {
         return reject_command(

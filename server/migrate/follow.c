@@ -80,10 +80,10 @@ void follow_destroy(struct follow *follow)
         blob_unref(((struct source_event *)ring_at(&follow->held, 0))->payload);
     }
     snapshot_builder_destroy(follow->copy);
-    ring_finish(&follow->proposed);
-    ring_finish(&follow->held);
+    ring_deinit(&follow->proposed);
+    ring_deinit(&follow->held);
     arena_destroy(follow->arena);
-    buf_finish(&follow->bytes);
+    buf_deinit(&follow->bytes);
     mem_free(follow);
 }
 
@@ -170,7 +170,7 @@ static int handle_committed_txn(struct follow *follow, struct slice bytes)
         snapshot_builder_apply_txn(follow->copy, txn.zxid, &txn.txn);
         return 0;
     }
-    translate_event(&txn, &event);
+    translate_txn_to_event(&txn, &event);
     post_or_hold_event(follow, &event);
     return 0;
 }
@@ -286,7 +286,7 @@ static int load_snapshot_items(struct follow *follow,
         if (item.type == APACHE_ITEM_SESSION) {
             err = snapshot_builder_add_session(follow->copy, &item.session);
         } else {
-            translate_node(&item.node);
+            translate_snapshot_znode(&item.node);
             err = snapshot_builder_add_znode(follow->copy, &item.node);
         }
         if (err != 0) {
@@ -338,7 +338,7 @@ static int handle_trunc(struct follow *follow)
     return protocol_error(follow, "it lacks transactions that we have");
 }
 
-static int synchronize(struct follow *follow)
+static int synchronize_with_leader(struct follow *follow)
 {
     struct quorum_packet packet;
     int err = link_receive(follow->link, &packet, follow->init_ms);
@@ -421,7 +421,7 @@ void follow_run(struct follow *follow)
         err = link_send(follow->link, &packet);
     }
     if (err == 0) {
-        err = synchronize(follow);
+        err = synchronize_with_leader(follow);
     }
     while (err == 0) {
         err = follow_step(follow);

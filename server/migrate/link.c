@@ -40,7 +40,7 @@ static struct wait_limit make_wait_limit(const struct link *link,
 
 /* Sets link->why for a result of io/blocking.h, and turns a timeout into
  * ERR_IO. */
-static int check_result(struct link *link, int err, const char *timeout_text)
+static int record_io_error(struct link *link, int err, const char *timeout_text)
 {
     if (err == ERR_CLOSED) {
         (void)set_link_error(link, "stopped");
@@ -57,8 +57,8 @@ static int check_result(struct link *link, int err, const char *timeout_text)
 void link_close(struct link *link)
 {
     stream_close(&link->stream);
-    buf_finish(&link->input);
-    buf_finish(&link->output);
+    buf_deinit(&link->input);
+    buf_deinit(&link->output);
     link->taken = 0;
 }
 
@@ -83,13 +83,13 @@ int link_open(struct link *link, const struct server_line *server,
         link_close(link);
         err = blocking_connect(&link->stream, at->ai_addr, at->ai_addrlen,
                                SOCKET_NO_DELAY, limit);
-        err = check_result(link, err, "no connection in time");
+        err = record_io_error(link, err, "no connection in time");
     }
     freeaddrinfo(found);
     if (err == 0 && tls != NULL) {
         link->stream.tls = tls_stream_create(tls, link->stream.fd,
                                              check_name ? server->host : NULL);
-        err = check_result(link, blocking_handshake(&link->stream, limit),
+        err = record_io_error(link, blocking_handshake(&link->stream, limit),
                            "no TLS in time");
     }
     return err;
@@ -113,7 +113,7 @@ int link_fill(struct link *link, int timeout_ms)
     if (got >= 0) {
         return got > 0 ? 0 : set_link_error(link, "it closed the connection");
     }
-    return got == ERR_BUSY ? ERR_BUSY : check_result(link, (int)got, NULL);
+    return got == ERR_BUSY ? ERR_BUSY : record_io_error(link, (int)got, NULL);
 }
 
 struct slice link_bytes(const struct link *link)
@@ -159,7 +159,7 @@ int link_write(struct link *link, struct slice left)
         blocking_send(&link->stream, left, make_wait_limit(link, SEND_MS));
 
     return err == ERR_IO ? set_link_error(link, errno_text(errno))
-                         : check_result(link, err, "it takes no bytes");
+                         : record_io_error(link, err, "it takes no bytes");
 }
 
 int link_send(struct link *link, const struct quorum_packet *packet)

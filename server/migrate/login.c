@@ -48,7 +48,7 @@ static int send_token(struct link *link, struct slice token)
 
     quorum_auth_encode(QUORUM_AUTH_IN_PROGRESS, token, &packet);
     err = link_write(link, buf_bytes(&packet));
-    buf_finish(&packet);
+    buf_deinit(&packet);
     return err;
 }
 
@@ -106,7 +106,7 @@ static int run_sasl_exchange(struct link *link, Gsasl_session *session,
         digest_md5_set_name(slice_make(ours, len), name, &sent);
         gsasl_free(ours);
         err = send_token(link, buf_bytes(&sent));
-        buf_finish(&sent);
+        buf_deinit(&sent);
         if (err == 0) {
             err = receive_token(link, &status, &token);
         }
@@ -150,7 +150,7 @@ int link_login(struct link *link, const char *file)
     if (gsasl != NULL) {
         gsasl_done(gsasl);
     }
-    buf_finish(&name);
+    buf_deinit(&name);
     buf_wipe(&line);
     return err;
 }

@@ -84,13 +84,13 @@ static void on_heartbeat(evutil_socket_t fd, short what, void *arg)
     }
 }
 
-static void drop_event(struct migrate *migrate)
+static void drop_oldest_event(struct migrate *migrate)
 {
     blob_unref(((struct source_event *)ring_at(&migrate->events, 0))->payload);
     ring_pop(&migrate->events);
 }
 
-static void report_link(struct migrate *migrate, enum peer_link link, bool up)
+static void report_link_state(struct migrate *migrate, enum peer_link link, bool up)
 {
     struct replica_input input = {
         .type = up ? REPLICA_PEER_UP : REPLICA_PEER_DOWN,
@@ -130,7 +130,7 @@ static void handle_leader_lost(struct migrate *migrate)
     migrate->found = false;
     send_vote(migrate, false);
     if (migrate->linked) {
-        report_link(migrate, PEER_LINK_LEADER, false);
+        report_link_state(migrate, PEER_LINK_LEADER, false);
     }
     reset_link_state(migrate);
 }
@@ -181,7 +181,7 @@ static void send_chunk(struct migrate *migrate,
 
 /* Disconnects from ZooKeeper's leader after the replica has dropped its leader
  * link, so that synchronization starts again. */
-static void leave_leader(struct migrate *migrate)
+static void disconnect_from_leader(struct migrate *migrate)
 {
     reset_link_state(migrate);
     migrate->events_ready = true;
@@ -208,7 +208,7 @@ static bool begin_replica_sync(struct migrate *migrate,
     }
     if (!copy && migrate->last != migrate->from) {
         /* The replica's history has changed since we requested the diff. */
-        leave_leader(migrate);
+        disconnect_from_leader(migrate);
         return true;
     }
     migrate->stage = MIGRATE_SYNC;
@@ -293,7 +293,7 @@ static void handle_events(struct migrate *migrate)
         if (!handle_source_event(migrate, &event)) {
             return;
         }
-        drop_event(migrate);
+        drop_oldest_event(migrate);
     }
     migrate->events_ready |= migrate->events.count > 0;
 }
@@ -336,10 +336,10 @@ void migrate_close(struct migrate *migrate)
     source_stop(migrate->source);
     (void)event_del(&migrate->heartbeat);
     while (migrate->events.count > 0) {
-        drop_event(migrate);
+        drop_oldest_event(migrate);
     }
-    ring_finish(&migrate->events);
-    digest_check_finish(&migrate->check);
+    ring_deinit(&migrate->events);
+    digest_check_deinit(&migrate->check);
     mem_free(migrate);
 }
 
@@ -371,7 +371,7 @@ void migrate_send(struct migrate *migrate, enum peer_link link,
                 break;
         }
     }
-    peer_msg_finish(msg);
+    peer_msg_release_payloads(msg);
 }
 
 /* Discards the events queued by migrate_append_final_txns() and reports the
@@ -382,7 +382,7 @@ static void drop_final_txns(struct migrate *migrate)
     while (migrate->events.count > 0 &&
            ((struct source_event *)ring_at(&migrate->events, 0))->type !=
                SOURCE_FOUND) {
-        drop_event(migrate);
+        drop_oldest_event(migrate);
     }
     handle_leader_lost(migrate);
 }
@@ -390,15 +390,15 @@ static void drop_final_txns(struct migrate *migrate)
 void migrate_connect(struct migrate *migrate, bool wanted)
 {
     if (migrate->linked || !wanted) {
-        leave_leader(migrate);
+        disconnect_from_leader(migrate);
     }
     migrate->connecting = wanted;
 }
 
-void migrate_drop(struct migrate *migrate, enum peer_link link)
+void migrate_drop_link(struct migrate *migrate, enum peer_link link)
 {
     if (link == PEER_LINK_LEADER) {
-        leave_leader(migrate);
+        disconnect_from_leader(migrate);
     }
 }
 
@@ -489,12 +489,12 @@ void migrate_work(struct migrate *migrate)
     }
     if (!migrate->started) {
         migrate->started = true;
-        report_link(migrate, PEER_LINK_ELECTION, true);
+        report_link_state(migrate, PEER_LINK_ELECTION, true);
     }
     if (migrate->connecting) {
         migrate->connecting = false;
         migrate->linked = migrate->stage == MIGRATE_ELECTION;
-        report_link(migrate, PEER_LINK_LEADER, migrate->linked);
+        report_link_state(migrate, PEER_LINK_LEADER, migrate->linked);
     }
     if (migrate->asked) {
         migrate->asked = false;

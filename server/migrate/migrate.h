@@ -40,10 +40,10 @@ void migrate_send(struct migrate *migrate, enum peer_link link,
 /* Opens the link to the simulated leader if wanted is true, and closes it
  * otherwise. */
 void migrate_connect(struct migrate *migrate, bool wanted);
-void migrate_drop(struct migrate *migrate, enum peer_link link);
+void migrate_drop_link(struct migrate *migrate, enum peer_link link);
 /* These implement loop_run_migrate_command() and loop_migrate_view(). migrate
  * may be NULL. */
-int migrate_order(struct loop *loop, struct migrate *migrate,
+int migrate_run_command(struct loop *loop, struct migrate *migrate,
                   struct slice command, char why[LOOP_WHY_SIZE]);
 bool migrate_get_status(const struct migrate *migrate,
                         struct migrate_view *view);

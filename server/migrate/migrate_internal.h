@@ -86,7 +86,7 @@ void migrate_force_resync(struct migrate *migrate);
 /* ---- check.c */
 
 void digest_check_init(struct digest_check *check);
-void digest_check_finish(struct digest_check *check);
+void digest_check_deinit(struct digest_check *check);
 void digest_check_record(struct digest_check *check, zxid_t zxid,
                          uint64_t digest);
 /* Starts a digest check if one is due. */

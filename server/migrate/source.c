@@ -203,7 +203,7 @@ static bool try_server(struct source *source, const struct server_line *server)
     follow_destroy(follow);
     link_close(&link);
     tls_context_destroy(tls);
-    buf_finish(&why);
+    buf_deinit(&why);
     return err == 0;
 }
 
@@ -287,7 +287,7 @@ void source_stop(struct source *source)
         blob_unref(posted->event.payload);
         mem_free(posted);
     }
-    mailbox_finish(&source->events);
+    mailbox_deinit(&source->events);
     CHECK(pthread_cond_destroy(&source->begun_cond) == 0);
     CHECK(pthread_mutex_destroy(&source->mutex) == 0);
     mem_free(source);

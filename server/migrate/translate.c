@@ -27,7 +27,7 @@ int translate_txn(struct slice bytes, struct arena *arena,
     return err;
 }
 
-void translate_node(struct znode_record *node)
+void translate_snapshot_znode(struct znode_record *node)
 {
     if (is_config_znode(node->path)) {
         node->data = SLICE_LITERAL("");
@@ -37,7 +37,7 @@ void translate_node(struct znode_record *node)
     }
 }
 
-void translate_event(const struct apache_txn *txn, struct source_event *event)
+void translate_txn_to_event(const struct apache_txn *txn, struct source_event *event)
 {
     struct buf bytes = {0};
 
@@ -48,7 +48,7 @@ void translate_event(const struct apache_txn *txn, struct source_event *event)
                                    .has_digest = txn->digest_version ==
                                                  APACHE_DIGEST_VERSION,
                                    .digest = txn->digest};
-    buf_finish(&bytes);
+    buf_deinit(&bytes);
 }
 
 bool translate_is_next_zxid(zxid_t last, zxid_t zxid)

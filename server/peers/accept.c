@@ -293,12 +293,12 @@ static int try_open_listeners(struct net_peer *net)
 
 /* Counts a failed attempt to bind, and returns true once electionPortBindRetry
  * attempts have been made. Attempts are one second apart. */
-static bool is_last_try(struct net_peer *net)
+static bool count_failed_bind_attempt(struct net_peer *net)
 {
     return ++net->port.tries == net->config->election_bind_retries;
 }
 
-void peer_accept_serve(struct net_peer *net)
+void peer_start_accepting(struct net_peer *net)
 {
     for (size_t i = 0; i < net->port.listeners_count; i++) {
         CHECK(event_add(&net->port.listeners[i].event, NULL) == 0);
@@ -309,17 +309,17 @@ static void on_accept_pause_expired(evutil_socket_t fd, short what, void *arg)
 {
     (void)fd;
     (void)what;
-    peer_accept_serve(arg);
+    peer_start_accepting(arg);
 }
 
-void peer_accept_open(struct net_peer *net)
+void peer_listeners_init(struct net_peer *net)
 {
     net->port.reserve_fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
     CHECK(event_assign(&net->port.pause, net->base, -1, 0,
                        on_accept_pause_expired, net) == 0);
 }
 
-int peer_accept_listen(struct net_peer *net)
+int peer_listeners_open(struct net_peer *net)
 {
     static const struct timespec second = {1, 0};
 
@@ -327,7 +327,7 @@ int peer_accept_listen(struct net_peer *net)
     peer_name_start_lookup(net, net->self);
     peer_name_wait(net, net->self);
     while (try_open_listeners(net) != 0) {
-        if (is_last_try(net)) {
+        if (count_failed_bind_attempt(net)) {
             return ERR_IO;
         }
         (void)nanosleep(&second, NULL);
@@ -354,7 +354,7 @@ static bool is_unreachable_by_members(const struct net_peer *net)
     return false;
 }
 
-void peer_accept_reset_listeners(struct net_peer *net)
+void peer_listeners_reset(struct net_peer *net)
 {
     close_listeners(net);
     net->port.must_listen = false;
@@ -378,7 +378,7 @@ static void check_loopback_only(struct net_peer *net)
         return;
     }
     if (!meant) {
-        peer_accept_reset_listeners(net);
+        peer_listeners_reset(net);
         net->port.name_is_local = true;
     }
     net->port.loopback_warned = true;
@@ -406,10 +406,10 @@ static void listen_on_new_addresses(struct net_peer *net)
     for (int i = 0; i < ports_count(net); i++) {
         (void)listen_on_port(net, i);
     }
-    peer_accept_serve(net);
+    peer_start_accepting(net);
 }
 
-void peer_accept_sweep(struct net_peer *net, int64_t now_ms)
+void peer_listeners_update(struct net_peer *net, int64_t now_ms)
 {
     const struct peer_name *name = &net->members[net->self].name;
 
@@ -425,13 +425,13 @@ void peer_accept_sweep(struct net_peer *net, int64_t now_ms)
     }
     net->port.due_ms = now_ms + LISTEN_AGAIN_MS;
     if (try_open_listeners(net) != 0 && net->port.must_listen &&
-        is_last_try(net)) {
+        count_failed_bind_attempt(net)) {
         loop_fail(net->loop, ERR_IO);
     }
-    peer_accept_serve(net);
+    peer_start_accepting(net);
 }
 
-void peer_accept_close(struct net_peer *net)
+void peer_listeners_close(struct net_peer *net)
 {
     close_listeners(net);
     (void)event_del(&net->port.pause);

@@ -89,7 +89,7 @@ static void record_failed_attempt(struct peer_dial *dial, const char *why)
     log_end(&line);
 }
 
-void peer_dial_later(struct peer_dial *dial, size_t member)
+void peer_dial_schedule_retry(struct peer_dial *dial, size_t member)
 {
     int64_t pause_ms = dial->pause_ms * 2;
     struct timeval pause = {0};
@@ -117,7 +117,7 @@ static void fail_attempt(struct peer_dial *dial, const char *why)
     if (dial->link == PEER_LINK_LEADER) {
         dial->net->leader_failed = true;
     } else {
-        peer_dial_later(dial, dial->member);
+        peer_dial_schedule_retry(dial, dial->member);
     }
 }
 
@@ -173,7 +173,7 @@ bool peer_dial_is_idle(const struct peer_dial *dial)
     return !dial->active && !event_pending(&dial->again, EV_TIMEOUT, NULL);
 }
 
-void peer_dial_done(struct peer_dial *dial)
+void peer_dial_mark_succeeded(struct peer_dial *dial)
 {
     dial->conn = NULL;
     dial->failed = 0;
@@ -198,7 +198,7 @@ void peer_dial_on_resolved(struct peer_dial *dial, bool changed)
     }
 }
 
-void peer_dial_connected(struct peer_conn *conn)
+void peer_dial_on_connect_result(struct peer_conn *conn)
 {
     int err = socket_error(conn->stream.fd);
 
@@ -218,7 +218,7 @@ void peer_dial_on_failure(struct peer_dial *dial, const char *why)
 
 /* ---- Timeouts ---- */
 
-void peer_dial_sweep(struct peer_dial *dial, int64_t now_ms, int64_t late_ms)
+void peer_dial_check_timeouts(struct peer_dial *dial, int64_t now_ms, int64_t late_ms)
 {
     struct peer_conn *conn = dial->conn;
 

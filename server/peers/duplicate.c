@@ -50,7 +50,7 @@ bool peer_park_if_duplicate(struct peer_conn *conn)
     return true;
 }
 
-void peer_duplicate_sweep(struct peer_conn *duplicate, int64_t now_ms,
+void peer_resolve_duplicate(struct peer_conn *duplicate, int64_t now_ms,
                           int64_t late_ms)
 {
     struct peer_conn *first = find_working_link(duplicate);
@@ -65,6 +65,6 @@ void peer_duplicate_sweep(struct peer_conn *duplicate, int64_t now_ms,
         peer_hello_refuse(duplicate,
                           "another server with this id is already connected");
     } else {
-        peer_hello_agree(duplicate);
+        peer_hello_accept(duplicate);
     }
 }

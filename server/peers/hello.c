@@ -179,7 +179,7 @@ static void send_refusal(struct peer_conn *conn, uint64_t id,
     peer_link_close(conn);
 }
 
-void peer_hello_agree(struct peer_conn *conn)
+void peer_hello_accept(struct peer_conn *conn)
 {
     struct hello ours = build_hello(conn, conn->net->members[conn->member].id);
     struct peer_proofs proofs;
@@ -235,7 +235,7 @@ static void handle_incoming_hello(struct peer_conn *conn,
     if (refusal != NULL) {
         send_refusal(conn, hello->sender, refusal);
     } else if (!peer_park_if_duplicate(conn)) {
-        peer_hello_agree(conn);
+        peer_hello_accept(conn);
     }
 }
 

@@ -49,7 +49,7 @@ static void on_socket_ready(evutil_socket_t fd, short what, void *arg)
 
     (void)fd;
     if (conn->stage == PEER_CONNECTING) {
-        peer_dial_connected(conn);
+        peer_dial_on_connect_result(conn);
         return;
     }
     if (conn->stage == PEER_HANDSHAKE && !conn->secured) {
@@ -204,7 +204,7 @@ static void deliver_frame(struct peer_conn *conn, struct slice frame)
     }
     input.message = &msg;
     loop_input(net->loop, &input);
-    peer_msg_finish(&msg);
+    peer_msg_release_payloads(&msg);
 }
 
 /* Reports the progress of a large frame to the replica as a heartbeat, because

@@ -84,7 +84,7 @@ void peer_log(struct peer_conn *conn, const char *event, const char *why)
     finish_log_line(&line, member);
 }
 
-void peer_log_sweep(struct peer_member *member)
+void peer_log_suppressed_count(struct peer_member *member)
 {
     struct log_line line;
 

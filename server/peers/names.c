@@ -153,12 +153,12 @@ static void release_lookup(struct peer_lookup *lookup)
 {
     if (lookup->lookup != NULL) {
         (void)event_del(&lookup->answered);
-        lookup_end(lookup->lookup);
+        lookup_release(lookup->lookup);
         lookup->lookup = NULL;
     }
 }
 
-void peer_name_finish(struct peer_name *name)
+void peer_name_deinit(struct peer_name *name)
 {
     for (int i = 0; i < FAMILIES; i++) {
         release_lookup(&name->lookups[i]);
@@ -304,7 +304,7 @@ void peer_name_wait(struct net_peer *net, size_t member)
     }
 }
 
-void peer_names_sweep(struct net_peer *net, int64_t now_ms)
+void peer_resolve_missing_addresses(struct net_peer *net, int64_t now_ms)
 {
     for (size_t i = 0; i < net->members_count; i++) {
         const struct peer_name *name = &net->members[i].name;

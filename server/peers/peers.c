@@ -32,7 +32,7 @@ int64_t peer_postpone_time(int64_t at_ms, int64_t late_ms, int64_t latest_ms)
 /* Checks a link for silence and sends a keepalive if one is due. Reads the
  * socket before declaring the link silent, because data may be waiting if this
  * process was stalled. */
-static void sweep_link(struct peer_conn *conn, int64_t now_ms, int64_t late_ms)
+static void check_link_liveness(struct peer_conn *conn, int64_t now_ms, int64_t late_ms)
 {
     conn->received_ms = peer_postpone_time(conn->received_ms, late_ms, now_ms);
     if (now_ms - conn->received_ms >= PEER_SILENCE_MS && conn->reads) {
@@ -80,7 +80,7 @@ static void expire_connections(struct list *conns, int64_t now_ms,
 
 /* Runs all periodic checks. A late timer means that this process was stalled,
  * so the peers' timeouts are extended by the delay. */
-static void on_sweep(evutil_socket_t fd, short what, void *arg)
+static void on_periodic_check(evutil_socket_t fd, short what, void *arg)
 {
     struct net_peer *net = arg;
     int64_t now_ms = clock_monotonic_ms();
@@ -96,21 +96,21 @@ static void on_sweep(evutil_socket_t fd, short what, void *arg)
             struct peer_conn *duplicate = net->members[i].duplicates[link];
 
             if (conn != NULL && conn->stage == PEER_UP) {
-                sweep_link(conn, now_ms, late_ms);
+                check_link_liveness(conn, now_ms, late_ms);
             }
             if (duplicate != NULL) {
-                peer_duplicate_sweep(duplicate, now_ms, late_ms);
+                peer_resolve_duplicate(duplicate, now_ms, late_ms);
             }
         }
-        peer_dial_sweep(&net->members[i].dial, now_ms, late_ms);
-        peer_log_sweep(&net->members[i]);
+        peer_dial_check_timeouts(&net->members[i].dial, now_ms, late_ms);
+        peer_log_suppressed_count(&net->members[i]);
     }
-    peer_dial_sweep(&net->leader_dial, now_ms, late_ms);
-    peer_table_sweep(net, now_ms);
-    peer_names_sweep(net, now_ms);
-    peer_accept_sweep(net, now_ms);
-    peer_secrets_sweep(net, now_ms);
-    peer_secure_sweep(net, now_ms);
+    peer_dial_check_timeouts(&net->leader_dial, now_ms, late_ms);
+    peer_dial_unlinked_members(net, now_ms);
+    peer_resolve_missing_addresses(net, now_ms);
+    peer_listeners_update(net, now_ms);
+    peer_secrets_reload_if_changed(net, now_ms);
+    peer_check_certificates(net, now_ms);
     expire_connections(&net->unidentified, now_ms, late_ms, PEER_HELLO_MS);
     expire_connections(&net->closing, now_ms, late_ms, PEER_CLOSING_MS);
 }
@@ -130,17 +130,17 @@ void net_peer_close(struct net_peer *net)
         return;
     }
     (void)event_del(&net->sweep);
-    peer_accept_close(net);
+    peer_listeners_close(net);
     peer_dial_stop(&net->leader_dial);
-    peer_table_finish(net);
+    peer_table_deinit(net);
     free_connections(&net->unidentified);
     free_connections(&net->unreported);
     free_connections(&net->closing);
-    peer_secure_close(net);
+    peer_tls_deinit(net);
     arena_destroy(net->arena);
     config_secrets_wipe(&net->secrets.known);
-    buf_finish(&net->scratch);
-    buf_finish(&net->early_ack.bytes);
+    buf_deinit(&net->scratch);
+    buf_deinit(&net->early_ack.bytes);
     CHECK(pthread_mutex_destroy(&net->early_ack.mutex) == 0);
     mem_free(net);
 }
@@ -167,12 +167,12 @@ static int create_net_peer(struct event_base *base, const struct config *config,
     list_init(&made->behind);
     peer_table_init(made);
     peer_dial_init(&made->leader_dial, made, PEER_LINK_LEADER);
-    CHECK(event_assign(&made->sweep, base, -1, EV_PERSIST, on_sweep, made) ==
+    CHECK(event_assign(&made->sweep, base, -1, EV_PERSIST, on_periodic_check, made) ==
           0);
-    peer_accept_open(made);
+    peer_listeners_init(made);
     err = peer_secrets_read(made);
     if (err == 0) {
-        err = peer_secure_open(made);
+        err = peer_tls_init(made);
     }
     if (err != 0) {
         net_peer_close(made);
@@ -196,7 +196,7 @@ int net_peer_open(struct event_base *base, const struct config *config,
     }
     err = create_net_peer(base, config, loop, net);
     if (err == 0) {
-        err = peer_accept_listen(*net);
+        err = peer_listeners_open(*net);
     }
     if (err != 0) {
         net_peer_close(*net);
@@ -214,7 +214,7 @@ void net_peer_serve(struct net_peer *net)
     }
     net->sweep_due_ms = clock_monotonic_ms() + PEER_SWEEP_MS;
     CHECK(event_add(&net->sweep, &every) == 0);
-    peer_accept_serve(net);
+    peer_start_accepting(net);
     net->serving = true;
     for (size_t i = 0; i < net->members_count; i++) {
         if (peer_should_dial(net, i)) {
@@ -273,7 +273,7 @@ static void release_blob(const void *bytes, size_t len, void *blob)
     blob_unref(blob);
 }
 
-static void reference_in_links(struct net_peer *net, enum peer_link link,
+static void append_blob_to_links(struct net_peer *net, enum peer_link link,
                                uint64_t peers, struct blob *blob)
 {
     struct slice bytes = blob_bytes(blob);
@@ -327,7 +327,7 @@ static uint64_t append_message(struct net_peer *net, enum peer_link link,
 
         if (payload.len > COPY_MAX) {
             copy_to_links(net, link, peers, bytes);
-            reference_in_links(net, link, peers, msg->payloads[i]);
+            append_blob_to_links(net, link, peers, msg->payloads[i]);
         } else {
             buf_append(bytes, payload);
         }
@@ -376,7 +376,7 @@ void net_peer_send(struct net_peer *net, enum peer_link link, uint64_t peers,
                            "too many unsent bytes");
         }
     }
-    peer_msg_finish(msg);
+    peer_msg_release_payloads(msg);
 }
 
 /* Accepts a member's waiting duplicate connection, if any, after its link has
@@ -385,7 +385,7 @@ static void accept_duplicate(struct net_peer *net, size_t member,
                              enum peer_link link)
 {
     if (net->members[member].duplicates[link] != NULL) {
-        peer_hello_agree(net->members[member].duplicates[link]);
+        peer_hello_accept(net->members[member].duplicates[link]);
     }
 }
 
@@ -432,7 +432,7 @@ static void schedule_redial(struct net_peer *net, size_t member, bool lasted)
         dial->pause_ms = 0;
     }
     if (!dial->active) {
-        peer_dial_later(dial, member);
+        peer_dial_schedule_retry(dial, member);
     }
 }
 
@@ -503,7 +503,7 @@ static void report_link_change(struct net_peer *net,
     loop_input(net->loop, &input);
 }
 
-static void report_up(struct peer_conn *conn)
+static void report_link_up(struct peer_conn *conn)
 {
     struct net_peer *net = conn->net;
     struct peer_member *member = &net->members[conn->member];
@@ -511,7 +511,7 @@ static void report_up(struct peer_conn *conn)
 
     close_link(net, conn->member, link, "replaced by a newer link");
     if (conn->dial != NULL) {
-        peer_dial_done(conn->dial);
+        peer_dial_mark_succeeded(conn->dial);
         conn->dial = NULL;
     } else { /* The member connected to us, so its address may have changed. */
         peer_name_start_lookup(net, conn->member);
@@ -540,7 +540,7 @@ static void report_up(struct peer_conn *conn)
     }
 }
 
-static void report_down(struct peer_conn *conn)
+static void report_link_down(struct peer_conn *conn)
 {
     struct net_peer *net = conn->net;
     size_t member = conn->member;
@@ -574,9 +574,9 @@ void net_peer_work(struct net_peer *net)
                 LIST_ENTRY(net->unreported.next, struct peer_conn, in);
 
             if (conn->stage == PEER_AGREED) {
-                report_up(conn);
+                report_link_up(conn);
             } else {
-                report_down(conn);
+                report_link_down(conn);
             }
         } else if (net->leader_failed) {
             net->leader_failed = false;

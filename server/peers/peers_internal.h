@@ -326,7 +326,7 @@ void peer_early_ack_reclaim_link(struct peer_conn *conn);
 /* table.c */
 /* Fills the member table from the configuration. */
 void peer_table_init(struct net_peer *net);
-void peer_table_finish(struct net_peer *net);
+void peer_table_deinit(struct net_peer *net);
 /* Returns the table index of a server, or SIZE_MAX if it is unknown. */
 size_t peer_table_find(const struct net_peer *net, uint64_t id);
 /* Adds a non-member, which is a server that is in no configuration we know.
@@ -357,7 +357,7 @@ bool peer_should_dial(const struct net_peer *net, size_t member);
  * incoming link is accepted if our own attempts fail, because we may not know
  * the member's address. */
 bool peer_own_dial_preferred(const struct net_peer *net, size_t member);
-void peer_table_sweep(struct net_peer *net, int64_t now_ms);
+void peer_dial_unlinked_members(struct net_peer *net, int64_t now_ms);
 
 /* peers.c */
 /* Postpones the time at_ms by late_ms, the time for which this process was
@@ -396,7 +396,7 @@ const char *peer_link_name(enum peer_link link);
 /* Logs a link event such as "peer_up". If why is NULL, logs the protocol
  * version instead of a reason. */
 void peer_log(struct peer_conn *conn, const char *event, const char *why);
-void peer_log_sweep(struct peer_member *member);
+void peer_log_suppressed_count(struct peer_member *member);
 /* Logs a peer_refused event, unless the same refusal was logged recently. conn
  * is NULL and id is 0 if unknown. `about` is the data received from the peer,
  * and about.ptr may be NULL. */
@@ -409,19 +409,19 @@ void peer_address_text(const struct sockaddr_storage *at,
 /* Sends the first hello on an outgoing connection. */
 void peer_hello_send(struct peer_conn *conn);
 void peer_hello_read(struct peer_conn *conn);
-/* peer_hello_agree() accepts the peer's hello and moves the connection to
+/* peer_hello_accept() accepts the peer's hello and moves the connection to
  * PEER_AGREED. peer_hello_refuse() rejects the hello and closes the connection.
  * `why` must be a static string. */
-void peer_hello_agree(struct peer_conn *conn);
+void peer_hello_accept(struct peer_conn *conn);
 void peer_hello_refuse(struct peer_conn *conn, const char *why);
 
 /* secure.c */
-int peer_secure_open(struct net_peer *net);
-void peer_secure_close(struct net_peer *net);
+int peer_tls_init(struct net_peer *net);
+void peer_tls_deinit(struct net_peer *net);
 /* Requests a reload of the certificates, which runs on another thread and logs
  * its result. The old certificates stay in use if it fails. */
 void peer_secure_reload(struct net_peer *net);
-void peer_secure_sweep(struct net_peer *net, int64_t now_ms);
+void peer_check_certificates(struct net_peer *net, int64_t now_ms);
 /* Starts the handshake on a newly connected outgoing socket: first TLS if it is
  * enabled, and then our hello. */
 void peer_secure_dial(struct peer_conn *conn);
@@ -444,7 +444,7 @@ const char *peer_secure_error_text(const struct peer_conn *conn);
 /* Loads quorumSecretFile and logs the result. The old secrets stay in use if it
  * fails. */
 int peer_secrets_read(struct net_peer *net);
-void peer_secrets_sweep(struct net_peer *net, int64_t now_ms);
+void peer_secrets_reload_if_changed(struct net_peer *net, int64_t now_ms);
 bool peer_secret_is_set(const struct net_peer *net);
 /* Generates the nonce for our first hello. Its ptr is NULL if no secret is
  * configured. */
@@ -466,25 +466,25 @@ const char *peer_secret_check(struct peer_conn *conn, struct slice proofs);
 /* Checks whether a connection with a valid hello duplicates a working link. If
  * so, parks it as PEER_DUPLICATE and returns true. */
 bool peer_park_if_duplicate(struct peer_conn *conn);
-void peer_duplicate_sweep(struct peer_conn *duplicate, int64_t now_ms,
+void peer_resolve_duplicate(struct peer_conn *duplicate, int64_t now_ms,
                           int64_t late_ms);
 
 /* accept.c */
-void peer_accept_open(struct net_peer *net);
+void peer_listeners_init(struct net_peer *net);
 /* Opens the listening sockets at startup. May block while a port is in use. */
-int peer_accept_listen(struct net_peer *net);
+int peer_listeners_open(struct net_peer *net);
 /* Starts listening once our host name resolves to a local address. Called
  * periodically. */
-void peer_accept_sweep(struct net_peer *net, int64_t now_ms);
+void peer_listeners_update(struct net_peer *net, int64_t now_ms);
 /* Closes the listeners after our address has changed, so that the next sweep
  * reopens them. */
-void peer_accept_reset_listeners(struct net_peer *net);
-void peer_accept_close(struct net_peer *net);
-void peer_accept_serve(struct net_peer *net);
+void peer_listeners_reset(struct net_peer *net);
+void peer_listeners_close(struct net_peer *net);
+void peer_start_accepting(struct net_peer *net);
 
 /* names.c */
 void peer_name_init(struct peer_name *name, const char *host);
-void peer_name_finish(struct peer_name *name);
+void peer_name_deinit(struct peer_name *name);
 /* Starts resolving the member's host name, unless a lookup is in progress or
  * the name has addresses and was looked up within the last second.
  * peer_dial_on_resolved() is called with the result. */
@@ -508,14 +508,14 @@ bool peer_name_is_resolving(const struct peer_name *name);
 bool peer_name_is_local(const struct peer_name *name);
 /* Resolves the members that have no address yet, so that a future leader's
  * address is known before it is elected. */
-void peer_names_sweep(struct net_peer *net, int64_t now_ms);
+void peer_resolve_missing_addresses(struct net_peer *net, int64_t now_ms);
 
 /* dial.c */
 void peer_dial_init(struct peer_dial *dial, struct net_peer *net,
                     enum peer_link link);
 void peer_dial_start(struct peer_dial *dial, size_t member);
 /* Schedules the next connection attempt after a backoff. */
-void peer_dial_later(struct peer_dial *dial, size_t member);
+void peer_dial_schedule_retry(struct peer_dial *dial, size_t member);
 void peer_dial_stop(struct peer_dial *dial);
 /* Returns true if no attempt is in progress or scheduled. */
 bool peer_dial_is_idle(const struct peer_dial *dial);
@@ -524,12 +524,12 @@ bool peer_dial_is_idle(const struct peer_dial *dial);
 void peer_dial_on_resolved(struct peer_dial *dial, bool changed);
 /* Handles the completion of a non-blocking connect, whether it succeeded or
  * failed. */
-void peer_dial_connected(struct peer_conn *conn);
+void peer_dial_on_connect_result(struct peer_conn *conn);
 /* Tries the next address after the attempt's connection has failed and been
  * freed, or reports that the attempt failed. why must be a static string. */
 void peer_dial_on_failure(struct peer_dial *dial, const char *why);
 /* Completes the attempt after its connection has come up. */
-void peer_dial_done(struct peer_dial *dial);
-void peer_dial_sweep(struct peer_dial *dial, int64_t now_ms, int64_t late_ms);
+void peer_dial_mark_succeeded(struct peer_dial *dial);
+void peer_dial_check_timeouts(struct peer_dial *dial, int64_t now_ms, int64_t late_ms);
 
 #endif

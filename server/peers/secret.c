@@ -63,11 +63,11 @@ int peer_secrets_read(struct net_peer *net)
     }
     log_end(&line);
     config_secrets_wipe(&found);
-    buf_finish(&why);
+    buf_deinit(&why);
     return err;
 }
 
-void peer_secrets_sweep(struct net_peer *net, int64_t now_ms)
+void peer_secrets_reload_if_changed(struct net_peer *net, int64_t now_ms)
 {
     const char *file = net->config->quorum_secret_file;
 

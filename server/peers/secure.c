@@ -167,11 +167,11 @@ static int finish_certificate_load(struct peer_secure *secure)
         log_slice(&line, "reason", buf_bytes(&why));
     }
     log_end(&line);
-    buf_finish(&why);
+    buf_deinit(&why);
     return err;
 }
 
-int peer_secure_open(struct net_peer *net)
+int peer_tls_init(struct net_peer *net)
 {
     CHECK(event_assign(&net->secure.turn, net->base, -1, 0, on_handshake_retry,
                        net) == 0);
@@ -187,7 +187,7 @@ void peer_secure_reload(struct net_peer *net)
     net->secure.reload_requested = true;
 }
 
-void peer_secure_close(struct net_peer *net)
+void peer_tls_deinit(struct net_peer *net)
 {
     (void)event_del(&net->secure.turn);
     if (net->secure.reading != NULL) {
@@ -197,7 +197,7 @@ void peer_secure_close(struct net_peer *net)
     tls_context_destroy(net->secure.accepts);
 }
 
-void peer_secure_sweep(struct net_peer *net, int64_t now_ms)
+void peer_check_certificates(struct net_peer *net, int64_t now_ms)
 {
     struct peer_secure *secure = &net->secure;
 

@@ -44,10 +44,10 @@ static void set_server_line(struct peer_member *member,
 {
     bool moved = strcmp(member->line.host, line->host) != 0;
 
-    server_line_finish(&member->line);
+    server_line_deinit(&member->line);
     member->line = server_line_copy(line);
     if (moved) {
-        peer_name_finish(&member->name);
+        peer_name_deinit(&member->name);
         peer_name_init(&member->name, line->host);
     }
 }
@@ -107,12 +107,12 @@ static void free_entry(struct peer_member *member)
         peer_link_free(member->links[link]);
         peer_link_free(member->duplicates[link]);
     }
-    peer_name_finish(&member->name);
-    server_line_finish(&member->line);
+    peer_name_deinit(&member->name);
+    server_line_deinit(&member->line);
     memset(member, 0, sizeof(*member));
 }
 
-void peer_table_finish(struct net_peer *net)
+void peer_table_deinit(struct net_peer *net)
 {
     for (size_t i = 0; i < net->members_count; i++) {
         if (net->members[i].id != 0) {
@@ -120,8 +120,8 @@ void peer_table_finish(struct net_peer *net)
         }
     }
     mem_free(net->members);
-    buf_finish(&net->own_address);
-    buf_finish(&net->called);
+    buf_deinit(&net->own_address);
+    buf_deinit(&net->called);
 }
 
 /* ---- Membership changes ---- */
@@ -230,14 +230,14 @@ static void update_member_address(struct net_peer *net, size_t entry,
     }
     if (!same && entry == net->self) {
         update_own_address(net);
-        peer_accept_reset_listeners(net);
+        peer_listeners_reset(net);
     } else if (!same) {
         /* The next attempt will use the new address. */
         peer_dial_stop(&member->dial);
     }
 }
 
-static void start_dials(struct net_peer *net)
+static void update_election_dials(struct net_peer *net)
 {
     for (size_t i = 0; i < net->members_count; i++) {
         struct peer_member *member = &net->members[i];
@@ -282,7 +282,7 @@ void peer_table_learn_address(struct net_peer *net, size_t member,
         replace_loopback_host(&line, from);
         update_member_address(net, member, &line);
     }
-    server_line_finish(&line);
+    server_line_deinit(&line);
 }
 
 void net_peer_set_members(struct net_peer *net,
@@ -308,7 +308,7 @@ void net_peer_set_members(struct net_peer *net,
             update_member_address(net, entry, members[i].line);
         }
     }
-    start_dials(net);
+    update_election_dials(net);
 }
 
 /* ---- Choosing which end connects ---- */
@@ -327,7 +327,7 @@ bool peer_own_dial_preferred(const struct net_peer *net, size_t member)
 
 /* Connects to members that should have connected to us but have not. They may
  * not know yet that we are a member, or may not know our address. */
-void peer_table_sweep(struct net_peer *net, int64_t now_ms)
+void peer_dial_unlinked_members(struct net_peer *net, int64_t now_ms)
 {
     for (size_t i = 0; i < net->members_count && net->changes; i++) {
         struct peer_member *member = &net->members[i];

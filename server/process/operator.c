@@ -64,7 +64,7 @@ void operator_create_password(const char *data_dir, struct buf *out)
     }
     explicit_bzero(line.data, line.len);
     explicit_bzero(password, sizeof(password));
-    buf_finish(&line);
+    buf_deinit(&line);
     mem_free(next);
     mem_free(path);
 }

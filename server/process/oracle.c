@@ -30,7 +30,7 @@ bool oracle_poll(struct oracle *oracle, const char *path, int64_t now_ms)
     (void)text_decode(slice_make(bytes, len > 0 ? (size_t)len : 0), &text,
                       &why); /* a missing file counts as a refusal */
     oracle->yes = text.len > 0 && text.data[0] == '1';
-    buf_finish(&text);
+    buf_deinit(&text);
     if (oracle->yes != before) {
         log_event(LOG_WARN, "oracle", "alone=%s", oracle->yes ? "yes" : "no");
     }

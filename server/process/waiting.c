@@ -82,7 +82,7 @@ void waiting_update(struct waiting *waiting, const struct replica *replica,
     char why[WAITING_SIZE];
     int64_t age_ms;
 
-    if (!inspect_misses_voters(replica)) {
+    if (!inspect_voters_are_missing(replica)) {
         waiting->missing_since_ms = 0;
     } else if (waiting->missing_since_ms == 0) {
         waiting->missing_since_ms = now_ms;

@@ -39,10 +39,10 @@ struct sasl_exchange {
     struct ticket *ticket; /* set for Kerberos */
 };
 
-void sasl_answer_finish(struct sasl_answer *answer)
+void sasl_answer_deinit(struct sasl_answer *answer)
 {
-    buf_finish(&answer->token);
-    buf_finish(&answer->id);
+    buf_deinit(&answer->token);
+    buf_deinit(&answer->id);
     *answer = (struct sasl_answer){0};
 }
 
@@ -97,7 +97,7 @@ static int on_property_request(Gsasl *gsasl, Gsasl_session *session,
 
 /* Initializes the Kerberos settings. Returns false and appends the reason to
  * why if no client could authenticate or be mapped to a user name. */
-static bool begin_kerberos(struct sasl_server *server, struct buf *why)
+static bool init_kerberos_settings(struct sasl_server *server, struct buf *why)
 {
     const struct config_sasl *config = server->config;
     const char *at = strchr(config->principal, '@');
@@ -122,7 +122,7 @@ static bool begin_kerberos(struct sasl_server *server, struct buf *why)
                                           : "the system's keytab",
                    config->principal, (int)said.len, (const char *)said.data);
     }
-    buf_finish(&said);
+    buf_deinit(&said);
     return good;
 }
 
@@ -132,7 +132,7 @@ static void server_free(struct sasl_server *server)
     mem_free(server->service);
     mem_free(server->realm);
     if (server->own != NULL) {
-        config_sasl_finish(server->own);
+        config_sasl_deinit(server->own);
         mem_free(server->own);
     }
     mem_free(server);
@@ -156,7 +156,7 @@ int sasl_server_create(const struct config_sasl *config,
     made->config = config;
     CHECK(gsasl_init(&made->gsasl) == GSASL_OK);
     gsasl_callback_set(made->gsasl, on_property_request);
-    if (config->principal == NULL || begin_kerberos(made, why)) {
+    if (config->principal == NULL || init_kerberos_settings(made, why)) {
         return 0;
     }
     sasl_server_destroy(made);
@@ -193,10 +193,10 @@ int sasl_server_reload(const struct sasl_server *server,
     } else {
         log_single_field(LOG_ERROR, "sasl_not_reloaded", "reason",
                          buf_text(&why));
-        config_sasl_finish(config);
+        config_sasl_deinit(config);
         mem_free(config);
     }
-    buf_finish(&why);
+    buf_deinit(&why);
     return err;
 }
 
@@ -379,7 +379,7 @@ void sasl_exchange_step(struct sasl_exchange *exchange, struct slice token,
         buf_append(&response, token);
         add_default_charset(&response);
         step_digest_md5(exchange, buf_bytes(&response), answer);
-        buf_finish(&response);
+        buf_deinit(&response);
     } else {
         fail_exchange(answer, "a malformed token");
     }

@@ -23,7 +23,7 @@ struct sasl_answer {
     bool super;
     char why[256]; /* reason for a failure, for the log */
 };
-void sasl_answer_finish(struct sasl_answer *answer);
+void sasl_answer_deinit(struct sasl_answer *answer);
 
 /* Creates the shared state. ticket_set_up() must have been called, and config
  * must outlive the result. Returns ERR_INVALID and appends the reason to why if
@@ -46,7 +46,7 @@ struct sasl_exchange *sasl_exchange_create(struct sasl_server *server);
 void sasl_exchange_destroy(struct sasl_exchange *exchange);
 /* Processes the client's next token. Must not be called after the exchange has
  * succeeded or failed. answer must be empty, and the caller must release it
- * with sasl_answer_finish(). */
+ * with sasl_answer_deinit(). */
 void sasl_exchange_step(struct sasl_exchange *exchange, struct slice token,
                         struct sasl_answer *answer);
 

@@ -53,17 +53,17 @@ struct sasl {
 
 static void request_free(struct sasl_request *request)
 {
-    buf_finish(&request->token);
+    buf_deinit(&request->token);
     mem_free(request);
 }
 
 static void reply_free(struct reply *reply)
 {
-    sasl_answer_finish(&reply->answer);
+    sasl_answer_deinit(&reply->answer);
     mem_free(reply);
 }
 
-static void log_failed(struct sasl *sasl, const struct reply *reply)
+static void log_auth_failure(struct sasl *sasl, const struct reply *reply)
 {
     struct log_line line;
     char address[80];
@@ -83,7 +83,7 @@ static void report_result(struct sasl *sasl, const struct reply *reply)
                                   .conn_id = reply->conn_id};
 
     if (answer->outcome == REPLICA_SASL_FAILED) {
-        log_failed(sasl, reply);
+        log_auth_failure(sasl, reply);
     }
     input.authenticated.outcome = answer->outcome;
     input.authenticated.id = buf_bytes(&answer->id);
@@ -195,7 +195,7 @@ int sasl_start(struct event_base *base, const struct config_sasl *config,
     *sasl = NULL;
     if (err != 0) {
         log_single_field(LOG_ERROR, "start_failed", "reason", buf_text(&why));
-        buf_finish(&why);
+        buf_deinit(&why);
         return err;
     }
     made = MEM_NEW(struct sasl);
@@ -246,9 +246,9 @@ void sasl_stop(struct sasl *sasl)
     while ((client = map_first(&sasl->clients)) != NULL) {
         remove_client(sasl, MAP_ENTRY(client, struct client, link));
     }
-    map_finish(&sasl->clients);
-    mailbox_finish(&sasl->requests);
-    mailbox_finish(&sasl->replies);
+    map_deinit(&sasl->clients);
+    mailbox_deinit(&sasl->requests);
+    mailbox_deinit(&sasl->replies);
     sasl_server_destroy(sasl->server);
     mem_free(sasl);
 }

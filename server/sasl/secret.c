@@ -37,7 +37,7 @@ static bool append_hash(struct buf *out, struct buf *text)
     return good;
 }
 
-static void append_values(struct buf *out, struct slice response,
+static void append_response_fields(struct buf *out, struct slice response,
                           const char *const *names)
 {
     for (; *names != NULL; names++) {
@@ -60,18 +60,18 @@ static bool response_matches_secret(struct slice response,
     bool good;
 
     buf_append(&text, slice_make(secret, MD5_SIZE));
-    append_values(&text, response, session);
+    append_response_fields(&text, response, session);
     good = append_hash(&all, &text);
-    append_values(&all, response, request);
+    append_response_fields(&all, response, request);
     buf_append_text(&all, ":");
     buf_append_text(&text, "AUTHENTICATE:");
     buf_append(&text, digest_md5_value(response, "digest-uri"));
     good =
         good && append_hash(&all, &text) && append_hash(&made, &all) &&
         slice_equal(buf_bytes(&made), digest_md5_value(response, "response"));
-    buf_finish(&text);
-    buf_finish(&all);
-    buf_finish(&made);
+    buf_deinit(&text);
+    buf_deinit(&all);
+    buf_deinit(&made);
     return good;
 }
 

@@ -105,7 +105,7 @@ static bool acquire_service_key(const char *service, gss_cred_id_t *key,
         describe_gss_error(major, minor, why);
     }
     (void)gss_release_name(&ignored, &imported);
-    buf_finish(&text);
+    buf_deinit(&text);
     return !GSS_ERROR(major);
 }
 
@@ -158,7 +158,7 @@ void ticket_destroy(struct ticket *ticket)
     (void)gss_delete_sec_context(&ignored, &ticket->context, GSS_C_NO_BUFFER);
     (void)gss_release_cred(&ignored, &ticket->key);
     (void)gss_release_name(&ignored, &ticket->client);
-    buf_finish(&ticket->principal);
+    buf_deinit(&ticket->principal);
     mem_free(ticket);
 }
 
@@ -167,7 +167,7 @@ static enum ticket_status fail_with_reason(struct ticket *ticket,
 {
     (void)snprintf(ticket->reason, sizeof(ticket->reason), "Kerberos: %.*s",
                    (int)why->len, (const char *)why->data);
-    buf_finish(why);
+    buf_deinit(why);
     return TICKET_FAILED;
 }
 
@@ -248,7 +248,7 @@ static enum ticket_status read_security_layer_choice(struct ticket *ticket,
     }
     consume_gss_buffer(&made, &choice);
     good = choice.len >= 4 && (choice.data[0] & NO_LAYER) != 0;
-    buf_finish(&choice);
+    buf_deinit(&choice);
     if (!good) {
         (void)snprintf(ticket->reason, sizeof(ticket->reason),
                        "the client wants SASL to sign or encrypt: TLS does");

@@ -74,7 +74,7 @@ static int write_records(struct store *store, leveldb_t *db)
     }
     err = err != 0 ? err : write_batch(store, db, batch);
     run_merge_close(&merge);
-    buf_finish(&key);
+    buf_deinit(&key);
     leveldb_writebatch_destroy(batch);
     return err;
 }

@@ -224,7 +224,7 @@ int leveldb_log_scan(const struct leveldb_log *log, struct leveldb_tail *tail)
     if (err == 0) {
         err = scan_records(&reader, tail);
     }
-    buf_finish(&reader.file);
-    buf_finish(&reader.record);
+    buf_deinit(&reader.file);
+    buf_deinit(&reader.record);
     return err;
 }

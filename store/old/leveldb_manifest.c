@@ -145,7 +145,7 @@ int leveldb_version_load(struct store_fs *fs, const char *path,
     return err;
 }
 
-void leveldb_version_finish(struct leveldb_version *version)
+void leveldb_version_deinit(struct leveldb_version *version)
 {
     struct map_link *link;
 
@@ -153,5 +153,5 @@ void leveldb_version_finish(struct leveldb_version *version)
         map_remove(&version->tables, link);
         mem_free(MAP_ENTRY(link, struct leveldb_table, link));
     }
-    map_finish(&version->tables);
+    map_deinit(&version->tables);
 }

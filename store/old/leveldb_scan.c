@@ -106,7 +106,7 @@ static int scan_tables(struct store_fs *fs, const char *dir,
             }
         }
     }
-    buf_finish(&file);
+    buf_deinit(&file);
     return first_err;
 }
 
@@ -170,7 +170,7 @@ static int scan_logs(struct store_fs *fs, const char *dir,
             break;
         }
     }
-    buf_finish(&numbers);
+    buf_deinit(&numbers);
     return first_err;
 }
 
@@ -208,7 +208,7 @@ int leveldb_scan(struct store_fs *fs, const char *dir,
             fs, scan->manifest.path, scan->manifest.offset,
             "LevelDB manifest ends in a bad record");
     }
-    leveldb_version_finish(&version);
+    leveldb_version_deinit(&version);
     return err;
 }
 

@@ -65,7 +65,7 @@ struct leveldb_version {
 int leveldb_version_load(struct store_fs *fs, const char *path,
                          struct leveldb_version *version,
                          struct leveldb_tail *tail);
-void leveldb_version_finish(struct leveldb_version *version);
+void leveldb_version_deinit(struct leveldb_version *version);
 
 /* ---- leveldb_table.c: verifies one table file, using `file` as a scratch
  * buffer. */

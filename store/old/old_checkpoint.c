@@ -55,7 +55,7 @@ static int append_converted_record(struct store_fs *fs,
     } else {
         record_put_raw(list, buf_bytes(&plain), sealed);
     }
-    buf_finish(&plain);
+    buf_deinit(&plain);
     return err;
 }
 
@@ -118,7 +118,7 @@ static int convert_all_records(struct checkpoint *into, leveldb_t *db,
         if (err == 0) {
             err = checkpoint_stage_records(into, buf_bytes(&list));
         }
-        buf_finish(&list);
+        buf_deinit(&list);
     }
     leveldb_iter_get_error(at, &text);
     if (text != NULL) {

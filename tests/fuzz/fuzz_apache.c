@@ -23,7 +23,7 @@ static void check_txn(struct slice bytes)
     if (apache_txn_decode(bytes, arena, &txn, &error) == 0) {
         txn_encode(&txn.txn, &out);
         CHECK(txn_decode(buf_bytes(&out), arena, &again) == 0);
-        buf_finish(&out);
+        buf_deinit(&out);
     }
     arena_destroy(arena);
 }
@@ -166,7 +166,7 @@ void fuzz_seeds(fuzz_seed_fn *give, void *arg)
                                   snapshot.len - HEADER - SEAL));
     apache_put(&input, "s", "BenWasHere");
     give(arg, buf_bytes(&input));
-    buf_finish(&input);
-    buf_finish(&log);
-    buf_finish(&snapshot);
+    buf_deinit(&input);
+    buf_deinit(&log);
+    buf_deinit(&snapshot);
 }

@@ -56,7 +56,7 @@ static void check_handshake(struct slice frame)
     CHECK(again.session_id == response.session_id);
     CHECK(slice_equal(again.password, response.password));
     CHECK(read_only_again == read_only);
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 static void check_event(struct slice body)
@@ -75,7 +75,7 @@ static void check_event(struct slice body)
           0);
     CHECK(again.type == event.type);
     CHECK(slice_equal(again.path, event.path));
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
@@ -104,7 +104,7 @@ static void give_with_choice(fuzz_seed_fn *give, void *arg, size_t choice,
     *buf_extend(&input, 1) = (uint8_t)choice;
     buf_append(&input, frame);
     give(arg, buf_bytes(&input));
-    buf_finish(&input);
+    buf_deinit(&input);
 }
 
 void fuzz_seeds(fuzz_seed_fn *give, void *arg)

@@ -26,7 +26,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     } else {
         CHECK(arena_used(arena) <= ARENA_PER_BYTE_MAX * len + ARENA_MAX);
     }
-    buf_finish(&out);
+    buf_deinit(&out);
     arena_destroy(arena);
     return 0;
 }
@@ -40,5 +40,5 @@ void fuzz_seeds(fuzz_seed_fn *give, void *arg)
         client_request_encode(&client_sample_requests[i], &out);
         give(arg, slice_after(buf_bytes(&out), 4));
     }
-    buf_finish(&out);
+    buf_deinit(&out);
 }

@@ -212,7 +212,7 @@ static void end(struct fuzz *fuzz, uint8_t how)
     }
     drive_close(fuzz->client, (how & END_SESSION) == 0);
     (void)close(fuzz->server);
-    while (!drive_closed(fuzz->client)) {
+    while (!drive_is_closed(fuzz->client)) {
         fuzz->client->close_until_ms = 0; /* nobody is there to wait for */
         drive_step(fuzz->client, true, true);
     }
@@ -296,7 +296,7 @@ static void give_seed(fuzz_seed_fn *give, void *arg, uint8_t how,
     *buf_extend(&input, 1) = how;
     buf_append(&input, bytes);
     give(arg, buf_bytes(&input));
-    buf_finish(&input);
+    buf_deinit(&input);
 }
 
 void fuzz_seeds(fuzz_seed_fn *give, void *arg)
@@ -310,7 +310,7 @@ void fuzz_seeds(fuzz_seed_fn *give, void *arg)
 
         put_session(&out, i % 2 == 0);
         give_seed(give, arg, hows[i], buf_bytes(&out));
-        buf_finish(&out);
+        buf_deinit(&out);
     }
     for (size_t i = 0; i < SESSION_BYTES_COUNT; i++) {
         give_seed(give, arg, 0, bytes_from_hex(arena, session_bytes[i]));

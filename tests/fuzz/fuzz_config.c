@@ -29,7 +29,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     if (config_parse(&config, "zoo.cfg", (const char *)bytes, len, take_report,
                      &reports) != 0) {
         CHECK(reports.errors > 0);
-        config_finish(&config);
+        config_deinit(&config);
         return 0;
     }
     CHECK(reports.errors == 0);
@@ -46,10 +46,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
         CHECK(slice_equal(buf_bytes(&first), buf_bytes(&second)));
     }
     (void)config_four_letter_allowed(&config, "ruok");
-    buf_finish(&first);
-    buf_finish(&second);
-    config_finish(&config);
-    config_finish(&again);
+    buf_deinit(&first);
+    buf_deinit(&second);
+    config_deinit(&config);
+    config_deinit(&again);
     return 0;
 }
 

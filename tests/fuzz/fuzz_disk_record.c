@@ -22,7 +22,7 @@ static void check_txn(struct slice bytes, struct arena *arena)
     CHECK(out.len == txn_encoded_size(&txn));
     CHECK(txn_decode(buf_bytes(&out), arena, &again) == 0);
     CHECK(txn_is_equal(&txn, &again));
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 static void check_entry(const struct record_entry *entry, struct arena *arena)
@@ -57,7 +57,7 @@ static void check_entry(const struct record_entry *entry, struct arena *arena)
         CHECK(record_get_marker(&again, &marker_again) == 0);
         CHECK(memcmp(&marker, &marker_again, sizeof(marker)) == 0);
     }
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 static void check_records(struct slice left, struct arena *arena)
@@ -151,6 +151,6 @@ void fuzz_seeds(fuzz_seed_fn *give, void *arg)
         record_delete_znode(&input, znodes[i].path);
         give(arg, buf_bytes(&input));
     }
-    buf_finish(&bytes);
-    buf_finish(&input);
+    buf_deinit(&bytes);
+    buf_deinit(&input);
 }

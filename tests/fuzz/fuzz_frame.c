@@ -27,7 +27,7 @@ static void check_handshake(struct slice frame)
           slice_is_absent(connect.request.password));
     CHECK(again.has_read_only == connect.has_read_only);
     CHECK(again.read_only == connect.read_only);
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 /* The answer for what has arrived must not change when more arrives. */

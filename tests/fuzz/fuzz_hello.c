@@ -35,7 +35,7 @@ static void check_hello(const struct hello *hello, struct arena *arena)
     CHECK(slice_equal(again.refused, hello->refused));
     CHECK(slice_equal(again.nonce, hello->nonce));
     CHECK(slice_equal(again.proofs, hello->proofs));
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
@@ -84,5 +84,5 @@ void fuzz_seeds(fuzz_seed_fn *give, void *arg)
         input.data[3] = i < 6 ? 1 : 0;
         give(arg, slice_after(buf_bytes(&input), 3));
     }
-    buf_finish(&input);
+    buf_deinit(&input);
 }

@@ -39,8 +39,8 @@ static void check_chunks(struct slice bytes, size_t cut)
     CHECK((all < 0) == (second < 0));
     CHECK(all < 0 || (all == first + second && whole.done == parts.done &&
                       slice_equal(buf_bytes(&once), buf_bytes(&twice))));
-    buf_finish(&once);
-    buf_finish(&twice);
+    buf_deinit(&once);
+    buf_deinit(&twice);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)

@@ -63,11 +63,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
         write_all(&second, &again);
         CHECK(again.count == jaas.count);
         CHECK(slice_equal(buf_bytes(&first), buf_bytes(&second)));
-        jaas_finish(&again);
+        jaas_deinit(&again);
     }
-    buf_finish(&first);
-    buf_finish(&second);
-    jaas_finish(&jaas);
+    buf_deinit(&first);
+    buf_deinit(&second);
+    jaas_deinit(&jaas);
     return 0;
 }
 

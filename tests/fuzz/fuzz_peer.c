@@ -36,8 +36,8 @@ static void check_message(const struct peer_msg *msg, struct arena *arena)
     CHECK(bytes_load32(out.data) == out.len - 4);
     CHECK(peer_msg_decode(slice_after(buf_bytes(&out), 4), arena, &again) == 0);
     CHECK(peer_msg_is_equal(msg, &again));
-    peer_msg_finish(&again);
-    buf_finish(&out);
+    peer_msg_release_payloads(&again);
+    buf_deinit(&out);
     check_text(msg);
 }
 
@@ -56,7 +56,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     if (peer_msg_decode(slice_make(frame, len), arena, &msg) == 0) {
         CHECK(arena_used(arena) <= ARENA_PER_BYTE_MAX * len + ARENA_MAX);
         check_message(&msg, arena);
-        peer_msg_finish(&msg);
+        peer_msg_release_payloads(&msg);
     } else {
         CHECK(arena_used(arena) <= ARENA_PER_BYTE_MAX * len + ARENA_MAX);
     }
@@ -79,8 +79,8 @@ void fuzz_seeds(fuzz_seed_fn *give, void *arg)
         /* The last byte of the length makes room for the choice. */
         input.data[3] = i % 2 == 0 ? 1 : 0;
         give(arg, slice_after(buf_bytes(&input), 3));
-        peer_msg_finish(&msg);
+        peer_msg_release_payloads(&msg);
     }
-    buf_finish(&input);
+    buf_deinit(&input);
     arena_destroy(arena);
 }

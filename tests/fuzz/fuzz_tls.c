@@ -69,8 +69,8 @@ static void read_file(struct slice bytes)
     (void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
     err = contents_read(&contents, &store, true, &why);
     CHECK(err == 0 ? why.len == 0 : why.len > strlen(path) + 2);
-    contents_finish(&contents);
-    buf_finish(&why);
+    contents_deinit(&contents);
+    buf_deinit(&why);
     CHECK(close(fd) == 0);
 }
 
@@ -88,7 +88,7 @@ static void read_names(struct slice bytes)
         tls_id_rule_destroy(rule);
         X509_free(certificate);
     }
-    buf_finish(&id);
+    buf_deinit(&id);
     ERR_clear_error();
 }
 
@@ -122,7 +122,7 @@ static void give_one(fuzz_seed_fn *give, void *arg, uint8_t kind,
     buf_append(&seed, slice_make(&kind, 1));
     buf_append(&seed, bytes);
     give(arg, buf_bytes(&seed));
-    buf_finish(&seed);
+    buf_deinit(&seed);
 }
 
 /* What a client sends first. */
@@ -171,6 +171,6 @@ void fuzz_seeds(fuzz_seed_fn *give, void *arg)
     len = (size_t)i2d_X509(sk_X509_value(contents.certificates, 0), &der);
     give_one(give, arg, AS_CERTIFICATE, slice_make(der, len));
     OPENSSL_free(der);
-    contents_finish(&contents);
+    contents_deinit(&contents);
     CHECK(unlink(made.file) == 0);
 }

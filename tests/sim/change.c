@@ -191,7 +191,7 @@ void change_arrive(struct sim *sim, struct prng *prng)
 
 static bool can_change(const struct server *server)
 {
-    return server->up && !server->paused && propose_possible(server->replica) &&
+    return server->up && !server->paused && can_propose_txn(server->replica) &&
            zab_can_change_members(server_zab(server));
 }
 

@@ -289,7 +289,7 @@ void checker_log_replaced(struct checker *c, unsigned server,
     op.payload = blob_copy(buf_bytes(&bytes));
     checker_log_append(c, server, view, &op, now_ms);
     blob_unref(op.payload);
-    buf_finish(&bytes);
+    buf_deinit(&bytes);
     entry = checker_log_entry(c, zxid);
     if (entry != NULL) {
         entry->replaces = true;

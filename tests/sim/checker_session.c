@@ -19,7 +19,7 @@ void checker_session_finish(struct checker *c)
         map_remove(&c->sessions, link);
         mem_free(MAP_ENTRY(link, struct heard, link));
     }
-    map_finish(&c->sessions);
+    map_deinit(&c->sessions);
 }
 
 static void touch(struct checker *c, unsigned server, struct heard *heard,

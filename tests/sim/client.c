@@ -65,12 +65,12 @@ void clients_destroy(struct clients *clients)
     for (unsigned i = 0; i < clients->count; i++) {
         struct client *client = &clients->items[i];
 
-        buf_finish(&client->inbox);
-        buf_finish(&client->queued);
-        buf_finish(&client->lines);
+        buf_deinit(&client->inbox);
+        buf_deinit(&client->queued);
+        buf_deinit(&client->lines);
         mem_free(client->text);
     }
-    buf_finish(&clients->out);
+    buf_deinit(&clients->out);
     arena_destroy(clients->arena);
     mem_free(clients->items);
     mem_free(clients);
@@ -348,7 +348,7 @@ void client_bytes(struct clients *clients, unsigned index, uint64_t conn_id,
                 buf_clear(&packet);
                 *inbox = packet;
             } else {
-                buf_finish(&packet);
+                buf_deinit(&packet);
             }
         }
     }

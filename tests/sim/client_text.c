@@ -116,7 +116,7 @@ void text_flush(struct clients *clients, struct client *client)
         ask_line(clients, client, at);
     }
     client_say(clients, client);
-    buf_finish(&queued);
+    buf_deinit(&queued);
 }
 
 void client_submit(struct clients *clients, unsigned index, const char *request)

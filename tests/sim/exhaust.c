@@ -452,8 +452,8 @@ static bool search_run(struct search *s, size_t states_max)
     servers_destroy(s->servers);
     mem_free(s->seen);
     mem_free(s->table.slots);
-    buf_finish(&s->frontier[0]);
-    buf_finish(&s->frontier[1]);
+    buf_deinit(&s->frontier[0]);
+    buf_deinit(&s->frontier[1]);
     running = NULL;
     return ok;
 }

@@ -35,7 +35,7 @@ struct blob *disk_payload(uint16_t number)
 
     put_payload(number, &bytes);
     payload = blob_copy(buf_bytes(&bytes));
-    buf_finish(&bytes);
+    buf_deinit(&bytes);
     return payload;
 }
 
@@ -189,7 +189,7 @@ zxid_t disk_read_log(const struct disk *disk, zxid_t after, struct buf *list)
             last = entry_zxid(entry);
             put_payload(entry->number, &bytes);
             record_put_log(list, last, buf_bytes(&bytes));
-            buf_finish(&bytes);
+            buf_deinit(&bytes);
         }
     }
     return last;

@@ -118,8 +118,8 @@ void servers_destroy(struct servers *s)
     mem_free(s->frames);
     mem_free(s->by_frame.slots);
     mem_free(s->effects.items);
-    buf_finish(&s->bytes);
-    buf_finish(&s->scratch);
+    buf_deinit(&s->bytes);
+    buf_deinit(&s->scratch);
     arena_destroy(s->arena);
     mem_free(s);
 }
@@ -277,7 +277,7 @@ static void on_message(struct servers *s, const struct input *input)
     in.message = &msg;
     region_leave();
     step(s, &in);
-    peer_msg_finish(&msg);
+    peer_msg_release_payloads(&msg);
 }
 
 static void on_stored(struct servers *s)
@@ -543,7 +543,7 @@ static void send_message(struct servers *s, struct zab_effect *effect)
     }
     put_output(s, OUTPUT_SEND, effect)->message =
         intern(s, buf_bytes(&s->scratch));
-    peer_msg_finish(&effect->message);
+    peer_msg_release_payloads(&effect->message);
 }
 
 static void store(struct servers *s, const struct store_op *op)

@@ -42,7 +42,7 @@ void followers_end(struct histories *all)
 {
     for (size_t i = 0; i < FOLLOWERS; i++) {
         drop(&all->followers[i], SLICE_LITERAL("/"));
-        map_finish(&all->followers[i].copies);
+        map_deinit(&all->followers[i].copies);
     }
 }
 

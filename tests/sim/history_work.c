@@ -54,7 +54,7 @@ struct slice history_draw_path(struct histories *all)
         buf_append_text(&path, names[history_draw(all, depth == 1 ? 3 : 2)]);
     }
     made = arena_copy(all->arena, buf_bytes(&path));
-    buf_finish(&path);
+    buf_deinit(&path);
     return made;
 }
 

@@ -38,7 +38,7 @@ static bool run(struct mirror *mirror, const struct store_op *op)
     struct store_result result;
 
     store_run(mirror->store, op, 1, &result);
-    store_result_finish(&result);
+    store_result_release_blobs(&result);
     if (result.err != 0) {
         (void)snprintf(mirror->wrong, sizeof(mirror->wrong),
                        "op %d at 0x%llx gives %d: %.500s", (int)op->type,
@@ -148,7 +148,7 @@ static const char *damage(const char *path, struct prng *prng)
     (void)fclose(file);
     (void)unlink(path);
     if (how == 0 || bytes.len == 0) {
-        buf_finish(&bytes);
+        buf_deinit(&bytes);
         return "files of a history removed";
     }
     at = prng_below(prng, bytes.len);
@@ -157,7 +157,7 @@ static const char *damage(const char *path, struct prng *prng)
     CHECK(file != NULL);
     (void)fwrite(bytes.data, 1, how == 1 ? at : bytes.len, file);
     CHECK(fclose(file) == 0);
-    buf_finish(&bytes);
+    buf_deinit(&bytes);
     return how == 1 ? "files of a history cut" : "files of a history changed";
 }
 

@@ -206,8 +206,8 @@ void model_destroy(struct model *model)
         map_remove(&model->owners, link);
         mem_free(MAP_ENTRY(link, struct owner, link));
     }
-    map_finish(&model->paths);
-    map_finish(&model->owners);
+    map_deinit(&model->paths);
+    map_deinit(&model->owners);
     arena_destroy(model->arena);
     mem_free(model);
 }

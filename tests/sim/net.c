@@ -128,7 +128,7 @@ void sim_peer_frame(struct sim *sim, struct wire *wire, unsigned part,
     if (server->up) {
         server_input(sim, server, &input);
     }
-    peer_msg_finish(&msg);
+    peer_msg_release_payloads(&msg);
 }
 
 /* The server's end of the link to a member, if the effect refers to this

@@ -112,7 +112,7 @@ void past_init(struct past *past)
 void past_finish(struct past *past)
 {
     tree_destroy(past->tree);
-    map_finish(&past->sessions);
+    map_deinit(&past->sessions);
     mem_free(past->moments);
     arena_destroy(past->arena);
     arena_destroy(past->scratch);
@@ -237,7 +237,7 @@ static bool passes_fences(const struct moment *moment, struct slice path,
         return true;
     }
     if (path_is_within(path, SLICE_LITERAL(FENCES_PATH))) {
-        return acl_is_super(identity->auth, 2);
+        return acl_auth_is_superuser(identity->auth, 2);
     }
     arena = arena_create(256);
     for (; passes && path.len > 1; path = path_parent(path)) {
@@ -318,7 +318,7 @@ enum past_right past_right(const struct moment *then, const struct moment *now,
     if (!past_may_walk(then, top, path, identity)) {
         return PAST_HIDDEN;
     }
-    if (acl_is_super(identity->auth, 2)) {
+    if (acl_auth_is_superuser(identity->auth, 2)) {
         return PAST_SHOWN;
     }
     for (;; path = path_parent(path)) {

@@ -11,7 +11,7 @@ static bool can_replace(const struct server *server)
 {
     const struct replica *r = server->replica;
 
-    return server->up && !server->paused && propose_possible(r) &&
+    return server->up && !server->paused && can_propose_txn(r) &&
            !r->load.active && !r->delivery.active &&
            r->route.queue.count == 0 &&
            r->zxid_delivered != 0 && /* there is one to replace */
@@ -63,7 +63,7 @@ static struct session_table *put_sessions(const struct replica *r,
         struct session_record record = {.id = session_id(session),
                                         .timeout_ms =
                                             session_timeout_ms(session),
-                                        .zxid = session_zxid(session)};
+                                        .zxid = session_created_at_zxid(session)};
 
         session_password_copy(session, record.password);
         record_put_session(list, &record);
@@ -90,7 +90,7 @@ void replace_tree(struct sim *sim)
     r = leader->replica;
     tree = put_tree(r, &list);
     sessions = put_sessions(r, &list);
-    members_record_store(r, &list);
+    members_record_encode(r, &list);
     marker = (struct marker_record){
         .zxid = zab_next_zxid(r->zab),
         .tree_digest = tree_digest(tree),
@@ -107,7 +107,7 @@ void replace_tree(struct sim *sim)
     }
     ops[0].zxid = marker.zxid;
     ops[1].payload = blob_copy(buf_bytes(&list));
-    buf_finish(&list);
+    buf_deinit(&list);
     sim_trace(sim, leader->id, "! gets another tree");
     sim_count(sim, "trees replaced");
     sim->events++;

@@ -43,7 +43,7 @@ void server_finish(struct sim *sim, struct server *server)
 {
     (void)sim;
     replica_destroy(server->replica);
-    replica_effects_finish(&server->effects);
+    replica_effects_deinit(&server->effects);
     disk_destroy(server->disk);
     mem_free(server->ops);
     mem_free(server->held);
@@ -273,7 +273,7 @@ static void wake_later(struct sim *sim, struct server *server)
 
 static void wake_when_due(struct sim *sim, struct server *server)
 {
-    int64_t due_ms = replica_due_ms(server->replica);
+    int64_t due_ms = replica_next_deadline_ms(server->replica);
     uint64_t now_us = monotonic_us(sim, server), left_us = 0;
 
     if (due_ms == 0 || due_ms == server->due_ms) {
@@ -310,15 +310,15 @@ static bool sleeps_through(const struct replica *replica,
                            const struct replica_input *input,
                            struct peer_msg *ack)
 {
-    int64_t due_ms = replica_due_ms(replica);
+    int64_t due_ms = replica_next_deadline_ms(replica);
 
     *ack = (struct peer_msg){0};
     return input->type == REPLICA_STORE_RESULT &&
            input->result->type == STORE_APPEND && input->result->err == 0 &&
            !replica_has_work(replica) &&
            (due_ms == 0 || input->now_ms < due_ms) &&
-           (replica_appends_may_wait(replica) ||
-            replica_only_acks_appends(replica, ack));
+           (replica_can_defer_append_results(replica) ||
+            replica_append_needs_only_ack(replica, ack));
 }
 
 /* Asleep: nothing is committed or delivered by such a result, and that ACK is

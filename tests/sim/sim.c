@@ -193,7 +193,7 @@ void sim_destroy(struct sim *sim)
     packets_finish(sim);
     trace_finish(sim);
     arena_destroy(sim->arena);
-    buf_finish(&sim->scratch);
+    buf_deinit(&sim->scratch);
     mem_free(sim->heap);
     mem_free(sim);
 }

@@ -385,5 +385,5 @@ void sim_forget_lines(struct sim *sim)
 
 void trace_finish(struct sim *sim)
 {
-    buf_finish(&sim->lines);
+    buf_deinit(&sim->lines);
 }

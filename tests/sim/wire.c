@@ -81,8 +81,8 @@ void wires_finish(struct sim *sim)
 
         for (int part = 0; part < 2; part++) {
             pipe_empty(sim, &wire->pipes[part]);
-            buf_finish(&wire->pipes[part].partial);
-            ring_finish(&wire->pipes[part].items);
+            buf_deinit(&wire->pipes[part].partial);
+            ring_deinit(&wire->pipes[part].items);
         }
         mem_free(wire);
     }

@@ -58,7 +58,7 @@ static void put_part(struct buf *out, int type, struct buf *part)
 {
     apache_put(out, "ii", type, (int)part->len);
     buf_append(out, buf_bytes(part));
-    buf_finish(part);
+    buf_deinit(part);
 }
 
 void apache_put_multi(struct buf *out, bool refused)

@@ -232,7 +232,7 @@ void test_client_init(struct test_client *client, uint64_t conn_id)
 
 void test_client_finish(struct test_client *client)
 {
-    buf_finish(&client->text);
+    buf_deinit(&client->text);
     arena_destroy(client->arena);
     *client = (struct test_client){0};
 }

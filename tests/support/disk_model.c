@@ -80,7 +80,7 @@ struct disk_model *disk_model_create(size_t segment)
 
 static void forget_changes(struct disk_model *model)
 {
-    buf_finish(&model->changes);
+    buf_deinit(&model->changes);
     model->changed = 0;
 }
 
@@ -95,7 +95,7 @@ static void records_destroy(struct map *records)
         map_remove(records, link);
         mem_free(MAP_ENTRY(link, struct record, link));
     }
-    map_finish(records);
+    map_deinit(records);
     mem_free(records);
 }
 
@@ -115,7 +115,7 @@ void disk_model_wipe(struct disk_model *model)
     model->records = records_create();
     model->staging = NULL;
     forget_changes(model);
-    buf_finish(&model->parts);
+    buf_deinit(&model->parts);
 }
 
 static void forget_members(struct disk_model *model)
@@ -133,7 +133,7 @@ void disk_model_destroy(struct disk_model *model)
     disk_model_wipe(model);
     records_destroy(model->records);
     for (size_t i = 0; i < READERS_MAX; i++) {
-        buf_finish(&model->readers[i].list);
+        buf_deinit(&model->readers[i].list);
     }
     mem_free(model->log);
     mem_free(model->epoch_ends);
@@ -245,11 +245,11 @@ zxid_t disk_model_checkpoint(const struct disk_model *model)
 void disk_model_process_ends(struct disk_model *model)
 {
     forget_changes(model);
-    buf_finish(&model->parts);
+    buf_deinit(&model->parts);
     records_destroy(model->staging);
     model->staging = NULL;
     for (size_t i = 0; i < READERS_MAX; i++) {
-        buf_finish(&model->readers[i].list);
+        buf_deinit(&model->readers[i].list);
         model->readers[i].open = false;
     }
 }
@@ -409,7 +409,7 @@ static int write_checkpoint(struct disk_model *model, const struct store_op *op)
         return 0;
     }
     buf_append(&model->changes, buf_bytes(&model->parts));
-    buf_finish(&model->parts);
+    buf_deinit(&model->parts);
     buf_append(&model->changes, blob_bytes(op->payload));
     model->changed = op->zxid;
     if (model->changed - model->checkpoint >= model->segment) {
@@ -435,7 +435,7 @@ static int stage_end(struct disk_model *model, zxid_t zxid)
         record_put_raw(&list, record->key, record->sealed);
         (void)records_put(scratch, buf_bytes(&list), &marker);
         records_destroy(scratch);
-        buf_finish(&list);
+        buf_deinit(&list);
     }
     if (marker != zxid) {
         records_destroy(model->staging);
@@ -452,7 +452,7 @@ static int stage_end(struct disk_model *model, zxid_t zxid)
     model->checkpoint = zxid;
     model->floor = zxid;
     forget_changes(model);
-    buf_finish(&model->parts);
+    buf_deinit(&model->parts);
     return 0;
 }
 
@@ -494,7 +494,7 @@ static void read_log(struct disk_model *model, const struct store_op *op,
     }
     result->last = i == model->log_count;
     result->payload = blob_copy(buf_bytes(&list));
-    buf_finish(&list);
+    buf_deinit(&list);
 }
 
 static int by_key(const void *a, const void *b)
@@ -550,7 +550,7 @@ static void close_reader(struct disk_model *model, enum store_owner owner,
         struct reader *reader = &model->readers[i];
 
         if (reader->open && reader->owner == owner && reader->id == id) {
-            buf_finish(&reader->list);
+            buf_deinit(&reader->list);
             reader->open = false;
         }
     }
@@ -674,7 +674,7 @@ void disk_model_lose_record(struct disk_model *model, const char *path)
 
     record_remove(model->records, record_key(path, &key));
     CHECK(map_count(model->records) == count - 1);
-    buf_finish(&key);
+    buf_deinit(&key);
 }
 
 void disk_model_forge_record(struct disk_model *model, const char *path)
@@ -695,7 +695,7 @@ void disk_model_forge_record(struct disk_model *model, const char *path)
     znode.data = SLICE_LITERAL("forged");
     record_put_znode(&list, &znode);
     CHECK(records_put(model->records, buf_bytes(&list), &marker) == 0);
-    buf_finish(&key);
-    buf_finish(&list);
+    buf_deinit(&key);
+    buf_deinit(&list);
     arena_destroy(arena);
 }

@@ -86,7 +86,7 @@ void fake_disk_crash(struct fake_disk *disk, size_t kept)
     struct store_result result;
 
     for (; kept > 0 && fake_disk_next(disk, &result); kept--) {
-        store_result_finish(&result);
+        store_result_release_blobs(&result);
     }
     lanes_clear(&disk->lanes);
     disk_model_process_ends(disk->model);

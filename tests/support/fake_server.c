@@ -76,8 +76,8 @@ static void hang_up(struct fake *fake, size_t at)
     if (conn->fd >= 0) {
         (void)close(conn->fd);
     }
-    buf_finish(&conn->in);
-    buf_finish(&conn->out);
+    buf_deinit(&conn->in);
+    buf_deinit(&conn->out);
     mem_free(conn);
     fake->conns[at] = fake->conns[--fake->count];
 }

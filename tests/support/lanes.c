@@ -30,7 +30,7 @@ void lanes_finish(struct lanes *lanes)
 {
     lanes_clear(lanes);
     for (int i = 0; i < LANES_COUNT; i++) {
-        ring_finish(&lanes->lane[i]);
+        ring_deinit(&lanes->lane[i]);
     }
 }
 

@@ -6,7 +6,7 @@
 #include "proto/peer.h"
 
 size_t peer_samples_count(void);
-/* The index-th; its payloads are new blobs: peer_msg_finish(). */
+/* The index-th; its payloads are new blobs: peer_msg_release_payloads(). */
 void peer_sample(size_t index, struct arena *arena, struct peer_msg *msg);
 
 /* Appends the whole frame, its length and the payloads' bytes included. */

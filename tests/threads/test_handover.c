@@ -130,7 +130,7 @@ static void check_mailbox(void)
     }
     CHECK(mailbox_take(&box) == NULL);
     CHECK(poll(&(struct pollfd){.fd = box.fd, .events = POLLIN}, 1, 0) == 0);
-    mailbox_finish(&box);
+    mailbox_deinit(&box);
 }
 
 int main(void)
@@ -163,7 +163,7 @@ int main(void)
     channel_reclaim(&channel);
     CHECK(channel.in_flight == 0);
     CHECK(free_blocks < 1000); /* of some 6,000 that were written on */
-    channel_finish(&channel);
+    channel_deinit(&channel);
     message_blocks_free(&free_list);
     (void)close(to_receiver);
     (void)close(to_sender);

@@ -63,9 +63,9 @@ struct bench_servers {
 /* Resolves a host list such as "a:1,b:2,[::1]:3". If the parameter "to" selects
  * a role, queries each server's role with "srvr". access must outlive servers.
  * Returns 0, or 1 after printing an error. */
-int bench_servers_find(struct bench_servers *servers, const char *hosts,
+int bench_servers_resolve(struct bench_servers *servers, const char *hosts,
                        enum bench_to to, const struct bench_access *access);
-void bench_servers_finish(struct bench_servers *servers);
+void bench_servers_deinit(struct bench_servers *servers);
 
 /* The PIDs of the server processes whose CPU and memory usage is reported. */
 #define BENCH_PIDS_MAX 64
@@ -223,7 +223,7 @@ void bench_measure_end(const struct bench_options *options,
                        struct bench_result *result);
 struct timeval bench_timeval(double seconds);
 /* Builds a create request for a znode with the world:anyone ACL. */
-void bench_make_create(struct client_request *request, struct slice path,
+void bench_build_create_request(struct client_request *request, struct slice path,
                        struct slice data);
 
 /* Runs the workload. Returns 0, or 1 after printing an error. */

@@ -61,9 +61,9 @@ void bench_conn_destroy(struct bench_conn *conn)
         return;
     }
     bench_conn_close(conn);
-    buf_finish(&conn->in);
-    buf_finish(&conn->out);
-    ring_finish(&conn->pending);
+    buf_deinit(&conn->in);
+    buf_deinit(&conn->out);
+    ring_deinit(&conn->pending);
     mem_free(conn);
 }
 
@@ -89,7 +89,7 @@ static void bind_source_address(int fd, const struct sockaddr_storage *server)
     (void)bind(fd, (const struct sockaddr *)&source, sizeof(source));
 }
 
-static void arm_write(struct bench_conn *conn)
+static void enable_write_event(struct bench_conn *conn)
 {
     if (!conn->write_armed) {
         CHECK(event_add(conn->write_event, NULL) == 0);
@@ -117,7 +117,7 @@ void bench_conn_flush(struct bench_conn *conn)
             continue;
         }
         if (n < 0 && errno == EAGAIN) {
-            arm_write(conn);
+            enable_write_event(conn);
             return;
         }
         if (n <= 0) {
@@ -129,7 +129,7 @@ void bench_conn_flush(struct bench_conn *conn)
     conn->out_sent = 0;
     buf_clear(&conn->out);
     if (stream_has_output(&conn->stream)) {
-        arm_write(conn);
+        enable_write_event(conn);
     }
 }
 
@@ -146,7 +146,7 @@ static void continue_tls_handshake(struct bench_conn *conn)
                       tls_error_message(conn->stream.tls));
         fail_connection(conn);
     } else if (tls_has_output(conn->stream.tls)) {
-        arm_write(conn);
+        enable_write_event(conn);
     }
 }
 
@@ -175,7 +175,7 @@ static void on_write(evutil_socket_t fd, short what, void *arg)
     }
     if (stream_flush(&conn->stream) != 0) {
         if (errno == EAGAIN) {
-            arm_write(conn);
+            enable_write_event(conn);
         } else {
             fail_connection(conn);
         }
@@ -206,7 +206,7 @@ static void finish_authentication(struct bench_conn *conn)
     conn->events->opened(conn);
 }
 
-static void step_sasl(struct bench_conn *conn)
+static void continue_sasl_exchange(struct bench_conn *conn)
 {
     enum sasl_status status = sasl_step(conn->sasl);
 
@@ -217,7 +217,7 @@ static void step_sasl(struct bench_conn *conn)
         finish_authentication(conn);
     } else {
         (void)fprintf(stderr, "corral-bench: SASL: %s\n",
-                      sasl_reason(conn->sasl));
+                      sasl_error_message(conn->sasl));
         fail_connection(conn);
     }
 }
@@ -240,7 +240,7 @@ static void handle_handshake_reply(struct bench_conn *conn, struct slice frame)
         conn->state = BENCH_LOGIN;
         conn->sasl =
             sasl_create(conn->server->access->user, conn->server->host);
-        step_sasl(conn);
+        continue_sasl_exchange(conn);
         return;
     }
     finish_authentication(conn);
@@ -251,7 +251,7 @@ static void handle_sasl_reply(struct bench_conn *conn, struct slice frame)
     enum sasl_status status = sasl_handle_reply(conn->sasl, frame);
 
     if (status == SASL_CONTINUE) {
-        step_sasl(conn);
+        continue_sasl_exchange(conn);
     } else if (status == SASL_DONE) {
         finish_authentication(conn);
     } else {
@@ -342,7 +342,7 @@ static void handle_buffered_frames(struct bench_conn *conn)
         /* Free large buffers, so that thousands of idle connections use little
          * memory. */
         if (conn->in.capacity > READ_SIZE / 4 && conn->pending.count == 0) {
-            buf_finish(&conn->in);
+            buf_deinit(&conn->in);
         }
     }
 }

@@ -89,7 +89,7 @@ static void update_longest_gap(struct gap *gap, uint64_t gap_ns)
     }
 }
 
-static void start_new_mark(struct gap *gap, const char *name, size_t len)
+static void start_new_interval(struct gap *gap, const char *name, size_t len)
 {
     struct bench_gap *figures = gap->figures;
     uint64_t now = bench_now_ns();
@@ -133,7 +133,7 @@ static void end_current_gap(struct gap *gap, uint64_t now)
 
 /* Adds unacknowledged writes to the histogram with their latency so far.
  * Otherwise, a server that stops responding would appear fast. */
-static void count_unanswered(struct gap *gap, uint64_t now)
+static void record_unanswered_latencies(struct gap *gap, uint64_t now)
 {
     for (uint64_t i = 0; i < gap->options->connections; i++) {
         const struct writer *writer = &gap->writers[i];
@@ -174,7 +174,7 @@ static void start_verification(struct gap *gap)
     }
 }
 
-static void check_drained(struct gap *gap)
+static void verify_if_writes_drained(struct gap *gap)
 {
     uint64_t left = 0;
 
@@ -200,11 +200,11 @@ static void start_draining(struct gap *gap)
         return;
     }
     end_current_gap(gap, now);
-    count_unanswered(gap, now);
+    record_unanswered_latencies(gap, now);
     bench_measure_end(gap->options, gap->result);
     gap->phase = GAP_DRAINING;
     gap->deadline_ns = now + 2 * (uint64_t)gap->options->timeout_ms * 1000000;
-    check_drained(gap);
+    verify_if_writes_drained(gap);
 }
 
 static void on_input(evutil_socket_t fd, short what, void *arg)
@@ -222,7 +222,7 @@ static void on_input(evutil_socket_t fd, short what, void *arg)
             buf_append(&gap->line, slice_make(&chunk[i], 1));
             continue;
         }
-        start_new_mark(gap, (const char *)gap->line.data, gap->line.len);
+        start_new_interval(gap, (const char *)gap->line.data, gap->line.len);
         buf_clear(&gap->line);
     }
     if (n <= 0) {
@@ -530,7 +530,7 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
     gap->phase = GAP_RUNNING;
     bench_measure_begin(gap->options, gap->result);
     gap->last_ack_ns = gap->result->started_ns;
-    start_new_mark(gap, "start", 5);
+    start_new_interval(gap, "start", 5);
     if (!gap->options->marks) {
         CHECK(event_add(gap->timer, &seconds) == 0);
         return;
@@ -583,7 +583,7 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
         ping_or_time_out(&gap->writers[i], now);
     }
     if (gap->phase == GAP_DRAINING) {
-        check_drained(gap);
+        verify_if_writes_drained(gap);
     } else if (gap->phase == GAP_READ && now > gap->deadline_ns) {
         (void)event_base_loopbreak(gap->base);
     }
@@ -634,14 +634,14 @@ static void free_gap(struct gap *gap)
         gap->figures->zxids_back += gap->writers[i].conn->zxids_back;
         bench_conn_destroy(gap->writers[i].conn);
         event_free(gap->writers[i].retry);
-        ring_finish(&gap->writers[i].items);
+        ring_deinit(&gap->writers[i].items);
     }
     for (size_t i = 0; i < ARRAY_SIZE(events); i++) {
         event_free(events[i]);
     }
     mem_free(gap->writers);
     mem_free(gap->data);
-    buf_finish(&gap->line);
+    buf_deinit(&gap->line);
 }
 
 int bench_gap_run(const struct bench_options *options, struct event_base *base,

@@ -126,7 +126,7 @@ struct slice bench_key_path(const struct bench_options *options, uint64_t key,
     return slice_make(text, parent.len + 9);
 }
 
-void bench_make_create(struct client_request *request, struct slice path,
+void bench_build_create_request(struct client_request *request, struct slice path,
                        struct slice data)
 {
     static const struct zk_acl open_acl = {
@@ -154,7 +154,7 @@ static void build_create_ancestor_request(const struct bench_options *options,
         end = slash == NULL ? options->path + strlen(options->path) : slash;
     }
     memcpy(text, options->path, (size_t)(end - options->path));
-    bench_make_create(request, slice_make(text, (size_t)(end - options->path)),
+    bench_build_create_request(request, slice_make(text, (size_t)(end - options->path)),
                       SLICE_LITERAL(""));
 }
 
@@ -163,7 +163,7 @@ static void build_create_parent_request(const struct bench_options *options,
                                         char text[BENCH_PATH_MAX],
                                         struct client_request *request)
 {
-    bench_make_create(request, bench_parent_path(options, number, text),
+    bench_build_create_request(request, bench_parent_path(options, number, text),
                       SLICE_LITERAL(""));
 }
 
@@ -171,7 +171,7 @@ static void build_create_key_request(const struct bench_options *options,
                                      uint64_t number, char text[BENCH_PATH_MAX],
                                      struct client_request *request)
 {
-    bench_make_create(request, bench_key_path(options, number, text),
+    bench_build_create_request(request, bench_key_path(options, number, text),
                       SLICE_LITERAL(""));
 }
 

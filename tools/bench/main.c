@@ -338,9 +338,9 @@ int main(int argc, char **argv)
     (void)signal(SIGPIPE, SIG_IGN);
     set_up_tls_and_sasl(&given, &access);
     access.digest = options.digest;
-    if (bench_servers_find(&options.servers, options.hosts, options.to,
+    if (bench_servers_resolve(&options.servers, options.hosts, options.to,
                            &access) != 0) {
-        bench_servers_finish(&options.servers);
+        bench_servers_deinit(&options.servers);
         return 1;
     }
     if (getrlimit(RLIMIT_NOFILE, &files) == 0) {
@@ -366,9 +366,9 @@ int main(int argc, char **argv)
     mem_free(result.hist);
     mem_free(result.spread);
     mem_free(result.gap.marks);
-    bench_servers_finish(&options.servers);
+    bench_servers_deinit(&options.servers);
     secure_release(access.secure);
     sasl_user_destroy(access.user);
-    security_options_finish(&given);
+    security_options_deinit(&given);
     return code;
 }

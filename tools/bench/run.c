@@ -91,7 +91,7 @@ static bool build_create_request(struct run *run,
     if (run->counter == run->options->keys) {
         return false;
     }
-    bench_make_create(
+    bench_build_create_request(
         request, bench_key_path(run->options, run->counter++, run->texts[0]),
         slice_make(run->data, run->options->size));
     return true;
@@ -402,7 +402,7 @@ static void start_measuring(struct run *run)
 
 /* Adds unanswered requests to the histogram with their latency so far.
  * Otherwise, a server that stops responding would appear fast. */
-static void count_unanswered(struct run *run)
+static void record_unanswered_latencies(struct run *run)
 {
     uint64_t now = bench_now_ns();
 
@@ -436,7 +436,7 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
         run->stopping = true;
         return;
     }
-    count_unanswered(run);
+    record_unanswered_latencies(run);
     finish_run(run);
 }
 

@@ -57,7 +57,7 @@ static bool query_server_mode(const struct bench_server *server, char *mode,
         line += strlen("Mode: ");
         (void)snprintf(mode, size, "%.*s", (int)strcspn(line, "\r\n"), line);
     }
-    buf_finish(&answer);
+    buf_deinit(&answer);
     return line != NULL;
 }
 
@@ -74,7 +74,7 @@ static bool has_role(const struct bench_server *server, enum bench_to to)
            strcmp(mode, modes[to]) == 0;
 }
 
-static bool is_target(const struct bench_servers *servers, size_t at,
+static bool is_target_server(const struct bench_servers *servers, size_t at,
                       enum bench_to to)
 {
     switch (to) {
@@ -96,7 +96,7 @@ static int select_target_servers(struct bench_servers *servers,
                                  enum bench_to to)
 {
     for (size_t i = 0; i < servers->count; i++) {
-        if (is_target(servers, i, to)) {
+        if (is_target_server(servers, i, to)) {
             struct bench_server target = servers->items[i];
 
             servers->items[i] = servers->items[servers->targets_count];
@@ -110,7 +110,7 @@ static int select_target_servers(struct bench_servers *servers,
     return 0;
 }
 
-int bench_servers_find(struct bench_servers *servers, const char *hosts,
+int bench_servers_resolve(struct bench_servers *servers, const char *hosts,
                        enum bench_to to, const struct bench_access *access)
 {
     size_t capacity = 0;
@@ -131,7 +131,7 @@ int bench_servers_find(struct bench_servers *servers, const char *hosts,
     return failed != 0 ? failed : select_target_servers(servers, to);
 }
 
-void bench_servers_finish(struct bench_servers *servers)
+void bench_servers_deinit(struct bench_servers *servers)
 {
     for (size_t i = 0; i < servers->count; i++) {
         mem_free(servers->items[i].name);
@@ -158,7 +158,7 @@ static double process_cpu_seconds(long pid)
 
 /* Returns the total CPU time of the processes, or -1 if it is unknown or the
  * list is empty. */
-static double sum_cpu(const struct bench_pids *pids)
+static double total_cpu_seconds(const struct bench_pids *pids)
 {
     double sum = pids->count == 0 ? -1 : 0;
 
@@ -192,7 +192,7 @@ static bool read_proc(long pid, const char *name, char *text, size_t size)
 
 /* Returns the total resident memory of the processes in bytes, or 0 if it is
  * unknown. */
-static uint64_t sum_rss(const struct bench_pids *pids)
+static uint64_t total_resident_bytes(const struct bench_pids *pids)
 {
     uint64_t sum = 0;
 
@@ -214,15 +214,15 @@ void bench_measure_begin(const struct bench_options *options,
                          struct bench_result *result)
 {
     result->started_ns = bench_now_ns();
-    result->cpu_s = sum_cpu(&options->pids);
+    result->cpu_s = total_cpu_seconds(&options->pids);
 }
 
 void bench_measure_end(const struct bench_options *options,
                        struct bench_result *result)
 {
-    double cpu_s = sum_cpu(&options->pids);
+    double cpu_s = total_cpu_seconds(&options->pids);
 
     result->seconds = (double)(bench_now_ns() - result->started_ns) / 1e9;
     result->cpu_s = cpu_s < 0 || result->cpu_s < 0 ? -1 : cpu_s - result->cpu_s;
-    result->rss = sum_rss(&options->pids);
+    result->rss = total_resident_bytes(&options->pids);
 }

@@ -58,7 +58,7 @@ static void apply_server_list(struct settings *settings, const char *list)
         mem_free(value);
     }
     if (numbered > 0 && numbered < count) {
-        settings_error(settings,
+        settings_report_error(settings,
                        mem_copy_text("ZOO_SERVERS: some servers have a number "
                                      "behind ::, and others have none"));
     }
@@ -104,7 +104,7 @@ static void append_jaas_users(struct settings *settings)
     bool has_name, has_password;
 
     if (*names == '\0') {
-        settings_error(settings, mem_copy_text("ZOO_ENABLE_AUTH needs "
+        settings_report_error(settings, mem_copy_text("ZOO_ENABLE_AUTH needs "
                                                "ZOO_SERVER_USERS and "
                                                "ZOO_SERVER_PASSWORDS"));
         return;
@@ -118,7 +118,7 @@ static void append_jaas_users(struct settings *settings)
         append_jaas_user(name, password, &settings->jaas);
     }
     if (has_name || has_password) {
-        settings_error(
+        settings_report_error(
             settings, mem_copy_text("ZOO_SERVER_USERS and ZOO_SERVER_PASSWORDS "
                                     "have different numbers of words"));
     }
@@ -132,7 +132,7 @@ static void report_missing_authentication(struct settings *settings)
 {
     if (settings_has_variable(settings, "ALLOW_ANONYMOUS_LOGIN") ||
         settings_has_variable(settings, "ZOO_SERVER_USERS")) {
-        settings_error(settings, mem_copy_text("ZOO_ENABLE_AUTH is not yes: if "
+        settings_report_error(settings, mem_copy_text("ZOO_ENABLE_AUTH is not yes: if "
                                                "everybody may connect, set "
                                                "ALLOW_ANONYMOUS_LOGIN=yes"));
         return;
@@ -149,9 +149,9 @@ static void report_missing_authentication(struct settings *settings)
  * "/". */
 static void apply_client_auth(struct settings *settings)
 {
-    bool open = settings_is_yes(settings, "ALLOW_ANONYMOUS_LOGIN");
+    bool open = settings_variable_is_true(settings, "ALLOW_ANONYMOUS_LOGIN");
 
-    if (!settings_is_yes(settings, "ZOO_ENABLE_AUTH")) {
+    if (!settings_variable_is_true(settings, "ZOO_ENABLE_AUTH")) {
         if (!open) {
             report_missing_authentication(settings);
         }
@@ -208,7 +208,7 @@ static void apply_quorum_auth(struct settings *settings)
     const char *own, *others;
     struct slice password;
 
-    if (!settings_is_yes(settings, "ZOO_ENABLE_QUORUM_AUTH")) {
+    if (!settings_variable_is_true(settings, "ZOO_ENABLE_QUORUM_AUTH")) {
         return;
     }
     own = settings_get_variable(settings, "ZOO_QUORUM_LEARNER_PASSWORD", "");
@@ -216,7 +216,7 @@ static void apply_quorum_auth(struct settings *settings)
     (void)settings_get_variable(settings, "ZOO_QUORUM_LEARNER_USER", NULL);
     (void)settings_get_variable(settings, "ZOO_QUORUM_SERVER_USERS", NULL);
     if (*own == '\0') {
-        settings_error(settings, mem_copy_text("ZOO_ENABLE_QUORUM_AUTH needs "
+        settings_report_error(settings, mem_copy_text("ZOO_ENABLE_QUORUM_AUTH needs "
                                                "ZOO_QUORUM_LEARNER_PASSWORD"));
         return;
     }
@@ -260,10 +260,10 @@ static void apply_tls_variables(struct settings *settings)
          NULL, false},
     };
 
-    if (settings_is_yes(settings, "ZOO_TLS_CLIENT_ENABLE")) {
+    if (settings_variable_is_true(settings, "ZOO_TLS_CLIENT_ENABLE")) {
         SETTINGS_APPLY_MAPPINGS(settings, clients);
     }
-    if (settings_is_yes(settings, "ZOO_TLS_QUORUM_ENABLE")) {
+    if (settings_variable_is_true(settings, "ZOO_TLS_QUORUM_ENABLE")) {
         SETTINGS_APPLY_MAPPINGS(settings, quorum);
     }
 }
@@ -342,7 +342,7 @@ void bitnami_apply_variables(struct settings *settings)
     apply_client_auth(settings);
     apply_quorum_auth(settings);
     apply_tls_variables(settings);
-    if (settings_is_yes(settings, "ZOO_ENABLE_PROMETHEUS_METRICS")) {
+    if (settings_variable_is_true(settings, "ZOO_ENABLE_PROMETHEUS_METRICS")) {
         SETTINGS_APPLY_MAPPINGS(settings, metrics);
     }
     apply_zoo_cfg_variables(settings);

@@ -103,7 +103,7 @@ int health_check(const char *file)
                 ? probe_client_port(config.client_address, config.client_port)
                 : probe_tls_server(&config);
     }
-    config_finish(&config);
+    config_deinit(&config);
     mem_free(path);
     return serving ? EXIT_SUCCESS : EXIT_FAILURE;
 }

@@ -31,7 +31,7 @@ static void check_server_ids_agree(struct settings *settings)
             settings_get_variable(settings, names[i], settings->my_id);
 
         if (strcmp(id, settings->my_id) != 0) {
-            settings_error(settings,
+            settings_report_error(settings,
                            text_printf("is this server %s, or %s as %s says?",
                                        settings->my_id, id, names[i]));
         }
@@ -43,7 +43,7 @@ enum image image_if_unique(unsigned images)
     return (images & (images - 1)) == 0 ? (enum image)images : IMAGE_NONE;
 }
 
-static bool has_official_id(const struct settings *settings)
+static bool has_only_official_server_id(const struct settings *settings)
 {
     return settings_has_variable(settings, "ZOO_MY_ID") &&
            !settings_has_variable(settings, "ZOO_SERVER_ID") &&
@@ -63,7 +63,7 @@ static bool suggests_bitnami(const struct settings *settings)
     const struct settings_input *input = settings->input;
     const char *servers = settings_peek_variable(settings, "ZOO_SERVERS", "");
 
-    if (input->official_in_use || has_official_id(settings)) {
+    if (input->official_in_use || has_only_official_server_id(settings)) {
         return false;
     }
     return input->mounted_for == IMAGE_BITNAMI ||
@@ -107,7 +107,7 @@ static unsigned find_required_images(const struct settings *settings)
     const char *servers = settings_peek_variable(settings, "ZOO_SERVERS", "");
     bool has_keys = strchr(servers, '=') != NULL;
     bool official =
-        has_official_id(settings) &&
+        has_only_official_server_id(settings) &&
         (has_keys || settings_has_variable(settings, "ZOO_DATA_DIR"));
     bool bitnami = (*servers != '\0' && !has_keys) ||
                    differs_from_default(settings, "ZOO_ENABLE_AUTH", "no") ||
@@ -115,7 +115,7 @@ static unsigned find_required_images(const struct settings *settings)
     bool confluent =
         settings_has_variable(settings, "ZOOKEEPER_SERVERS") ||
         settings_has_variable(settings, "ZOOKEEPER_SECURE_CLIENT_PORT") ||
-        (!has_official_id(settings) &&
+        (!has_only_official_server_id(settings) &&
          differs_from_default(settings, "ZOOKEEPER_CLIENT_PORT", "2181"));
 
     return (official ? IMAGE_OFFICIAL : 0U) | (bitnami ? IMAGE_BITNAMI : 0U) |
@@ -133,7 +133,7 @@ static enum image choose_image(const struct settings *settings)
         settings->input->filled_by,
         image_if_unique(find_required_images(settings) & possible),
         settings->input->mounted_for,
-        has_official_id(settings) ? IMAGE_OFFICIAL : IMAGE_NONE,
+        has_only_official_server_id(settings) ? IMAGE_OFFICIAL : IMAGE_NONE,
         IMAGE_CONFLUENT,
         IMAGE_BITNAMI,
     };

@@ -17,9 +17,9 @@
 #define LOG_SUBDIRECTORY "corral-log"
 #define ZOOKEEPER_SUBDIRECTORY "version-2"
 
-static bool is_temporary(const char *dir)
+static bool is_on_temporary_storage(const char *dir)
 {
-    return volumes_storage_of(dir) == STORAGE_TEMPORARY;
+    return volumes_get_storage_type(dir) == STORAGE_TEMPORARY;
 }
 
 static bool has_file(const char *dir, const char *name)
@@ -46,7 +46,7 @@ static char *choose_data_dir(const char *data_dir, const char *log_dir)
                                  VOLUMES_CONFLUENT_LOG};
     const char *available = NULL;
 
-    if (volumes_have_corral_state(data_dir) && !is_temporary(data_dir)) {
+    if (volumes_have_corral_state(data_dir) && !is_on_temporary_storage(data_dir)) {
         return NULL;
     }
     for (size_t i = 0; i < ARRAY_SIZE(homes); i++) {
@@ -57,12 +57,12 @@ static char *choose_data_dir(const char *data_dir, const char *log_dir)
         }
         mem_free(dir);
         if (available == NULL &&
-            volumes_storage_of(homes[i]) == STORAGE_DURABLE) {
+            volumes_get_storage_type(homes[i]) == STORAGE_DURABLE) {
             available = homes[i];
         }
     }
     if (available == NULL || volumes_have_corral_state(data_dir) ||
-        !is_temporary(data_dir)) {
+        !is_on_temporary_storage(data_dir)) {
         return NULL;
     }
     return text_printf("%s/" DATA_SUBDIRECTORY, available);
@@ -74,9 +74,9 @@ static char *choose_log_dir(const char *data_dir, const char *log_dir)
 {
     char *dir = text_printf("%s/" LOG_SUBDIRECTORY, data_dir);
     bool replace = volumes_have_log(dir)
-                       ? is_temporary(log_dir) || !volumes_have_log(log_dir)
-                       : is_temporary(log_dir) && !volumes_have_log(log_dir) &&
-                             !is_temporary(data_dir);
+                       ? is_on_temporary_storage(log_dir) || !volumes_have_log(log_dir)
+                       : is_on_temporary_storage(log_dir) && !volumes_have_log(log_dir) &&
+                             !is_on_temporary_storage(data_dir);
 
     if (!replace) {
         mem_free(dir);
@@ -149,7 +149,7 @@ static char *find_other_corral_data(const char *data_dir)
             char *dir = text_printf("%s%s", tops[i], below[j]);
 
             if (volumes_have_corral_state(dir) &&
-                !(chosen_by_user && volumes_path_is_in(data_dir, dir))) {
+                !(chosen_by_user && volumes_path_is_within(data_dir, dir))) {
                 return dir;
             }
             mem_free(dir);
@@ -219,7 +219,7 @@ static void warn_if_temporary(const char *key, const char *dir)
 {
     char *text;
 
-    if (!is_temporary(dir)) {
+    if (!is_on_temporary_storage(dir)) {
         return;
     }
     text = text_printf("%s %s is not on a named volume or a bind mount, so its "
@@ -310,6 +310,6 @@ bool layout_check(const char *file)
         usable = !report_misplaced_state(config.data_dir, config.data_dir) &&
                  (!is_log_lost(&config) || report_lost_log(&config));
     }
-    config_finish(&config);
+    config_deinit(&config);
     return usable;
 }

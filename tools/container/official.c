@@ -47,7 +47,7 @@ static void apply_key_value_list(struct settings *settings, const char *name,
             settings_set_text(settings, key, value);
             mem_free(value);
         } else {
-            settings_error(settings,
+            settings_report_error(settings,
                            text_printf("%s: %.*s has no KEY= before it", name,
                                        (int)word.len, (const char *)word.ptr));
         }

@@ -316,8 +316,8 @@ static bool write_myid_file(const struct settings *settings)
         (void)fprintf(stderr, "corral-container: %s: %s\n", path,
                       errno_text(err));
     }
-    buf_finish(&before);
-    buf_finish(&text);
+    buf_deinit(&before);
+    buf_deinit(&text);
     mem_free(path);
     return err == 0;
 }
@@ -530,10 +530,10 @@ char *prepare_container(bool serves)
     read_variables(&settings, ignore_problem);
     config = find_mounted_config(&settings);
     if (config == NULL) {
-        settings_finish(&settings);
+        settings_deinit(&settings);
         read_variables(&settings, report_problem);
         if (settings.errors > 0) {
-            settings_finish(&settings);
+            settings_deinit(&settings);
             return NULL;
         }
     } else if (settings.given && getenv(PREPARED_VARIABLE) == NULL) {
@@ -543,7 +543,7 @@ char *prepare_container(bool serves)
                   config);
     }
     done = set_up_files_and_user(&settings, serves, &config);
-    settings_finish(&settings);
+    settings_deinit(&settings);
     if (!done) {
         mem_free(config);
         return NULL;
@@ -566,7 +566,7 @@ char *prepare_find_config(void)
         layout_choose_directories(&settings);
         path = text_printf("%s/zoo.cfg", settings_find(&settings, "dataDir"));
     }
-    settings_finish(&settings);
+    settings_deinit(&settings);
     return path;
 }
 
@@ -577,7 +577,7 @@ char *prepare_get_variable(const char *name)
 
     read_variables(&settings, ignore_problem);
     value = mem_copy_text(settings_peek_variable(&settings, name, NULL));
-    settings_finish(&settings);
+    settings_deinit(&settings);
     return value;
 }
 
@@ -600,9 +600,9 @@ int prepare_print_and_check(void)
                          report_problem, NULL) == 0) {
             status = EXIT_SUCCESS;
         }
-        config_finish(&config);
+        config_deinit(&config);
     }
     buf_wipe(&text);
-    settings_finish(&settings);
+    settings_deinit(&settings);
     return status;
 }

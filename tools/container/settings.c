@@ -19,7 +19,7 @@ struct setting {
     char *key, *value;
 };
 
-void settings_error(struct settings *settings, char *line)
+void settings_report_error(struct settings *settings, char *line)
 {
     settings->errors++;
     settings->input->report(settings->input->arg, true, line);
@@ -114,7 +114,7 @@ static void read_variable_from_file(struct settings *settings,
 
     variable->used = true;
     if (text == NULL) {
-        settings_error(settings,
+        settings_report_error(settings,
                        text_printf("%s: %s: %s", name, variable->value, why));
         return;
     }
@@ -169,7 +169,7 @@ void settings_init(struct settings *settings,
     }
 }
 
-void settings_finish(struct settings *settings)
+void settings_deinit(struct settings *settings)
 {
     for (size_t i = 0; i < settings->variables_count; i++) {
         mem_free(settings->variables[i].name);
@@ -212,7 +212,7 @@ const char *settings_get_variable(struct settings *settings, const char *name,
     return variable->value;
 }
 
-bool settings_is_yes(struct settings *settings, const char *name)
+bool settings_variable_is_true(struct settings *settings, const char *name)
 {
     static const char *const words[] = {"no", "yes", "false", "true", "0", "1"};
     const char *value = settings_get_variable(settings, name, "no");
@@ -222,7 +222,7 @@ bool settings_is_yes(struct settings *settings, const char *name)
             return i % 2 == 1;
         }
     }
-    settings_error(settings,
+    settings_report_error(settings,
                    text_printf("%s: %s is neither yes nor no", name, value));
     return false;
 }
@@ -254,7 +254,7 @@ void settings_warn_unused(struct settings *settings)
                                             "here: %s",
                                             buf_text(&names)));
     }
-    buf_finish(&names);
+    buf_deinit(&names);
 }
 
 /* ---- settings ---- */
@@ -324,7 +324,7 @@ void settings_set_server(struct settings *settings, const char *name,
                          const char *key, struct slice value)
 {
     if (settings_find(settings, key) != NULL) {
-        settings_error(settings,
+        settings_report_error(settings,
                        text_printf("%s: %s is there twice", name, key));
     }
     settings->given = true;
@@ -337,7 +337,7 @@ void settings_apply_variable(struct settings *settings, const char *name,
     const char *value = settings_get_variable(settings, name, "");
 
     if (strpbrk(value, "\r\n") != NULL) {
-        settings_error(settings,
+        settings_report_error(settings,
                        text_printf("%s has more than one line", name));
         return;
     }
@@ -360,7 +360,7 @@ void settings_apply_mappings(struct settings *settings,
         settings_apply_variable(settings, row->name, row->key);
         if (row->is_switch) {
             settings_set_text(settings, row->key,
-                              settings_is_yes(settings, row->name) ? "true"
+                              settings_variable_is_true(settings, row->name) ? "true"
                                                                    : "false");
         }
     }
@@ -424,7 +424,7 @@ void settings_apply_java_options(struct settings *settings, const char *name)
         settings_warn(settings, text_printf("%s: no meaning without Java: %s",
                                             name, buf_text(&others)));
     }
-    buf_finish(&others);
+    buf_deinit(&others);
 }
 
 void settings_apply_log_level(struct settings *settings, const char *name)
@@ -446,7 +446,7 @@ void settings_apply_log_level(struct settings *settings, const char *name)
         }
     }
     if (*value != '\0') {
-        settings_error(settings, text_printf("%s: %s is no level of the log",
+        settings_report_error(settings, text_printf("%s: %s is no level of the log",
                                              name, value));
     }
 }

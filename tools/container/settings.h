@@ -60,11 +60,11 @@ struct settings {
 #define SETTINGS_BLANKS " \t\r\n"
 
 /* Detects the image and translates the whole environment (see images.c). The
- * caller must call settings_finish(), even after errors. Keys and values are
+ * caller must call settings_deinit(), even after errors. Keys and values are
  * validated later by config_read(). */
 void settings_read(struct settings *settings,
                    const struct settings_input *input);
-void settings_finish(struct settings *settings);
+void settings_deinit(struct settings *settings);
 /* Appends the text of zoo.cfg to out. dir is the directory of the credentials
  * files, and before is the previous zoo.cfg. If before refers to a dynamic
  * configuration file, that file's membership is kept instead of the membership
@@ -85,7 +85,7 @@ void settings_init(struct settings *settings,
 
 /* These functions report an error or a warning. Both take ownership of line,
  * which must be allocated on the heap. */
-void settings_error(struct settings *settings, char *line);
+void settings_report_error(struct settings *settings, char *line);
 void settings_warn(struct settings *settings, char *line);
 
 bool settings_has_variable(const struct settings *settings, const char *name);
@@ -100,7 +100,7 @@ const char *settings_get_variable(struct settings *settings, const char *name,
 /* Returns true if the variable is "yes", "true" or "1", and false if it is
  * unset, "no", "false" or "0". For any other value, reports an error and
  * returns false. */
-bool settings_is_yes(struct settings *settings, const char *name);
+bool settings_variable_is_true(struct settings *settings, const char *name);
 /* Returns the name of the next unused variable that begins with prefix, or NULL
  * if there are no more. Set *at to 0 before the first call. */
 const char *settings_next_unused_variable(const struct settings *settings,

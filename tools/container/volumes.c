@@ -90,14 +90,14 @@ static bool is_anonymous_volume(const char *source)
         const char *rest = slash + 1 + digits;
 
         if (digits == ID_LEN && (*rest == '\0' || strcmp(rest, "/_data") == 0 ||
-                                 volumes_path_is_in(rest, "/userdata"))) {
+                                 volumes_path_is_within(rest, "/userdata"))) {
             return true;
         }
     }
     return false;
 }
 
-bool volumes_path_is_in(const char *path, const char *dir)
+bool volumes_path_is_within(const char *path, const char *dir)
 {
     size_t len = strlen(dir);
 
@@ -113,7 +113,7 @@ enum image volumes_image_by_mounts(void)
 
     while (next_mount(mounts, &mount)) {
         for (size_t i = 0; i < IMAGE_DIRS_COUNT; i++) {
-            if (volumes_path_is_in(mount.mount_point, image_dirs[i].top) &&
+            if (volumes_path_is_within(mount.mount_point, image_dirs[i].top) &&
                 !is_anonymous_volume(mount.source)) {
                 images |= image_dirs[i].image;
             }
@@ -183,7 +183,7 @@ static char *resolve_symlinks(const char *path)
     return result;
 }
 
-enum storage volumes_storage_of(const char *dir)
+enum storage volumes_get_storage_type(const char *dir)
 {
     FILE *mounts = open_mounts();
     char *path = resolve_symlinks(dir);
@@ -194,7 +194,7 @@ enum storage volumes_storage_of(const char *dir)
     /* Find the innermost mount that contains the path, ignoring the container's
      * root file system. */
     while (next_mount(mounts, &mount)) {
-        if (!volumes_path_is_in(path, mount.mount_point) ||
+        if (!volumes_path_is_within(path, mount.mount_point) ||
             strlen(mount.mount_point) < longest) {
             continue;
         }

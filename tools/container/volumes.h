@@ -30,12 +30,12 @@ enum storage {
     STORAGE_DURABLE    /* any other volume that the user has mounted */
 };
 /* Returns the kind of storage that holds dir, which need not exist. */
-enum storage volumes_storage_of(const char *dir);
+enum storage volumes_get_storage_type(const char *dir);
 /* Returns true if dir contains Corral's state files. */
 bool volumes_have_corral_state(const char *dir);
 /* Returns true if dir contains Corral's transaction log. */
 bool volumes_have_log(const char *dir);
 /* Returns true if path is dir itself or lies below dir. */
-bool volumes_path_is_in(const char *path, const char *dir);
+bool volumes_path_is_within(const char *path, const char *dir);
 
 #endif

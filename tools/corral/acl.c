@@ -88,7 +88,7 @@ static int read_acl(const struct cli *cli, const char *text, bool only_sha1,
     if (reason != NULL || cli_acl_parse(buf_text(&hashed), acl, &reason) != 0) {
         status = cli_error(cli, CLI_USAGE, "%s", reason);
     }
-    cli_acl_finish(&given);
+    cli_acl_deinit(&given);
     buf_wipe(&hashed);
     return status;
 }

@@ -67,7 +67,7 @@ static bool parse_value(const struct cli_option *option, const char *text,
                 "a duration such as 500ms, 10s, 5m, 2h or 1d, from %" PRId64
                 "ms to %" PRId64 "d",
                 min, max / 86400000);
-            return cli_parse_time(text, max, number) && *number >= min;
+            return cli_parse_duration(text, max, number) && *number >= min;
         case CLI_SIZE:
         case CLI_SIZE_LIMIT:
             buf_append_text(expected, "a size such as 1000, 100k or 1M");
@@ -89,7 +89,7 @@ static bool parse_value(const struct cli_option *option, const char *text,
 }
 
 /* Validates the value of a given option and stores its parsed form. */
-static int check_value(struct cli *cli, struct cli_args *args, size_t index)
+static int validate_option_value(struct cli *cli, struct cli_args *args, size_t index)
 {
     const struct cli_option *option = &args->options[index];
     const char *text = args->values[index];
@@ -107,7 +107,7 @@ static int check_value(struct cli *cli, struct cli_args *args, size_t index)
     if (!parse_value(option, text, &args->numbers[index], &message)) {
         status = cli_error_about(cli, CLI_USAGE, buf_text(&message), text);
     }
-    buf_finish(&message);
+    buf_deinit(&message);
     return status;
 }
 
@@ -120,7 +120,7 @@ static int check_options(struct cli *cli, struct cli_args *args)
         if (args->values[i] == NULL) {
             continue;
         }
-        if (check_value(cli, args, i) != CLI_OK) {
+        if (validate_option_value(cli, args, i) != CLI_OK) {
             return CLI_USAGE;
         }
         option = &args->options[i];
@@ -193,7 +193,7 @@ static int store_option(struct parser *parser, const struct cli_option *option,
     /* Validate --wait and --release-delay immediately, so that an invalid value
      * is rejected even if the option is repeated later. */
     if (option->id == CLI_OPTION_WAIT || option->id == CLI_OPTION_DELAY) {
-        return check_value(parser->cli, parser->args, index);
+        return validate_option_value(parser->cli, parser->args, index);
     }
     return CLI_OK;
 }
@@ -322,7 +322,7 @@ int cli_globals_parse(struct cli *cli, char **words, int count, int *used)
 
 /* Returns true if -s was given as an option of the command, as in "ls -s", and
  * not as the short form of --servers. */
-static bool has_command_s_option(const struct parser *parser)
+static bool command_has_own_dash_s(const struct parser *parser)
 {
     const struct cli_option *options = parser->command->options;
     const struct cli_option *option = find_short_option(options, 's');
@@ -332,11 +332,11 @@ static bool has_command_s_option(const struct parser *parser)
 
 /* Returns true if word is "-s" or an option group such as "-ps", and -s was
  * parsed as an option of the command instead of as --servers. */
-static bool ends_with_command_s_option(const struct parser *parser,
+static bool ends_with_command_dash_s(const struct parser *parser,
                                        const char *word)
 {
     return word[0] == '-' && word[1] != '-' && word[strlen(word) - 1] == 's' &&
-           has_command_s_option(parser);
+           command_has_own_dash_s(parser);
 }
 
 static int check_argument_count(struct parser *parser)
@@ -349,7 +349,7 @@ static int check_argument_count(struct parser *parser)
     }
     if (command->words_max >= 0 && args->count > command->words_max) {
         return usage_error(parser,
-                           has_command_s_option(parser)
+                           command_has_own_dash_s(parser)
                                ? "too many arguments (here -s is an option of "
                                  "the command: --servers names the servers)"
                                : "too many arguments",
@@ -409,7 +409,7 @@ int cli_args_parse(struct cli *cli, const struct cli_command *command,
         if (status != CLI_OK) {
             return status;
         }
-        follows_s = !only_words && ends_with_command_s_option(&parser, word);
+        follows_s = !only_words && ends_with_command_dash_s(&parser, word);
     }
     return check_argument_count(&parser) == CLI_OK ? check_options(cli, args)
                                                    : CLI_USAGE;

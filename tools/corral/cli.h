@@ -82,9 +82,9 @@ struct cli {
     struct security_options access; /* TLS and SASL settings. */
     struct cli_auth *auths;
     size_t auths_count, auths_capacity;
-    struct corral *client; /* Main client; see cli_client(). */
+    struct corral *client; /* Main client; see cli_get_client(). */
     struct corral
-        *root_client; /* Client without the chroot; see cli_root_client(). */
+        *root_client; /* Client without the chroot; see cli_get_root_client(). */
     /* True if the current command runs another program, so the client needs a
      * helper process that closes the session if corral is killed. */
     bool wants_helper;
@@ -95,7 +95,7 @@ struct cli {
     /* True if corral has no child processes other than its own reaper and
      * helper processes. */
     bool alone;
-    /* Result of the last blocking call; see cli_result_slot(). */
+    /* Result of the last blocking call; see cli_reset_result_slot(). */
     struct corral_result *answer;
     struct cli_barrier *barriers;
     _Atomic bool connected; /* True if the newest client has ever connected. */
@@ -122,24 +122,24 @@ struct cli {
 /* Returns a connected client that has sent its credentials, opening a new
  * session if the previous one has ended. On failure, reports the error, stores
  * the exit status in *status and returns NULL. */
-struct corral *cli_client(struct cli *cli, int *status);
-/* Returns a client like cli_client(), but without the chroot, for access to
+struct corral *cli_get_client(struct cli *cli, int *status);
+/* Returns a client like cli_get_client(), but without the chroot, for access to
  * /zookeeper. */
-struct corral *cli_root_client(struct cli *cli, int *status);
-/* Returns a client like cli_client(), but does not wait for it to connect. */
-struct corral *cli_client_nowait(struct cli *cli);
+struct corral *cli_get_root_client(struct cli *cli, int *status);
+/* Returns a client like cli_get_client(), but does not wait for it to connect. */
+struct corral *cli_get_client_nowait(struct cli *cli);
 /* Replaces a client whose session has expired while a command runs, without
  * waiting for the connection. Returns NULL after reporting an error. */
 struct corral *cli_client_renew(struct cli *cli);
 /* Frees the previous result and returns &cli->answer, for use as the output
  * argument of a blocking call. The new result is valid until the next call or
  * the end of the command. */
-struct corral_result **cli_result_slot(struct cli *cli);
+struct corral_result **cli_reset_result_slot(struct cli *cli);
 /* Returns the chroot suffix of the host list, such as "/app", or "" if there is
  * none. */
-const char *cli_chroot(const struct cli *cli);
+const char *cli_get_chroot(const struct cli *cli);
 void cli_add_auth(struct cli *cli, const char *scheme, const char *cert);
-/* Closes the session. The next call to cli_client() opens a new one. */
+/* Closes the session. The next call to cli_get_client() opens a new one. */
 void cli_close_session(struct cli *cli);
 /* Closes the session and erases the stored credentials. */
 void cli_client_close(struct cli *cli);
@@ -325,7 +325,7 @@ const struct cli_command *cli_command_find(const struct cli *cli,
 int cli_run_command(struct cli *cli, char **words, int count);
 /* Prints help for all two-word commands whose first word is word. Returns false
  * if there are none. */
-bool cli_help_group(const struct cli *cli, const char *word);
+bool cli_print_group_help(const struct cli *cli, const char *word);
 /* Applies a global option. If value is a credential, it is overwritten
  * afterward so that ps does not show it. */
 int cli_apply_global_option(struct cli *cli, int id, char *value);
@@ -391,7 +391,7 @@ int cli_read_text(struct cli *cli, const char *name, char **text);
 struct cli_lines;
 /* Releases a line reader and reports any read error. Returns CLI_USAGE after an
  * error, and CLI_OK otherwise. */
-int cli_lines_end(struct cli *cli, const char *name, struct cli_lines *lines);
+int cli_lines_close_and_report(struct cli *cli, const char *name, struct cli_lines *lines);
 
 /* Returns a watch that posts its events to the mailbox as CLI_EVENT_WATCH. */
 struct corral_watch cli_make_watch(struct cli *cli);
@@ -401,7 +401,7 @@ void cli_print_event(struct cli *cli, const struct cli_event *message);
 /* Waits for the watch that was just set to fire, and prints the event. In an
  * interactive shell it returns immediately, and the shell prints the event when
  * it arrives. */
-int cli_watch_wait(struct cli *cli);
+int cli_wait_for_watch_event(struct cli *cli);
 /* Prints events until the given number of watch events has arrived (0 means no
  * limit), a termination signal is received, or the session ends. */
 int cli_stream_events(struct cli *cli, int64_t events);
@@ -441,6 +441,6 @@ int cli_wait(struct cli *cli, int fd, int timeout_ms);
  * from that signal. */
 int cli_signal_exit_status(struct cli *cli, int number);
 /* Returns true if a termination signal has been received. Does not block. */
-bool cli_interrupted(struct cli *cli);
+bool cli_is_interrupted(struct cli *cli);
 
 #endif

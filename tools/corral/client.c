@@ -226,7 +226,7 @@ static int wait_connected(struct cli *cli, struct corral *client)
         if (code != CORRAL_OPERATION_TIMEOUT || left <= POLL_INTERVAL_MS) {
             return code;
         }
-        if (cli_interrupted(cli)) {
+        if (cli_is_interrupted(cli)) {
             return INT_MIN;
         }
         now = clock_monotonic_ms();
@@ -327,7 +327,7 @@ static void ensure_helper_started(struct cli *cli)
     helper_send(guarded->helper, HELPER_DELAY, slice_from_text(delay));
 }
 
-struct corral *cli_client_nowait(struct cli *cli)
+struct corral *cli_get_client_nowait(struct cli *cli)
 {
     close_if_session_ended(cli, &cli->client);
     if (cli->client == NULL) {
@@ -356,29 +356,29 @@ struct corral *cli_client_renew(struct cli *cli)
     return cli->client;
 }
 
-struct corral *cli_client(struct cli *cli, int *status)
+struct corral *cli_get_client(struct cli *cli, int *status)
 {
-    return connect_or_report_error(cli, cli_client_nowait(cli), status);
+    return connect_or_report_error(cli, cli_get_client_nowait(cli), status);
 }
 
-struct corral_result **cli_result_slot(struct cli *cli)
+struct corral_result **cli_reset_result_slot(struct cli *cli)
 {
     corral_result_free(cli->answer);
     cli->answer = NULL;
     return &cli->answer;
 }
 
-const char *cli_chroot(const struct cli *cli)
+const char *cli_get_chroot(const struct cli *cli)
 {
     const char *slash = strchr(cli->hosts, '/');
 
     return slash == NULL || slash[1] == '\0' ? "" : slash;
 }
 
-struct corral *cli_root_client(struct cli *cli, int *status)
+struct corral *cli_get_root_client(struct cli *cli, int *status)
 {
-    if (cli_chroot(cli)[0] == '\0') {
-        return cli_client(cli, status);
+    if (cli_get_chroot(cli)[0] == '\0') {
+        return cli_get_client(cli, status);
     }
     close_if_session_ended(cli, &cli->root_client);
     if (cli->root_client == NULL) {

@@ -56,7 +56,7 @@ static const struct cli_command *find_by_alias(const struct cli *cli,
     if (alias != NULL && alias->words != NULL &&
         cli_words_split(alias->words, &words, &reason) == 0) {
         command = cli_command_find(cli, words.items, words.count, used);
-        cli_words_finish(&words);
+        cli_words_deinit(&words);
     }
     *used = 1;
     return command;
@@ -78,20 +78,20 @@ const struct cli_command *cli_command_find(const struct cli *cli,
 
 /* Returns true if word is the first word of a two-word command, as "queue" is
  * for "queue put". */
-static bool is_in_group(const struct cli_command *command, const char *word)
+static bool is_in_command_group(const struct cli_command *command, const char *word)
 {
     size_t len = strlen(word);
 
     return strncmp(command->name, word, len) == 0 && command->name[len] == ' ';
 }
 
-bool cli_help_group(const struct cli *cli, const char *word)
+bool cli_print_group_help(const struct cli *cli, const char *word)
 {
     const struct cli_command *command;
     bool found = false;
 
     for (size_t i = 0; (command = cli_command_at(cli, i)) != NULL; i++) {
-        if (is_in_group(command, word) && cli_command_is_shown(cli, command)) {
+        if (is_in_command_group(command, word) && cli_command_is_shown(cli, command)) {
             cli_help(cli, command);
             found = true;
         }
@@ -140,11 +140,11 @@ static int report_unknown_command(struct cli *cli, char *const *words,
 
     if (count == 2 &&
         (strcmp(words[1], "--help") == 0 || strcmp(words[1], "-h") == 0) &&
-        cli_help_group(cli, words[0])) {
+        cli_print_group_help(cli, words[0])) {
         return CLI_OK;
     }
     for (size_t i = 0; (command = cli_command_at(cli, i)) != NULL; i++) {
-        if (is_in_group(command, words[0])) {
+        if (is_in_command_group(command, words[0])) {
             size_t end = strlen(names);
 
             (void)snprintf(names + end, sizeof(names) - end, "%s%s",
@@ -217,12 +217,12 @@ static int dispatch_command(struct cli *cli, char **words, int count)
     cli->wants_helper = args.command != NULL;
     cli->release_delay_ms = args.delay_ms;
     if ((command->flags & CLI_CLIENT) != 0 &&
-        cli_client(cli, &status) == NULL) {
+        cli_get_client(cli, &status) == NULL) {
         return status;
     }
     status = command->run(cli, &args);
     cli->wants_helper = false;
-    (void)cli_result_slot(cli); /* Free the command's last result. */
+    (void)cli_reset_result_slot(cli); /* Free the command's last result. */
     return status;
 }
 
@@ -247,6 +247,6 @@ int cli_run_command(struct cli *cli, char **words, int count)
     }
     status = dispatch_command(cli, all, ours.count + count - 1);
     mem_free(all);
-    cli_words_finish(&ours);
+    cli_words_deinit(&ours);
     return status;
 }

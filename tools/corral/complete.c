@@ -63,7 +63,7 @@ static struct corral *get_completion_client(struct cli *cli)
     int status;
 
     if (!cli->shell) {
-        return cli_client(cli, &status);
+        return cli_get_client(cli, &status);
     }
     if (cli->client == NULL) {
         return NULL;
@@ -105,7 +105,7 @@ static void add_paths(struct cli *cli, const char *partial,
                 buf_append(&path, slice_make(partial, parent_len + 1));
                 buf_append_text(&path, name);
                 cli_paths_add(to, buf_bytes(&path));
-                buf_finish(&path);
+                buf_deinit(&path);
             }
         }
         if (to->count == 1) {

@@ -49,7 +49,7 @@ static int finish_reading(struct cli *cli, const char *name, int status,
          * mem_free(). */
         *text = buf_text(bytes);
     } else {
-        buf_finish(bytes);
+        buf_deinit(bytes);
     }
     return status;
 }
@@ -78,7 +78,7 @@ int cli_read_file(struct cli *cli, const char *name, char **text, size_t *len)
     return finish_reading(cli, name, status, &bytes, text);
 }
 
-int cli_lines_end(struct cli *cli, const char *name, struct cli_lines *lines)
+int cli_lines_close_and_report(struct cli *cli, const char *name, struct cli_lines *lines)
 {
     int status = CLI_OK;
 
@@ -91,7 +91,7 @@ int cli_lines_end(struct cli *cli, const char *name, struct cli_lines *lines)
                    " is not UTF-8 (an older code page?): taken as it is",
                    name, lines->first_invalid_line);
     }
-    cli_lines_finish(lines);
+    cli_lines_deinit(lines);
     return status;
 }
 
@@ -114,7 +114,7 @@ int cli_read_text(struct cli *cli, const char *name, char **text)
         buf_append_text(&all, "\n");
     }
     status =
-        cli_lines_end(cli, file == stdin ? "standard input" : name, &lines);
+        cli_lines_close_and_report(cli, file == stdin ? "standard input" : name, &lines);
     cli_close_input(file);
     return finish_reading(cli, name, status, &all, text);
 }
@@ -150,7 +150,7 @@ static bool stdin_has_data(void)
  * address is therefore taken as the data. Fails if standard input also has
  * data. Otherwise only warns, because the user may have intended to write the
  * address. */
-static int check_server_as_data(const struct cli *cli,
+static int check_data_is_not_address(const struct cli *cli,
                                 const struct cli_args *args, const char *word)
 {
     if (word == NULL || word != args->after_s || !is_server_address(word)) {
@@ -192,7 +192,7 @@ int cli_read_data(struct cli *cli, const struct cli_args *args,
     if (hex && base64) {
         return cli_error(cli, CLI_USAGE, "the data are --hex or --base64");
     }
-    if (check_server_as_data(cli, args, word) != CLI_OK) {
+    if (check_data_is_not_address(cli, args, word) != CLI_OK) {
         return CLI_USAGE;
     }
     if (word != NULL && args->dash_is_stdin && strcmp(word, "-") == 0) {
@@ -220,7 +220,7 @@ int cli_read_data(struct cli *cli, const struct cli_args *args,
     valid = hex ? cli_hex_decode(&out, bytes) : base64_decode(&out, bytes);
     mem_free(text);
     if (!valid) {
-        buf_finish(&out);
+        buf_deinit(&out);
         return cli_error(cli, CLI_USAGE, "the data are no %s",
                          hex ? "hex" : "base64");
     }

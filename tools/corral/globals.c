@@ -151,7 +151,7 @@ int cli_apply_global_option(struct cli *cli, int id, char *value)
             cli->hosts = value;
             return CLI_OK;
         case GLOBAL_TIMEOUT:
-            if (!cli_parse_time(value, INT_MAX, &ms) || ms == 0) {
+            if (!cli_parse_duration(value, INT_MAX, &ms) || ms == 0) {
                 return cli_error_about(cli, CLI_USAGE, "not a time-out", value);
             }
             cli->timeout_ms = (int)ms;

@@ -89,7 +89,7 @@ static void print_command_help(const struct cli *cli,
             (void)printf("Example: %s%s\n", program, command->example);
         }
     }
-    buf_finish(&options);
+    buf_deinit(&options);
 }
 
 static void print_commands_json(const struct cli *cli)
@@ -109,7 +109,7 @@ void cli_help(const struct cli *cli, const struct cli_command *command)
     if (command != NULL) {
         print_command_help(cli, command);
         /* Also show subcommands, such as "backup verify". */
-        (void)cli_help_group(cli, command->name);
+        (void)cli_print_group_help(cli, command->name);
         return;
     }
     if (cli_wants_json(cli)) {

@@ -80,14 +80,14 @@ static int check_misspelled_hosts_env(const struct cli *cli)
     return CLI_OK;
 }
 
-static int finish_cli(struct cli *cli, int status)
+static int shut_down_cli(struct cli *cli, int status)
 {
     cli_client_close(cli);
-    security_options_finish(&cli->access);
+    security_options_deinit(&cli->access);
     mem_free(cli->hosts_variable);
     cli_signals_restore(cli);
     cli_discard_events(cli);
-    mailbox_finish(&cli->mailbox);
+    mailbox_deinit(&cli->mailbox);
     (void)pthread_mutex_destroy(&cli->log_mutex);
     if (fflush(stdout) != 0 || ferror(stdout)) {
         return cli_error(cli, status == CLI_OK ? CLI_FAILED : status,
@@ -123,12 +123,12 @@ static bool has_json_option(char *const *words)
 /* Under systemd, terminates this process by re-raising SIGTERM, SIGHUP or
  * SIGPIPE. systemd treats death from these signals as a clean stop, but treats
  * an exit status of 128 plus the signal's number as a failure. */
-static void die_for_service_manager(int number)
+static void reraise_signal_for_systemd(int number)
 {
     sigset_t set;
 
     if ((number == SIGTERM || number == SIGHUP || number == SIGPIPE) &&
-        service_manager_has_pid(getppid())) {
+        is_service_manager_pid(getppid())) {
         (void)signal(number, SIG_DFL);
         (void)sigemptyset(&set);
         (void)sigaddset(&set, number);
@@ -159,7 +159,7 @@ static int run_cli(int argc, char **argv)
                      ? cli_shell(&cli)
                      : cli_run_command(&cli, argv + 1 + used, argc - 1 - used);
     }
-    status = finish_cli(&cli, status == CLI_HANDLED ? CLI_OK : status);
+    status = shut_down_cli(&cli, status == CLI_HANDLED ? CLI_OK : status);
     if (cli.interrupted && status == 128 + SIGINT) {
         (void)signal(SIGINT, SIG_DFL);
         /* Re-raise SIGINT. If only the child process received the Ctrl-C,
@@ -167,7 +167,7 @@ static int run_cli(int argc, char **argv)
         (void)kill(cli.had_terminal ? 0 : getpid(), SIGINT);
     }
     if (status == 128 + cli.fatal_signal) {
-        die_for_service_manager(cli.fatal_signal);
+        reraise_signal_for_systemd(cli.fatal_signal);
     }
     return status;
 }

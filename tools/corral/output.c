@@ -119,7 +119,7 @@ static void append_quota_error_cause(const struct cli *cli, struct buf *text)
                        ? " (see corral quota list)"
                        : ", or a server's disk is full (see corral status)");
     }
-    servers_finish(&servers);
+    servers_deinit(&servers);
 }
 
 /* Appends a hint for an authorization error. The hint suggests checking the
@@ -195,7 +195,7 @@ static void write_error(const struct cli *cli, int status, int code,
     }
     buf_append_text(&out, "\n");
     (void)fwrite(out.data, 1, out.len, stderr);
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 static void print_error(const struct cli *cli, int status, int code,
@@ -206,7 +206,7 @@ static void print_error(const struct cli *cli, int status, int code,
     (void)fflush(stdout);
     write_error(cli, status, code, text,
                 about.len == 0 ? about : buf_bytes(&begin));
-    buf_finish(&begin);
+    buf_deinit(&begin);
 }
 
 int cli_fail(const struct cli *cli, int code, const char *what,
@@ -242,7 +242,7 @@ int cli_fail(const struct cli *cli, int code, const char *what,
     }
     print_error(cli, status, code, buf_bytes(&text),
                 path == NULL ? (struct slice){0} : slice_from_text(path));
-    buf_finish(&text);
+    buf_deinit(&text);
     return status;
 }
 
@@ -282,7 +282,7 @@ static bool is_superuser(const struct cli_auth *auth)
 /* Reports that an operation requires privileges. whom names the required role,
  * and others describes who has it besides the holder of the operator
  * credentials. */
-static int fail_privileged(const struct cli *cli, const char *what,
+static int report_missing_privilege(const struct cli *cli, const char *what,
                            const char *whom, const char *others)
 {
     for (size_t i = 0; i < cli->auths_count; i++) {
@@ -305,13 +305,13 @@ static int fail_privileged(const struct cli *cli, const char *what,
 
 int cli_fail_needs_admin(const struct cli *cli, const char *what)
 {
-    return fail_privileged(cli, what, "administrators",
+    return report_missing_privilege(cli, what, "administrators",
                            "somebody whom 'administrators' in zoo.cfg names");
 }
 
 int cli_fail_needs_superuser(const struct cli *cli, const char *what)
 {
-    return fail_privileged(cli, what, "the superuser",
+    return report_missing_privilege(cli, what, "the superuser",
                            "the login of superDigest or superUser in zoo.cfg; "
                            "'administrators' there is not enough");
 }
@@ -349,7 +349,7 @@ void cli_warn(const struct cli *cli, const char *text)
     cli_escape(&out, slice_from_text(text), CLI_ESCAPE_LINE);
     buf_append_text(&out, "\n");
     (void)fwrite(out.data, 1, out.len, stderr);
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 void cli_notice(const struct cli *cli, const char *format, ...)
@@ -385,7 +385,7 @@ static void write_escaped(struct slice text, enum cli_escape how)
 
     cli_escape(&out, text, how);
     (void)fwrite(out.data, 1, out.len, stdout);
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 /* Prints escaped text in the given color. If stdout is not a terminal, fewer
@@ -549,7 +549,7 @@ struct json cli_json_begin(const char *key, const char *text)
 
 void cli_json_discard(struct json *json)
 {
-    buf_finish(json->out);
+    buf_deinit(json->out);
     mem_free(json->out);
 }
 
@@ -563,7 +563,7 @@ static void write_object(FILE *file, struct slice object)
     cli_escape_json(&out, object);
     buf_append_text(&out, "\n");
     (void)fwrite(out.data, 1, out.len, file); /* The caller checks ferror(). */
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 void cli_write_json(FILE *file, struct json *json)
@@ -593,7 +593,7 @@ void cli_json_add_name(struct json *json, const char *key, const char *name)
     }
     cli_escape(&text, slice_from_text(name), CLI_ESCAPE_LINE);
     json_slice(json, key, buf_bytes(&text));
-    buf_finish(&text);
+    buf_deinit(&text);
 }
 
 /* ---- progress ------------------------------------------------------------ */

@@ -33,7 +33,7 @@ static void wait_for_progress(struct cli_pipeline *pipe)
 
     cli_progress_set(&pipe->progress, pipe->what, pipe->done, pipe->total);
     (void)pthread_cond_timedwait(&pipe->changed, &pipe->mutex, &until);
-    if (cli_interrupted(pipe->cli)) {
+    if (cli_is_interrupted(pipe->cli)) {
         pipe->stop = true;
     }
 }
@@ -94,7 +94,7 @@ bool cli_pipeline_record_result(struct cli_pipeline *pipe, int code,
     return go;
 }
 
-void cli_pipeline_complete(struct cli_pipeline *pipe, int code,
+void cli_pipeline_complete_request(struct cli_pipeline *pipe, int code,
                            const char *path, size_t bytes)
 {
     (void)cli_pipeline_record_result(pipe, code, path);
@@ -120,7 +120,7 @@ void cli_pipeline_release(struct cli_pipeline *pipe, size_t bytes)
     (void)pthread_mutex_unlock(&pipe->mutex);
 }
 
-int cli_pipeline_finish(struct cli_pipeline *pipe)
+int cli_pipeline_wait_and_deinit(struct cli_pipeline *pipe)
 {
     struct cli *cli = pipe->cli;
     int status = CLI_OK;
@@ -172,7 +172,7 @@ static void on_change_reply(void *arg, const struct corral_result *result)
     struct change_request *change = arg;
 
     /* Treat a znode that no longer exists as a success. */
-    cli_pipeline_complete(
+    cli_pipeline_complete_request(
         change->pipe, result->code == CORRAL_NO_NODE ? CORRAL_OK : result->code,
         change->path, 0);
     mem_free(change);
@@ -187,7 +187,7 @@ static bool remove_system_paths(const struct cli *cli, const char *top,
 {
     size_t kept = 0, count = paths->count;
 
-    if (cli_chroot(cli)[0] != '\0' || cli_path_is_within(top, system)) {
+    if (cli_get_chroot(cli)[0] != '\0' || cli_path_is_within(top, system)) {
         return false;
     }
     for (size_t i = 0; i < paths->count; i++) {
@@ -214,7 +214,7 @@ int cli_change_subtree(struct cli *cli, struct corral *client, const char *path,
     (void)corral_sync_wait(client, path);
     status = cli_collect_subtree_paths(cli, client, path, &paths);
     if (status != CLI_OK) {
-        cli_paths_finish(&paths);
+        cli_paths_deinit(&paths);
         return status;
     }
     (void)remove_system_paths(cli, path, REDACTIONS_PATH, &paths);
@@ -236,8 +236,8 @@ int cli_change_subtree(struct cli *cli, struct corral *client, const char *path,
             on_change_reply(change, &(struct corral_result){.code = code});
         }
     }
-    status = cli_pipeline_finish(&pipe);
-    cli_paths_finish(&paths);
+    status = cli_pipeline_wait_and_deinit(&pipe);
+    cli_paths_deinit(&paths);
     if (cli->json) {
         cli_print_number(cli, path, how->done, (int64_t)pipe.done);
     } else {

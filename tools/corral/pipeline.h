@@ -46,7 +46,7 @@ bool cli_pipeline_reserve(struct cli_pipeline *pipe, size_t bytes);
 /* Records the reply to a request, which then no longer counts as outstanding.
  * An error that would affect all other requests stops the pipeline. May be
  * called from any thread. */
-void cli_pipeline_complete(struct cli_pipeline *pipe, int code,
+void cli_pipeline_complete_request(struct cli_pipeline *pipe, int code,
                            const char *path, size_t bytes);
 /* Releases a request's share of the window without recording a result. May be
  * called from any thread. */
@@ -60,7 +60,7 @@ bool cli_pipeline_record_result(struct cli_pipeline *pipe, int code,
                                 const char *path);
 /* Waits for all replies, reports the first failure and releases the pipeline.
  * Returns the exit status. */
-int cli_pipeline_finish(struct cli_pipeline *pipe);
+int cli_pipeline_wait_and_deinit(struct cli_pipeline *pipe);
 
 /* Describes a traversal. visit runs on the client's thread. */
 struct cli_walk {
@@ -86,7 +86,7 @@ int cli_collect_subtree_paths(struct cli *cli, struct corral *client,
 /* Appends a copy of text, allocated with one spare byte for a trailing
  * slash. */
 void cli_paths_add(struct cli_paths *paths, struct slice text);
-void cli_paths_finish(struct cli_paths *paths);
+void cli_paths_deinit(struct cli_paths *paths);
 
 /* Describes a change that cli_change_subtree() applies to every znode in a
  * subtree, children before their parents. */

@@ -50,7 +50,7 @@ static int run_line(struct cli *cli, const char *line)
     if (words.count > 0) {
         status = cli_run_command(cli, words.items, words.count);
     }
-    cli_words_finish(&words);
+    cli_words_deinit(&words);
     cli->json = json;
     cli->quiet = quiet;
     cli->color = color;
@@ -71,7 +71,7 @@ static int run_script(struct cli *cli)
 
     cli_signals_intercept(cli);
     cli_lines_init(&lines, stdin);
-    while (!cli->leaving && !cli_interrupted(cli) &&
+    while (!cli->leaving && !cli_is_interrupted(cli) &&
            (line = cli_lines_next(&lines, &len)) != NULL) {
         cli->line = lines.number;
         one = run_line(cli, line);
@@ -79,7 +79,7 @@ static int run_script(struct cli *cli)
         status = status == CLI_OK ? one : status;
     }
     cli->line = 0;
-    one = cli_lines_end(cli, "standard input", &lines);
+    one = cli_lines_close_and_report(cli, "standard input", &lines);
     status = status == CLI_OK ? one : status;
     return cli->signal != 0 ? cli_signal_exit_status(cli, cli->signal) : status;
 }
@@ -205,8 +205,8 @@ static unsigned char insert_completion(const struct shell *shell,
     inserted =
         slice_equal(buf_bytes(&text), slice_make(more.data, more.len - 1)) &&
         el_insertstr(shell->edit, (const char *)more.data) == 0;
-    buf_finish(&text);
-    buf_finish(&more);
+    buf_deinit(&text);
+    buf_deinit(&more);
     return inserted ? CC_REFRESH : CC_REFRESH_BEEP;
 }
 
@@ -233,8 +233,8 @@ static unsigned char on_tab_key(EditLine *edit, int key)
         partial = before < words.count ? words.items[before] : "";
         cli_complete(shell->cli, words.items, before, partial, &candidates);
         how = insert_completion(shell, partial, &candidates);
-        cli_paths_finish(&candidates);
-        cli_words_finish(&words);
+        cli_paths_deinit(&candidates);
+        cli_words_deinit(&words);
     }
     mem_free(line);
     return how;
@@ -269,7 +269,7 @@ static bool init_line_editor(struct shell *shell)
     return true;
 }
 
-static void finish_line_editor(struct shell *shell)
+static void deinit_line_editor(struct shell *shell)
 {
     if (shell->edit != NULL) {
         el_end(shell->edit);
@@ -308,8 +308,8 @@ static int run_interactive(struct cli *cli)
     cli_signals_intercept(cli);
     /* Open the client now, so that session state changes are printed from the
      * start. */
-    if (cli_client_nowait(cli) == NULL || !init_line_editor(&shell)) {
-        finish_line_editor(&shell);
+    if (cli_get_client_nowait(cli) == NULL || !init_line_editor(&shell)) {
+        deinit_line_editor(&shell);
         return CLI_USAGE;
     }
     cli_notice(cli, "help lists the commands, Ctrl-D ends");
@@ -341,7 +341,7 @@ static int run_interactive(struct cli *cli)
             shell.ended = true;
         }
     }
-    finish_line_editor(&shell);
+    deinit_line_editor(&shell);
     return status;
 }
 
@@ -373,7 +373,7 @@ static int run_help(struct cli *cli, const struct cli_args *args)
     if (args->count > 0) {
         command = cli_command_find(cli, args->words, args->count, &used);
         if (command == NULL && args->count == 1 &&
-            cli_help_group(cli, args->words[0])) {
+            cli_print_group_help(cli, args->words[0])) {
             return CLI_OK;
         }
         if (command == NULL) {
@@ -421,7 +421,7 @@ static int run_addauth(struct cli *cli, const struct cli_args *args)
     char typed[1024];
     const char *cert = args->count > 1 ? args->words[1] : typed;
     int status, code;
-    struct corral *client = cli_client(cli, &status);
+    struct corral *client = cli_get_client(cli, &status);
 
     if (client == NULL) {
         return status;
@@ -460,7 +460,7 @@ static int run_complete(struct cli *cli, const struct cli_args *args)
             (void)puts(text);
         }
     }
-    cli_paths_finish(&candidates);
+    cli_paths_deinit(&candidates);
     return CLI_OK;
 }
 

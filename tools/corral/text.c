@@ -85,7 +85,7 @@ static const char *parse_word(const char **at, char **to)
     return quote == '\0' ? NULL : "a quote is not closed";
 }
 
-void cli_words_finish(struct cli_words *words)
+void cli_words_deinit(struct cli_words *words)
 {
     mem_free(words->items);
     mem_free(words->memory);
@@ -115,7 +115,7 @@ int cli_words_split(const char *line, struct cli_words *words,
         words->items[words->count] = to;
         *reason = parse_word(&at, &to);
         if (*reason != NULL) {
-            cli_words_finish(words);
+            cli_words_deinit(words);
             return ERR_MALFORMED;
         }
         words->count++;
@@ -140,7 +140,7 @@ bool cli_parse_int(const char *text, int64_t min, int64_t max, int64_t *value)
     return parse_int(slice_from_text(text), PARSE_HEX, min, max, value);
 }
 
-bool cli_parse_time(const char *text, int64_t max, int64_t *ms)
+bool cli_parse_duration(const char *text, int64_t max, int64_t *ms)
 {
     static const struct {
         const char *name;
@@ -252,7 +252,7 @@ static const char *parse_acl_entry(char *text, struct corral_acl *entry)
     return NULL;
 }
 
-void cli_acl_finish(struct cli_acl *acl)
+void cli_acl_deinit(struct cli_acl *acl)
 {
     mem_free(acl->items);
     mem_free(acl->memory);
@@ -291,7 +291,7 @@ int cli_acl_parse(const char *text, struct cli_acl *acl, const char **reason)
             }
             entry = comma + 1;
         } else if (comma == NULL) {
-            cli_acl_finish(acl);
+            cli_acl_deinit(acl);
             return ERR_MALFORMED;
         } else {
             *comma = ','; /* Treat this comma as part of the id. */

@@ -25,7 +25,7 @@ struct cli_words {
  * quote is unterminated or an escape such as \x00 is invalid. */
 int cli_words_split(const char *line, struct cli_words *words,
                     const char **reason);
-void cli_words_finish(struct cli_words *words);
+void cli_words_deinit(struct cli_words *words);
 /* Appends word, quoted so that both cli_words_split() and a shell parse it back
  * unchanged. */
 void cli_word_quote(struct buf *out, const char *word);
@@ -36,7 +36,7 @@ bool cli_parse_int(const char *text, int64_t min, int64_t max, int64_t *value);
 /* Parses a duration such as "500ms", "10s", "5m", "2h" or "1d". The default
  * unit is seconds. Returns false if it is invalid or exceeds max
  * milliseconds. */
-bool cli_parse_time(const char *text, int64_t max, int64_t *ms);
+bool cli_parse_duration(const char *text, int64_t max, int64_t *ms);
 
 /* Parses a size in bytes such as "1000", "100k", "1M" or "2G", where units are
  * powers of 1024. Returns false if it is invalid. */
@@ -57,7 +57,7 @@ struct cli_acl {
     char *memory;
 };
 int cli_acl_parse(const char *text, struct cli_acl *acl, const char **reason);
-void cli_acl_finish(struct cli_acl *acl);
+void cli_acl_deinit(struct cli_acl *acl);
 
 /* Selects how text is escaped for terminals and logs. Control characters (C0,
  * C1, DEL), invalid UTF-8 and invisible characters become \n, \t, \xNN or

@@ -15,7 +15,7 @@ void cli_lines_init(struct cli_lines *lines, FILE *file)
     *lines = (struct cli_lines){.file = file};
 }
 
-void cli_lines_finish(struct cli_lines *lines)
+void cli_lines_deinit(struct cli_lines *lines)
 {
     buf_wipe(&lines->bytes);
     buf_wipe(&lines->decoded);

@@ -37,6 +37,6 @@ void cli_lines_init(struct cli_lines *lines, FILE *file);
  * message. */
 char *cli_lines_next(struct cli_lines *lines, size_t *len);
 /* Wipes and frees the buffers, since the last line may contain a credential. */
-void cli_lines_finish(struct cli_lines *lines);
+void cli_lines_deinit(struct cli_lines *lines);
 
 #endif

@@ -172,7 +172,7 @@ int cli_signal_exit_status(struct cli *cli, int number)
     return 128 + number;
 }
 
-bool cli_interrupted(struct cli *cli)
+bool cli_is_interrupted(struct cli *cli)
 {
     (void)read_signals(cli);
     return cli->signal != 0;

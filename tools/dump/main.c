@@ -418,7 +418,7 @@ static int print_all(struct dump *dump)
         err = report_error(err, failure[0] == '\0' ? err_text(err) : failure);
     }
     arena_destroy(dump->arena);
-    buf_finish(&dump->line);
+    buf_deinit(&dump->line);
     store_close(dump->store);
     return err;
 }

@@ -35,7 +35,7 @@ struct servers {
     /* "No server can be reached" has been reported, and no connection has
      * succeeded since. */
     bool unreachable;
-    /* True if servers_prefer() chose the server that is tried next. */
+    /* True if servers_set_next_to_dial() chose the server that is tried next. */
     bool preferred;
 };
 
@@ -84,7 +84,7 @@ void servers_destroy(struct servers *servers)
     mem_free(servers);
 }
 
-void servers_prefer(struct servers *servers, size_t server)
+void servers_set_next_to_dial(struct servers *servers, size_t server)
 {
     servers->next = server;
     servers->preferred = true;
@@ -95,7 +95,7 @@ const char *servers_name(const struct servers *servers, size_t server)
     return servers->names[server].name;
 }
 
-void servers_warn(struct servers *servers, size_t server, const char *what,
+void servers_report_failure(struct servers *servers, size_t server, const char *what,
                   const char *why)
 {
     const struct host_name *name = &servers->names[server];
@@ -123,7 +123,7 @@ static void stop_waiting(struct dial *dial)
         event_free(dial->event);
         dial->event = NULL;
     }
-    lookup_end(dial->lookup);
+    lookup_release(dial->lookup);
     dial->lookup = NULL;
 }
 
@@ -260,7 +260,7 @@ static void on_tls_handshake_event(evutil_socket_t fd, short what, void *arg)
                        dial->short_timeout ? TLS_SHORT_MS : TLS_MS,
                        on_tls_handshake_event);
     } else {
-        servers_warn(dial->servers, current_server_index(dial), "TLS",
+        servers_report_failure(dial->servers, current_server_index(dial), "TLS",
                      late ? "no answer in time"
                           : tls_error_message(dial->stream.tls));
         dial->why = NULL;
@@ -275,7 +275,7 @@ static void begin_tls(struct dial *dial)
     size_t server = current_server_index(dial);
 
     if (secure_reload_if_changed(&servers->settings.secure) != CORRAL_OK) {
-        servers_warn(servers, server, "the TLS files of before are used",
+        servers_report_failure(servers, server, "the TLS files of before are used",
                      corral_reason());
     }
     dial->stream.tls =
@@ -366,7 +366,7 @@ struct dial *dial_start(struct servers *servers, dial_fn *done, void *arg)
     return start_dial(servers, first, servers->count, done, arg);
 }
 
-struct dial *dial_start_after(struct servers *servers, size_t server,
+struct dial *dial_start_avoiding_server(struct servers *servers, size_t server,
                               dial_fn *done, void *arg)
 {
     if (servers->preferred && servers->next != server) {

@@ -27,7 +27,7 @@ static bool is_keyboard_signal(int number)
     return number == SIGINT || number == SIGQUIT;
 }
 
-bool forwarder_requests_stop(bool own_group, struct forwarded_signal signal)
+bool forwarder_is_stop_signal(bool own_group, struct forwarded_signal signal)
 {
     /* Under "corral guard" (own_group is false), SIGHUP is a request to stop
      * only if it comes from the terminal, because it usually tells a daemon to
@@ -44,9 +44,9 @@ void forwarder_init(struct forwarder *forwarder, pid_t command, bool own_group)
     CHECK(sigemptyset(&forwarder->forwarded) == 0);
 }
 
-void forwarder_finish(struct forwarder *forwarder)
+void forwarder_deinit(struct forwarder *forwarder)
 {
-    pid_list_finish(&forwarder->seen);
+    pid_list_deinit(&forwarder->seen);
 }
 
 /* Signals the command and its descendants in the command's process group. If
@@ -68,14 +68,14 @@ static void signal_group(const struct forwarder *forwarder, int number)
     }
     for (size_t i = 0; i < children.count; i++) {
         if (getpgid(children.pids[i]) == forwarder->group) {
-            process_list_job(children.pids[i], &members);
+            process_list_group_subtree(children.pids[i], &members);
         }
     }
     for (size_t i = 0; i < members.count; i++) {
         (void)kill(members.pids[i], number);
     }
-    pid_list_finish(&members);
-    pid_list_finish(&children);
+    pid_list_deinit(&members);
+    pid_list_deinit(&children);
 }
 
 void forwarder_signal_children(int number, pid_t except_group)
@@ -88,7 +88,7 @@ void forwarder_signal_children(int number, pid_t except_group)
             (void)kill(children.pids[i], number);
         }
     }
-    pid_list_finish(&children);
+    pid_list_deinit(&children);
 }
 
 static bool should_signal_group(const struct forwarder *forwarder,
@@ -106,9 +106,9 @@ static void begin_graceful_stop(struct forwarder *forwarder, int number,
     forwarder->seen.count = 0;
 }
 
-void forwarder_send(struct forwarder *forwarder, struct forwarded_signal signal)
+void forwarder_send_signal(struct forwarder *forwarder, struct forwarded_signal signal)
 {
-    bool stops = forwarder_requests_stop(forwarder->own_group, signal);
+    bool stops = forwarder_is_stop_signal(forwarder->own_group, signal);
     bool to_group = should_signal_group(forwarder, signal);
 
     if (forwarder->command != 0 && !forwarder->own_group) {
@@ -176,7 +176,7 @@ static void stop_orphan(struct forwarder *forwarder, pid_t orphan)
      * not its descendants, so that a daemon can shut down its children in the
      * order that it chooses. */
     if (forwarder->group_signaled) {
-        process_list_job(orphan, &job);
+        process_list_group_subtree(orphan, &job);
     } else {
         pid_list_add(&job, orphan);
     }
@@ -194,7 +194,7 @@ static void stop_orphan(struct forwarder *forwarder, pid_t orphan)
             (void)kill(pid, SIGCONT);
         }
     }
-    pid_list_finish(&job);
+    pid_list_deinit(&job);
 }
 
 bool forwarder_stop_orphans(struct forwarder *forwarder)
@@ -210,6 +210,6 @@ bool forwarder_stop_orphans(struct forwarder *forwarder)
             stop_orphan(forwarder, orphans.pids[i]);
         }
     }
-    pid_list_finish(&orphans);
+    pid_list_deinit(&orphans);
     return true;
 }

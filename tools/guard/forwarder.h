@@ -35,14 +35,14 @@ void forwarder_fill_signal_set(sigset_t *set);
 /* Returns true if the signal is a request to stop the command. Any other
  * signal, such as SIGUSR1, is treated as a stop signal only if it kills the
  * command. */
-bool forwarder_requests_stop(bool own_group, struct forwarded_signal signal);
+bool forwarder_is_stop_signal(bool own_group, struct forwarded_signal signal);
 /* Signals the children of the calling process, except those in the process
  * group except_group. Pass -1 to signal all children. */
 void forwarder_signal_children(int number, pid_t except_group);
 
 void forwarder_init(struct forwarder *forwarder, pid_t command, bool own_group);
-void forwarder_finish(struct forwarder *forwarder);
-void forwarder_send(struct forwarder *forwarder,
+void forwarder_deinit(struct forwarder *forwarder);
+void forwarder_send_signal(struct forwarder *forwarder,
                     struct forwarded_signal signal);
 /* Records that a child of the calling process has exited. The status is the
  * exit code, or 128 plus the number of the fatal signal. */

@@ -115,12 +115,12 @@ static bool is_removed_from_state_file(const char *path, uint64_t id)
                session_file_parse(buf_bytes(&text), &file) == 0 &&
                session_file_find(&file, id) == NULL;
 
-    session_file_finish(&file);
+    session_file_deinit(&file);
     buf_wipe(&text);
     return out;
 }
 
-static void add_auths(struct corral *client, struct slice frames)
+static void add_saved_credentials(struct corral *client, struct slice frames)
 {
     struct client_request request;
     struct slice frame;
@@ -158,9 +158,9 @@ static void close_stale_session(struct corral_options options,
     if (drive_open(&options, &client) != CORRAL_OK) {
         return;
     }
-    client->guarded.own = own_sessions_from_stale(session);
+    client->guarded.own = own_sessions_create_with_stale(session);
     client->guarded.stale_only = true;
-    add_auths(client, auths);
+    add_saved_credentials(client, auths);
     corral_post(client, END_MS, on_close_timeout, client);
     while (client_phase(client) != CONN_OVER) {
         drive_wait(client);
@@ -187,7 +187,7 @@ static void close_session_after_exit(struct helper_state *state)
                                 &file.sessions[0]);
         }
     }
-    session_file_finish(&file);
+    session_file_deinit(&file);
 }
 
 int helper_main(char *const *args)

@@ -73,10 +73,10 @@ void link_destroy(struct link *link)
 static void save_session_to_file(struct links *links,
                                  const struct saved_session *session)
 {
-    links->save_failed = state_add(links->state, session) != 0;
+    links->save_failed = state_add_session(links->state, session) != 0;
 }
 
-void links_save(struct links *links)
+void links_save_state_file(struct links *links)
 {
     (void)event_del(links->save);
     links->save_failed = state_save(links->state) != 0;
@@ -92,7 +92,7 @@ static void remove_session(struct links *links, uint64_t id)
         return;
     }
     if (file->count < SESSIONS_FEW) {
-        links_save(links);
+        links_save_state_file(links);
     } else if (!evtimer_pending(links->save, NULL)) {
         timer_set(links->save, SAVE_MS);
     }
@@ -141,7 +141,7 @@ static void send_request(struct link *link,
 
     client_request_encode(request, &out);
     endpoint_send(&link->server, buf_bytes(&out));
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 static void close_session(struct link *link)
@@ -200,7 +200,7 @@ static void on_authenticated(void *arg, const char *failure)
     struct link *link = arg;
 
     if (failure != NULL) {
-        servers_warn(link->links->servers, link->server_index, "cannot log in",
+        servers_report_failure(link->links->servers, link->server_index, "cannot log in",
                      failure);
         /* Remove the session from the state file unless the client was resuming
          * it. A session that the relay was trying to close will expire after
@@ -384,7 +384,7 @@ static void handle_server_disconnect(struct link *link)
 
 /* Closes all but the newest HELD_MAX server connections of departed clients.
  * The other sessions can still be closed later by resuming them. */
-static void limit_held_connections(const struct links *links)
+static void limit_clientless_connections(const struct links *links)
 {
     size_t held = 0;
 
@@ -412,7 +412,7 @@ static void handle_client_disconnect(struct link *link)
     endpoint_set_reading(&link->server, true);
     timer_set(link->timer, (int64_t)timeout_ms + LATE_MS);
     set_phase(link, LINK_HELD);
-    limit_held_connections(link->links);
+    limit_clientless_connections(link->links);
 }
 
 /* ---- relaying ---- */
@@ -444,7 +444,7 @@ static void on_server_readable(evutil_socket_t fd, short what, void *arg)
      * only after the handshake. */
     if (n < 0 && link->server.stream.tls != NULL &&
         link->server.frames.count == 0) {
-        servers_warn(link->links->servers, link->server_index, "TLS",
+        servers_report_failure(link->links->servers, link->server_index, "TLS",
                      tls_error_message(link->server.stream.tls));
     }
     if (n <= 0) {
@@ -459,7 +459,7 @@ static void on_server_readable(evutil_socket_t fd, short what, void *arg)
         buf_append(&link->answer, bytes);
     }
     if (link->is_isro && slice_equal(bytes, SLICE_LITERAL("rw"))) {
-        servers_prefer(link->links->servers, link->server_index);
+        servers_set_next_to_dial(link->links->servers, link->server_index);
     }
     /* Inspect the bytes before forwarding them, so that a session is in the
      * state file before the program learns of it. */
@@ -557,7 +557,7 @@ static void connect_to_next_server(struct link *link, uint64_t session)
 
     link->dial = saved == NULL || saved->server == 0
                      ? dial_start(links->servers, on_dial_done, link)
-                     : dial_start_after(links->servers, saved->server - 1,
+                     : dial_start_avoiding_server(links->servers, saved->server - 1,
                                         on_dial_done, link);
 }
 

@@ -33,7 +33,7 @@ struct links {
     struct state *state;
     const struct credentials *credentials;
     struct event *changed; /* activated when a link changes its phase */
-    struct event *save;    /* timer that calls links_save() */
+    struct event *save;    /* timer that calls links_save_state_file() */
     uint8_t *chunk;        /* read buffer of LINK_CHUNK bytes */
     bool save_failed;
 };
@@ -63,7 +63,7 @@ struct link {
 };
 
 /* Writes the state file. */
-void links_save(struct links *links);
+void links_save_state_file(struct links *links);
 /* Creates a link for an accepted client connection, and takes ownership of
  * fd. */
 void link_create(struct links *links, int fd);

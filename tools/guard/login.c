@@ -86,7 +86,7 @@ static void wake_event_loop(void *arg)
 
 static void start_sasl_step(struct relay_login *login)
 {
-    struct blocking_work work = sasl_create_step_work(login->sasl);
+    struct blocking_work work = sasl_make_step_job(login->sasl);
 
     login->sasl = NULL;
     login->job = blocking_job_start_with_wake(wake_event_loop, login, &work);
@@ -103,11 +103,11 @@ static void on_sasl_step_done(evutil_socket_t fd, short what, void *arg)
 
     (void)what;
     (void)eventfd_read(fd, &(eventfd_t){0});
-    status = sasl_work_result(blocking_job_arg(login->job), &login->sasl);
+    status = sasl_step_job_result(blocking_job_arg(login->job), &login->sasl);
     if (login->over) {
         /* Authentication has already finished, so discard the result. */
     } else if (status == SASL_FAILED) {
-        finish_login(login, "SASL", sasl_reason(login->sasl));
+        finish_login(login, "SASL", sasl_error_message(login->sasl));
     } else if (status == SASL_DONE) {
         send_auth(login);
     } else {
@@ -129,7 +129,7 @@ static void handle_sasl_reply(struct relay_login *login, struct slice frame)
             send_auth(login);
             break;
         case SASL_FAILED:
-            finish_login(login, "SASL was refused", sasl_reason(login->sasl));
+            finish_login(login, "SASL was refused", sasl_error_message(login->sasl));
             break;
         case SASL_MALFORMED:
             finish_login(login, "SASL", "an answer that does not parse");

@@ -257,6 +257,6 @@ void notify_relay_destroy(struct notify_relay *relay)
     event_free(relay->readable);
     event_free(relay->retry);
     (void)close(relay->fd);
-    buf_finish(&relay->message.text);
+    buf_deinit(&relay->message.text);
     mem_free(relay);
 }

@@ -31,7 +31,7 @@ bool pid_list_contains(const struct pid_list *list, pid_t pid)
     return false;
 }
 
-void pid_list_finish(struct pid_list *list)
+void pid_list_deinit(struct pid_list *list)
 {
     mem_free(list->pids);
     *list = (struct pid_list){0};
@@ -69,7 +69,7 @@ static unsigned long long read_status(pid_t pid, const char *label, int base)
     unsigned long long value =
         at == NULL ? 0 : strtoull(at + strlen(label), NULL, base);
 
-    buf_finish(&buffer);
+    buf_deinit(&buffer);
     return value;
 }
 
@@ -85,7 +85,7 @@ static void list_thread_children(pid_t parent, long thread,
          (pid = (pid_t)strtol(at, &end, 10)) > 0; at = end) {
         pid_list_add(list, pid);
     }
-    buf_finish(&buffer);
+    buf_deinit(&buffer);
 }
 
 void process_list_children(pid_t parent, struct pid_list *list)
@@ -108,7 +108,7 @@ void process_list_children(pid_t parent, struct pid_list *list)
     (void)closedir(threads);
 }
 
-void process_list_job(pid_t root, struct pid_list *list)
+void process_list_group_subtree(pid_t root, struct pid_list *list)
 {
     pid_t group = getpgid(root);
     size_t next = list->count;
@@ -123,7 +123,7 @@ void process_list_job(pid_t root, struct pid_list *list)
                 pid_list_add(list, children.pids[i]);
             }
         }
-        pid_list_finish(&children);
+        pid_list_deinit(&children);
     }
 }
 
@@ -150,6 +150,6 @@ bool process_has_name(pid_t pid, const char *name)
                                         read_proc_file(pid, "comm", &buffer))),
                                     name);
 
-    buf_finish(&buffer);
+    buf_deinit(&buffer);
     return matches;
 }

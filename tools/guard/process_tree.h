@@ -16,13 +16,13 @@ struct pid_list {
 void pid_list_add(struct pid_list *list, pid_t pid);
 bool pid_list_contains(const struct pid_list *list, pid_t pid);
 /* Frees the list's memory and leaves it empty. */
-void pid_list_finish(struct pid_list *list);
+void pid_list_deinit(struct pid_list *list);
 
 /* Appends the children of parent to the list. */
 void process_list_children(pid_t parent, struct pid_list *list);
 /* Appends root and all descendants of root that are in the same process
  * group. */
-void process_list_job(pid_t root, struct pid_list *list);
+void process_list_group_subtree(pid_t root, struct pid_list *list);
 /* Returns true if pid is a descendant of the calling process. */
 bool process_is_descendant(pid_t pid);
 bool process_ignores_signal(pid_t pid, int number);

@@ -99,7 +99,7 @@ static size_t kill_children(bool spare)
             count++;
         }
     }
-    pid_list_finish(&children);
+    pid_list_deinit(&children);
     return count;
 }
 
@@ -120,7 +120,7 @@ void reaper_kill_orphans(void)
                 killed = true;
             }
         }
-        pid_list_finish(&children);
+        pid_list_deinit(&children);
     } while (killed);
 }
 
@@ -138,14 +138,14 @@ static bool kill_tree(struct reaper_state *state)
     return kill_children(now_ms < state->killed_ms + SPARE_MS) > 0;
 }
 
-static void signal_starter(const struct reaper_state *state, int number)
+static void send_signal_to_parent(const struct reaper_state *state, int number)
 {
     if (getppid() == state->starter) {
         (void)kill(state->starter, number);
     }
 }
 
-static void report_to_starter(const struct reaper_state *state,
+static void send_report_to_parent(const struct reaper_state *state,
                               enum reaper_event event, int value)
 {
     const struct reaper_report message = {event, value,
@@ -153,7 +153,7 @@ static void report_to_starter(const struct reaper_state *state,
 
     if (state->starter_fd >= 0) {
         (void)send(state->starter_fd, &message, sizeof(message), MSG_NOSIGNAL);
-        signal_starter(state, SIGCHLD);
+        send_signal_to_parent(state, SIGCHLD);
     }
 }
 
@@ -168,12 +168,12 @@ static bool reap_children(struct reaper_state *state)
 
         forwarder_child_exited(&state->forwarder, pid, reaper_exit_code(how));
         if (is_command) {
-            report_to_starter(state, REAPER_EXITED, how);
+            send_report_to_parent(state, REAPER_EXITED, how);
         }
     }
     if (pid < 0 && !state->reported_empty) {
         state->reported_empty = true;
-        report_to_starter(state, REAPER_TREE_EMPTY, 0);
+        send_report_to_parent(state, REAPER_TREE_EMPTY, 0);
     }
     return pid == 0;
 }
@@ -183,7 +183,7 @@ static bool reap_children(struct reaper_state *state)
 /* Waits until the process that started the reaper has prepared the command's
  * new process group. That process announces this with its first message, which
  * is left in the socket for the reaper process to read. */
-static void await_starter(const struct reaper_state *state)
+static void wait_for_parent_ready(const struct reaper_state *state)
 {
     const struct reaper_report forked = {REAPER_FORKED, getpid(), 0};
     struct reaper_request request;
@@ -203,7 +203,7 @@ static void exec_command(const struct reaper_state *state, char *const *command,
     if (state->bound) {
         (void)setpgid(0, 0);
         (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-        await_starter(state);
+        wait_for_parent_ready(state);
         /* The new process group is in the background. Restore the default
          * handling of the terminal signals, so that reading from the terminal
          * makes the starter hand over the terminal instead of failing with
@@ -252,7 +252,7 @@ static void forward_signal(struct reaper_state *state,
     /* Forward nothing once all processes have exited, because their process
      * group ID may have been reused. */
     if (!state->reported_empty) {
-        forwarder_send(&state->forwarder, signal);
+        forwarder_send_signal(&state->forwarder, signal);
     }
 }
 
@@ -260,7 +260,7 @@ static void forward_signal(struct reaper_state *state,
  * too. In that case systemd is signaling the whole unit
  * (KillMode=control-group), and many programs abandon their orderly shutdown at
  * a second SIGTERM. */
-static void resolve_deferred_signal(struct reaper_state *state, bool wait)
+static void forward_deferred_signal(struct reaper_state *state, bool wait)
 {
     int number = state->deferred.number;
 
@@ -277,7 +277,7 @@ static void resolve_deferred_signal(struct reaper_state *state, bool wait)
     state->deferred.number = 0;
 }
 
-static void handle_starter_request(struct reaper_state *state,
+static void handle_parent_request(struct reaper_state *state,
                                    const struct reaper_request *request)
 {
     switch (request->type) {
@@ -285,7 +285,7 @@ static void handle_starter_request(struct reaper_state *state,
             state->until_ms = request->until_ms;
             return;
         case REAPER_FORWARD:
-            resolve_deferred_signal(state, false);
+            forward_deferred_signal(state, false);
             if (request->signal.from_manager) {
                 state->deferred = request->signal;
                 state->deferred_until_ms = clock_monotonic_ms() + MANAGER_MS;
@@ -303,7 +303,7 @@ static void handle_starter_request(struct reaper_state *state,
     }
 }
 
-static void read_starter_requests(struct reaper_state *state)
+static void read_parent_requests(struct reaper_state *state)
 {
     struct reaper_request request;
 
@@ -312,7 +312,7 @@ static void read_starter_requests(struct reaper_state *state)
             recv(state->starter_fd, &request, sizeof(request), MSG_DONTWAIT);
 
         if (n == sizeof(request)) {
-            handle_starter_request(state, &request);
+            handle_parent_request(state, &request);
         } else if (n < 0 && errno == EAGAIN) {
             return;
         } else if (n >= 0 || errno != ECONNRESET) {
@@ -341,19 +341,19 @@ static void read_signals(struct reaper_state *state, int fd)
         if (info.ssi_code != SI_USER) {
             continue;
         }
-        if (service_manager_has_pid((pid_t)info.ssi_pid)) {
+        if (is_service_manager_pid((pid_t)info.ssi_pid)) {
             CHECK(sigaddset(&state->from_manager, number) == 0);
         } else if (state->bound && state->forwarder.command != 0 &&
                    (pid_t)info.ssi_pid == state->forwarder.command) {
             /* The command has signaled its parent. Pass the signal to the
              * process that started the reaper, for which it is intended. */
-            signal_starter(state, number);
+            send_signal_to_parent(state, number);
         } else if (!state->bound && state->starter_fd < 0 &&
                    sigismember(&forwarded, number) == 1) {
             /* Forward the signal to the command. It may come from a restarted
              * "corral guard", which has no socket to this process and therefore
              * signals it directly. */
-            forwarder_send(&state->forwarder,
+            forwarder_send_signal(&state->forwarder,
                            (struct forwarded_signal){.number = number});
         }
     }
@@ -370,9 +370,9 @@ static void run_reaper_loop(struct reaper_state *state, int signal_fd)
         int64_t wait_ms;
         bool left, killed = false;
 
-        read_starter_requests(state);
+        read_parent_requests(state);
         read_signals(state, signal_fd);
-        resolve_deferred_signal(state, true);
+        forward_deferred_signal(state, true);
         if (state->leave_rest) {
             return;
         }
@@ -447,10 +447,10 @@ int reaper_main(char *const *args)
     signal_fd = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
     CHECK(signal_fd >= 0);
     notify_helper(&state, HELPER_REAPER_STARTED);
-    report_to_starter(&state, REAPER_STARTED,
+    send_report_to_parent(&state, REAPER_STARTED,
                       start_command(&state, args + 3, &before));
     run_reaper_loop(&state, signal_fd);
     notify_helper(&state, HELPER_REAPER_FINISHED);
-    forwarder_finish(&state.forwarder);
+    forwarder_deinit(&state.forwarder);
     return 0;
 }

@@ -83,7 +83,7 @@ struct reaper_report {
 const char *reaper_executable_path(char path[PATH_MAX]);
 /* Starts the reaper process and waits until the command is running. Returns 0
  * or an errno. If reaper->pid is set after an error, the caller must still call
- * reaper_finish(). If the reaper process is killed before it replies, returns
+ * reaper_stop_and_wait(). If the reaper process is killed before it replies, returns
  * ECHILD if options->bound is set, and otherwise 0, because the command may be
  * running. */
 int reaper_start(const struct reaper_options *options, struct reaper *reaper);
@@ -101,7 +101,7 @@ int reaper_read_report(const struct reaper *reaper,
 /* Tells the reaper process to exit, waits for it, and returns its status from
  * waitpid(). If kill_rest is true, all remaining processes of the command are
  * killed first. Otherwise, they keep running. */
-int reaper_finish(struct reaper *reaper, bool kill_rest);
+int reaper_stop_and_wait(struct reaper *reaper, bool kill_rest);
 
 /* ---- messages from the starter to the reaper ---- */
 

@@ -168,7 +168,7 @@ int reaper_read_report(const struct reaper *reaper,
     return n == sizeof(*report) ? 1 : -1;
 }
 
-int reaper_finish(struct reaper *reaper, bool kill_rest)
+int reaper_stop_and_wait(struct reaper *reaper, bool kill_rest)
 {
     struct pollfd end = {.fd = reaper->fd}; /* Wait only for POLLHUP. */
     int ready, how = 0;

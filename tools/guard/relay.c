@@ -250,7 +250,7 @@ static void on_save_timer(evutil_socket_t fd, short what, void *links)
 {
     (void)fd;
     (void)what;
-    links_save(links);
+    links_save_state_file(links);
 }
 
 static void on_close_deadline(evutil_socket_t fd, short what, void *arg)
@@ -273,7 +273,7 @@ static void on_open_links_timeout(evutil_socket_t fd, short what, void *arg)
                                       link->session);
         }
     }
-    links_save(&relay->links);
+    links_save_state_file(&relay->links);
     on_link_changed(fd, what, arg);
 }
 
@@ -343,7 +343,7 @@ void relay_destroy(struct relay *relay)
         }
     }
     if (evtimer_pending(relay->links.save, NULL)) {
-        links_save(&relay->links);
+        links_save_state_file(&relay->links);
     }
     event_free(relay->links.save);
     event_free(relay->limit);

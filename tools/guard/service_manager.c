@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-bool service_manager_has_pid(pid_t pid)
+bool is_service_manager_pid(pid_t pid)
 {
     /* NOLINTBEGIN(concurrency-mt-unsafe): corral never sets these variables */
     const char *user_manager = getenv("MANAGERPID");

@@ -7,6 +7,6 @@
 #include <sys/types.h>
 
 /* Returns true if pid is the systemd instance that runs this process's unit. */
-bool service_manager_has_pid(pid_t pid);
+bool is_service_manager_pid(pid_t pid);
 
 #endif

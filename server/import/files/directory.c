@@ -35,7 +35,7 @@ static void free_names(struct apache_name *names, size_t count)
     mem_free(names);
 }
 
-void apache_directory_finish(struct apache_directory *directory)
+void apache_directory_deinit(struct apache_directory *directory)
 {
     free_names(directory->snapshots, directory->snapshots_count);
     free_names(directory->logs, directory->logs_count);
@@ -147,7 +147,7 @@ int apache_directory_read(const char *data_dir, const char *log_dir,
     mem_free(snapshots);
     mem_free(logs);
     if (err != 0) {
-        apache_directory_finish(directory);
+        apache_directory_deinit(directory);
     }
     return err;
 }

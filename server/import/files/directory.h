@@ -31,6 +31,6 @@ struct apache_directory {
 int apache_directory_read(const char *data_dir, const char *log_dir,
                           struct apache_directory *directory,
                           char text[APACHE_TEXT_SIZE]);
-void apache_directory_finish(struct apache_directory *directory);
+void apache_directory_deinit(struct apache_directory *directory);
 
 #endif

@@ -88,8 +88,8 @@ void apache_file_close(struct apache_file *file)
     if (file->stream != NULL) {
         (void)fclose(file->stream);
     }
-    buf_finish(&file->packed);
-    buf_finish(&file->piece);
+    buf_deinit(&file->packed);
+    buf_deinit(&file->piece);
     mem_free(file->path);
     mem_free(file);
 }

@@ -52,7 +52,7 @@ void apache_history_destroy(struct apache_history *history)
     if (history != NULL) {
         close_log(history);
         arena_destroy(history->arena);
-        buf_finish(&history->torn);
+        buf_deinit(&history->torn);
         mem_free(history);
     }
 }

@@ -17,7 +17,7 @@ static void write_sample(struct buf *file)
         apache_sample_txn(i, &txn);
         apache_put_log_record(file, buf_bytes(&txn));
     }
-    buf_finish(&txn);
+    buf_deinit(&txn);
 }
 
 struct outcome {
@@ -73,7 +73,7 @@ Test(apache_log, a_whole_log_may_be_padded)
         }
         memset(buf_extend(&file, PADDING), 0, PADDING);
     }
-    buf_finish(&file);
+    buf_deinit(&file);
 }
 
 Test(apache_log, a_cut_last_record_is_a_torn_tail)
@@ -100,7 +100,7 @@ Test(apache_log, a_cut_last_record_is_a_torn_tail)
     cr_assert_eq(out.err, ERR_NOT_FOUND);
     cr_assert_eq(out.end, APACHE_LOG_TORN);
     cr_assert_eq(out.offset, last);
-    buf_finish(&file);
+    buf_deinit(&file);
 }
 
 Test(apache_log, damage_before_whole_records_is_named)
@@ -122,7 +122,7 @@ Test(apache_log, damage_before_whole_records_is_named)
         cr_assert_eq(out.err, ERR_MALFORMED, "byte %zu", i);
         cr_assert_leq(out.error.offset, i);
     }
-    buf_finish(&file);
+    buf_deinit(&file);
 }
 
 Test(apache_log, an_empty_file_was_about_to_be_written)

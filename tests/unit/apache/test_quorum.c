@@ -38,7 +38,7 @@ Test(quorum, packets_follow_one_another)
         is_same(&packet, &samples[i]);
     }
     cr_assert_eq(left.len, 0);
-    buf_finish(&bytes);
+    buf_deinit(&bytes);
 }
 
 Test(quorum, a_packet_that_is_not_whole_is_left)
@@ -54,7 +54,7 @@ Test(quorum, a_packet_that_is_not_whole_is_left)
                      ERR_NOT_FOUND, "%zu bytes", len);
         cr_assert_eq(part.len, len);
     }
-    buf_finish(&bytes);
+    buf_deinit(&bytes);
 }
 
 /* Of a client's request, which an observer gets from nobody. */
@@ -72,7 +72,7 @@ Test(quorum, ids_are_skipped)
     left = buf_bytes(&bytes);
     cr_assert_eq(quorum_packet_decode(&left, DATA_MAX, &packet), 0);
     cr_assert(slice_equal_text(left, "xx"));
-    buf_finish(&bytes);
+    buf_deinit(&bytes);
 }
 
 static int with_number(size_t at, uint32_t number)
@@ -86,7 +86,7 @@ static int with_number(size_t at, uint32_t number)
     bytes_store32(bytes.data + at, number);
     left = buf_bytes(&bytes);
     err = quorum_packet_decode(&left, DATA_MAX, &packet);
-    buf_finish(&bytes);
+    buf_deinit(&bytes);
     return err;
 }
 
@@ -109,7 +109,7 @@ Test(quorum, an_observer_knows_no_configuration)
     cr_assert_eq(bytes_load64(info.data), 7);
     cr_assert_eq(bytes_load32(info.data + 8), 0x10000);
     cr_assert_eq(bytes_load64(info.data + 12), 0);
-    buf_finish(&info);
+    buf_deinit(&info);
 }
 
 Test(quorum, tokens_of_sasl_are_whole_or_left)
@@ -132,5 +132,5 @@ Test(quorum, tokens_of_sasl_are_whole_or_left)
     bytes.data[0]++; /* what a server says that wants none */
     part = buf_bytes(&bytes);
     cr_assert_eq(quorum_auth_decode(&part, &status, &token), ERR_MALFORMED);
-    buf_finish(&bytes);
+    buf_deinit(&bytes);
 }

@@ -143,7 +143,7 @@ Test(apache_snapshot, what_is_written_is_read_in_pieces_of_any_size)
                      NODES + SESSIONS, "%s", error.text);
         cr_assert_eq(last.end.digest_version, 0);
     }
-    buf_finish(&file);
+    buf_deinit(&file);
 }
 
 Test(apache_snapshot, each_flipped_or_missing_byte_is_found)
@@ -170,7 +170,7 @@ Test(apache_snapshot, each_flipped_or_missing_byte_is_found)
         cr_assert_eq(read_file(slice_make(file.data, i), 1000, &item, &error),
                      ERR_MALFORMED, "%zu bytes", i);
     }
-    buf_finish(&file);
+    buf_deinit(&file);
 }
 
 /* Appends a record and the seal that ZooKeeper puts behind it. */
@@ -182,7 +182,7 @@ static void put_sealed(struct buf *file, struct slice bytes)
     apache_put_log_record(&record, buf_bytes(file)); /* for its checksum */
     buf_append(file, slice_make(record.data, 8));
     apache_put(file, "s", "/");
-    buf_finish(&record);
+    buf_deinit(&record);
 }
 
 Test(apache_snapshot, digest_and_zxid_may_follow)
@@ -205,9 +205,9 @@ Test(apache_snapshot, digest_and_zxid_may_follow)
     cr_assert_eq(last.end.digest_version, 2);
     cr_assert_eq(last.end.digest_zxid, 12);
     cr_assert_eq(last.end.digest, 77);
-    buf_finish(&file);
-    buf_finish(&digest);
-    buf_finish(&zxid);
+    buf_deinit(&file);
+    buf_deinit(&digest);
+    buf_deinit(&zxid);
 }
 
 Test(apache_snapshot, a_leaders_copy_ends_with_its_signature)
@@ -227,5 +227,5 @@ Test(apache_snapshot, a_leaders_copy_ends_with_its_signature)
                  NODES + SESSIONS);
     cr_assert_eq(apache_snapshot_unconsumed(snapshot).len, 4);
     apache_snapshot_destroy(snapshot);
-    buf_finish(&file);
+    buf_deinit(&file);
 }

@@ -19,7 +19,7 @@ static void begin(void)
 static void end(void)
 {
     arena_destroy(arena);
-    buf_finish(&bytes);
+    buf_deinit(&bytes);
 }
 
 static void decode(void)
@@ -162,7 +162,7 @@ Test(apache_txn, what_is_decoded_can_be_logged_by_us)
         txn_encode(&txn.txn, &ours);
         cr_assert_eq(txn_decode(buf_bytes(&ours), arena, &again), 0);
         cr_assert_eq(again.op, txn.txn.op);
-        buf_finish(&ours);
+        buf_deinit(&ours);
     }
 }
 

@@ -120,7 +120,7 @@ Test(base_buf, grows_and_keeps_what_is_in_it)
     cr_assert(slice_ends_with(buf_bytes(&buf), SLICE_LITERAL("998,999,end")));
     buf_clear(&buf);
     cr_assert_eq(buf.len, 0);
-    buf_finish(&buf);
+    buf_deinit(&buf);
     cr_assert_eq(buf.capacity, 0);
 }
 

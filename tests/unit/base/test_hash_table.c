@@ -28,7 +28,7 @@ static void setup(void)
 
 static void teardown(void)
 {
-    hash_table_finish(&table);
+    hash_table_deinit(&table);
     mem_free(items);
 }
 

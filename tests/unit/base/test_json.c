@@ -24,7 +24,7 @@ Test(json, puts_commas_and_brackets)
     cr_expect(slice_equal_text(buf_bytes(&out),
                                "{\"number\":-9223372036854775808,"
                                "\"list\":[{},true,0.5,null],\"text\":null}"));
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 Test(json, spaced_is_as_zookeeper_writes_it)
@@ -49,7 +49,7 @@ Test(json, spaced_is_as_zookeeper_writes_it)
                                "{\n  \"none\" : { },\n  \"list\" : [ {\n"
                                "    \"a\" : 1,\n    \"b\" : 0.1\n  }, 2 ],\n"
                                "  \"/\\u0022\" : [ ]\n}"));
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 Test(json, keeps_text_text)
@@ -73,5 +73,5 @@ Test(json, keeps_text_text)
         cr_expect(slice_equal_text(buf_bytes(&out), cases[i].json), "%.*s",
                   (int)out.len, (char *)out.data);
     }
-    buf_finish(&out);
+    buf_deinit(&out);
 }

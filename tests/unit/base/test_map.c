@@ -37,6 +37,6 @@ Test(base_map, finds_all_while_growing_and_walks_in_order)
         cr_assert_null(map_find_number(&map, i * 7919));
     }
     cr_assert_eq(map_count(&map), 0);
-    map_finish(&map);
+    map_deinit(&map);
     mem_free(items);
 }

@@ -19,7 +19,7 @@ static void decodes(struct slice bytes, const char *text, const char *wrong)
     cr_expect(slice_equal_text(buf_bytes(&got), text), "%s: %.*s", text,
               (int)got.len, (const char *)got.data);
     cr_expect_str_eq(why == NULL ? "" : why, wrong == NULL ? "" : wrong);
-    buf_finish(&got);
+    buf_deinit(&got);
 }
 
 Test(base_text_file, marks_and_codings_are_no_part_of_the_text)
@@ -70,7 +70,7 @@ Test(base_text_file, lines_end_in_three_ways)
     }
     cr_expect(slice_equal_text(buf_bytes(&all), "a||b |||c|"), "%.*s",
               (int)all.len, (const char *)all.data);
-    buf_finish(&all);
+    buf_deinit(&all);
     text = text_trim_newlines(SLICE_LITERAL(" a\nb \r\n\n\r"));
     cr_expect(slice_equal_text(text, " a\nb "));
 }

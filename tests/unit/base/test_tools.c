@@ -27,7 +27,7 @@ Test(base_ring, order_is_kept_while_it_turns_and_grows)
         ring_pop(&ring);
         cr_assert_eq(*(int *)ring_first(&ring), ++out);
     }
-    ring_finish(&ring);
+    ring_deinit(&ring);
 }
 
 Test(base_list, the_body_may_remove_where_it_stands)

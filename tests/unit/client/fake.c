@@ -131,7 +131,7 @@ void fake_turn(struct fake *fake, int wait_ms)
     struct drive_interest wants;
     struct pollfd polled[4];
 
-    drive_get_interest(fake->client, &wants);
+    drive_get_poll_events(fake->client, &wants);
     if (wants.timeout_ms >= 0 && wants.timeout_ms < wait_ms) {
         wait_ms = wants.timeout_ms;
     }
@@ -253,7 +253,7 @@ void fake_welcome(struct fake *fake, int timeout_ms)
 
     fake_welcome_bytes(&response, true, false, &out);
     fake_send(fake, out.data, out.len);
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 void fake_until(struct fake *fake, enum corral_state state)
@@ -283,7 +283,7 @@ void fake_finish(struct fake *fake)
 
     if (fake->client != NULL) {
         drive_close(fake->client, true);
-        while (!drive_closed(fake->client)) {
+        while (!drive_is_closed(fake->client)) {
             cr_assert_lt(clock_monotonic_ms(), until, "does not close");
             fake_turn(fake, 100);
         }
@@ -293,7 +293,7 @@ void fake_finish(struct fake *fake)
     hang_up(fake);
     (void)close(fake->listen_fd);
     tls_context_destroy(fake->tls_context);
-    buf_finish(&fake->in);
+    buf_deinit(&fake->in);
     arena_destroy(fake->arena);
 }
 
@@ -369,7 +369,7 @@ void fake_reply(struct fake *fake, const struct client_reply *reply)
 
     client_reply_write(reply, buf_extend(&out, client_reply_size(reply)));
     fake_send(fake, out.data, out.len);
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 void fake_code(struct fake *fake, int32_t xid, int32_t code)
@@ -414,7 +414,7 @@ void fake_event(struct fake *fake, enum zk_event_type type, const char *path)
     client_event_write(type, 8, whole,
                        buf_extend(&out, client_event_size(whole)));
     fake_send(fake, out.data, out.len);
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 void fake_hang_up(struct fake *fake)

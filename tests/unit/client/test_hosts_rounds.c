@@ -42,7 +42,7 @@ static void begin(struct hosts *hosts, uint16_t count)
 /* The port of the next, 0: the round is over. */
 static int next(struct hosts *hosts)
 {
-    const struct host_address *found = hosts_next(hosts);
+    const struct host_address *found = hosts_next_address(hosts);
 
     return found == NULL
                ? 0
@@ -52,7 +52,7 @@ static int next(struct hosts *hosts)
 
 static void end_round(struct hosts *hosts)
 {
-    while (hosts_next(hosts) != NULL) {
+    while (hosts_next_address(hosts) != NULL) {
     }
 }
 

@@ -26,13 +26,13 @@ Test(client_moment, a_zone_that_is_not_installed_gives_no_local_times)
 
     for (size_t i = 0; i < sizeof(zones) / sizeof(*zones); i++) {
         cr_assert_eq(setenv("TZ", zones[i], 1), 0);
-        cr_expect_not_null(moment_parse("12:59", NOON, &moment));
-        cr_expect_null(moment_parse("12:59Z", NOON, &moment));
-        cr_expect_null(moment_parse("5m", NOON, &moment));
+        cr_expect_not_null(parse_point_in_time("12:59", NOON, &moment));
+        cr_expect_null(parse_point_in_time("12:59Z", NOON, &moment));
+        cr_expect_null(parse_point_in_time("5m", NOON, &moment));
     }
     cr_assert_eq(setenv("TZ", "UTC", 1), 0);
     cr_assert_eq(setenv("TZDIR", "/nowhere", 1), 0);
-    cr_expect_null(moment_parse("12:59", NOON, &moment));
+    cr_expect_null(parse_point_in_time("12:59", NOON, &moment));
 }
 
 Test(client_moment, times_are_read_as_people_write_them)
@@ -69,7 +69,7 @@ Test(client_moment, times_are_read_as_people_write_them)
     for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
         struct moment moment;
 
-        cr_assert_null(moment_parse(cases[i].text, NOON, &moment), "%s",
+        cr_assert_null(parse_point_in_time(cases[i].text, NOON, &moment), "%s",
                        cases[i].text);
         cr_expect_eq(moment.kind, CORRAL_AT_TIME, "%s", cases[i].text);
         cr_expect_eq(moment.at - NOON, cases[i].from_noon, "%s", cases[i].text);
@@ -80,11 +80,11 @@ Test(client_moment, zxids_and_words)
 {
     struct moment moment;
 
-    cr_assert_null(moment_parse("0x1000000aF", NOON, &moment));
+    cr_assert_null(parse_point_in_time("0x1000000aF", NOON, &moment));
     cr_assert(moment.kind == CORRAL_AT_ZXID && moment.at == 0x1000000af);
-    cr_assert_null(moment_parse("now", NOON, &moment));
+    cr_assert_null(parse_point_in_time("now", NOON, &moment));
     cr_assert(moment.kind == CORRAL_AT_NOW && moment.at == 0);
-    cr_assert_null(moment_parse("start", NOON, &moment));
+    cr_assert_null(parse_point_in_time("start", NOON, &moment));
     cr_assert(moment.kind == CORRAL_AT_START && moment.at == 0);
 }
 
@@ -116,7 +116,7 @@ Test(client_moment, nothing_is_guessed)
 
     for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
         struct moment moment;
-        const char *wrong = moment_parse(cases[i][0], NOON, &moment);
+        const char *wrong = parse_point_in_time(cases[i][0], NOON, &moment);
 
         cr_expect(wrong != NULL && strstr(wrong, cases[i][1]) != NULL, "%s",
                   cases[i][0]);

@@ -22,7 +22,7 @@ static void answer(struct fake *fake, const struct zk_connect_response *with,
 
     fake_welcome_bytes(with, with_read_only, read_only, &out);
     fake_send(fake, out.data, out.len);
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 static void opened(struct fake *fake)
@@ -107,7 +107,7 @@ Test(greet, an_answer_byte_by_byte)
         fake_drive(&fake, 1);
     }
     fake_until(&fake, CORRAL_STATE_CONNECTED);
-    buf_finish(&out);
+    buf_deinit(&out);
     fake_finish(&fake);
 }
 
@@ -127,7 +127,7 @@ Test(greet, an_answer_and_a_reply_in_one_piece)
     fake_until(&fake, CORRAL_STATE_CONNECTED);
     fake_drive(&fake, 20);
     cr_assert_eq(fake.accepted, 1);
-    buf_finish(&out);
+    buf_deinit(&out);
     fake_finish(&fake);
 }
 
@@ -157,7 +157,7 @@ Test(greet, a_server_that_leaves_in_the_middle_is_asked_again)
         fake_until_called(&fake, &call);
         fake_finish(&fake);
         call_was(&call, CORRAL_OK);
-        buf_finish(&out);
+        buf_deinit(&out);
     }
 }
 

@@ -53,7 +53,7 @@ Test(reply, byte_by_byte)
     }
     fake_until_called(&fake, &call);
     call_was(&call, CORRAL_OK);
-    buf_finish(&out);
+    buf_deinit(&out);
     fake_finish(&fake);
 }
 
@@ -81,7 +81,7 @@ Test(reply, a_server_may_leave_at_each_byte_of_it)
         fake_finish(&fake);
         cr_assert_eq(first.count, 1);
         cr_assert_eq(second.count, 1);
-        buf_finish(&out);
+        buf_deinit(&out);
     }
 }
 
@@ -118,7 +118,7 @@ static void breaks_by_xid(int32_t xid)
 
     client_reply_write(&reply, buf_extend(&out, client_reply_size(&reply)));
     breaks("a wrong xid", out.data, out.len);
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 Test(reply, frames_that_are_none_break_the_connection)
@@ -260,7 +260,7 @@ Test(reply, a_close_calls_back_what_is_not_answered)
     drive_close(fake.client, false);
     cr_assert_eq(corral_get(fake.client, "/n", NULL, call_done, &on_wire),
                  CORRAL_CLOSING);
-    while (!drive_closed(fake.client)) {
+    while (!drive_is_closed(fake.client)) {
         fake_turn(&fake, 100);
     }
     call_was(&on_wire, CORRAL_CLOSING);
@@ -281,7 +281,7 @@ Test(reply, a_close_tells_the_server_and_goes_when_it_answers)
     drive_close(fake.client, false);
     xid = fake_expect(&fake, ZK_OP_CLOSE_SESSION).xid;
     fake_code(&fake, xid, ZK_OK);
-    while (!drive_closed(fake.client)) {
+    while (!drive_is_closed(fake.client)) {
         fake_turn(&fake, 100);
     }
     cr_assert_lt(clock_monotonic_ms() - began, 500);
@@ -297,7 +297,7 @@ Test(reply, a_close_waits_no_longer_than_a_second)
     began = clock_monotonic_ms();
     drive_close(fake.client, false);
     fake_expect(&fake, ZK_OP_CLOSE_SESSION);
-    while (!drive_closed(fake.client)) {
+    while (!drive_is_closed(fake.client)) {
         fake_turn(&fake, 100);
     }
     cr_assert_geq(clock_monotonic_ms() - began, 300);
@@ -311,7 +311,7 @@ Test(reply, leaving_leaves_the_session)
 
     fake_start(&fake, FAKE_TIMEOUT_MS);
     drive_close(fake.client, true);
-    while (!drive_closed(fake.client)) {
+    while (!drive_is_closed(fake.client)) {
         fake_turn(&fake, 100);
     }
     cr_assert_eq(fake.in.len - fake.in_at, 0, "the server was told something");

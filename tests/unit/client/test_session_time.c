@@ -232,7 +232,7 @@ Test(time, a_session_that_has_ended_is_not_lost_any_more)
     cr_assert_eq(corral_state(fake.client), CORRAL_STATE_EXPIRED);
     cr_assert_eq(fake_told(&fake, CORRAL_STATE_LOST), 0);
     fake_finish(&fake);
-    buf_finish(&bytes);
+    buf_deinit(&bytes);
 }
 
 Test(time, without_a_session_nothing_is_lost)
@@ -284,7 +284,7 @@ static void welcome_read_only(struct fake *fake, int timeout_ms)
 
     fake_welcome_bytes(&yes, true, true, &out);
     fake_send(fake, out.data, out.len);
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 /* Its answers say nothing of the servers that may end the session. */

@@ -287,7 +287,7 @@ Test(session_tls, a_read_only_client_finds_a_server_that_takes_writes)
     (void)fake_accept(&fake);
     fake_welcome_bytes(&response, true, true, &welcome);
     fake_send(&fake, welcome.data, welcome.len);
-    buf_finish(&welcome);
+    buf_deinit(&welcome);
     cr_assert_eq(pthread_create(&thread, NULL, serve, &writable), 0);
     for (int turns = 0; !writable.came; turns++) {
         cr_assert_lt(turns, 1000);

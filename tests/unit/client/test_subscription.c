@@ -95,7 +95,7 @@ static void finish(struct scene *scene)
 {
     corral_post(scene->fake.client, 0, stop, scene->follower);
     fake_finish(&scene->fake);
-    buf_finish(&scene->heard);
+    buf_deinit(&scene->heard);
 }
 
 Test(follower, waits_for_the_bell_also_if_it_overtakes_the_reply)
@@ -220,5 +220,5 @@ Test(follower, a_paused_one_asks_nothing_but_hears_the_end_of_its_session)
     fake_finish(&scene.fake);
     cr_assert_str_eq(buf_text(&scene.heard), "end ");
     corral_follow_stop(scene.follower);
-    buf_finish(&scene.heard);
+    buf_deinit(&scene.heard);
 }

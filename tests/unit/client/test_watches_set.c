@@ -64,7 +64,7 @@ static bool has(struct watches *watches, int kind, char *name)
 {
     struct corral_watch one = watch(name);
 
-    return watches_has(watches, slice_from_text("/n"), kind,
+    return watches_has_matching(watches, slice_from_text("/n"), kind,
                        name == NULL ? NULL : &one);
 }
 
@@ -97,7 +97,7 @@ Test(watches_remove, has_goes_by_kind_path_and_watch)
     cr_assert(has(watches, CORRAL_WATCHES_RECURSIVE, a));
     cr_assert_not(has(watches, 99, NULL));
     cr_assert_not(
-        watches_has(watches, slice_from_text("/m"), CORRAL_WATCHES_ANY, NULL));
+        watches_has_matching(watches, slice_from_text("/m"), CORRAL_WATCHES_ANY, NULL));
     watches_destroy(watches);
 }
 
@@ -203,14 +203,14 @@ struct pieces {
 static void pieces_finish(struct pieces *pieces)
 {
     arena_destroy(pieces->arena);
-    buf_finish(&pieces->bytes);
+    buf_deinit(&pieces->bytes);
 }
 
 static size_t encoded(const struct watches *watches, size_t bytes_max,
                       struct pieces *pieces)
 {
     *pieces = (struct pieces){.arena = arena_create(1024)};
-    return watches_encode_set(watches, 77, bytes_max, &pieces->bytes);
+    return watches_encode_set_watches(watches, 77, bytes_max, &pieces->bytes);
 }
 
 /* The next frame; its length without the 4 bytes in front. */

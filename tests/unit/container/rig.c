@@ -51,13 +51,13 @@ void rig_read(const char *const *environment, struct buf *out)
     if (settings.errors == 0) {
         (void)config_parse(&config, "z", (const char *)out->data + from,
                            out->len - from, expect_no_error, NULL);
-        config_finish(&config);
+        config_deinit(&config);
     }
     buf_printf(out, "myid=%s\n",
                settings.my_id != NULL ? settings.my_id : "none");
     buf_append(out, buf_bytes(&settings.jaas));
     buf_append(out, buf_bytes(&settings.secrets));
-    settings_finish(&settings);
+    settings_deinit(&settings);
     for (size_t i = 0; copies[i] != NULL; i++) {
         mem_free(copies[i]);
     }
@@ -95,7 +95,7 @@ void rig_expect(const char *const *image, const struct rig_row *rows,
                       "%s: no line %s in:\n%s", rows[i].variable, line,
                       buf_text(&text));
         }
-        buf_finish(&text);
+        buf_deinit(&text);
         mem_free(lines);
     }
 }
@@ -106,5 +106,5 @@ void rig_expect_all(const char *const *environment, const char *text)
 
     rig_read(environment, &out);
     cr_expect_str_eq(buf_text(&out), text);
-    buf_finish(&out);
+    buf_deinit(&out);
 }

@@ -35,7 +35,7 @@ static void expect_dir(const char *variables, enum image mounted_for,
     settings_read(&settings, &input);
     cr_expect_str_eq(settings_find(&settings, "dataDir"), data_dir, "%s",
                      variables);
-    settings_finish(&settings);
+    settings_deinit(&settings);
     mem_free(text);
 }
 
@@ -98,5 +98,5 @@ Test(container_images, existing_data_in_the_official_directory_stays_in_use)
 
     settings_read(&settings, &input);
     cr_expect_str_eq(settings_find(&settings, "dataDir"), OFFICIAL);
-    settings_finish(&settings);
+    settings_deinit(&settings);
 }

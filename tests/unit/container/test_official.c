@@ -160,6 +160,6 @@ Test(container_official, changed_members_stay)
                      "dataLogDir=/datalog\ntickTime=3000\ninitLimit=5\n"
                      "syncLimit=2\nmaxClientCnxns=60\nstandaloneEnabled=true\n"
                      "admin.enableServer=true\nadmin.serverAddress=0.0.0.0\n");
-    buf_finish(&out);
-    settings_finish(&settings);
+    buf_deinit(&out);
+    settings_deinit(&settings);
 }

@@ -45,7 +45,7 @@ Test(guard_frames, are_found_in_pieces_of_any_size)
         cr_assert_eq(frames.count, count);
         cr_assert(frames_at_boundary(&frames));
     }
-    buf_finish(&stream);
+    buf_deinit(&stream);
 }
 
 Test(guard_frames, are_open_until_their_last_byte)
@@ -62,5 +62,5 @@ Test(guard_frames, are_open_until_their_last_byte)
         }
         cr_expect_eq(frames_at_boundary(&frames), at + 1 == stream.len);
     }
-    buf_finish(&stream);
+    buf_deinit(&stream);
 }

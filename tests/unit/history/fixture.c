@@ -71,9 +71,9 @@ void past_finish(void)
     arena_destroy(past.arena);
     remove_tree(past.dir);
     log_set_sink(NULL, NULL);
-    buf_finish(&past.log);
-    buf_finish(&past.packet);
-    buf_finish(&past.text);
+    buf_deinit(&past.log);
+    buf_deinit(&past.packet);
+    buf_deinit(&past.text);
 }
 
 void past_reopen(void (*damage)(void))
@@ -102,11 +102,11 @@ static void run(enum store_op_type type, struct buf *payload)
 
     if (payload != NULL) {
         op.payload = blob_copy(buf_bytes(payload));
-        buf_finish(payload);
+        buf_deinit(payload);
     }
     store_run(past.store, &op, 1, &result);
     cr_assert_eq(result.err, 0, "%s", store_failure(past.store));
-    store_result_finish(&result);
+    store_result_release_blobs(&result);
     blob_unref(op.payload);
 }
 
@@ -270,10 +270,10 @@ void take_copy(const char *missed)
          node = znode_walk_next(root, node)) {
         struct znode_record record;
 
-        tree_record(past.tree, node, &path, &record);
+        tree_fill_znode_record(past.tree, node, &path, &record);
         record_put_znode(&list, &record);
     }
-    buf_finish(&path);
+    buf_deinit(&path);
     run(STORE_SNAP_BEGIN, NULL);
     run(STORE_SNAP_CHUNK, &list);
     run(STORE_SNAP_END, NULL);
@@ -339,7 +339,7 @@ static void ask_page(struct zk_history_request request)
         checkpoint();
         cr_assert_eq(store_run_idle_tasks(past.store), 0);
     }
-    buf_finish(&frame);
+    buf_deinit(&frame);
     past.reply = (struct client_reply){0};
     cr_assert_eq(client_reply_decode(slice_after(buf_bytes(&past.packet), 4),
                                      ZK_OP_HISTORY, past.arena, &past.reply),

@@ -153,7 +153,7 @@ Test(history_answers, recent_changes_and_older_ones_make_one_feed)
         cr_assert(zxid == COUNT || found.position.zxid == zxid + 1);
     }
     index_close(index);
-    buf_finish(&path);
+    buf_deinit(&path);
 }
 
 Test(history_answers, quota_usage_is_not_recorded)

@@ -24,7 +24,7 @@ static void come_and_go(const char *verb, const char *prefix, int thousands)
             buf_clear(&text);
         }
     }
-    buf_finish(&text);
+    buf_deinit(&text);
 }
 
 Test(history_steps, the_deleted_children_of_a_queue_are_passed_in_steps)
@@ -140,7 +140,7 @@ Test(history_steps, the_ancestors_of_a_deep_path_are_checked_over_several_pages)
     expect_text(log_of(buf_text(&path)), "");
     past.user = "anna";
     cr_expect_str_neq(log_of(buf_text(&path)), "");
-    buf_finish(&path);
+    buf_deinit(&path);
 }
 
 /* Creates a chain of znodes below /, and returns the deepest path in *path. */
@@ -177,7 +177,7 @@ Test(history_steps, a_state_returns_to_a_deep_path_in_several_attempts)
     past.user = "anna";
     (void)ask(request);
     cr_expect_eq(past.reply.history.entries[0].path.len, path.len + 7);
-    buf_finish(&path);
+    buf_deinit(&path);
 }
 
 Test(history_steps, a_state_checks_each_ancestor_for_a_subtree_acl_only_once)
@@ -192,7 +192,7 @@ Test(history_steps, a_state_checks_each_ancestor_for_a_subtree_acl_only_once)
     (void)ask(request);
     cr_expect_eq(past.reply.history.entries_count, 300);
     cr_expect(slice_is_absent(past.reply.history.next));
-    buf_finish(&path);
+    buf_deinit(&path);
 }
 
 Test(history_steps, a_subtree_acl_applies_after_a_path_with_the_same_prefix)
@@ -314,7 +314,7 @@ Test(history_steps, a_value_is_not_lost_for_want_of_a_descriptor)
     answered = history_answer_query(past.history, &question, &past.packet);
     (void)setrlimit(RLIMIT_NOFILE, &limit);
     cr_expect_not(answered);
-    buf_finish(&frame);
+    buf_deinit(&frame);
 }
 
 Test(history_steps, no_page_of_changes_begins_in_the_base)

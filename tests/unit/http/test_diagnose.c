@@ -86,7 +86,7 @@ static bool refuses_writes(const char *leader, const char *one,
                            one, NULL);
     diagnose_parse_replies(&states[2], "Zxid: 0x200000010\nMode: follower\n",
                            other, NULL);
-    return diagnose_writes_refused(states, 3);
+    return diagnose_are_writes_refused(states, 3);
 }
 
 Test(server_state, writes_need_room_on_a_quorum_of_disks_and_on_the_leaders)

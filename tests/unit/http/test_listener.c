@@ -33,11 +33,11 @@ static void echo(void *arg, struct http_request *request)
     buf_printf(&text, "%s%d %s %s q=%s %s ", (const char *)arg,
                http_method(request), http_path(request),
                http_path_rest(request), value == NULL ? "-" : value,
-               http_client(request));
+               http_client_ip(request));
     buf_append(&text, http_body(request));
     http_add_header(request, "X-Value", "a\r\nSet-Cookie: b");
     http_answer(request, 200, "text/plain", buf_bytes(&text));
-    buf_finish(&text);
+    buf_deinit(&text);
 }
 
 static void tell_who(void *arg, struct http_request *request)
@@ -49,7 +49,7 @@ static void tell_who(void *arg, struct http_request *request)
     buf_printf(&text, "%s %s", http_is_tls(request) ? "tls" : "plain",
                certificate == NULL ? "-" : certificate);
     http_answer(request, 200, "text/plain", buf_bytes(&text));
-    buf_finish(&text);
+    buf_deinit(&text);
 }
 
 static void on_event(void *arg)
@@ -271,7 +271,7 @@ Test(listener, refuses_with_a_reason)
     }
     buf_append(&head, slice_make("", 1));
     cr_expect(says(talk(http, (char *)head.data), " 431 "));
-    buf_finish(&head);
+    buf_deinit(&head);
 }
 
 /* The Host header is the proxy's own for this listener. */
@@ -311,7 +311,7 @@ Test(listener, takes_writes_of_its_pages_behind_a_proxy)
         answer = talk(http, (char *)request.data);
         cr_expect(says(answer, cases[i].answer), "%s%s", (char *)request.data,
                   answer);
-        buf_finish(&request);
+        buf_deinit(&request);
     }
 }
 
@@ -388,7 +388,7 @@ Test(listener, says_why_it_cannot_listen)
 
     cr_expect_eq(http_open(&settings, &second, &why), ERR_IO);
     cr_expect(slice_equal_text(buf_bytes(&why), "Address already in use"));
-    buf_finish(&why);
+    buf_deinit(&why);
 }
 
 Test(limits, waiting_connections_make_room, .fini = teardown, .timeout = 60)
@@ -596,7 +596,7 @@ Test(limits, one_port_speaks_plain_and_tls, .fini = teardown, .timeout = 60)
     cr_expect(says((char *)answer.data, "tls CN=ada"), "%s",
               (char *)answer.data);
     (void)close(slow);
-    buf_finish(&answer);
+    buf_deinit(&answer);
     tls_context_destroy(context);
     (void)unlink(authority.file);
     (void)unlink(server.file);

@@ -29,9 +29,9 @@ static const char *merged(const char *const *answers, size_t count)
     }
     load_merge(&reports, true, &json);
     (void)snprintf(text, sizeof(text), "%s", buf_text(&out));
-    buf_finish(&out);
+    buf_deinit(&out);
     for (size_t i = 0; i < count; i++) {
-        buf_finish(&items[i].lines);
+        buf_deinit(&items[i].lines);
     }
     return text;
 }

@@ -113,7 +113,7 @@ Test(parse, puts_chunks_together_wherever_they_are_cut)
         cr_assert_eq(take(bytes, cut, &body), 1, "cut at %zu", cut);
         cr_assert(slice_equal_text(buf_bytes(&body), "hello, world, 1"));
     }
-    buf_finish(&body);
+    buf_deinit(&body);
 }
 
 Test(parse, refuses_chunks_that_lie)
@@ -126,5 +126,5 @@ Test(parse, refuses_chunks_that_lie)
     for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
         cr_expect_eq(take(cases[i], 0, &body), ERR_MALFORMED, "%s", cases[i]);
     }
-    buf_finish(&body);
+    buf_deinit(&body);
 }

@@ -101,7 +101,7 @@ static void expect_transfer(void)
     cr_expect_eq(len, 0);
     cr_expect(
         slice_equal(buf_bytes(&received), slice_make(message, LONG_SIZE)));
-    buf_finish(&received);
+    buf_deinit(&received);
 }
 
 Test(blocking, transfers_a_long_message_in_plaintext)

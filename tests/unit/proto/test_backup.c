@@ -67,7 +67,7 @@ Test(proto_backup, what_was_written_is_read)
     cr_assert_eq(found.zxid, head.zxid);
     cr_assert_eq(found.time_ms, head.time_ms);
     cr_assert_arr_eq(found.cluster_id, head.cluster_id, 16);
-    buf_finish(&file);
+    buf_deinit(&file);
 }
 
 Test(proto_backup, each_flipped_bit_and_each_cut_is_found)
@@ -84,7 +84,7 @@ Test(proto_backup, each_flipped_bit_and_each_cut_is_found)
     for (size_t len = 0; len < file.len; len++) {
         cr_assert_lt(read_file(slice_make(file.data, len), &found), 0);
     }
-    buf_finish(&file);
+    buf_deinit(&file);
 }
 
 Test(proto_backup, a_missing_block_is_found)
@@ -98,7 +98,7 @@ Test(proto_backup, a_missing_block_is_found)
     memmove(file.data + at, file.data + at + len, file.len - at - len);
     cr_assert_eq(read_file(slice_make(file.data, file.len - len), &found),
                  ERR_CORRUPT);
-    buf_finish(&file);
+    buf_deinit(&file);
 }
 
 Test(proto_backup, a_later_format_is_told_from_damage)
@@ -113,5 +113,5 @@ Test(proto_backup, a_later_format_is_told_from_damage)
                  ERR_INVALID);
     cr_assert_eq(backup_get_head(SLICE_LITERAL("x"), &chain, &found),
                  ERR_MALFORMED);
-    buf_finish(&file);
+    buf_deinit(&file);
 }

@@ -15,7 +15,7 @@ static void setup(void)
 
 static void teardown(void)
 {
-    buf_finish(&out);
+    buf_deinit(&out);
     arena_destroy(arena);
 }
 

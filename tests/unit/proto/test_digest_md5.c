@@ -44,7 +44,7 @@ static void expect_hashed(const char *text, const char *bytes)
     digest_md5_encode_for_hash(text, &got);
     cr_expect_eq(got.len, strlen(bytes) + 1);
     cr_expect_str_eq((const char *)got.data, bytes);
-    buf_finish(&got);
+    buf_deinit(&got);
 }
 
 Test(digest_md5, what_is_all_latin_is_hashed_so)
@@ -69,5 +69,5 @@ Test(digest_md5, a_response_gets_the_name_itself)
     buf_clear(&got);
     digest_md5_set_name(SLICE_LITERAL("rspauth=0"), "bob", &got);
     cr_expect(slice_equal_text(buf_bytes(&got), "rspauth=0"));
-    buf_finish(&got);
+    buf_deinit(&got);
 }

@@ -18,7 +18,7 @@ static void set_up(void)
 static void tear_down(void)
 {
     arena_destroy(arena);
-    buf_finish(&bytes);
+    buf_deinit(&bytes);
 }
 
 TestSuite(proto_hello, .init = set_up, .fini = tear_down);

@@ -28,7 +28,7 @@ static void expect_printed(const char *given, const char *printed)
     members_text_print(&list, 0x10000001f, &out);
     buf_append(&out, slice_make("", 1));
     cr_expect_str_eq((const char *)out.data, printed);
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 Test(proto_members_text, is_printed_as_zookeeper_does)
@@ -126,12 +126,12 @@ static void expect_host(const char *text, uint64_t id, const char *host,
                         const char *expected)
 {
     struct buf out = {0};
-    bool set = members_text_set_host(slice_from_text(text), id, host, &out);
+    bool set = members_text_replace_local_host(slice_from_text(text), id, host, &out);
 
     cr_expect_eq(set, strcmp(text, expected) != 0, "%s", text);
     cr_expect(slice_equal_text(buf_bytes(&out), expected), "%.*s", (int)out.len,
               (const char *)out.data);
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 Test(proto_members_text, an_own_address_becomes_the_one_for_others)

@@ -23,7 +23,7 @@ static void set_up(void)
 static void tear_down(void)
 {
     arena_destroy(arena);
-    buf_finish(&bytes);
+    buf_deinit(&bytes);
     blob_unref(blob);
 }
 
@@ -53,7 +53,7 @@ static int decode(void)
     int err = peer_msg_decode(rest(), arena, &msg);
 
     if (err == 0) {
-        peer_msg_finish(&msg);
+        peer_msg_release_payloads(&msg);
     }
     return err;
 }
@@ -99,8 +99,8 @@ Test(proto_peer, comes_back_as_it_was)
                      "%zu", i);
         cr_assert(peer_msg_is_equal(&msg, &again), "%zu", i);
         seen[msg.type] = true;
-        peer_msg_finish(&msg);
-        peer_msg_finish(&again);
+        peer_msg_release_payloads(&msg);
+        peer_msg_release_payloads(&again);
     }
 #define X(name, number, text) cr_assert(seen[name], "no sample of " text);
     PEER_MSG_MAP(X)
@@ -116,7 +116,7 @@ Test(proto_peer, payloads_outlive_the_frame)
     cr_assert_eq(peer_msg_decode(rest(), arena, &again), 0);
     memset(bytes.data, 0xee, bytes.len);
     cr_assert(slice_equal_text(blob_bytes(again.payloads[0]), "payload"));
-    peer_msg_finish(&again);
+    peer_msg_release_payloads(&again);
     cr_assert_eq(again.payloads_count, 0);
 }
 
@@ -135,7 +135,7 @@ Test(proto_peer, any_bit_flipped_is_seen)
             *at ^= (uint8_t)(1U << bit % 8);
         }
         cr_assert_eq(decode(), 0);
-        peer_msg_finish(&msg);
+        peer_msg_release_payloads(&msg);
         arena_reset(arena);
     }
 }
@@ -164,7 +164,7 @@ Test(proto_peer, a_cut_frame_is_malformed_even_with_its_crc)
             seal();
             cr_assert_eq(decode(), ERR_MALFORMED, "%zu to %zu", i, bytes.len);
         }
-        peer_msg_finish(&msg);
+        peer_msg_release_payloads(&msg);
         arena_reset(arena);
     }
 }
@@ -179,7 +179,7 @@ Test(proto_peer, bytes_behind_the_payloads_are_malformed)
         buf_append(&bytes, SLICE_LITERAL("x"));
         seal();
         cr_assert_eq(decode(), ERR_MALFORMED, "%zu", i);
-        peer_msg_finish(&msg);
+        peer_msg_release_payloads(&msg);
     }
 }
 
@@ -199,7 +199,7 @@ Test(proto_peer, the_frame_has_a_limit)
     encode(&msg);
     cr_assert_eq(bytes.len, PREFIX + PEER_FRAME_SIZE_MAX);
     cr_assert_eq(peer_msg_decode(rest(), arena, &again), 0);
-    peer_msg_finish(&again);
+    peer_msg_release_payloads(&again);
     buf_append(&bytes, SLICE_LITERAL("x"));
     seal();
     cr_assert_eq(decode(), ERR_TOO_BIG);
@@ -419,7 +419,7 @@ Test(proto_peer, a_connection_has_so_many_ids)
             *buf_extend(&head, 1) = 0;
         }
         cr_assert_eq(decode_head(buf_bytes(&head)), ERR_TOO_BIG);
-        buf_finish(&head);
+        buf_deinit(&head);
     }
 }
 
@@ -436,12 +436,12 @@ Test(proto_peer, a_batch_has_so_many_payloads)
     encode(&msg);
     cr_assert_eq(peer_msg_decode(rest(), arena, &again), 0);
     cr_assert_eq(again.payloads_count, PEER_PAYLOADS_MAX);
-    peer_msg_finish(&again);
+    peer_msg_release_payloads(&again);
     /* One more, by hand: the list's length is 65537. */
     buf_append(&head, SLICE_LITERAL(HEAD("\x0d") "\x22\x81\x80\x04"));
     memset(buf_extend(&head, PEER_PAYLOADS_MAX + 1), 0, PEER_PAYLOADS_MAX + 1);
     cr_assert_eq(decode_head(buf_bytes(&head)), ERR_TOO_BIG);
-    buf_finish(&head);
+    buf_deinit(&head);
     blob_unref(empty);
     mem_free(many);
 }
@@ -579,7 +579,7 @@ Test(proto_peer, lists_are_not_longer_than_one_step)
         memset(buf_extend(&bytes, len), 'x', len);
         seal();
         cr_assert_eq(decode(), ERR_TOO_BIG);
-        buf_finish(&head);
+        buf_deinit(&head);
         blob_unref(entries);
     }
 }

@@ -18,7 +18,7 @@ static void set_up(void)
 static void tear_down(void)
 {
     arena_destroy(arena);
-    buf_finish(&list);
+    buf_deinit(&list);
 }
 
 TestSuite(proto_record, .init = set_up, .fini = tear_down);
@@ -119,7 +119,7 @@ Test(proto_record, the_crc_is_over_key_and_value)
     cr_assert_eq(bytes_load32(sealed.ptr + value.len), crc);
     record_put_raw(&again, key, sealed);
     cr_assert(slice_equal(buf_bytes(&again), buf_bytes(&list)));
-    buf_finish(&again);
+    buf_deinit(&again);
 }
 
 Test(proto_record, every_flipped_bit_is_seen)

@@ -12,8 +12,8 @@ static void expect_printed(const char *given, const char *printed)
     server_line_print(&line, "0.0.0.0:", &out);
     buf_append(&out, slice_make("", 1));
     cr_expect_str_eq((const char *)out.data, printed);
-    buf_finish(&out);
-    server_line_finish(&line);
+    buf_deinit(&out);
+    server_line_deinit(&line);
 }
 
 /* The right side is what Apache ZooKeeper 3.8 makes of it. */
@@ -49,7 +49,7 @@ Test(proto_server_line, tells_what_is_wrong)
 
         cr_expect_not_null(server_line_parse(slice_from_text(wrong[i]), &line),
                            "%s", wrong[i]);
-        server_line_finish(&line);
+        server_line_deinit(&line);
     }
 }
 
@@ -62,6 +62,6 @@ Test(proto_server_line, copies_are_equal_until_something_differs)
     cr_expect(server_line_equal(&line, &copy));
     copy.client_host[0] = 'c';
     cr_expect_not(server_line_equal(&line, &copy));
-    server_line_finish(&copy);
-    server_line_finish(&line);
+    server_line_deinit(&copy);
+    server_line_deinit(&line);
 }

@@ -39,8 +39,8 @@ Test(proto_session_file, is_written_as_it_was_read)
     cr_expect_eq(file.sessions[0].timeout_ms, 30000);
     session_file_format(&file, &out);
     cr_expect_str_eq(buf_text(&out), text);
-    buf_finish(&out);
-    session_file_finish(&file);
+    buf_deinit(&out);
+    session_file_deinit(&file);
 }
 
 Test(proto_session_file, skips_what_is_unknown_broken_or_old)
@@ -58,12 +58,12 @@ Test(proto_session_file, skips_what_is_unknown_broken_or_old)
     cr_assert_eq(file.count, 1);
     cr_expect_eq(file.sessions[0].id, 4);
     cr_expect_eq(file.bad_line, 3);
-    session_file_finish(&file);
+    session_file_deinit(&file);
     /* Whoever wrote it was killed. */
     file = parse("corral sessions 1\nsession 0x4 " PASSWORD " 30\n"
                  "session 0x5 " PASSWORD " 3");
     cr_expect_eq(file.count, 1);
-    session_file_finish(&file);
+    session_file_deinit(&file);
     file = parse("");
     cr_expect_eq(file.count, 0);
 }
@@ -81,7 +81,7 @@ Test(proto_session_file, takes_what_editors_write)
     cr_expect_eq(file.sessions[0].id, 10);
     cr_expect_eq(file.sessions[0].password[15], 0xff);
     cr_expect_eq(file.bad_line, 0);
-    session_file_finish(&file);
+    session_file_deinit(&file);
 }
 
 Test(proto_session_file, knows_other_files)
@@ -110,7 +110,7 @@ Test(proto_session_file, has_a_session_once)
     cr_expect(session_file_remove(&file, 7));
     cr_expect_not(session_file_remove(&file, 7));
     cr_expect_null(session_file_find(&file, 7));
-    session_file_finish(&file);
+    session_file_deinit(&file);
 }
 
 Test(proto_session_file, has_the_commands_words_in_one_line)

@@ -12,7 +12,7 @@ static void setup(void)
 
 static void teardown(void)
 {
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 TestSuite(proto_text, .init = setup, .fini = teardown);

@@ -28,8 +28,8 @@ static bool is_own(const char *line, const char *program)
 
 Test(identity, names_the_process_and_its_program)
 {
-    char *own = recipe_identity(NULL);
-    char *other = recipe_identity("/opt/jobs/nightly.sh");
+    char *own = recipe_describe_process(NULL);
+    char *other = recipe_describe_process("/opt/jobs/nightly.sh");
 
     cr_expect(is_own(own, program_invocation_short_name), "%s", own);
     cr_expect(is_own(other, "nightly.sh"), "%s", other);
@@ -43,7 +43,7 @@ Test(identity, a_child_has_its_own)
     int status = 0;
 
     if (child == 0) {
-        char *line = recipe_identity("x");
+        char *line = recipe_describe_process("x");
 
         _exit(is_own(line, "x") ? 0 : 1);
     }
@@ -61,7 +61,7 @@ Test(identity, is_text_on_one_line)
     };
 
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-        char *line = recipe_identity(names[i][0]);
+        char *line = recipe_describe_process(names[i][0]);
 
         cr_expect(ends_with(line, names[i][1]), "%s", line);
         mem_free(line);
@@ -75,7 +75,7 @@ Test(identity, a_user_without_a_name_is_a_number)
     if (geteuid() != 0 || seteuid(3999999999U) != 0) {
         cr_skip_test("only root becomes another user");
     }
-    line = recipe_identity("x");
+    line = recipe_describe_process("x");
     /* Other users' processes cannot be searched for leaks at their end. */
     cr_assert_eq(seteuid(0), 0);
     cr_assert_eq(prctl(PR_SET_DUMPABLE, 1), 0);

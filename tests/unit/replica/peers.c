@@ -325,8 +325,8 @@ void peers_finish(struct peers *peers)
     }
     blob_unref(peers->snapshot);
     rig_finish(&peers->rig);
-    buf_finish(&peers->lines);
-    buf_finish(&peers->order);
+    buf_deinit(&peers->lines);
+    buf_deinit(&peers->order);
 }
 
 bool peers_next(struct peers *peers)

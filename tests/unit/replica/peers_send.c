@@ -51,7 +51,7 @@ void peers_request(struct peers *peers, uint64_t from, uint64_t session_id,
     request.xid = 7;
     client_request_encode(&request, &frame);
     payload = blob_copy(slice_after(buf_bytes(&frame), 4));
-    buf_finish(&frame);
+    buf_deinit(&frame);
     msg.request.session_id = session_id;
     msg.request.attachment = attachment;
     msg.request.origin_request = origin_request;
@@ -74,7 +74,7 @@ zxid_t peers_propose(struct peers *peers, const struct txn *txn)
                          : zxid_make(peers->epoch, 1);
     txn_encode(txn, &bytes);
     payload = blob_copy(buf_bytes(&bytes));
-    buf_finish(&bytes);
+    buf_deinit(&bytes);
     msg.zxid = leader->logged;
     msg.payloads = &payload;
     msg.payloads_count = 1;

@@ -52,12 +52,12 @@ void rig_init(struct rig *rig)
 void rig_finish(struct rig *rig)
 {
     replica_destroy(rig->replica);
-    replica_effects_finish(&rig->effects);
+    replica_effects_deinit(&rig->effects);
     fake_disk_destroy(rig->disk);
-    buf_finish(&rig->frame);
-    buf_finish(&rig->log);
-    buf_finish(&rig->tokens);
-    buf_finish(&rig->audit);
+    buf_deinit(&rig->frame);
+    buf_deinit(&rig->log);
+    buf_deinit(&rig->tokens);
+    buf_deinit(&rig->audit);
     for (size_t i = 0; i < rig->clients_count; i++) {
         cr_assert(!rig->clients[i].went_back, "a header's zxid went back");
         test_client_finish(&rig->clients[i]);

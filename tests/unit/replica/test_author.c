@@ -54,10 +54,10 @@ static const char *logged(void)
         buf_append(&text, slice_is_absent(txn.who) ? SLICE_LITERAL(NOT_TOLD)
                                                    : txn.who);
     }
-    store_result_finish(&result);
+    store_result_release_blobs(&result);
     *buf_extend(&text, 1) = '\0';
     copy = arena_copy(arena, buf_bytes(&text));
-    buf_finish(&text);
+    buf_deinit(&text);
     return (const char *)copy.ptr;
 }
 
@@ -237,5 +237,5 @@ Test(replica_who, a_long_text_ends_after_a_whole_character)
         cr_assert(
             slice_equal_text(slice_make(who.ptr, 20), "::1 sasl:ann,digest:"));
     }
-    buf_finish(&name);
+    buf_deinit(&name);
 }

@@ -81,7 +81,7 @@ Test(replica_bounds, a_leader_keeps_only_so_many_bytes_of_a_learner)
 
     peers_lead(&peers);
     client_request_encode(&request, &frame);
-    inspect_hold(rig->replica);
+    inspect_freeze_state(rig->replica);
     while (peers.peer[2].up && sent < 4 * REMOTE_BYTES) {
         struct peer_msg msg = {.type = PEER_REQUEST, .payloads_count = 1};
         struct blob *payload = blob_copy(slice_after(buf_bytes(&frame), 4));
@@ -97,8 +97,8 @@ Test(replica_bounds, a_leader_keeps_only_so_many_bytes_of_a_learner)
     cr_assert_geq(sent, REMOTE_BYTES);
     cr_assert_leq(sent, REMOTE_BYTES + 3 * LARGE);
     cr_assert_eq(rig_view(rig).synced_voters, 1);
-    inspect_release(rig->replica);
-    buf_finish(&frame);
+    inspect_unfreeze_state(rig->replica);
+    buf_deinit(&frame);
 }
 
 /* Whose write waits for room is not looked at until there is some, and then in

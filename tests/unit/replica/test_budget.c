@@ -300,7 +300,7 @@ Test(replica_budget, a_long_list_of_servers_is_rejected_before_it_is_parsed)
     request.reconfig.joining = buf_bytes(&list);
     expect_code(ask(request), ZK_BAD_ARGUMENTS);
     rig_expect_log(rig, "a list of servers has more than");
-    buf_finish(&list);
+    buf_deinit(&list);
 }
 
 Test(replica_budget, audit_lines_do_not_repeat_long_user_names)
@@ -360,7 +360,7 @@ Test(replica_budget, rejected_rule_changes_are_not_rate_limited)
         rig_send(rig, client,
                  request_create(FENCES_PATH "/x", "", ZK_PERSISTENT));
     }
-    cr_assert(forwarded_may_change_rules(rig->replica));
+    cr_assert(forwarded_rule_change_allowed(rig->replica));
     rig_settle(rig);
     cr_assert_eq(client->asked_count, 0);
 }

@@ -78,7 +78,7 @@ static struct snapshot_builder *pass_on(struct snapshot_builder *copy,
         }
     }
     snapshot_builder_end_records(other);
-    buf_finish(&list);
+    buf_deinit(&list);
     arena_destroy(arena);
     return other;
 }

@@ -69,7 +69,7 @@ Test(replica_lazy, a_commit_does_not_wait_when_writes_are_rare)
     create(102, "/b");
     peers_expect_order(&peers, "2 commit z2\n12 propose z3 x1\n1 commit z3\n"
                                "2 commit z3\n");
-    cr_assert_eq(replica_due_ms(rig->replica), 0);
+    cr_assert_eq(replica_next_deadline_ms(rig->replica), 0);
     create(103, "/c");
     peers_expect_order(&peers, "12 propose z4 x1\n1 commit z4\n");
 }
@@ -79,17 +79,17 @@ Test(replica_lazy, a_commit_goes_alone_after_its_time)
     struct replica_input input = {.type = REPLICA_CONTINUE};
 
     lead();
-    cr_assert_eq(replica_due_ms(rig->replica), 0);
+    cr_assert_eq(replica_next_deadline_ms(rig->replica), 0);
     create(101, "/a");
     peers_forget(&peers);
-    cr_assert_eq(replica_due_ms(rig->replica), rig->now_ms + 2);
+    cr_assert_eq(replica_next_deadline_ms(rig->replica), rig->now_ms + 2);
     rig->now_ms++;
     rig_step(rig, &input);
     peers_expect_order(&peers, "");
     rig->now_ms++;
     rig_step(rig, &input);
     peers_expect_order(&peers, "2 commit z2\n");
-    cr_assert_eq(replica_due_ms(rig->replica), 0);
+    cr_assert_eq(replica_next_deadline_ms(rig->replica), 0);
 }
 
 Test(replica_lazy, a_learner_that_is_lazy_no_more_gets_the_commit_at_once)

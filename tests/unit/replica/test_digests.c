@@ -89,10 +89,10 @@ Test(replica_digests, a_learner_of_another_tree_serves_no_more)
     client = peers_connect(&peers, 1);
     deliver_until(128);
     view = rig_view(rig);
-    inspect_hold(rig->replica); /* what zab says is taken up later */
+    inspect_freeze_state(rig->replica); /* what zab says is taken up later */
     say_digest(zxid_make(2, 128), view.tree_digest + 1, view.session_digest);
     cr_assert_not(rig->serving);
-    inspect_release(rig->replica);
+    inspect_unfreeze_state(rig->replica);
     rig_settle(rig);
     rig_expect_log(rig, "diverged zxid=0x200000080");
     rig_ask(rig, client, request_watch(ZK_OP_EXISTS, "/", false));

@@ -259,7 +259,7 @@ Test(replica_turns, a_connection_keeps_its_order)
     rig_settle(rig);
     *buf_extend(&expected, 1) = '\0';
     rig_expect(loud[1], (const char *)expected.data);
-    buf_finish(&expected);
+    buf_deinit(&expected);
 }
 
 Test(replica_turns, pings_are_answered_while_frames_wait)

@@ -37,7 +37,7 @@ static void answer(int32_t xid)
     rig_step(&rig, &(struct replica_input){.type = REPLICA_HISTORY_ANSWER,
                                            .conn_id = client->conn_id,
                                            .frame = buf_bytes(&packet)});
-    buf_finish(&packet);
+    buf_deinit(&packet);
     rig_settle(&rig);
 }
 
@@ -51,7 +51,7 @@ Test(replica_history, it_follows_earlier_writes_and_holds_later_ones)
     rig_expect_log(&rig, "history conn=1 now=100000003");
     rig_expect(client, "1 create z3 /a\n");
     rig_make(&rig, other, "/c", "");
-    cr_expect_eq(replica_applied(rig.replica), 0x100000004);
+    cr_expect_eq(replica_applied_zxid(rig.replica), 0x100000004);
     answer(2);
     rig_expect(client, "2 history z3 outcome=0 zxid=0\n3 create z5 /b\n");
 }

@@ -120,7 +120,7 @@ static struct blob *some_frame(void)
     request.xid = 7;
     client_request_encode(&request, &frame);
     blob = blob_copy(slice_after(buf_bytes(&frame), 4));
-    buf_finish(&frame);
+    buf_deinit(&frame);
     return blob;
 }
 
@@ -223,10 +223,10 @@ Test(replica_hostile, a_leader_goes_on_whatever_its_learners_say)
             uint64_t id = 1 + below(2);
 
             if (below(8) == 0) {
-                inspect_hold(rig->replica);
+                inspect_freeze_state(rig->replica);
                 say_anything(id);
                 say_anything(id);
-                inspect_release(rig->replica);
+                inspect_unfreeze_state(rig->replica);
             } else {
                 say_anything(id);
             }

@@ -178,7 +178,7 @@ Test(replica_learner, what_cannot_be_proposed_yet_waits_in_order)
 /* While somebody walks the tree, too. */
 Test(replica_learner, one_that_asks_for_more_than_its_share_is_dropped)
 {
-    inspect_hold(rig->replica);
+    inspect_freeze_state(rig->replica);
     for (uint64_t i = 0; i < 5; i++) {
         ask(101 + i, request_delete("/a", -1));
     }
@@ -186,17 +186,17 @@ Test(replica_learner, one_that_asks_for_more_than_its_share_is_dropped)
     ask(106, request_delete("/a", -1));
     cr_assert_not(peers.peer[1].up);
     cr_assert(peers.peer[2].up);
-    inspect_release(rig->replica);
+    inspect_unfreeze_state(rig->replica);
     peers_settle(&peers);
     peers_expect_order(&peers, ""); /* what it asked is void with its link */
 }
 
 Test(replica_learner, what_was_asked_on_a_link_that_is_gone_is_void)
 {
-    inspect_hold(rig->replica);
+    inspect_freeze_state(rig->replica);
     ask(101, request_create("/a", "", ZK_PERSISTENT));
     peers_cut(&peers, 1);
-    inspect_release(rig->replica);
+    inspect_unfreeze_state(rig->replica);
     peers_settle(&peers);
     peers_expect_order(&peers, "");
 }
@@ -284,12 +284,12 @@ Test(replica_learner, nothing_comes_behind_a_close)
 Test(replica_learner, what_a_leader_was_asked_is_void_when_it_leads_no_more)
 {
     peers_mute(&peers, true);
-    inspect_hold(rig->replica);
+    inspect_freeze_state(rig->replica);
     ask(101, request_create("/a", "", ZK_PERSISTENT));
     peers_cut(&peers, 1);
     peers_cut(&peers, 2);
     rig_pass(rig, 1000);
-    inspect_release(rig->replica);
+    inspect_unfreeze_state(rig->replica);
     rig_settle(rig);
     cr_assert_not(rig->serving);
     peers_expect_order(&peers, "");

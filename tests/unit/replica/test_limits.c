@@ -235,7 +235,7 @@ Test(replica_limits, what_is_held_for_a_client_is_counted)
     rig_ask(&rig, other, request_watch(ZK_OP_EXISTS, "/0123456789", true));
     cr_assert_geq(inspect_conn_memory(rig.replica, id), 11);
     rig_ask(&rig, client, request_auth("digest", "a:b"));
-    inspect_hold(rig.replica);
+    inspect_freeze_state(rig.replica);
     rig_send(&rig, client, request_watch(ZK_OP_EXISTS, "/0123456789", false));
     cr_assert_eq(inspect_client_memory(rig.replica),
                  inspect_conn_memory(rig.replica, id) +
@@ -244,7 +244,7 @@ Test(replica_limits, what_is_held_for_a_client_is_counted)
     cr_assert_eq(inspect_conn_memory(rig.replica, id), 0);
     cr_assert_eq(inspect_client_memory(rig.replica),
                  inspect_conn_memory(rig.replica, other->conn_id));
-    inspect_release(rig.replica);
+    inspect_unfreeze_state(rig.replica);
     rig_hang_up(&rig, other);
     rig_settle(&rig);
     cr_assert_eq(inspect_client_memory(rig.replica), 0);

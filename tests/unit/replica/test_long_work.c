@@ -432,7 +432,7 @@ Test(replica_slices, a_checkpoint_is_taken_between_deliveries)
 Test(replica_slices, a_hold_stops_the_world_but_pings)
 {
     rig_send(&rig, other, request_create("/a", "", ZK_PERSISTENT));
-    inspect_hold(rig.replica);
+    inspect_freeze_state(rig.replica);
     rig_settle(&rig);
     rig_send(&rig, other, request_plain(ZK_OP_PING));
     rig_send(&rig, client, request_watch(ZK_OP_EXISTS, "/a", true));
@@ -441,7 +441,7 @@ Test(replica_slices, a_hold_stops_the_world_but_pings)
     rig_expect(other, "-2 ping z0\n");
     cr_assert_eq(client->answers, 0);
     cr_assert(!replica_has_work(rig.replica));
-    inspect_release(rig.replica);
+    inspect_unfreeze_state(rig.replica);
     cr_assert(replica_has_work(rig.replica));
     rig_settle(&rig);
     rig_expect(other, "1 create z3 /a\n");

@@ -189,7 +189,7 @@ static void ask_through(uint64_t follower, uint64_t session, uint64_t number,
 
     client_request_encode(&request, &frame);
     payload = blob_copy(slice_after(buf_bytes(&frame), 4));
-    buf_finish(&frame);
+    buf_deinit(&frame);
     msg.payloads = &payload;
     msg.request.session_id = session;
     msg.request.origin_request = number;

@@ -123,7 +123,7 @@ static struct client_request draw_request(void)
 static void let_go(void)
 {
     while (holds > 0) {
-        inspect_release(rig.replica);
+        inspect_unfreeze_state(rig.replica);
         holds--;
     }
 }
@@ -180,7 +180,7 @@ static void act(void)
             break;
         case 6:
             if (draw(8) == 0) {
-                inspect_hold(rig.replica);
+                inspect_freeze_state(rig.replica);
                 holds++;
             } else {
                 let_go();

@@ -21,7 +21,7 @@ static void begin(void)
 static void end(void)
 {
     rig_finish(&rig);
-    buf_finish(&records);
+    buf_deinit(&records);
 }
 
 TestSuite(replica_restore, .init = begin, .fini = end);

@@ -98,7 +98,7 @@ Test(replica_role, a_change_that_is_over_when_it_is_noticed)
 
     peers_follow(&peers, 2);
     client = peers_connect(&peers, 1);
-    inspect_hold(rig->replica); /* nothing is taken up */
+    inspect_freeze_state(rig->replica); /* nothing is taken up */
     peers_cut(&peers, 2);
     peers.epoch++;
     for (int i = 0; i < 100 && !peers.peer[2].synced; i++) {
@@ -108,7 +108,7 @@ Test(replica_role, a_change_that_is_over_when_it_is_noticed)
     cr_assert(peers.peer[2].synced);
     rig_send(rig, client, request_create("/a", "", ZK_PERSISTENT));
     peers_expect(&peers, "");
-    inspect_release(rig->replica);
+    inspect_unfreeze_state(rig->replica);
     rig_settle(rig);
     cr_assert_not(client->closed);
     peers_expect(&peers, "2 reclaim bytes=20 (0x100000000000001 0 10000)\n"

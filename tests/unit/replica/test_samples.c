@@ -7,7 +7,7 @@ static struct samples samples;
 
 static void end(void)
 {
-    samples_finish(&samples);
+    samples_deinit(&samples);
 }
 
 TestSuite(replica_samples, .fini = end);
@@ -15,7 +15,7 @@ TestSuite(replica_samples, .fini = end);
 static void offer(const char *path, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
-        if (!samples_skip(&samples, 3)) {
+        if (!samples_try_skip(&samples, 3)) {
             samples_add(
                 &samples,
                 &(struct sample){.path = slice_from_text(path), .requests = 3});

@@ -325,12 +325,12 @@ Test(replica_sessions, what_is_committed_and_not_yet_applied_is_not_unknown)
 
     peers_lead(&peers);
     say_open(2, 77);
-    inspect_hold(rig->replica); /* nothing is applied */
+    inspect_freeze_state(rig->replica); /* nothing is applied */
     rig_settle(rig);
     say_resume(3, 88, id, secret);
     rig_settle(rig);
     peers_expect(&peers, "");
-    inspect_release(rig->replica);
+    inspect_unfreeze_state(rig->replica);
     rig_settle(rig);
     snprintf(lines, sizeof(lines),
              "2 session-moved session=0x%llx attachment=77\n"
@@ -449,12 +449,12 @@ Test(replica_sessions, what_is_not_taken_up_is_heard)
     reclaims = peers_session(&peers, 2, 78);
     old = peers_session(&peers, 2, 79);
     peers_pass(&peers, 8000);
-    inspect_hold(rig->replica);
+    inspect_freeze_state(rig->replica);
     say_create(2, 77, asks, "/a");
     say_reclaim(2, 78, reclaims, 10000);
     say_create(2, 7, old, "/b"); /* another connection's */
     peers_cut(&peers, 2);
-    inspect_release(rig->replica);
+    inspect_unfreeze_state(rig->replica);
     peers_pass(&peers, 5000);
     cr_assert_eq(session_of(asks).id, asks);
     cr_assert_eq(session_of(reclaims).id, reclaims);

@@ -181,7 +181,7 @@ void scene_hears(struct sim *sim, unsigned client, const char *lines)
     }
     buf_append(&heard, slice_make("", 1));
     cr_expect_str_eq((const char *)heard.data, lines);
-    buf_finish(&heard);
+    buf_deinit(&heard);
 }
 
 void scene_ask(struct sim *sim, unsigned client, const char *requests,
@@ -205,8 +205,8 @@ void scene_make(struct sim *sim, unsigned client, const char *path,
         buf_append(&answers, slice_make("", 1));
         scene_ask(sim, client, (const char *)asks.data,
                   (const char *)answers.data);
-        buf_finish(&asks);
-        buf_finish(&answers);
+        buf_deinit(&asks);
+        buf_deinit(&answers);
     }
 }
 
@@ -307,7 +307,7 @@ void scene_golden(struct sim *sim, const char *name)
     cr_assert_eq(fclose(file), 0);
     buf_append(&text, slice_make("", 1));
     sim_expect(sim, (const char *)text.data);
-    buf_finish(&text);
+    buf_deinit(&text);
 }
 
 void scene_equal(const struct sim *sim, unsigned a, unsigned b)

@@ -99,7 +99,7 @@ size_t inspect_quotas_count(const struct replica *replica)
     (void)replica;
     return fake.quotas_count;
 }
-bool inspect_is_public(const struct replica *replica, struct slice path)
+bool inspect_path_is_public(const struct replica *replica, struct slice path)
 {
     (void)replica;
     (void)path;
@@ -208,14 +208,14 @@ size_t inspect_digests(const struct replica *replica,
     *digests = &fake.digest;
     return fake.digest.zxid != 0 ? 1 : 0;
 }
-void inspect_hold(struct replica *replica)
+void inspect_freeze_state(struct replica *replica)
 {
     (void)replica;
     fake.holds++;
     fake.holds_most =
         fake.holds > fake.holds_most ? fake.holds : fake.holds_most;
 }
-void inspect_release(struct replica *replica)
+void inspect_unfreeze_state(struct replica *replica)
 {
     (void)replica;
     fake.holds--;

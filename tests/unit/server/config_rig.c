@@ -29,8 +29,8 @@ void config_rig_expect(const char *text, const char *reports)
     cr_expect_str_eq((const char *)said.data, reports, "of %s:\n%s", text,
                      (const char *)said.data);
     cr_expect_eq(err == 0, strstr(reports, "E ") == NULL);
-    buf_finish(&said);
-    config_finish(&config);
+    buf_deinit(&said);
+    config_deinit(&config);
 }
 
 void config_rig_accept(struct config *config, const char *text)
@@ -40,5 +40,5 @@ void config_rig_accept(struct config *config, const char *text)
     cr_assert_eq(config_rig_parse(config, text, &said), 0, "%s",
                  (char *)said.data);
     cr_expect_str_eq((const char *)said.data, "");
-    buf_finish(&said);
+    buf_deinit(&said);
 }

@@ -192,7 +192,7 @@ int rig_listen(struct loop *loop)
     int err = net_client_listen(loop->base, &loop->config, loop, &loop->net);
 
     if (err == 0) {
-        net_client_serve(loop->net);
+        net_client_start_accepting(loop->net);
     }
     return err;
 }
@@ -210,7 +210,7 @@ void rig_destroy(struct loop *loop)
     net_client_close(loop->net);
     event_base_free(loop->base);
     arena_destroy(loop->bytes);
-    buf_finish(&loop->received);
+    buf_deinit(&loop->received);
     mem_free(loop);
 }
 

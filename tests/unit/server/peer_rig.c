@@ -330,7 +330,7 @@ void raw_say(struct rig *rig, int fd, const struct hello *hello)
 
     hello_encode(hello, &out);
     raw_write(rig, fd, out.data, out.len);
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 bool raw_hear(struct rig *rig, int fd, struct hello *hello, char text[129])
@@ -379,5 +379,5 @@ void raw_frame(struct rig *rig, int fd, struct peer_msg *msg)
         buf_append(&out, blob_bytes(msg->payloads[i]));
     }
     raw_write(rig, fd, out.data, out.len);
-    buf_finish(&out);
+    buf_deinit(&out);
 }

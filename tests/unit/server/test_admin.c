@@ -451,7 +451,7 @@ Test(server_admin, one_dump_at_a_time_with_a_break_as_long)
     cr_expect_not(admin_may_dump(admin_rig_loop()));
     fake.now_ms = began_ms + 1000;
     cr_expect(admin_may_dump(admin_rig_loop()));
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 Test(server_admin, small_dump_costs_no_break)

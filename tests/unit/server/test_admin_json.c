@@ -238,7 +238,7 @@ Test(server_admin_json, metrics_have_all_of_mntr)
             cr_expect_not_null(series_find(part), "%s", line);
         }
     }
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 Test(server_admin_json, scraped_series_are_whole)

@@ -29,8 +29,8 @@ Test(server_config, bare_start_is_safe_and_complete)
     cr_expect_not(config_four_letter_allowed(&config, "wchp"));
     cr_expect_not(config_four_letter_allowed(&config, "wchc"));
     cr_expect_null(config.super_digest);
-    config_finish(&config);
-    config_finish(&config); /* twice is fine */
+    config_deinit(&config);
+    config_deinit(&config); /* twice is fine */
 }
 
 Test(server_config, file_starts_from_zookeepers_defaults)
@@ -49,7 +49,7 @@ Test(server_config, file_starts_from_zookeepers_defaults)
     cr_expect_eq(config.output_max, 32 * 1024 * 1024);
     cr_expect(config_four_letter_allowed(&config, "srvr"));
     cr_expect_not(config_four_letter_allowed(&config, "ruok"));
-    config_finish(&config);
+    config_deinit(&config);
 }
 
 Test(server_config, what_clients_may_write_they_may_read)
@@ -61,7 +61,7 @@ Test(server_config, what_clients_may_write_they_may_read)
     cr_expect_eq(config.output_max, 37 * 1024 * 1024);
     config_rig_accept(&config, BASE "jute.maxbuffer=10485760\n");
     cr_expect_eq(config.reply_size_max, 16 * 1024 * 1024);
-    config_finish(&config);
+    config_deinit(&config);
 }
 
 Test(server_config, srvr_is_allowed_whatever_the_whitelist_says)
@@ -78,7 +78,7 @@ Test(server_config, srvr_is_allowed_whatever_the_whitelist_says)
         config_rig_accept(&config, text);
         cr_expect(config_four_letter_allowed(&config, "srvr"));
         cr_expect_not(config_four_letter_allowed(&config, "mntr"));
-        config_finish(&config);
+        config_deinit(&config);
     }
 }
 
@@ -92,7 +92,7 @@ Test(server_config, second_reading_forgets_the_first)
     config_rig_accept(&config, "dataDir=/e\nclientPort=1\n");
     cr_expect_null(config.client_address);
     cr_expect_str_eq(config.log_dir, "/e");
-    config_finish(&config);
+    config_deinit(&config);
 }
 
 Test(server_config, working_keys_reach_their_fields)
@@ -138,7 +138,7 @@ Test(server_config, working_keys_reach_their_fields)
                   config.digest_enabled || config.skip_acl);
     cr_expect_str_eq(config.ensemble_name, "blue");
     cr_expect(config_four_letter_allowed(&config, "wchp"));
-    config_finish(&config);
+    config_deinit(&config);
 }
 
 Test(server_config, properties_syntax_is_javas)
@@ -160,7 +160,7 @@ Test(server_config, properties_syntax_is_javas)
     cr_expect_str_eq(config.log_dir, "/with space=\\");
     cr_expect_eq(config.client_port, 2181);
     cr_expect_eq(config.tick_ms, 200);
-    config_finish(&config);
+    config_deinit(&config);
 }
 
 Test(server_config, broken_syntax_is_named_with_its_line)
@@ -181,8 +181,8 @@ Test(server_config, broken_syntax_is_named_with_its_line)
                  ERR_INVALID);
     buf_append(&said, slice_make("", 1));
     cr_expect_str_eq((const char *)said.data, "E z:3: a zero byte\n");
-    buf_finish(&said);
-    config_finish(&config);
+    buf_deinit(&said);
+    config_deinit(&config);
 }
 
 Test(server_config, every_problem_is_reported_not_only_the_first)
@@ -280,7 +280,7 @@ Test(server_config, refused_keys_stop_the_start_only_when_on)
         config_rig_expect(text, reports);
     }
     config_rig_accept(&config, off);
-    config_finish(&config);
+    config_deinit(&config);
 }
 
 Test(server_config, sasl_between_servers_names_what_takes_its_place)
@@ -317,13 +317,13 @@ Test(server_config, keys_without_effect_yet_are_warned_of_once)
     cr_expect_null(config.ignored);
     cr_expect(config.leader_serves);
     cr_expect_not(config.local_sessions || config.local_upgrades);
-    config_finish(&config);
+    config_deinit(&config);
     config_rig_accept(&config, BASE "localSessionsEnabled=true\n"
                                     "localSessionsUpgradingEnabled=true\n"
                                     "leaderServes=no\n");
     cr_expect_not(config.leader_serves);
     cr_expect(config.local_sessions && config.local_upgrades);
-    config_finish(&config);
+    config_deinit(&config);
 }
 
 Test(server_config, http_is_on_for_this_machine_only)
@@ -334,14 +334,14 @@ Test(server_config, http_is_on_for_this_machine_only)
     cr_expect(config.admin.enabled && config.admin.port == 8080);
     cr_expect(config.admin.address == NULL && !config.admin.port_given);
     cr_expect_eq(config.admin.metrics_port, 0);
-    config_finish(&config);
+    config_deinit(&config);
     config_rig_accept(&config,
                       BASE "admin.serverPort=8080\nadmin.commandURL=/x\n"
                            "metricsProvider.className=org.apache.zookeeper."
                            "metrics.prometheus.PrometheusMetricsProvider\n");
     cr_expect(config.admin.port_given);
     cr_expect_eq(config.admin.metrics_port, 7000);
-    config_finish(&config);
+    config_deinit(&config);
     config_rig_expect(BASE "admin.commandURL=x\n",
                       "E z:3: admin.commandURL: it must begin with /\n");
 }
@@ -359,7 +359,7 @@ Test(server_config, keys_without_a_meaning_are_collected)
                      "snapCount,autopurge.snapRetainCount,"
                      "autopurge.purgeInterval,electionAlg,jvm.pause.monitor,"
                      "serverCnxnFactory");
-    config_finish(&config);
+    config_deinit(&config);
 }
 
 Test(server_config, unknown_keys_name_the_nearest)
@@ -393,8 +393,8 @@ Test(server_config, last_of_two_counts_and_is_told)
                      "W z:4: tickTime was given in line 3 too; this one "
                      "counts\n");
     cr_expect_eq(config.tick_ms, 5);
-    buf_finish(&said);
-    config_finish(&config);
+    buf_deinit(&said);
+    config_deinit(&config);
 }
 
 Test(server_config, risky_settings_warn_at_each_start)
@@ -423,7 +423,7 @@ Test(server_config, one_server_line_is_a_standalone_server)
     cr_expect_eq(config.servers[0].election_port, 3888);
     cr_expect_eq(config.client_port, 2185);
     cr_expect_str_eq(config.client_address, "127.0.0.2");
-    config_finish(&config);
+    config_deinit(&config);
     config_rig_expect(
         "dataDir=/d\nserver.1=h:1:2:observer;3\n",
         "E z:2: server.1: the only server cannot be an observer\n");
@@ -497,8 +497,8 @@ Test(server_config, secrets_are_never_shown)
     cr_expect_null(strstr((const char *)printed.data, "InIHSb"));
     cr_expect(strstr((const char *)printed.data,
                      "# ensembleAuthName is set\n") != NULL);
-    buf_finish(&printed);
-    config_finish(&config);
+    buf_deinit(&printed);
+    config_deinit(&config);
 }
 
 /* What --check-config prints is a zoo.cfg that means the same. */
@@ -520,10 +520,10 @@ Test(server_config, printed_settings_read_back_the_same)
     cr_expect_eq(again.tick_ms, 200);
     config_print(&again, &second);
     cr_expect(slice_equal(buf_bytes(&first), buf_bytes(&second)));
-    buf_finish(&first);
-    buf_finish(&second);
-    config_finish(&config);
-    config_finish(&again);
+    buf_deinit(&first);
+    buf_deinit(&second);
+    config_deinit(&config);
+    config_deinit(&again);
 }
 
 Test(server_config, limits_of_the_text_are_errors)
@@ -568,9 +568,9 @@ Test(server_config, limits_of_the_text_are_errors)
     buf_append(&said, slice_make("", 1));
     cr_expect_str_eq((const char *)said.data,
                      "E z: larger than 1048576 bytes\n");
-    buf_finish(&text);
-    buf_finish(&said);
-    config_finish(&config);
+    buf_deinit(&text);
+    buf_deinit(&said);
+    config_deinit(&config);
 }
 
 /* Every key of the table is found under its own name, and no two rows have the
@@ -642,7 +642,7 @@ Test(server_config, myid_must_be_the_servers)
     cr_expect_eq(config_read(&config, file, NULL), ERR_IO);
     cr_expect_eq(config_read(&config, dir, NULL), ERR_IO);
     cr_assert_eq(rmdir(dir), 0);
-    config_finish(&config);
+    config_deinit(&config);
 }
 
 Test(server_config, administrators_are_named_as_in_acls)
@@ -655,10 +655,10 @@ Test(server_config, administrators_are_named_as_in_acls)
     cr_expect_str_eq(config.administrators,
                      "digest:bob:fyVmFCwVbTJYrznoSu1koqYEYF0=\n"
                      "ip:10.0.0.0/24\nx509:CN=a, O=b\nsasl:a@B\n");
-    config_finish(&config);
+    config_deinit(&config);
     config_rig_accept(&config, BASE "administrators=\n");
     cr_expect_null(config.administrators);
-    config_finish(&config);
+    config_deinit(&config);
     config_rig_expect(
         BASE "administrators=bob\n",
         "E z:3: administrators: identities are digest:..., "

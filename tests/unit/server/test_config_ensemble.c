@@ -32,7 +32,7 @@ static void expect_members(const struct config *config, const char *text)
     config_format_members(config, &members);
     buf_append(&members, slice_make("", 1));
     cr_expect_str_eq((const char *)members.data, text);
-    buf_finish(&members);
+    buf_deinit(&members);
 }
 
 Test(server_config_ensemble, servers_are_members_by_rising_id)
@@ -62,7 +62,7 @@ Test(server_config_ensemble, servers_are_members_by_rising_id)
                    "server.3=c.example:2888:3888:participant;0.0.0.0:2183\n"
                    "server.10=[fe80::1]:1:2:observer;[::1]:4\n"
                    "version=0");
-    config_finish(&config);
+    config_deinit(&config);
 }
 
 /* StatefulSets number their pods from 0. */
@@ -78,7 +78,7 @@ Test(server_config_ensemble, numbers_begin_with_zero)
     expect_members(&config, "server.0=a:1:2:participant\n"
                             "server.1=b:1:2:participant\n"
                             "server.255=c:1:2:participant\nversion=0");
-    config_finish(&config);
+    config_deinit(&config);
 }
 
 Test(server_config_ensemble, one_voter_is_one_only_when_told_so)
@@ -112,7 +112,7 @@ Test(server_config_ensemble, one_voter_is_one_only_when_told_so)
     config_rig_accept(&config, LIMITS "standaloneEnabled=no\nserver.9=a:1:2\n");
     cr_expect(config.ensemble);
     expect_members(&config, "server.9=a:1:2:participant\nversion=0");
-    config_finish(&config);
+    config_deinit(&config);
 }
 
 Test(server_config_ensemble, voters_that_help_nobody_are_told)
@@ -213,9 +213,9 @@ Test(server_config_ensemble, sixty_four_members_are_the_most)
     cr_expect_neq(config_rig_parse(&config, (const char *)text.data, &said), 0);
     cr_expect_str_eq((const char *)said.data,
                      "E z:69: server.99: more than 64 servers\n");
-    buf_finish(&said);
-    buf_finish(&text);
-    config_finish(&config);
+    buf_deinit(&said);
+    buf_deinit(&text);
+    config_deinit(&config);
 }
 
 Test(server_config_ensemble, keys_of_ensembles_reach_their_fields)
@@ -237,7 +237,7 @@ Test(server_config_ensemble, keys_of_ensembles_reach_their_fields)
               config.quorum_listen_on_all);
     cr_expect_eq(config.election_bind_retries, 0);
     cr_expect_eq(config.peer_version_max, 1);
-    config_finish(&config);
+    config_deinit(&config);
 }
 
 /* The version of the membership is the end of the file's name, as ZooKeeper's
@@ -252,7 +252,7 @@ Test(server_config_ensemble, dynamic_file_holds_all_servers)
     cr_expect_eq(config.members_zxid, 0x1f);
     config_rig_accept(&config, CONFIG_BASE "dynamicConfigFile=/c/dynamic\n");
     cr_expect_eq(config.members_zxid, 0);
-    config_finish(&config);
+    config_deinit(&config);
     config_rig_expect(
         CONFIG_BASE "dynamicConfigFile=/c/d\nserver.1=a:1:2\nweight.1=1\n",
         "E z:4: server.1 belongs into the dynamicConfigFile when there is "
@@ -280,11 +280,11 @@ Test(server_config_ensemble, printed_members_read_back_the_same)
     cr_expect_eq(said.len, 0);
     config_print(&again, &second);
     cr_expect(slice_equal(buf_bytes(&first), buf_bytes(&second)));
-    buf_finish(&first);
-    buf_finish(&second);
-    buf_finish(&said);
-    config_finish(&config);
-    config_finish(&again);
+    buf_deinit(&first);
+    buf_deinit(&second);
+    buf_deinit(&said);
+    config_deinit(&config);
+    config_deinit(&again);
 }
 
 Test(server_config_ensemble, a_dynamic_file_takes_the_place_of_server_lines)
@@ -315,9 +315,9 @@ Test(server_config_ensemble, a_dynamic_file_takes_the_place_of_server_lines)
         (void)snprintf(expected, sizeof(expected),
                        "%sdynamicConfigFile=/d\\\\\n", cases[i].after);
         cr_assert_str_eq((const char *)out.data, expected);
-        buf_finish(&out);
+        buf_deinit(&out);
     }
-    server_line_finish(&own);
+    server_line_deinit(&own);
 }
 
 /* From 3.10 on their lines name a port for TLS, too, perhaps the only one. */
@@ -343,7 +343,7 @@ Test(server_config_ensemble, lines_of_zookeeper_servers_are_taken_as_they_are)
         cr_assert_eq(config.sources_count, 1, "%s", lines[i]);
         cr_expect_str_eq(config.sources[0].host, "a");
         cr_expect_eq(config.sources[0].election_port, 2);
-        config_finish(&config);
+        config_deinit(&config);
     }
 }
 
@@ -360,6 +360,6 @@ Test(server_config_ensemble, ports_stay_open_on_all_addresses)
     cr_assert(slice_equal_text(buf_bytes(&out),
                                "a=1\nquorumListenOnAllIPs=true\n"
                                "dynamicConfigFile=/d\n"));
-    buf_finish(&out);
-    server_line_finish(&own);
+    buf_deinit(&out);
+    server_line_deinit(&own);
 }

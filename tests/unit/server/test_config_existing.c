@@ -25,7 +25,7 @@ Test(server_config_found, sample)
     cr_expect_not(config.ensemble);
     cr_expect_eq(config.client_port, 2181);
     cr_expect_str_eq(config.data_dir, "/tmp/zookeeper");
-    config_finish(&config);
+    config_deinit(&config);
 }
 
 /* What the official container image writes from its environment. */
@@ -47,7 +47,7 @@ Test(server_config_found, container)
     cr_expect_eq(config.client_port, 2181);
     cr_expect_str_eq(config.log_dir, "/datalog");
     cr_expect(config_four_letter_allowed(&config, "mntr"));
-    config_finish(&config);
+    config_deinit(&config);
 }
 
 Test(server_config_found, zookeeper_takes_these_values)
@@ -67,7 +67,7 @@ Test(server_config_found, zookeeper_takes_these_values)
     }
     config_rig_accept(&config, CONFIG_BASE "autopurge.purgeInterval=-1\n");
     config_rig_accept(&config, CONFIG_BASE "autopurge.purgeInterval=90MS\n");
-    config_finish(&config);
+    config_deinit(&config);
 }
 
 /* Keys of ZooKeeper's code, and the names that its manual has for some. */
@@ -120,6 +120,6 @@ Test(server_config_found, words_that_mean_the_opposite_in_zookeeper)
     buf_append(&printed, slice_make("", 1));
     cr_expect(strstr((const char *)printed.data, "\nforceSync=yes\n"));
     cr_expect(strstr((const char *)printed.data, "\nskipACL=no\n"));
-    buf_finish(&printed);
-    config_finish(&config);
+    buf_deinit(&printed);
+    config_deinit(&config);
 }

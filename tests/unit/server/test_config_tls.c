@@ -38,7 +38,7 @@ Test(server_config_tls, clients_and_servers_have_keys_of_their_own)
     config_rig_accept(&config, BASE);
     cr_expect_null(config.client_tls.key_store.file);
     cr_expect(config.peer_tls.check_client_name);
-    config_finish(&config);
+    config_deinit(&config);
 }
 
 Test(server_config_tls, names_are_switched_off_by_one_key)
@@ -55,7 +55,7 @@ Test(server_config_tls, names_are_switched_off_by_one_key)
                            "ssl.clientHostnameVerification=true\n",
                       "W z:4: ssl.clientHostnameVerification has no effect "
                       "without ssl.hostnameVerification\n");
-    config_finish(&config);
+    config_deinit(&config);
 }
 
 Test(server_config_tls, a_port_for_tls_alone_will_do)
@@ -70,8 +70,8 @@ Test(server_config_tls, a_port_for_tls_alone_will_do)
     buf_append(&text, slice_make("", 1));
     cr_expect_not_null(
         strstr((const char *)text.data, "# clientPort is not set\n"));
-    buf_finish(&text);
-    config_finish(&config);
+    buf_deinit(&text);
+    config_deinit(&config);
 }
 
 /* Who has set only what TLS needs gets no port without it. */
@@ -89,8 +89,8 @@ Test(server_config_tls, no_port_is_open_that_nobody_asked_for)
                      "W z:2: clientPort=0 beside secureClientPort: there is no "
                      "port without TLS; leave the line out\n");
     cr_expect_not(config.client_port_given);
-    buf_finish(&said);
-    config_finish(&config);
+    buf_deinit(&said);
+    config_deinit(&config);
     cr_expect_eq(
         config_rig_parse(&config,
                          CONFIG_BASE
@@ -100,16 +100,16 @@ Test(server_config_tls, no_port_is_open_that_nobody_asked_for)
                          &said),
         0);
     cr_expect_eq(config.admin.metrics_port, 0);
-    buf_finish(&said);
-    config_finish(&config);
+    buf_deinit(&said);
+    config_deinit(&config);
     config_rig_accept(&config, "dataDir=/d\nclientPort=0\n");
     cr_expect(config.client_port_given);
-    config_finish(&config);
+    config_deinit(&config);
     config_rig_accept(&config, "dataDir=/d\nclientPort=0\n"
                                "clientPortAddress=127.0.0.1\n"
                                "secureClientPort=2281\n");
     cr_expect(config.client_port_given);
-    config_finish(&config);
+    config_deinit(&config);
 }
 
 Test(server_config_tls, wrong_values_name_key_and_cause)
@@ -175,7 +175,7 @@ static void expect_context(const struct config *config, const char *reason)
     cr_expect_eq(err, *reason == '\0' ? 0 : ERR_INVALID);
     cr_expect_eq(context != NULL, *reason == '\0');
     tls_context_destroy(context);
-    buf_finish(&why);
+    buf_deinit(&why);
 }
 
 Test(server_config_tls, context_needs_its_files)
@@ -210,7 +210,7 @@ Test(server_config_tls, context_needs_its_files)
     config_rig_accept(&config, text);
     expect_context(&config, "ssl.keyStore.passwordPath: /nowhere/p: No such "
                             "file or directory");
-    config_finish(&config);
+    config_deinit(&config);
     (void)unlink(own.file);
 }
 
@@ -229,5 +229,5 @@ Test(server_config_tls, stamp_changes_with_the_files)
     cr_expect_neq(config_tls_files_hash(&config.client_tls), before);
     (void)unlink(own.file);
     cr_expect_neq(config_tls_files_hash(&config.client_tls), before);
-    config_finish(&config);
+    config_deinit(&config);
 }

@@ -168,8 +168,8 @@ Test(server_config_slips, text_of_two_bytes_a_character_is_read)
             0);
         cr_expect_eq(said.len, 0, "%.*s", (int)said.len,
                      (const char *)said.data);
-        buf_finish(&said);
-        config_finish(&config);
+        buf_deinit(&said);
+        config_deinit(&config);
     }
 }
 
@@ -211,7 +211,7 @@ Test(server_config_slips, a_client_address_is_a_host_and_nothing_else)
         config_init(&config);
         config_rig_accept(&config, text);
         cr_expect_str_eq(config.client_address, good[i][1]);
-        config_finish(&config);
+        config_deinit(&config);
     }
     EXPECT_EACH(CONFIG_BASE "clientPortAddress=%s\n", bad);
 }

@@ -35,5 +35,5 @@ Test(event_log, what_libevent_says_is_a_line_of_the_log)
                               " level=warn event=libevent text=\"event_base_"),
                        "%s", (const char *)lines.data);
     event_base_free(base);
-    buf_finish(&lines);
+    buf_deinit(&lines);
 }

@@ -32,8 +32,8 @@ static void expect(const char *text, const char *lines)
     buf_append(&got, slice_make("", 1));
     cr_expect_str_eq((const char *)got.data, lines, "of %s:\n%s", text,
                      (const char *)got.data);
-    buf_finish(&got);
-    jaas_finish(&jaas);
+    buf_deinit(&got);
+    jaas_deinit(&jaas);
 }
 
 Test(server_jaas, is_read_as_java_reads_it)
@@ -92,7 +92,7 @@ static void take(struct config *config, const char *text, const char *reports)
     buf_append(&said, slice_make("", 1));
     cr_expect_str_eq((const char *)said.data, reports, "of %s:\n%s", text,
                      (const char *)said.data);
-    buf_finish(&said);
+    buf_deinit(&said);
 }
 
 static void take_once(const char *text, const char *reports)
@@ -100,7 +100,7 @@ static void take_once(const char *text, const char *reports)
     struct config config = {0};
 
     take(&config, text, reports);
-    config_finish(&config);
+    config_deinit(&config);
 }
 
 Test(server_jaas, is_read_as_it_was_saved)
@@ -114,7 +114,7 @@ Test(server_jaas, is_read_as_it_was_saved)
          "");
     cr_assert_eq(config.sasl.users_count, 1);
     cr_expect_str_eq(config.sasl.users[0].name, "a");
-    config_finish(&config);
+    config_deinit(&config);
     take_once("S{M required;};\r\n\rS [",
               "E z:3: a value with such a sign needs double quotes\n");
 }
@@ -133,12 +133,12 @@ Test(server_jaas, the_section_of_the_server_counts)
     cr_expect_str_eq(config.sasl.users[0].password, "3");
     cr_expect_str_eq(config.sasl.users[1].name, "al");
     cr_expect_null(config.sasl.principal);
-    config_finish(&config);
+    config_deinit(&config);
 
     config.sasl.section = mem_copy_text("Mine");
     take(&config, "Mine{" DIGEST "user_c=\"4\";};Server{};", "");
     cr_expect_str_eq(config.sasl.users[0].name, "c");
-    config_finish(&config);
+    config_deinit(&config);
 }
 
 /* Guides for Kafka have its own module there. */
@@ -156,7 +156,7 @@ Test(server_jaas, users_count_whatever_the_module_is_called)
     cr_expect_str_eq(config.sasl.users[0].name, "kafka");
     cr_expect_str_eq(config.sasl.users[0].password, "3");
     cr_expect_str_eq(config.sasl.users[1].name, "b");
-    config_finish(&config);
+    config_deinit(&config);
 }
 
 /* Some 100,000 names: comparing each with all others would take a minute. */
@@ -179,8 +179,8 @@ Test(server_jaas, as_many_users_and_sections_as_fit)
     cr_assert_eq(config.sasl.users_count, 30000);
     cr_expect_str_eq(config.sasl.users[9999].password, "39999");
     cr_expect_str_eq(config.sasl.users[10000].password, "10000");
-    config_finish(&config);
-    buf_finish(&text);
+    config_deinit(&config);
+    buf_deinit(&text);
 }
 
 Test(server_jaas, kerberos_has_a_principal_and_a_keytab)
@@ -193,7 +193,7 @@ Test(server_jaas, kerberos_has_a_principal_and_a_keytab)
          "");
     cr_expect_str_eq(config.sasl.principal, "zookeeper/h@R");
     cr_expect_str_eq(config.sasl.keytab, "/dev/null");
-    config_finish(&config);
+    config_deinit(&config);
     take_once("Server{" KERBEROS "principal=\"zookeeper/h@R\";};",
               "E z:1: Krb5LoginModule: a server needs useKeyTab=true and its "
               "keyTab\n");
@@ -206,7 +206,7 @@ Test(server_jaas, kerberos_has_a_principal_and_a_keytab)
     config.sasl.remove_realm = true; /* of krb5.conf's default realm */
     take(&config,
          "Server{" KERBEROS "useKeyTab=true principal=\"zookeeper/h\";};", "");
-    config_finish(&config);
+    config_deinit(&config);
 }
 
 Test(server_jaas, misspelt_options_are_named)
@@ -280,5 +280,5 @@ Test(server_jaas, keys_need_one_another)
                                   "superUser=a\nsuperUser.x=b@C\n");
     cr_expect_null(config.schemes_required);
     cr_expect_str_eq(config.sasl.super_users, "a\nb@C\n");
-    config_finish(&config);
+    config_deinit(&config);
 }

@@ -154,7 +154,7 @@ Test(log_writer, nobody_waits_for_who_does_not_read)
         read_log(&child, &text);
         cr_assert_eq(end(&child), 0);
         expect_all_accounted_for((const char *)text.data);
-        buf_finish(&text);
+        buf_deinit(&text);
     }
 }
 
@@ -214,7 +214,7 @@ Test(log_writer, the_last_words_come_out_behind_the_lines_before)
                      ends[i].signal);
         cr_assert_eq(WIFEXITED(status) ? WEXITSTATUS(status) : 0,
                      ends[i].status);
-        buf_finish(&text);
+        buf_deinit(&text);
     }
 }
 

@@ -27,7 +27,7 @@ static int renames_left = -1;
 static const char *members = ONE TWO "version=10000002f";
 
 /* What the replica has of the members. */
-bool inspect_members_changed(const struct replica *replica, zxid_t *zxid,
+bool inspect_last_members_change(const struct replica *replica, zxid_t *zxid,
                              struct slice *text)
 {
     (void)replica;
@@ -133,7 +133,7 @@ static void start(const char *name)
     file = members_file_open(&config);
     members_file_write(file, NULL, &config);
     members_file_close(file);
-    config_finish(&config);
+    config_deinit(&config);
 }
 
 /* As server/members.c: our own line stays when we are removed. */
@@ -158,7 +158,7 @@ static void change(const struct member_list *list)
     config_members_set(&config, lines, count, 0x10000002f);
     members_file_write(file, NULL, &config);
     members_file_close(file);
-    config_finish(&config);
+    config_deinit(&config);
 }
 
 static void expect_written(void)
@@ -277,7 +277,7 @@ Test(server_members_file, stay_beside_the_data_where_zoo_cfg_is_read_only)
     cr_expect_eq(config.members_zxid, 0x10000002f);
     cr_expect_eq(config.my_id, 1);
     cr_expect_eq(config.client_port, 2181);
-    config_finish(&config);
+    config_deinit(&config);
 }
 
 Test(server_members_file, survive_a_crash_between_any_two_of_them)
@@ -381,8 +381,8 @@ static void expect_read_back(const struct member_list *list, const char *text,
         cr_expect_eq(found->group, member->group, "%s", text);
         cr_expect(slice_equal(found->address, member->address), "%s", text);
     }
-    buf_finish(&shown);
-    config_finish(&config);
+    buf_deinit(&shown);
+    config_deinit(&config);
 }
 
 Test(server_members_file, of_any_list_are_read_back)
@@ -401,7 +401,7 @@ Test(server_members_file, of_any_list_are_read_back)
         put_config("zoo.cfg");
         change(&list);
         expect_read_back(&list, members, arena);
-        buf_finish(&text);
+        buf_deinit(&text);
         arena_reset(arena);
     }
     arena_destroy(arena);

@@ -89,7 +89,7 @@ Test(migrate_login, tokens_that_do_not_parse_end_it)
                      (ssize_t)packet.len);
         cr_expect_eq(link_login(&link, password), ERR_IO);
         cr_expect_str_eq(link.why, "SASL: its answer is malformed");
-        buf_finish(&packet);
+        buf_deinit(&packet);
         link_close(&link);
         (void)close(fds[1]);
     }
@@ -124,5 +124,5 @@ Test(migrate_login, a_password_that_is_missing_or_open_to_all_is_warned_of)
     cr_assert_eq(chmod(password, 0644), 0);
     cr_expect_eq(config_read(&config, file, NULL), 0);
     cr_expect_eq(warnings, 2);
-    config_finish(&config);
+    config_deinit(&config);
 }

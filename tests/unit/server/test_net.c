@@ -69,8 +69,8 @@ Test(server_net, keeps_order_and_bytes_of_a_flood_in_small_turns)
     cr_assert_eq(loop->frames, 1500);
     cr_assert(memcmp(got.data, sent.data, sent.len) == 0);
     cr_assert_geq(loop->drained, 5);
-    buf_finish(&sent);
-    buf_finish(&got);
+    buf_deinit(&sent);
+    buf_deinit(&got);
     (void)close(fd);
     rig_destroy(loop);
 }
@@ -127,7 +127,7 @@ Test(server_net, names_who_speaks_another_protocol)
         cr_expect_not_null(
             strstr((const char *)lines.data, strangers[i].reason), "%s",
             (const char *)lines.data);
-        buf_finish(&lines);
+        buf_deinit(&lines);
     }
 }
 
@@ -465,7 +465,7 @@ static struct net_memory memory_of(const struct loop *loop)
 {
     struct net_memory memory;
 
-    net_client_memory(loop->net, &memory);
+    net_client_get_memory_usage(loop->net, &memory);
     return memory;
 }
 

@@ -422,7 +422,7 @@ Test(net_peer, a_long_frame_on_its_way_is_a_sign_of_life)
     RIG_UNTIL(&rig, last(one)->message == PEER_REQUEST);
     cr_assert_eq(last(one)->zxid, 7);
     blob_unref(payload);
-    buf_finish(&out);
+    buf_deinit(&out);
     (void)close(fd);
 }
 
@@ -447,7 +447,7 @@ Test(net_peer, a_frame_may_come_byte_by_byte)
     }
     RIG_UNTIL(&rig, rig_told(one, MESSAGE, PEER_LINK_ELECTION, 2) == 2);
     cr_assert_eq(last(one)->zxid, 9);
-    buf_finish(&out);
+    buf_deinit(&out);
     (void)close(fd);
 }
 
@@ -464,7 +464,7 @@ Test(net_peer, frames_right_behind_the_hello_are_not_lost)
     raw_write(&rig, fd, out.data, out.len);
     RIG_UNTIL(&rig, rig_told(one, MESSAGE, PEER_LINK_ELECTION, 2) == 1);
     cr_assert_eq(one->told[0].type, UP);
-    buf_finish(&out);
+    buf_deinit(&out);
     (void)close(fd);
 }
 
@@ -496,7 +496,7 @@ Test(net_peer, last_words_are_heard_before_the_end)
     RIG_UNTIL(&rig, rig_told(one, DOWN, PEER_LINK_ELECTION, 2) == 1);
     cr_assert_eq(rig_told(one, MESSAGE, PEER_LINK_ELECTION, 2), COUNT);
     cr_assert_eq(last(one)->type, DOWN);
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 static void breaks_on(const void *bytes, size_t size)
@@ -527,7 +527,7 @@ Test(net_peer, a_damaged_frame_breaks_the_link)
     peer_msg_encode_head(&msg, &out);
     out.data[out.len - 1] ^= 1;
     breaks_on(out.data, out.len);
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 Test(net_peer, a_frame_that_is_no_message_breaks_the_link)

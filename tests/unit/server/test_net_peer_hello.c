@@ -234,7 +234,7 @@ Test(net_peer_hello, a_damaged_one_is_none)
     hello_encode(&hello, &out);
     out.data[out.len - 1] ^= 1;
     is_no_hello(out.data, out.len);
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 Test(net_peer_hello, one_that_says_nothing_is_closed)

@@ -63,7 +63,7 @@ static void change(struct buf *token, const char *name, bool charset)
     }
     if (name != NULL) {
         digest_md5_set_name(buf_bytes(token), name, &made);
-        buf_finish(token);
+        buf_deinit(token);
         *token = made;
     }
 }
@@ -90,11 +90,11 @@ static void expect_sent(struct person person, const char *name, bool charset,
     gsasl_callback_hook_set(gsasl, &person);
     cr_assert_eq(gsasl_client_start(gsasl, "DIGEST-MD5", &client), GSASL_OK);
     do {
-        sasl_answer_finish(&answer);
+        sasl_answer_deinit(&answer);
         buf_append(&sent, slice_make(token, len));
         change(&sent, name, charset);
         sasl_exchange_step(exchange, buf_bytes(&sent), &answer);
-        buf_finish(&sent);
+        buf_deinit(&sent);
         gsasl_free(token);
         token = NULL;
         len = 0;
@@ -114,11 +114,11 @@ static void expect_sent(struct person person, const char *name, bool charset,
     }
     buf_append(&got, slice_make("", 1));
     cr_expect_str_eq((const char *)got.data, outcome);
-    buf_finish(&got);
+    buf_deinit(&got);
     gsasl_free(token);
     gsasl_finish(client);
     gsasl_done(gsasl);
-    sasl_answer_finish(&answer);
+    sasl_answer_deinit(&answer);
     sasl_exchange_destroy(exchange);
     sasl_server_destroy(server);
 }
@@ -186,12 +186,12 @@ Test(server_sasl, tokens_of_strangers_fail)
             if (late != 0) {
                 sasl_exchange_step(exchange, SLICE_LITERAL(""), &answer);
                 cr_assert_eq(answer.outcome, REPLICA_SASL_CONTINUE);
-                sasl_answer_finish(&answer);
+                sasl_answer_deinit(&answer);
             }
             sasl_exchange_step(exchange, slice_from_text(tokens[i]), &answer);
             cr_expect_eq(answer.outcome, REPLICA_SASL_FAILED);
             cr_expect_str_neq(answer.why, "");
-            sasl_answer_finish(&answer);
+            sasl_answer_deinit(&answer);
             sasl_exchange_destroy(exchange);
         }
     }
@@ -226,12 +226,12 @@ Test(server_sasl, answers_to_the_challenge_that_do_not_parse_fail)
             buf_append(&token,
                        slice_make(nonce, strcspn((const char *)nonce, ",")));
         }
-        sasl_answer_finish(&answer);
+        sasl_answer_deinit(&answer);
         sasl_exchange_step(exchange, buf_bytes(&token), &answer);
         cr_expect_eq(answer.outcome, REPLICA_SASL_FAILED);
         cr_expect_str_eq(answer.why, "a malformed token");
-        buf_finish(&token);
-        sasl_answer_finish(&answer);
+        buf_deinit(&token);
+        sasl_answer_deinit(&answer);
         sasl_exchange_destroy(exchange);
     }
     sasl_server_destroy(server);
@@ -248,11 +248,11 @@ Test(server_sasl, an_exchange_goes_on_without_its_server)
     cr_assert_eq(sasl_server_create(&config, &server, &why), 0);
     exchange = sasl_exchange_create(server);
     sasl_exchange_step(exchange, SLICE_LITERAL(""), &answer);
-    sasl_answer_finish(&answer);
+    sasl_answer_deinit(&answer);
     sasl_server_destroy(server);
     sasl_exchange_step(exchange, SLICE_LITERAL("username=\"bob\""), &answer);
     cr_expect_eq(answer.outcome, REPLICA_SASL_FAILED);
-    sasl_answer_finish(&answer);
+    sasl_answer_deinit(&answer);
     sasl_exchange_destroy(exchange);
 }
 
@@ -266,7 +266,7 @@ static void expect_id(const char *principal, const char *id)
     buf_append(&got, slice_make("", 1));
     cr_expect_str_eq((const char *)got.data, id, "%s: %s", principal,
                      (const char *)got.data);
-    buf_finish(&got);
+    buf_deinit(&got);
 }
 
 Test(server_sasl, principals_are_shortened_as_configured)

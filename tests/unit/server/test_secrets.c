@@ -26,7 +26,7 @@ static struct config_secrets read_bytes(struct slice text, const char *why)
     cr_expect_str_eq(
         (const char *)said.data + (*why == '\0' ? 0 : sizeof(file) - 1), why);
     (void)unlink(file);
-    buf_finish(&said);
+    buf_deinit(&said);
     return secrets;
 }
 
@@ -114,5 +114,5 @@ Test(server_secrets, a_missing_file_is_said)
     buf_append(&said, slice_make("", 1));
     cr_expect_str_eq((const char *)said.data,
                      "/nowhere/secret: No such file or directory");
-    buf_finish(&said);
+    buf_deinit(&said);
 }

@@ -66,7 +66,7 @@ static void expect(const struct place *place, const char *path)
                      buf_text(&what));
         cr_expect(strstr(buf_text(&what), "corrald --import"));
     }
-    buf_finish(&what);
+    buf_deinit(&what);
 }
 
 Test(server_zookeeper_data, is_found_wherever_a_zoo_cfg_puts_it)
@@ -155,7 +155,7 @@ Test(server_zookeeper_data, a_half_import_stops_the_start_too)
     cr_assert_eq(unlink(state), 0);
     cr_assert_eq(rmdir(importing), 0);
     finish(&place);
-    buf_finish(&what);
+    buf_deinit(&what);
 }
 
 Test(server_zookeeper_data, data_that_were_given_up_count_when_they_change)

@@ -16,7 +16,7 @@ static void begin(void)
 
 static void end(void)
 {
-    auth_list_finish(&list);
+    auth_list_deinit(&list);
 }
 
 TestSuite(session_auth, .init = begin, .fini = end);
@@ -169,7 +169,7 @@ Test(session_auth, there_is_a_limit_of_ids_and_of_their_length)
     }
     cr_assert_eq(packet("digest", "one:more"), ZK_AUTH_FAILED);
     cr_assert_eq(packet("digest", "0:p"), ZK_OK, "it is there");
-    auth_list_finish(&list);
+    auth_list_deinit(&list);
     memset(credentials, 'x', sizeof(credentials));
     credentials[4097] = '\0';
     cr_assert_eq(packet("digest", credentials), ZK_AUTH_FAILED);

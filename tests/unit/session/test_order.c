@@ -38,9 +38,9 @@ Test(session_order, answers_leave_in_the_order_of_requests)
     struct reply_queue *order = reply_queue_create(&total);
     struct reply_queue_head head;
 
-    reply_queue_push_waiting(order, 10);
+    reply_queue_push_placeholder(order, 10);
     reply_queue_push_frame(order, blob("read"));
-    reply_queue_push_waiting(order, 11);
+    reply_queue_push_placeholder(order, 11);
     reply_queue_push_reply(order, blob("refused"));
     cr_assert_eq(reply_queue_count(order), 4);
     cr_assert_eq(reply_queue_read_count(order), 1);
@@ -73,7 +73,7 @@ Test(session_order, what_is_left_is_dropped_with_the_queue)
     struct reply_queue *order = reply_queue_create(&total);
 
     for (uint64_t i = 0; i < 20; i++) {
-        reply_queue_push_waiting(order, i);
+        reply_queue_push_placeholder(order, i);
         reply_queue_push_frame(order, blob("read"));
         reply_queue_push_reply(order, blob("reply"));
     }
@@ -96,7 +96,7 @@ Test(session_order, random_use_gives_what_an_array_gives)
 
         if (kind < 40) {
             types[end] = REPLY_QUEUE_WAITING;
-            reply_queue_push_waiting(order, end++);
+            reply_queue_push_placeholder(order, end++);
         } else if (kind < 50) {
             types[end++] = REPLY_QUEUE_FRAME;
             reply_queue_push_frame(order, blob("f"));

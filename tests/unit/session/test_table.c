@@ -23,7 +23,7 @@ Test(session_table, keeps_what_it_was_given)
     cr_assert_null(session_find(table, 6));
     cr_assert_eq(session_id(session), 5);
     cr_assert_eq(session_timeout_ms(session), 4000);
-    cr_assert_eq(session_zxid(session), zxid_make(1, 5));
+    cr_assert_eq(session_created_at_zxid(session), zxid_make(1, 5));
     session_password_copy(session, password);
     cr_assert_arr_eq(password, secret, sizeof(secret));
     cr_assert_eq(session_conn(session), 0);
@@ -45,14 +45,14 @@ Test(session_table, one_connection_of_one_server_speaks_for_a_session)
     uint64_t digest = session_digest(table);
 
     cr_assert_eq(session_owner(session), 0);
-    cr_assert_eq(session_attachment(session), 0);
+    cr_assert_eq(session_owner_conn_token(session), 0);
     session_set_owner(session, 256, UINT64_MAX);
     session_set_owner(add(table, 6), 1, 1);
     cr_assert_eq(session_owner(session), 256);
-    cr_assert_eq(session_attachment(session), UINT64_MAX);
+    cr_assert_eq(session_owner_conn_token(session), UINT64_MAX);
     session_set_owner(session, 0, 0);
     cr_assert_eq(session_owner(session), 0);
-    cr_assert_eq(session_attachment(session), 0);
+    cr_assert_eq(session_owner_conn_token(session), 0);
     /* It is nobody's business but the leader's. */
     session_remove(table, session_find(table, 6));
     cr_assert_eq(session_digest(table), digest);
@@ -164,7 +164,7 @@ Test(session_table, what_is_written_loads_the_same)
     cr_assert_eq(session_count(copy), 10);
     cr_assert_eq(session_digest(copy), session_digest(table));
     cr_assert_eq(session_dirty_count(copy), 0);
-    buf_finish(&list);
+    buf_deinit(&list);
     session_table_destroy(table);
     session_table_destroy(copy);
 }
@@ -202,7 +202,7 @@ Test(session_table, removals_are_written_once_and_only_when_needed)
     buf_clear(&list);
     cr_assert(session_encode_dirty(table, 4, &list));
     cr_assert_eq(list.len, 0);
-    buf_finish(&list);
+    buf_deinit(&list);
     session_table_destroy(table);
 }
 

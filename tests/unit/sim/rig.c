@@ -101,7 +101,7 @@ void rig_finish(struct rig *rig)
     }
     clients_destroy(rig->clients);
     checker_destroy(rig->checker);
-    buf_finish(&rig->sim.sent);
+    buf_deinit(&rig->sim.sent);
 }
 
 bool rig_found(const struct rig *rig, const char *name)
@@ -200,7 +200,7 @@ static struct blob *keep(struct rig *rig, struct buf *bytes)
 {
     struct blob *blob = blob_copy(buf_bytes(bytes));
 
-    buf_finish(bytes);
+    buf_deinit(bytes);
     cr_assert(rig->blobs_count < 256);
     rig->blobs[rig->blobs_count++] = blob;
     return blob;

@@ -22,7 +22,7 @@ static void answer_session(uint64_t id)
 
     client_connect_encode_reply(&response, true, false, &out);
     client_bytes(rig.clients, 0, CONN, buf_bytes(&out));
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 /* Epoch 1, session and a node /a, committed; client 0 is connected. */

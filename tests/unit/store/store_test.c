@@ -222,7 +222,7 @@ int run_list(struct bench *bench, enum store_op_type type, zxid_t zxid,
     struct store_result result;
 
     op.payload = blob_copy(buf_bytes(list));
-    buf_finish(list);
+    buf_deinit(list);
     store_run(bench->store, &op, 1, &result);
     blob_unref(op.payload);
     return result.err;

@@ -569,7 +569,7 @@ static void send_part(unsigned from, unsigned to, bool deleted)
     store_run(bench.store, &op, 1, &result);
     cr_assert_eq(result.err, 0);
     blob_unref(op.payload);
-    buf_finish(&list);
+    buf_deinit(&list);
 }
 
 /* Sends parts that leave 3,500 znodes. */

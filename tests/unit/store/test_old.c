@@ -70,7 +70,7 @@ static void write_old(zxid_t zxid, unsigned count)
     leveldb_writeoptions_destroy(options);
     leveldb_writebatch_destroy(batch);
     leveldb_close(db);
-    buf_finish(&list);
+    buf_deinit(&list);
 }
 
 static void with_log(struct bench *b)
@@ -226,9 +226,9 @@ static void go_back_and_come_again(bool members)
         expect_taken_over(E1 + 30, 299);
         read_all(&after);
         cr_assert(slice_equal(buf_bytes(&after), buf_bytes(&before)));
-        buf_finish(&after);
+        buf_deinit(&after);
     }
-    buf_finish(&before);
+    buf_deinit(&before);
 }
 
 Test(store_old, data_go_back_and_come_again)

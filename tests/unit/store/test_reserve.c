@@ -294,7 +294,7 @@ static int change_large(struct bench *b, zxid_t zxid, unsigned first,
         &list, &(struct marker_record){.zxid = zxid, .znode_count = left});
     op.tree_bytes = 64 + (uint64_t)left * (LARGE + 64);
     op.payload = blob_copy(buf_bytes(&list));
-    buf_finish(&list);
+    buf_deinit(&list);
     store_run(b->store, &op, 1, &result);
     blob_unref(op.payload);
     return result.err;
@@ -373,7 +373,7 @@ Test(store_reserve, a_merge_that_does_not_fit_leaves_the_files)
         record_put_marker(
             &list, &(struct marker_record){.zxid = zxid, .znode_count = count});
         op.payload = blob_copy(buf_bytes(&list));
-        buf_finish(&list);
+        buf_deinit(&list);
         store_run(bench.store, &op, 1, &result);
         blob_unref(op.payload);
         cr_assert_eq(result.err, 0);

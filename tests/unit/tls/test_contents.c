@@ -99,8 +99,8 @@ static void expect(const char *what, const struct tls_store *store, int count,
         cr_expect_str_eq((const char *)why.data + strlen(file) + 2, wrong, "%s",
                          what);
     }
-    contents_finish(&contents);
-    buf_finish(&why);
+    contents_deinit(&contents);
+    buf_deinit(&why);
 }
 
 /* ---- PEM ---- */
@@ -156,7 +156,7 @@ Test(contents, pem_is_found_as_it_was_pasted)
 
         save(buf_bytes(&all));
         expect(forms[i][0], with(NULL), 2, false, NULL);
-        buf_finish(&all);
+        buf_deinit(&all);
     }
 }
 
@@ -171,8 +171,8 @@ Test(contents, pem_in_utf16_is_found)
     }
     save(buf_bytes(&wide));
     expect("UTF-16", with(NULL), 2, false, NULL);
-    buf_finish(&wide);
-    buf_finish(&all);
+    buf_deinit(&wide);
+    buf_deinit(&all);
 }
 
 /* Nobody is trusted whom somebody has crossed out. */
@@ -188,7 +188,7 @@ Test(contents, a_certificate_behind_remark_signs_is_none)
         all = bundle(signs[i], signs[i], line_end, "\n");
         save(buf_bytes(&all));
         expect(signs[i], with(NULL), 0, false, NULL);
-        buf_finish(&all);
+        buf_deinit(&all);
     }
 }
 
@@ -204,13 +204,13 @@ Test(contents, a_block_that_is_not_whole_is_an_error)
     save(slice_make(all.data, all.len - 60));
     expect("cut between them", with(NULL), 0, false,
            "a certificate or key in it has no end");
-    buf_finish(&all);
+    buf_deinit(&all);
     all = bundle("", "", "\n", "\n");
     all.data[100] = '*';
     save(buf_bytes(&all));
     expect("damaged", with(NULL), 0, false,
            "a certificate or key in it is damaged");
-    buf_finish(&all);
+    buf_deinit(&all);
 }
 
 /* ---- keys ---- */
@@ -288,8 +288,8 @@ Test(contents, an_encrypted_key_does_not_matter_where_none_is_wanted)
     cr_expect_eq(contents_read(&contents, with(NULL), false, &why), 0);
     cr_expect_eq(sk_X509_num(contents.certificates), 1);
     cr_expect_null(contents.key);
-    contents_finish(&contents);
-    buf_finish(&why);
+    contents_deinit(&contents);
+    buf_deinit(&why);
 }
 
 /* ---- DER ---- */

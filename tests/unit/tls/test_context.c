@@ -70,7 +70,7 @@ static void expect(const struct tls_settings *settings, const char *reason)
                   (const char *)why.data);
     }
     tls_context_destroy(context);
-    buf_finish(&why);
+    buf_deinit(&why);
 }
 
 static void write_file(const void *bytes, size_t size)
@@ -190,7 +190,7 @@ Test(context, trusts_what_javas_key_store_has)
     buf_append_text(&store, "\n");
     write_file(store.data, store.len);
     expect(&settings, NULL);
-    buf_finish(&store);
+    buf_deinit(&store);
 }
 
 Test(context, says_what_is_wrong_with_a_file)

@@ -82,7 +82,7 @@ Test(names, are_printed_as_java_does)
         cr_expect_str_eq((const char *)text.data, names[i].before != NULL
                                                       ? names[i].before
                                                       : names[i].text);
-        buf_finish(&text);
+        buf_deinit(&text);
         X509_NAME_free(name);
     }
 }
@@ -108,7 +108,7 @@ static void expect_id(const char *san, enum tls_id_type type, const char *match,
     id_from_certificate(certificate, rule, &id);
     buf_append(&id, slice_make("", 1));
     cr_expect_str_eq((const char *)id.data, expected);
-    buf_finish(&id);
+    buf_deinit(&id);
     tls_id_rule_destroy(rule);
     X509_free(certificate);
 }
@@ -146,5 +146,5 @@ Test(names, expressions_that_mean_something_else_in_java_are_refused)
     }
     cr_expect_eq(tls_id_rule_create(TLS_URI, NULL, "(a)", 2, &rule, &why),
                  ERR_INVALID);
-    buf_finish(&why);
+    buf_deinit(&why);
 }

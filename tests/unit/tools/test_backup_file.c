@@ -48,8 +48,8 @@ static int read_all(struct slice records, struct marker_record marker,
     *contents = reader.contents;
     backup_file_close(&reader);
     (void)remove(name);
-    buf_finish(&text);
-    buf_finish(&list);
+    buf_deinit(&text);
+    buf_deinit(&list);
     return status;
 }
 
@@ -76,5 +76,5 @@ Test(cli_backup, all_that_is_in_it_is_checked_and_counted)
     marker.zxid = 5;
     records.data[records.len - 1] ^= 1; /* a record's own checksum */
     cr_expect_eq(read_all(buf_bytes(&records), marker, &contents), CLI_FAILED);
-    buf_finish(&records);
+    buf_deinit(&records);
 }

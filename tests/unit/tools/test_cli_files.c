@@ -15,7 +15,7 @@ static const char *parse(const char *line, struct export_line *node)
 
     cr_assert_eq(err, why.len == 0 ? 0 : ERR_MALFORMED, "%s", line);
     (void)snprintf(text, sizeof(text), "%.*s", (int)why.len, (char *)why.data);
-    buf_finish(&why);
+    buf_deinit(&why);
     return err == 0 ? NULL : text;
 }
 
@@ -31,7 +31,7 @@ Test(cli_copy, names_that_are_no_text_come_as_base64)
     cr_assert_eq(node.acl.count, 1);
     cr_expect_str_eq(node.acl.items[0].id, "\xff");
     cr_expect_eq(node.acl.items[0].perms, 0);
-    export_line_finish(&node);
+    export_line_deinit(&node);
     /* No client can make it. */
     cr_expect_not_null(
         parse("{\"path_base64\":\"L/8=\",\"data\":null}", &node));
@@ -47,22 +47,22 @@ Test(cli_copy, the_lines_of_an_export_are_taken_apart)
     cr_assert_null(parse("{\"corral_export\":1,\"root\":\"/a\"}", &node));
     cr_expect_str_eq(node.root, "/a");
     cr_expect_null(node.path);
-    export_line_finish(&node);
+    export_line_deinit(&node);
 
     cr_assert_null(parse("{\"path\":\"/a\",\"data\":\"x\\u00e4\"}\n", &node));
     cr_expect_str_eq(node.path, "/a");
     cr_expect_eq(node.len, 3);
     cr_expect_arr_eq(node.data, "xä", 3);
     cr_expect_eq(node.acl.count, 0);
-    export_line_finish(&node);
+    export_line_deinit(&node);
 
     cr_assert_null(parse("{\"path\":\"/a\",\"data\":null}", &node));
     cr_expect_null(node.data);
-    export_line_finish(&node);
+    export_line_deinit(&node);
 
     cr_assert_null(parse("{\"path\":\"/a\",\"data\":\"\"}", &node));
     cr_expect(node.data != NULL && node.len == 0);
-    export_line_finish(&node);
+    export_line_deinit(&node);
 
     cr_assert_null(parse("{\"path\":\"/a\",\"data_base64\":\"AP8=\","
                          "\"kind\":\"ephemeral\",\"acl\":[{\"scheme\":"
@@ -73,16 +73,16 @@ Test(cli_copy, the_lines_of_an_export_are_taken_apart)
     cr_expect(node.ephemeral);
     cr_assert_eq(node.acl.count, 1);
     cr_expect_eq(node.acl.items[0].perms, CORRAL_PERM_READ | CORRAL_PERM_WRITE);
-    export_line_finish(&node);
+    export_line_deinit(&node);
 
     cr_assert_null(
         parse("{\"path\":\"/a\",\"data\":null,\"sequence\":7}", &node));
     cr_expect_eq(node.sequence, 7);
-    export_line_finish(&node);
+    export_line_deinit(&node);
 
     cr_assert_null(parse("{\"nodes\":17}", &node));
     cr_expect_eq(node.nodes, 17);
-    export_line_finish(&node);
+    export_line_deinit(&node);
 }
 
 Test(cli_copy, other_lines_are_refused)
@@ -120,7 +120,7 @@ Test(cli_copy, other_lines_are_refused)
     /* A backslash in the data, not a zero byte. */
     struct export_line node;
     cr_expect_null(parse("{\"path\":\"/a\",\"data\":\"\\\\u0000\"}", &node));
-    export_line_finish(&node);
+    export_line_deinit(&node);
 }
 
 /* Without its ACL a node would be open to everybody. */
@@ -169,7 +169,7 @@ Test(cli_copy, lines_may_have_a_stat)
     cr_assert_null(parse(
         "{\"path\":\"/a\",\"data\":\"x\",\"stat\":{\"version\":1}} \t", &node));
     cr_expect_str_eq(node.path, "/a");
-    export_line_finish(&node);
+    export_line_deinit(&node);
 }
 
 static void check_quota(const char *text, struct quota wanted)
@@ -202,5 +202,5 @@ Test(cli_quota, and_written_so)
     quota_format(&(struct quota){-1, 7, 8, 9}, &out);
     cr_expect(slice_equal_text(
         buf_bytes(&out), "count=-1,bytes=7=;byteHardLimit=9;countHardLimit=8"));
-    buf_finish(&out);
+    buf_deinit(&out);
 }

@@ -21,8 +21,8 @@ static void check_lines(struct slice bytes, const char *wanted)
     cr_expect(slice_equal_text(buf_bytes(&all), wanted), "%.*s is not %s",
               (int)all.len, (const char *)all.data, wanted);
     cr_expect_null(lines.error, "%s: %s", wanted, lines.error);
-    buf_finish(&all);
-    cli_lines_finish(&lines);
+    buf_deinit(&all);
+    cli_lines_deinit(&lines);
     (void)fclose(file);
 }
 
@@ -86,7 +86,7 @@ Test(cli_lines, what_is_no_text_ends_the_reading_with_its_reason)
         cr_expect_not_null(lines.error, "%zu", i);
         cr_expect_eq(lines.number, 1);
         cr_expect_null(cli_lines_next(&lines, &len), "%zu", i);
-        cli_lines_finish(&lines);
+        cli_lines_deinit(&lines);
         (void)fclose(file);
     }
 }
@@ -102,6 +102,6 @@ Test(cli_lines, a_line_of_another_code_page_is_known)
     }
     cr_expect_eq(lines.first_invalid_line, 2);
     cr_expect_null(lines.error);
-    cli_lines_finish(&lines);
+    cli_lines_deinit(&lines);
     (void)fclose(file);
 }

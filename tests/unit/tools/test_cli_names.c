@@ -94,7 +94,7 @@ Test(cli_members, clients_connect_to_their_ports)
     cr_expect(slice_equal_text(buf_bytes(&out),
                                "a:2181,b:2182,10.0.0.3:2183,[::4]:2184"),
               "%.*s", (int)out.len, (const char *)out.data);
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 static void expect_clients(const char *members, const char *given, bool tls,
@@ -105,7 +105,7 @@ static void expect_clients(const char *members, const char *given, bool tls,
     (void)members_client_addresses(members, given, tls, &out);
     cr_expect(slice_equal_text(buf_bytes(&out), wanted), "%.*s", (int)out.len,
               (const char *)out.data);
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 Test(cli_members, host_without_closing_bracket_is_skipped)

@@ -77,7 +77,7 @@ Test(cli_parents, a_parent_goes_on_where_it_was)
     /* What a server has already is no way to go. */
     import_parents_find(&parents, "/empty")->present = 1999999990;
     check_goal(&parents, "/empty", 2000000000, false);
-    import_parents_finish(&parents);
+    import_parents_deinit(&parents);
 }
 
 Test(cli_parents, a_wrapped_counter_is_restored_from_the_names)
@@ -110,7 +110,7 @@ Test(cli_parents, a_wrapped_counter_is_restored_from_the_names)
         cr_expect_eq(
             import_parent_may_have_wrapped(import_parents_find(&parents, "/q")),
             cases[i].doubtful, "%s", cases[i].child);
-        import_parents_finish(&parents);
+        import_parents_deinit(&parents);
     }
 }
 
@@ -147,5 +147,5 @@ Test(cli_parents, new_numbers_keep_the_order)
     /* No server had given that one yet. */
     check_rename(&parents, "/q/a-2100000001", "/q/a-2100000001");
     check_rename(&parents, "/other/a-1999999995", "/other/a-1999999995");
-    import_parents_finish(&parents);
+    import_parents_deinit(&parents);
 }

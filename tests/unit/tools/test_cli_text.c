@@ -22,7 +22,7 @@ static void check_words(const char *line, int count, const char *const *wanted)
         cr_expect_str_eq(words.items[i], wanted[i]);
     }
     cr_expect_null(words.items[count]);
-    cli_words_finish(&words);
+    cli_words_deinit(&words);
 }
 
 #define WORDS(line, ...)                                                       \
@@ -72,7 +72,7 @@ Test(cli_text, a_quoted_word_comes_back)
         cli_word_quote(&out, cases[i]);
         buf_append(&out, slice_make("", 1));
         check_words((const char *)out.data, 1, &cases[i]);
-        buf_finish(&out);
+        buf_deinit(&out);
     }
 }
 
@@ -99,19 +99,19 @@ Test(cli_text, times_have_units)
 {
     int64_t ms;
 
-    cr_expect(cli_parse_time("500ms", INT_MAX, &ms) && ms == 500);
-    cr_expect(cli_parse_time("10", INT_MAX, &ms) && ms == 10000);
-    cr_expect(cli_parse_time("10s", INT_MAX, &ms) && ms == 10000);
-    cr_expect(cli_parse_time("5m", INT_MAX, &ms) && ms == 300000);
-    cr_expect(cli_parse_time("2h", INT_MAX, &ms) && ms == 7200000);
-    cr_expect(cli_parse_time("1d", INT_MAX, &ms) && ms == 86400000);
-    cr_expect(cli_parse_time("0", INT_MAX, &ms) && ms == 0);
-    cr_expect_not(cli_parse_time("25d", INT_MAX, &ms));
-    cr_expect_not(cli_parse_time("99999999999999999999999s", INT_MAX, &ms));
-    cr_expect_not(cli_parse_time("-1s", INT_MAX, &ms));
-    cr_expect_not(cli_parse_time("1 s", INT_MAX, &ms));
-    cr_expect_not(cli_parse_time("s", INT_MAX, &ms));
-    cr_expect_not(cli_parse_time("", INT_MAX, &ms));
+    cr_expect(cli_parse_duration("500ms", INT_MAX, &ms) && ms == 500);
+    cr_expect(cli_parse_duration("10", INT_MAX, &ms) && ms == 10000);
+    cr_expect(cli_parse_duration("10s", INT_MAX, &ms) && ms == 10000);
+    cr_expect(cli_parse_duration("5m", INT_MAX, &ms) && ms == 300000);
+    cr_expect(cli_parse_duration("2h", INT_MAX, &ms) && ms == 7200000);
+    cr_expect(cli_parse_duration("1d", INT_MAX, &ms) && ms == 86400000);
+    cr_expect(cli_parse_duration("0", INT_MAX, &ms) && ms == 0);
+    cr_expect_not(cli_parse_duration("25d", INT_MAX, &ms));
+    cr_expect_not(cli_parse_duration("99999999999999999999999s", INT_MAX, &ms));
+    cr_expect_not(cli_parse_duration("-1s", INT_MAX, &ms));
+    cr_expect_not(cli_parse_duration("1 s", INT_MAX, &ms));
+    cr_expect_not(cli_parse_duration("s", INT_MAX, &ms));
+    cr_expect_not(cli_parse_duration("", INT_MAX, &ms));
 }
 
 /* ---- ACLs ---------------------------------------------------------------- */
@@ -129,18 +129,18 @@ Test(cli_text, acls_are_lists_of_entries)
     cr_expect_eq(acl.list.items[0].perms, CORRAL_PERM_READ);
     cr_expect_str_eq(acl.list.items[1].id, "u:aB=");
     cr_expect_eq(acl.list.items[1].perms, CORRAL_PERM_ALL);
-    cli_acl_finish(&acl);
+    cli_acl_deinit(&acl);
 
     /* Names of certificates have commas. */
     cr_assert_eq(cli_acl_parse("x509:CN=a,O=b:rw,ip:::1:d", &acl, &reason), 0);
     cr_assert_eq(acl.list.count, 2);
     cr_expect_str_eq(acl.list.items[0].id, "CN=a,O=b");
     cr_expect_str_eq(acl.list.items[1].id, "::1");
-    cli_acl_finish(&acl);
+    cli_acl_deinit(&acl);
 
     cr_assert_eq(cli_acl_parse("creator", &acl, &reason), 0);
     cr_expect_str_eq(acl.list.items[0].scheme, "auth");
-    cli_acl_finish(&acl);
+    cli_acl_deinit(&acl);
 }
 
 Test(cli_text, what_is_no_acl_is_refused)
@@ -185,7 +185,7 @@ static void check_escape(struct slice bytes, enum cli_escape how,
     cli_escape(&out, bytes, how);
     cr_expect(slice_equal_text(buf_bytes(&out), wanted), "%.*s is not %s",
               (int)out.len, (const char *)out.data, wanted);
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 Test(cli_text, nothing_reaches_a_terminal_that_acts_on_it)
@@ -222,7 +222,7 @@ static void check_json(struct slice json, const char *wanted)
     cli_escape_json(&out, json);
     cr_expect(slice_equal_text(buf_bytes(&out), wanted), "%.*s is not %s",
               (int)out.len, (const char *)out.data, wanted);
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 Test(cli_text, json_is_escaped_where_its_rules_do_not)
@@ -260,8 +260,8 @@ Test(cli_text, base64_goes_there_and_back)
         cr_expect_eq(text.len, (len + 2) / 3 * 4);
         cr_expect(base64_decode(&back, buf_bytes(&text)));
         cr_expect(slice_equal(buf_bytes(&back), slice_make(bytes, len)));
-        buf_finish(&text);
-        buf_finish(&back);
+        buf_deinit(&text);
+        buf_deinit(&back);
     }
 }
 
@@ -275,7 +275,7 @@ Test(cli_text, what_is_not_base64_is_refused)
 
         cr_expect_not(base64_decode(&out, slice_from_text(texts[i])), "%s",
                       texts[i]);
-        buf_finish(&out);
+        buf_deinit(&out);
     }
 }
 
@@ -296,7 +296,7 @@ Test(cli_text, hex_is_read_and_dumped)
         "|0123456789abcdef|\n"
         "00000010  1b                                                "
         "|.|\n"));
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 /* ---- paths --------------------------------------------------------------- */

@@ -16,7 +16,7 @@ static void expect(const char *before, const char *after, const char *wanted)
 
     line_diff(slice_from_text(before), slice_from_text(after), append, &out);
     cr_expect_str_eq(buf_text(&out), wanted);
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 Test(line_diff, only_changes_and_their_neighbours_are_shown)
@@ -48,6 +48,6 @@ Test(line_diff, long_texts_are_replaced_between_their_changes)
     }
     line_diff(buf_bytes(&before), buf_bytes(&after), count, counts);
     cr_expect(counts[0] == 50000 && counts[1] == 50000 && counts[2] == 0);
-    buf_finish(&before);
-    buf_finish(&after);
+    buf_deinit(&before);
+    buf_deinit(&after);
 }

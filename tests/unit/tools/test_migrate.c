@@ -129,7 +129,7 @@ struct json cli_json_begin(const char *key, const char *text)
 }
 void cli_print_json(struct json *json)
 {
-    buf_finish(json->out);
+    buf_deinit(json->out);
 }
 /* --run is the first option; the others are not given. */
 const char *cli_opt_value(const struct cli_args *args, int id)

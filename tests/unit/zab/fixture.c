@@ -44,7 +44,7 @@ void fixture_finish(struct fixture *f)
     lanes_finish(&f->pending);
     disk_model_destroy(f->disk);
     mem_free(f->events);
-    buf_finish(&f->trace);
+    buf_deinit(&f->trace);
     *f = (struct fixture){0};
 }
 
@@ -84,7 +84,7 @@ static void check_delivery(struct fixture *f, const struct zab_effect *effect)
                   stored_zxid == zxid,
               "a transaction was delivered before it was durable");
     cr_assert(slice_equal(blob_bytes(effect->deliver.payload), stored));
-    store_result_finish(&result);
+    store_result_release_blobs(&result);
     cr_assert(f->tree_loads > 0);
     cr_assert(zxid_directly_follows(f->delivered, zxid));
     cr_assert(zxid <= zab_committed(f->zab));
@@ -139,7 +139,7 @@ static void record_message(struct fixture *f, struct fixture_event *event,
     for (uint32_t i = 0; i < msg->payloads_count; i++) {
         event->bytes += blob_bytes(msg->payloads[i]).len;
     }
-    peer_msg_finish(msg);
+    peer_msg_release_payloads(msg);
 }
 
 static void record_effect(struct fixture *f, struct zab_effect *effect)

@@ -90,7 +90,7 @@ void fixture_set_checkpoint(struct fixture *f, zxid_t zxid, unsigned chunks,
     prepare(f, &(struct store_op){.type = STORE_CHECKPOINT,
                                   .zxid = zxid,
                                   .payload = blob_copy(buf_bytes(&list))});
-    buf_finish(&list);
+    buf_deinit(&list);
     blob_unref(data);
 }
 
@@ -158,7 +158,7 @@ static void check_standalone_write(struct fixture *f, const struct store_op *op)
 }
 
 /* Applies the oldest operation of a queue. The caller must release the result
- * with store_result_finish(). */
+ * with store_result_release_blobs(). */
 static struct store_result execute(struct fixture *f, int lane)
 {
     const struct store_op *op = pending_op(f, lane, 0);
@@ -228,7 +228,7 @@ static void complete_background_op(struct fixture *f)
     }
     fixture_input(
         f, &(struct zab_input){.type = ZAB_IN_RESULT, .result = &result});
-    store_result_finish(&result);
+    store_result_release_blobs(&result);
 }
 
 void fixture_read(struct fixture *f)

@@ -232,7 +232,7 @@ struct blob *fixture_members(uint64_t old, uint64_t now, uint64_t observers)
 
     members_encode(&members, &bytes);
     blob = blob_copy(buf_bytes(&bytes));
-    buf_finish(&bytes);
+    buf_deinit(&bytes);
     return blob;
 }
 

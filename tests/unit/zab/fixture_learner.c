@@ -111,7 +111,7 @@ void leader_sends_chunk(struct fixture *f, uint32_t epoch, uint32_t number,
         record_put_marker(&list, &(struct marker_record){.zxid = f->snap_zxid});
     }
     payload = blob_copy(buf_bytes(&list));
-    buf_finish(&list);
+    buf_deinit(&list);
     leader_sends(f, &msg);
     blob_unref(payload);
 }

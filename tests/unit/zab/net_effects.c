@@ -308,7 +308,7 @@ struct blob *effects_records(const struct net_value *values, size_t count,
     }
     record_put_marker(&list, &(struct marker_record){.zxid = zxid});
     payload = blob_copy(buf_bytes(&list));
-    buf_finish(&list);
+    buf_deinit(&list);
     return payload;
 }
 

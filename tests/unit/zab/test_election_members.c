@@ -63,7 +63,7 @@ static void begin(bool votes, bool of_record)
         record.payload = blob_copy(buf_bytes(&bytes));
         durable.members = &record;
         durable.members_count = 1;
-        buf_finish(&bytes);
+        buf_deinit(&bytes);
     }
     zab = zab_create(&config, &durable);
     blob_unref(record.payload);

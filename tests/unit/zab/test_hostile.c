@@ -271,7 +271,7 @@ static void give(uint64_t id, enum peer_link link, struct peer_msg *msg)
         payloads[i] =
             blob_copy(list.len > 0 ? buf_bytes(&list) : SLICE_LITERAL("txn"));
     }
-    buf_finish(&list);
+    buf_deinit(&list);
     msg->payloads = payloads;
     input(&(struct zab_input){
         .type = ZAB_IN_MESSAGE, .link = link, .peer_id = id, .message = msg});

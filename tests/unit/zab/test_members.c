@@ -163,7 +163,7 @@ Test(zab_members, another_machine_under_a_members_number_has_no_vote)
 
     members_encode(&members, &bytes);
     found.payload = blob_copy(buf_bytes(&bytes));
-    buf_finish(&bytes);
+    buf_deinit(&bytes);
     fixture_init_leader(&f, 3, 0);
     fixture_add_epoch(&f, 3, 5);
     f.durable.members = &found;

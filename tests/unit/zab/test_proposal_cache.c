@@ -63,7 +63,7 @@ Test(zab_history, finds_what_follows_over_epochs)
     cr_assert_eq(next_after(1, 6), zxid_make(1, 7));
     cr_assert_eq(next_after(1, 7), zxid_make(4, 1));
     cr_assert_eq(next_after(4, 2), zxid_make(4, 3));
-    proposal_cache_finish(&history);
+    proposal_cache_deinit(&history);
 }
 
 /* Neither what is the last, nor what is none of ours, nor what was before. */
@@ -79,7 +79,7 @@ Test(zab_history, what_does_not_stand_in_it_is_followed_by_nothing)
     cr_assert_eq(next_after(2, 1), 0);
     cr_assert_eq(next_after(4, 0), 0);
     cr_assert_eq(next_after(0, 0), 0);
-    proposal_cache_finish(&history);
+    proposal_cache_deinit(&history);
 }
 
 /* After (1.7) anything of a later epoch could come: that it is 4.1 must be
@@ -93,7 +93,7 @@ Test(zab_history, the_first_of_an_epoch_is_not_taken_for_the_next)
     cr_assert_eq(history.count, 3);
     cr_assert_eq(next_after(1, 8), 0);
     cr_assert_eq(next_after(1, 9), zxid_make(4, 1));
-    proposal_cache_finish(&history);
+    proposal_cache_deinit(&history);
 }
 
 Test(zab_history, grows_as_a_circle_and_keeps_its_order)
@@ -111,7 +111,7 @@ Test(zab_history, grows_as_a_circle_and_keeps_its_order)
         cr_assert_eq(proposal_cache_at(&history, i)->zxid,
                      zxid_make(1, 751 + (uint32_t)i));
     }
-    proposal_cache_finish(&history);
+    proposal_cache_deinit(&history);
 }
 
 Test(zab_history, keeps_what_is_delivered_while_it_fits)
@@ -128,7 +128,7 @@ Test(zab_history, keeps_what_is_delivered_while_it_fits)
     proposal_cache_trim(&history, zxid_make(1, 6), 0);
     cr_assert_eq(history.count, 4);
     cr_assert_eq(proposal_cache_at(&history, 0)->zxid, zxid_make(1, 7));
-    proposal_cache_finish(&history);
+    proposal_cache_deinit(&history);
 }
 
 Test(zab_history, truncated_it_goes_on_from_there)
@@ -142,7 +142,7 @@ Test(zab_history, truncated_it_goes_on_from_there)
     append(3, 1, 10);
     cr_assert_eq(next_after(1, 7), zxid_make(3, 1));
     cr_assert_eq(proposal_cache_range_bytes(&history, 0, zxid_make(3, 1)), 80);
-    proposal_cache_finish(&history);
+    proposal_cache_deinit(&history);
 }
 
 /* Down to what memory no longer has. */
@@ -156,7 +156,7 @@ Test(zab_history, truncated_below_its_beginning_it_is_empty)
     append(2, 1, 10);
     cr_assert_eq(next_after(1, 4), zxid_make(2, 1));
     cr_assert_eq(next_after(1, 8), 0);
-    proposal_cache_finish(&history);
+    proposal_cache_deinit(&history);
 }
 
 Test(zab_history, bytes_between)
@@ -181,7 +181,7 @@ Test(zab_history, bytes_between)
     cr_assert_eq(
         proposal_cache_range_bytes(&history, zxid_make(1, 4), zxid_make(1, 9)),
         SIZE_MAX);
-    proposal_cache_finish(&history);
+    proposal_cache_deinit(&history);
 }
 
 Test(zab_history, reset_forgets_all)
@@ -194,5 +194,5 @@ Test(zab_history, reset_forgets_all)
     append(5, 10, 1);
     cr_assert_eq(next_after(5, 9), zxid_make(5, 10));
     cr_assert_eq(next_after(1, 3), 0);
-    proposal_cache_finish(&history);
+    proposal_cache_deinit(&history);
 }

@@ -198,7 +198,7 @@ void disk_destroy(struct disk *disk)
         mem_free(record);
         link = next;
     }
-    map_finish(&disk->records);
+    map_deinit(&disk->records);
     mem_free(disk);
 }
 
@@ -255,7 +255,7 @@ void disk_take(struct disk *disk, struct world *world, size_t max)
     }
     cr_assert_eq(left.len, 0);
     cr_assert_eq(count, 0, "as many records as were counted");
-    buf_finish(&list);
+    buf_deinit(&list);
 }
 
 static int by_key(const void *left, const void *right)

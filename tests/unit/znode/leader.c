@@ -31,7 +31,7 @@ struct leader *leader_create(void)
 void leader_destroy(struct leader *leader)
 {
     for (size_t i = 0; i < FLIGHTS_MAX; i++) {
-        buf_finish(&leader->flights[i]);
+        buf_deinit(&leader->flights[i]);
     }
     prep_destroy(leader->prep);
     arena_destroy(leader->arena);
@@ -120,7 +120,7 @@ void deliver_all(struct leader *leader)
 
 void abandon(struct leader *leader)
 {
-    prep_abandon(leader->prep);
+    prep_discard_all_pending(leader->prep);
     leader->proposed = leader->world.zxid;
     for (; leader->flights_count > 0; leader->flights_count--) {
         buf_clear(&leader->flights[leader->flights_first]);

@@ -37,7 +37,7 @@ static void walk(struct tree_cursor *cursor, int count, struct buf *paths)
 static void expect(struct buf *paths, const char *wanted)
 {
     cr_assert_str_eq(buf_text(paths), wanted);
-    buf_finish(paths);
+    buf_deinit(paths);
 }
 
 Test(znode_cursor, visits_a_subtree_in_preorder)
@@ -106,7 +106,7 @@ Test(znode_cursor, is_lost_with_its_tree)
     tree_cursor_open(world.tree, &cursor, find(&world, "/"));
     tree_cursor_open(world.tree, &complete, find(&world, "/zookeeper/config"));
     walk(&complete, 1, &paths);
-    buf_finish(&paths);
+    buf_deinit(&paths);
     tree_load_begin(world.tree);
     tree_load_end(world.tree);
     cr_assert_null(cursor.next);

@@ -121,7 +121,7 @@ Test(znode_load, what_never_reached_the_disk_leaves_no_delete)
     cr_assert_eq(tree_dirty_count(world.tree), 2);
     cr_assert_gt(tree_dirty_bytes(world.tree), 0);
     cr_assert_not(tree_encode_dirty(world.tree, 1, &list));
-    buf_finish(&list);
+    buf_deinit(&list);
     disk_take(disk, &world, 100);
     disk_destroy(disk);
 }
@@ -143,7 +143,7 @@ Test(znode_load, deep_nodes_are_taken_a_few_at_a_time)
         before = list.len;
     }
     cr_assert_geq(calls, 4, "a megabyte of paths in %d calls", calls);
-    buf_finish(&list);
+    buf_deinit(&list);
 }
 
 Test(znode_load, the_digest_sees_every_field_and_no_order)

@@ -65,7 +65,7 @@ Test(znode_memory, a_node_with_100_bytes_takes_at_most_300)
         if (i % 1000 == 0) {
             cr_assert(tree_encode_dirty(world.tree, SIZE_MAX, &list));
         }
-        buf_finish(&list);
+        buf_deinit(&list);
     }
     per_node = (resident_kb() - before_kb) * 1024 / COUNT;
     fprintf(stderr, "bytes per znode of 100 bytes of data: %zu\n", per_node);
@@ -107,7 +107,7 @@ Test(znode_memory, that_of_deleted_nodes_goes_back_to_the_system)
                !tree_encode_dirty(world.tree, SIZE_MAX, &list)) {
             buf_clear(&list);
         }
-        buf_finish(&list);
+        buf_deinit(&list);
     }
     if (MEASURES) {
         cr_assert_lt(resident_kb() - empty_kb, full_kb / 3);

@@ -160,16 +160,16 @@ Test(znode_prep_quota, requests_wait_for_a_limit_in_flight)
 {
     make_quota("countHardLimit=100");
     cr_assert_eq(create_many(1), 1);
-    cr_expect(prep_is_ready(leader->prep));
+    cr_expect(prep_can_accept_request(leader->prep));
     cr_assert_eq(ask_one(make_set(LIMITS, "countHardLimit=3", -1)), ZK_OK);
     deliver(leader, 1);
-    cr_expect_not(prep_is_ready(leader->prep));
+    cr_expect_not(prep_can_accept_request(leader->prep));
     deliver(leader, 1);
-    cr_assert(prep_is_ready(leader->prep));
+    cr_assert(prep_can_accept_request(leader->prep));
     cr_expect_eq(create_many(5), 1);
     cr_assert_eq(ask_delete(leader, LIMITS), ZK_OK);
     abandon(leader);
-    cr_expect(prep_is_ready(leader->prep));
+    cr_expect(prep_can_accept_request(leader->prep));
 }
 
 Test(znode_prep_quota, a_limit_may_end_with_its_session_before_later_writes)

@@ -57,9 +57,9 @@ static enum zk_code check(const char *path, int64_t count, int64_t bytes)
 
     pending_usage_init(&usage, world.tree, 1);
     pending_usage_add(&usage, text(path), (struct tree_usage){count, bytes});
-    refused = pending_usage_excess(&usage).hard;
+    refused = pending_usage_exceeded_limit(&usage).hard;
     pending_usage_undo(&usage);
-    pending_usage_finish(&usage);
+    pending_usage_deinit(&usage);
     return refused ? ZK_QUOTA_EXCEEDED : ZK_OK;
 }
 

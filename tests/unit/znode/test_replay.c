@@ -143,7 +143,7 @@ static void write_node(struct run *run, const char *path)
     if (node == NULL) {
         return;
     }
-    tree_record(run->world.tree, node, &scratch, &record);
+    tree_fill_znode_record(run->world.tree, node, &scratch, &record);
     record_put_znode(&run->snapshot, &record);
     for (const struct znode *child = znode_child_next(node, NULL);
          child != NULL; child = znode_child_next(node, child)) {
@@ -152,7 +152,7 @@ static void write_node(struct run *run, const char *path)
         (void)snprintf(children[count++], sizeof(children[0]), "%s/%.*s",
                        path[1] == '\0' ? "" : path, (int)name.len, name.ptr);
     }
-    buf_finish(&scratch);
+    buf_deinit(&scratch);
     for (size_t i = 0; i < count; i++) {
         change(run, draw(run, 8));
         if (strncmp(children[i], "/zookeeper", 10) != 0) {
@@ -207,7 +207,7 @@ Test(znode_replay, a_fuzzy_snapshot_and_the_log_make_the_exact_tree)
         assert_same_tree(&run.world, &copy);
         world_finish(&run.world);
         world_finish(&copy);
-        buf_finish(&run.snapshot);
+        buf_deinit(&run.snapshot);
         mem_free(run.changes);
     }
     cr_assert_gt(fuzzy, 1000 / test_step());

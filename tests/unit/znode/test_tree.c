@@ -194,22 +194,22 @@ Test(znode_tree, a_list_is_long_once)
         apply_create(&world, path, "", 0);
         cr_assert_eq(tree_child_list_bytes(world.tree, parent),
                      ((size_t)i + 1) * 10);
-        is_long = tree_long_list_next(world.tree);
+        is_long = tree_next_long_child_list(world.tree);
         cr_assert_eq(is_long, i == 199 ? parent : NULL);
     }
     cr_assert_eq(tree_long_list_count(world.tree), 1);
     disk_take(disk, &world, 50);
     disk_load(disk, &again);
     cr_assert_eq(tree_child_list_bytes(again.tree, find(&again, "/p")), 3000);
-    cr_assert_eq(tree_long_list_next(again.tree), find(&again, "/p"));
-    cr_assert_null(tree_long_list_next(again.tree));
+    cr_assert_eq(tree_next_long_child_list(again.tree), find(&again, "/p"));
+    cr_assert_null(tree_next_long_child_list(again.tree));
     for (int i = 0; i < 300; i++) {
         (void)snprintf(path, sizeof(path), "/p/%06d", i);
         apply_delete(&world, path);
         cr_assert_eq(tree_long_list_count(world.tree), i < 150 ? 1 : 0);
     }
     apply_delete(&world, "/p");
-    cr_assert_null(tree_long_list_next(world.tree));
+    cr_assert_null(tree_next_long_child_list(world.tree));
     disk_destroy(disk);
     world_finish(&world);
     world_finish(&again);

@@ -77,8 +77,8 @@ Test(znode_watch, each_kind_fires_on_its_events_alone)
         cr_assert(watch_remove_conn(table, 1, 9));
         cr_assert(watch_remove_conn(table, 2, 9));
     }
-    cr_assert_eq(watch_conn_count(table, 1), 0);
-    cr_assert_eq(watch_conn_count(table, 3), 1);
+    cr_assert_eq(watch_count_for_conn(table, 1), 0);
+    cr_assert_eq(watch_count_for_conn(table, 3), 1);
 }
 
 Test(znode_watch, one_shot_watches_are_used_up_and_others_are_not)
@@ -91,7 +91,7 @@ Test(znode_watch, one_shot_watches_are_used_up_and_others_are_not)
     cr_assert_str_eq(fire(ZK_EVENT_DATA_CHANGED, "/a"), "3 4");
     cr_assert_str_eq(fire(ZK_EVENT_CHILDREN_CHANGED, "/a"), "2 3");
     cr_assert_str_eq(fire(ZK_EVENT_CHILDREN_CHANGED, "/a"), "3");
-    cr_assert_eq(watch_count_data(table), 2);
+    cr_assert_eq(watch_count_data_watches(table), 2);
     cr_assert_str_eq(fire(ZK_EVENT_CREATED, "/"), "4");
     cr_assert_str_eq(fire(ZK_EVENT_CREATED, "/x"), "4");
 }
@@ -106,10 +106,10 @@ Test(znode_watch, a_connection_with_many_is_told_once)
     add(WATCH_PERSISTENT, "/a/b", 7);
     add(WATCH_PERSISTENT_RECURSIVE, "/a/b", 7);
     add(WATCH_PERSISTENT_RECURSIVE, "/a", 9);
-    cr_assert_eq(watch_conn_count(table, 7), 6);
+    cr_assert_eq(watch_count_for_conn(table, 7), 6);
     cr_assert_str_eq(fire(ZK_EVENT_DELETED, "/a/b"), "8 7 9");
-    cr_assert_eq(watch_conn_count(table, 7), 4);
-    cr_assert_eq(watch_conn_count(table, 8), 0);
+    cr_assert_eq(watch_count_for_conn(table, 7), 4);
+    cr_assert_eq(watch_count_for_conn(table, 8), 0);
     cr_assert_str_eq(fire(ZK_EVENT_CREATED, "/a/b"), "7 9");
 }
 
@@ -119,8 +119,8 @@ Test(znode_watch, adding_again_is_one_watch)
         add(WATCH_DATA, "/a", 1);
         add(WATCH_PERSISTENT, "/a", 1);
     }
-    cr_assert_eq(watch_conn_count(table, 1), 2);
-    cr_assert_eq(watch_count_data(table), 1, "one pair");
+    cr_assert_eq(watch_count_for_conn(table, 1), 2);
+    cr_assert_eq(watch_count_data_watches(table), 1, "one pair");
 }
 
 Test(znode_watch, kinds_are_removed_and_asked_for_apart)
@@ -159,23 +159,23 @@ Test(znode_watch, counts_are_zookeepers)
     add(WATCH_CHILD, "/a", 1);
     add(WATCH_CHILD, "/c", 2);
     add(WATCH_PERSISTENT, "/b", 3);
-    cr_assert_eq(watch_count_data(table), 2);
+    cr_assert_eq(watch_count_data_watches(table), 2);
     cr_assert_eq(watch_count(table), 5, "persistent is in both tables");
-    cr_assert_eq(watch_count_paths_data(table), 2);
-    cr_assert_eq(watch_count_conns_data(table), 2);
+    cr_assert_eq(watch_count_data_watch_paths(table), 2);
+    cr_assert_eq(watch_count_data_watch_conns(table), 2);
     add(WATCH_PERSISTENT, "/a", 1);
-    cr_assert_eq(watch_count_data(table), 2);
+    cr_assert_eq(watch_count_data_watches(table), 2);
     cr_assert_eq(watch_count(table), 5);
     cr_assert(watch_remove(table, text("/a"), ZK_WATCHER_CHILDREN, 1));
     cr_assert_eq(watch_count(table), 5);
     cr_assert(watch_remove(table, text("/a"), ZK_WATCHER_PERSISTENT, 1));
     cr_assert_eq(watch_count(table), 4);
     cr_assert(watch_remove(table, text("/a"), ZK_WATCHER_DATA, 1));
-    cr_assert_eq(watch_count_data(table), 2);
+    cr_assert_eq(watch_count_data_watches(table), 2);
     cr_assert(watch_remove_conn(table, 1, 99));
-    cr_assert_eq(watch_count_data(table), 1);
-    cr_assert_eq(watch_count_paths_data(table), 1);
-    cr_assert_eq(watch_count_conns_data(table), 1);
+    cr_assert_eq(watch_count_data_watches(table), 1);
+    cr_assert_eq(watch_count_data_watch_paths(table), 1);
+    cr_assert_eq(watch_count_data_watch_conns(table), 1);
     cr_assert_eq(watch_count(table), 3);
 }
 
@@ -185,7 +185,7 @@ Test(znode_watch, any_bytes_are_a_path_to_be_watched)
     add(WATCH_CHILD, "", 1);
     watch_add(table, WATCH_PERSISTENT, (struct slice){NULL, 0}, 1);
     cr_assert_str_eq(fire(ZK_EVENT_CHILDREN_CHANGED, ""), "1");
-    cr_assert_eq(watch_conn_count(table, 1), 2);
+    cr_assert_eq(watch_count_for_conn(table, 1), 2);
 }
 
 Test(znode_watch, ten_thousand_of_one_path_are_told_in_order)
@@ -229,7 +229,7 @@ Test(znode_watch, a_closed_connections_go_in_slices)
         add((enum watch_kind)(1 + i % 4), path, 5);
     }
     add(WATCH_DATA, "/n/7", 6);
-    cr_assert_eq(watch_conn_count(table, 5), 100000);
+    cr_assert_eq(watch_count_for_conn(table, 5), 100000);
     while (!watch_remove_conn(table, 5, 1000)) {
         slices++;
     }
@@ -278,9 +278,9 @@ Test(znode_watch, walks_show_each_pair_of_the_data_table_once)
             last = group;
             count++;
         }
-        cr_assert_eq(groups, by == 0 ? watch_count_paths_data(table)
-                                     : watch_count_conns_data(table));
-        cr_assert_eq(count, watch_count_data(table));
+        cr_assert_eq(groups, by == 0 ? watch_count_data_watch_paths(table)
+                                     : watch_count_data_watch_conns(table));
+        cr_assert_eq(count, watch_count_data_watches(table));
         cr_assert_arr_eq(seen[by], expected, sizeof(expected));
     }
 }

@@ -72,7 +72,7 @@ static int write_backup_parts(struct cli *cli, struct backup *backup,
         if (last) {
             break;
         }
-        if (cli_interrupted(cli)) {
+        if (cli_is_interrupted(cli)) {
             status = cli_signal_exit_status(cli, cli->signal);
             break;
         }

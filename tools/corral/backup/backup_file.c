@@ -208,6 +208,6 @@ void backup_file_close(struct backup_file *file)
         /* Errors can be ignored because the file was only read. */
         (void)fclose(file->file);
     }
-    buf_finish(&file->block);
+    buf_deinit(&file->block);
     file->file = NULL;
 }

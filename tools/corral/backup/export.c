@@ -44,7 +44,7 @@ static void write_line(struct export *export, struct export_node node)
     cli_write_json(export->file, &json);
     export->nodes++;
     if (!export->no_acl && export->masked == NULL &&
-        export_node_is_masked(&node)) {
+        export_node_has_masked_acl(&node)) {
         export->masked = mem_copy_text(node.path);
     }
 }
@@ -98,7 +98,7 @@ static void warn_fences_not_exported(struct cli *cli, const char *path)
             }
         }
     }
-    fence_list_finish(&list);
+    fence_list_deinit(&list);
 }
 
 /* ---- from the history ---------------------------------------------------- */
@@ -144,7 +144,7 @@ static int export_from_history(struct cli *cli, const struct cli_args *args,
     struct historical_export job = {
         .cli = cli,
         .export = export,
-        .without_system = strcmp(path, "/") == 0 && cli_chroot(cli)[0] == '\0'};
+        .without_system = strcmp(path, "/") == 0 && cli_get_chroot(cli)[0] == '\0'};
     const struct cli_read_at_walk walk = {
         CORRAL_ALL_DEPTHS, CORRAL_HISTORY_VALUES | CORRAL_HISTORY_EXACT_ACLS,
         write_historical_node, &job};
@@ -155,7 +155,7 @@ static int export_from_history(struct cli *cli, const struct cli_args *args,
         write_header(export->file, path);
         status = cli_read_at_walk(cli, &past, &walk);
     }
-    cli_read_at_finish(&past);
+    cli_read_at_deinit(&past);
     mem_free(job.left_out);
     return status != CLI_OK       ? status
            : job.status != CLI_OK ? job.status

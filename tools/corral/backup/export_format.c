@@ -73,7 +73,7 @@ static void parse_line_object(struct export_line *node, struct buf *why)
     buf_append_text(why, reason == NULL ? "" : reason);
 }
 
-void export_line_finish(struct export_line *node)
+void export_line_deinit(struct export_line *node)
 {
     input_acl_free(cJSON_GetObjectItemCaseSensitive(node->json, "acl"),
                    &node->acl);
@@ -94,7 +94,7 @@ int export_line_parse(const char *line, size_t len, struct export_line *node,
         buf_append_text(why, reason);
     }
     if (why->len > 0) {
-        export_line_finish(node);
+        export_line_deinit(node);
         return ERR_MALFORMED;
     }
     return 0;

@@ -25,11 +25,11 @@ struct export_line {
     struct corral_acl_list acl;
 };
 /* Parses one line into node, which the caller must release with
- * export_line_finish(). Returns 0, or ERR_MALFORMED after appending the reason
+ * export_line_deinit(). Returns 0, or ERR_MALFORMED after appending the reason
  * to why. */
 int export_line_parse(const char *line, size_t len, struct export_line *node,
                       struct buf *why);
-void export_line_finish(struct export_line *node);
+void export_line_deinit(struct export_line *node);
 
 extern const struct cli_option cli_import_options[];
 int cli_import(struct cli *cli, const struct cli_args *args);

@@ -57,7 +57,7 @@ static void print_summary(const struct import *import)
 static int discard_line(struct import *import, struct export_line *line)
 {
     (void)import;
-    export_line_finish(line);
+    export_line_deinit(line);
     return CLI_OK;
 }
 
@@ -164,21 +164,21 @@ static int for_each_line(struct import *import, FILE *file, line_fn *fn)
         }
         if (export_line_parse(text, len, &line, &why) != 0) {
             status = report_bad_line(import, buf_text(&why));
-            buf_finish(&why);
+            buf_deinit(&why);
             break;
         }
         status = check_line(import, &line, &take);
         if (status == CLI_OK && take) {
             status = fn(import, &line); /* fn takes ownership of line. */
         } else {
-            export_line_finish(&line);
+            export_line_deinit(&line);
         }
     }
     if (status != CLI_OK) {
-        cli_lines_finish(&lines);
+        cli_lines_deinit(&lines);
         return status;
     }
-    status = cli_lines_end(import->cli, "import", &lines);
+    status = cli_lines_close_and_report(import->cli, "import", &lines);
     if (status != CLI_OK) {
         cli_notice(import->cli, "import takes the lines of an export; a backup "
                                 "is for restore, and data of ZooKeeper's for "
@@ -206,7 +206,7 @@ static int import_line(struct import *import, struct export_line *line)
 {
     if (line->ephemeral) {
         import->ephemerals++;
-        export_line_finish(line);
+        export_line_deinit(line);
         return CLI_OK;
     }
     return import_create_node(import, line);
@@ -217,7 +217,7 @@ static int import_file(struct import *import, FILE *file)
     uint64_t total = import->pipe.total;
     int status, failed;
 
-    import->client = cli_client(import->cli, &status);
+    import->client = cli_get_client(import->cli, &status);
     if (status == CLI_OK) {
         status = import_check_parents(import);
     }
@@ -232,7 +232,7 @@ static int import_file(struct import *import, FILE *file)
     cli_pipeline_init(&import->pipe, import->cli, "import");
     import->pipe.total = total;
     status = for_each_line(import, file, import_line);
-    failed = cli_pipeline_finish(&import->pipe);
+    failed = cli_pipeline_wait_and_deinit(&import->pipe);
     status =
         import_complete_parents(import, failed != CLI_OK ? failed : status);
     print_summary(import);
@@ -325,7 +325,7 @@ int cli_import(struct cli *cli, const struct cli_args *args)
     if (status == CLI_OK) {
         status = import_file(&import, file);
     }
-    import_parents_finish(&import.parents);
+    import_parents_deinit(&import.parents);
     mem_free(import.root);
     mem_free(import.made);
     cli_close_input(file);

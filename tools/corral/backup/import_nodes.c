@@ -20,7 +20,7 @@ static int create_ancestors(struct import *import, const char *path)
 
 void import_node_free(struct import_node *node)
 {
-    export_line_finish(&node->line);
+    export_line_deinit(&node->line);
     mem_free(node->path);
     mem_free(node);
 }
@@ -38,7 +38,7 @@ char *import_destination_path(const struct import *import, const char *path)
     return moved;
 }
 
-static void finish_node(struct import_node *node, int code)
+static void complete_node_import(struct import_node *node, int code)
 {
     struct cli_pipeline *pipe = &node->import->pipe;
 
@@ -53,10 +53,10 @@ static void finish_node(struct import_node *node, int code)
         node->next = node->import->late;
         node->import->late = node;
         (void)pthread_mutex_unlock(&pipe->mutex);
-        cli_pipeline_complete(pipe, code, node->path, node->bytes);
+        cli_pipeline_complete_request(pipe, code, node->path, node->bytes);
         return;
     }
-    cli_pipeline_complete(pipe, code, node->path, node->bytes);
+    cli_pipeline_complete_request(pipe, code, node->path, node->bytes);
     import_node_free(node);
 }
 
@@ -69,7 +69,7 @@ static void handle_overwrite_result(struct import_node *node, int code)
         node->acl_last = false;
         code = CORRAL_OK;
     }
-    finish_node(node, code);
+    complete_node_import(node, code);
 }
 
 static void on_set_acl_reply(void *arg, const struct corral_result *result)
@@ -98,7 +98,7 @@ static void handle_create_result(struct import_node *node, int code)
 {
     struct import *import = node->import;
     bool is_root =
-        strcmp(node->path, "/") == 0 && cli_chroot(import->cli)[0] == '\0';
+        strcmp(node->path, "/") == 0 && cli_get_chroot(import->cli)[0] == '\0';
     bool write = import->overwrite;
 
     if (is_root && !import->overwrite && !import->skip) {
@@ -120,7 +120,7 @@ static void handle_create_result(struct import_node *node, int code)
         node->acl_last = false;
         code = CORRAL_OK;
     }
-    finish_node(node, code);
+    complete_node_import(node, code);
 }
 
 /* Handles the reply to the exists request that follows a create rejected with
@@ -174,7 +174,7 @@ int import_create_node(struct import *import, struct export_line *line)
     code = corral_create(import->client, node->path, node->line.data,
                          node->line.len, &options, on_create_reply, node);
     if (code != CORRAL_OK) {
-        finish_node(node, code);
+        complete_node_import(node, code);
     }
     return CLI_OK;
 }

@@ -47,7 +47,7 @@ static char *make_sibling_path(const char *path, const char *name)
 /* Returns true if the ACL allows this client to create, delete and read. Tests
  * the ACL in a multi that changes nothing: it always fails, because its last
  * operation expects a version that a new znode cannot have. */
-static bool permits_create(const struct import *import, const char *path,
+static bool acl_permits_create(const struct import *import, const char *path,
                            const struct corral_acl_list *acl)
 {
     char *node = make_sibling_path(path, "/" TEMP_NODE_NAME);
@@ -92,18 +92,18 @@ static struct known_acl *lookup_or_probe_acl(struct import *import,
     if (link == NULL) {
         known = mem_zalloc(sizeof(*known) + text.len);
         memcpy(known->text, text.data, text.len);
-        known->permits_create = permits_create(import, path, acl);
+        known->permits_create = acl_permits_create(import, path, acl);
         link = &known->link;
         map_add_bytes(&import->acls->known, link,
                       slice_make(known->text, text.len));
     }
-    buf_finish(&text);
+    buf_deinit(&text);
     return MAP_ENTRY(link, struct known_acl, link);
 }
 
 /* Builds an ACL that allows only this client, based on its credentials or on
  * its address as the server sees it. Returns false if neither is available. */
-static bool build_own_acl(struct import *import)
+static bool build_client_only_acl(struct import *import)
 {
     struct import_acls *acls = import->acls;
 
@@ -147,7 +147,7 @@ import_choose_acl(struct import *import, struct import_node *node, int *status)
     if (lookup_or_probe_acl(import, node->path, acl)->permits_create) {
         return acl;
     }
-    if (!build_own_acl(import)) {
+    if (!build_client_only_acl(import)) {
         *status = cli_error_about(import->cli, CLI_NO_AUTH,
                                   "import: its ACL forbids you to make its "
                                   "children (give credentials, or --no-acl)",
@@ -198,7 +198,7 @@ static void free_acl_cache(struct import *import)
         map_remove(&import->acls->known, link);
         mem_free(MAP_ENTRY(link, struct known_acl, link));
     }
-    map_finish(&import->acls->known);
+    map_deinit(&import->acls->known);
     corral_result_free(import->acls->whoami);
     mem_free(import->acls);
     import->acls = NULL;
@@ -229,7 +229,7 @@ static void on_parent_stat_reply(void *arg, const struct corral_result *result)
         query->parent->present = INT64_MAX;
         code = CORRAL_OK;
     }
-    cli_pipeline_complete(query->pipe, code, query->path, 0);
+    cli_pipeline_complete_request(query->pipe, code, query->path, 0);
     mem_free(query->path);
     mem_free(query);
 }
@@ -261,7 +261,7 @@ static int read_parent_counters(struct import *import)
             on_parent_stat_reply(query, &(struct corral_result){.code = code});
         }
     }
-    return cli_pipeline_finish(&pipe);
+    return cli_pipeline_wait_and_deinit(&pipe);
 }
 
 static bool exceeds_create_limit(const struct import *import,
@@ -317,7 +317,7 @@ static void on_advance_reply(void *arg, const struct corral_result *result)
 {
     const struct counter_advance *advance = arg;
 
-    cli_pipeline_complete(advance->pipe, result->code, advance->path,
+    cli_pipeline_complete_request(advance->pipe, result->code, advance->path,
                           REQUEST_COST);
 }
 
@@ -356,9 +356,9 @@ static int advance_counter(struct import *import, struct import_parent *parent)
         }
         missing -= (int64_t)count;
     }
-    status = cli_pipeline_finish(&pipe);
+    status = cli_pipeline_wait_and_deinit(&pipe);
     mem_free(ops);
-    buf_finish(&name);
+    buf_deinit(&name);
     mem_free(path);
     return status;
 }

@@ -78,7 +78,7 @@ struct import_parent *import_parents_next(const struct import_parents *parents,
     return link == NULL ? NULL : MAP_ENTRY(link, struct import_parent, link);
 }
 
-void import_parents_finish(struct import_parents *parents)
+void import_parents_deinit(struct import_parents *parents)
 {
     struct import_parent *parent;
 
@@ -87,7 +87,7 @@ void import_parents_finish(struct import_parents *parents)
         mem_free(parent->numbers);
         mem_free(parent);
     }
-    map_finish(&parents->map);
+    map_deinit(&parents->map);
 }
 
 static struct import_parent *find_parent(const struct import_parents *parents,
@@ -186,7 +186,7 @@ static bool counter_differs_from_children(const struct import_parent *parent)
 
 /* Corrects a sequence counter that the export recorded modulo 2^31, if the
  * numbers in the children's names reveal its high bits. */
-static void unwrap_counter(struct import_parent *parent)
+static void correct_counter_wraparound(struct import_parent *parent)
 {
     int64_t recorded = parent->next < 0 ? 0 : parent->next;
     int64_t distance = parent->highest_seen - LATE_CREATES - recorded;
@@ -209,7 +209,7 @@ void import_parents_unwrap_counters(struct import_parents *parents)
     struct import_parent *parent = NULL;
 
     while ((parent = import_parents_next(parents, parent)) != NULL) {
-        unwrap_counter(parent);
+        correct_counter_wraparound(parent);
     }
 }
 

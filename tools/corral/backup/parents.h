@@ -48,7 +48,7 @@ struct import_parents {
 int64_t parse_sequence_number(const char *name);
 
 void import_parents_init(struct import_parents *parents);
-void import_parents_finish(struct import_parents *parents);
+void import_parents_deinit(struct import_parents *parents);
 /* Records one znode from the file. next is its next sequence number, or -1 if
  * unknown. is_child is true if the znode counts as a child of its parent in the
  * file. Recording a znode again changes only the child counts; see

@@ -44,7 +44,7 @@ bool replay_parse_target(const char *text, struct replay_target *end)
 {
     struct moment moment;
 
-    if (moment_parse(text, clock_wall_ms(), &moment) != NULL) {
+    if (parse_point_in_time(text, clock_wall_ms(), &moment) != NULL) {
         return false;
     }
     *end = moment.kind == CORRAL_AT_ZXID

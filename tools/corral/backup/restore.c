@@ -122,7 +122,7 @@ static int replay_if_requested(struct cli *cli, const struct cli_args *args,
 static int read_fences(struct cli *cli, struct fence_list *fences)
 {
     int status;
-    struct corral *client = cli_root_client(cli, &status);
+    struct corral *client = cli_get_root_client(cli, &status);
 
     return client == NULL ? CORRAL_CONNECTION_LOSS
                           : fence_list_read_wait(client, "/", fences);
@@ -134,11 +134,11 @@ static int confirm_restore(struct cli *cli, const char *name,
     struct fence_list fences = {0};
     char time[40], text[1024];
     int status;
-    struct corral *client = cli_root_client(cli, &status);
+    struct corral *client = cli_get_root_client(cli, &status);
 
     if (client != NULL) {
         status =
-            cli_fail(cli, corral_count_wait(client, "/", cli_result_slot(cli)),
+            cli_fail(cli, corral_count_wait(client, "/", cli_reset_result_slot(cli)),
                      "restore", NULL);
     }
     if (status != CLI_OK) {
@@ -154,7 +154,7 @@ static int confirm_restore(struct cli *cli, const char *name,
         cli_warn(cli, "The fences are replaced, too: those that the backup "
                       "does not have are gone.");
     }
-    fence_list_finish(&fences);
+    fence_list_deinit(&fences);
     return strcmp(name, "-") == 0
                ? cli_error(cli, CLI_USAGE,
                            "restore: --yes says that you want it")
@@ -172,7 +172,7 @@ static int send_restore_step(struct cli *cli, struct restore *restore,
                              enum zk_restore_step step, struct slice records)
 {
     int code = client_restore_wait(restore->client, step, records,
-                                   cli_result_slot(cli));
+                                   cli_reset_result_slot(cli));
 
     if (code == CORRAL_OK) {
         restore->leads = cli->answer->number == -1;
@@ -223,7 +223,7 @@ static int find_leader_among_hosts(struct cli *cli, struct restore *restore,
         }
         cli_close_session(cli);
         cli->hosts = host;
-        restore->client = cli_client(cli, &status);
+        restore->client = cli_get_client(cli, &status);
         if (restore->client == NULL && cli->signal != 0) {
             return status;
         }
@@ -248,12 +248,12 @@ static int find_leader(struct cli *cli, struct restore *restore)
     struct buf text = {0};
     bool found = false;
     int status;
-    struct corral *client = cli_root_client(cli, &status);
+    struct corral *client = cli_get_root_client(cli, &status);
 
     if (client == NULL) {
         return status;
     }
-    if (corral_get_wait(client, CONFIG_PATH, NULL, cli_result_slot(cli)) ==
+    if (corral_get_wait(client, CONFIG_PATH, NULL, cli_reset_result_slot(cli)) ==
         CORRAL_OK) {
         buf_append(&text, slice_make(cli->answer->data, cli->answer->data_len));
     }
@@ -263,7 +263,7 @@ static int find_leader(struct cli *cli, struct restore *restore)
                                        CORRAL_TLS_OFF,
                                    &restore->members);
     buf_append(&restore->members, slice_make("", 1));
-    buf_finish(&text);
+    buf_deinit(&text);
     mem_free(restore->given);
     restore->given = mem_copy_text(given);
     status = find_leader_among_hosts(cli, restore, restore->given, &found);
@@ -349,7 +349,7 @@ static int send_backup_file(struct cli *cli, struct restore *restore,
                    (records.len > 0 ? (size_t)CHUNK_SIZE : 0)) {
             status = send_chunk(cli, restore);
         }
-        if (status == CLI_OK && cli_interrupted(cli)) {
+        if (status == CLI_OK && cli_is_interrupted(cli)) {
             status = cli_signal_exit_status(cli, cli->signal);
         }
     } while (status == CLI_OK && records.len > 0);
@@ -412,7 +412,7 @@ static int64_t read_config_czxid(struct cli *cli, struct corral *client,
     *code = corral_sync_wait(client, "/");
     if (*code == CORRAL_OK) {
         *code =
-            corral_exists_wait(client, CONFIG_PATH, NULL, cli_result_slot(cli));
+            corral_exists_wait(client, CONFIG_PATH, NULL, cli_reset_result_slot(cli));
     }
     return *code == CORRAL_OK ? cli->answer->stat->czxid : 0;
 }
@@ -427,7 +427,7 @@ static bool confirm_request_discarded(struct cli *cli, struct restore *restore)
 
 /* Prints the result of the restore. The znode counts match those of "corral
  * backup verify". */
-static void print_restored(const struct cli *cli, const struct restore *restore,
+static void print_restore_result(const struct cli *cli, const struct restore *restore,
                            int64_t zxid)
 {
     char without[64] = "";
@@ -464,7 +464,7 @@ static void warn_about_removed_fences(struct cli *cli,
                        fence->path);
         }
     }
-    fence_list_finish(&now);
+    fence_list_deinit(&now);
 }
 
 /* Waits for the ensemble and reports whether the tree was replaced. Every
@@ -482,14 +482,14 @@ static int wait_for_restore_result(struct cli *cli, struct restore *restore)
          * discarded. */
         bool sure =
             restore->zxid != 0 || confirm_request_discarded(cli, restore);
-        struct corral *client = cli_root_client(cli, &status);
+        struct corral *client = cli_get_root_client(cli, &status);
         int code = CORRAL_CONNECTION_LOSS;
         int64_t czxid =
             client == NULL ? 0 : read_config_czxid(cli, client, &code);
 
         if (code == CORRAL_OK && czxid != restore->before &&
             (restore->zxid == 0 || czxid == restore->zxid)) {
-            print_restored(cli, restore, czxid);
+            print_restore_result(cli, restore, czxid);
             warn_about_removed_fences(cli, restore);
             return CLI_OK;
         }
@@ -561,9 +561,9 @@ int cli_restore(struct cli *cli, const struct cli_args *args)
         cli_close_session(cli);
         cli->hosts = restore.hosts;
     }
-    fence_list_finish(&restore.fences);
-    buf_finish(&restore.piece);
-    buf_finish(&restore.members);
+    fence_list_deinit(&restore.fences);
+    buf_deinit(&restore.piece);
+    buf_deinit(&restore.members);
     mem_free(restore.given);
     tree_destroy(tree);
     backup_file_close(&file);

@@ -23,7 +23,7 @@ static const struct cli_option remove_options[] = {
  * result. */
 static char *prepend_chroot(const struct cli *cli, const char *path)
 {
-    const char *chroot = cli_chroot(cli);
+    const char *chroot = cli_get_chroot(cli);
 
     return cli_path_rebase(path, "/", chroot[0] == '\0' ? "/" : chroot);
 }
@@ -31,7 +31,7 @@ static char *prepend_chroot(const struct cli *cli, const char *path)
 int cli_fences_read(struct cli *cli, const char *path, struct fence_list *list)
 {
     int status, code;
-    struct corral *client = cli_root_client(cli, &status);
+    struct corral *client = cli_get_root_client(cli, &status);
     char *whole;
 
     if (client == NULL) {
@@ -97,12 +97,12 @@ static int parse_acl_arguments(const struct cli *cli,
             buf_printf(&all, "%s%s:%s:%s", all.len > 0 ? "," : "",
                        entry->scheme, entry->id, perms);
         }
-        cli_acl_finish(acl);
+        cli_acl_deinit(acl);
     }
     if (status == CLI_OK && all.len > 0) {
         status = cli_read_fence_acl(cli, buf_text(&all), acl);
     }
-    buf_finish(&all);
+    buf_deinit(&all);
     return status;
 }
 
@@ -153,7 +153,7 @@ static void print_fence_change(struct cli *cli, struct corral *client,
     }
 }
 
-static int run_change(struct cli *cli, const struct cli_args *args,
+static int run_fence_change(struct cli *cli, const struct cli_args *args,
                       enum fence_action action)
 {
     const char *path = args->words[0];
@@ -167,7 +167,7 @@ static int run_change(struct cli *cli, const struct cli_args *args,
                      : parse_acl_arguments(cli, args, &acl);
 
     if (status == CLI_OK) {
-        client = cli_root_client(cli, &status);
+        client = cli_get_root_client(cli, &status);
     }
     if (client != NULL) {
         struct fence_change change = {
@@ -180,24 +180,24 @@ static int run_change(struct cli *cli, const struct cli_args *args,
             status = report_fence_error(cli, args, code, change.why);
         }
     }
-    cli_acl_finish(&acl);
+    cli_acl_deinit(&acl);
     mem_free(whole);
     return status;
 }
 
 static int run_set(struct cli *cli, const struct cli_args *args)
 {
-    return run_change(cli, args, args->count > 1 ? FENCE_SET : FENCE_ENFORCE);
+    return run_fence_change(cli, args, args->count > 1 ? FENCE_SET : FENCE_ENFORCE);
 }
 
-static int run_try(struct cli *cli, const struct cli_args *args)
+static int run_fence_dry_run(struct cli *cli, const struct cli_args *args)
 {
-    return run_change(cli, args, FENCE_TRY);
+    return run_fence_change(cli, args, FENCE_TRY);
 }
 
 static int run_remove(struct cli *cli, const struct cli_args *args)
 {
-    return run_change(cli, args,
+    return run_fence_change(cli, args,
                       cli_has_opt(args, OPTION_TRIAL) ? FENCE_REMOVE_TRIAL
                                                       : FENCE_REMOVE);
 }
@@ -246,14 +246,14 @@ static void print_fence(const struct cli *cli, const char *path,
     cli_print(cli, CLI_BLUE, path);
     (void)fputs(fence->kind == FENCE_TRIAL ? "  trial " : "  fence ", stdout);
     cli_println(cli, CLI_PLAIN, buf_text(&words));
-    if (listed_fence_is_closed(fence)) {
+    if (listed_fence_denies_all(fence)) {
         cli_println(
             cli, CLI_RED,
             "    closed to all but the superuser, as a newer release has "
             "made it: set it again");
     }
     print_denied_requests(cli, fence);
-    buf_finish(&words);
+    buf_deinit(&words);
 }
 
 static void print_fences(const struct cli *cli, const struct fence_list *list)
@@ -274,7 +274,7 @@ static void print_fences(const struct cli *cli, const struct fence_list *list)
         if (cli->json) {
             struct json json = cli_json_begin("path", path);
 
-            listed_fence_json(fence, true, &json);
+            listed_fence_write_json(fence, true, &json);
             cli_print_json(&json);
         } else {
             print_fence(cli, path, fence);
@@ -293,7 +293,7 @@ static int print_fences_with_counts(struct cli *cli, struct fence_list *list)
         fence_list_add_denials(list, &reports);
         print_fences(cli, list);
         status = cli_check_reports(cli, "fence list: not counted", &reports);
-        reports_finish(&reports);
+        reports_deinit(&reports);
     }
     return status;
 }
@@ -307,7 +307,7 @@ static int run_list(struct cli *cli, const struct cli_args *args)
     if (!path_is_valid(slice_from_text(path))) {
         return cli_error_about(cli, CLI_USAGE, "not a path", path);
     }
-    if (cli_root_client(cli, &status) == NULL) {
+    if (cli_get_root_client(cli, &status) == NULL) {
         return status;
     }
     code = cli_fences_read(cli, path, &list);
@@ -322,7 +322,7 @@ static int run_list(struct cli *cli, const struct cli_args *args)
     } else if (!cli->json) {
         cli_notice(cli, "there are no fences");
     }
-    fence_list_finish(&list);
+    fence_list_deinit(&list);
     return status;
 }
 
@@ -339,7 +339,7 @@ const struct cli_command cli_fence_commands[] = {
      .notes = ACL_NOTES "Without an ACL the path's trial becomes its fence.\n"},
     {"fence try", "PATH ACL...",
      "Counts whom such a fence would refuse, and refuses nobody.", NULL, 2, -1,
-     run_try,
+     run_fence_dry_run,
      .example = CLI_OPERATOR_AUTH "fence try /shop ip:10.0.1.0/24:cdrwa",
      .notes = ACL_NOTES},
     {"fence list", "[PATH]", "Lists fences and trials, and whom they refuse.",

@@ -43,7 +43,7 @@ struct membership_change {
 
 /* ---- current membership ---- */
 
-static void begin_change(struct cli *cli, const struct cli_args *args,
+static void begin_membership_change(struct cli *cli, const struct cli_args *args,
                          struct membership_change *change)
 {
     int64_t now_ms = clock_monotonic_ms();
@@ -57,7 +57,7 @@ static void begin_change(struct cli *cli, const struct cli_args *args,
     cli_signals_intercept(cli);
 }
 
-static int change_end(struct membership_change *change, int status)
+static int end_membership_change(struct membership_change *change, int status)
 {
     arena_destroy(change->arena);
     cli_signals_end_command(change->cli);
@@ -68,7 +68,7 @@ static int read_members(struct membership_change *change)
 {
     struct cli *cli = change->cli;
     int status;
-    struct corral *client = cli_root_client(cli, &status);
+    struct corral *client = cli_get_root_client(cli, &status);
     const struct corral_result *answer;
     const char *wrong;
 
@@ -79,7 +79,7 @@ static int read_members(struct membership_change *change)
      * server cannot sync and can only return its local state. */
     (void)corral_sync_wait(client, "/");
     status = cli_fail(
-        cli, corral_get_wait(client, CONFIG_PATH, NULL, cli_result_slot(cli)),
+        cli, corral_get_wait(client, CONFIG_PATH, NULL, cli_reset_result_slot(cli)),
         change->what, CONFIG_PATH);
     if (status != CLI_OK) {
         return status;
@@ -300,7 +300,7 @@ static int request_change(struct membership_change *change,
 {
     for (bool again = false;; again = true) {
         int status, code;
-        struct corral *client = cli_root_client(change->cli, &status);
+        struct corral *client = cli_get_root_client(change->cli, &status);
 
         if (client == NULL) {
             if (again && action == CORRAL_MEMBERS_REMOVE) {
@@ -371,7 +371,7 @@ static int set_role(struct membership_change *change,
     return status;
 }
 
-static void print_done(const struct membership_change *change, uint64_t id,
+static void print_member_change_result(const struct membership_change *change, uint64_t id,
                        const char *state)
 {
     char text[80];
@@ -401,7 +401,7 @@ static int add_member(struct membership_change *change,
 
     if (before != NULL && !fresh && before->weight == member->weight &&
         slice_equal(before->address, member->address)) {
-        print_done(change, member->id, "is a member already");
+        print_member_change_result(change, member->id, "is a member already");
         return CLI_OK;
     }
     if (before == NULL || before->weight == 0 || fresh) {
@@ -411,7 +411,7 @@ static int add_member(struct membership_change *change,
         status = set_role(change, member, false);
     }
     if (status == CLI_OK) {
-        print_done(change, member->id, observer ? "observes" : "votes");
+        print_member_change_result(change, member->id, observer ? "observes" : "votes");
     }
     return status;
 }
@@ -432,7 +432,7 @@ static int bootstrap_from_standalone(struct membership_change *change,
         mem_free(line);
     }
     status = request_change(change, CORRAL_MEMBERS_ADD, buf_text(&all), 1);
-    buf_finish(&all);
+    buf_deinit(&all);
     return status == CLI_OK ? read_members(change) : status;
 }
 
@@ -455,7 +455,7 @@ static int run_add(struct cli *cli, const struct cli_args *args)
     struct member *members;
     int status = CLI_OK;
 
-    begin_change(cli, args, &change);
+    begin_membership_change(cli, args, &change);
     members = ARENA_NEW(change.arena, struct member, (size_t)args->count);
     for (int i = 0; i < args->count && status == CLI_OK; i++) {
         status = parse_member(&change, args->words[i], &members[i]);
@@ -470,7 +470,7 @@ static int run_add(struct cli *cli, const struct cli_args *args)
     for (int i = 0; i < args->count && status == CLI_OK; i++) {
         status = add_member(&change, &members[i], false);
     }
-    return change_end(&change, status);
+    return end_membership_change(&change, status);
 }
 
 /* Implements "member remove". It first tries to remove all servers in one
@@ -487,7 +487,7 @@ static int run_remove(struct cli *cli, const struct cli_args *args)
      * that this client is connected to. */
     bool done;
 
-    begin_change(cli, args, &change);
+    begin_membership_change(cli, args, &change);
     ids = ARENA_NEW(change.arena, uint64_t, (size_t)args->count);
     for (int i = 0; i < args->count && status == CLI_OK; i++) {
         status = parse_server_id(cli, args->words[i], &ids[i]);
@@ -506,14 +506,14 @@ static int run_remove(struct cli *cli, const struct cli_args *args)
         if (status == CLI_OK) {
             /* If the server is absent after a retry, an earlier attempt may
              * have removed it and only the reply was lost. */
-            print_done(&change, ids[i],
+            print_member_change_result(&change, ids[i],
                        done || !change.absent ? "is removed: switch it off"
                        : change.again ? "is no member any more: switch it off"
                                       : "is no member");
         }
     }
-    buf_finish(&all);
-    return change_end(&change, status);
+    buf_deinit(&all);
+    return end_membership_change(&change, status);
 }
 
 /* Reads the membership and finds the server whose number is given in word.
@@ -546,15 +546,15 @@ static int run_promote_or_demote(struct cli *cli, const struct cli_args *args)
     const struct member *member;
     int status;
 
-    begin_change(cli, args, &change);
+    begin_membership_change(cli, args, &change);
     status = find_member_by_argument(&change, args->words[0], &member);
     if (status == CLI_OK) {
         status = set_role(&change, member, observer);
     }
     if (status == CLI_OK) {
-        print_done(&change, member->id, observer ? "observes" : "votes");
+        print_member_change_result(&change, member->id, observer ? "observes" : "votes");
     }
-    return change_end(&change, status);
+    return end_membership_change(&change, status);
 }
 
 /* Replaces a voter with a new machine, which takes over its vote, weight and
@@ -576,7 +576,7 @@ static int replace_voter(struct membership_change *change,
     }
     mem_free(line);
     if (status == CLI_OK) {
-        print_done(change, member->id, "votes");
+        print_member_change_result(change, member->id, "votes");
     }
     return status;
 }
@@ -593,7 +593,7 @@ static int run_replace(struct cli *cli, const struct cli_args *args)
     struct member member = {0};
     int status;
 
-    begin_change(cli, args, &change);
+    begin_membership_change(cli, args, &change);
     word[number_len] = '\0';
     status = find_member_by_argument(&change, word, &before);
     if (status == CLI_OK) {
@@ -608,7 +608,7 @@ static int run_replace(struct cli *cli, const struct cli_args *args)
                      : add_member(&change, &member, true);
     }
     mem_free(word);
-    return change_end(&change, status);
+    return end_membership_change(&change, status);
 }
 
 /* ---- listing ---- */
@@ -638,7 +638,7 @@ int cli_members_list(struct cli *cli, const struct cli_args *args)
     struct membership_change change;
     int status;
 
-    begin_change(cli, args, &change);
+    begin_membership_change(cli, args, &change);
     status = read_members(&change);
     if (status == CLI_OK && change.list.count == 0) {
         status = cli_error(cli, CLI_FAILED, "a server without others");
@@ -646,7 +646,7 @@ int cli_members_list(struct cli *cli, const struct cli_args *args)
     for (size_t i = 0; status == CLI_OK && i < change.list.count; i++) {
         print_member(cli, &change.list.items[i]);
     }
-    return change_end(&change, status);
+    return end_membership_change(&change, status);
 }
 
 /* ---- leadership and upgrades ---- */
@@ -657,7 +657,7 @@ static int run_leader_move(struct cli *cli, const struct cli_args *args)
     const struct member *member;
     int status;
 
-    begin_change(cli, args, &change);
+    begin_membership_change(cli, args, &change);
     status = find_member_by_argument(&change, args->words[0], &member);
     if (status == CLI_OK && member->weight == 0) {
         status = cli_error_about(cli, CLI_FAILED, "this server has no vote",
@@ -668,9 +668,9 @@ static int run_leader_move(struct cli *cli, const struct cli_args *args)
                                 server_number(member->id));
     }
     if (status == CLI_OK) {
-        print_done(&change, member->id, "is to take over: see corral status");
+        print_member_change_result(&change, member->id, "is to take over: see corral status");
     }
-    return change_end(&change, status);
+    return end_membership_change(&change, status);
 }
 
 static int run_upgrade_status(struct cli *cli, const struct cli_args *args)
@@ -678,7 +678,7 @@ static int run_upgrade_status(struct cli *cli, const struct cli_args *args)
     struct membership_change change;
     int status;
 
-    begin_change(cli, args, &change);
+    begin_membership_change(cli, args, &change);
     status = read_members(&change);
     if (status == CLI_OK && cli->json) {
         struct json json = cli_json_begin(NULL, NULL);
@@ -694,7 +694,7 @@ static int run_upgrade_status(struct cli *cli, const struct cli_args *args)
                   "When all have been upgraded for good: corral upgrade "
                   "finish");
     }
-    return change_end(&change, status);
+    return end_membership_change(&change, status);
 }
 
 static int run_upgrade_finish(struct cli *cli, const struct cli_args *args)
@@ -702,7 +702,7 @@ static int run_upgrade_finish(struct cli *cli, const struct cli_args *args)
     struct membership_change change;
     int status;
 
-    begin_change(cli, args, &change);
+    begin_membership_change(cli, args, &change);
     status = read_members(&change);
     if (status == CLI_OK && !change.records) {
         status = request_change(&change, CORRAL_MEMBERS_UPGRADE, "", 0);
@@ -715,7 +715,7 @@ static int run_upgrade_finish(struct cli *cli, const struct cli_args *args)
     } else if (status == CLI_OK) {
         cli_println(cli, CLI_GREEN, "finished");
     }
-    return change_end(&change, status);
+    return end_membership_change(&change, status);
 }
 
 static const struct cli_option wait_options[] = {

@@ -41,7 +41,7 @@ static char *quota_node_path(struct cli *cli, const char *path)
         (void)cli_error_about(cli, CLI_USAGE, "not a path", path);
         return NULL;
     }
-    node = text_printf(QUOTA_ROOT "%s%s", cli_chroot(cli),
+    node = text_printf(QUOTA_ROOT "%s%s", cli_get_chroot(cli),
                        strcmp(path, "/") == 0 ? "" : path);
     if (strcmp(node, QUOTA_ROOT) == 0) {
         (void)cli_error(cli, CLI_USAGE, "quota: not of /");
@@ -62,7 +62,7 @@ static int read_quota(struct cli *cli, struct corral *client, const char *node,
                       const char *child, struct quota *quota)
 {
     char *path = text_printf("%s%s", node, child);
-    int code = corral_get_wait(client, path, NULL, cli_result_slot(cli));
+    int code = corral_get_wait(client, path, NULL, cli_reset_result_slot(cli));
 
     if (code == CORRAL_OK) {
         quota_parse(slice_make(cli->answer->data, cli->answer->data_len),
@@ -110,7 +110,7 @@ static void find_nested_limits(void *arg, const struct walk_node *node)
 static bool server_supports_fences(struct cli *cli, struct corral *client)
 {
     int code = client_report_wait(client, ZK_OP_LOAD, FENCES_QUERY, NULL,
-                                  cli_result_slot(cli));
+                                  cli_reset_result_slot(cli));
 
     return code == CORRAL_OK || code == CORRAL_NO_AUTH;
 }
@@ -215,7 +215,7 @@ static int set_limits(struct cli *cli, struct corral *client, const char *node,
     } else if (code == CORRAL_NO_NODE) {
         code = create_limits(client, node, buf_bytes(&text));
     }
-    buf_finish(&text);
+    buf_deinit(&text);
     mem_free(path);
     return report_change_result(cli, args, code);
 }
@@ -231,7 +231,7 @@ int cli_quota_set(struct cli *cli, const struct cli_args *args)
                            "quota set: one of -n, -b, -N and -B (-1: none)");
     }
     if (status == CLI_OK) {
-        client = cli_root_client(cli, &status);
+        client = cli_get_root_client(cli, &status);
     }
     if (client != NULL) {
         status = report_change_result(
@@ -273,7 +273,7 @@ static int report_quota_error(const struct cli *cli, int code, const char *path)
 static int print_quota(struct cli *cli, struct corral *client, const char *node)
 {
     struct quota limit, used;
-    const char *path = node + strlen(QUOTA_ROOT) + strlen(cli_chroot(cli));
+    const char *path = node + strlen(QUOTA_ROOT) + strlen(cli_get_chroot(cli));
     int code = read_quota(cli, client, node, QUOTA_LIMITS, &limit);
 
     path = path[0] == '\0' ? "/" : path;
@@ -307,7 +307,7 @@ static int print_quota(struct cli *cli, struct corral *client, const char *node)
 static void print_ancestor_quotas(struct cli *cli, struct corral *client,
                                   char *node)
 {
-    size_t top = strlen(QUOTA_ROOT) + strlen(cli_chroot(cli));
+    size_t top = strlen(QUOTA_ROOT) + strlen(cli_get_chroot(cli));
     struct quota limit;
     char *slash;
 
@@ -327,7 +327,7 @@ static void print_ancestor_quotas(struct cli *cli, struct corral *client,
  * are reported as errors and skipped. */
 static int print_all_quotas(struct cli *cli, struct corral *client)
 {
-    char *top = text_printf(QUOTA_ROOT "%s", cli_chroot(cli));
+    char *top = text_printf(QUOTA_ROOT "%s", cli_get_chroot(cli));
     struct cli_paths paths = {0};
     int status = cli_collect_subtree_paths(cli, client, top, &paths);
     bool go_on = status == CLI_OK || status == CLI_NO_AUTH;
@@ -342,7 +342,7 @@ static int print_all_quotas(struct cli *cli, struct corral *client)
             status = go_on ? status : put;
         }
     }
-    cli_paths_finish(&paths);
+    cli_paths_deinit(&paths);
     mem_free(top);
     return status;
 }
@@ -352,11 +352,11 @@ int cli_quota_list(struct cli *cli, const struct cli_args *args)
     /* List all quotas if no path is given. "/" also means all quotas, except
      * under a chroot, because the real root cannot have a quota. */
     bool all = args->count == 0 ||
-               (strcmp(args->words[0], "/") == 0 && cli_chroot(cli)[0] == '\0');
+               (strcmp(args->words[0], "/") == 0 && cli_get_chroot(cli)[0] == '\0');
     char *node = all ? NULL : quota_node_path(cli, args->words[0]);
     int status = CLI_USAGE;
     struct corral *client =
-        all || node != NULL ? cli_root_client(cli, &status) : NULL;
+        all || node != NULL ? cli_get_root_client(cli, &status) : NULL;
 
     if (client != NULL && all) {
         status = print_all_quotas(cli, client);
@@ -394,7 +394,7 @@ static int delete_all_limits(struct cli *cli, const struct cli_args *args)
     if (node == NULL) {
         return CLI_USAGE;
     }
-    client = cli_root_client(cli, &status);
+    client = cli_get_root_client(cli, &status);
     if (client != NULL) {
         limits = text_printf("%s" QUOTA_LIMITS, node);
         stats = text_printf("%s" QUOTA_STATS, node);

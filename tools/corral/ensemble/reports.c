@@ -76,7 +76,7 @@ int cli_redact_on_all_servers(struct cli *cli,
     struct server_login *logins = make_credentials(cli);
     struct server_access access = make_server_access(cli, logins);
     const char *why;
-    int err = forget_on_all_servers(&access, request, reports, &why);
+    int err = redact_history_on_all_servers(&access, request, reports, &why);
 
     mem_free(logins);
     return report_query_error(cli, err, why);

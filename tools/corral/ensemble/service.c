@@ -23,7 +23,7 @@
 static int run_whoami(struct cli *cli, const struct cli_args *args)
 {
     int status =
-        cli_fail(cli, corral_whoami_wait(cli->client, cli_result_slot(cli)),
+        cli_fail(cli, corral_whoami_wait(cli->client, cli_reset_result_slot(cli)),
                  "whoami", NULL);
     const struct corral_result *answer = cli->answer;
     bool digest = false;
@@ -137,8 +137,8 @@ static int print_connect_string(const struct cli *cli,
     } else {
         cli_println(cli, CLI_PLAIN, buf_text(&clients));
     }
-    buf_finish(&text);
-    buf_finish(&clients);
+    buf_deinit(&text);
+    buf_deinit(&clients);
     return status;
 }
 
@@ -147,13 +147,13 @@ static int run_config(struct cli *cli, const struct cli_args *args)
     struct corral_watch watch = cli_make_watch(cli);
     bool watches = cli_has_opt(args, 'w');
     int status;
-    struct corral *client = cli_root_client(cli, &status);
+    struct corral *client = cli_get_root_client(cli, &status);
 
     if (client != NULL) {
         status = cli_fail(cli,
                           corral_get_wait(client, CONFIG_PATH,
                                           watches ? &watch : NULL,
-                                          cli_result_slot(cli)),
+                                          cli_reset_result_slot(cli)),
                           "config", CONFIG_PATH);
     }
     if (status == CLI_OK && cli_has_opt(args, 'c')) {
@@ -161,7 +161,7 @@ static int run_config(struct cli *cli, const struct cli_args *args)
     } else if (status == CLI_OK) {
         print_config(cli, cli->answer, cli_has_opt(args, 's'));
     }
-    return status == CLI_OK && watches ? cli_watch_wait(cli) : status;
+    return status == CLI_OK && watches ? cli_wait_for_watch_event(cli) : status;
 }
 
 static int reconfigure(struct cli *cli, const struct corral_reconfig *change)
@@ -169,12 +169,12 @@ static int reconfigure(struct cli *cli, const struct corral_reconfig *change)
     struct buf why = {0};
     char *text;
     int status, code;
-    struct corral *client = cli_root_client(cli, &status);
+    struct corral *client = cli_get_root_client(cli, &status);
 
     if (client == NULL) {
         return status;
     }
-    code = corral_reconfig_wait(client, change, cli_result_slot(cli));
+    code = corral_reconfig_wait(client, change, cli_reset_result_slot(cli));
     if (code == CORRAL_OK) {
         print_config(cli, cli->answer, false);
         return CLI_OK;
@@ -184,7 +184,7 @@ static int reconfigure(struct cli *cli, const struct corral_reconfig *change)
     status = why.len == 0 ? cli_fail(cli, code, "reconfig", NULL)
                           : cli_fail_with_text(cli, code, text, NULL);
     mem_free(text);
-    buf_finish(&why);
+    buf_deinit(&why);
     return status;
 }
 
@@ -322,7 +322,7 @@ static int send_4lw_to_all_hosts(struct cli *cli, const struct hosts *hosts,
                                    failure);
             }
         }
-        buf_finish(&answer);
+        buf_deinit(&answer);
     }
     return status;
 }

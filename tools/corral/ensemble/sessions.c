@@ -148,9 +148,9 @@ static void print_session_json(const struct listed_session *session)
     struct buf text = {0};
     struct json json = {.out = &text};
 
-    session_list_json(session, &json);
+    listed_session_write_json(session, &json);
     cli_print_raw_json(buf_bytes(&text));
-    buf_finish(&text);
+    buf_deinit(&text);
 }
 
 static void print_sessions(const struct cli *cli,
@@ -354,7 +354,7 @@ static int run_sessions(struct cli *cli, const struct cli_args *args)
         mem_free(filter.ids);
         return status;
     }
-    session_list_make(&reports, &list);
+    session_list_from_reports(&reports, &list);
     count = filter_sessions(&list, &filter);
     mem_free(filter.ids);
     shown = most == 0 ? SIZE_MAX : (size_t)most;
@@ -373,7 +373,7 @@ static int run_sessions(struct cli *cli, const struct cli_args *args)
     if (status == CLI_OK || status == CLI_FAILED) {
         print_summary(cli, &list, count, lines, shown, filter.ids_count > 0);
     }
-    session_list_finish(&list);
+    session_list_deinit(&list);
     return status;
 }
 
@@ -388,7 +388,7 @@ static char *find_local_session_server(struct cli *cli, int64_t id)
     if (cli_fetch_reports(cli, ZK_OP_SESSIONS, NULL, &reports) != CLI_OK) {
         return NULL;
     }
-    session_list_make(&reports, &list);
+    session_list_from_reports(&reports, &list);
     for (size_t i = 0; i < list.count; i++) {
         const struct listed_session *session = &list.items[i];
 
@@ -396,7 +396,7 @@ static char *find_local_session_server(struct cli *cli, int64_t id)
             server = mem_copy_text(session->server);
         }
     }
-    session_list_finish(&list);
+    session_list_deinit(&list);
     return server;
 }
 
@@ -410,7 +410,7 @@ static int close_local_session(struct cli *cli, int64_t id)
     if (server != NULL) {
         cli_close_session(cli);
         cli->hosts = server;
-        client = cli_client(cli, &status);
+        client = cli_get_client(cli, &status);
         code = client == NULL ? CORRAL_CONNECTION_LOSS
                               : client_end_session_wait(client, id);
         cli_close_session(cli);
@@ -425,7 +425,7 @@ static int close_session(struct cli *cli, const char *id, int64_t number)
     struct corral *client;
     int status, code;
 
-    client = cli_client(cli, &status);
+    client = cli_get_client(cli, &status);
     if (client == NULL) {
         return status;
     }

@@ -225,7 +225,7 @@ static void print_advice(const struct cli *cli, const struct servers *servers)
             buf_printf(&line, ": %s", advice);
             cli_println(cli, CLI_PLAIN, buf_text(&line));
         }
-        buf_finish(&line);
+        buf_deinit(&line);
     }
 }
 
@@ -280,7 +280,7 @@ static void print_history_states(const struct cli *cli,
         print_wrapped(
             cli, strcmp(history->state, "paused") == 0 ? CLI_YELLOW : CLI_DIM,
             buf_text(&line), 0);
-        buf_finish(&line);
+        buf_deinit(&line);
     }
 }
 
@@ -312,9 +312,9 @@ static int print_status(struct cli *cli, const struct servers *servers)
         struct buf text = {0};
         struct json json = {.out = &text};
 
-        servers_json(servers, &json);
+        servers_write_json(servers, &json);
         cli_print_raw_json(buf_bytes(&text));
-        buf_finish(&text);
+        buf_deinit(&text);
     } else {
         print_server_table(cli, servers);
         print_history_states(cli, servers);
@@ -342,7 +342,7 @@ int status_show(struct cli *cli)
 
     if (status == CLI_OK) {
         status = print_status(cli, &servers);
-        servers_finish(&servers);
+        servers_deinit(&servers);
     }
     return status;
 }

@@ -46,7 +46,7 @@ static void wait_and_draw(struct cli *cli, const struct buf *load)
     int64_t left_ms;
 
     redraw_screen(cli, load);
-    while (!cli_interrupted(cli) &&
+    while (!cli_is_interrupted(cli) &&
            (left_ms = until_ms - clock_monotonic_ms()) > 0) {
         if ((cli_wait(cli, -1, (int)left_ms) & CLI_WAKE_WINDOW) != 0) {
             redraw_screen(cli, load);
@@ -81,10 +81,10 @@ static int run_top(struct cli *cli, const struct cli_args *args)
         if (once) {
             status = cli_check_reports(cli, "top", &reports);
         }
-        reports_finish(&reports);
-    } while (!once && !cli_interrupted(cli));
+        reports_deinit(&reports);
+    } while (!once && !cli_is_interrupted(cli));
     cli->signal = cli->shell ? 0 : cli->signal;
-    buf_finish(&load);
+    buf_deinit(&load);
     return status;
 }
 

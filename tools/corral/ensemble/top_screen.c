@@ -256,7 +256,7 @@ static size_t print_summary(const struct cli *cli, const char *summary,
         if (cli != NULL) {
             flush_line(cli, CLI_YELLOW, &line);
         }
-        buf_finish(&line);
+        buf_deinit(&line);
         summary += len;
         summary += strspn(summary, " ");
         lines++;
@@ -316,6 +316,6 @@ void top_print(const struct cli *cli, struct slice json, size_t height,
     }
     (void)putchar('\n');
     (void)print_summary(cli, summary, width);
-    buf_finish(&line);
+    buf_deinit(&line);
     cJSON_Delete(load);
 }

@@ -87,7 +87,7 @@ static int collect_node_totals(struct usage *usage, struct cli_search *subtrees)
     subtrees->take = on_subtree_found;
     subtrees->request.depth = 1;
     ephemerals.request.kinds = ZK_FIND_EPHEMERAL;
-    if (cli_client(usage->cli, &status) == NULL) {
+    if (cli_get_client(usage->cli, &status) == NULL) {
         return status;
     }
     status = cli_search_run(subtrees);
@@ -138,10 +138,10 @@ static int get_quota(struct cli *cli, const char *path, const char *node,
 {
     char *full = text_printf(QUOTA_ROOT "%s%s", path, node);
     int status, code = CORRAL_CONNECTION_LOSS;
-    struct corral *client = cli_root_client(cli, &status);
+    struct corral *client = cli_get_root_client(cli, &status);
 
     if (client != NULL) {
-        code = corral_get_wait(client, full, NULL, cli_result_slot(cli));
+        code = corral_get_wait(client, full, NULL, cli_reset_result_slot(cli));
     }
     if (code == CORRAL_OK) {
         quota_parse(slice_make(cli->answer->data, cli->answer->data_len),
@@ -390,7 +390,7 @@ static int collect_and_print_usage(struct usage *usage)
         status = cli_check_reports(usage->cli, "usage",
                                    &usage->sums.sessions->reports);
     }
-    reports_finish(&reports);
+    reports_deinit(&reports);
     return status;
 }
 
@@ -402,7 +402,7 @@ static int run_usage(struct cli *cli, const struct cli_args *args)
                           .sort = (enum usage_column)cli_opt_number(
                               args, OPTION_SORT, USAGE_NODES),
                           .shown = most == 0 ? SIZE_MAX : (size_t)most};
-    const char *chroot = cli_chroot(cli);
+    const char *chroot = cli_get_chroot(cli);
     struct session_list sessions;
     struct reports reports;
     int status = cli_fetch_reports(cli, ZK_OP_SESSIONS, NULL, &reports);
@@ -410,7 +410,7 @@ static int run_usage(struct cli *cli, const struct cli_args *args)
     if (status != CLI_OK) {
         return status;
     }
-    session_list_make(&reports, &sessions);
+    session_list_from_reports(&reports, &sessions);
     if (any_server_replied(&sessions.reports)) {
         usage.full_path = text_printf(
             "%s%s", chroot,
@@ -418,12 +418,12 @@ static int run_usage(struct cli *cli, const struct cli_args *args)
                                                               : usage.path);
         usage_sums_init(&usage.sums, &sessions);
         status = collect_and_print_usage(&usage);
-        usage_sums_finish(&usage.sums);
+        usage_sums_deinit(&usage.sums);
         mem_free(usage.full_path);
     } else {
         status = cli_check_reports(cli, "usage", &sessions.reports);
     }
-    session_list_finish(&sessions);
+    session_list_deinit(&sessions);
     return status;
 }
 

@@ -61,13 +61,13 @@ static struct usage_row *row_find_or_create(struct usage_rows *rows,
     return row;
 }
 
-static void rows_finish(struct usage_rows *rows)
+static void usage_rows_deinit(struct usage_rows *rows)
 {
     for (size_t i = 0; i < rows->count; i++) {
         mem_free(rows->items[i]);
     }
     mem_free(rows->items);
-    map_finish(&rows->by_name);
+    map_deinit(&rows->by_name);
 }
 
 static int compare_id(const void *key, const void *item)
@@ -81,7 +81,7 @@ static int compare_id(const void *key, const void *item)
 /* Returns the session with this ID, or NULL if it is unknown or not
  * connected. */
 static const struct listed_session *
-find_connected(const struct session_list *list, int64_t id)
+find_connected_session(const struct session_list *list, int64_t id)
 {
     const struct listed_session *session =
         bsearch(&id, list->items, list->count, sizeof(*session), compare_id);
@@ -134,7 +134,7 @@ static void record_row_connection(struct usage_sums *sums,
 static void add_session_usage(struct usage_sums *sums, struct session_usage use)
 {
     const struct listed_session *session =
-        find_connected(sums->sessions, use.session_id);
+        find_connected_session(sums->sessions, use.session_id);
     struct usage_row *child = row_find(&sums->children, use.name), *user;
     char identity[IDENTITY_SIZE] = "";
 
@@ -158,7 +158,7 @@ static void add_session_usage(struct usage_sums *sums, struct session_usage use)
     }
 }
 
-static void add_fence(struct usage_sums *sums, struct slice name,
+static void record_subtree_acl_flags(struct usage_sums *sums, struct slice name,
                       const cJSON *line)
 {
     struct usage_row *row =
@@ -192,7 +192,7 @@ static void add_report_line(struct usage_sums *sums, const cJSON *line,
         use.identity = address;
     }
     if (json_get(line, "fenced") != NULL) {
-        add_fence(sums, use.name, line);
+        record_subtree_acl_flags(sums, use.name, line);
     } else if (session != NULL && session_id_parse(session, &use.session_id)) {
         add_session_usage(sums, use);
     }
@@ -237,10 +237,10 @@ void usage_sums_init(struct usage_sums *sums,
     map_init(&sums->identities.by_name, 0);
 }
 
-void usage_sums_finish(struct usage_sums *sums)
+void usage_sums_deinit(struct usage_sums *sums)
 {
-    rows_finish(&sums->children);
-    rows_finish(&sums->identities);
+    usage_rows_deinit(&sums->children);
+    usage_rows_deinit(&sums->identities);
     mem_free(sums->whole);
     mem_free(sums->visits);
 }

@@ -49,7 +49,7 @@ struct usage_sums {
 /* Initializes sums. sessions must outlive sums. */
 void usage_sums_init(struct usage_sums *sums,
                      const struct session_list *sessions);
-void usage_sums_finish(struct usage_sums *sums);
+void usage_sums_deinit(struct usage_sums *sums);
 
 /* The following functions must be called in the order in which they are
  * declared. name is the name of a child, or "" for the path itself. Only

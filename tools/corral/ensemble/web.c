@@ -93,7 +93,7 @@ static int add_ensemble(struct cli *cli, struct ensembles *ensembles,
                                            "web: NAME=HOSTS has no name", word);
 }
 
-static void ensembles_finish(struct ensembles *ensembles)
+static void ensembles_deinit(struct ensembles *ensembles)
 {
     for (size_t i = 0; i < ensembles->count; i++) {
         mem_free(ensembles->names[i]);
@@ -116,7 +116,7 @@ static int serve_http(struct cli *cli, const struct http_settings *settings,
             cli_error(cli, CLI_FAILED, "web: cannot listen on port %u: %.*s",
                       settings->port, (int)why.len, (char *)why.data);
 
-        buf_finish(&why);
+        buf_deinit(&why);
         return status;
     }
     console_add_route(http);
@@ -139,7 +139,7 @@ static int serve_http(struct cli *cli, const struct http_settings *settings,
         cli_println(cli, CLI_PLAIN, url);
     }
     (void)fflush(stdout);
-    while (!cli_interrupted(cli)) {
+    while (!cli_is_interrupted(cli)) {
         (void)cli_wait(cli, -1, -1);
     }
     gateway_stop(gateway);
@@ -173,6 +173,6 @@ int cli_serve_web(struct cli *cli, const char *listen, const char *names,
     if (status == CLI_OK) {
         status = serve_http(cli, &settings, &ensembles);
     }
-    ensembles_finish(&ensembles);
+    ensembles_deinit(&ensembles);
     return status;
 }

@@ -86,7 +86,7 @@ static void print_patch_line(void *arg, char sign, struct slice line)
                 : sign == '+' ? CLI_GREEN
                               : CLI_DIM,
                 buf_text(&text));
-    buf_finish(&text);
+    buf_deinit(&text);
 }
 
 static struct slice entry_data(const struct corral_entry *entry)
@@ -122,8 +122,8 @@ static void print_data_diff(const struct cli *cli, struct slice from,
             ends_with_newline(from) ? from.ptr + from.len : to.ptr + to.len;
     }
     line_diff(from, to, print_patch_line, &patch);
-    buf_finish(&dumps[0]);
-    buf_finish(&dumps[1]);
+    buf_deinit(&dumps[0]);
+    buf_deinit(&dumps[1]);
 }
 
 static void print_value_diff(const struct cli *cli,
@@ -191,8 +191,8 @@ static void print_acl_diff(const struct cli *cli,
                        ? INDENT "(a password in the ACL differs)"
                        : INDENT "(passwords in the ACL may differ)");
     }
-    buf_finish(&before);
-    buf_finish(&after);
+    buf_deinit(&before);
+    buf_deinit(&after);
 }
 
 void cli_print_patch(const struct cli *cli, const struct corral_entry *from,

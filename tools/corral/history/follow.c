@@ -134,17 +134,17 @@ static bool try_next_server(struct subscription *subscription)
         return false;
     }
     while (!connected && *subscription->untried != '\0' &&
-           !cli_interrupted(cli)) {
+           !cli_is_interrupted(cli)) {
         const char *host = subscription->untried;
         size_t len = strcspn(host, ",");
         const char *chroot =
-            memchr(host, '/', len) != NULL ? "" : cli_chroot(cli);
+            memchr(host, '/', len) != NULL ? "" : cli_get_chroot(cli);
         char *one = text_printf("%.*s%s", (int)len, host, chroot);
 
         subscription->untried += len + (host[len] == ',');
         cli_close_session(cli);
         cli->hosts = one;
-        connected = cli_client_nowait(cli) != NULL &&
+        connected = cli_get_client_nowait(cli) != NULL &&
                     corral_connect_wait(cli->client, CONNECT_MS) == CORRAL_OK &&
                     corral_set_hosts(cli->client, all) == CORRAL_OK;
         cli->hosts = all;
@@ -195,7 +195,7 @@ static int print_events(struct subscription *subscription)
     const struct corral_feed_event *event;
     int status = CLI_OK;
 
-    while (status == CLI_OK && !cli_interrupted(cli)) {
+    while (status == CLI_OK && !cli_is_interrupted(cli)) {
         if (corral_follow_next(subscription->follower, 0, &event) !=
             CORRAL_OK) {
             if (fflush(stdout) != 0) {
@@ -210,7 +210,7 @@ static int print_events(struct subscription *subscription)
         }
         if (event->code == CORRAL_SESSION_EXPIRED) {
             cli_close_session(cli);
-            status = resume_subscription(subscription, cli_client_nowait(cli));
+            status = resume_subscription(subscription, cli_get_client_nowait(cli));
         } else if (event->code == CORRAL_HISTORY_UNKNOWN &&
                    try_next_server(subscription)) {
             status = resume_subscription(subscription, cli->client);
@@ -249,7 +249,7 @@ static int run_follow(struct cli *cli, const struct cli_args *args)
                                "a time, now or start",
                                from);
     }
-    client = cli_client(cli, &status);
+    client = cli_get_client(cli, &status);
     if (client == NULL) {
         return status;
     }

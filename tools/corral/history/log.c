@@ -69,7 +69,7 @@ static void print_redaction_reports(const struct cli *cli,
         notes |= report->notes;
     }
     (void)puts(FORGET_BACKUPS);
-    if (!forget_is_replicated(reports)) {
+    if (!redaction_is_replicated(reports)) {
         cli_println(
             cli, CLI_YELLOW,
             "warning: the redaction was not replicated, so servers that "
@@ -99,7 +99,7 @@ static void warn_if_path_unknown(struct cli *cli, const char *path,
     struct corral_page *kept = NULL, page;
     bool changed;
     int status;
-    struct corral *client = cli_client(cli, &status);
+    struct corral *client = cli_get_client(cli, &status);
 
     if (client == NULL ||
         corral_exists_wait(client, path, NULL, NULL) != CORRAL_NO_NODE) {
@@ -123,7 +123,7 @@ static int run_log_forget(struct cli *cli, const struct cli_args *args)
 {
     struct forget_request request = {.recursive = cli_has_opt(args, 'R')};
     const char *path = args->count > 0 ? args->words[0] : "";
-    const char *chroot = cli_chroot(cli);
+    const char *chroot = cli_get_chroot(cli);
     struct reports reports;
     bool any = false;
     char *whole;
@@ -149,7 +149,7 @@ static int run_log_forget(struct cli *cli, const struct cli_args *args)
     if (any && cli->json) {
         struct json json = cli_json_begin("path", path);
 
-        forget_json(&reports, &json);
+        redaction_write_json(&reports, &json);
         cli_print_json(&json);
     } else if (any) {
         print_redaction_reports(cli, &reports);
@@ -158,7 +158,7 @@ static int run_log_forget(struct cli *cli, const struct cli_args *args)
         warn_if_path_unknown(cli, path, request.recursive);
     }
     status = cli_check_reports(cli, "log --forget", &reports);
-    reports_finish(&reports);
+    reports_deinit(&reports);
     return status;
 }
 
@@ -208,7 +208,7 @@ static int read_log_options(struct cli *cli, const struct cli_args *args,
     return CLI_OK;
 }
 
-static struct corral_page read_page(struct corral *client, void *arg)
+static struct corral_page fetch_log_page(struct corral *client, void *arg)
 {
     struct log_listing *log = arg;
     struct corral_page page = cli_fetch_history_page(client, log->history.path,
@@ -227,10 +227,10 @@ static void print_entry_json(const struct corral_entry *entry, bool with_data,
 {
     struct json json = cli_json_begin(NULL, NULL);
 
-    json_entry(&json, entry, with_data);
+    json_write_history_entry(&json, entry, with_data);
     if (before != NULL) {
         json_open(&json, "before", '{');
-        json_entry_node(&json, before, true);
+        json_write_znode_state(&json, before, true);
         json_close(&json, '}');
     }
     cli_print_json(&json);
@@ -248,7 +248,7 @@ static void print_entry_patch(const struct cli *cli,
         cli_print_patch(cli, entry, NULL, CORRAL_DIFFERS_DELETED);
     } else if (before != NULL) {
         cli_print_patch(cli, before, entry,
-                        entries_differ(before, entry) & aspect);
+                        entries_difference_mask(before, entry) & aspect);
     } else if (entry->kind != CORRAL_ENTRY_GAP) {
         if (entry->kind != CORRAL_ENTRY_CREATED) {
             (void)puts("    (what it was before is not known)");
@@ -322,11 +322,11 @@ static int print_log_pages(struct log_listing *log)
         if (page.next == NULL || ferror(stdout)) {
             return CLI_OK;
         }
-        if (cli_interrupted(log->cli)) {
+        if (cli_is_interrupted(log->cli)) {
             return cli_signal_exit_status(log->cli, log->cli->signal);
         }
         log->options.next = page.next;
-        page = read_page(log->history.client, log);
+        page = fetch_log_page(log->history.client, log);
     }
     return cli_history_report_error(log->cli, &log->history, &page);
 }
@@ -364,7 +364,7 @@ static int run_log(struct cli *cli, const struct cli_args *args)
         .cli = cli,
         .history = {.what = "log",
                     .path = args->count > 0 ? args->words[0] : "/",
-                    .attempt = read_page,
+                    .attempt = fetch_log_page,
                     .arg = &log},
         .lines_max = cli_opt_number(
             args, 'n', cli->terminal && !cli->json ? LINES_AT_TERMINAL : 0)};
@@ -387,7 +387,7 @@ static int run_log(struct cli *cli, const struct cli_args *args)
         print_log_notices(&log, args);
     }
     corral_page_free(log.page);
-    cli_history_finish(&log.history);
+    cli_history_deinit(&log.history);
     return status;
 }
 
@@ -422,7 +422,7 @@ static struct corral_page request_diff(struct corral *client, void *arg)
 
     corral_diff_free(job->diff);
     code = corral_compare_wait(client, job->path, &options, &job->diff);
-    return job->diff != NULL ? diff_as_page(job->diff)
+    return job->diff != NULL ? diff_error_to_page(job->diff)
                              : (struct corral_page){.code = code, .reason = ""};
 }
 
@@ -490,7 +490,7 @@ static int run_diff(struct cli *cli, const struct cli_args *args)
         print_diff(cli, &job);
     }
     corral_diff_free(job.diff);
-    cli_history_finish(&history);
+    cli_history_deinit(&history);
     return status;
 }
 

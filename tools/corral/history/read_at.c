@@ -21,7 +21,7 @@ int cli_parse_time_option(struct cli *cli, const struct cli_args *args, int id,
 {
     const char *text = cli_opt_value(args, id);
     const char *wrong =
-        moment_parse(text == NULL ? "now" : text, clock_wall_ms(), moment);
+        parse_point_in_time(text == NULL ? "now" : text, clock_wall_ms(), moment);
 
     return wrong == NULL ? CLI_OK
                          : cli_error_about(cli, CLI_USAGE, wrong, text);
@@ -159,7 +159,7 @@ static struct corral_page query_other_servers(struct cli *cli,
             continue;
         }
         server_client_close(&history->other);
-        hosts = text_printf("%s%s", server->address, cli_chroot(cli));
+        hosts = text_printf("%s%s", server->address, cli_get_chroot(cli));
         reached = server->state.answered &&
                   cli_server_open(cli, hosts, &history->other);
         mem_free(hosts);
@@ -181,7 +181,7 @@ static struct corral_page query_other_servers(struct cli *cli,
         buf_printf(reach, "; %zu more were not asked: name them in --servers",
                    servers.missing);
     }
-    servers_finish(&servers);
+    servers_deinit(&servers);
     return page;
 }
 
@@ -214,7 +214,7 @@ int cli_history_query(struct cli *cli, struct cli_history *history)
     struct corral_page page;
     char *text;
     int status;
-    struct corral *client = cli_client(cli, &status);
+    struct corral *client = cli_get_client(cli, &status);
 
     if (client == NULL) {
         return status;
@@ -235,11 +235,11 @@ int cli_history_query(struct cli *cli, struct cli_history *history)
     } else {
         status = cli_history_report_error(cli, history, &page);
     }
-    buf_finish(&reach);
+    buf_deinit(&reach);
     return status;
 }
 
-void cli_history_finish(struct cli_history *history)
+void cli_history_deinit(struct cli_history *history)
 {
     server_client_close(&history->other);
 }
@@ -247,7 +247,7 @@ void cli_history_finish(struct cli_history *history)
 /* ---- --at ---------------------------------------------------------------- */
 
 static struct corral_history_options
-state_query_options(const struct cli_read_at *past)
+make_state_query_options(const struct cli_read_at *past)
 {
     return (struct corral_history_options){.question = CORRAL_HISTORY_STATE,
                                            .moment = CORRAL_AT_ZXID,
@@ -262,14 +262,14 @@ static struct corral_page read_node(struct corral *client, void *arg)
 {
     struct cli_read_at *past = arg;
     struct corral_history_options options =
-        entries_zxid_query(past->moment.kind, past->moment.at);
+        entries_make_zxid_lookup(past->moment.kind, past->moment.at);
     struct corral_page page = cli_fetch_history_page(client, past->history.path,
                                                      &options, &past->page);
 
     if (page.code == CORRAL_OK) {
         past->zxid = entries_zxid_from_page(past->moment.kind, &page);
         past->notes = page.notes;
-        options = state_query_options(past);
+        options = make_state_query_options(past);
         do {
             page = cli_fetch_history_page(client, past->history.path, &options,
                                           &past->page);
@@ -313,7 +313,7 @@ int cli_read_at_open(struct cli *cli, const struct cli_args *args,
 int cli_read_at_walk(struct cli *cli, const struct cli_read_at *past,
                      const struct cli_read_at_walk *walk)
 {
-    struct corral_history_options options = state_query_options(past);
+    struct corral_history_options options = make_state_query_options(past);
     struct corral_page *kept = NULL, page;
     int status;
 
@@ -333,7 +333,7 @@ int cli_read_at_walk(struct cli *cli, const struct cli_read_at *past,
             walk->visit(walk->arg, &page.entries[i]);
         }
         options.next = page.next;
-    } while (page.next != NULL && !cli_interrupted(cli));
+    } while (page.next != NULL && !cli_is_interrupted(cli));
     status = page.next != NULL
                  ? cli_signal_exit_status(cli, cli->signal)
                  : cli_history_report_error(cli, &past->history, &page);
@@ -348,10 +348,10 @@ void cli_read_at_add_json(const struct cli_read_at *past, struct json *json)
     }
 }
 
-void cli_read_at_finish(struct cli_read_at *past)
+void cli_read_at_deinit(struct cli_read_at *past)
 {
     corral_page_free(past->page);
-    cli_history_finish(&past->history);
+    cli_history_deinit(&past->history);
 }
 
 const char *cli_missing_value_reason(const struct corral_entry *entry)

@@ -48,7 +48,7 @@ int cli_history_query(struct cli *cli, struct cli_history *history);
 int cli_history_report_error(const struct cli *cli,
                              const struct cli_history *history,
                              const struct corral_page *page);
-void cli_history_finish(struct cli_history *history);
+void cli_history_deinit(struct cli_history *history);
 /* Fetches a page with corral_history_wait(), stores it in *page and frees the
  * previous *page. Returns a shallow copy that is valid as long as *page, or an
  * empty page with the error code if the call produced none. */
@@ -68,7 +68,7 @@ struct cli_read_at {
     const struct corral_entry *node;
 };
 /* Reads the znode at path as of the --at option. Reports any error and returns
- * the exit status. The caller must call cli_read_at_finish() even after an
+ * the exit status. The caller must call cli_read_at_deinit() even after an
  * error. */
 int cli_read_at_open(struct cli *cli, const struct cli_args *args,
                      const char *path, struct cli_read_at *past);
@@ -86,7 +86,7 @@ int cli_read_at_walk(struct cli *cli, const struct cli_read_at *past,
  * It does nothing if past is NULL. */
 struct json;
 void cli_read_at_add_json(const struct cli_read_at *past, struct json *json);
-void cli_read_at_finish(struct cli_read_at *past);
+void cli_read_at_deinit(struct cli_read_at *past);
 /* Returns a static string that explains why the entry's value is unavailable,
  * or NULL if the value is available. */
 const char *cli_missing_value_reason(const struct corral_entry *entry);

@@ -57,7 +57,7 @@ static struct corral_page make_plan(struct corral *client, void *arg)
         return (struct corral_page){
             .code = job->plan == NULL ? code : CORRAL_OK, .reason = ""};
     }
-    page = plan_as_page(job->plan);
+    page = plan_error_to_page(job->plan);
     if (page.code == CORRAL_NO_AUTH && job->options.kind == CORRAL_PLAN_UNDO) {
         page.reason =
             "not authorised (behind the zxid, name a path that you may read)";
@@ -103,12 +103,12 @@ static void print_plan_step(const struct plan_job *job,
     (void)putchar('\n');
     if (step->action == CORRAL_STEP_SET_ACL) {
         cli_print_patch(cli, step->now, step->then,
-                        entries_differ(step->now, step->then) &
+                        entries_difference_mask(step->now, step->then) &
                             ENTRIES_ANY_ACL);
     } else if (step->action != CORRAL_STEP_STAYS &&
                cli_has_opt(job->args, 'p')) {
         cli_print_patch(cli, step->now, step->then,
-                        entries_differ(step->now, step->then) &
+                        entries_difference_mask(step->now, step->then) &
                             ~ENTRIES_ANY_ACL);
     }
 }
@@ -235,7 +235,7 @@ static void suggest_export_import(const struct plan_job *job)
                sets ? "overwrites all later changes, " : "",
                (uint64_t)plan->zxid, buf_text(&quoted),
                sets ? "--overwrite" : "--skip-existing");
-    buf_finish(&quoted);
+    buf_deinit(&quoted);
     mem_free(top);
 }
 
@@ -257,7 +257,7 @@ static void suggest_revert_deleted(const struct plan_job *job)
             "its children were deleted by other transactions; this brings "
             "them back, too: corral revert --deleted %s",
             buf_text(&quoted));
-        buf_finish(&quoted);
+        buf_deinit(&quoted);
     }
 }
 
@@ -415,7 +415,7 @@ static int run_plan(struct cli *cli, const struct cli_args *args,
                         "ZXID with the last zxid before the gap");
     }
     corral_plan_free(job.plan);
-    cli_history_finish(&job.history);
+    cli_history_deinit(&job.history);
     return status;
 }
 
@@ -423,7 +423,7 @@ static int run_undo(struct cli *cli, const struct cli_args *args)
 {
     struct moment moment;
 
-    if (moment_parse(args->words[0], 0, &moment) != NULL ||
+    if (parse_point_in_time(args->words[0], 0, &moment) != NULL ||
         moment.kind != CORRAL_AT_ZXID) {
         return cli_error_about(
             cli, CLI_USAGE, "undo: not a zxid (0x..., as corral log shows it)",

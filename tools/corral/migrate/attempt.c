@@ -74,7 +74,7 @@ size_t migration_count_voters(const struct migration *migration,
     return count;
 }
 
-bool migration_is_quorum(const struct migration *migration, size_t count)
+bool migration_count_is_quorum(const struct migration *migration, size_t count)
 {
     int64_t voters = 0;
 
@@ -98,7 +98,7 @@ bool migration_wait_for_quorum(struct migration *migration,
         migration_poll_servers(migration);
         now_ms = migration_sleep(0);
         count = migration_count_voters(migration, true, predicate, wanted);
-        if (migration_is_quorum(migration, count)) {
+        if (migration_count_is_quorum(migration, count)) {
             quorum_ms = quorum_ms == 0 ? now_ms : quorum_ms;
             if (count == migration_count_voters(migration, true, NULL, 0) ||
                 now_ms - quorum_ms > STRAGGLER_WAIT_MS) {
@@ -128,7 +128,7 @@ static size_t count_voters_in_cluster(const struct migration *migration,
 }
 
 const struct migration_server *
-migration_find_joined(const struct migration *migration)
+migration_find_joined_server(const struct migration *migration)
 {
     const struct migration_server *best = NULL;
 
@@ -148,11 +148,11 @@ migration_find_joined(const struct migration *migration)
 
 bool migration_has_taken_over(const struct migration *migration)
 {
-    const struct migration_server *joined = migration_find_joined(migration);
+    const struct migration_server *joined = migration_find_joined_server(migration);
 
     return joined != NULL &&
            (joined->serving ||
-            migration_is_quorum(migration, count_voters_in_cluster(
+            migration_count_is_quorum(migration, count_voters_in_cluster(
                                                migration, joined->cluster)));
 }
 
@@ -208,7 +208,7 @@ bool migration_begin_attempt(struct migration *migration)
 
     migration_poll_servers(migration);
     if (migration_has_taken_over(migration) ||
-        !migration_is_quorum(
+        !migration_count_is_quorum(
             migration, migration_count_voters(migration, false,
                                               migration_is_following, 0))) {
         return false;
@@ -220,7 +220,7 @@ bool migration_begin_attempt(struct migration *migration)
     if (all_lack_abort_support(migration)) {
         return true;
     }
-    if (!migration_is_quorum(
+    if (!migration_count_is_quorum(
             migration, migration_count_voters(migration, true, NULL, 0)) ||
         !migration_wait_for_quorum(migration, migration_is_in_attempt,
                                    attempt)) {
@@ -229,7 +229,7 @@ bool migration_begin_attempt(struct migration *migration)
     /* A majority is now in the new migration attempt, so a Corral ensemble from
      * an earlier attempt can never reach a quorum. Tell any servers that joined
      * such an ensemble to leave it. */
-    if (migration_find_joined(migration) != NULL) {
+    if (migration_find_joined_server(migration) != NULL) {
         send_new_attempt(migration, attempt, true);
         (void)migration_wait_for_quorum(migration, migration_is_in_attempt,
                                         attempt);

@@ -177,7 +177,7 @@ static void append_directory_variables(const struct migration *migration,
     buf_append_text(script, migration->run != NULL ? "C=" : "D=");
     append_shell_quoted(buf_bytes(&path), script);
     buf_append_text(script, "\n");
-    buf_finish(&path);
+    buf_deinit(&path);
     if (migration->run == NULL) {
         buf_append_text(script, "L=$D\n[ -d \"$D\" ] || exit 3\n");
         return;
@@ -210,10 +210,10 @@ static bool run_script(const struct migration *migration,
                         &command);
     done = run_shell(host, buf_text(&command), buf_bytes(&script),
                      output == NULL ? &unread : output);
-    buf_finish(&command);
-    buf_finish(&script);
-    buf_finish(&unread);
-    buf_finish(body);
+    buf_deinit(&command);
+    buf_deinit(&script);
+    buf_deinit(&unread);
+    buf_deinit(body);
     return done;
 }
 
@@ -233,7 +233,7 @@ static void check_host(struct migration *migration, size_t index)
                              "if is_away; then echo away; fi\n");
     host->reached = run_script(migration, host, &script, &output);
     host->disabled = host->reached && output.len > 0;
-    buf_finish(&output);
+    buf_deinit(&output);
 }
 
 void migration_check_hosts(struct migration *migration)
@@ -354,7 +354,7 @@ static void read_host_logs(struct migration *migration, size_t index)
                   : ERR_IO;
     }
     host->reached = err == ERR_NOT_FOUND;
-    buf_finish(&output);
+    buf_deinit(&output);
 }
 
 void migration_read_logs(struct migration *migration)

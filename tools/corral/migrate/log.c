@@ -187,8 +187,8 @@ static int decode_log_chunk(struct zookeeper_log *log, zxid_t known,
     } else {
         (void)snprintf(why, 256, "its log did not come whole");
     }
-    buf_finish(&packed);
-    buf_finish(&bytes);
+    buf_deinit(&packed);
+    buf_deinit(&bytes);
     return err;
 }
 

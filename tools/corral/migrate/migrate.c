@@ -104,7 +104,7 @@ static bool send_remaining_txns(struct migration *migration,
             left = slice_after(left, size);
         }
         done = migration_send_command(migration, server, buf_bytes(&command));
-        buf_finish(&command);
+        buf_deinit(&command);
     } while (done && left.len > 0);
     return done;
 }
@@ -189,7 +189,7 @@ static void derive_cluster_id(const struct migration *migration, zxid_t last,
     for (size_t i = 0; i < 16; i++) {
         (void)snprintf(ensemble->cluster + 2 * i, 3, "%02x", hash[i]);
     }
-    buf_finish(&text);
+    buf_deinit(&text);
 }
 
 /* Transfers the last transactions from the stopped ZooKeeper servers, and
@@ -330,7 +330,7 @@ static bool find_quorum_attempt(struct migration *migration)
 {
     for (size_t i = 0; i < migration->servers_count; i++) {
         migration->attempt = migration->servers[i].attempt;
-        if (migration_is_quorum(migration,
+        if (migration_count_is_quorum(migration,
                                 migration_count_voters(migration, false,
                                                        migration_is_in_attempt,
                                                        migration->attempt))) {
@@ -360,7 +360,7 @@ static bool can_resume_switchover(const struct migration *migration,
 
 /* Returns true if an earlier "finish" stopped ZooKeeper and was then
  * interrupted. Without --run, the state of ZooKeeper is checked later. */
-static bool was_interrupted(struct migration *migration)
+static bool was_finish_interrupted(struct migration *migration)
 {
     size_t away = 0, synced = 0;
 
@@ -375,7 +375,7 @@ static bool was_interrupted(struct migration *migration)
                 migration->hosts[i].disabled && !migration->hosts[i].observer;
         }
     }
-    return migration_is_quorum(migration, synced) &&
+    return migration_count_is_quorum(migration, synced) &&
            (migration->run == NULL ||
             away * 2 > migration_count_voting_hosts(migration));
 }
@@ -408,15 +408,15 @@ static int restart_attempt(struct migration *migration)
         now_ms = migration_sleep(READY_EVERY_MS);
         migration_poll_servers(migration);
     } while (
-        !migration_is_quorum(
+        !migration_count_is_quorum(
             migration, migration_count_voters(migration, false, is_ready, 0)) &&
-        !was_interrupted(migration) && now_ms < until_ms);
+        !was_finish_interrupted(migration) && now_ms < until_ms);
     return CLI_OK;
 }
 
 static int finish_migration(struct migration *migration)
 {
-    const struct migration_server *joined = migration_find_joined(migration);
+    const struct migration_server *joined = migration_find_joined_server(migration);
     int status = CLI_OK;
 
     if (migration_has_taken_over(migration) ||
@@ -425,7 +425,7 @@ static int finish_migration(struct migration *migration)
                                       resume_migration(migration, joined));
     }
     if (joined != NULL ||
-        (migration_is_quorum(
+        (migration_count_is_quorum(
              migration, migration_count_voters(migration, false,
                                                migration_is_following, 0)) &&
          !find_quorum_attempt(migration))) {
@@ -435,9 +435,9 @@ static int finish_migration(struct migration *migration)
         return status;
     }
     if (!find_quorum_attempt(migration) ||
-        (!migration_is_quorum(migration, migration_count_voters(
+        (!migration_count_is_quorum(migration, migration_count_voters(
                                              migration, false, is_ready, 0)) &&
-         !was_interrupted(migration))) {
+         !was_finish_interrupted(migration))) {
         (void)migration_print_status(migration);
         return cli_error(migration->cli, CLI_FAILED, "nothing was changed");
     }
@@ -564,7 +564,7 @@ static void init_server_list(struct migration *migration)
 static void free_migration(struct migration *migration)
 {
     for (size_t i = 0; i < migration->hosts_count; i++) {
-        buf_finish(&migration->hosts[i].log.txns);
+        buf_deinit(&migration->hosts[i].log.txns);
     }
     mem_free(migration->hosts);
     mem_free(migration->servers);

@@ -104,7 +104,7 @@ size_t migration_count_voters(const struct migration *migration,
                               server_predicate_fn *predicate, uint64_t wanted);
 /* Returns true if count is a majority of the Corral voters, whose number the
  * servers report. */
-bool migration_is_quorum(const struct migration *migration, size_t count);
+bool migration_count_is_quorum(const struct migration *migration, size_t count);
 /* Waits until a quorum of Corral servers satisfies the predicate, and then
  * briefly for the remaining servers that accepted the last command. Returns
  * false on a timeout. */
@@ -114,7 +114,7 @@ bool migration_wait_for_quorum(struct migration *migration,
 /* Returns a server of the Corral ensemble that is serving or that the most
  * servers have joined. Returns NULL if no server has joined an ensemble. */
 const struct migration_server *
-migration_find_joined(const struct migration *migration);
+migration_find_joined_server(const struct migration *migration);
 /* Returns true if a majority has joined the new ensemble, after which the
  * migration cannot be aborted. */
 bool migration_has_taken_over(const struct migration *migration);

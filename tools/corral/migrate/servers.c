@@ -238,8 +238,8 @@ static void poll_server(struct migration *migration, size_t index)
         server->state = cJSON_Parse(body);
         parse_server_state(server, server->state);
     }
-    buf_finish(&request);
-    buf_finish(&answer);
+    buf_deinit(&request);
+    buf_deinit(&answer);
 }
 
 void migration_poll_servers(struct migration *migration)
@@ -289,7 +289,7 @@ bool migration_send_command(struct migration *migration,
     cJSON_Delete(state);
     /* The request may contain a password. */
     explicit_bzero(request.data, request.len);
-    buf_finish(&request);
-    buf_finish(&answer);
+    buf_deinit(&request);
+    buf_deinit(&answer);
     return server->why[0] == '\0';
 }

@@ -86,7 +86,7 @@ static bool is_following(const struct migration_server *server, uint64_t wanted)
 
 int migration_print_status(struct migration *migration)
 {
-    const struct migration_server *joined = migration_find_joined(migration);
+    const struct migration_server *joined = migration_find_joined_server(migration);
 
     if (migration->cli->json) {
         print_status_json(migration);
@@ -113,7 +113,7 @@ int migration_print_status(struct migration *migration)
             joined->address);
         return CLI_FAILED;
     }
-    if (migration_is_quorum(
+    if (migration_count_is_quorum(
             migration,
             migration_count_voters(migration, false, is_following, 0))) {
         migration_print(

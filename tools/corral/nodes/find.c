@@ -75,7 +75,7 @@ static int prepare_search(struct cli_search *search,
                              find_conditions[i].name, problem);
         }
     }
-    (void)cli_client(search->cli, &status);
+    (void)cli_get_client(search->cli, &status);
     return status;
 }
 
@@ -114,7 +114,7 @@ static void print_match(struct cli_search *search,
     if (cli->json) {
         struct json json = cli_json_begin("path", found->path);
 
-        found_json(&json, found->kind, found->stat);
+        found_write_znode_json(&json, found->kind, found->stat);
         cli_print_json(&json);
         return;
     }
@@ -265,7 +265,7 @@ static void print_du_row(const struct cli *cli, const struct du_row *sum,
             json_int(&json, "data_bytes", sum->size.bytes);
             json_int(&json, "children", sum->children);
         } else {
-            found_json_sums(&json, &sum->size);
+            found_write_totals_json(&json, &sum->size);
         }
         cli_print_json(&json);
         return;
@@ -309,7 +309,7 @@ static void print_du_table(const struct cli *cli,
         cli_word_quote(&word, du->items[1]->path);
         cli_notice(cli, "du: to look into the largest: %sdu %s",
                    cli->shell ? "" : "corral ", buf_text(&word));
-        buf_finish(&word);
+        buf_deinit(&word);
     }
 }
 
@@ -349,7 +349,7 @@ static int run_du(struct cli *cli, const struct cli_args *args)
         mem_free(du.items[i]);
     }
     mem_free(du.items);
-    map_finish(&du.by_path);
+    map_deinit(&du.by_path);
     return status;
 }
 

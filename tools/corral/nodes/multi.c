@@ -93,7 +93,7 @@ static int parse_line(struct cli *cli, const char *text, struct multi *multi)
         return cli_error(cli, CLI_USAGE, "%s", reason);
     }
     if (line->words.count == 0) { /* Skip empty lines and comments. */
-        cli_words_finish(&line->words);
+        cli_words_deinit(&line->words);
         mem_free(line);
         return CLI_OK;
     }
@@ -121,14 +121,14 @@ static int parse_line(struct cli *cli, const char *text, struct multi *multi)
     return status;
 }
 
-void multi_finish(struct multi *multi)
+void cli_multi_deinit(struct multi *multi)
 {
     struct multi_line *line;
 
     while ((line = multi->lines) != NULL) {
         multi->lines = line->next;
-        cli_words_finish(&line->words);
-        cli_acl_finish(&line->acl);
+        cli_words_deinit(&line->words);
+        cli_acl_deinit(&line->acl);
         mem_free(line->data.memory);
         mem_free(line);
     }
@@ -149,7 +149,7 @@ int multi_read(struct cli *cli, char *text, struct multi *multi)
         number++;
         status = parse_line(cli, line, multi);
         if (status != CLI_OK) {
-            multi_finish(multi);
+            cli_multi_deinit(multi);
             return cli_error(cli, CLI_USAGE, "multi: line %d: nothing was done",
                              number);
         }
@@ -233,13 +233,13 @@ static int execute_multi(struct cli *cli, const struct multi *multi)
 {
     const struct corral_result *answer;
     int status, code;
-    struct corral *client = cli_client(cli, &status);
+    struct corral *client = cli_get_client(cli, &status);
 
     if (client == NULL) {
         return status;
     }
     code = corral_multi_wait(client, multi->ops, multi->count,
-                             cli_result_slot(cli));
+                             cli_reset_result_slot(cli));
     answer = cli->answer;
     if (code != CORRAL_OK) {
         return report_failed_op(cli, multi, answer, code);
@@ -277,7 +277,7 @@ static int run_multi(struct cli *cli, const struct cli_args *args)
     } else {
         cli_notice(cli, "multi: nothing to do");
     }
-    multi_finish(&multi);
+    cli_multi_deinit(&multi);
     return status;
 }
 

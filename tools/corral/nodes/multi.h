@@ -23,6 +23,6 @@ struct multi {
 /* Parses text, which is modified in place, into multi. On failure, reports the
  * error, leaves multi empty and returns CLI_USAGE. */
 int multi_read(struct cli *cli, char *text, struct multi *multi);
-void multi_finish(struct multi *multi);
+void cli_multi_deinit(struct multi *multi);
 
 #endif

@@ -81,7 +81,7 @@ static int create_node(struct cli *cli, const struct cli_args *args,
 {
     const char *path = args->words[0];
     int status, code;
-    struct corral *client = cli_client(cli, &status);
+    struct corral *client = cli_get_client(cli, &status);
 
     if (client != NULL && cli_has_opt(args, 'p')) {
         status = cli_make_parents(cli, client, path, "create");
@@ -90,7 +90,7 @@ static int create_node(struct cli *cli, const struct cli_args *args,
         return status;
     }
     code = corral_create_wait(client, path, data->data, data->len, options,
-                              cli_result_slot(cli));
+                              cli_reset_result_slot(cli));
     if (code != CORRAL_OK) {
         return cli_fail(cli, code,
                         code == CORRAL_NO_NODE && !cli_has_opt(args, 'p')
@@ -132,7 +132,7 @@ static int run_create(struct cli *cli, const struct cli_args *args)
         status = create_node(cli, args, &data, &options);
         mem_free(data.memory);
     }
-    cli_acl_finish(&acl);
+    cli_acl_deinit(&acl);
     return status;
 }
 
@@ -168,7 +168,7 @@ static void print_encoded_data(const struct cli *cli,
         buf_append_text(&out, "\n");
     }
     (void)fwrite(out.data, 1, out.len, stdout);
-    buf_finish(&out);
+    buf_deinit(&out);
 }
 
 /* Prints the result of the get command. past is NULL unless the znode was read
@@ -205,7 +205,7 @@ static int get_from_history(struct cli *cli, const struct cli_args *args)
                          slice_make(past.node->data, past.node->data_len),
                          &past.node->stat, &past);
     }
-    cli_read_at_finish(&past);
+    cli_read_at_deinit(&past);
     return status;
 }
 
@@ -220,14 +220,14 @@ static int run_get(struct cli *cli, const struct cli_args *args)
     }
     code = corral_get_wait(cli->client, path,
                            cli_has_opt(args, 'w') ? &watch : NULL,
-                           cli_result_slot(cli));
+                           cli_reset_result_slot(cli));
     if (code != CORRAL_OK) {
         return cli_fail(cli, code, "get", path);
     }
     print_get_result(cli, args,
                      slice_make(cli->answer->data, cli->answer->data_len),
                      cli->answer->stat, NULL);
-    return cli_has_opt(args, 'w') ? cli_watch_wait(cli) : CLI_OK;
+    return cli_has_opt(args, 'w') ? cli_wait_for_watch_event(cli) : CLI_OK;
 }
 
 /* ---- set, delete --------------------------------------------------------- */
@@ -256,12 +256,12 @@ static int run_set(struct cli *cli, const struct cli_args *args)
     status = cli_read_data(cli, args, args->count > 1 ? args->words[1] : NULL,
                            &data);
     if (status == CLI_OK) {
-        client = cli_client(cli, &status);
+        client = cli_get_client(cli, &status);
     }
     if (client != NULL) {
         status = cli_fail(cli,
                           corral_set_wait(client, path, data.data, data.len,
-                                          version, cli_result_slot(cli)),
+                                          version, cli_reset_result_slot(cli)),
                           "set", path);
     }
     if (status == CLI_OK) {
@@ -297,7 +297,7 @@ static int run_exists_or_stat(struct cli *cli, const struct cli_args *args)
     struct corral_watch watch = cli_make_watch(cli);
     int code = corral_exists_wait(cli->client, path,
                                   cli_has_opt(args, 'w') ? &watch : NULL,
-                                  cli_result_slot(cli));
+                                  cli_reset_result_slot(cli));
     bool there = code == CORRAL_OK;
 
     if (!there && (code != CORRAL_NO_NODE || !only_whether)) {
@@ -314,7 +314,7 @@ static int run_exists_or_stat(struct cli *cli, const struct cli_args *args)
         print_stat_result(cli, path, cli->answer->stat, true);
     }
     if (cli_has_opt(args, 'w')) {
-        return cli_watch_wait(cli);
+        return cli_wait_for_watch_event(cli);
     }
     return there ? CLI_OK : CLI_NO_NODE;
 }
@@ -337,7 +337,7 @@ static int run_stat(struct cli *cli, const struct cli_args *args)
     } else if (past.node != NULL) {
         cli_print_stat(cli, &past.node->stat);
     }
-    cli_read_at_finish(&past);
+    cli_read_at_deinit(&past);
     return status;
 }
 
@@ -353,7 +353,7 @@ static const struct cli_option setacl_options[] = {
 static int run_getacl(struct cli *cli, const struct cli_args *args)
 {
     const char *path = args->words[0];
-    int code = corral_get_acl_wait(cli->client, path, cli_result_slot(cli));
+    int code = corral_get_acl_wait(cli->client, path, cli_reset_result_slot(cli));
     const struct corral_result *answer = cli->answer;
 
     if (code != CORRAL_OK) {
@@ -388,7 +388,7 @@ static int set_acl(struct cli *cli, const struct cli_args *args,
 {
     const char *path = args->words[0];
     int status;
-    struct corral *client = cli_client(cli, &status);
+    struct corral *client = cli_get_client(cli, &status);
 
     if (client == NULL) {
         return status;
@@ -399,7 +399,7 @@ static int set_acl(struct cli *cli, const struct cli_args *args,
     }
     status = cli_fail(
         cli,
-        corral_set_acl_wait(client, path, acl, version, cli_result_slot(cli)),
+        corral_set_acl_wait(client, path, acl, version, cli_reset_result_slot(cli)),
         "setacl", path);
     if (status == CLI_OK) {
         print_stat_result(cli, path, cli->answer->stat, cli_has_opt(args, 's'));
@@ -419,7 +419,7 @@ static int run_setacl(struct cli *cli, const struct cli_args *args)
     status = cli_read_acl(cli, args->words[1], &acl);
     if (status == CLI_OK) {
         status = set_acl(cli, args, &acl.list, version);
-        cli_acl_finish(&acl);
+        cli_acl_deinit(&acl);
     }
     return status;
 }

@@ -29,14 +29,14 @@ static void match_walked_node(void *arg, const struct walk_node *node)
     const struct corral_stat *stat = node->content->stat;
 
     search->visited++;
-    if (found_matches(
+    if (find_request_matches_znode(
             &search->request, node->path, stat,
             slice_make(node->content->data, node->content->data_len))) {
         emit_match(search, &(struct cli_found){
                                .path = node->path,
                                .kind = (int32_t)found_kind_from_stat(stat),
                                .stat = stat,
-                               .size = found_sums_of_node(node->path,
+                               .size = found_size_of_znode(node->path,
                                                           stat->data_length)});
     }
 }
@@ -76,7 +76,7 @@ static void process_result_page(struct cli_search *search,
 
         emit_match(search, &(struct cli_found){
                                part->path, found_node(part).kind, part->stat,
-                               found_sums_of_part(&search->request, part)});
+                               found_size_of_reply_entry(&search->request, part)});
     }
 }
 
@@ -91,7 +91,7 @@ int cli_search_run(struct cli_search *search)
     do {
         code = client_find_wait(cli->client, search->path, &search->request,
                                 &page);
-        if (found_retry_without_names(&search->request, code)) {
+        if (find_fall_back_to_listing(&search->request, code)) {
             corral_result_free(page);
             code = client_find_wait(cli->client, search->path, &search->request,
                                     &page);
@@ -101,7 +101,7 @@ int cli_search_run(struct cli_search *search)
         }
         corral_result_free(page);
         page = NULL;
-        if (cli_interrupted(cli)) {
+        if (cli_is_interrupted(cli)) {
             status = cli_signal_exit_status(cli, cli->signal);
         }
         cli_progress_set(&progress, "nodes", (uint64_t)search->visited, 0);

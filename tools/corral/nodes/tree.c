@@ -108,7 +108,7 @@ static int collect_sorted_paths(struct cli *cli, const struct cli_args *args,
     if (status == CLI_OK && found.unreadable != NULL) {
         status = cli_fail(cli, CORRAL_NO_AUTH, args->name, found.unreadable);
     }
-    cli_read_at_finish(&past);
+    cli_read_at_deinit(&past);
     if (paths->count > 0) {
         qsort(paths->items, paths->count, sizeof(*paths->items), compare_paths);
     }
@@ -130,7 +130,7 @@ static int list_recursively(struct cli *cli, const struct cli_args *args,
             cli_println(cli, CLI_PLAIN, paths.items[i]);
         }
     }
-    cli_paths_finish(&paths);
+    cli_paths_deinit(&paths);
     return status;
 }
 
@@ -148,7 +148,7 @@ static int list_children_paged(struct cli *cli, struct corral *client,
         const struct corral_result *page;
 
         code = corral_children_page_wait(client, path, after,
-                                         cli_result_slot(cli));
+                                         cli_reset_result_slot(cli));
         if (code != CORRAL_OK) {
             break;
         }
@@ -200,8 +200,8 @@ static int list_from_history(struct cli *cli, const struct cli_args *args,
         cli_read_at_add_json(&past, &json);
         finish_listing(cli, &json, &past.node->stat, cli_has_opt(args, 's'));
     }
-    cli_paths_finish(&paths);
-    cli_read_at_finish(&past);
+    cli_paths_deinit(&paths);
+    cli_read_at_deinit(&past);
     return status;
 }
 
@@ -220,7 +220,7 @@ static int run_ls(struct cli *cli, const struct cli_args *args)
         return list_from_history(cli, args, path);
     }
     code = corral_children_wait(cli->client, path, watches ? &watch : NULL,
-                                cli_result_slot(cli));
+                                cli_reset_result_slot(cli));
     if (code == CORRAL_MARSHALLING_ERROR && !watches) {
         return list_children_paged(cli, cli->client, path,
                                    cli_has_opt(args, 's'));
@@ -231,7 +231,7 @@ static int run_ls(struct cli *cli, const struct cli_args *args)
     json = cli_json_begin("path", path);
     output_sorted_names(cli, cli->answer, &json, "children");
     finish_listing(cli, &json, cli->answer->stat, cli_has_opt(args, 's'));
-    return watches ? cli_watch_wait(cli) : CLI_OK;
+    return watches ? cli_wait_for_watch_event(cli) : CLI_OK;
 }
 
 static size_t count_path_depth(const char *path)
@@ -325,7 +325,7 @@ static int run_tree(struct cli *cli, const struct cli_args *args)
     } else if (paths.count > 0) {
         print_tree(cli, &paths);
     }
-    cli_paths_finish(&paths);
+    cli_paths_deinit(&paths);
     return status;
 }
 
@@ -344,7 +344,7 @@ static int run_deleteall(struct cli *cli, const struct cli_args *args)
     if (strcmp(args->words[0], "/") == 0) {
         return cli_error(cli, CLI_USAGE, "deleteall: not of /, name the nodes");
     }
-    client = cli_client(cli, &status);
+    client = cli_get_client(cli, &status);
     return client == NULL
                ? status
                : cli_change_subtree(cli, client, args->words[0], &deletion);
@@ -356,7 +356,7 @@ static int run_count(struct cli *cli, const struct cli_args *args)
 {
     const char *path = args->count > 0 ? args->words[0] : "/";
     int status = cli_fail(
-        cli, corral_count_wait(cli->client, path, cli_result_slot(cli)),
+        cli, corral_count_wait(cli->client, path, cli_reset_result_slot(cli)),
         "count", path);
 
     if (status == CLI_OK) {
@@ -376,10 +376,10 @@ static int run_ephemerals(struct cli *cli, const struct cli_args *args)
         return cli_error_about(cli, CLI_USAGE, "ephemerals: not a path",
                                prefix);
     }
-    client = cli_client(cli, &status);
+    client = cli_get_client(cli, &status);
     if (client != NULL) {
         status = cli_fail(
-            cli, corral_ephemerals_wait(client, prefix, cli_result_slot(cli)),
+            cli, corral_ephemerals_wait(client, prefix, cli_reset_result_slot(cli)),
             "ephemerals", prefix);
     }
     if (status == CLI_OK) {

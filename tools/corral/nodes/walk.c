@@ -18,7 +18,7 @@ static void record_result(struct walker *walker, int code, const char *path)
     }
 }
 
-static void on_node(void *arg, const struct walk_node *node)
+static void on_node_visited(void *arg, const struct walk_node *node)
 {
     struct walker *walker = arg;
 
@@ -26,7 +26,7 @@ static void on_node(void *arg, const struct walk_node *node)
     record_result(walker, CORRAL_OK, node->path);
 }
 
-static void on_failure(void *arg, int code, const char *path, bool listing)
+static void on_walk_failure(void *arg, int code, const char *path, bool listing)
 {
     /* If the server cannot list in pages, report that the list is too long. */
     record_result(arg,
@@ -47,7 +47,7 @@ static void on_queued(void *arg, const char *path)
     }
 }
 
-static void on_done(void *arg)
+static void on_walk_done(void *arg)
 {
     struct walker *walker = arg;
 
@@ -65,10 +65,10 @@ int cli_walk(struct cli *cli, struct corral *client,
                  .window = CLI_PIPELINE_WINDOW / requests_per_node,
                  .without_system = walk->without_system,
                  .root_must_exist = true,
-                 .visit = on_node,
+                 .visit = on_node_visited,
                  .queued = on_queued,
-                 .failed = on_failure,
-                 .done = on_done,
+                 .failed = on_walk_failure,
+                 .done = on_walk_done,
                  .arg = &walker}};
 
     cli_pipeline_init(&walker.pipe, cli, walk->what);
@@ -76,7 +76,7 @@ int cli_walk(struct cli *cli, struct corral *client,
     (void)cli_pipeline_reserve(&walker.pipe, 0);
     walk_init(&walker.walk, walk->path);
     corral_post(client, 0, walk_resume, &walker.walk);
-    return cli_pipeline_finish(&walker.pipe);
+    return cli_pipeline_wait_and_deinit(&walker.pipe);
 }
 
 /* ---- collecting paths ---------------------------------------------------- */
@@ -109,7 +109,7 @@ int cli_collect_subtree_paths(struct cli *cli, struct corral *client,
     return cli_walk(cli, client, &walk);
 }
 
-void cli_paths_finish(struct cli_paths *paths)
+void cli_paths_deinit(struct cli_paths *paths)
 {
     for (size_t i = 0; i < paths->count; i++) {
         mem_free(paths->items[i]);

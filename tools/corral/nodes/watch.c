@@ -166,7 +166,7 @@ static int print_events_until_done(struct cli *cli, int64_t events,
     bool go_on = true;
 
     cli_signals_intercept(cli);
-    while (go_on && !cli_interrupted(cli)) {
+    while (go_on && !cli_is_interrupted(cli)) {
         while (go_on && (message = cli_event_pop(&cli->mailbox)) != NULL) {
             /* The initial "connected" state is not queued unless the shell is
              * interactive, so it is not printed here. */
@@ -214,7 +214,7 @@ void cli_discard_events(struct cli *cli)
     }
 }
 
-int cli_watch_wait(struct cli *cli)
+int cli_wait_for_watch_event(struct cli *cli)
 {
     (void)fflush(stdout);
     return cli->prompt ? CLI_OK : cli_stream_events(cli, 1);
@@ -236,7 +236,7 @@ static int run_watch(struct cli *cli, const struct cli_args *args)
         return cli_error_about(cli, CLI_USAGE,
                                "not PERSISTENT or PERSISTENT_RECURSIVE", name);
     }
-    client = cli_client(cli, &status);
+    client = cli_get_client(cli, &status);
     if (client == NULL) {
         return status;
     }

@@ -51,7 +51,7 @@ static int wait_for_barrier_op(struct cli *cli, const struct cli_args *args,
  * and stores the exit status in *status. */
 static struct corral *begin_barrier_command(struct cli *cli, int *status)
 {
-    struct corral *client = cli_client(cli, status);
+    struct corral *client = cli_get_client(cli, status);
 
     if (client != NULL) {
         cli_signals_intercept(cli);
@@ -71,7 +71,7 @@ int cli_barrier_await(struct cli *cli, const struct cli_args *args)
     status = wait_for_barrier_op(cli, args, "barrier wait",
                                  corral_barrier_await(client, args->words[0],
                                                       args->wait_ms,
-                                                      cli_post_done, cli));
+                                                      cli_post_done_event, cli));
     if (status > 128) {
         /* The interrupted operation is still running. Close the client so that
          * its result cannot reach the shell's next command. */
@@ -101,7 +101,7 @@ static int run_inside_barrier(struct cli *cli, const struct cli_args *args,
     int left;
 
     if (args->command != NULL) {
-        status = cli_run_while(cli, &holding, &options);
+        status = cli_run_while_held(cli, &holding, &options);
     }
     if (status == CLI_LOST) {
         return status;
@@ -113,7 +113,7 @@ static int run_inside_barrier(struct cli *cli, const struct cli_args *args,
     }
     left = wait_for_barrier_op(cli, args, "barrier leave",
                                corral_double_barrier_leave(
-                                   barrier, args->wait_ms, cli_post_done, cli));
+                                   barrier, args->wait_ms, cli_post_done_event, cli));
     return status == CLI_OK ? left : status;
 }
 
@@ -136,7 +136,7 @@ int cli_barrier_enter(struct cli *cli, const struct cli_args *args)
                                         &barrier);
     if (code == CORRAL_OK) {
         code = corral_double_barrier_enter(barrier, args->wait_ms,
-                                           cli_post_done, cli);
+                                           cli_post_done_event, cli);
     }
     status = wait_for_barrier_op(cli, args, "barrier enter", code);
     if (status == CLI_OK && cli->shell && args->command == NULL) {
@@ -181,7 +181,7 @@ int cli_barrier_leave(struct cli *cli, const struct cli_args *args)
     status = wait_for_barrier_op(
         cli, args, "barrier leave",
         corral_double_barrier_leave((*at)->barrier, args->wait_ms,
-                                    cli_post_done, cli));
+                                    cli_post_done_event, cli));
     if (status == CLI_OK) {
         remove_entered_barrier(at);
     }

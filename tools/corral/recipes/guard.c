@@ -266,7 +266,7 @@ static bool reap_orphans(const struct guard *guard)
             return false;
         }
         if (info.si_pid == 0 ||
-            supervisor_owns(&guard->supervisor, info.si_pid)) {
+            supervisor_owns_process(&guard->supervisor, info.si_pid)) {
             return true;
         }
         (void)waitpid(info.si_pid, NULL, 0);
@@ -458,7 +458,7 @@ static bool close_recorded_sessions(struct guard *guard)
     return guard->state.file.count == 0;
 }
 
-static void open_relay(void *arg)
+static void start_accepting_connections(void *arg)
 {
     const struct guard *guard = arg;
 
@@ -491,7 +491,7 @@ static int clean_up_previous_run(struct guard *guard)
         cli_notice(guard->cli, "guard: the state file: %s",
                    buf_text(&warnings));
     }
-    buf_finish(&warnings);
+    buf_deinit(&warnings);
     guard->may_stop = true;
     (void)close_recorded_sessions(guard);
     guard->may_stop = false;
@@ -553,7 +553,7 @@ static int run_command(struct guard *guard)
     } else {
         /* The result is ignored because the relay warns if saving fails. */
         (void)state_save(&guard->state);
-        relay_end_sessions(guard->relay, INT32_MAX, open_relay, guard);
+        relay_end_sessions(guard->relay, INT32_MAX, start_accepting_connections, guard);
     }
     (void)event_base_dispatch(guard->base);
     (void)event_del(guard->timer);
@@ -598,7 +598,7 @@ static int compute_exit_status(struct guard *guard, int signalled)
                            "with the guard that started it");
 }
 
-static int guard_command(struct guard *guard)
+static int run_command_under_guard(struct guard *guard)
 {
     char ours[SESSION_FILE_COMMAND_MAX + 1];
     struct session_file text = {0};
@@ -639,7 +639,7 @@ static int run_guard(struct cli *cli, const struct cli_args *args)
         guard.timer = evtimer_new(guard.base, on_timer, &guard);
         reaper_adopt_orphans(true);
         start_signal_handling(&guard);
-        status = guard_command(&guard);
+        status = run_command_under_guard(&guard);
         notify_relay_destroy(guard.notify_relay);
         relay_destroy(guard.relay);
         event_free(guard.signals);

@@ -68,7 +68,7 @@ static bool fetch_sessions(struct cli *cli, struct session_list *list,
     corral_result_free(page);
     if (code == CORRAL_OK &&
         cli_fetch_reports(cli, ZK_OP_SESSIONS, NULL, &reports) == CLI_OK) {
-        session_list_make(&reports, list);
+        session_list_from_reports(&reports, list);
         *why = list->whole
                    ? NULL
                    : "addresses are missing: some servers have not answered";
@@ -109,7 +109,7 @@ static void print_queue_row(const struct cli *cli,
     describe_lock_owner(&line, node, session);
     cli_println(cli, node->number != 0 ? CLI_GREEN : CLI_PLAIN,
                 buf_text(&line));
-    buf_finish(&line);
+    buf_deinit(&line);
 }
 
 static void print_queue_json(const char *name, const struct corral_result *node,
@@ -119,7 +119,7 @@ static void print_queue_json(const char *name, const struct corral_result *node,
 
     cli_json_add_name(&json, "node", name);
     json_bytes(&json, "data", slice_make(node->data, node->data_len));
-    lock_queue_node_json(node, session, &json);
+    lock_queue_write_znode_json(node, session, &json);
     cli_print_json(&json);
 }
 
@@ -174,7 +174,7 @@ int cli_lock_queue_list(struct cli *cli, const struct cli_args *args)
         }
         print_release_hint(cli, path, line);
     }
-    session_list_finish(&list);
+    session_list_deinit(&list);
     corral_result_free(line);
     return status;
 }
@@ -199,7 +199,7 @@ int cli_lock_revoke(struct cli *cli, const struct cli_args *args)
         describe_lock_owner(&who, line->parts, NULL);
         cli_notice(cli, "asked %s, session 0x%" PRIx64, buf_text(&who),
                    (uint64_t)owner_session_id(line->parts));
-        buf_finish(&who);
+        buf_deinit(&who);
     }
     corral_result_free(line);
     return status;
@@ -246,8 +246,8 @@ int lock_queue_report_timeout(struct cli *cli, struct corral *client,
     }
     status = cli_error_about(cli, CLI_TIMED_OUT, buf_text(&text), path);
     corral_result_free(line);
-    buf_finish(&text);
-    buf_finish(&who);
+    buf_deinit(&text);
+    buf_deinit(&who);
     return status;
 }
 
@@ -272,7 +272,7 @@ static void on_lock_queue(void *arg, const struct corral_result *line)
     if (describe_holder(&who, line)) {
         post_holder_event(arg, buf_text(&who), line->parts[0].path);
     }
-    buf_finish(&who);
+    buf_deinit(&who);
 }
 
 static void on_holder_changed(void *arg, const struct corral_event *event)
@@ -288,7 +288,7 @@ static void on_holder_watch_set(void *arg, const struct corral_result *result)
     }
 }
 
-void holder_tracker_request(struct holder_tracker *tracker)
+void holder_tracker_query_holder(struct holder_tracker *tracker)
 {
     tracker->asked = true;
     (void)corral_claim_line(tracker->client, tracker->path, on_lock_queue,
@@ -311,7 +311,7 @@ void holder_tracker_handle_event(struct holder_tracker *tracker,
                                        .arg = tracker->cli};
 
     if (mail->text == NULL) {
-        holder_tracker_request(tracker);
+        holder_tracker_query_holder(tracker);
         return;
     }
     if (is_own_lock_node(tracker, mail->data)) {
@@ -327,7 +327,7 @@ void holder_tracker_handle_event(struct holder_tracker *tracker,
                         on_holder_watch_set, tracker->cli);
 }
 
-void holder_tracker_finish(struct holder_tracker *tracker)
+void holder_tracker_deinit(struct holder_tracker *tracker)
 {
     mem_free(tracker->node);
     tracker->node = NULL;

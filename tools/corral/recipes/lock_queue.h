@@ -28,11 +28,11 @@ struct holder_tracker {
 };
 /* Requests the current holder. The reply arrives in the CLI's mailbox as
  * CLI_EVENT_HOLDER. */
-void holder_tracker_request(struct holder_tracker *tracker);
+void holder_tracker_query_holder(struct holder_tracker *tracker);
 /* Handles a CLI_EVENT_HOLDER event. Prints the holder if it has changed, and
  * watches its znode for the next change. */
 void holder_tracker_handle_event(struct holder_tracker *tracker,
                                  const struct cli_event *mail);
-void holder_tracker_finish(struct holder_tracker *tracker);
+void holder_tracker_deinit(struct holder_tracker *tracker);
 
 #endif

@@ -51,7 +51,7 @@ struct lock_command {
     struct corral_claim *claim;
 };
 
-void cli_post_done(void *arg, int code)
+void cli_post_done_event(void *arg, int code)
 {
     struct cli *cli = arg;
 
@@ -59,7 +59,7 @@ void cli_post_done(void *arg, int code)
                    &(struct cli_event){.type = CLI_EVENT_DONE, .code = code});
 }
 
-void cli_post_changed(void *arg, int code)
+void cli_post_changed_event(void *arg, int code)
 {
     struct cli *cli = arg;
 
@@ -72,7 +72,7 @@ void cli_post_changed(void *arg, int code)
 static int release_lock(struct lock_command *hold, int ends)
 {
     struct cli *cli = hold->cli;
-    int code = corral_claim_release(hold->claim, cli_post_done, cli);
+    int code = corral_claim_release(hold->claim, cli_post_done_event, cli);
 
     if (code == CORRAL_INVALID_STATE) {
         return CLI_OK;
@@ -133,7 +133,7 @@ static int wait_for_completion(struct cli *cli, const struct corral *client,
             return INT_MIN;
         }
         if (wake == 0 && show_progress && tracker != NULL && !tracker->asked) {
-            holder_tracker_request(tracker);
+            holder_tracker_query_holder(tracker);
         } else if (wake == 0 && show_progress) {
             cli_notice(cli, "waiting for %s", what);
             show_progress = false;
@@ -162,7 +162,7 @@ static int acquire_lock(struct lock_command *hold)
                                     hold->args->wait_ms < 0 ? -1
                                     : left < 0              ? 0
                                                             : (int)left,
-                                    cli_post_done, cli);
+                                    cli_post_done_event, cli);
         if (code == CORRAL_OK) {
             code = wait_for_completion(cli, NULL, path, &tracker);
         }
@@ -170,9 +170,9 @@ static int acquire_lock(struct lock_command *hold)
          * end. */
     } while (code == CORRAL_LOST &&
              (hold->args->wait_ms < 0 || clock_monotonic_ms() < end));
-    holder_tracker_finish(&tracker);
+    holder_tracker_deinit(&tracker);
     /* A signal may have arrived just as the lock was acquired. */
-    if (code == CORRAL_OK && !cli_interrupted(cli)) {
+    if (code == CORRAL_OK && !cli_is_interrupted(cli)) {
         return CLI_OK;
     }
     if (code == CORRAL_OK || code == INT_MIN) {
@@ -210,7 +210,7 @@ static int run_command_with_lock(struct lock_command *hold)
         text_printf("CORRAL_TOKEN=%" PRId64, corral_claim_token(hold->claim));
     env[1] = text_printf("CORRAL_NODE=%s", node);
     env[2] = text_printf("CORRAL_PATH=%s", hold->args->words[0]);
-    status = cli_run_while(hold->cli, &holding, &options);
+    status = cli_run_while_held(hold->cli, &holding, &options);
     for (size_t i = 0; env[i] != NULL; i++) {
         mem_free(env[i]);
     }
@@ -254,7 +254,7 @@ static int hold_until_interrupted(struct lock_command *hold)
     bool revoked = false;
 
     print_lock_event(hold, "held");
-    while (!cli_interrupted(cli) && !revoked) {
+    while (!cli_is_interrupted(cli) && !revoked) {
         struct cli_event *mail;
         int left = corral_time_left_ms(hold->client);
 
@@ -285,9 +285,9 @@ static int hold_until_interrupted(struct lock_command *hold)
 static void describe_owner(const struct lock_command *hold)
 {
     if (hold->args->command != NULL) {
-        char *identity = recipe_identity(hold->args->command[0]);
+        char *identity = recipe_describe_process(hold->args->command[0]);
 
-        claim_describe_owner(hold->claim, identity);
+        claim_set_owner_description(hold->claim, identity);
         mem_free(identity);
     }
 }
@@ -300,12 +300,12 @@ static int acquire_run_and_release(struct lock_command *hold,
     struct corral_claim_options options = *given;
     int status, code;
 
-    hold->client = cli_client(cli, &status);
+    hold->client = cli_get_client(cli, &status);
     if (hold->client == NULL) {
         return status;
     }
     cli_discard_events(cli);
-    options.changed = cli_post_changed;
+    options.changed = cli_post_changed_event;
     options.changed_arg = cli;
     code = corral_claim_create(hold->client, path, &options, &hold->claim);
     if (code != CORRAL_OK) {
@@ -342,7 +342,7 @@ int cli_wait_done_or_expired(struct cli *cli, const struct corral *client)
 const char *const cli_layouts[] = {
     [CORRAL_LAYOUT_KAZOO] = "kazoo", [CORRAL_LAYOUT_CURATOR] = "curator", NULL};
 
-enum corral_layout cli_layout(const struct cli_args *args)
+enum corral_layout cli_get_layout_option(const struct cli_args *args)
 {
     return (enum corral_layout)cli_opt_number(args, CLI_OPTION_LAYOUT,
                                               CORRAL_LAYOUT_KAZOO);
@@ -355,7 +355,7 @@ static int run_lock_command(struct cli *cli, const struct cli_args *args,
     const char *data = cli_opt_value(args, CLI_OPTION_DATA);
     const struct corral_claim_options options = {
         .kind = kind,
-        .layout = cli_layout(args),
+        .layout = cli_get_layout_option(args),
         .leases = (int)cli_opt_number(args, 'n', 0),
         .data = data,
         .data_len = data == NULL ? 0 : strlen(data)};

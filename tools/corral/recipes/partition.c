@@ -233,7 +233,7 @@ int cli_partition(struct cli *cli, const struct cli_args *args)
         .data = data,
         .data_len = data == NULL ? 0 : strlen(data),
         .changed = post_partition_event,
-        .ended = cli_post_changed,
+        .ended = cli_post_changed_event,
         .arg = cli};
     struct partition_runner parts = {.cli = cli, .args = args, .null_fd = -1};
     int64_t count;
@@ -243,7 +243,7 @@ int cli_partition(struct cli *cli, const struct cli_args *args)
         return cli_error_about(cli, CLI_USAGE, "not a number of shares",
                                args->words[1]);
     }
-    parts.client = cli_client(cli, &status);
+    parts.client = cli_get_client(cli, &status);
     if (parts.client == NULL) {
         return status;
     }

@@ -37,7 +37,7 @@ static int open_queue(struct cli *cli, const char *path,
                       struct corral_queue **queue)
 {
     int status, code;
-    struct corral *client = cli_client(cli, &status);
+    struct corral *client = cli_get_client(cli, &status);
 
     if (client == NULL) {
         return status;
@@ -181,7 +181,7 @@ static int run_with_item(struct cli *cli, const struct cli_args *args,
         mem_free(env[0]);
         return CLI_FAILED;
     }
-    status = cli_run_while(cli, &holding, &options);
+    status = cli_run_while_held(cli, &holding, &options);
     (void)close(options.stdin_fd);
     mem_free(env[0]);
     return status;
@@ -239,11 +239,11 @@ static int process_item(struct cli *cli, const struct cli_args *args,
         return status;
     }
     if (status != CLI_OK) {
-        (void)corral_item_return(item, cli_post_done, cli);
+        (void)corral_item_return(item, cli_post_done_event, cli);
         (void)wait_for_item_release(cli, args, "queue take: return", open);
         return status;
     }
-    (void)corral_item_finish(item, cli_post_done, cli);
+    (void)corral_item_finish(item, cli_post_done_event, cli);
     return wait_for_item_release(cli, args, "queue take: finish", open);
 }
 
@@ -279,7 +279,7 @@ static int run_queue_take(struct cli *cli, const struct cli_args *args)
             status = process_item(cli, args, item, &open);
         }
     } while (status == CLI_OK && cli_has_opt(args, CLI_OPTION_REPEAT) &&
-             !cli_interrupted(cli));
+             !cli_is_interrupted(cli));
     corral_queue_destroy(queue);
     return_unprocessed_items(cli);
     if (open) {
@@ -325,7 +325,7 @@ static void print_membership_event(struct cli *cli, const struct cli_args *args,
 static int wait_as_member(struct cli *cli, const struct cli_args *args,
                           bool stop_when_in)
 {
-    while (!cli_interrupted(cli)) {
+    while (!cli_is_interrupted(cli)) {
         struct cli_event *mail;
 
         while ((mail = cli_event_pop(&cli->mailbox)) != NULL) {
@@ -364,7 +364,7 @@ static int join_group(struct cli *cli, const struct cli_args *args,
                     corral_member_join(cli->client, args->words[0],
                                        args->words[1], data,
                                        data == NULL ? 0 : strlen(data),
-                                       cli_post_changed, cli, member),
+                                       cli_post_changed_event, cli, member),
                     "member join", args->words[0]);
 }
 
@@ -459,11 +459,11 @@ static int run_member_list(struct cli *cli, const struct cli_args *args)
     if (args->count == 0) {
         return cli_members_list(cli, args);
     }
-    client = cli_client(cli, &status);
+    client = cli_get_client(cli, &status);
     if (client != NULL) {
         status = cli_fail(
             cli,
-            corral_members_wait(client, args->words[0], cli_result_slot(cli)),
+            corral_members_wait(client, args->words[0], cli_reset_result_slot(cli)),
             "member list", args->words[0]);
     }
     if (status == CLI_OK) {
@@ -525,10 +525,10 @@ static int run_counter(struct cli *cli, const struct cli_args *args)
                        INT64_MIN, INT64_MAX, &add)) {
         return cli_error_about(cli, CLI_USAGE, "not a number", args->words[1]);
     }
-    if (cli_client(cli, &status) != NULL) {
+    if (cli_get_client(cli, &status) != NULL) {
         status = cli_fail(cli,
                           corral_counter_add_wait(
-                              cli->client, path, cli_layout(args), add, &value),
+                              cli->client, path, cli_get_layout_option(args), add, &value),
                           "counter", path);
     }
     if (status == CLI_OK) {

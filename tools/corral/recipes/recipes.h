@@ -14,7 +14,7 @@
             .help = "kazoo (the default) or curator" more)
 extern const char *const cli_layouts[];
 /* Returns the layout that --layout selects. */
-enum corral_layout cli_layout(const struct cli_args *args);
+enum corral_layout cli_get_layout_option(const struct cli_args *args);
 
 int cli_barrier_raise(struct cli *cli, const struct cli_args *args);
 int cli_barrier_lift(struct cli *cli, const struct cli_args *args);
@@ -36,8 +36,8 @@ int cli_wait_done(struct cli *cli, const char *what);
  * have expired. */
 int cli_wait_done_or_expired(struct cli *cli, const struct corral *client);
 /* A corral_code_fn that posts CLI_EVENT_DONE. arg is the struct cli. */
-void cli_post_done(void *arg, int code);
+void cli_post_done_event(void *arg, int code);
 /* A corral_code_fn that posts CLI_EVENT_CHANGED. arg is the struct cli. */
-void cli_post_changed(void *arg, int code);
+void cli_post_changed_event(void *arg, int code);
 
 #endif

@@ -61,7 +61,7 @@ static int supervise_while_held(struct supervisor *supervisor,
     return job->lost ? CLI_LOST : status;
 }
 
-int cli_run_while(struct cli *cli, const struct cli_holding *holding,
+int cli_run_while_held(struct cli *cli, const struct cli_holding *holding,
                   const struct job_options *options)
 {
     struct supervisor supervisor;

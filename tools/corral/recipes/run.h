@@ -14,7 +14,7 @@ struct cli_holding {
 /* Runs the command under the session of cli->client. Returns the command's exit
  * status, CLI_LOST, or the status of job_start(). The caller may release the
  * resource afterward. Sets cli->signal if a signal stopped the command. */
-int cli_run_while(struct cli *cli, const struct cli_holding *holding,
+int cli_run_while_held(struct cli *cli, const struct cli_holding *holding,
                   const struct job_options *options);
 
 #endif

@@ -113,7 +113,7 @@ static void forward_signal(struct supervisor *supervisor,
                            struct forwarded_signal signal)
 {
     bool stops =
-        forwarder_requests_stop(jobs_die_with_parent(supervisor), signal);
+        forwarder_is_stop_signal(jobs_die_with_parent(supervisor), signal);
 
     if (stops) {
         /* Suspended jobs will resume, because the reaper processes send SIGCONT
@@ -142,7 +142,7 @@ static bool is_interactive_shell(const struct job *job)
 
 /* Forwards a signal that the terminal has sent only to one job's process group,
  * so that it takes effect as if this process had received it. */
-static void forward_from_job(struct supervisor *supervisor,
+static void forward_job_terminal_signal(struct supervisor *supervisor,
                              const struct job *job, int number)
 {
     /* Ignore keyboard signals if the job is an interactive shell, where Ctrl-C
@@ -174,7 +174,7 @@ classify_signal(const struct signalfd_siginfo *info)
         .from_terminal = from_terminal,
         .received_by = alone ? -1 : getpgrp(),
         .from_manager = info->ssi_code == SI_USER &&
-                        service_manager_has_pid((pid_t)info->ssi_pid)};
+                        is_service_manager_pid((pid_t)info->ssi_pid)};
 }
 
 /* ---- job control --------------------------------------------------------- */
@@ -193,7 +193,7 @@ static void send_job_control_signal(const struct job *job, int number)
 /* Returns true if no other process is likely to need the terminal. This is the
  * case if corral leads its process group (so it was not started by a script)
  * and is not part of a pipeline. */
-static bool is_alone_at_terminal(void)
+static bool is_only_terminal_user(void)
 {
     return getpgrp() == getpid() && isatty(STDIN_FILENO) == 1 &&
            isatty(STDOUT_FILENO) == 1;
@@ -202,18 +202,18 @@ static bool is_alone_at_terminal(void)
 /* Moves a job to the foreground before the job tries to use the terminal,
  * because some programs fail or hide their progress output in the
  * background. */
-static void offer_terminal(struct supervisor *supervisor, const struct job *job)
+static void move_job_to_foreground(struct supervisor *supervisor, const struct job *job)
 {
     if (job->foreground && job->monitor != 0 &&
-        terminal_is_ours(&supervisor->terminal)) {
-        (void)terminal_lend(&supervisor->terminal, job->group);
+        terminal_is_in_foreground(&supervisor->terminal)) {
+        (void)terminal_set_foreground(&supervisor->terminal, job->group);
     }
 }
 
 static void reclaim_terminal(struct supervisor *supervisor,
                              const struct job *job)
 {
-    if (terminal_is_lent(&supervisor->terminal, job->group)) {
+    if (terminal_is_held_by_job(&supervisor->terminal, job->group)) {
         supervisor->cli->had_terminal = true;
         terminal_take_back(&supervisor->terminal);
     }
@@ -225,7 +225,7 @@ static void resume_jobs(struct supervisor *supervisor)
     LIST_EACH (&supervisor->jobs, at, after) {
         struct job *job = job_from_link(at);
 
-        offer_terminal(supervisor, job);
+        move_job_to_foreground(supervisor, job);
         /* If the job shares this process's group, the shell has already
          * continued it. A second, delayed SIGCONT could undo the user's next
          * Ctrl-Z. */
@@ -309,7 +309,7 @@ static void suspend_supervisor(struct supervisor *supervisor, int number,
 static bool has_lent_terminal(const struct supervisor *supervisor)
 {
     LIST_EACH (&supervisor->jobs, at, after) {
-        if (terminal_is_lent(&supervisor->terminal, job_from_link(at)->group)) {
+        if (terminal_is_held_by_job(&supervisor->terminal, job_from_link(at)->group)) {
             return true;
         }
     }
@@ -326,7 +326,7 @@ static void on_suspend_signal(struct supervisor *supervisor,
     if (lent) {
         terminal_take_back(&supervisor->terminal);
     }
-    if (number != SIGTSTP && terminal_is_ours(&supervisor->terminal)) {
+    if (number != SIGTSTP && terminal_is_in_foreground(&supervisor->terminal)) {
         /* Another process in the pipeline, such as a pager, needs the terminal.
          * Let that process keep the terminal until the job tries to use it
          * again. */
@@ -343,9 +343,9 @@ static void on_suspend_signal(struct supervisor *supervisor,
 static void on_terminal_request(struct supervisor *supervisor,
                                 const struct job *job, int number)
 {
-    if (terminal_is_ours(&supervisor->terminal) ||
+    if (terminal_is_in_foreground(&supervisor->terminal) ||
         has_lent_terminal(supervisor)) {
-        (void)terminal_lend(&supervisor->terminal, job->group);
+        (void)terminal_set_foreground(&supervisor->terminal, job->group);
         send_job_control_signal(job, SIGCONT);
     } else if (!supervisor->suspended) {
         /* This process is in the background too, so suspend its whole process
@@ -365,7 +365,7 @@ static void on_job_suspended(struct supervisor *supervisor,
         /* The command ignores SIGTSTP, as an interactive shell does. Only the
          * monitor process was suspended, so resume it. */
         (void)kill(job->monitor, SIGCONT);
-    } else if (terminal_is_lent(&supervisor->terminal, job->group)) {
+    } else if (terminal_is_held_by_job(&supervisor->terminal, job->group)) {
         terminal_take_back(&supervisor->terminal);
         suspend_jobs(supervisor, job->group);
         suspend_supervisor(supervisor, SIGTSTP, true);
@@ -385,7 +385,7 @@ static void ensure_monitor(struct supervisor *supervisor, struct job *job)
         job->group == job->monitored) {
         return;
     }
-    forward_from_job(supervisor, job, monitor_finish(&job->monitor));
+    forward_job_terminal_signal(supervisor, job, terminal_monitor_stop(&job->monitor));
     job->monitored = job->group;
     job->monitor = monitor_start(job->group);
     if (job->monitor != 0) {
@@ -399,7 +399,7 @@ static void ensure_monitor(struct supervisor *supervisor, struct job *job)
     }
 }
 
-static void read_monitor(struct supervisor *supervisor, struct job *job)
+static void handle_monitor_signal(struct supervisor *supervisor, struct job *job)
 {
     int number = monitor_poll(&job->monitor);
 
@@ -408,7 +408,7 @@ static void read_monitor(struct supervisor *supervisor, struct job *job)
     } else if (number == SIGTSTP || number == SIGSTOP) {
         on_job_suspended(supervisor, job, number);
     } else if (number != 0) {
-        forward_from_job(supervisor, job, number);
+        forward_job_terminal_signal(supervisor, job, number);
         job->monitored = 0; /* The monitor has exited and must be replaced. */
     }
 }
@@ -453,7 +453,7 @@ static void on_command_exit(struct supervisor *supervisor, struct job *job,
     }
     /* Stop the monitor process and forward any signal that it has not reported
      * yet, because the command may have died from a Ctrl-C. */
-    forward_from_job(supervisor, job, monitor_finish(&job->monitor));
+    forward_job_terminal_signal(supervisor, job, terminal_monitor_stop(&job->monitor));
     job->monitored = 0;
 }
 
@@ -487,7 +487,7 @@ static void report_remaining_processes(const struct supervisor *supervisor,
 }
 
 /* Returns true if a signal is waiting to be read. */
-static bool has_signal(const struct supervisor *supervisor)
+static bool has_pending_signal(const struct supervisor *supervisor)
 {
     struct pollfd signals = {.fd = supervisor->signal_fd, .events = POLLIN};
 
@@ -505,7 +505,7 @@ struct forwarded_signal supervisor_poll(struct supervisor *supervisor)
         struct job *job = job_from_link(at);
 
         read_reaper_reports(supervisor, job);
-        read_monitor(supervisor, job);
+        handle_monitor_signal(supervisor, job);
         if (!job->tree_empty && !job->keeper_died &&
             (job->exit_ms == 0 || job->stopping)) {
             ensure_monitor(supervisor, job);
@@ -515,8 +515,8 @@ struct forwarded_signal supervisor_poll(struct supervisor *supervisor)
     /* Resume the jobs if this process is back in the foreground or the terminal
      * is gone. SIGCONT cannot be relied on, because a shell's "fg" does not
      * send it to a running process. */
-    if (supervisor->suspended && (terminal_is_ours(&supervisor->terminal) ||
-                                  terminal_is_gone(&supervisor->terminal))) {
+    if (supervisor->suspended && (terminal_is_in_foreground(&supervisor->terminal) ||
+                                  terminal_is_disconnected(&supervisor->terminal))) {
         resume_jobs(supervisor);
     }
     return signal;
@@ -537,7 +537,7 @@ void supervisor_wait(const struct supervisor *supervisor)
     (void)poll(fds, 2, ms);
 }
 
-bool supervisor_owns(const struct supervisor *supervisor, pid_t pid)
+bool supervisor_owns_process(const struct supervisor *supervisor, pid_t pid)
 {
     LIST_EACH (&supervisor->jobs, at, after) {
         if (pid == job_from_link(at)->keeper.pid ||
@@ -550,7 +550,7 @@ bool supervisor_owns(const struct supervisor *supervisor, pid_t pid)
 
 /* ---- the start and the end of a job -------------------------------------- */
 
-static bool has_same_name(const char *a, const char *b)
+static bool has_same_env_name(const char *a, const char *b)
 {
     size_t len = strcspn(a, "=");
 
@@ -580,7 +580,7 @@ static char **make_environment(const struct job_options *options)
             options->hides_variable == NULL || !options->hides_variable(*old);
 
         for (size_t i = 0; keep && i < extras; i++) {
-            keep = !has_same_name(extra[i], *old);
+            keep = !has_same_env_name(extra[i], *old);
         }
         if (keep) {
             env[count++] = *old;
@@ -611,17 +611,17 @@ static int stop_reaper(struct supervisor *supervisor, struct job *job,
     /* Do not adopt daemons that are meant to keep running. */
     adopt_orphans(supervisor, kill_rest);
     if (job->keeper.pid != 0) {
-        how = reaper_finish(&job->keeper, kill_rest);
+        how = reaper_stop_and_wait(&job->keeper, kill_rest);
     }
     reclaim_terminal(supervisor, job);
-    (void)monitor_finish(&job->monitor);
+    (void)terminal_monitor_stop(&job->monitor);
     list_remove(&job->link);
     if (WIFSIGNALED(how) && jobs_die_with_parent(supervisor) &&
         supervisor->cli->alone) {
         /* Stop the monitors first, because they are also children of this
          * process. The next poll restarts them. */
         LIST_EACH (&supervisor->jobs, at, after) {
-            (void)monitor_finish(&job_from_link(at)->monitor);
+            (void)terminal_monitor_stop(&job_from_link(at)->monitor);
             job_from_link(at)->monitored = 0;
         }
         reaper_kill_orphans();
@@ -631,14 +631,14 @@ static int stop_reaper(struct supervisor *supervisor, struct job *job,
 }
 
 /* Sets up the terminal for the newest job, whose command is about to run. */
-static void prepare_job(void *arg, pid_t group)
+static void prepare_job_terminal(void *arg, pid_t group)
 {
     struct supervisor *supervisor = arg;
     struct job *job = job_from_link(supervisor->jobs.prev);
 
     job->group = group;
     ensure_monitor(supervisor, job);
-    offer_terminal(supervisor, job);
+    move_job_to_foreground(supervisor, job);
 }
 
 int job_start(struct supervisor *supervisor, const struct job_options *options,
@@ -655,14 +655,14 @@ int job_start(struct supervisor *supervisor, const struct job_options *options,
         .fd = bound ? cli->helper_fd : options->state_fd,
         .bound = bound,
         .live_until_ms = deadline_ms(supervisor),
-        .prepare = prepare_job,
+        .prepare = prepare_job_terminal,
         .arg = supervisor};
     int err;
 
     *job = (struct job){.group = getpgrp(),
                         .kill_ms = keeper.live_until_ms,
                         .foreground = bound && options->stdin_fd < 0 &&
-                                      is_alone_at_terminal()};
+                                      is_only_terminal_user()};
     cli->had_terminal = false;
     list_push_back(&supervisor->jobs, &job->link);
     adopt_orphans(supervisor, true);
@@ -686,7 +686,7 @@ int job_start(struct supervisor *supervisor, const struct job_options *options,
 }
 
 /* Returns true if the job's remaining processes must be killed immediately. */
-static bool must_kill(const struct job *job)
+static bool must_kill_remaining_processes(const struct job *job)
 {
     return job->lost || job->keeper_died ||
            (WIFSIGNALED(job->how) && WTERMSIG(job->how) == SIGKILL);
@@ -703,7 +703,7 @@ bool job_is_done(const struct supervisor *supervisor, const struct job *job)
     /* The job is not done while a signal is unread. A service manager signals
      * all processes at once, so that signal may be what terminated the
      * command. */
-    return must_kill(job) || (!job->stopping && !has_signal(supervisor));
+    return must_kill_remaining_processes(job) || (!job->stopping && !has_pending_signal(supervisor));
 }
 
 int job_finish(struct supervisor *supervisor, struct job *job)
@@ -714,7 +714,7 @@ int job_finish(struct supervisor *supervisor, struct job *job)
     if (job->keeper_died && jobs_die_with_parent(supervisor)) {
         (void)kill(-job->group, SIGKILL);
     }
-    keeper_how = stop_reaper(supervisor, job, must_kill(job));
+    keeper_how = stop_reaper(supervisor, job, must_kill_remaining_processes(job));
     /* Determine the command's wait status. If the reaper process died before
      * reporting it, a command that dies with its parent was killed with
      * SIGKILL. */

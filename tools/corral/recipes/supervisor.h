@@ -92,7 +92,7 @@ struct forwarded_signal supervisor_poll(struct supervisor *supervisor);
 /* Waits until supervisor_poll() has work or cli->mailbox has mail. */
 void supervisor_wait(const struct supervisor *supervisor);
 /* Returns true if the supervisor itself will reap this child process. */
-bool supervisor_owns(const struct supervisor *supervisor, pid_t pid);
+bool supervisor_owns_process(const struct supervisor *supervisor, pid_t pid);
 
 /* Starts a job. Returns CLI_OK, or reports an error and returns
  * CLI_NOT_EXECUTABLE, CLI_NOT_FOUND or CLI_FAILED. The job must stay at the

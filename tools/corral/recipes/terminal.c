@@ -31,17 +31,17 @@ void terminal_close(struct terminal *terminal)
     }
 }
 
-bool terminal_is_ours(const struct terminal *terminal)
+bool terminal_is_in_foreground(const struct terminal *terminal)
 {
     return terminal->fd >= 0 && tcgetpgrp(terminal->fd) == getpgrp();
 }
 
-bool terminal_is_gone(const struct terminal *terminal)
+bool terminal_is_disconnected(const struct terminal *terminal)
 {
     return terminal->fd >= 0 && tcgetpgrp(terminal->fd) < 0;
 }
 
-bool terminal_is_lent(const struct terminal *terminal, pid_t group)
+bool terminal_is_held_by_job(const struct terminal *terminal, pid_t group)
 {
     pid_t foreground = terminal->lent ? tcgetpgrp(terminal->fd) : -1;
 
@@ -53,7 +53,7 @@ bool terminal_is_lent(const struct terminal *terminal, pid_t group)
             (kill(-foreground, 0) != 0 && errno == ESRCH));
 }
 
-bool terminal_lend(struct terminal *terminal, pid_t group)
+bool terminal_set_foreground(struct terminal *terminal, pid_t group)
 {
     if (tcsetpgrp(terminal->fd, group) != 0) {
         return false;
@@ -132,7 +132,7 @@ pid_t monitor_start(pid_t group)
         return 0;
     }
     if (setpgid(pid, group) != 0) {
-        (void)monitor_finish(&pid);
+        (void)terminal_monitor_stop(&pid);
     }
     return pid;
 }
@@ -151,7 +151,7 @@ int monitor_poll(pid_t *monitor)
     return WIFEXITED(how) ? WEXITSTATUS(how) : 0;
 }
 
-int monitor_finish(pid_t *monitor)
+int terminal_monitor_stop(pid_t *monitor)
 {
     int how = 0;
 

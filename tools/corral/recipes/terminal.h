@@ -18,16 +18,16 @@ struct terminal {
 void terminal_open(struct terminal *terminal);
 void terminal_close(struct terminal *terminal);
 /* Returns true if the caller's process group is in the foreground. */
-bool terminal_is_ours(const struct terminal *terminal);
+bool terminal_is_in_foreground(const struct terminal *terminal);
 /* Returns true if there was a terminal and it has been disconnected. */
-bool terminal_is_gone(const struct terminal *terminal);
+bool terminal_is_disconnected(const struct terminal *terminal);
 /* Returns true if the terminal was handed to a job, and the foreground process
  * group is still either the given group or another group that the caller has
  * started. */
-bool terminal_is_lent(const struct terminal *terminal, pid_t group);
-/* terminal_lend() and terminal_take_back() require SIGTTOU to be blocked or
+bool terminal_is_held_by_job(const struct terminal *terminal, pid_t group);
+/* terminal_set_foreground() and terminal_take_back() require SIGTTOU to be blocked or
  * ignored. */
-bool terminal_lend(struct terminal *terminal, pid_t group);
+bool terminal_set_foreground(struct terminal *terminal, pid_t group);
 void terminal_take_back(struct terminal *terminal);
 
 /* Starts a monitor in a process group. Returns its PID, or 0 on failure. */
@@ -39,7 +39,7 @@ pid_t monitor_start(pid_t group);
 int monitor_poll(pid_t *monitor);
 /* Terminates the monitor and sets *monitor to 0. Returns any SIGINT, SIGQUIT or
  * SIGHUP that the monitor has not reported yet, or 0. */
-int monitor_finish(pid_t *monitor);
+int terminal_monitor_stop(pid_t *monitor);
 
 enum suspension {
     SUSPENSION_CONTINUED, /* another process has sent SIGCONT */
