@@ -19,7 +19,8 @@ static struct heavy_hitter *find_item(struct heavy_hitter *items, size_t count,
     return NULL;
 }
 
-static struct heavy_hitter *find_lowest_weight_item(struct heavy_hitters *hitters)
+static struct heavy_hitter *
+find_lowest_weight_item(struct heavy_hitters *hitters)
 {
     struct heavy_hitter *lightest = &hitters->items[0];
 

@@ -34,8 +34,8 @@ struct map_link *map_find_number(const struct map *map, uint64_t key)
     return map_link_from_hash_link(link);
 }
 
-static struct map_link *find_by_bytes_key(const struct map *map, struct slice key,
-                                   uint32_t hash)
+static struct map_link *find_by_bytes_key(const struct map *map,
+                                          struct slice key, uint32_t hash)
 {
     struct hash_link *link = hash_table_first(&map->table, hash);
 

@@ -77,8 +77,9 @@ int acl_copy_init(struct acl_copy *copy, const struct corral *client,
 }
 
 int api_build_create_request(const struct corral *client,
-                       const struct corral_create_options *options,
-                       struct client_request *request, struct acl_copy *acl)
+                             const struct corral_create_options *options,
+                             struct client_request *request,
+                             struct acl_copy *acl)
 {
     const struct corral_acl_list *list =
         options->acl == NULL ? &corral_acl_open : options->acl;

@@ -22,8 +22,9 @@ void acl_copy_deinit(struct acl_copy *copy);
  * Returns OK, after which the caller must call acl_copy_deinit(acl), or
  * BAD_ARGUMENTS. */
 int api_build_create_request(const struct corral *client,
-                       const struct corral_create_options *options,
-                       struct client_request *request, struct acl_copy *acl);
+                             const struct corral_create_options *options,
+                             struct client_request *request,
+                             struct acl_copy *acl);
 bool api_is_sequential(const struct corral_create_options *options);
 
 /* Returns znode data as a slice. A NULL pointer means null data, regardless of

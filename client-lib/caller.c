@@ -55,7 +55,8 @@ int client_check_usable(const struct corral *client)
         (void)reason_null_argument("the client or recipe handle");
         return CORRAL_BAD_ARGUMENTS;
     }
-    return stamp_predates_fork(client->stamp) ? fail_inherited_handle() : CORRAL_OK;
+    return stamp_predates_fork(client->stamp) ? fail_inherited_handle()
+                                              : CORRAL_OK;
 }
 
 void client_warn(const struct corral *client, const char *what,

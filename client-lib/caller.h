@@ -37,9 +37,10 @@ int fail_inherited_handle(void);
 void client_warn(const struct corral *client, const char *what,
                  const char *path, int code);
 
-/* Defers the cancellation of this thread until the matching thread_cancel_restore().
- * Use this pair around code that reaches a cancellation point while holding a
- * lock or another resource. The calls may be nested. */
+/* Defers the cancellation of this thread until the matching
+ * thread_cancel_restore(). Use this pair around code that reaches a
+ * cancellation point while holding a lock or another resource. The calls may be
+ * nested. */
 void thread_cancel_disable(void);
 void thread_cancel_restore(void);
 

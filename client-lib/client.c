@@ -109,7 +109,7 @@ static uint64_t random_seed(void)
 }
 
 static int init_session_guard(struct corral *client,
-                        const struct corral_options *options)
+                              const struct corral_options *options)
 {
     struct buf warning = {0};
     int code = guarded_init(&client->guarded, options, &warning);

@@ -119,7 +119,7 @@ struct work {
 
 /* A timer that keeps running during system suspend, unlike poll() timeouts. */
 struct sleep_timer {
-    int fd;         /* a timerfd (see drive_suspend_timer_fd()); never changes */
+    int fd; /* a timerfd (see drive_suspend_timer_fd()); never changes */
     int64_t due_ms; /* when the timer fires; 0 if it is not armed */
 };
 
@@ -165,8 +165,8 @@ struct corral {
     _Atomic int64_t alive_since_ms;
     _Atomic bool stepping;
     /* True if the client's thread appears to be blocked:
-     * waiter_timed_wait_and_release() timed out, and the thread has not run a posted
-     * function since then. */
+     * waiter_timed_wait_and_release() timed out, and the thread has not run a
+     * posted function since then. */
     _Atomic bool unresponsive;
     /* the thread that is currently running drive_step() */
     _Atomic(pthread_t) stepper;

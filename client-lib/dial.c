@@ -144,7 +144,8 @@ static void verify_server_still_listed(struct corral *client)
     }
     begin_connect_round(client);
     memset(&there, 0, sizeof(there));
-    if (search->addresses_count > 0 && names_have_definite_answers(search->names) &&
+    if (search->addresses_count > 0 &&
+        names_have_definite_answers(search->names) &&
         getpeername(conn->link.stream.fd, (struct sockaddr *)&there, &len) ==
             0 &&
         !hosts_contains(search->hosts, (struct sockaddr *)&there, len)) {
@@ -157,7 +158,8 @@ static void poll_name_lookups(struct corral *client, int64_t now_ms)
     struct conn *conn = &client->conn;
     struct search *search = &conn->search;
 
-    if (conn->phase == CONN_RESOLVING && names_ready_to_connect(search->names, now_ms)) {
+    if (conn->phase == CONN_RESOLVING &&
+        names_ready_to_connect(search->names, now_ms)) {
         begin_connect_round(client);
         conn->phase = CONN_IDLE;
         search->idle_until_ms = 0;
@@ -413,9 +415,9 @@ static void poll_writable_server_search(struct corral *client, int64_t now_ms)
              * the sockets. The server then runs in this process, and closes the
              * connection itself when it becomes writable again. */
             if (client->hooks.connect == NULL) {
-                probe->job =
-                    find_server_start_rw_probe(client, search->addresses,
-                                         search->addresses_count, conn->secure);
+                probe->job = find_server_start_rw_probe(
+                    client, search->addresses, search->addresses_count,
+                    conn->secure);
             }
         }
         return;
@@ -593,7 +595,8 @@ int conn_wait_ms(const struct corral *client, int64_t now_ms)
             break;
         case CONN_RESOLVING:
             if (names_ready_deadline_ms(search->names) != 0) {
-                shorten_wait(&wait_ms, names_ready_deadline_ms(search->names), now_ms);
+                shorten_wait(&wait_ms, names_ready_deadline_ms(search->names),
+                             now_ms);
             }
             break;
         case CONN_DIALING:

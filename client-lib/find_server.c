@@ -48,8 +48,8 @@ static void resolve_name(struct blocking_job *job, void *arg)
 }
 
 struct blocking_job *find_server_start_dns_lookup(struct corral *client,
-                                         const struct host_name *name,
-                                         int family)
+                                                  const struct host_name *name,
+                                                  int family)
 {
     struct find_job *find = MEM_NEW(struct find_job);
 
@@ -93,9 +93,10 @@ static void probe_servers(struct blocking_job *job, void *arg)
     find->count = found;
 }
 
-struct blocking_job *find_server_start_rw_probe(struct corral *client,
-                                          const struct host_address *addresses,
-                                          size_t count, struct secure *secure)
+struct blocking_job *
+find_server_start_rw_probe(struct corral *client,
+                           const struct host_address *addresses, size_t count,
+                           struct secure *secure)
 {
     struct find_job *find = MEM_NEW(struct find_job);
 

@@ -29,8 +29,8 @@
  * that the session expires quickly even if the client lacks the credentials to
  * close it. */
 static void set_stale_session_to_resume(struct corral *client,
-                                  struct saved_session *stale,
-                                  struct zk_connect_request *request)
+                                        struct saved_session *stale,
+                                        struct zk_connect_request *request)
 {
     if (client->guarded.own != NULL &&
         own_sessions_peek_stale(client->guarded.own, stale)) {
@@ -192,9 +192,9 @@ static void resend_auths_and_watches(struct corral *client)
         watches_drop_all(session->watches);
         return;
     }
-    (void)watches_encode_set_watches(session->watches, (int64_t)session->last_zxid,
-                             min_size(max, WATCHES_BYTES_MAX),
-                             &link->set_watches.bytes);
+    (void)watches_encode_set_watches(
+        session->watches, (int64_t)session->last_zxid,
+        min_size(max, WATCHES_BYTES_MAX), &link->set_watches.bytes);
 }
 
 void handshake_finish(struct corral *client)

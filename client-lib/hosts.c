@@ -221,7 +221,8 @@ static int parse_connect_string(struct hosts *hosts, struct slice text,
         if (part.len == 0) {
             continue;
         }
-        if (parse_until(part, ';').len < slash || chroot_contains_another_host(path)) {
+        if (parse_until(part, ';').len < slash ||
+            chroot_contains_another_host(path)) {
             *reason = "hosts are separated by commas";
             return ERR_MALFORMED;
         }

@@ -133,8 +133,8 @@ static bool server_watch_still_needed(const struct conn *conn,
 /* Handles the bookkeeping for an auth or watch request. Converts a watch
  * removal to checkWatches if the server-side watch must be kept. Returns false
  * if the request must not be queued for sending. */
-static bool prepare_auth_or_watch_request(struct corral *client, struct pending *item,
-                                    uint8_t *frame)
+static bool prepare_auth_or_watch_request(struct corral *client,
+                                          struct pending *item, uint8_t *frame)
 {
     struct conn *conn = &client->conn;
 
@@ -199,8 +199,8 @@ static void enqueue_requests(struct corral *client)
         size_t size = item->size;
 
         item->at_ms = now_ms;
-        if (!taken->special ||
-            prepare_auth_or_watch_request(client, item, taken->bytes.data + from)) {
+        if (!taken->special || prepare_auth_or_watch_request(
+                                   client, item, taken->bytes.data + from)) {
             /* If an earlier frame was dropped from the buffer, move this frame
              * down so that the frames stay contiguous. */
             if (kept != from) {

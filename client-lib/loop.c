@@ -71,8 +71,8 @@ int loop_start(struct corral *client, struct event_base *base)
     loop->wake =
         event_new(base, client->wake.fd, EV_READ | EV_PERSIST, on_wake, loop);
     loop->timer = event_new(base, -1, 0, on_wake, loop);
-    loop->sleep = event_new(base, drive_suspend_timer_fd(client), EV_READ | EV_PERSIST,
-                            on_wake, loop);
+    loop->sleep = event_new(base, drive_suspend_timer_fd(client),
+                            EV_READ | EV_PERSIST, on_wake, loop);
     if (loop->wake == NULL || loop->timer == NULL || loop->sleep == NULL ||
         event_add(loop->wake, NULL) != 0 || event_add(loop->sleep, NULL) != 0 ||
         event_add(loop->timer, &at_once) != 0) {

@@ -64,7 +64,8 @@ static int build_create_request(struct corral *client,
                                 struct client_request *request,
                                 struct part *part)
 {
-    int code = api_build_create_request(client, &op->create, request, &part->acl);
+    int code =
+        api_build_create_request(client, &op->create, request, &part->acl);
 
     if (code == CORRAL_OK) {
         part->has_acl = true;

@@ -192,8 +192,8 @@ static void start_queued_lookups(struct names *names)
 
             store_lookup_result(names, lookup, &found, count, error);
         } else if (names->jobs < JOBS_MAX) {
-            lookup->job = find_server_start_dns_lookup(names->client, lookup->host,
-                                              lookup->family);
+            lookup->job = find_server_start_dns_lookup(
+                names->client, lookup->host, lookup->family);
             if (lookup->job == NULL) {
                 store_lookup_result(names, lookup, NULL, 0, EAI_AGAIN);
                 names->reason = "no thread to resolve names";
@@ -316,7 +316,7 @@ bool names_have_definite_answers(const struct names *names)
 }
 
 size_t names_copy_addresses(const struct names *names,
-                       struct host_address *addresses, size_t max)
+                            struct host_address *addresses, size_t max)
 {
     size_t count = 0;
 

@@ -90,49 +90,54 @@ int corral_create_wait_sized(struct corral *client, const char *path,
                              const struct corral_create_options *options,
                              struct corral_result **result, size_t size)
 {
-    WAIT_FOR(result, corral_create_sized(client, path, data, len, options,
-                                         waiter_complete_with_result, waiting, size));
+    WAIT_FOR(result,
+             corral_create_sized(client, path, data, len, options,
+                                 waiter_complete_with_result, waiting, size));
 }
 
 int corral_delete_wait(struct corral *client, const char *path, int32_t version)
 {
-    WAIT_FOR(NULL, corral_delete(client, path, version, waiter_complete_with_result, waiting));
+    WAIT_FOR(NULL, corral_delete(client, path, version,
+                                 waiter_complete_with_result, waiting));
 }
 
 int corral_exists_wait(struct corral *client, const char *path,
                        const struct corral_watch *watch,
                        struct corral_result **result)
 {
-    WAIT_FOR(result, corral_exists(client, path, watch, waiter_complete_with_result, waiting));
+    WAIT_FOR(result, corral_exists(client, path, watch,
+                                   waiter_complete_with_result, waiting));
 }
 
 int corral_get_wait(struct corral *client, const char *path,
                     const struct corral_watch *watch,
                     struct corral_result **result)
 {
-    WAIT_FOR(result, corral_get(client, path, watch, waiter_complete_with_result, waiting));
+    WAIT_FOR(result, corral_get(client, path, watch,
+                                waiter_complete_with_result, waiting));
 }
 
 int corral_set_wait(struct corral *client, const char *path, const void *data,
                     size_t len, int32_t version, struct corral_result **result)
 {
-    WAIT_FOR(result, corral_set(client, path, data, len, version, waiter_complete_with_result,
-                                waiting));
+    WAIT_FOR(result, corral_set(client, path, data, len, version,
+                                waiter_complete_with_result, waiting));
 }
 
 int corral_children_wait(struct corral *client, const char *path,
                          const struct corral_watch *watch,
                          struct corral_result **result)
 {
-    WAIT_FOR(result,
-             corral_children(client, path, watch, waiter_complete_with_result, waiting));
+    WAIT_FOR(result, corral_children(client, path, watch,
+                                     waiter_complete_with_result, waiting));
 }
 
 int corral_children_page_wait(struct corral *client, const char *path,
                               const char *after, struct corral_result **result)
 {
     WAIT_FOR(result,
-             corral_children_page(client, path, after, waiter_complete_with_result, waiting));
+             corral_children_page(client, path, after,
+                                  waiter_complete_with_result, waiting));
 }
 
 static int submit_and_wait(struct corral *client,
@@ -140,8 +145,9 @@ static int submit_and_wait(struct corral *client,
                            struct corral_result **result)
 {
     WAIT_FOR(result, client_submit(client, request,
-                                   &(struct completion){.done = waiter_complete_with_result,
-                                                        .arg = waiting}));
+                                   &(struct completion){
+                                       .done = waiter_complete_with_result,
+                                       .arg = waiting}));
 }
 
 int client_backup_wait(struct corral *client, int32_t number,
@@ -157,7 +163,8 @@ int client_find_wait(struct corral *client, const char *path,
                      const struct zk_find_request *request,
                      struct corral_result **result)
 {
-    WAIT_FOR(result, client_find(client, path, request, waiter_complete_with_result, waiting));
+    WAIT_FOR(result, client_find(client, path, request,
+                                 waiter_complete_with_result, waiting));
 }
 
 int client_restore_wait(struct corral *client, enum zk_restore_step step,
@@ -194,44 +201,50 @@ int client_end_session_wait(struct corral *client, int64_t id)
 int corral_get_acl_wait(struct corral *client, const char *path,
                         struct corral_result **result)
 {
-    WAIT_FOR(result, corral_get_acl(client, path, waiter_complete_with_result, waiting));
+    WAIT_FOR(result, corral_get_acl(client, path, waiter_complete_with_result,
+                                    waiting));
 }
 
 int corral_set_acl_wait(struct corral *client, const char *path,
                         const struct corral_acl_list *acl, int32_t version,
                         struct corral_result **result)
 {
-    WAIT_FOR(result,
-             corral_set_acl(client, path, acl, version, waiter_complete_with_result, waiting));
+    WAIT_FOR(result, corral_set_acl(client, path, acl, version,
+                                    waiter_complete_with_result, waiting));
 }
 
 int corral_sync_wait(struct corral *client, const char *path)
 {
-    WAIT_FOR(NULL, corral_sync(client, path, waiter_complete_with_result, waiting));
+    WAIT_FOR(NULL,
+             corral_sync(client, path, waiter_complete_with_result, waiting));
 }
 
 int corral_ephemerals_wait(struct corral *client, const char *prefix,
                            struct corral_result **result)
 {
-    WAIT_FOR(result, corral_ephemerals(client, prefix, waiter_complete_with_result, waiting));
+    WAIT_FOR(result, corral_ephemerals(client, prefix,
+                                       waiter_complete_with_result, waiting));
 }
 
 int corral_count_wait(struct corral *client, const char *path,
                       struct corral_result **result)
 {
-    WAIT_FOR(result, corral_count(client, path, waiter_complete_with_result, waiting));
+    WAIT_FOR(result,
+             corral_count(client, path, waiter_complete_with_result, waiting));
 }
 
 int corral_whoami_wait(struct corral *client, struct corral_result **result)
 {
-    WAIT_FOR(result, corral_whoami(client, waiter_complete_with_result, waiting));
+    WAIT_FOR(result,
+             corral_whoami(client, waiter_complete_with_result, waiting));
 }
 
 int corral_reconfig_wait(struct corral *client,
                          const struct corral_reconfig *change,
                          struct corral_result **result)
 {
-    WAIT_FOR(result, corral_reconfig(client, change, waiter_complete_with_result, waiting));
+    WAIT_FOR(result, corral_reconfig(client, change,
+                                     waiter_complete_with_result, waiting));
 }
 
 int corral_change_members_wait(struct corral *client,
@@ -239,41 +252,44 @@ int corral_change_members_wait(struct corral *client,
                                const char *servers,
                                struct corral_result **result)
 {
-    WAIT_FOR(result, corral_change_members(client, action, servers, waiter_complete_with_result,
-                                           waiting));
+    WAIT_FOR(result,
+             corral_change_members(client, action, servers,
+                                   waiter_complete_with_result, waiting));
 }
 
 int corral_add_auth_wait(struct corral *client, const char *scheme,
                          const void *cert, size_t len)
 {
-    WAIT_FOR(NULL,
-             corral_add_auth(client, scheme, cert, len, waiter_complete_with_result, waiting));
+    WAIT_FOR(NULL, corral_add_auth(client, scheme, cert, len,
+                                   waiter_complete_with_result, waiting));
 }
 
 int corral_multi_wait_sized(struct corral *client, const struct corral_op *ops,
                             size_t count, struct corral_result **result,
                             size_t size)
 {
-    WAIT_FOR(result, corral_multi_sized(client, ops, count, waiter_complete_with_result,
-                                        waiting, size));
+    WAIT_FOR(result,
+             corral_multi_sized(client, ops, count, waiter_complete_with_result,
+                                waiting, size));
 }
 
 int corral_add_watch_wait(struct corral *client, const char *path,
                           enum corral_watch_mode mode,
                           const struct corral_watch *watch)
 {
-    WAIT_FOR(NULL,
-             corral_add_watch(client, path, mode, watch, waiter_complete_with_result, waiting));
+    WAIT_FOR(NULL, corral_add_watch(client, path, mode, watch,
+                                    waiter_complete_with_result, waiting));
 }
 
 int corral_remove_watches_wait(struct corral *client, const char *path,
                                int kind, const struct corral_watch *watch)
 {
-    WAIT_FOR(NULL, corral_remove_watches(client, path, kind, watch, waiter_complete_with_result,
-                                         waiting));
+    WAIT_FOR(NULL, corral_remove_watches(client, path, kind, watch,
+                                         waiter_complete_with_result, waiting));
 }
 
 int corral_make_path_wait(struct corral *client, const char *path)
 {
-    WAIT_FOR(NULL, corral_make_path(client, path, waiter_complete_with_result, waiting));
+    WAIT_FOR(NULL, corral_make_path(client, path, waiter_complete_with_result,
+                                    waiting));
 }

@@ -17,7 +17,8 @@ struct waiter;
  * returns WOULD_DEADLOCK or the code of client_check_usable(). */
 int client_may_wait(const struct corral *client);
 
-/* Returns a waiter, which the caller must pass to waiter_wait_and_release() in every case.
+/* Returns a waiter, which the caller must pass to waiter_wait_and_release() in
+ * every case.
  */
 struct waiter *waiter_create(void);
 /* Creates *waiter and returns the result of client_may_wait(). The caller may
@@ -39,23 +40,25 @@ void waiter_complete_with_value(void *arg, int code, void *value,
  * this function does not wait. The caller owns *value, which is NULL if the
  * call produced no value. Pass NULL as value to discard the value. */
 int waiter_wait_and_release(struct waiter *waiter, int code, void **value);
-/* Like waiter_wait_and_release(), but with a timeout and without a value. Use this function
- * if the caller may hold a lock that a callback needs. Returns
+/* Like waiter_wait_and_release(), but with a timeout and without a value. Use
+ * this function if the caller may hold a lock that a callback needs. Returns
  * OPERATION_TIMEOUT after timeout_ms, or earlier if waiting longer could cause
  * the session to expire. This function is not a cancellation point. */
 int waiter_timed_wait_and_release(struct waiter *waiter, struct corral *client,
-                            int code, int timeout_ms);
-/* Like waiter_wait_and_release(), for a call that is completed by waiter_complete_with_result(). */
+                                  int code, int timeout_ms);
+/* Like waiter_wait_and_release(), for a call that is completed by
+ * waiter_complete_with_result(). */
 int waiter_wait_for_result(struct waiter *waiter, int code,
-                      struct corral_result **result);
+                           struct corral_result **result);
 
 /* Expands to the body of a blocking function that has a parameter named
  * `client`. call must invoke the asynchronous function with one of the
  * callbacks above and with `waiting` as the callback's argument. */
-#define WAIT_FOR(result, call)                                   \
-    struct waiter *waiting;                                      \
-    int code = waiter_begin(&waiting, client, (result) != NULL); \
-                                                                 \
-    return waiter_wait_for_result(waiting, code == CORRAL_OK ? (call) : code, result)
+#define WAIT_FOR(result, call)                                                \
+    struct waiter *waiting;                                                   \
+    int code = waiter_begin(&waiting, client, (result) != NULL);              \
+                                                                              \
+    return waiter_wait_for_result(waiting, code == CORRAL_OK ? (call) : code, \
+                                  result)
 
 #endif

@@ -153,7 +153,7 @@ static int safe_wait_ms(const struct corral *client, int timeout_ms)
 }
 
 int waiter_timed_wait_and_release(struct waiter *waiter, struct corral *client,
-                            int code, int timeout_ms)
+                                  int code, int timeout_ms)
 {
     struct timespec until =
         clock_deadline_after(safe_wait_ms(client, timeout_ms));
@@ -176,7 +176,7 @@ int waiter_timed_wait_and_release(struct waiter *waiter, struct corral *client,
 }
 
 int waiter_wait_for_result(struct waiter *waiter, int code,
-                      struct corral_result **result)
+                           struct corral_result **result)
 {
     void *value;
 

@@ -421,7 +421,7 @@ bool watches_table_matches_kind(enum watch_table table, int kind)
 }
 
 static bool matches_removal_request(const struct watcher *watcher, int kind,
-                          const struct corral_watch *watch)
+                                    const struct corral_watch *watch)
 {
     return watches_table_matches_kind(watcher->table, kind) &&
            (watch == NULL || same_watcher(&watcher->watch, watch));
@@ -449,8 +449,8 @@ static bool has_matching_watch(const struct watches *watches, struct slice path,
     return false;
 }
 
-bool watches_has_matching(const struct watches *watches, struct slice path, int kind,
-                 const struct corral_watch *watch)
+bool watches_has_matching(const struct watches *watches, struct slice path,
+                          int kind, const struct corral_watch *watch)
 {
     return has_matching_watch(watches, path, kind, watch, true);
 }
@@ -563,8 +563,9 @@ static void encode_set_watches_chunk(struct chunk *chunk, int64_t relative_zxid,
     chunk->bytes = 0;
 }
 
-size_t watches_encode_set_watches(const struct watches *watches, int64_t relative_zxid,
-                          size_t bytes_max, struct buf *out)
+size_t watches_encode_set_watches(const struct watches *watches,
+                                  int64_t relative_zxid, size_t bytes_max,
+                                  struct buf *out)
 {
     struct chunk chunk = {.bytes = 0};
     size_t frames = 0;

@@ -53,8 +53,8 @@ void watches_notify_session(struct watches *watches,
 bool watches_table_matches_kind(enum watch_table table, int kind);
 /* Returns true if path has a matching watch. kind is an enum corral_watch_kind
  * without the LOCAL flag. A NULL watch matches any watcher. */
-bool watches_has_matching(const struct watches *watches, struct slice path, int kind,
-                 const struct corral_watch *watch);
+bool watches_has_matching(const struct watches *watches, struct slice path,
+                          int kind, const struct corral_watch *watch);
 /* Returns true if other watches of the same kind would remain on path after
  * this removal, in which case the server-side watch must be kept. */
 bool watches_others_remain(const struct watches *watches, struct slice path,
@@ -71,8 +71,9 @@ void watches_drop_all(struct watches *watches);
 /* Appends setWatches frames for all watches to out, and returns the number of
  * frames. Each frame holds at most bytes_max bytes of paths. Frames that
  * contain persistent watches use setWatches2. */
-size_t watches_encode_set_watches(const struct watches *watches, int64_t relative_zxid,
-                          size_t bytes_max, struct buf *out);
+size_t watches_encode_set_watches(const struct watches *watches,
+                                  int64_t relative_zxid, size_t bytes_max,
+                                  struct buf *out);
 size_t watches_count(const struct watches *watches);
 
 #endif

@@ -407,7 +407,8 @@ static void update_socket_events(struct http_conn *conn)
     }
     (void)event_del(conn->event);
     CHECK(event_assign(conn->event, conn->http->base, conn->stream.fd,
-                       (short)(events | EV_PERSIST), on_socket_ready, conn) == 0 &&
+                       (short)(events | EV_PERSIST), on_socket_ready,
+                       conn) == 0 &&
           event_priority_set(conn->event, priority) == 0);
     if (events != 0) {
         CHECK(event_add(conn->event, NULL) == 0);

@@ -150,7 +150,7 @@ static bool read_next_multi_header(struct jute_reader *reader, int32_t *type)
 }
 
 static void write_multi_op_header(struct jute_writer *writer, int32_t type,
-                              int32_t code)
+                                  int32_t code)
 {
     write_multi_header(writer, &(struct zk_multi_header){type, false, code});
 }
@@ -457,7 +457,7 @@ static void write_multi_results(struct jute_writer *writer,
         } else {
             /* Label every create whose result includes a stat as create2. */
             write_multi_op_header(writer, creates ? ZK_OP_CREATE2 : part->op,
-                              ZK_OK);
+                                  ZK_OK);
             write_reply(writer, part);
         }
     }

@@ -243,8 +243,8 @@ const char *members_text_parse(struct slice text, struct arena *arena,
     return NULL;
 }
 
-bool members_text_replace_local_host(struct slice text, uint64_t id, const char *host,
-                           struct buf *out)
+bool members_text_replace_local_host(struct slice text, uint64_t id,
+                                     const char *host, struct buf *out)
 {
     bool set = false;
 

@@ -31,8 +31,8 @@ zxid_t members_text_version(struct slice text);
 /* Appends the text to out. If the line of server `id` has a loopback or
  * wildcard host such as 0.0.0.0, that host is replaced with the given host.
  * Returns false if nothing was replaced. */
-bool members_text_replace_local_host(struct slice text, uint64_t id, const char *host,
-                           struct buf *out);
+bool members_text_replace_local_host(struct slice text, uint64_t id,
+                                     const char *host, struct buf *out);
 /* Appends the complete configuration to out, without a trailing newline. */
 void members_text_print(const struct member_list *list, zxid_t version,
                         struct buf *out);

@@ -76,8 +76,8 @@ bool pb_acl_is_open(const struct zk_acl *acl, size_t count)
            slice_equal(acl->id.id, open_acl.id.id);
 }
 
-void pb_acl_to_protobuf(struct pb_acls *storage, const struct zk_acl *acl, size_t count,
-                Disk__Acl ***items)
+void pb_acl_to_protobuf(struct pb_acls *storage, const struct zk_acl *acl,
+                        size_t count, Disk__Acl ***items)
 {
     CHECK(count <= storage->capacity - storage->used);
     *items = storage->pointers + storage->used;
@@ -93,8 +93,9 @@ void pb_acl_to_protobuf(struct pb_acls *storage, const struct zk_acl *acl, size_
     }
 }
 
-void pb_acl_from_protobuf(Disk__Acl *const *items, size_t items_count, bool empty,
-                struct arena *arena, const struct zk_acl **acl, size_t *count)
+void pb_acl_from_protobuf(Disk__Acl *const *items, size_t items_count,
+                          bool empty, struct arena *arena,
+                          const struct zk_acl **acl, size_t *count)
 {
     struct zk_acl *list;
 

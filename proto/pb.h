@@ -41,11 +41,12 @@ void pb_set_optional_bytes(int *has, struct ProtobufCBinaryData *bytes,
 bool pb_acl_is_open(const struct zk_acl *acl, size_t count);
 /* Converts an ACL to protobuf-c entries in the caller's storage, and sets
  * *items, which is the acl field of a message, to point to them. */
-void pb_acl_to_protobuf(struct pb_acls *storage, const struct zk_acl *acl, size_t count,
-                struct Disk__Acl ***items);
+void pb_acl_to_protobuf(struct pb_acls *storage, const struct zk_acl *acl,
+                        size_t count, struct Disk__Acl ***items);
 /* Converts the acl and acl_empty fields of a message to an ACL. The result is
  * allocated in the arena, except for the default ACL, which is static. */
-void pb_acl_from_protobuf(struct Disk__Acl *const *items, size_t items_count, bool empty,
-                struct arena *arena, const struct zk_acl **acl, size_t *count);
+void pb_acl_from_protobuf(struct Disk__Acl *const *items, size_t items_count,
+                          bool empty, struct arena *arena,
+                          const struct zk_acl **acl, size_t *count);
 
 #endif

@@ -290,10 +290,12 @@ static bool get_optional_bytes(struct slice *from, unsigned field,
     return !consume_tag(from, TAG(field, BYTES)) || get_bytes(from, bytes);
 }
 
-static bool get_create_fields(struct slice from, struct slice path, struct txn *txn)
+static bool get_create_fields(struct slice from, struct slice path,
+                              struct txn *txn)
 {
     txn->create.path = path;
-    pb_acl_from_protobuf(NULL, 0, false, NULL, &txn->create.acl, &txn->create.acl_count);
+    pb_acl_from_protobuf(NULL, 0, false, NULL, &txn->create.acl,
+                         &txn->create.acl_count);
     return get_optional_bytes(&from, 4, &txn->create.data) &&
            get_optional_fixed64(&from, 6, &txn->create.ephemeral_owner) &&
            (!consume_tag(&from, TAG(7, VARINT)) ||
@@ -301,7 +303,8 @@ static bool get_create_fields(struct slice from, struct slice path, struct txn *
            from.len == 0;
 }
 
-static bool get_set_data_fields(struct slice from, struct slice path, struct txn *txn)
+static bool get_set_data_fields(struct slice from, struct slice path,
+                                struct txn *txn)
 {
     txn->set_data.path = path;
     return get_optional_bytes(&from, 4, &txn->set_data.data) &&
@@ -401,6 +404,7 @@ bool pb_quick_get_znode(struct slice from, struct znode_record *record)
     }
     record->ctime_ms = (int64_t)ctime;
     record->mtime_ms = (int64_t)mtime;
-    pb_acl_from_protobuf(NULL, 0, false, NULL, &record->acl, &record->acl_count);
+    pb_acl_from_protobuf(NULL, 0, false, NULL, &record->acl,
+                         &record->acl_count);
     return true;
 }

@@ -212,7 +212,7 @@ static const struct body_codec *codec_for_type(uint32_t type)
 }
 
 void peer_body_to_protobuf(struct peer_body *body, const struct peer_msg *msg,
-                   Peer__Head *head)
+                           Peer__Head *head)
 {
     const struct body_codec *codec = codec_for_type(msg->type);
 
@@ -232,7 +232,7 @@ void peer_body_deinit(struct peer_body *body)
 }
 
 int peer_body_from_protobuf(const Peer__Head *head, struct arena *arena,
-                  struct peer_msg *msg)
+                            struct peer_msg *msg)
 {
     const struct body_codec *codec = codec_for_type(head->type);
     int err;

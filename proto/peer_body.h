@@ -39,12 +39,12 @@ struct peer_body {
  * point into msg. The caller must call peer_body_deinit() after packing
  * head. */
 void peer_body_to_protobuf(struct peer_body *body, const struct peer_msg *msg,
-                   Peer__Head *head);
+                           Peer__Head *head);
 void peer_body_deinit(struct peer_body *body);
 /* Validates the body in head and copies it into msg's union. Some message types
  * have no body. Returns ERR_MALFORMED if the body is invalid or does not match
  * the type, and ERR_TOO_BIG if it exceeds a limit. */
 int peer_body_from_protobuf(const Peer__Head *head, struct arena *arena,
-                  struct peer_msg *msg);
+                            struct peer_msg *msg);
 
 #endif

@@ -45,7 +45,8 @@ static void finish_entry(struct buf *list, size_t key_len, size_t value_at)
 
 /* Appends an entry header and reserves space for the key. Returns the address
  * at which the caller must write the key. */
-static uint8_t *put_entry_header(struct buf *list, size_t key_len, uint32_t size)
+static uint8_t *put_entry_header(struct buf *list, size_t key_len,
+                                 uint32_t size)
 {
     uint8_t *to;
 
@@ -120,7 +121,7 @@ void record_put_znode(struct buf *list, const struct znode_record *record)
 /* Completes the entry whose key is at the end of the list by appending the
  * message as its value. */
 static void finish_entry_with_message(struct buf *list, size_t key_len,
-                        const ProtobufCMessage *message)
+                                      const ProtobufCMessage *message)
 {
     size_t value_at = list->len;
 
@@ -269,8 +270,8 @@ int record_get_znode(const struct record_entry *entry, struct arena *arena,
     record->aversion = message->aversion;
     record->sequence = message->sequence;
     record->ephemeral_owner = message->ephemeral_owner;
-    pb_acl_from_protobuf(message->acl, message->n_acl, message->acl_empty, arena,
-               &record->acl, &record->acl_count);
+    pb_acl_from_protobuf(message->acl, message->n_acl, message->acl_empty,
+                         arena, &record->acl, &record->acl_count);
     return 0;
 }
 

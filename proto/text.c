@@ -53,7 +53,8 @@ static void append_op_name(struct buf *out, enum zk_op op)
     }
 }
 
-static void append_size_field(struct buf *out, const char *key, struct slice bytes)
+static void append_size_field(struct buf *out, const char *key,
+                              struct slice bytes)
 {
     if (slice_is_absent(bytes)) {
         buf_printf(out, " %s=null", key);

@@ -47,7 +47,7 @@ static int decode_create(const Disk__Change *change, struct arena *arena,
     txn->create.ephemeral_owner = change->ephemeral_owner;
     txn->create.parent_sequence = change->parent_sequence;
     pb_acl_from_protobuf(change->acl, change->n_acl, change->acl_empty, arena,
-               &txn->create.acl, &txn->create.acl_count);
+                         &txn->create.acl, &txn->create.acl_count);
     return decode_path(change, &txn->create.path);
 }
 
@@ -138,8 +138,8 @@ static int decode_change(const Disk__Change *change, bool nested,
         return decode_path(change, &txn->set_data.path);
     }
     if (txn->op == ZK_OP_SET_ACL && change->has_version) {
-        pb_acl_from_protobuf(change->acl, change->n_acl, change->acl_empty, arena,
-                   &txn->set_acl.acl, &txn->set_acl.acl_count);
+        pb_acl_from_protobuf(change->acl, change->n_acl, change->acl_empty,
+                             arena, &txn->set_acl.acl, &txn->set_acl.acl_count);
         txn->set_acl.version = change->version;
         return decode_path(change, &txn->set_acl.path);
     }
@@ -237,7 +237,7 @@ static void fill_change_acl(Disk__Change *change, const struct zk_acl *acl,
 }
 
 static void txn_to_protobuf_change(Disk__Change *change, const struct txn *txn,
-                        struct pb_acls *acls)
+                                   struct pb_acls *acls)
 {
     disk__change__init(change);
     change->op = txn->op;

@@ -199,7 +199,7 @@ size_t inspect_members(const struct replica *replica, struct arena *arena,
 }
 
 bool inspect_last_members_change(const struct replica *replica, zxid_t *zxid,
-                             struct slice *text)
+                                 struct slice *text)
 {
     const struct znode *node =
         tree_find(replica->tree, SLICE_LITERAL("/zookeeper/config"));

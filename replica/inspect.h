@@ -1,9 +1,9 @@
 /* Provides read-only views of a replica for four-letter commands, metrics and
  * test checkers. Returned pointers and slices are valid until the next step.
  *
- * For a long iteration, call inspect_freeze_state(). It defers client frames and
- * committed transactions, while sockets, ticks and the disk keep running, so
- * the iteration sees one consistent state across many wake-ups of the event
+ * For a long iteration, call inspect_freeze_state(). It defers client frames
+ * and committed transactions, while sockets, ticks and the disk keep running,
+ * so the iteration sees one consistent state across many wake-ups of the event
  * loop. Holds are counted, and inspect_unfreeze_state() releases one. */
 #ifndef CORRAL_REPLICA_INSPECT_H
 #define CORRAL_REPLICA_INSPECT_H
@@ -177,7 +177,7 @@ size_t inspect_members(const struct replica *replica, struct arena *arena,
  * contents of /zookeeper/config. Returns false if there has been no change or
  * one is in progress. *text is valid until the next step. */
 bool inspect_last_members_change(const struct replica *replica, zxid_t *zxid,
-                             struct slice *text);
+                                 struct slice *text);
 
 /* Gets the cluster ID. Returns false if this server has no data and therefore
  * belongs to no ensemble yet. */
@@ -305,7 +305,8 @@ bool inspect_session_owner(const struct replica *replica, uint64_t id,
 
 /* inspect_redactions_version() returns a value that changes whenever the
  * redactions in the tree change. inspect_redactions() copies the redactions
- * into the arena. Both functions require replica_applied_zxid() to be nonzero. */
+ * into the arena. Both functions require replica_applied_zxid() to be nonzero.
+ */
 zxid_t inspect_redactions_version(const struct replica *replica);
 struct redaction_list inspect_redactions(const struct replica *replica,
                                          struct arena *arena);

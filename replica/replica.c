@@ -519,7 +519,8 @@ bool replica_can_defer_append_results(const struct replica *r)
     return zab_can_defer_append_results(r->zab);
 }
 
-bool replica_append_needs_only_ack(const struct replica *r, struct peer_msg *ack)
+bool replica_append_needs_only_ack(const struct replica *r,
+                                   struct peer_msg *ack)
 {
     return zab_append_needs_only_ack(r->zab, ack);
 }

@@ -53,7 +53,8 @@
 /* State that lasts for the lifetime of the process (replica.c). */
 struct server_state {
     int64_t started_ms;
-    unsigned inspections; /* The number of unreleased inspect_freeze_state() calls. */
+    unsigned inspections; /* The number of unreleased inspect_freeze_state()
+                             calls. */
     bool started;
     /* True once REPLICA_FATAL has been emitted. All later inputs are
      * ignored. */

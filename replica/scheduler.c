@@ -7,7 +7,8 @@ bool scheduler_has_work(const struct replica *r)
     return r->route.queue.count > 0 || r->delivery.active || r->multi.active ||
            r->job.type != JOB_NONE || r->conns.inboxes_wake ||
            (r->ordered_replies.count > 0 && from_leader_reply_due(r)) ||
-           (r->learners.requests.count > 0 && from_learners_queue_is_ready(r)) ||
+           (r->learners.requests.count > 0 &&
+            from_learners_queue_is_ready(r)) ||
            role_can_begin(r) || members_change_needs_finalizing(r) ||
            r->conns.unwatched.count > 0 || !list_empty(&r->conns.job_waiters) ||
            linear_round_due(r) || admin_query_due(r) ||

@@ -67,7 +67,8 @@ bool loop_should_restart(const struct loop *loop)
  * load the data tree again. Does nothing if the tree lags behind the log. */
 static void save_restart_state(struct loop *loop)
 {
-    if (loop_should_restart(loop) && replica_is_ready_to_migrate(loop->replica)) {
+    if (loop_should_restart(loop) &&
+        replica_is_ready_to_migrate(loop->replica)) {
         loop->restart_state->store = disk_stop_keep_store(loop->disk);
         loop->restart_state->replica = loop->replica;
         memcpy(loop->restart_state->cluster_id, loop->cluster_id,
@@ -372,8 +373,8 @@ static void run_one_wakeup(struct loop *loop)
         end_timed_section(loop);
     }
     loop_run_effects(loop);
-    deferred_timer_set(&loop->deferred_timer, replica_next_deadline_ms(loop->replica),
-                       loop->now_ms);
+    deferred_timer_set(&loop->deferred_timer,
+                       replica_next_deadline_ms(loop->replica), loop->now_ms);
     if (loop->shutdown.handing_over_since_ms != 0) {
         stop_if_handed_over(loop);
     } else if (loop->shutdown.started_ms != 0) {

@@ -78,7 +78,8 @@ static int scan_for_sessions(struct store *store, struct store_op op,
         err = result.err;
         if (err == 0 && result.payload != NULL) {
             err = op.type == STORE_READ_SNAP
-                      ? scan_checkpoint_records(blob_bytes(result.payload), sessions)
+                      ? scan_checkpoint_records(blob_bytes(result.payload),
+                                                sessions)
                       : scan_transactions(blob_bytes(result.payload), sessions);
         }
         op.zxid = result.zxid;

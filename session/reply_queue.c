@@ -126,7 +126,7 @@ static void push_item(struct reply_queue *queue, struct reply_queue_item item)
 }
 
 void reply_queue_push_placeholder(struct reply_queue *queue,
-                              uint64_t origin_request)
+                                  uint64_t origin_request)
 {
     push_item(queue,
               (struct reply_queue_item){.type = REPLY_QUEUE_WAITING,

@@ -39,7 +39,7 @@ size_t reply_queue_bytes(const struct reply_queue *queue);
 
 /* Appends a placeholder for the reply to a write or sync. */
 void reply_queue_push_placeholder(struct reply_queue *queue,
-                              uint64_t origin_request);
+                                  uint64_t origin_request);
 /* Appends a read request and takes ownership of the frame reference. */
 void reply_queue_push_frame(struct reply_queue *queue, struct blob *frame);
 /* Appends a finished reply and takes ownership of the packet reference. */

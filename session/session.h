@@ -64,7 +64,8 @@ int32_t session_timeout_ms(const struct session *session);
  * ZooKeeper allows. The timeout applies from the next session_touch() until the
  * session is resumed again or the server restarts. The replicated timeout does
  * not change. */
-void session_set_negotiated_timeout(struct session *session, int32_t timeout_ms);
+void session_set_negotiated_timeout(struct session *session,
+                                    int32_t timeout_ms);
 zxid_t session_created_at_zxid(const struct session *session);
 /* Returns true if the password is correct. Compares in constant time. */
 bool session_password_equal(const struct session *session,

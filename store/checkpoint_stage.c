@@ -131,7 +131,8 @@ int checkpoint_stage_begin(struct checkpoint *checkpoint)
  * for a delta. Deltas override the base, so after one key has arrived out of
  * order, all later entries must be buffered as well. */
 static int stage_snapshot_entry(struct checkpoint *checkpoint,
-                       const struct record_entry *entry, struct slice raw)
+                                const struct record_entry *entry,
+                                struct slice raw)
 {
     struct checkpoint_stage *stage = &checkpoint->stage;
     bool next = !slice_is_absent(entry->value) &&
@@ -182,8 +183,9 @@ int checkpoint_stage_records(struct checkpoint *checkpoint,
             record_verify_value(entry.key, sealed, &value) != 0) {
             return ERR_CORRUPT;
         }
-        err = stage_snapshot_entry(checkpoint, &entry,
-                          slice_make(begin, (size_t)(records.ptr - begin)));
+        err = stage_snapshot_entry(
+            checkpoint, &entry,
+            slice_make(begin, (size_t)(records.ptr - begin)));
         begin = records.ptr;
     }
     if (err == ERR_NOT_FOUND && stage->changes.list.len >= CHANGES_MAX) {

@@ -63,7 +63,7 @@ static int list_segments(struct log *log)
 }
 
 static void note_scanned_batch_header(struct log *log, struct segment *segment,
-                                const struct log_walk *walk)
+                                      const struct log_walk *walk)
 {
     const struct log_header *header = &walk->header;
 
@@ -82,7 +82,8 @@ static void note_scanned_batch_header(struct log *log, struct segment *segment,
     }
 }
 
-static void note_scanned_record(struct log *log, zxid_t zxid, struct slice payload)
+static void note_scanned_record(struct log *log, zxid_t zxid,
+                                struct slice payload)
 {
     size_t count = log->epoch_ends_count;
 
@@ -152,7 +153,8 @@ static int classify_segment_end(struct log *log, size_t index,
     return ERR_NOT_FOUND;
 }
 
-static int scan_segment_items(struct log *log, size_t index, struct log_walk *walk)
+static int scan_segment_items(struct log *log, size_t index,
+                              struct log_walk *walk)
 {
     struct segment *segment = &log->segments[index];
     uint64_t end = 0; /* The offset after the last valid item. */

@@ -51,7 +51,7 @@ static enum log_item reject_item(struct log_walk *walk, const char *reason)
 /* Points *bytes at the file range [at, at + len), reading it into the buffer if
  * necessary. The range must not extend beyond walk->end. */
 static int buffer_file_range(struct log_walk *walk, uint64_t at, size_t len,
-                       const uint8_t **bytes)
+                             const uint8_t **bytes)
 {
     size_t want = max_size(len, WINDOW);
     int err;
@@ -179,7 +179,8 @@ enum log_item log_walk_next(struct log_walk *walk)
     if (walk->end - walk->offset < LOG_RECORD_HEADER_SIZE) {
         return LOG_END;
     }
-    if (buffer_file_range(walk, walk->offset, LOG_RECORD_HEADER_SIZE, &bytes) != 0) {
+    if (buffer_file_range(walk, walk->offset, LOG_RECORD_HEADER_SIZE, &bytes) !=
+        0) {
         return LOG_FAILED;
     }
     len = bytes_load32(bytes + 4);

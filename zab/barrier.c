@@ -82,7 +82,7 @@ void leader_on_barrier(struct zab *zab, uint64_t number, size_t learner,
 /* Returns how a quorum has confirmed our leadership since the barrier was
  * requested, or PROOF_NONE if it has not. */
 static enum proof find_leadership_proof(const struct zab *zab,
-                                   const struct zab_barrier *barrier)
+                                        const struct zab_barrier *barrier)
 {
     uint64_t acked = zab_bit(zab->self), answered = acked;
 

@@ -57,7 +57,8 @@ static void mark_tree_loaded(struct zab *zab, struct zab_effects *effects)
 
 /* Delivers committed transactions and resumes whichever phase was waiting for a
  * read. */
-static void deliver_and_resume_phase(struct zab *zab, struct zab_effects *effects)
+static void deliver_and_resume_phase(struct zab *zab,
+                                     struct zab_effects *effects)
 {
     zab_deliver_committed(zab, effects);
     if (zab->phase == ZAB_PHASE_REPLAY) {

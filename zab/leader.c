@@ -232,7 +232,7 @@ bool learner_counts_in_quorum(const struct zab_peer *learner)
  * become voters are sent PROPOSE from now on, and their earlier ACKs count.
  * Learners that become observers are sent INFORM. */
 static void propose_membership_record(struct zab *zab, struct blob *proposal,
-                            struct zab_effects *effects)
+                                      struct zab_effects *effects)
 {
     CHECK(members_payload_is_valid(zab, proposal));
     CHECK(zab_can_change_members(zab) || zab_must_finalize_members(zab));

@@ -60,8 +60,9 @@ static uint32_t current_epoch(const struct zab *zab)
 
 static void send_follower_info(struct zab *zab, struct zab_effects *effects)
 {
-    struct peer_msg *msg = zab_send(zab, PEER_LINK_LEADER, leader_peer_mask(zab),
-                                    PEER_FOLLOWER_INFO, effects);
+    struct peer_msg *msg =
+        zab_send(zab, PEER_LINK_LEADER, leader_peer_mask(zab),
+                 PEER_FOLLOWER_INFO, effects);
 
     /* Report the accepted epoch even if it is not durable yet, so that the
      * leader chooses a higher one. */
@@ -278,8 +279,8 @@ static const char *on_new_epoch(struct zab *zab, const struct peer_msg *msg,
 static void on_ping(struct zab *zab, const struct peer_msg *msg,
                     struct zab_effects *effects)
 {
-    struct peer_msg *pong =
-        zab_send(zab, PEER_LINK_LEADER, leader_peer_mask(zab), PEER_PONG, effects);
+    struct peer_msg *pong = zab_send(zab, PEER_LINK_LEADER,
+                                     leader_peer_mask(zab), PEER_PONG, effects);
 
     pong->epoch = msg->epoch;
     pong->ping.number = msg->ping.number;
@@ -370,8 +371,9 @@ void learner_on_message(struct zab *zab, size_t peer,
 static void send_ack_new_leader(struct zab *zab, zxid_t zxid,
                                 struct zab_effects *effects)
 {
-    struct peer_msg *msg = zab_send(zab, PEER_LINK_LEADER, leader_peer_mask(zab),
-                                    PEER_ACK_NEW_LEADER, effects);
+    struct peer_msg *msg =
+        zab_send(zab, PEER_LINK_LEADER, leader_peer_mask(zab),
+                 PEER_ACK_NEW_LEADER, effects);
 
     msg->epoch = zab->link.epoch;
     msg->zxid = zxid;

@@ -90,7 +90,8 @@ static bool data_id_matches(const struct member *member, uint64_t data)
 
 /* Returns a small number that identifies a member's group, namely the list
  * index of the group's first member. */
-static uint32_t member_group_number(const struct member_list *list, size_t index)
+static uint32_t member_group_number(const struct member_list *list,
+                                    size_t index)
 {
     uint32_t first = 0;
 
@@ -153,7 +154,8 @@ static void add_list_to_summary(struct zab *zab, const struct member_list *list,
             summary->electable |= zab_bit(slot);
         }
         if (votes != NULL) {
-            quorum_add(votes, slot, member->weight, member_group_number(list, i));
+            quorum_add(votes, slot, member->weight,
+                       member_group_number(list, i));
             if (!data_id_matches(member, peer->data)) {
                 ZAB_MARK(zab, MEMBERS_STRANGER);
                 quorum_exclude_voter(votes, slot);
@@ -162,7 +164,8 @@ static void add_list_to_summary(struct zab *zab, const struct member_list *list,
     }
 }
 
-static void emit_member_table_changed(uint64_t changed, struct zab_effects *effects)
+static void emit_member_table_changed(uint64_t changed,
+                                      struct zab_effects *effects)
 {
     if (changed != 0 && effects != NULL) {
         zab_emit(effects, ZAB_MEMBERS)->peers = changed;

@@ -68,7 +68,8 @@ static zxid_t last_sendable_zxid(const struct zab *zab,
     return zab->leader.announced;
 }
 
-bool sync_send_window_has_space(const struct zab *zab, size_t peer, size_t bytes)
+bool sync_send_window_has_space(const struct zab *zab, size_t peer,
+                                size_t bytes)
 {
     const struct zab_peer *learner = &zab->peers[peer];
     size_t limit = learner->sync.stage == LEARNER_SYNCED ? WINDOW_BYTES

@@ -256,8 +256,8 @@ void zab_describe_wait_reason(const struct zab *zab, char *text, size_t size)
                           "begins the ensemble with them"
                         : "too many voters have lost their data: corrald "
                           "--new-ensemble goes on with what one of them has");
-        append_server_ids(
-            zab, "; without data: ", dataless_voters_blocking_quorum(zab), &line);
+        append_server_ids(zab, "; without data: ",
+                          dataless_voters_blocking_quorum(zab), &line);
         append_server_ids(
             zab, "; no link to: ", voters_with_property(zab, NO_LINK), &line);
     } else if (is_voter && !zab_may_vote(zab)) {

@@ -304,7 +304,7 @@ static void on_log_op_durable(struct zab *zab, const struct zab_log_op *op,
 }
 
 static void on_log_ops_stored(struct zab *zab, uint64_t seq,
-                      struct zab_effects *effects)
+                              struct zab_effects *effects)
 {
     const struct zab_log_op *first;
 
@@ -332,8 +332,9 @@ static void on_log_ops_stored(struct zab *zab, uint64_t seq,
 
 /* Dispatches the result of a read submitted for this server or for a learner.
  * Ignores late results for a reader that has been closed. */
-static void on_store_read_result(struct zab *zab, const struct store_result *read,
-                    struct zab_effects *effects)
+static void on_store_read_result(struct zab *zab,
+                                 const struct store_result *read,
+                                 struct zab_effects *effects)
 {
     size_t peer = zab_member_index(zab, read->reader_id);
 
@@ -346,7 +347,7 @@ static void on_store_read_result(struct zab *zab, const struct store_result *rea
 }
 
 static void on_store_result(struct zab *zab, const struct store_result *result,
-                      struct zab_effects *effects)
+                            struct zab_effects *effects)
 {
     switch (result->type) {
         case STORE_READ_LOG:

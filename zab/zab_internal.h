@@ -276,7 +276,8 @@ bool sync_needs_ping_round(const struct zab *zab,
                            const struct zab_peer *learner);
 /* Returns true if the learner's send window has space for this many more
  * bytes. */
-bool sync_send_window_has_space(const struct zab *zab, size_t peer, size_t bytes);
+bool sync_send_window_has_space(const struct zab *zab, size_t peer,
+                                size_t bytes);
 /* Notifies the given learners of all commits up to leader.announced. Voters are
  * sent COMMIT, and observers are sent INFORM. */
 void sync_send_commits(struct zab *zab, uint64_t peers,

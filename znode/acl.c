@@ -267,8 +267,10 @@ static size_t expand_auth(int32_t perms, const struct zk_auth *auth,
 }
 
 enum zk_code acl_validate_and_normalize(const struct zk_acl *acl, size_t count,
-                       const struct acl_author *author, struct arena *arena,
-                       const struct zk_acl **fixed, size_t *fixed_count)
+                                        const struct acl_author *author,
+                                        struct arena *arena,
+                                        const struct zk_acl **fixed,
+                                        size_t *fixed_count)
 {
     size_t auth_count = author->auth_count;
     struct zk_acl *unique, *list;

@@ -58,8 +58,10 @@ struct acl_author {
  * arena. Returns ZK_INVALID_ACL if the ACL is invalid, or if it has more than
  * 1,000 entries before or after the expansion. */
 enum zk_code acl_validate_and_normalize(const struct zk_acl *acl, size_t count,
-                       const struct acl_author *author, struct arena *arena,
-                       const struct zk_acl **fixed, size_t *fixed_count);
+                                        const struct acl_author *author,
+                                        struct arena *arena,
+                                        const struct zk_acl **fixed,
+                                        size_t *fixed_count);
 
 /* Returns a copy of the ACL in which digest IDs are masked as "user:x", for
  * getACL requests without ADMIN permission. The copy is allocated in the

@@ -35,8 +35,8 @@ void acl_table_deinit(struct acl_table *table);
  * its ID. */
 uint32_t acl_table_ref(struct acl_table *table, const struct zk_acl *acl,
                        size_t count);
-/* Releases a reference at the next acl_table_flush_unrefs(), which also frees the ACL
- * if it is then unused. */
+/* Releases a reference at the next acl_table_flush_unrefs(), which also frees
+ * the ACL if it is then unused. */
 void acl_table_unref_deferred(struct acl_table *table, uint32_t id);
 void acl_table_flush_unrefs(struct acl_table *table);
 const struct zk_acl *acl_table_get(const struct acl_table *table, uint32_t id,

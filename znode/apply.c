@@ -283,7 +283,8 @@ static void apply_next_change(struct apply_context *context,
             ephemerals_first(&tree->ephemerals, txn->session_id);
 
         prefetch_ephemerals(tree, node);
-        apply_delete(context, node, tree_build_znode_path(tree, node, context->arena));
+        apply_delete(context, node,
+                     tree_build_znode_path(tree, node, context->arena));
         return;
     }
     if (txn->op == ZK_OP_MULTI) {

@@ -17,8 +17,8 @@ struct child_lists {
     /* The size at which a list is reported as long, or 0 to report none. */
     size_t long_bytes;
     size_t long_count;
-    struct list newly_long; /* long lists that child_lists_next_newly_long() has not
-                               returned yet */
+    struct list newly_long; /* long lists that child_lists_next_newly_long() has
+                               not returned yet */
 };
 
 void child_lists_init(struct child_lists *child_lists, uint64_t hash_seed);
@@ -36,6 +36,7 @@ size_t child_lists_bytes(const struct child_lists *child_lists,
                          const struct znode *parent);
 /* Returns the next znode whose list of children has become long, or NULL if
  * there is none. Each such znode is returned once. */
-const struct znode *child_lists_next_newly_long(struct child_lists *child_lists);
+const struct znode *
+child_lists_next_newly_long(struct child_lists *child_lists);
 
 #endif

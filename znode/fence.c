@@ -182,8 +182,8 @@ void fences_node_added(struct tree *tree, struct znode *node, struct slice path)
             node->flags |= ZNODE_FENCES;
         }
     } else if (fences_exist(&tree->fences) &&
-               map_find_bytes(&tree->fences.by_path, access_control_path(path)) !=
-                   NULL) {
+               map_find_bytes(&tree->fences.by_path,
+                              access_control_path(path)) != NULL) {
         node->flags |= ZNODE_FENCED;
     }
 }
@@ -257,8 +257,9 @@ static enum fence_verdict check_request(const struct tree *tree,
         return FENCE_PASSES;
     }
     if (path_is_within(request->path, FENCES)) {
-        return acl_auth_is_superuser(request->auth, request->auth_count) ? FENCE_PASSES
-                                                                : FENCE_REFUSES;
+        return acl_auth_is_superuser(request->auth, request->auth_count)
+                   ? FENCE_PASSES
+                   : FENCE_REFUSES;
     }
     while ((fence = fences_next_covering(&tree->fences, request->path, &at)) !=
            NULL) {
@@ -311,8 +312,8 @@ enum fence_verdict fences_check_read(const struct tree *tree,
     return verdict;
 }
 
-bool fence_read_cache_covers(const struct fences *fences, struct fence_pass pass,
-                       struct slice path)
+bool fence_read_cache_covers(const struct fences *fences,
+                             struct fence_pass pass, struct slice path)
 {
     return pass.changes == fences->changes &&
            path_is_within(path, pass.fence->link.key.bytes);

@@ -114,8 +114,8 @@ enum fence_verdict fences_check_read(const struct tree *tree,
                                      const struct fence_request *request,
                                      struct fence_pass *pass);
 /* Returns true if pass is still valid and its subtree contains path. */
-bool fence_read_cache_covers(const struct fences *fences, struct fence_pass pass,
-                       struct slice path);
+bool fence_read_cache_covers(const struct fences *fences,
+                             struct fence_pass pass, struct slice path);
 
 /* Returns true if the znode may have a subtree ACL of its own. If the result is
  * false, the same subtree ACLs apply as to the parent, so a tree walk can skip

@@ -65,7 +65,7 @@ static void copy_record_fields(struct tree *tree, struct znode *node,
  * first record of a built-in znode, which sets that znode's fields. Any other
  * duplicate returns ERR_CORRUPT. */
 static int load_builtin_znode(struct tree *tree, struct znode *node,
-                        const struct znode_record *record)
+                              const struct znode_record *record)
 {
     uint64_t path_digest = digest_path(record->path);
     uint32_t acl_id = node->acl_id;
@@ -160,7 +160,8 @@ int tree_load(struct tree *tree, const struct znode_record *record)
     if (slash == path.len) {
         bool root = slice_equal(path, SLICE_LITERAL("/"));
 
-        return root ? load_builtin_znode(tree, tree->root, record) : ERR_CORRUPT;
+        return root ? load_builtin_znode(tree, tree->root, record)
+                    : ERR_CORRUPT;
     }
     if (path_already_loaded(tree, path)) {
         return load_builtin_znode(tree, tree_find_mutable(tree, path), record);

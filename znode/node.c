@@ -169,7 +169,7 @@ bool node_has_path(const struct znode *node, struct slice path)
 }
 
 bool node_has_path_from_ancestor(const struct znode *node, struct slice path,
-                         const struct znode *above, size_t len)
+                                 const struct znode *above, size_t len)
 {
     size_t left = path.len;
 

@@ -86,7 +86,7 @@ bool node_has_path(const struct znode *node, struct slice path);
  * of path are the path of `above`. Only the names below `above` are
  * compared. */
 bool node_has_path_from_ancestor(const struct znode *node, struct slice path,
-                         const struct znode *above, size_t len);
+                                 const struct znode *above, size_t len);
 size_t node_path_len(const struct znode *node);
 void node_write_path(const struct znode *node, uint8_t *to, size_t len);
 bool node_is_ephemeral(const struct znode *node);

@@ -30,7 +30,8 @@ static bool session_is_closing(const struct pending *pending, uint64_t owner)
     return found != NULL && pending_owner_is_closing(found);
 }
 
-static void fill_view_from_znode(const struct znode *node, struct pending_view *view)
+static void fill_view_from_znode(const struct znode *node,
+                                 struct pending_view *view)
 {
     *view = (struct pending_view){
         .sequence = znode_sequence(node),
@@ -74,8 +75,8 @@ const struct zk_acl *pending_acl(const struct pending *pending,
 }
 
 bool pending_acl_allows(const struct pending *pending,
-                    const struct pending_view *view, enum zk_perm perm,
-                    const struct zk_auth *auth, size_t auth_count)
+                        const struct pending_view *view, enum zk_perm perm,
+                        const struct zk_auth *auth, size_t auth_count)
 {
     const struct pending_acl *acl = view->acl;
 
@@ -177,7 +178,8 @@ uint64_t pending_ephemeral_count(const struct pending *pending,
     return (uint64_t)number;
 }
 
-bool pending_session_is_closing(const struct pending *pending, uint64_t session_id)
+bool pending_session_is_closing(const struct pending *pending,
+                                uint64_t session_id)
 {
     return session_is_closing(pending, session_id);
 }
@@ -225,7 +227,7 @@ static void count_rewritten_acl(struct pending *pending,
 }
 
 struct pending_entry *pending_entry_for_change(struct pending *pending,
-                                         struct slice path)
+                                               struct slice path)
 {
     struct pending_entry *entry = find_entry(pending, path);
 
@@ -258,7 +260,7 @@ static struct pending_entry *get_entry_for_update(struct pending *pending,
 }
 
 struct pending_entry *pending_entry_for_create(struct pending *pending,
-                                             struct slice path)
+                                               struct slice path)
 {
     struct pending_entry *entry = get_entry_for_update(pending, path);
 

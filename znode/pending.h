@@ -60,7 +60,8 @@ struct pending {
     struct pending_change *changes;
     size_t changes_first, changes_count, changes_capacity;
     /* The remaining fields describe the current savepoint, which lasts from
-     * pending_begin_savepoint() to pending_keep_savepoint() or pending_undo(). */
+     * pending_begin_savepoint() to pending_keep_savepoint() or pending_undo().
+     */
     zxid_t zxid;
     uint64_t savepoint; /* incremented by each pending_begin_savepoint() */
     struct pending_undo *undo;
@@ -83,8 +84,8 @@ const struct zk_acl *pending_acl(const struct pending *pending,
                                  size_t *count);
 /* Returns true if the znode's ACL grants the permission to these ids. */
 bool pending_acl_allows(const struct pending *pending,
-                    const struct pending_view *view, enum zk_perm perm,
-                    const struct zk_auth *auth, size_t auth_count);
+                        const struct pending_view *view, enum zk_perm perm,
+                        const struct zk_auth *auth, size_t auth_count);
 /* Returns the znode's number of children, including in-flight changes.
  * Ephemeral znodes of a closing session are counted until the close is
  * committed. */
@@ -92,12 +93,14 @@ size_t pending_children_count(const struct pending *pending, struct slice path);
 bool pending_has_children(const struct pending *pending, struct slice path);
 uint64_t pending_ephemeral_count(const struct pending *pending,
                                  uint64_t session_id);
-bool pending_session_is_closing(const struct pending *pending, uint64_t session_id);
+bool pending_session_is_closing(const struct pending *pending,
+                                uint64_t session_id);
 
 /* Starts a savepoint for one transaction. zxid must be greater than that of all
- * earlier transactions. Make the changes, and then call pending_keep_savepoint() to keep
- * them or pending_undo() to roll them back. A znode must exist to be changed or
- * deleted, and must not exist to be created. */
+ * earlier transactions. Make the changes, and then call
+ * pending_keep_savepoint() to keep them or pending_undo() to roll them back. A
+ * znode must exist to be changed or deleted, and must not exist to be created.
+ */
 void pending_begin_savepoint(struct pending *pending, zxid_t zxid);
 void pending_keep_savepoint(struct pending *pending);
 void pending_undo(struct pending *pending);
@@ -105,15 +108,16 @@ void pending_undo(struct pending *pending);
 /* Returns the entry of a znode that is about to be changed, or NULL if the
  * znode does not exist. The caller uses the entry to avoid a second lookup. */
 struct pending_entry *pending_entry_for_change(struct pending *pending,
-                                         struct slice path);
+                                               struct slice path);
 /* Returns the entry for a znode that is about to be created, or NULL if the
  * znode already exists. */
 struct pending_entry *pending_entry_for_create(struct pending *pending,
-                                             struct slice path);
+                                               struct slice path);
 const struct pending_view *pending_view(const struct pending_entry *entry);
 
 /* Records the creation of a znode. txn is a create transaction or a create
- * operation of a multi, and entry is the result of pending_entry_for_create(). */
+ * operation of a multi, and entry is the result of pending_entry_for_create().
+ */
 void pending_create(struct pending *pending, struct pending_entry *parent,
                     struct pending_entry *entry, const struct txn *txn,
                     int64_t time_ms);

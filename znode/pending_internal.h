@@ -98,7 +98,7 @@ struct pending_owner *pending_owner_get(struct pending *pending,
 /* Frees the owner unless it is closing or an entry or a queued delta refers to
  * it. */
 void pending_owner_free_if_unused(struct pending *pending,
-                           struct pending_owner *owner);
+                                  struct pending_owner *owner);
 
 /* Updates entry->owner from entry->exists and entry->view, and moves the entry
  * to that owner's list. */

@@ -17,7 +17,8 @@ void pending_init(struct pending *pending, const struct tree *tree,
     list_init(&pending->closing);
 }
 
-void pending_owner_free_if_unused(struct pending *pending, struct pending_owner *owner)
+void pending_owner_free_if_unused(struct pending *pending,
+                                  struct pending_owner *owner)
 {
     if (!list_empty(&owner->entries) || owner->changes > 0 ||
         pending_owner_is_closing(owner)) {

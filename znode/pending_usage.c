@@ -109,7 +109,8 @@ void pending_usage_add(struct pending_usage *usage, struct slice path,
     budget_charge(tree_budget(usage->tree), accounts / ACCOUNTS_PER_UNIT);
 }
 
-struct usage_excess pending_usage_exceeded_limit(const struct pending_usage *usage)
+struct usage_excess
+pending_usage_exceeded_limit(const struct pending_usage *usage)
 {
     struct usage_excess excess = {.part = NO_PART};
 

@@ -39,10 +39,11 @@ struct usage_excess {
      * and is therefore reported as failed. */
     size_t part;
 };
-struct usage_excess pending_usage_exceeded_limit(const struct pending_usage *usage);
+struct usage_excess
+pending_usage_exceeded_limit(const struct pending_usage *usage);
 
-/* These functions finish the current request. Call pending_usage_keep_request() if it
- * was proposed, and pending_usage_undo() if it was rejected. */
+/* These functions finish the current request. Call pending_usage_keep_request()
+ * if it was proposed, and pending_usage_undo() if it was rejected. */
 void pending_usage_keep_request(struct pending_usage *usage, zxid_t zxid);
 void pending_usage_undo(struct pending_usage *usage);
 /* Discards the changes up to and including zxid, which have been applied to the

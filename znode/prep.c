@@ -144,7 +144,8 @@ static bool parent_can_add_child(const struct prep_work *work,
  * reject. */
 static enum zk_code check_quotas(const struct prep_work *work, size_t *part)
 {
-    struct usage_excess excess = pending_usage_exceeded_limit(&work->prep->usage);
+    struct usage_excess excess =
+        pending_usage_exceeded_limit(&work->prep->usage);
 
     work->context->quota_path = excess.path;
     if (!excess.hard || !work->context->hard_quotas) {
@@ -214,7 +215,7 @@ static bool has_permission(const struct prep_work *work,
 
     return work->context->skip_acl ||
            pending_acl_allows(&work->prep->pending, view, perm, author->auth,
-                          author->auth_count);
+                              author->auth_count);
 }
 
 static void add_to_size_bounds(struct prep_work *work, size_t texts,
@@ -416,8 +417,9 @@ static enum zk_code prepare_set_acl(struct prep_work *work,
     if (!path_is_valid(set->path)) {
         return ZK_BAD_ARGUMENTS;
     }
-    code = acl_validate_and_normalize(set->acl, set->acl_count, &work->context->author,
-                     work->arena, &txn->set_acl.acl, &txn->set_acl.acl_count);
+    code = acl_validate_and_normalize(
+        set->acl, set->acl_count, &work->context->author, work->arena,
+        &txn->set_acl.acl, &txn->set_acl.acl_count);
     if (code == ZK_OK) {
         code = prep_authorize_path(work, set->path, ZK_PERM_ADMIN);
     }

@@ -79,7 +79,8 @@ static void prepare_next_op(struct prep_work *work, struct prep_result *result)
         result->code = ZK_MARSHALLING_ERROR;
         return;
     }
-    if (part->op == ZK_OP_CREATE && quota_flags_for_path(part->create.path) != 0) {
+    if (part->op == ZK_OP_CREATE &&
+        quota_flags_for_path(part->create.path) != 0) {
         work->quotas_created++;
     }
     work->context->over_budget = check_cost(work);

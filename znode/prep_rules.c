@@ -11,7 +11,7 @@
 /* Returns true unless an enforced subtree ACL denies the access. Records the
  * most restrictive verdict in the context for logging. */
 static bool subtree_acls_allow(struct prep_work *work, struct slice path,
-                          enum zk_perm perm)
+                               enum zk_perm perm)
 {
     struct prep_context *context = work->context;
     struct fence_request request = {path, perm, context->author.auth,
@@ -36,7 +36,8 @@ static unsigned rule_kind_for_path(struct slice path, bool creates)
     if (!slice_starts_with(path, SLICE_LITERAL("/zookeeper/"))) {
         return 0;
     }
-    if (creates ? quota_flags_for_path(path) != 0 : quota_is_limits_path(path)) {
+    if (creates ? quota_flags_for_path(path) != 0
+                : quota_is_limits_path(path)) {
         return RULES_QUOTAS;
     }
     return path_is_within(path, FENCES) ? RULES_FENCES : 0;
@@ -167,7 +168,8 @@ static enum zk_code validate_new_fence(struct prep_work *work,
 
 /* Validates a create at or below REDACTIONS_PATH. Accepts only the parent znode
  * and the sequential children that replica/write/redactions.c creates. */
-static enum zk_code validate_redaction_create(const struct client_request *request)
+static enum zk_code
+validate_redaction_create(const struct client_request *request)
 {
     const struct zk_create_ttl_request *create = &request->create;
     bool is_parent = create->path.len == REDACTIONS.len;
@@ -219,8 +221,9 @@ enum zk_code prep_create_acl(struct prep_work *work,
         }
         code = validate_new_fence(work, create->path);
     }
-    return code != ZK_OK ? code
-                         : acl_validate_and_normalize(create->acl, create->acl_count,
-                                     &work->context->author, work->arena,
-                                     &txn->create.acl, &txn->create.acl_count);
+    return code != ZK_OK
+               ? code
+               : acl_validate_and_normalize(
+                     create->acl, create->acl_count, &work->context->author,
+                     work->arena, &txn->create.acl, &txn->create.acl_count);
 }

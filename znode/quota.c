@@ -293,7 +293,7 @@ static struct quota_account *find_innermost_account(const struct tree *tree,
     while ((len = component_end_near_middle(path, there, missing)) > 0) {
         const struct znode *found =
             tree_find_from_ancestor(tree, anchor, QUOTA_ROOT.len + there,
-                            slice_make(text, QUOTA_ROOT.len + len));
+                                    slice_make(text, QUOTA_ROOT.len + len));
 
         if (found == NULL) {
             missing = len;
@@ -413,7 +413,7 @@ void quota_count_all(struct tree *tree)
 }
 
 bool tree_next_covering_quota(const struct tree *tree, struct slice path,
-                     struct tree_limit *limit)
+                              struct tree_limit *limit)
 {
     struct quota_account *account =
         limit->account == NULL

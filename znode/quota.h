@@ -43,8 +43,8 @@ uint16_t quota_flags_for_path(struct slice path);
 bool quota_is_limits_path(struct slice path);
 /* These functions update the quota accounts when a znode with the flag
  * ZNODE_LIMITS or ZNODE_USAGE is added, changed or removed. quota_node_added()
- * may start counting a subtree. In that case, call quota_continue_counting() until
- * quota_is_counting() returns false, before changing the tree again. */
+ * may start counting a subtree. In that case, call quota_continue_counting()
+ * until quota_is_counting() returns false, before changing the tree again. */
 void quota_node_added(struct tree *tree, struct znode *node, struct slice path);
 void quota_node_changed(struct tree *tree, struct znode *node);
 void quota_node_removed(struct tree *tree, struct znode *node);

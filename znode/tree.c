@@ -291,8 +291,9 @@ uint64_t tree_acls_size(const struct tree *tree)
     return tree->acls.stored_bytes;
 }
 
-struct slice tree_build_znode_path(const struct tree *tree, const struct znode *node,
-                       struct arena *arena)
+struct slice tree_build_znode_path(const struct tree *tree,
+                                   const struct znode *node,
+                                   struct arena *arena)
 {
     struct slice path = znode_path(node, arena);
 
@@ -307,7 +308,7 @@ const struct zk_acl *tree_acl(const struct tree *tree, uint32_t acl_id,
 }
 
 void tree_fill_znode_record(const struct tree *tree, const struct znode *node,
-                 struct buf *path, struct znode_record *record)
+                            struct buf *path, struct znode_record *record)
 {
     size_t len = node_path_len(node);
 
@@ -371,15 +372,15 @@ void tree_advance_child_counters(struct tree *tree, struct znode *node,
 }
 
 const struct znode *tree_find_from_ancestor(const struct tree *tree,
-                                    const struct znode *above, size_t len,
-                                    struct slice path)
+                                            const struct znode *above,
+                                            size_t len, struct slice path)
 {
     uint32_t hash = hash_path(tree, path);
     struct hash_link *link = hash_table_first(&tree->nodes, hash);
 
-    while (link != NULL &&
-           (link->hash != hash ||
-            !node_has_path_from_ancestor(znode_from_link(link), path, above, len))) {
+    while (link != NULL && (link->hash != hash ||
+                            !node_has_path_from_ancestor(znode_from_link(link),
+                                                         path, above, len))) {
         link = link->chain;
     }
     return link == NULL ? NULL : znode_from_link(link);

@@ -91,12 +91,13 @@ const struct znode *znode_walk_skip_subtree(const struct znode *root,
 struct slice znode_path(const struct znode *node, struct arena *arena);
 /* Returns the znode's full path, like znode_path(), and deducts the work from
  * the tree's budget. */
-struct slice tree_build_znode_path(const struct tree *tree, const struct znode *node,
-                       struct arena *arena);
+struct slice tree_build_znode_path(const struct tree *tree,
+                                   const struct znode *node,
+                                   struct arena *arena);
 /* Fills in the checkpoint record of a znode. record->path points into the
  * buffer `path`, which is overwritten. */
 void tree_fill_znode_record(const struct tree *tree, const struct znode *node,
-                 struct buf *path, struct znode_record *record);
+                            struct buf *path, struct znode_record *record);
 
 /* Returns the encoded size of the list of the znode's children in a reply. */
 size_t tree_child_list_bytes(const struct tree *tree, const struct znode *node);
@@ -162,7 +163,7 @@ struct tree_limit {
  * the first call, and leave it unchanged between calls. Returns false at the
  * end. */
 bool tree_next_covering_quota(const struct tree *tree, struct slice path,
-                     struct tree_limit *limit);
+                              struct tree_limit *limit);
 
 /* The limits and the usage of one quota, for reporting. */
 struct tree_quota {

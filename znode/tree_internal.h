@@ -83,8 +83,8 @@ struct znode *tree_find_mutable(struct tree *tree, struct slice path);
  * the remaining components are compared, so a search that descends a deep path
  * compares each component once. */
 const struct znode *tree_find_from_ancestor(const struct tree *tree,
-                                    const struct znode *above, size_t len,
-                                    struct slice path);
+                                            const struct znode *above,
+                                            size_t len, struct slice path);
 void tree_create_builtin(struct tree *tree);
 /* Advances every cursor that points to node, which is about to be deleted. */
 void cursors_skip_deleted_znode(struct tree *tree, const struct znode *node);

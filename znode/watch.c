@@ -185,7 +185,8 @@ static uint64_t *hash_ancestors(const struct watch_table *table,
     *count = 0;
     for (size_t i = 0; i < path.len; i++) {
         if (path.ptr[i] == '/') {
-            hash = watch_hash_path_component(hash, slice_make(path.ptr + from, i - from));
+            hash = watch_hash_path_component(
+                hash, slice_make(path.ptr + from, i - from));
             hashes[(*count)++] = hash;
             from = i + 1;
         }

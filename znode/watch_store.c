@@ -358,7 +358,8 @@ static void adjust_memory_usage(struct watch_table *table,
     }
 }
 
-static void add_path_to_memory_usage(struct watch_table *table, struct watch *watch)
+static void add_path_to_memory_usage(struct watch_table *table,
+                                     struct watch *watch)
 {
     watch->owns_path = true;
     adjust_memory_usage(table, watch->conn, PATH_COST + watch->path->link.len);
@@ -444,7 +445,8 @@ static void unlink_from_conn(struct watch_table *table, uint32_t number)
 
 /* Subtracts the path's memory from the usage of this watch's connection, and
  * adds it to the connection of another watch on the path, if there is one. */
-static void transfer_path_memory_usage(struct watch_table *table, struct watch *watch)
+static void transfer_path_memory_usage(struct watch_table *table,
+                                       struct watch *watch)
 {
     const struct watch_path *path = watch->path;
 

@@ -191,7 +191,8 @@ static const struct server_state *find_leader(const struct server_state *states,
 
 /* Writes are refused unless the leader and a quorum of voters all have free
  * disk space. */
-bool diagnose_are_writes_refused(const struct server_state *states, size_t count)
+bool diagnose_are_writes_refused(const struct server_state *states,
+                                 size_t count)
 {
     const struct server_state *leader = find_leader(states, count);
     int64_t full = 0;

@@ -95,7 +95,8 @@ bool diagnose_all_members_connected(const struct server_state *state);
 void diagnose_absent_members(struct server_state *states, size_t count);
 /* Returns true if the ensemble rejects writes that add data because disks are
  * full. */
-bool diagnose_are_writes_refused(const struct server_state *states, size_t count);
+bool diagnose_are_writes_refused(const struct server_state *states,
+                                 size_t count);
 /* Compares the servers, and sets the lag, problem, warning and advice of each
  * one. A problem that is already set is preserved. Returns true if the ensemble
  * is serving clients. */

@@ -300,5 +300,6 @@ int fence_change(struct corral *client, struct fence_change *change,
 
 int fence_change_wait(struct corral *client, struct fence_change *change)
 {
-    WAIT_FOR(NULL, fence_change(client, change, waiter_complete_with_result, waiting));
+    WAIT_FOR(NULL, fence_change(client, change, waiter_complete_with_result,
+                                waiting));
 }

@@ -214,7 +214,8 @@ int fence_list_read(struct corral *client, const char *path,
 int fence_list_read_wait(struct corral *client, const char *path,
                          struct fence_list *list)
 {
-    WAIT_FOR(NULL, fence_list_read(client, path, list, waiter_complete_with_result, waiting));
+    WAIT_FOR(NULL, fence_list_read(client, path, list,
+                                   waiter_complete_with_result, waiting));
 }
 
 void fence_list_deinit(struct fence_list *list)
@@ -325,7 +326,7 @@ bool listed_fence_denies_all(const struct listed_fence *fence)
 }
 
 void listed_fence_write_json(const struct listed_fence *fence, bool counted,
-                       struct json *json)
+                             struct json *json)
 {
     json_bool(json, "trial", fence->kind == FENCE_TRIAL);
     json_bool(json, "closed", listed_fence_denies_all(fence));

@@ -76,6 +76,6 @@ bool listed_fence_denies_all(const struct listed_fence *fence);
 /* Writes all fields of the fence except its path to the current JSON object.
  * The denied requests are included only if counted is true. */
 void listed_fence_write_json(const struct listed_fence *fence, bool counted,
-                       struct json *json);
+                             struct json *json);
 
 #endif

@@ -56,8 +56,10 @@ enum zk_find_kind found_kind_from_stat(const struct corral_stat *stat)
     return stat->ephemeral_owner != 0 ? ZK_FIND_EPHEMERAL : ZK_FIND_PERSISTENT;
 }
 
-bool find_request_matches_znode(const struct zk_find_request *request, const char *path,
-                   const struct corral_stat *stat, struct slice data)
+bool find_request_matches_znode(const struct zk_find_request *request,
+                                const char *path,
+                                const struct corral_stat *stat,
+                                struct slice data)
 {
     const struct zk_stat seen = {
         .ctime = stat->ctime,
@@ -80,8 +82,9 @@ struct found_sums found_size_of_znode(const char *path, int64_t bytes)
                                (int64_t)strlen(slash != NULL ? slash + 1 : "")};
 }
 
-struct found_sums found_size_of_reply_entry(const struct zk_find_request *request,
-                                     const struct corral_result *part)
+struct found_sums
+found_size_of_reply_entry(const struct zk_find_request *request,
+                          const struct corral_result *part)
 {
     struct found_node node = found_node(part);
 
@@ -116,7 +119,8 @@ bool find_fall_back_to_listing(struct zk_find_request *request, int code)
     return true;
 }
 
-void found_write_znode_json(struct json *json, int32_t kind, const struct corral_stat *stat)
+void found_write_znode_json(struct json *json, int32_t kind,
+                            const struct corral_stat *stat)
 {
     json_text(json, "kind", found_kind_text(kind));
     json_stat(json, stat);
@@ -129,8 +133,9 @@ void found_write_totals_json(struct json *json, const struct found_sums *sums)
     json_int(json, "memory_bytes", found_estimate_memory(sums));
 }
 
-void found_write_summary_json(struct json *json, const struct search_request *asked,
-                        const struct found_totals *totals)
+void found_write_summary_json(struct json *json,
+                              const struct search_request *asked,
+                              const struct found_totals *totals)
 {
     if (asked->sums) {
         found_write_totals_json(json, &totals->found);

@@ -37,15 +37,18 @@ bool found_kinds_parse(const char *text, int32_t *kinds);
 enum zk_find_kind found_kind_from_stat(const struct corral_stat *stat);
 /* Returns true if the znode meets all conditions of the request. data is used
  * only if the request searches for text. */
-bool find_request_matches_znode(const struct zk_find_request *request, const char *path,
-                   const struct corral_stat *stat, struct slice data);
+bool find_request_matches_znode(const struct zk_find_request *request,
+                                const char *path,
+                                const struct corral_stat *stat,
+                                struct slice data);
 
 /* Returns the size of a single znode. */
 struct found_sums found_size_of_znode(const char *path, int64_t bytes);
 /* Returns the znode count and byte sizes that one entry (part) of a find reply
  * adds to the totals. request is the request that produced the reply. */
-struct found_sums found_size_of_reply_entry(const struct zk_find_request *request,
-                                     const struct corral_result *part);
+struct found_sums
+found_size_of_reply_entry(const struct zk_find_request *request,
+                          const struct corral_result *part);
 void found_sums_add(struct found_sums *to, struct found_sums more);
 /* Estimates the memory that each server needs for the znodes. */
 int64_t found_estimate_memory(const struct found_sums *sums);
@@ -57,11 +60,12 @@ bool find_fall_back_to_listing(struct zk_find_request *request, int code);
 
 /* Writes the JSON fields "kind" and "stat". */
 void found_write_znode_json(struct json *json, int32_t kind,
-                const struct corral_stat *stat);
+                            const struct corral_stat *stat);
 /* Writes the JSON fields "nodes", "data_bytes" and "memory_bytes". */
 void found_write_totals_json(struct json *json, const struct found_sums *sums);
 /* Writes the JSON fields of the summary line that ends the output. */
-void found_write_summary_json(struct json *json, const struct search_request *asked,
-                        const struct found_totals *totals);
+void found_write_summary_json(struct json *json,
+                              const struct search_request *asked,
+                              const struct found_totals *totals);
 
 #endif

@@ -3,7 +3,8 @@
 
 #include "client-lib/admin/json.h"
 
-bool json_write_if_data_missing(struct json *json, const struct corral_entry *entry)
+bool json_write_if_data_missing(struct json *json,
+                                const struct corral_entry *entry)
 {
     const char *why = (entry->flags & CORRAL_ENTRY_FORGOTTEN) != 0 ? "forgotten"
                       : (entry->flags & CORRAL_ENTRY_NOT_RECORDED) != 0
@@ -18,7 +19,7 @@ bool json_write_if_data_missing(struct json *json, const struct corral_entry *en
 }
 
 void json_write_znode_state(struct json *json, const struct corral_entry *entry,
-                     bool with_data)
+                            bool with_data)
 {
     enum corral_kind kind = entry->node_kind;
 
@@ -55,8 +56,8 @@ static void write_author(struct json *json, const struct corral_entry *entry)
     }
 }
 
-void json_write_history_entry(struct json *json, const struct corral_entry *entry,
-                bool with_data)
+void json_write_history_entry(struct json *json,
+                              const struct corral_entry *entry, bool with_data)
 {
     json_text(json, "type", corral_entry_text(entry->kind));
     json_hex(json, "zxid", entry->zxid);
@@ -75,7 +76,8 @@ void json_point_in_time(struct json *json, int64_t zxid, int notes)
               (notes & CORRAL_PAGE_CLOCK_WENT_BACK) != 0);
 }
 
-void json_write_retained_ranges(struct json *json, const struct corral_page *page)
+void json_write_retained_ranges(struct json *json,
+                                const struct corral_page *page)
 {
     json_open(json, "chapters", '[');
     for (size_t i = 0; i < page->chapters_count; i++) {

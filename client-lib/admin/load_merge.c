@@ -106,7 +106,8 @@ static int compare_by_latency(const void *a, const void *b)
 }
 
 static void add_top_consumer_rates(struct rates *rates, const cJSON *server,
-                         const char *list, const char *key, double seconds)
+                                   const char *list, const char *key,
+                                   double seconds)
 {
     const cJSON *loudest = json_get(server, "loudest");
     const cJSON *item;
@@ -135,9 +136,12 @@ static void add_server_report(struct merge *merge, const cJSON *server)
                      item->valuedouble / seconds, 0);
         }
     }
-    add_top_consumer_rates(&merge->addresses, server, "addresses", "address", seconds);
-    add_top_consumer_rates(&merge->identities, server, "identities", "identity", seconds);
-    add_top_consumer_rates(&merge->subtrees, server, "subtrees", "path", seconds);
+    add_top_consumer_rates(&merge->addresses, server, "addresses", "address",
+                           seconds);
+    add_top_consumer_rates(&merge->identities, server, "identities", "identity",
+                           seconds);
+    add_top_consumer_rates(&merge->subtrees, server, "subtrees", "path",
+                           seconds);
     merge->has_clients |= cJSON_IsObject(json_get(server, "loudest"));
 }
 
@@ -161,8 +165,8 @@ static void strip_client_details(cJSON *server)
     }
 }
 
-static void merge_load_reports(struct merge *merge, const struct reports *reports,
-                        bool show_clients)
+static void merge_load_reports(struct merge *merge,
+                               const struct reports *reports, bool show_clients)
 {
     struct rates *const lists[] = {&merge->operations, &merge->addresses,
                                    &merge->identities, &merge->subtrees};
@@ -347,7 +351,8 @@ static const struct rate *find_dominant_by_requests(const struct merge *merge,
  * The entries are estimated by sampling, so their sum can exceed the measured
  * total. In that case, the fraction is relative to their sum. */
 static double fraction_of_all_requests(const struct merge *merge,
-                            const struct rates *rates, const struct rate *rate)
+                                       const struct rates *rates,
+                                       const struct rate *rate)
 {
     double all = 0;
 
@@ -379,13 +384,15 @@ static bool describe_dominant_client(const struct merge *merge, struct buf *out)
         /* Keep the identity out of the suggested command, because the client
          * chooses the name and an operator may paste the command into a
          * shell. */
-        buf_printf(out,
-                   "%s makes %.0f %% of all requests: corral sessions --by who",
-                   identity->name,
-                   fraction_of_all_requests(merge, &merge->identities, identity) * 100);
+        buf_printf(
+            out, "%s makes %.0f %% of all requests: corral sessions --by who",
+            identity->name,
+            fraction_of_all_requests(merge, &merge->identities, identity) *
+                100);
     } else if (subtree != NULL) {
         buf_printf(out, "%.0f %% of all requests are for %s.",
-                   fraction_of_all_requests(merge, &merge->subtrees, subtree) * 100,
+                   fraction_of_all_requests(merge, &merge->subtrees, subtree) *
+                       100,
                    subtree->name);
     }
     return out->len > 0;
@@ -401,7 +408,8 @@ static const struct rate *find_dominant_by_weight(const struct rates *rates)
         all += compute_weighted_load(&rates->items[i]);
     }
     return rates->count > 1 && rates->items[0].name != NULL &&
-                   compute_weighted_load(&rates->items[0]) > all * DOMINANT_SHARE
+                   compute_weighted_load(&rates->items[0]) >
+                       all * DOMINANT_SHARE
                ? &rates->items[0]
                : NULL;
 }
@@ -497,7 +505,8 @@ static void write_top_clients(const struct merge *merge, struct json *json)
         for (size_t k = 0; k < lists[i].rates->count && k < TOP_CLIENTS_MAX;
              k++) {
             const struct rate *rate = &lists[i].rates->items[k];
-            double share = fraction_of_all_requests(merge, lists[i].rates, rate);
+            double share =
+                fraction_of_all_requests(merge, lists[i].rates, rate);
 
             json_open(json, NULL, '{');
             json_text(json, lists[i].key, rate->name);

@@ -32,8 +32,8 @@ lock_queue_find_session(const struct corral_result *node,
 }
 
 void lock_queue_write_znode_json(const struct corral_result *node,
-                          const struct listed_session *session,
-                          struct json *json)
+                                 const struct listed_session *session,
+                                 struct json *json)
 {
     const struct corral_stat *stat = node->stat;
 

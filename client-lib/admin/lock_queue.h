@@ -19,7 +19,7 @@ lock_queue_find_session(const struct corral_result *node,
 /* Writes the znode and its client to the current JSON object. session may be
  * NULL. */
 void lock_queue_write_znode_json(const struct corral_result *node,
-                          const struct listed_session *session,
-                          struct json *json);
+                                 const struct listed_session *session,
+                                 struct json *json);
 
 #endif

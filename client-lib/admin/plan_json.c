@@ -33,8 +33,8 @@ static void write_masked_entry(struct json *json, const char *key,
     arena_destroy(arena);
 }
 
-void json_write_diff_item(struct json *json, const struct corral_difference *item,
-                     bool with_data)
+void json_write_diff_item(struct json *json,
+                          const struct corral_difference *item, bool with_data)
 {
     json_text(json, "path", item->path);
     json_open(json, "differs", '[');
@@ -44,7 +44,8 @@ void json_write_diff_item(struct json *json, const struct corral_difference *ite
         }
     }
     json_close(json, ']');
-    write_masked_entry(json, "from", item->from, with_data, json_write_znode_state);
+    write_masked_entry(json, "from", item->from, with_data,
+                       json_write_znode_state);
     write_masked_entry(json, "to", item->to, with_data, json_write_znode_state);
 }
 
@@ -74,8 +75,10 @@ static void write_plan_step(struct json *json, const struct corral_step *step,
     json_text(json, "path", step->path);
     json_text(json, "why", has_why ? corral_why_word(step->why) : NULL);
     json_text(json, "because", has_why ? corral_why_text(step->why) : NULL);
-    write_masked_entry(json, "then", step->then, with_data, json_write_znode_state);
-    write_masked_entry(json, "now", step->now, with_data, json_write_znode_state);
+    write_masked_entry(json, "then", step->then, with_data,
+                       json_write_znode_state);
+    write_masked_entry(json, "now", step->now, with_data,
+                       json_write_znode_state);
     json_bool(json, "done", step->done);
     if (step->code != CORRAL_OK) {
         json_text(json, "failed", corral_code_name(step->code));
@@ -88,7 +91,8 @@ void json_plan(struct json *json, const struct corral_plan *plan,
 {
     json_point_in_time(json, plan->zxid, plan->notes);
     json_hex(json, "base", plan->base);
-    write_masked_entry(json, "cause", plan->cause, false, json_write_history_entry);
+    write_masked_entry(json, "cause", plan->cause, false,
+                       json_write_history_entry);
     json_int(json, "changes", (int64_t)plan->changes);
     if (plan->applied != 0) {
         json_hex(json, "applied", plan->applied);

@@ -11,8 +11,8 @@
 /* Writes one difference as "path", "differs" (the names of the attributes that
  * differ), and the znode states "from" and "to". A state is null if the znode
  * did not exist. */
-void json_write_diff_item(struct json *json, const struct corral_difference *item,
-                     bool with_data);
+void json_write_diff_item(struct json *json,
+                          const struct corral_difference *item, bool with_data);
 /* Writes a diff as the zxids "from" and "to", the flag "clock_went_back" and
  * the array "differences". */
 void json_diff(struct json *json, const struct corral_diff *diff,

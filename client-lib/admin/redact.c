@@ -8,8 +8,8 @@
  * fails. For a non-recursive request, also limits options to older versions, so
  * that the current value, which has replaced the secret, is not redacted. */
 static bool live_tree_has_data(struct corral *client,
-                            const struct forget_request *request,
-                            struct corral_history_options *options)
+                               const struct forget_request *request,
+                               struct corral_history_options *options)
 {
     struct corral_result *result = NULL;
     int code = corral_exists_wait(client, request->path, NULL, &result);
@@ -55,11 +55,11 @@ static int redact_on_server(struct corral *client, const void *arg,
 }
 
 int redact_history_on_all_servers(const struct server_access *access,
-                          const struct forget_request *request,
-                          struct reports *reports, const char **why)
+                                  const struct forget_request *request,
+                                  struct reports *reports, const char **why)
 {
-    return reports_collect_with_callback(access, redact_on_server, request, reports,
-                                why);
+    return reports_collect_with_callback(access, redact_on_server, request,
+                                         reports, why);
 }
 
 bool redaction_is_replicated(const struct reports *reports)

@@ -21,13 +21,13 @@ struct forget_request {
  * are the same as for reports_collect(). A server whose history is disabled
  * counts as a failure, because it may still have history files. */
 int redact_history_on_all_servers(const struct server_access *access,
-                          const struct forget_request *request,
-                          struct reports *reports, const char **why);
+                                  const struct forget_request *request,
+                                  struct reports *reports, const char **why);
 /* Returns true if any server has replicated the redaction. */
 bool redaction_is_replicated(const struct reports *reports);
-/* Writes the fields of reports_write_json() to the current JSON object, followed by
- * the flags "still_in_tree" and "replicated", the server lists "still_on_disk"
- * and "archives", and the message "backups". */
+/* Writes the fields of reports_write_json() to the current JSON object,
+ * followed by the flags "still_in_tree" and "replicated", the server lists
+ * "still_on_disk" and "archives", and the message "backups". */
 void redaction_write_json(const struct reports *reports, struct json *json);
 
 #define FORGET_BACKUPS                                                   \

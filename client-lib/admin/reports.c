@@ -103,7 +103,8 @@ static void *fetch_server_report(void *arg)
 
 /* Initializes a server's report. A server that did not reply to the four-letter
  * commands is marked as failed, so that it is not queried again. */
-static void init_server_report(struct report *report, const struct server *server)
+static void init_server_report(struct report *report,
+                               const struct server *server)
 {
     (void)snprintf(report->server, sizeof(report->server), "%s",
                    server->address);
@@ -114,9 +115,9 @@ static void init_server_report(struct report *report, const struct server *serve
     }
 }
 
-int reports_collect_with_callback(const struct server_access *access, report_fn *ask,
-                         const void *arg, struct reports *reports,
-                         const char **why)
+int reports_collect_with_callback(const struct server_access *access,
+                                  report_fn *ask, const void *arg,
+                                  struct reports *reports, const char **why)
 {
     struct report_task *tasks;
     struct servers servers;
@@ -149,8 +150,8 @@ int reports_collect(const struct server_access *access, enum zk_op op,
                     const char **why)
 {
     return reports_collect_with_callback(access, fetch_report_pages,
-                                &(struct report_query){op, query}, reports,
-                                why);
+                                         &(struct report_query){op, query},
+                                         reports, why);
 }
 
 void reports_deinit(struct reports *reports)

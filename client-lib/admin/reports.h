@@ -35,13 +35,13 @@ int reports_collect(const struct server_access *access, enum zk_op op,
                     const char *query, struct reports *reports,
                     const char **why);
 /* Requests a report from one server, and returns the report's code.
- * reports_collect_with_callback() works like reports_collect(), but calls this function
- * on a separate thread for each server. */
+ * reports_collect_with_callback() works like reports_collect(), but calls this
+ * function on a separate thread for each server. */
 typedef int report_fn(struct corral *client, const void *arg,
                       struct report *report);
-int reports_collect_with_callback(const struct server_access *access, report_fn *ask,
-                         const void *arg, struct reports *reports,
-                         const char **why);
+int reports_collect_with_callback(const struct server_access *access,
+                                  report_fn *ask, const void *arg,
+                                  struct reports *reports, const char **why);
 void reports_deinit(struct reports *reports);
 /* Returns CORRAL_OK if any server replied. Otherwise, returns the most
  * informative error code. */

@@ -10,7 +10,8 @@
 #define SESSION_MS 10000
 
 void server_access_copy_init(struct owned_access *own,
-                       const struct corral_options *options, int timeout_ms)
+                             const struct corral_options *options,
+                             int timeout_ms)
 {
     struct corral_options *client = &own->access.client;
     const char **const texts[] = {

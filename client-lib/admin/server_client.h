@@ -35,7 +35,8 @@ struct server_client {
 /* Initializes own with a copy of options and of its strings. The caller must
  * call server_access_copy_deinit(). */
 void server_access_copy_init(struct owned_access *own,
-                       const struct corral_options *options, int timeout_ms);
+                             const struct corral_options *options,
+                             int timeout_ms);
 void server_access_copy_deinit(struct owned_access *own);
 
 /* Connects to one of hosts, and accepts a read-only server that has no quorum.

@@ -214,7 +214,8 @@ static const char *find_newest_membership(const struct servers *servers)
  * bound is based on the size of the member list and on the leader's voter
  * count. If neither is available but the ensemble is serving, at least the
  * leader is missing. */
-static size_t count_unqueried_members(const struct servers *servers, size_t members)
+static size_t count_unqueried_members(const struct servers *servers,
+                                      size_t members)
 {
     bool leads = false;
 
@@ -342,7 +343,8 @@ static void diagnose_servers(struct servers *servers, const char *members,
         }
     }
     servers->serves = diagnose_ensemble(states, servers->count);
-    servers->refuses_writes = diagnose_are_writes_refused(states, servers->count);
+    servers->refuses_writes =
+        diagnose_are_writes_refused(states, servers->count);
     servers->missing =
         count_unqueried_members(servers, members_count + servers->newcomers);
     if (servers->missing > 0) {

@@ -103,7 +103,8 @@ static void parse_session(const struct session_list *list,
 
 /* Returns true if the session is one of those that were opened to collect the
  * reports. */
-static bool session_was_opened_for_report(const struct reports *reports, int64_t id)
+static bool session_was_opened_for_report(const struct reports *reports,
+                                          int64_t id)
 {
     for (size_t i = 0; i < reports->count; i++) {
         if (reports->items[i].session == id) {
@@ -126,7 +127,8 @@ static void parse_report(struct session_list *list, struct report *report)
         }
         parse_session(list, report, object, &list->items[list->count]);
         list->parsed[list->parsed_count++] = object;
-        if (session_was_opened_for_report(&list->reports, list->items[list->count].id)) {
+        if (session_was_opened_for_report(&list->reports,
+                                          list->items[list->count].id)) {
             mem_free(list->items[list->count].who);
         } else {
             list->count++;
@@ -183,7 +185,8 @@ static size_t count_lines(const struct reports *reports)
     return count;
 }
 
-void session_list_from_reports(struct reports *reports, struct session_list *list)
+void session_list_from_reports(struct reports *reports,
+                               struct session_list *list)
 {
     size_t capacity = count_lines(reports);
 
@@ -228,7 +231,7 @@ static void write_number_or_null(struct json *json, const char *key,
 }
 
 void listed_session_write_client_json(const struct listed_session *session,
-                              struct json *json)
+                                      struct json *json)
 {
     static const struct listed_session unknown = {.maybe_connected = true};
     const cJSON *id;
@@ -253,7 +256,8 @@ void listed_session_write_client_json(const struct listed_session *session,
     json_close(json, ']');
 }
 
-void listed_session_write_json(const struct listed_session *session, struct json *json)
+void listed_session_write_json(const struct listed_session *session,
+                               struct json *json)
 {
     json_open(json, NULL, '{');
     json_hex(json, "session", session->id);

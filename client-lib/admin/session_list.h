@@ -53,13 +53,15 @@ struct session_list {
 bool session_id_parse(const char *text, int64_t *id);
 /* Builds the list from the replies to ZK_OP_SESSIONS, and takes ownership of
  * reports. The caller must call session_list_deinit(). */
-void session_list_from_reports(struct reports *reports, struct session_list *list);
+void session_list_from_reports(struct reports *reports,
+                               struct session_list *list);
 void session_list_deinit(struct session_list *list);
 /* Writes the connection and the identities of the session's client to the
  * current JSON object. session is NULL if it is unknown. */
 void listed_session_write_client_json(const struct listed_session *session,
-                              struct json *json);
+                                      struct json *json);
 /* Writes the session as an object in the current JSON array. */
-void listed_session_write_json(const struct listed_session *session, struct json *json);
+void listed_session_write_json(const struct listed_session *session,
+                               struct json *json);
 
 #endif

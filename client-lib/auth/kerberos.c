@@ -163,7 +163,8 @@ const char *kerberos_select_credentials(struct kerberos *kerberos)
 }
 
 const char *kerberos_diagnose_ticket_error(struct kerberos *kerberos,
-                                  const char *service, const char *host)
+                                           const char *service,
+                                           const char *host)
 {
     /* GSS_C_NT_HOSTBASED_SERVICE: 1.2.840.113554.1.2.1.4 */
     static char oid[] = "\x2a\x86\x48\x86\xf7\x12\x01\x02\x01\x04";

@@ -28,6 +28,7 @@ const char *kerberos_select_credentials(struct kerberos *kerberos);
  * be called after kerberos_select_credentials(). Returns NULL on success, or an
  * error message that is valid until kerberos_deinit(). */
 const char *kerberos_diagnose_ticket_error(struct kerberos *kerberos,
-                                  const char *service, const char *host);
+                                           const char *service,
+                                           const char *host);
 
 #endif

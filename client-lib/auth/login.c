@@ -30,7 +30,8 @@ void login_begin(struct corral *client)
      * still alive when it completes. */
     link->attempt_until_ms = clock_boot_ms() + corral_timeout_ms(client) / 3;
     link->login.sasl = sasl_create(
-        conn->user, host_address_name(hosts_last_tried(conn->search.hosts), text));
+        conn->user,
+        host_address_name(hosts_last_tried(conn->search.hosts), text));
     start_sasl_step(client);
 }
 
@@ -50,7 +51,8 @@ void login_tick(struct corral *client)
     if (login->step_job == NULL || !blocking_job_is_done(login->step_job)) {
         return;
     }
-    status = sasl_step_job_result(blocking_job_arg(login->step_job), &login->sasl);
+    status =
+        sasl_step_job_result(blocking_job_arg(login->step_job), &login->sasl);
     blocking_job_destroy(login->step_job);
     login->step_job = NULL;
     if (status == SASL_CONTINUE) {

@@ -405,7 +405,8 @@ static void watch_lookup(void *arg)
         full_path_init(&whole, client, watch_lookup->removal->path, false);
     if (watch_lookup->code == CORRAL_OK) {
         if (!watches_has_matching(client->conn.session.watches, whole.path,
-                         watch_lookup->removal->type, watch_lookup->watch)) {
+                                  watch_lookup->removal->type,
+                                  watch_lookup->watch)) {
             watch_lookup->code = CORRAL_NO_WATCHER;
         }
         full_path_deinit(&whole);

@@ -243,8 +243,8 @@ int zoo_state(zhandle_t *zh)
 
 int is_unrecoverable(zhandle_t *zh)
 {
-    return zh != NULL &&
-                   (atomic_load(&zh->state) < 0 || stamp_predates_fork(zh->stamp))
+    return zh != NULL && (atomic_load(&zh->state) < 0 ||
+                          stamp_predates_fork(zh->stamp))
                ? ZINVALIDSTATE
                : ZOK;
 }

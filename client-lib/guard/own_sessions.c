@@ -159,7 +159,8 @@ int own_sessions_open(const char *path, struct own_sessions **own,
     return code;
 }
 
-struct own_sessions *own_sessions_create_with_stale(const struct saved_session *stale)
+struct own_sessions *
+own_sessions_create_with_stale(const struct saved_session *stale)
 {
     struct own_sessions *own = create_session_registry();
 

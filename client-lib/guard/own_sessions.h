@@ -17,7 +17,8 @@ int own_sessions_open(const char *path, struct own_sessions **own,
                       struct buf *warnings);
 /* Creates an instance that has no file and contains only the given stale
  * session. */
-struct own_sessions *own_sessions_create_with_stale(const struct saved_session *stale);
+struct own_sessions *
+own_sessions_create_with_stale(const struct saved_session *stale);
 /* Drops a reference, and unlocks the file when the last client has closed it.
  * Accepts NULL. */
 void own_sessions_close(struct own_sessions *own);

@@ -91,7 +91,7 @@ bool entry_is_unreadable(const struct corral_entry *entry)
 }
 
 static int data_difference_mask(const struct corral_entry *a,
-                       const struct corral_entry *b)
+                                const struct corral_entry *b)
 {
     if (((a->flags | b->flags) & NO_VALUE) != 0) {
         return a->stat.mzxid == b->stat.mzxid ? 0 : CORRAL_DIFFERS_DATA_UNKNOWN;
@@ -106,7 +106,7 @@ static int data_difference_mask(const struct corral_entry *a,
 }
 
 static int acl_difference_mask(const struct corral_entry *a,
-                       const struct corral_entry *b)
+                               const struct corral_entry *b)
 {
     bool masked = ((a->flags | b->flags) & CORRAL_ENTRY_ACL_MASKED) != 0;
 
@@ -130,7 +130,7 @@ static int acl_difference_mask(const struct corral_entry *a,
 }
 
 int entries_difference_mask(const struct corral_entry *from,
-                   const struct corral_entry *to)
+                            const struct corral_entry *to)
 {
     int unreadable = entry_is_unreadable(from) || entry_is_unreadable(to)
                          ? CORRAL_DIFFERS_UNREADABLE
@@ -156,8 +156,8 @@ const char *entries_difference_name(int bit)
     return words[__builtin_ctz((unsigned)bit)];
 }
 
-struct corral_history_options entries_make_zxid_lookup(enum corral_moment moment,
-                                                 int64_t at)
+struct corral_history_options
+entries_make_zxid_lookup(enum corral_moment moment, int64_t at)
 {
     if (moment == CORRAL_AT_START) {
         return (struct corral_history_options){.question =

@@ -37,7 +37,7 @@ bool entry_is_unreadable(const struct corral_entry *entry);
 /* Compares two states of a znode and returns a mask of enum corral_differs. A
  * NULL state means that the znode does not exist. */
 int entries_difference_mask(const struct corral_entry *from,
-                   const struct corral_entry *to);
+                            const struct corral_entry *to);
 /* Returns the name of a single enum corral_differs bit, such as "created" or
  * "data-unknown". */
 const char *entries_difference_name(int bit);
@@ -45,8 +45,8 @@ const char *entries_difference_name(int bit);
 /* Returns a query that resolves a point in time to a zxid. Pass the resulting
  * page to entries_zxid_from_page(). A STATE query is unsuitable, because it
  * reports no zxid if the znode does not exist. */
-struct corral_history_options entries_make_zxid_lookup(enum corral_moment moment,
-                                                 int64_t at);
+struct corral_history_options
+entries_make_zxid_lookup(enum corral_moment moment, int64_t at);
 /* Returns the zxid of a point in time, given the result of the query from
  * entries_make_zxid_lookup(). */
 int64_t entries_zxid_from_page(enum corral_moment moment,

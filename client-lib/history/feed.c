@@ -88,7 +88,8 @@ const char *feed_parse_start(const char *text, int64_t now_ms,
 {
     struct moment moment = {.kind = CORRAL_AT_NOW};
     bool is_id = feed_is_cursor(text);
-    const char *wrong = is_id ? NULL : parse_point_in_time(text, now_ms, &moment);
+    const char *wrong =
+        is_id ? NULL : parse_point_in_time(text, now_ms, &moment);
 
     *options = (struct corral_follow_options){
         .id = is_id ? text : NULL, .moment = moment.kind, .at = moment.at};
@@ -229,7 +230,8 @@ static const struct corral_feed_event *next_state_event(struct feed *feed)
 
 /* Frees a page of changes whose entries have all been delivered. Returns an
  * up-to-date (CURRENT) or bookmark (MARK) event if one is due, or NULL. */
-static const struct corral_feed_event *release_consumed_changes_page(struct feed *feed)
+static const struct corral_feed_event *
+release_consumed_changes_page(struct feed *feed)
 {
     int64_t zxid = feed->changes.page->zxid;
     bool was_open = feed->partial_zxid != 0;
@@ -412,7 +414,8 @@ static bool error_means_empty_subtree(const struct feed *feed, int code)
 /* Accepts the given credentials if they include all those that earlier events
  * were read with. Additional credentials are harmless, because they cannot hide
  * a change. */
-bool feed_try_set_credentials(struct feed *feed, const uint16_t *tags, size_t count)
+bool feed_try_set_credentials(struct feed *feed, const uint16_t *tags,
+                              size_t count)
 {
     size_t combined = min_size(count, COMBINED_TAGS_MAX);
     bool included = feed->tag == 0;

@@ -13,8 +13,8 @@ struct feed;
 /* Returns true if text has the format of a change feed cursor. */
 bool feed_is_cursor(const char *text);
 /* Parses a starting position, which is either a cursor or a point in time (see
- * parse_point_in_time()), into options, and zeroes the other fields. Returns NULL on
- * success, or a static error message. */
+ * parse_point_in_time()), into options, and zeroes the other fields. Returns
+ * NULL on success, or a static error message. */
 const char *feed_parse_start(const char *text, int64_t now_ms,
                              struct corral_follow_options *options);
 /* Returns the name of an event: "change", "mark", "current", "stale", "too-old"
@@ -40,12 +40,12 @@ const char *feed_next_query(const struct feed *feed,
                             struct corral_history_options *options);
 
 /* Sets the credentials of the feed. Call this function before
- * feed_handle_page(), with the tags from client_history_credential_hashes(). Returns
- * false if earlier events were read with credentials that the client does not
- * have, because the server would then omit changes to znodes that the
+ * feed_handle_page(), with the tags from client_history_credential_hashes().
+ * Returns false if earlier events were read with credentials that the client
+ * does not have, because the server would then omit changes to znodes that the
  * subscriber has already seen. */
 bool feed_try_set_credentials(struct feed *feed, const uint16_t *tags,
-                          size_t count);
+                              size_t count);
 
 enum feed_outcome {
     FEED_ACCEPTED,

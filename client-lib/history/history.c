@@ -199,8 +199,8 @@ static uint16_t hash_credential(struct slice scheme, struct slice credential)
     return (uint16_t)(1 + stable_hash(hash, credential) % UINT16_MAX);
 }
 
-size_t client_history_credential_hashes(const struct corral *client, uint16_t *tags,
-                                  size_t max)
+size_t client_history_credential_hashes(const struct corral *client,
+                                        uint16_t *tags, size_t max)
 {
     struct arena *arena = arena_create(FIRST_CHUNK);
     size_t count = 0;
@@ -208,7 +208,7 @@ size_t client_history_credential_hashes(const struct corral *client, uint16_t *t
     if (client->conn.user != NULL && count < max) {
         tags[count++] =
             hash_credential(SLICE_LITERAL("sasl"),
-                           slice_from_text(sasl_user_name(client->conn.user)));
+                            slice_from_text(sasl_user_name(client->conn.user)));
     }
     LIST_EACH (&client->conn.session.auths, at, after) {
         struct slice frame =

@@ -49,7 +49,7 @@ uint64_t client_history_auth_hash(const struct corral *client);
  * the number of tags. Tags become part of change feed cursors, so a tag is a
  * stable hash that reveals only 16 bits of information about a password. Must
  * be called on the client's thread. */
-size_t client_history_credential_hashes(const struct corral *client, uint16_t *tags,
-                                  size_t max);
+size_t client_history_credential_hashes(const struct corral *client,
+                                        uint16_t *tags, size_t max);
 
 #endif

@@ -304,7 +304,7 @@ static const char *parse_date_time(const char *text, int64_t now_ms,
 }
 
 const char *parse_point_in_time(const char *text, int64_t now_ms,
-                         struct moment *moment)
+                                struct moment *moment)
 {
     const char *rest;
     int64_t age_ms;

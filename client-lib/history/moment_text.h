@@ -26,6 +26,6 @@ struct moment {
  * date means its most recent occurrence up to now_ms. Returns NULL on success,
  * or a static error message. */
 const char *parse_point_in_time(const char *text, int64_t now_ms,
-                         struct moment *moment);
+                                struct moment *moment);
 
 #endif

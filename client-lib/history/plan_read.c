@@ -321,7 +321,7 @@ static void begin_revert(struct plan_reader *job, enum corral_moment moment,
  * The session IDs in the entries are 0 unless the client is an
  * administrator. */
 static bool trace_back_recursive_deletion(struct plan *plan,
-                                      const struct corral_entry *entry)
+                                          const struct corral_entry *entry)
 {
     const struct corral_entry *first = plan->out.cause;
 
@@ -434,8 +434,8 @@ static void on_synced(void *arg, const struct corral_result *result)
     int64_t base = job->options.base;
 
     (void)result;
-    job->question =
-        entries_make_zxid_lookup(base == 0 ? CORRAL_AT_NOW : CORRAL_AT_ZXID, base);
+    job->question = entries_make_zxid_lookup(
+        base == 0 ? CORRAL_AT_NOW : CORRAL_AT_ZXID, base);
     job->handle_page = handle_base_zxid_page;
     send_query(job, job->path, NULL);
 }

@@ -154,7 +154,7 @@ static enum corral_why delete_skip_reason(const struct corral_entry *after,
         return CORRAL_WHY_HELD;
     }
     return entries_difference_mask(after, now) != 0 ? CORRAL_WHY_CHANGED
-                                           : CORRAL_WHY_NONE;
+                                                    : CORRAL_WHY_NONE;
 }
 
 /* Adds the steps that restore the data and ACL of a znode that existed before
@@ -226,7 +226,8 @@ static void add_row_steps(const struct plan *plan, struct plan_row *row)
         add_step(row, CORRAL_STEP_CREATE, create_skip_reason(row));
     } else if (after != NULL) {
         add_update_steps(row);
-    } else if ((entries_difference_mask(then, now) & ~CORRAL_DIFFERS_REPLACED) != 0) {
+    } else if ((entries_difference_mask(then, now) &
+                ~CORRAL_DIFFERS_REPLACED) != 0) {
         add_step(row, CORRAL_STEP_STAYS, CORRAL_WHY_CHANGED);
     }
 }

@@ -225,7 +225,8 @@ static void on_permission_page(void *arg, const struct corral_page *page)
 {
     struct catch_up *check = arg;
     struct corral_cache *cache = check->cache;
-    bool unchanged = page->code == CORRAL_OK && !page_has_permission_change(page);
+    bool unchanged =
+        page->code == CORRAL_OK && !page_has_permission_change(page);
 
     check->changes += PAGE_COST + page->entries_count;
     if (!query_is_still_needed(check) || page->code == CORRAL_CONNECTION_LOSS ||

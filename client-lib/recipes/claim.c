@@ -79,7 +79,7 @@ static bool publish_lock_released(struct corral_claim *claim, int loss)
  * acquire call fails with code. cause describes why the lock was lost, as in
  * recipe_set_lost_error(). The caller must not use the claim afterward. */
 static void abandon_lock_with_cause(struct corral_claim *claim, int code,
-                                     int cause)
+                                    int cause)
 {
     struct claim_request request = claim->request;
     bool held = claim->state == CLAIM_HELD;

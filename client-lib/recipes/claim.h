@@ -89,8 +89,8 @@ struct corral_claim {
 };
 
 /* These functions process an acquire or release call on the client's thread.
- * They are scheduled with recipe_post_call_locked(). arg is a struct claim_request,
- * which they free. */
+ * They are scheduled with recipe_post_call_locked(). arg is a struct
+ * claim_request, which they free. */
 void claim_handle_acquire(void *arg);
 void claim_handle_release(void *arg);
 

@@ -54,7 +54,8 @@ static int check_options(const struct corral_claim_options *options)
 static struct corral_result *
 build_node_contents(const struct corral_claim_options *options)
 {
-    char *identity = options->data == NULL ? recipe_describe_process(NULL) : NULL;
+    char *identity =
+        options->data == NULL ? recipe_describe_process(NULL) : NULL;
     struct corral_result *contents = recipe_copy_contents(
         identity == NULL ? options->data : identity,
         identity == NULL ? options->data_len : strlen(identity), options->acl);
@@ -105,7 +106,8 @@ int corral_claim_create_sized(struct corral *client, const char *path,
     return CORRAL_OK;
 }
 
-void claim_set_owner_description(struct corral_claim *claim, const char *description)
+void claim_set_owner_description(struct corral_claim *claim,
+                                 const char *description)
 {
     struct corral_result *old = claim->contents;
     const struct corral_acl_list acl = {old->acl, old->acl_count};
@@ -154,7 +156,8 @@ int corral_claim_acquire(struct corral_claim *claim, int wait_ms,
     if (claim->recipe.ended) {
         code = CORRAL_CLOSING;
     } else if (claim->shared.phase != CLAIM_FREE) {
-        code = recipe_set_invalid_state_error("the claim is already held or waiting");
+        code = recipe_set_invalid_state_error(
+            "the claim is already held or waiting");
     } else {
         claim->shared.loss = CORRAL_OK;
         claim->shared.phase = CLAIM_REQUESTED;
@@ -178,7 +181,8 @@ int corral_claim_release(struct corral_claim *claim, corral_code_fn *done,
     if (claim->recipe.ended) {
         code = CORRAL_CLOSING;
     } else if (claim->shared.phase == CLAIM_FREE) {
-        code = recipe_set_invalid_state_error("the claim is neither held nor waiting");
+        code = recipe_set_invalid_state_error(
+            "the claim is neither held nor waiting");
     } else {
         claim->shared.phase = CLAIM_FREE;
         claim->shared.token = 0;

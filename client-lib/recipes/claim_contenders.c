@@ -254,7 +254,8 @@ int corral_claim_line(struct corral *client, const char *path,
 int corral_claim_line_wait(struct corral *client, const char *path,
                            struct corral_result **result)
 {
-    WAIT_FOR(result, corral_claim_line(client, path, waiter_complete_with_result, waiting));
+    WAIT_FOR(result, corral_claim_line(client, path,
+                                       waiter_complete_with_result, waiting));
 }
 
 int corral_claim_revoke(struct corral *client, const char *path,

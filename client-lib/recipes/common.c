@@ -202,7 +202,8 @@ int recipe_check_handle(const void *handle)
     if (recipe == NULL) {
         return client_check_usable(NULL);
     }
-    return stamp_predates_fork(recipe->stamp) ? fail_inherited_handle() : CORRAL_OK;
+    return stamp_predates_fork(recipe->stamp) ? fail_inherited_handle()
+                                              : CORRAL_OK;
 }
 
 int recipe_check_session(const void *handle)
@@ -300,7 +301,8 @@ static void on_calls_posted(void *arg)
     recipe_unref(recipe);
 }
 
-void recipe_post_call_locked(struct recipe *recipe, void (*fn)(void *arg), void *arg)
+void recipe_post_call_locked(struct recipe *recipe, void (*fn)(void *arg),
+                             void *arg)
 {
     struct queued_call *call = MEM_NEW(struct queued_call);
 

@@ -126,8 +126,9 @@ void recipe_init(struct recipe *recipe, struct corral *client,
                  const struct recipe_type *type);
 
 /* recipe_client() returns the client of a public recipe handle, or NULL if the
- * handle is NULL. recipe_check_handle() is the equivalent of client_check_usable() for
- * a recipe handle. Both may be called on any thread. */
+ * handle is NULL. recipe_check_handle() is the equivalent of
+ * client_check_usable() for a recipe handle. Both may be called on any thread.
+ */
 struct corral *recipe_client(const void *handle);
 int recipe_check_handle(const void *handle);
 
@@ -150,11 +151,11 @@ void recipe_unlock(struct recipe *recipe);
  * any thread. */
 void recipe_post_call(struct recipe *recipe, void (*fn)(void *arg), void *arg);
 
-/* Like recipe_post_call(), for a caller that holds recipe_lock(). This guarantees
- * that calls run in the same order as the changes that were made under the
- * lock. */
+/* Like recipe_post_call(), for a caller that holds recipe_lock(). This
+ * guarantees that calls run in the same order as the changes that were made
+ * under the lock. */
 void recipe_post_call_locked(struct recipe *recipe, void (*fn)(void *arg),
-                        void *arg);
+                             void *arg);
 
 /* Destroys a recipe on behalf of the application: runs the queued calls, calls
  * type->end, and drops the application's reference. Accepts NULL. May be called

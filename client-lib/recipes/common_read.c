@@ -68,7 +68,8 @@ static int64_t last_change_zxid(const struct recipe_watch *watch,
 /* Handles the reply to a periodic check. A watch event always arrives before
  * any reply that reflects the change. If the znode has changed and the watch
  * has not fired, the server must have dropped the event. */
-static void on_missed_event_check_reply(void *arg, const struct corral_result *result)
+static void on_missed_event_check_reply(void *arg,
+                                        const struct corral_result *result)
 {
     struct recipe_watch *watch = arg;
     int code = result->code;
@@ -97,8 +98,8 @@ static void check_for_missed_events(void *client)
 
         if (watch->audit_due && !watch->auditing &&
             corral_state(client) == CORRAL_STATE_CONNECTED &&
-            corral_exists(client, watch->path, NULL, on_missed_event_check_reply, watch) ==
-                CORRAL_OK) {
+            corral_exists(client, watch->path, NULL,
+                          on_missed_event_check_reply, watch) == CORRAL_OK) {
             watch->auditing = true;
             watch->refs++;
         }
@@ -111,7 +112,7 @@ static void check_for_missed_events(void *client)
 }
 
 static void schedule_missed_event_check(struct recipe_watch *watch,
-                      const struct corral_result *result)
+                                        const struct corral_result *result)
 {
     struct watch_audit *audit = client_get_watch_audit_state(watch->client);
 

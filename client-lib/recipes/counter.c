@@ -229,7 +229,8 @@ static void on_read(struct counter *counter, const struct corral_result *result)
     } else if (code == CORRAL_NO_NODE && counter->add != 0) {
         start_step(counter, STEP_PATH);
     } else { /* a missing counter reads as 0 */
-        complete_counter_add(counter, code == CORRAL_NO_NODE ? CORRAL_OK : code);
+        complete_counter_add(counter,
+                             code == CORRAL_NO_NODE ? CORRAL_OK : code);
     }
 }
 

@@ -114,7 +114,8 @@ static void delete_own_node(struct corral_double_barrier *barrier)
     }
 }
 
-static void complete_enter_or_leave(struct corral_double_barrier *barrier, int code)
+static void complete_enter_or_leave(struct corral_double_barrier *barrier,
+                                    int code)
 {
     corral_code_fn *done = barrier->done;
 
@@ -172,7 +173,7 @@ static void update_member_list(struct corral_double_barrier *barrier,
  * znodes still exist. If more members than required have arrived, checks only
  * the required number, because the size of a multi is limited. */
 static int send_open_barrier_multi(const struct corral_double_barrier *barrier,
-                            corral_done_fn *done, void *arg)
+                                   corral_done_fn *done, void *arg)
 {
     size_t count = (size_t)barrier->count;
     struct corral_op *ops = MEM_ARRAY(struct corral_op, count + 2);
@@ -446,7 +447,8 @@ static void start_step(struct corral_double_barrier *barrier,
     switch (step) {
         case STEP_OUT:
         case STEP_IN:
-            complete_enter_or_leave(barrier, step == STEP_IN ? CORRAL_OK : code);
+            complete_enter_or_leave(barrier,
+                                    step == STEP_IN ? CORRAL_OK : code);
             return;
         case STEP_WAIT:
             return;
@@ -584,9 +586,9 @@ static void handle_enter_or_leave(void *arg)
     int code = result_code_for_state(corral_state(barrier->recipe.client));
 
     if (code == CORRAL_OK && barrier->step != request->from) {
-        code = recipe_set_invalid_state_error(request->from == STEP_OUT
-                                        ? "the barrier has already been entered"
-                                        : "the barrier has not been entered");
+        code = recipe_set_invalid_state_error(
+            request->from == STEP_OUT ? "the barrier has already been entered"
+                                      : "the barrier has not been entered");
     }
     if (code != CORRAL_OK) {
         if (request->done != NULL) {

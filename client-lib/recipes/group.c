@@ -352,7 +352,8 @@ static bool is_listing_denied(struct corral *client, const char *path)
     waiting = waiter_create();
     return waiter_timed_wait_and_release(
                waiting, client,
-               corral_children(client, path, NULL, waiter_complete_with_result, waiting),
+               corral_children(client, path, NULL, waiter_complete_with_result,
+                               waiting),
                FIRST_READ_MS) == CORRAL_NO_AUTH;
 }
 

@@ -20,6 +20,7 @@ struct corral_claim;
 /* Replaces the default description of the owner of a new claim. Has no effect
  * if the claim was created with data. Unlike data supplied by the caller, the
  * description is omitted if it would exceed a quota. */
-void claim_set_owner_description(struct corral_claim *claim, const char *description);
+void claim_set_owner_description(struct corral_claim *claim,
+                                 const char *description);
 
 #endif

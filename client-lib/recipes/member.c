@@ -400,7 +400,8 @@ int corral_member_join(struct corral *client, const char *path,
         return reason_null_argument("member");
     }
     *member = NULL;
-    if (!recipe_path_ok(path) || reason_check_data_not_null(data, len) != CORRAL_OK) {
+    if (!recipe_path_ok(path) ||
+        reason_check_data_not_null(data, len) != CORRAL_OK) {
         return CORRAL_BAD_ARGUMENTS;
     }
     if (name == NULL || strchr(name, '/') != NULL) {

@@ -54,5 +54,6 @@ int corral_members(struct corral *client, const char *path,
 int corral_members_wait(struct corral *client, const char *path,
                         struct corral_result **result)
 {
-    WAIT_FOR(result, corral_members(client, path, waiter_complete_with_result, waiting));
+    WAIT_FOR(result, corral_members(client, path, waiter_complete_with_result,
+                                    waiting));
 }

@@ -23,7 +23,7 @@ SIZED_ASSERT_NO_PADDING(struct corral_partition_options, arg);
 /* Allocates the partitions and validates their names. If names is NULL, each
  * partition is named after its index. */
 static int init_partitions(struct corral_partition *partition,
-                       const char *const *names)
+                           const char *const *names)
 {
     partition->shares = MEM_ARRAY(struct share, partition->count);
     for (size_t i = 0; i < partition->count; i++) {
@@ -174,7 +174,7 @@ void partition_rebalance(struct corral_partition *partition)
 }
 
 static int send_create_partitions_parent(void *arg, corral_done_fn *done,
-                                     void *done_arg)
+                                         void *done_arg)
 {
     const struct corral_partition *partition = arg;
 
@@ -184,7 +184,7 @@ static int send_create_partitions_parent(void *arg, corral_done_fn *done,
 }
 
 static void on_partitions_parent_created(void *arg,
-                                     const struct corral_result *result)
+                                         const struct corral_result *result)
 {
     if (result->code == CORRAL_OK) {
         partition_watch_held_shares(arg);
@@ -194,7 +194,8 @@ static void on_partitions_parent_created(void *arg,
 }
 
 /* Records which partitions are currently held by any member, and rebalances. */
-static void on_held_partitions_listed(void *arg, const struct corral_result *result)
+static void on_held_partitions_listed(void *arg,
+                                      const struct corral_result *result)
 {
     struct corral_partition *partition = arg;
 
@@ -426,7 +427,8 @@ int corral_partition_give(struct corral_partition *partition, int number,
     if (partition->recipe.ended) {
         code = CORRAL_CLOSING;
     } else if (!share->asked) {
-        code = recipe_set_invalid_state_error("the share was not asked for, or is lost");
+        code = recipe_set_invalid_state_error(
+            "the share was not asked for, or is lost");
     } else {
         share->asked = false;
         share->token = 0;

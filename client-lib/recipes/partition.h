@@ -108,7 +108,8 @@ void share_request_release(struct share *share);
 void share_remove(struct share *share, bool sure);
 
 /* Marks the partition as lost, and removes its znode if the znode still exists.
- * cause is the error code that describes the loss (see recipe_set_lost_error()). */
+ * cause is the error code that describes the loss (see
+ * recipe_set_lost_error()). */
 void share_mark_lost(struct share *share, int cause);
 
 /* Cancels the acquisition of a partition, if one is in progress. */

@@ -118,7 +118,8 @@ int corral_queue_count(struct corral_queue *queue, corral_done_fn *done,
 static int wait_for_count(struct corral *client, struct corral_queue *queue,
                           struct corral_result **result)
 {
-    WAIT_FOR(result, corral_queue_count(queue, waiter_complete_with_result, waiting));
+    WAIT_FOR(result,
+             corral_queue_count(queue, waiter_complete_with_result, waiting));
 }
 
 int corral_queue_count_wait(struct corral_queue *queue)

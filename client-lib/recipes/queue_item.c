@@ -33,7 +33,7 @@ struct corral_item {
     int tries;             /* the number of times that request has been sent */
     bool no_parent;        /* the parent of the lock znode does not exist */
     atomic_bool locked;    /* this handle holds the item's lock znode */
-    atomic_int loss;       /* why the lock was lost, for recipe_set_lost_error() */
+    atomic_int loss; /* why the lock was lost, for recipe_set_lost_error() */
     struct recipe_watch *lock_watch;
     struct retry *reading;       /* the request that reads the entry's data */
     struct corral_result *entry; /* the result of reading the entry */
@@ -222,9 +222,10 @@ static void on_step_reply(void *arg, const struct corral_result *result)
          * finish the item succeeded, because its multi deletes the entry and
          * the lock znode atomically. */
         default:
-            code = code == CORRAL_OK ? recipe_set_lost_error(CORRAL_NO_NODE) : code;
+            code = code == CORRAL_OK ? recipe_set_lost_error(CORRAL_NO_NODE)
+                                     : code;
             destroy_item_and_notify(item,
-                                 code == CORRAL_NO_NODE ? CORRAL_OK : code);
+                                    code == CORRAL_NO_NODE ? CORRAL_OK : code);
     }
 }
 
@@ -338,7 +339,8 @@ static void handle_item_finish(void *arg)
     } else {
         remove_lock_node(item, item->locked, NULL, NULL);
         destroy_item_and_notify(
-            item, recipe_set_lost_error(item->locked ? CORRAL_LOST : item->loss));
+            item,
+            recipe_set_lost_error(item->locked ? CORRAL_LOST : item->loss));
     }
 }
 

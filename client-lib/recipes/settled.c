@@ -81,8 +81,8 @@ static void add_waiter(void *arg)
     }
 }
 
-int settled_wait_async(struct settled *settled, int wait_ms, corral_code_fn *done,
-                  void *arg)
+int settled_wait_async(struct settled *settled, int wait_ms,
+                       corral_code_fn *done, void *arg)
 {
     struct settled_waiter *waiter = MEM_NEW(struct settled_waiter);
 
@@ -98,6 +98,6 @@ int settled_wait(struct settled *settled, int wait_ms)
 {
     struct corral *client = settled->recipe->client;
 
-    WAIT_FOR(NULL, settled_wait_async(settled, wait_ms, waiter_complete_with_code,
-                                 waiting));
+    WAIT_FOR(NULL, settled_wait_async(settled, wait_ms,
+                                      waiter_complete_with_code, waiting));
 }

@@ -24,8 +24,8 @@ void settled_set_result(struct settled *settled, int code);
 /* Calls done with the result once there is one, or with OPERATION_TIMEOUT after
  * wait_ms. A negative wait_ms means no limit. Always returns OK. May be called
  * on any thread. */
-int settled_wait_async(struct settled *settled, int wait_ms, corral_code_fn *done,
-                  void *arg);
+int settled_wait_async(struct settled *settled, int wait_ms,
+                       corral_code_fn *done, void *arg);
 
 /* Like settled_wait_async(), but blocks and returns the result. */
 int settled_wait(struct settled *settled, int wait_ms);

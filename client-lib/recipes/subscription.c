@@ -174,8 +174,8 @@ static void handle_page(struct corral_follower *subscriber,
                         const struct corral_page *page)
 {
     uint16_t tags[CREDENTIALS_MAX];
-    size_t count = client_history_credential_hashes(subscriber->recipe.client, tags,
-                                              CREDENTIALS_MAX);
+    size_t count = client_history_credential_hashes(subscriber->recipe.client,
+                                                    tags, CREDENTIALS_MAX);
 
     if (page->code == CORRAL_OK &&
         !feed_try_set_credentials(subscriber->feed, tags, count)) {
@@ -472,7 +472,8 @@ void corral_follow_resume(struct corral_follower *subscriber)
 {
     if (recipe_check_handle(subscriber) == CORRAL_OK &&
         subscriber->options.fn != NULL) {
-        recipe_post_call(&subscriber->recipe, take_feed_back_from_app, subscriber);
+        recipe_post_call(&subscriber->recipe, take_feed_back_from_app,
+                         subscriber);
     }
 }
 
@@ -497,7 +498,8 @@ pop_event(struct corral_follower *subscriber)
     if (event == NULL && subscriber->lent) {
         subscriber->lent = false;
         if (!ended) {
-            recipe_post_call_locked(&subscriber->recipe, on_advance_posted, subscriber);
+            recipe_post_call_locked(&subscriber->recipe, on_advance_posted,
+                                    subscriber);
         }
     }
     return event == NULL && ended ? &subscriber->end : event;

@@ -33,8 +33,8 @@ static void on_get_acl_reply(void *arg, const struct corral_result *result)
 
 void api_acl_get(struct call *call)
 {
-    call_fail_on_error(call,
-                       corral_get_acl(call->client, call->path, on_get_acl_reply, call));
+    call_fail_on_error(
+        call, corral_get_acl(call->client, call->path, on_get_acl_reply, call));
 }
 
 static void set_acl(struct call *call, int32_t version)
@@ -47,8 +47,9 @@ static void set_acl(struct call *call, int32_t version)
         return;
     }
     if (input_parse_acl(json, &acl, &why)) {
-        call_fail_on_error(call, corral_set_acl(call->client, call->path, &acl,
-                                                version, on_get_acl_reply, call));
+        call_fail_on_error(call,
+                           corral_set_acl(call->client, call->path, &acl,
+                                          version, on_get_acl_reply, call));
         input_acl_free(json, &acl);
     } else {
         call_refuse_input(call, "INVALID_ACL", &why);
@@ -195,7 +196,8 @@ static void on_quota_path_created(void *arg, const struct corral_result *result)
                                          .data = nothing_yet,
                                          .len = sizeof(nothing_yet) - 1}};
 
-        code = corral_multi(quota->call->client, ops, 2, on_quota_written, quota);
+        code =
+            corral_multi(quota->call->client, ops, 2, on_quota_written, quota);
     }
     buf_deinit(&text);
     fail_quota_call_on_error(quota, code);

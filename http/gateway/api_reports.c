@@ -54,8 +54,8 @@ static void run_report_job(void *arg)
         const struct forget_request request = {job->redact_path,
                                                job->recursive};
 
-        (void)redact_history_on_all_servers(&job->own.access, &request, &job->reports,
-                                    &why);
+        (void)redact_history_on_all_servers(&job->own.access, &request,
+                                            &job->reports, &why);
     } else {
         (void)reports_collect(&job->own.access, job->op, job->query,
                               &job->reports, &why);

@@ -71,7 +71,8 @@ void call_fail(struct call *call, int code, const char *about)
     call_reply_error(call, code);
 }
 
-void call_set_resume_callback(struct call *call, void (*resume)(void *arg), void *arg)
+void call_set_resume_callback(struct call *call, void (*resume)(void *arg),
+                              void *arg)
 {
     http_on_drained(call->request, resume, arg);
     http_on_disconnect(call->request, resume, arg);

@@ -288,8 +288,8 @@ static void on_children(void *arg, const struct corral_result *result)
         /* The list is too long for one reply, so use server-side paging, which
          * only Corral supports. */
         code = corral_children_page(call->client, call->path,
-                                    http_query(call->request, "after"), on_children_page,
-                                    call);
+                                    http_query(call->request, "after"),
+                                    on_children_page, call);
         if (code == CORRAL_OK) {
             return;
         }

@@ -248,7 +248,7 @@ static bool parse_version_parameter(struct call *call, struct etag *tag)
  * (or -1), which is stored in *version. Returns false if the znode's stat is
  * needed to evaluate them. */
 static bool conditions_to_version(const struct call *call,
-                              const struct etag *wanted, int32_t *version)
+                                  const struct etag *wanted, int32_t *version)
 {
     const char *match = http_header(call->request, "If-Match");
     struct etag tag;

@@ -72,8 +72,9 @@ static struct json *begin_result_line(struct call *call, const char *path)
 static void flush_child_totals(struct search *search)
 {
     if (search->child.len > 0) {
-        found_write_totals_json(begin_result_line(search->call, buf_text(&search->child)),
-                        &search->child_sums);
+        found_write_totals_json(
+            begin_result_line(search->call, buf_text(&search->child)),
+            &search->child_sums);
         call_write_line(search->call);
     }
     buf_clear(&search->child);
@@ -94,12 +95,13 @@ static struct slice containing_child_path(const char *root, const char *path)
 static void handle_search_result(struct search *search,
                                  const struct corral_result *part)
 {
-    struct found_sums sums = found_size_of_reply_entry(&search->request.find, part);
+    struct found_sums sums =
+        found_size_of_reply_entry(&search->request.find, part);
 
     found_sums_add(&search->totals.found, sums);
     if (!search->request.sums) {
-        found_write_znode_json(begin_result_line(search->call, part->path), found_node(part).kind,
-                   part->stat);
+        found_write_znode_json(begin_result_line(search->call, part->path),
+                               found_node(part).kind, part->stat);
         call_write_line(search->call);
     } else if (strlen(part->path) > strlen(search->call->path)) {
         struct slice child =

@@ -311,7 +311,7 @@ static call_fn *select_handler(const struct route *route,
 /* Returns true if the request may use the API. Otherwise, replies with an error
  * and returns false. */
 static bool check_request_admitted(const struct gateway *gateway,
-                        struct http_request *request)
+                                   struct http_request *request)
 {
     const char *refusal = gateway->admit == NULL
                               ? NULL

@@ -183,7 +183,8 @@ void call_end_stream(struct call *call);
 void call_fail_stream(struct call *call, int code, const char *about);
 /* Registers resume to run when the client has consumed the output so far or has
  * disconnected. NULL removes the registration. */
-void call_set_resume_callback(struct call *call, void (*resume)(void *arg), void *arg);
+void call_set_resume_callback(struct call *call, void (*resume)(void *arg),
+                              void *arg);
 /* Sends the object from call_begin_reply() with the HTTP status that
  * corresponds to a client error code. */
 void call_reply_error(struct call *call, int code);

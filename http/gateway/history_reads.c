@@ -182,7 +182,7 @@ static const char *explain_missing_data(const struct corral_entry *node)
 /* Fails the read because a znode cannot be returned as requested. why is the
  * explanation. */
 static void fail_read_of_node(struct historical_read *reader, int code,
-                          const struct corral_entry *node, const char *why)
+                              const struct corral_entry *node, const char *why)
 {
     char *reason = text_printf("%s: %s", node->path, why);
 
@@ -197,7 +197,7 @@ static void reply_with_raw_data(struct historical_read *reader,
 
     if (explain_missing_data(node) != NULL) {
         fail_read_of_node(reader, CORRAL_HISTORY_UNKNOWN, node,
-                      explain_missing_data(node));
+                          explain_missing_data(node));
     } else {
         call_reply_raw(call, slice_make(node->data, node->data_len));
         free_reader(reader);
@@ -378,12 +378,12 @@ static bool write_export_node(struct historical_read *reader,
     }
     if ((node->flags & CORRAL_ENTRY_ACL_MASKED) != 0 && !line.ephemeral) {
         fail_read_of_node(reader, CORRAL_NO_AUTH, node,
-                      "passwords in its ACL are hidden from you");
+                          "passwords in its ACL are hidden from you");
         return false;
     }
     if (explain_missing_data(node) != NULL) {
         fail_read_of_node(reader, CORRAL_HISTORY_UNKNOWN, node,
-                      explain_missing_data(node));
+                          explain_missing_data(node));
         return false;
     }
     call_set_resume_callback(call, request_next_page, reader);

@@ -17,7 +17,8 @@ static void reply_with_load(struct call *call, const struct reports *reports,
     call_free(call);
 }
 
-static void reply_with_client_details(struct call *call, struct reports *reports)
+static void reply_with_client_details(struct call *call,
+                                      struct reports *reports)
 {
     reply_with_load(call, reports, true);
 }
@@ -25,7 +26,8 @@ static void reply_with_client_details(struct call *call, struct reports *reports
 /* Replies with the load report, omitting the details of individual clients. The
  * other servers may have included those details because they treat the
  * gateway's machine as an administrator. */
-static void reply_without_client_details(struct call *call, struct reports *reports)
+static void reply_without_client_details(struct call *call,
+                                         struct reports *reports)
 {
     reply_with_load(call, reports, false);
 }

@@ -20,8 +20,8 @@ static void reply_with_lock_queue(struct call *call,
         json_open(json, NULL, '{');
         json_text(json, "name", queue->names[i]);
         json_bytes(json, "data", slice_make(node->data, node->data_len));
-        lock_queue_write_znode_json(node, lock_queue_find_session(node, sessions),
-                             json);
+        lock_queue_write_znode_json(
+            node, lock_queue_find_session(node, sessions), json);
         json_close(json, '}');
     }
     json_close(json, ']');

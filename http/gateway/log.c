@@ -27,7 +27,8 @@ bool call_parse_point_in_time(struct call *call, const char *name,
 {
     const char *text = http_query(call->request, name);
     const char *wrong =
-        text == NULL ? NULL : parse_point_in_time(text, clock_wall_ms(), moment);
+        text == NULL ? NULL
+                     : parse_point_in_time(text, clock_wall_ms(), moment);
     struct buf why = {0};
 
     if (wrong != NULL) {
@@ -65,7 +66,7 @@ static void reply_with_log_page(const struct log_query *log,
     for (size_t i = 0; i < page->entries_count; i++) {
         json_open(json, NULL, '{');
         json_write_history_entry(json, &page->entries[i],
-                   http_query(call->request, "values") != NULL);
+                                 http_query(call->request, "values") != NULL);
         json_close(json, '}');
     }
     json_close(json, ']');

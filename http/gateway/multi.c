@@ -293,8 +293,8 @@ static void send_ops(struct call *call, const struct ops *ops)
             pending->outstanding++;
         }
     }
-    code =
-        corral_multi(call->client, ops->items, ops->count, on_multi_reply, pending);
+    code = corral_multi(call->client, ops->items, ops->count, on_multi_reply,
+                        pending);
     if (code != CORRAL_OK) {
         call_fail(call, code, NULL);
         release_pending_multi(pending);

@@ -70,7 +70,8 @@ static bool parse_create_mode(struct call *call,
             "is not sequential");
         return false;
     }
-    if (ephemeral && !call_require_dedicated_session(call, "an ephemeral node")) {
+    if (ephemeral &&
+        !call_require_dedicated_session(call, "an ephemeral node")) {
         return false;
     }
     options->kind =

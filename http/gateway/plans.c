@@ -95,7 +95,8 @@ static void on_diff(void *arg, struct corral_diff *diff)
 
     release_compare_slot(call);
     if (call_check_page(call, &outcome)) {
-        json_diff(call_begin_reply(call, call->path), diff, should_include_data(call));
+        json_diff(call_begin_reply(call, call->path), diff,
+                  should_include_data(call));
         call_reply(call, 200);
     }
     corral_diff_free(diff);

@@ -120,7 +120,8 @@ static void write_child_totals(struct subtree *job)
         struct sum *sum = MAP_ENTRY(link, struct sum, link);
 
         if (job->code == CORRAL_OK) {
-            found_write_totals_json(call_begin_reply(job->call, sum->path), &sum->size);
+            found_write_totals_json(call_begin_reply(job->call, sum->path),
+                                    &sum->size);
             call_write_line(job->call);
         }
         map_remove(&job->sums, link);
@@ -226,15 +227,17 @@ static bool report_if_matching(struct subtree *job,
 {
     const struct corral_result *content = node->content;
 
-    if (!find_request_matches_znode(&job->find.find, node->path, content->stat,
-                       slice_make(content->data, content->data_len))) {
+    if (!find_request_matches_znode(
+            &job->find.find, node->path, content->stat,
+            slice_make(content->data, content->data_len))) {
         return false;
     }
     if (job->find.sums) {
         add_to_child_total(job, node->path, content->stat->data_length);
     } else {
         found_write_znode_json(call_begin_reply(job->call, node->path),
-                   (int32_t)found_kind_from_stat(content->stat), content->stat);
+                               (int32_t)found_kind_from_stat(content->stat),
+                               content->stat);
         call_write_line(job->call);
     }
     return true;

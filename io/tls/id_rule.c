@@ -119,8 +119,8 @@ static const char *alt_name_text(const GENERAL_NAME *name,
 
 /* Appends the part of name that the rule's capture group matches to id. Returns
  * false if that part is missing or empty. */
-static bool extract_id_from_name(const char *name, const struct tls_id_rule *rule,
-                    struct buf *id)
+static bool extract_id_from_name(const char *name,
+                                 const struct tls_id_rule *rule, struct buf *id)
 {
     regmatch_t found[MATCHES_MAX];
     const regmatch_t *part = &found[rule->group];

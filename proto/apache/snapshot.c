@@ -173,8 +173,9 @@ static int read_header(struct apache_snapshot *s, struct apache_error *error)
     return 0;
 }
 
-static int read_section_item_count(struct apache_snapshot *s, enum snapshot_parse_phase next,
-                      struct apache_error *error)
+static int read_section_item_count(struct apache_snapshot *s,
+                                   enum snapshot_parse_phase next,
+                                   struct apache_error *error)
 {
     struct jute_reader reader;
 
@@ -212,8 +213,8 @@ static int read_session(struct apache_snapshot *s, struct apache_item *item,
 /* Advances the offset *at past the length-prefixed string at that offset,
  * without consuming input. Returns ERR_NOT_FOUND if the string is
  * incomplete. */
-static int skip_length_prefixed_string(const struct apache_snapshot *s, size_t *at,
-                      struct apache_error *error)
+static int skip_length_prefixed_string(const struct apache_snapshot *s,
+                                       size_t *at, struct apache_error *error)
 {
     struct slice bytes = apache_snapshot_unconsumed(s);
     struct jute_reader reader;
@@ -369,7 +370,8 @@ static int read_node(struct apache_snapshot *s, struct apache_item *item,
     if (node->path.len == 0) {
         node->path = SLICE_LITERAL("/");
     }
-    if (!path_is_valid(node->path) || !is_known_ephemeral_owner(node->ephemeral_owner)) {
+    if (!path_is_valid(node->path) ||
+        !is_known_ephemeral_owner(node->ephemeral_owner)) {
         s->at -= size;
         return report_corruption(s, "a node has an invalid path or owner",
                                  error);

@@ -103,7 +103,7 @@ static void make_noop_txn(struct txn *txn)
 
 /* Decodes an operation that can appear either on its own or within a multi. */
 static int decode_txn_operation(struct txn_decoder *d, uint64_t session_id,
-                     struct txn *txn)
+                                struct txn *txn)
 {
     switch (d->type) {
         case ZK_OP_CREATE:

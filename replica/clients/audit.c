@@ -224,7 +224,7 @@ static struct slice saved_client_fields(const struct blob *kept)
 }
 
 bool audit_decode_saved_request(const struct blob *kept, struct arena *arena,
-                  struct client_request *request)
+                                struct client_request *request)
 {
     struct slice frame = slice_after(
         blob_bytes(kept), LENGTH_SIZE + saved_client_fields(kept).len);
@@ -262,7 +262,8 @@ bool audit_continue_logging_multi(struct replica *r, struct audit_multi *multi)
     return true;
 }
 
-void audit_log_ephemeral_delete(struct replica *r, uint64_t session_id, struct slice path)
+void audit_log_ephemeral_delete(struct replica *r, uint64_t session_id,
+                                struct slice path)
 {
     struct buf *line = &r->scratch;
 

@@ -3,8 +3,9 @@
 #include "replica/replica_internal.h"
 
 enum zk_code read_lookup_with_acl_check(const struct replica *r,
-                                 const struct conn *conn, struct slice path,
-                                 const struct znode **node)
+                                        const struct conn *conn,
+                                        struct slice path,
+                                        const struct znode **node)
 {
     enum zk_code code = read_lookup_znode(r, path, node);
 

@@ -224,7 +224,8 @@ void conn_inc_outstanding(struct replica *r, struct conn *conn)
     }
 }
 
-struct origin conn_request_origin(const struct replica *r, const struct conn *conn)
+struct origin conn_request_origin(const struct replica *r,
+                                  const struct conn *conn)
 {
     return (struct origin){
         .id = r->self_id,

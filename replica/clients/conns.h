@@ -358,7 +358,7 @@ bool forwarded_id_is_ours(const struct replica *r, uint64_t origin_request);
  * frame and audit blobs. Returns false if no client is waiting for the
  * request. */
 bool forwarded_take_request(struct replica *r, uint64_t origin_request,
-                    struct forwarded_request *wait);
+                            struct forwarded_request *wait);
 /* Transfers the audit record of an existing entry to the caller. */
 struct blob *forwarded_take_audit(struct replica *r, uint64_t origin_request);
 /* Returns true if a request that changes subtree ACLs or quotas may be sent
@@ -385,7 +385,8 @@ static inline struct client_frame frame_decode(struct slice bytes,
 void inbox_add(struct replica *r, struct conn *conn,
                const struct client_frame *frame);
 /* Frees a frame that the caller has already unlinked from the inbox. */
-void inbox_free_frame(struct replica *r, struct conn *conn, struct held_frame *held);
+void inbox_free_frame(struct replica *r, struct conn *conn,
+                      struct held_frame *held);
 void inbox_drop_all_frames(struct replica *r, struct conn *conn);
 
 /* ---- conn.c */
@@ -419,7 +420,8 @@ void conn_inc_outstanding(struct replica *r, struct conn *conn);
 void conn_dec_outstanding(struct replica *r, struct conn *conn);
 /* Returns the origin of a request from this open connection. It borrows the
  * connection's credentials. */
-struct origin conn_request_origin(const struct replica *r, const struct conn *conn);
+struct origin conn_request_origin(const struct replica *r,
+                                  const struct conn *conn);
 void conns_reset_counts(struct replica *r);
 /* Removes the watches of closed connections until the budget is exhausted. */
 void conns_remove_stale_watches(struct replica *r);
@@ -476,7 +478,7 @@ bool redaction_replicate(struct replica *r, struct conn *conn,
 /* Copies the znodes that store redactions from the current tree into `tree`,
  * and appends their checkpoint records to list. */
 void redactions_copy_to_tree(const struct replica *r, struct tree *tree,
-                       struct buf *list);
+                             struct buf *list);
 
 /* ---- linearizable.c (used with linearizableReads=all) */
 /* Returns the number of the round of leader confirmation that a read arriving

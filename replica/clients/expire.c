@@ -7,7 +7,7 @@
 #define EXPIRED_PER_TICK 128
 
 void expire_session_on_request(struct replica *r, const struct origin *origin,
-                       uint64_t id)
+                               uint64_t id)
 {
     struct session *session = session_find(r->sessions, id);
 

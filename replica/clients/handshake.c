@@ -42,7 +42,8 @@ static void open_local_session(struct replica *r, struct conn *conn,
                                int64_t received_ms)
 {
     struct session *session = local_session_open(
-        r, conn->random, owner_clamp_session_timeout(r, connect->request.timeout));
+        r, conn->random,
+        owner_clamp_session_timeout(r, connect->request.timeout));
 
     session_attach(session, conn_id(conn));
     conn->has_read_only = connect->has_read_only;
@@ -61,7 +62,8 @@ static void move_session_to_conn(struct replica *r, struct conn *conn,
         conn_close(r, old, "session resumed on another connection");
     }
     session_attach(session, conn_id(conn));
-    session_set_negotiated_timeout(session, owner_clamp_session_timeout(r, timeout_ms));
+    session_set_negotiated_timeout(session,
+                                   owner_clamp_session_timeout(r, timeout_ms));
 }
 
 /* Resumes a local session. The response waits for a sync, so that all requests
@@ -169,7 +171,7 @@ static void accept_read_only_conn(struct replica *r, struct conn *conn,
  * reporting expiry, because the session may be newer than this server's
  * data. */
 static void handle_read_only_connect(struct replica *r, struct conn *conn,
-                           const struct client_connect *connect)
+                                     const struct client_connect *connect)
 {
     uint64_t id = connect->request.session_id;
     const struct session *session = find_session(r, id);
@@ -177,8 +179,8 @@ static void handle_read_only_connect(struct replica *r, struct conn *conn,
 
     conn->has_read_only = connect->has_read_only;
     if (id == 0) {
-        accept_read_only_conn(r, conn, local_session_allocate_id(r), conn->random,
-                              connect);
+        accept_read_only_conn(r, conn, local_session_allocate_id(r),
+                              conn->random, connect);
     } else if (session != NULL &&
                session_password_equal(session, connect->request.password)) {
         session_password_copy(session, password);
@@ -318,7 +320,7 @@ close_session_of_ahead_client(struct replica *r, struct conn *conn,
     buf_clear(&r->scratch);
     client_request_encode(&request, &r->scratch);
     to_leader_send_write(r, &origin, &request,
-                      slice_after(buf_bytes(&r->scratch), 4));
+                         slice_after(buf_bytes(&r->scratch), 4));
 }
 
 void handshake_complete(struct replica *r, const struct forwarded_request *wait,

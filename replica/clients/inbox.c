@@ -56,7 +56,8 @@ void inbox_add(struct replica *r, struct conn *conn,
     r->conns.held += sizeof(*held) + len;
 }
 
-void inbox_free_frame(struct replica *r, struct conn *conn, struct held_frame *held)
+void inbox_free_frame(struct replica *r, struct conn *conn,
+                      struct held_frame *held)
 {
     conn->inbox_bytes -= sizeof(*held) + held->frame.bytes.len;
     r->conns.held -= sizeof(*held) + held->frame.bytes.len;

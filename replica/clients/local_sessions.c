@@ -53,8 +53,8 @@ struct session *local_session_open(struct replica *r,
                                    const uint8_t password[16],
                                    int32_t timeout_ms)
 {
-    struct session *session =
-        session_add(r->locals, local_session_allocate_id(r), timeout_ms, password, 0);
+    struct session *session = session_add(
+        r->locals, local_session_allocate_id(r), timeout_ms, password, 0);
 
     session_touch(r->locals, session, r->now_ms);
     return session;

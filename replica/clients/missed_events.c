@@ -146,7 +146,7 @@ static bool note_fits_limits(const struct replica *r,
  * short, stores the action RECONNECT instead, because one reconnection makes up
  * for all events missed in the subtree. */
 static void add_backlog_note(struct replica *r, const struct conn *conn,
-                     struct note note, struct slice path)
+                             struct note note, struct slice path)
 {
     struct backlog *backlog = find_or_add_backlog(r, conn);
     struct note *copy;
@@ -176,9 +176,9 @@ void missed_events_withhold(struct replica *r, const struct conn *conn,
                             bool one_shot)
 {
     add_backlog_note(r, conn,
-             (struct note){.action = one_shot ? SEND_EVENT : RECONNECT,
-                           .type = type},
-             path);
+                     (struct note){.action = one_shot ? SEND_EVENT : RECONNECT,
+                                   .type = type},
+                     path);
 }
 
 /* Returns the enum zk_event_type that a watch would have reported since the
@@ -236,10 +236,10 @@ void missed_events_restore_watch(struct replica *r, struct conn *conn,
      * change to the znode by checking whether the watch still exists. */
     if (!fence_authorize_read(r, conn, path)) {
         add_backlog_note(r, conn,
-                 (struct note){.action = RESTORE_WATCH,
-                               .which = which,
-                               .zxid_seen = zxid_seen},
-                 path);
+                         (struct note){.action = RESTORE_WATCH,
+                                       .which = which,
+                                       .zxid_seen = zxid_seen},
+                         path);
         return;
     }
     (void)read_lookup_znode(r, path, &node);

@@ -43,7 +43,7 @@ int32_t owner_clamp_session_timeout(const struct replica *r, int32_t asked_ms)
 }
 
 void owner_on_open_session(struct replica *r, uint64_t server_id,
-                   const struct peer_msg *msg)
+                           const struct peer_msg *msg)
 {
     struct origin origin = {.id = server_id,
                             .request = msg->open_session.origin_request};
@@ -62,14 +62,16 @@ void owner_on_open_session(struct replica *r, uint64_t server_id,
         apache_session_password(origin.session_id, password);
     }
     propose_init_context(r, &origin, &context);
-    prep_create_session(r->prep, &context,
-                        owner_clamp_session_timeout(r, msg->open_session.timeout_ms),
-                        password, &txn);
+    prep_create_session(
+        r->prep, &context,
+        owner_clamp_session_timeout(r, msg->open_session.timeout_ms), password,
+        &txn);
     propose_txn(r, &txn);
 }
 
-static void propose_session_move(struct replica *r, const struct session *session,
-                         uint64_t server_id, uint64_t attachment)
+static void propose_session_move(struct replica *r,
+                                 const struct session *session,
+                                 uint64_t server_id, uint64_t attachment)
 {
     struct origin origin = {.id = server_id,
                             .request = attachment,
@@ -163,8 +165,8 @@ static void accept_resume(struct replica *r, struct session *session,
     const struct forwarded_request *wait;
 
     set_owner(r, session, server_id, origin_request);
-    session_set_negotiated_timeout(session,
-                        owner_clamp_session_timeout(r, msg->revalidate.timeout_ms));
+    session_set_negotiated_timeout(
+        session, owner_clamp_session_timeout(r, msg->revalidate.timeout_ms));
     session_touch(r->sessions, session, r->now_ms);
     if (server_id == r->self_id) {
         /* Attach the session before the reply is sent, so that it does not

@@ -214,14 +214,15 @@ bool propose_request(struct replica *r, const struct origin *origin,
                      const struct client_request *request);
 /* Proposes the transaction that prep has produced, or refuses the request. */
 void propose_prepared_request(struct replica *r, const struct origin *origin,
-                      const struct client_request *request,
-                      const struct prep_context *context, struct txn *txn,
-                      const struct prep_result *result);
+                              const struct client_request *request,
+                              const struct prep_context *context,
+                              struct txn *txn,
+                              const struct prep_result *result);
 void propose_txn(struct replica *r, const struct txn *txn);
 /* Proposes a transaction together with a membership record. members may be
  * NULL. */
 void propose_txn_with_members(struct replica *r, const struct members *members,
-                     const struct txn *txn);
+                              const struct txn *txn);
 /* Replies to a request with the given result code without proposing a
  * transaction, using a barrier to keep the reply in order. */
 void propose_rejection(struct replica *r, const struct origin *origin,
@@ -233,7 +234,7 @@ struct slice propose_encode_author(struct replica *r,
 /* Proposes closing a session. `by` is the administrator who requested it, or
  * NULL if the session has expired. */
 void propose_session_close(struct replica *r, struct session *session,
-                   const struct origin *by);
+                           const struct origin *by);
 /* Submits a barrier to zab, ordered after everything proposed so far. */
 void propose_barrier(struct replica *r, const struct barrier *barrier);
 
@@ -298,7 +299,7 @@ void members_finalize_change(struct replica *r);
  * change or rejects the request. members_handle_request() does the same for
  * Corral's own members request. */
 void members_handle_reconfig(struct replica *r, const struct origin *origin,
-                      const struct zk_reconfig_request *request);
+                             const struct zk_reconfig_request *request);
 void members_handle_request(struct replica *r, const struct origin *origin,
                             const struct zk_members_request *request);
 
@@ -309,7 +310,7 @@ struct origin owner_origin_from_msg(uint64_t server_id,
 /* These functions run on the leader, and open, resume and reclaim sessions for
  * the clients of any server. */
 void owner_on_open_session(struct replica *r, uint64_t server_id,
-                   const struct peer_msg *msg);
+                           const struct peer_msg *msg);
 void owner_on_revalidate(struct replica *r, uint64_t server_id,
                          const struct peer_msg *msg);
 void owner_on_reclaim(struct replica *r, uint64_t server_id,
@@ -364,7 +365,7 @@ void expire_sessions(struct replica *r);
 /* Handles endSession, with which an administrator closes another client's
  * session. */
 void expire_session_on_request(struct replica *r, const struct origin *origin,
-                       uint64_t id);
+                               uint64_t id);
 void containers_init(struct replica *r);
 void containers_deinit(struct replica *r);
 /* Discards the list of container and TTL znodes that the leader was about to

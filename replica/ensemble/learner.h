@@ -60,7 +60,7 @@ struct digests {
 void peer_record_version(struct replica *r, uint64_t server_id,
                          uint32_t version);
 bool peer_version_is_older(const struct replica *r, uint64_t server_id,
-                   uint32_t version);
+                           uint32_t version);
 /* Returns true if no member is known to use a protocol older than version. */
 bool peers_support_version(const struct replica *r, uint32_t version);
 /* Returns the largest transaction payload that all members can receive. */
@@ -140,8 +140,8 @@ void leader_handle_request(struct replica *r, const struct origin *origin,
 bool to_leader_can_send(const struct replica *r);
 /* Submits a write to the leader. frame is the request as the client sent it. */
 void to_leader_send_write(struct replica *r, const struct origin *origin,
-                       const struct client_request *request,
-                       struct slice frame);
+                          const struct client_request *request,
+                          struct slice frame);
 void to_leader_send_sync(struct replica *r, const struct origin *origin);
 
 /* ---- digests.c */

@@ -44,8 +44,8 @@ void members_set_own_host(struct replica *r, struct slice host)
     char *name = text_copy(host);
     struct buf text = {0};
 
-    if (members_text_replace_local_host(r->config.members_text, r->self_id, name,
-                              &text)) {
+    if (members_text_replace_local_host(r->config.members_text, r->self_id,
+                                        name, &text)) {
         r->config.members_text = arena_copy(r->texts, buf_bytes(&text));
     }
     buf_deinit(&text);
@@ -78,7 +78,7 @@ void members_set_peer_version(struct replica *r, uint64_t server_id,
  * moved to another machine is exempt, because the other servers reject it if it
  * returns with an older release. */
 static bool member_must_read_record(const struct replica *r, size_t slot,
-                             const struct members *change)
+                                    const struct members *change)
 {
     uint64_t id = zab_member_id(r->zab, slot);
     const struct member *old = members_find(&change->old, id);
@@ -119,7 +119,8 @@ bool members_all_support_change(const struct replica *r,
                                 const struct members *change)
 {
     for (size_t i = 0; i < zab_slots_count(r->zab); i++) {
-        if (member_must_read_record(r, i, change) && !member_can_read_record(r, i)) {
+        if (member_must_read_record(r, i, change) &&
+            !member_can_read_record(r, i)) {
             return false;
         }
     }
@@ -127,7 +128,7 @@ bool members_all_support_change(const struct replica *r,
 }
 
 static bool no_data_from_older_release(const struct replica *r,
-                                 const struct members *change)
+                                       const struct members *change)
 {
     for (size_t i = 0; i < zab_slots_count(r->zab); i++) {
         struct zab_learner_status learner;

@@ -188,8 +188,8 @@ static uint64_t choose_voter_data_id(const struct replica *r, uint64_t id,
  * it must have in order to vote, because a reconfig request does not specify
  * these IDs. Existing voters that have no data ID do not get one. */
 static void assign_voter_data_ids(const struct replica *r,
-                                const struct member_list *now,
-                                struct member_list *next)
+                                  const struct member_list *now,
+                                  struct member_list *next)
 {
     struct member *items = ARENA_NEW(r->arena, struct member, next->count + 1);
 
@@ -226,7 +226,7 @@ static bool may_write_config_znode(struct replica *r,
 }
 
 void members_handle_reconfig(struct replica *r, const struct origin *origin,
-                      const struct zk_reconfig_request *request)
+                             const struct zk_reconfig_request *request)
 {
     struct member_list now, next = {0};
     enum zk_code code = ZK_OK;
@@ -423,9 +423,10 @@ static bool current_data_keeps_vote(const struct replica *r, uint64_t id,
 
 /* Returns true if the request names an existing member whose new machine is not
  * yet synchronized or cannot receive the vote now. */
-static bool request_has_unsynced_member(const struct replica *r,
-                                  const struct zk_members_request *request,
-                                  const struct members *change)
+static bool
+request_has_unsynced_member(const struct replica *r,
+                            const struct zk_members_request *request,
+                            const struct members *change)
 {
     struct slice rest = request->servers;
 

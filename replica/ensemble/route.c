@@ -69,7 +69,8 @@ struct queued_effect route_pop_effect(struct replica *r)
 /* Queues a role change, so that it takes effect after the transactions that
  * precede it. If a role is ending, the server immediately stops sending
  * requests to zab or to the leader. */
-static void queue_role_change(struct replica *r, const struct zab_effect *effect)
+static void queue_role_change(struct replica *r,
+                              const struct zab_effect *effect)
 {
     static const char *const names[] = {"looking", "following", "leading",
                                         "observing"};

@@ -229,7 +229,8 @@ static void touch_reported_session(struct replica *r,
     struct session *session = session_find(r->sessions, origin->session_id);
 
     if (session != NULL && session_owner(session) == origin->id &&
-        (!by_attachment || session_owner_conn_token(session) == origin->attachment)) {
+        (!by_attachment ||
+         session_owner_conn_token(session) == origin->attachment)) {
         session_touch(r->sessions, session, r->now_ms);
     }
 }

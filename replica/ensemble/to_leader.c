@@ -41,7 +41,8 @@ void leader_handle_request(struct replica *r, const struct origin *origin,
 }
 
 void to_leader_send_write(struct replica *r, const struct origin *origin,
-                       const struct client_request *request, struct slice frame)
+                          const struct client_request *request,
+                          struct slice frame)
 {
     struct peer_msg *msg;
 

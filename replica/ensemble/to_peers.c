@@ -16,7 +16,7 @@ void peer_record_version(struct replica *r, uint64_t server_id,
 }
 
 bool peer_version_is_older(const struct replica *r, uint64_t server_id,
-                   uint32_t version)
+                           uint32_t version)
 {
     return r->members.last_versions[server_id] != 0 &&
            r->members.last_versions[server_id] < version;

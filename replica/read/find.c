@@ -255,7 +255,8 @@ static struct zk_found *add_result_entry(struct find_context *finding,
                                          const struct znode *node)
 {
     size_t max = min_size(REPLY_MAX, finding->r->config.reply_size_max / 2);
-    struct slice path = tree_build_znode_path(finding->r->tree, node, finding->r->arena);
+    struct slice path =
+        tree_build_znode_path(finding->r->tree, node, finding->r->arena);
     struct zk_found *found = &finding->found[finding->count];
     size_t entries = wants_name_lengths(finding->request) ? 2 : 1;
 

@@ -153,8 +153,8 @@ void read_job_begin(struct replica *r, struct conn *conn,
     buf_clear(&job->bytes);
     if (job->type == JOB_NAMES || job->type == JOB_COUNT ||
         job->type == JOB_PAGE) {
-        CHECK(read_lookup_znode(r, path_of_read_request(&job->request), &node) ==
-              ZK_OK);
+        CHECK(read_lookup_znode(r, path_of_read_request(&job->request),
+                                &node) == ZK_OK);
         job->root = node;
         job->version = list_version_of(r, node);
         job->at = job->type == JOB_COUNT ? node : NULL;

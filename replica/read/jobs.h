@@ -143,8 +143,9 @@ void peer_drop_link(struct replica *r, enum peer_link link, uint64_t peer_id,
 /* ---- authorize.c */
 /* Looks up a znode and checks that the client has READ permission on it. */
 enum zk_code read_lookup_with_acl_check(const struct replica *r,
-                                 const struct conn *conn, struct slice path,
-                                 const struct znode **node);
+                                        const struct conn *conn,
+                                        struct slice path,
+                                        const struct znode **node);
 /* Returns true if the credentials belong to an administrator: the superuser,
  * the operator or an identity in config.administrators. If the ACL of "/" is
  * restricted, identities with all permissions on "/" are administrators too. */
@@ -187,13 +188,15 @@ enum read_status read_descendant_count(struct replica *r, struct conn *conn,
 enum read_status read_multi(struct replica *r, struct conn *conn,
                             const struct client_request *request,
                             struct client_reply *reply);
-enum read_status handle_set_watches_request(struct replica *r, struct conn *conn,
-                                  const struct client_request *request,
-                                  struct client_reply *reply);
+enum read_status
+handle_set_watches_request(struct replica *r, struct conn *conn,
+                           const struct client_request *request,
+                           struct client_reply *reply);
 enum zk_code handle_add_watch_request(struct replica *r, struct conn *conn,
-                            const struct client_request *request);
-enum zk_code handle_check_or_remove_watches(struct replica *r, struct conn *conn,
-                                const struct client_request *request);
+                                      const struct client_request *request);
+enum zk_code
+handle_check_or_remove_watches(struct replica *r, struct conn *conn,
+                               const struct client_request *request);
 /* The following functions continue a job until the budget is exhausted, and
  * return true if it has finished. */
 bool continue_list_read(struct replica *r, struct job *job);
@@ -202,7 +205,8 @@ bool continue_descendant_count(struct replica *r, struct job *job);
 bool continue_multi_read(struct replica *r, struct job *job);
 bool continue_set_watches(struct replica *r, struct job *job);
 /* Returns true if the znode has too many children to list in one step. */
-bool child_list_is_too_long_for_step(const struct replica *r, const struct znode *node);
+bool child_list_is_too_long_for_step(const struct replica *r,
+                                     const struct znode *node);
 
 /* ---- find.c */
 void find_init(struct replica *r);
@@ -217,7 +221,7 @@ enum zk_code find_handle_request(struct replica *r, struct conn *conn,
 /* Runs a read and sends its reply. Returns false, without side effects, if the
  * read is too long for one step and must run as a job. */
 bool run_read_request(struct replica *r, struct conn *conn,
-              const struct client_frame *frame);
+                      const struct client_frame *frame);
 /* Returns true if the request might turn out to be a long read in
  * run_read_request(). */
 bool read_may_be_long(struct replica *r, const struct client_frame *frame);

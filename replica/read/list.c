@@ -12,7 +12,8 @@
 /* The number of znodes visited per budget unit, at about 100 ns each. */
 #define NAMES_PER_UNIT 2
 
-bool child_list_is_too_long_for_step(const struct replica *r, const struct znode *node)
+bool child_list_is_too_long_for_step(const struct replica *r,
+                                     const struct znode *node)
 {
     return znode_children_count(node) > max_names_per_step(r) ||
            tree_child_list_bytes(r->tree, node) > max_bytes_per_step(r);
@@ -136,7 +137,8 @@ enum read_status read_descendant_count(struct replica *r, struct conn *conn,
     uint64_t end = budget_spent(&r->budget) + r->config.slice_units;
     size_t count = 0;
 
-    reply->code = read_lookup_with_acl_check(r, conn, request->path.path, &root);
+    reply->code =
+        read_lookup_with_acl_check(r, conn, request->path.path, &root);
     if (reply->code != ZK_OK) {
         return READ_ANSWER;
     }
@@ -167,9 +169,10 @@ static size_t run_multi_read_op(struct replica *r, struct conn *conn,
 
     budget_charge(&r->budget, COST_MULTI_READ_OP);
     *part = (struct client_reply){.op = op->op};
-    part->code = fence_authorize_read(r, conn, op->path_watch.path)
-                     ? read_lookup_with_acl_check(r, conn, op->path_watch.path, &node)
-                     : ZK_NO_AUTH;
+    part->code =
+        fence_authorize_read(r, conn, op->path_watch.path)
+            ? read_lookup_with_acl_check(r, conn, op->path_watch.path, &node)
+            : ZK_NO_AUTH;
     if (part->code != ZK_OK) {
         return 0;
     }

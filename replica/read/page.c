@@ -26,7 +26,8 @@ enum read_status read_children_page(struct replica *r, struct conn *conn,
 {
     const struct znode *node;
 
-    reply->code = read_lookup_with_acl_check(r, conn, request->page.path, &node);
+    reply->code =
+        read_lookup_with_acl_check(r, conn, request->page.path, &node);
     return reply->code == ZK_OK ? READ_LONG : READ_ANSWER;
 }
 

@@ -149,7 +149,8 @@ static enum read_status dispatch_read(struct replica *r, struct conn *conn,
             break;
         case ZK_OP_SESSIONS:
         case ZK_OP_LOAD:
-            reply->code = report_handle_request(r, conn, request, &reply->report);
+            reply->code =
+                report_handle_request(r, conn, request, &reply->report);
             break;
         default: /* The opcode table contains no other reads. */
             UNREACHABLE();
@@ -189,7 +190,7 @@ bool read_may_be_long(struct replica *r, const struct client_frame *frame)
 }
 
 bool run_read_request(struct replica *r, struct conn *conn,
-              const struct client_frame *frame)
+                      const struct client_frame *frame)
 {
     struct client_request request;
     struct client_reply reply;

@@ -37,8 +37,8 @@ static bool report_matches_request(const struct report *report,
 }
 
 enum zk_code report_handle_request(struct replica *r, const struct conn *conn,
-                         const struct client_request *request,
-                         struct zk_report_response *response)
+                                   const struct client_request *request,
+                                   struct zk_report_response *response)
 {
     const struct auth_list *auth = &conn->auth;
     const struct report *report = reports;

@@ -103,9 +103,10 @@ static bool has_null_path(const struct client_request *request)
     return false;
 }
 
-enum read_status handle_set_watches_request(struct replica *r, struct conn *conn,
-                                  const struct client_request *request,
-                                  struct client_reply *reply)
+enum read_status
+handle_set_watches_request(struct replica *r, struct conn *conn,
+                           const struct client_request *request,
+                           struct client_reply *reply)
 {
     const struct zk_set_watches2_request *set = &request->set_watches;
     size_t count = set->data_count + set->exist_count + set->child_count +
@@ -128,7 +129,7 @@ enum read_status handle_set_watches_request(struct replica *r, struct conn *conn
 }
 
 enum zk_code handle_add_watch_request(struct replica *r, struct conn *conn,
-                            const struct client_request *request)
+                                      const struct client_request *request)
 {
     struct slice path = request->path_type.path;
 
@@ -147,8 +148,9 @@ enum zk_code handle_add_watch_request(struct replica *r, struct conn *conn,
 }
 
 /* Handles checkWatches and removeWatches. */
-enum zk_code handle_check_or_remove_watches(struct replica *r, struct conn *conn,
-                                const struct client_request *request)
+enum zk_code
+handle_check_or_remove_watches(struct replica *r, struct conn *conn,
+                               const struct client_request *request)
 {
     struct slice path = request->path_type.path;
     int32_t type = request->path_type.type;

@@ -92,8 +92,8 @@ void snapshot_builder_apply_txn(struct snapshot_builder *builder, zxid_t zxid,
 
 /* ---- records ---- */
 
-static void encode_checkpoint_marker(const struct snapshot_builder *builder, zxid_t zxid,
-                       struct buf *list)
+static void encode_checkpoint_marker(const struct snapshot_builder *builder,
+                                     zxid_t zxid, struct buf *list)
 {
     struct marker_record marker = {
         .zxid = zxid,

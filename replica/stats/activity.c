@@ -27,8 +27,9 @@ static struct activity_totals snapshot_totals(const struct counts *counts)
     return totals;
 }
 
-struct activity_totals activity_totals_since(const struct replica *r,
-                                      const struct activity_totals *before)
+struct activity_totals
+activity_totals_since(const struct replica *r,
+                      const struct activity_totals *before)
 {
     struct activity_totals since = snapshot_totals(&r->counts);
 
@@ -272,7 +273,7 @@ static void store_sample(struct replica *r, const struct conn *conn,
 /* Records a sampled request and chooses the next one to sample. The interval is
  * random, so that a repeating pattern of requests cannot bias the samples. */
 void activity_record_sample(struct replica *r, const struct conn *conn,
-                     const struct client_frame *frame, uint64_t sent)
+                            const struct client_frame *frame, uint64_t sent)
 {
     struct activity *activity = r->activity;
     struct slice path = peek_request_path(frame);
@@ -288,7 +289,7 @@ void activity_record_sample(struct replica *r, const struct conn *conn,
 }
 
 void activity_record_long_read(struct replica *r, const struct conn *conn,
-                        struct slice path, uint64_t sent)
+                               struct slice path, uint64_t sent)
 {
     count_top_talkers(r, conn, path, 0, sent);
 }

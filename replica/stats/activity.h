@@ -101,11 +101,11 @@ void activity_tick(struct replica *r);
 /* Records a sampled request for its client and its subtree. `sent` is the
  * number of reply bytes that were sent while the request was processed. */
 void activity_record_sample(struct replica *r, const struct conn *conn,
-                     const struct client_frame *frame, uint64_t sent);
+                            const struct client_frame *frame, uint64_t sent);
 /* Adds the reply size of a long read to the totals of its client and its
  * subtree. */
 void activity_record_long_read(struct replica *r, const struct conn *conn,
-                        struct slice path, uint64_t sent);
+                               struct slice path, uint64_t sent);
 /* Records a completed request as one of the slowest of this minute. */
 void activity_record_slow(struct replica *r, const struct conn *conn,
                           const struct client_op *op, int64_t received_ms);
@@ -113,8 +113,9 @@ void activity_record_slow(struct replica *r, const struct conn *conn,
  * has fewer periods if the process was suspended. */
 uint64_t activity_first_period(const struct replica *r);
 /* Returns how much the counters have increased since the snapshot `before`. */
-struct activity_totals activity_totals_since(const struct replica *r,
-                                      const struct activity_totals *before);
+struct activity_totals
+activity_totals_since(const struct replica *r,
+                      const struct activity_totals *before);
 struct activity_latency activity_latency(const struct histogram *times);
 /* Returns the number of client requests in totals, excluding pings. */
 uint64_t activity_request_count(const struct activity_totals *totals);

@@ -60,10 +60,11 @@ bool audit_continue_logging_multi(struct replica *r, struct audit_multi *multi);
 /* Decodes the result of audit_save_request(). The request refers to kept and to
  * the arena. */
 bool audit_decode_saved_request(const struct blob *kept, struct arena *arena,
-                  struct client_request *request);
+                                struct client_request *request);
 /* Writes the audit line for an ephemeral znode that was deleted with its
  * session. */
-void audit_log_ephemeral_delete(struct replica *r, uint64_t session_id, struct slice path);
+void audit_log_ephemeral_delete(struct replica *r, uint64_t session_id,
+                                struct slice path);
 
 /* ---- slow.c */
 void write_timing_init(struct replica *r);

@@ -152,8 +152,8 @@ static struct slice add_watches(struct usage_page *page, uint64_t at)
 
 /* Writes a line for a subtree ACL if it is attached to the queried path, to an
  * ancestor of that path, or to one of its children. */
-static void write_subtree_acl_line(struct usage_page *page, const struct fence *fence,
-                      struct buf *out)
+static void write_subtree_acl_line(struct usage_page *page,
+                                   const struct fence *fence, struct buf *out)
 {
     struct json json = {.out = out};
     struct slice path = fence_path(fence), name = {0};
@@ -179,8 +179,8 @@ static void write_subtree_acl_line(struct usage_page *page, const struct fence *
 /* Writes the subtree ACLs, skipping the first `at` of them, which earlier pages
  * covered. A path would be a more stable cursor, but could reveal a subtree ACL
  * that another one hides. */
-static struct slice write_subtree_acl_lines(struct usage_page *page, uint64_t at,
-                               struct buf *out)
+static struct slice write_subtree_acl_lines(struct usage_page *page,
+                                            uint64_t at, struct buf *out)
 {
     const struct map *map = &page->r->fences.table->by_path;
     uint64_t number = 0;
@@ -191,7 +191,8 @@ static struct slice write_subtree_acl_lines(struct usage_page *page, uint64_t at
             return format_cursor(page->r, 'f', number);
         }
         if (number >= at) {
-            write_subtree_acl_line(page, MAP_ENTRY(link, struct fence, link), out);
+            write_subtree_acl_line(page, MAP_ENTRY(link, struct fence, link),
+                                   out);
         }
     }
     return (struct slice){NULL, 0};

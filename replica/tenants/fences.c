@@ -212,10 +212,11 @@ bool fence_permits(const struct replica *r, const struct conn *conn,
 }
 
 bool fence_permits_child_read(const struct replica *r, const struct conn *conn,
-                           const struct znode *node)
+                              const struct znode *node)
 {
     return !fences_exist(r->fences.table) || !znode_may_be_fenced(node) ||
-           fence_permits(r, conn, tree_build_znode_path(r->tree, node, r->arena),
+           fence_permits(r, conn,
+                         tree_build_znode_path(r->tree, node, r->arena),
                          ZK_PERM_READ);
 }
 

@@ -35,6 +35,6 @@ bool fence_permits(const struct replica *r, const struct conn *conn,
  * traversal. The caller must already have checked the znode's parent. Denials
  * are not counted. */
 bool fence_permits_child_read(const struct replica *r, const struct conn *conn,
-                           const struct znode *node);
+                              const struct znode *node);
 
 #endif

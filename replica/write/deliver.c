@@ -272,7 +272,8 @@ static void begin_multi_audit(struct replica *r)
     }
     if (entry == NULL || entry->audit == NULL ||
         !txn_answers_op(entry->op, d->txn.request_op) ||
-        !audit_decode_saved_request(entry->audit, d->arena, &d->audit.request) ||
+        !audit_decode_saved_request(entry->audit, d->arena,
+                                    &d->audit.request) ||
         d->audit.request.op != ZK_OP_MULTI) {
         return;
     }
@@ -402,7 +403,8 @@ bool deliver_continue(struct replica *r)
         budget_charge_bytes(&r->budget, blob_bytes(d->payload).len);
         begin_multi_audit(r);
     }
-    if (!audit_deleted_ephemerals(r) || !audit_continue_logging_multi(r, &d->audit)) {
+    if (!audit_deleted_ephemerals(r) ||
+        !audit_continue_logging_multi(r, &d->audit)) {
         return false;
     }
     if (!send_watch_events(r)) {

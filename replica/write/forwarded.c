@@ -95,7 +95,7 @@ static void delay_next_rule_change(struct replica *r)
 }
 
 bool forwarded_take_request(struct replica *r, uint64_t origin_request,
-                    struct forwarded_request *wait)
+                            struct forwarded_request *wait)
 {
     struct forwarded_request *entry;
 

@@ -87,8 +87,8 @@ void large_multi_continue(struct replica *r)
         prep_cancel(r->prep);
         multi->preparing = false;
     } else if (prep_continue(r->prep, budget_left(&r->budget), &result)) {
-        propose_prepared_request(r, &multi->origin, &multi->request, &multi->context,
-                         &multi->txn, &result);
+        propose_prepared_request(r, &multi->origin, &multi->request,
+                                 &multi->context, &multi->txn, &result);
         end_large_multi(r);
     }
 }

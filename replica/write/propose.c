@@ -77,7 +77,7 @@ void propose_init_context(const struct replica *r, const struct origin *origin,
 }
 
 void propose_txn_with_members(struct replica *r, const struct members *members,
-                     const struct txn *txn)
+                              const struct txn *txn)
 {
     struct blob *proposal;
     uint64_t waits = 0;
@@ -126,8 +126,8 @@ void propose_barrier(struct replica *r, const struct barrier *barrier)
  * relative to transactions. `failed` is the index of the failed operation in a
  * multi, or SIZE_MAX. */
 static void reject_request_at_op(struct replica *r, const struct origin *origin,
-                              const struct client_request *request,
-                              enum zk_code code, size_t failed)
+                                 const struct client_request *request,
+                                 enum zk_code code, size_t failed)
 {
     struct barrier barrier = {.origin_id = origin->id,
                               .origin_request = origin->request,
@@ -156,8 +156,8 @@ struct slice propose_encode_author(struct replica *r,
  * is NULL if the session has expired, and has no credentials if a server made
  * the request. */
 static void propose_close_session_txn(struct replica *r,
-                                  const struct origin *origin,
-                                  const struct origin *by)
+                                      const struct origin *origin,
+                                      const struct origin *by)
 {
     struct session *session = session_find(r->sessions, origin->session_id);
     struct prep_context context;
@@ -240,9 +240,9 @@ static void log_expensive_request(struct replica *r,
 }
 
 void propose_prepared_request(struct replica *r, const struct origin *origin,
-                      const struct client_request *request,
-                      const struct prep_context *context, struct txn *txn,
-                      const struct prep_result *result)
+                              const struct client_request *request,
+                              const struct prep_context *context,
+                              struct txn *txn, const struct prep_result *result)
 {
     if (!slice_is_absent(context->quota_path)) {
         log_quota_exceeded(r, context->quota_path,
@@ -262,7 +262,7 @@ void propose_prepared_request(struct replica *r, const struct origin *origin,
     }
     if (result->code != ZK_OK) {
         reject_request_at_op(r, origin, request, result->code,
-                          result->failed_index);
+                             result->failed_index);
         return;
     }
     if (modifies_znodes(txn) &&
@@ -332,7 +332,7 @@ bool propose_request(struct replica *r, const struct origin *origin,
 }
 
 void propose_session_close(struct replica *r, struct session *session,
-                   const struct origin *by)
+                           const struct origin *by)
 {
     struct origin origin = {.id = r->self_id,
                             .session_id = session_id(session)};

@@ -89,7 +89,7 @@ struct redaction_list inspect_redactions(const struct replica *replica,
 }
 
 void redactions_copy_to_tree(const struct replica *r, struct tree *tree,
-                       struct buf *list)
+                             struct buf *list)
 {
     const struct znode *parent = find_redactions_parent(r);
     struct buf path = {0};
@@ -178,7 +178,7 @@ static void send_multi(struct replica *r, struct conn *conn,
     conn_inc_outstanding(r, conn);
     conn->redaction->attempts++;
     to_leader_send_write(r, &origin, &multi,
-                      slice_after(buf_bytes(&frame), sizeof(int32_t)));
+                         slice_after(buf_bytes(&frame), sizeof(int32_t)));
     buf_deinit(&frame);
 }
 

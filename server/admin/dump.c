@@ -452,7 +452,8 @@ bool admin_dump(struct admin_job *job, struct buf *out)
         if (phase_json_key(job) != NULL) {
             json_close(&job->json, '}');
         }
-        advance_to_next_phase(job, prints && !(job->as_json && job->phase == LOCAL_ROWS));
+        advance_to_next_phase(
+            job, prints && !(job->as_json && job->phase == LOCAL_ROWS));
         if (phase_json_key(job) != NULL) {
             json_open(&job->json, phase_json_key(job), '{');
         }

@@ -5,7 +5,8 @@
 #include "base/clock.h"
 #include "server/admin/mntr.h"
 
-static bool has_gap_before_chapter(const struct history_status *history, size_t i)
+static bool has_gap_before_chapter(const struct history_status *history,
+                                   size_t i)
 {
     return i > 0 && history->chapters[i].first != history->chapters[i - 1].last;
 }
@@ -33,7 +34,8 @@ static uint64_t count_unindexed(const struct history_status *history)
                : zxid_counter(live->last);
 }
 
-void mntr_write_history(const struct history_status *history, struct metrics *to)
+void mntr_write_history(const struct history_status *history,
+                        struct metrics *to)
 {
     bool on = history->state == HISTORY_ON && history->chapters_count > 0;
     size_t gaps = 0, unbroken = 0;

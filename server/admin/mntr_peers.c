@@ -24,7 +24,8 @@ static const char *peer_state(enum zab_role role)
     UNREACHABLE();
 }
 
-void mntr_write_server_state(const struct inspect_server *server, struct metrics *to)
+void mntr_write_server_state(const struct inspect_server *server,
+                             struct metrics *to)
 {
     const char *state = peer_state(server->role);
 
@@ -126,7 +127,7 @@ static void add_peer_metrics(const struct admin_job *job,
 }
 
 void mntr_write_peers(const struct admin_job *job,
-                const struct inspect_server *server, struct metrics *to)
+                      const struct inspect_server *server, struct metrics *to)
 {
     const struct zab_counts *zab = &server->zab;
 
@@ -152,7 +153,8 @@ void mntr_write_peers(const struct admin_job *job,
     }
 }
 
-void mntr_write_learners(const struct inspect_server *server, struct metrics *to)
+void mntr_write_learners(const struct inspect_server *server,
+                         struct metrics *to)
 {
     metric(to, "learners", server->learners);
     metric(to, "synced_followers", server->synced_voters);

@@ -169,7 +169,8 @@ static void print_session(const struct inspect_conn *conn, struct buf *out)
                (int64_t)conn->latency_ms_avg, conn->latency_ms_max);
 }
 
-static void add_conn_json_fields(struct admin_job *job, const struct inspect_conn *conn)
+static void add_conn_json_fields(struct admin_job *job,
+                                 const struct inspect_conn *conn)
 {
     struct json *json = &job->json;
     char address[ADDRESS_SIZE];
@@ -183,7 +184,8 @@ static void add_conn_json_fields(struct admin_job *job, const struct inspect_con
     json_int(json, "packets_sent", (int64_t)conn->sent);
 }
 
-static void add_session_json_fields(struct json *json, const struct inspect_conn *conn)
+static void add_session_json_fields(struct json *json,
+                                    const struct inspect_conn *conn)
 {
     json_int(json, "session_id", (int64_t)conn->session_id);
     json_text(json, "last_operation", conn->last_op);
@@ -238,7 +240,8 @@ static bool show_conns(struct admin_job *job, bool sessions, struct buf *out)
 /* Adds the JSON array "connections", which lists all connections. ZooKeeper
  * lists TLS connections separately in "secure_connections", so that array is
  * added too, but is always empty. */
-static bool add_conns_json_array(struct admin_job *job, bool sessions, struct buf *out)
+static bool add_conns_json_array(struct admin_job *job, bool sessions,
+                                 struct buf *out)
 {
     if (job->phase == 0) {
         json_open(&job->json, "connections", '[');

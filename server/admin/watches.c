@@ -44,8 +44,9 @@ static void print_watch(const struct inspect_watch *watch, bool by_path,
     }
 }
 
-static void add_watch_to_json(struct admin_job *job, const struct inspect_watch *watch,
-                      bool by_path, bool heading)
+static void add_watch_to_json(struct admin_job *job,
+                              const struct inspect_watch *watch, bool by_path,
+                              bool heading)
 {
     struct json *json = &job->json;
 
@@ -145,7 +146,8 @@ static bool copy_watches(struct admin_job *job, bool by_path)
     return true;
 }
 
-static void output_next_copied_watch(struct admin_job *job, bool by_path, struct buf *out)
+static void output_next_copied_watch(struct admin_job *job, bool by_path,
+                                     struct buf *out)
 {
     const uint8_t *from = job->copy.data + job->copy_at;
     struct inspect_watch watch;

@@ -407,7 +407,8 @@ static void close_conn(struct net_client *net, struct client_conn *conn)
     free_conn(net, conn);
 }
 
-void client_conn_handle_message(struct net_client *net, const struct message *message)
+void client_conn_handle_message(struct net_client *net,
+                                const struct message *message)
 {
     struct client_conn *conn = message->conn;
 

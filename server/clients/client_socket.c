@@ -135,8 +135,8 @@ void client_sockets_init(struct client_sockets *sockets)
     list_init(&sockets->unfinished);
     sockets->buffer = mem_alloc(SOCKETS_BUFFER);
     CHECK(pthread_mutex_init(&sockets->awake, NULL) == 0);
-    CHECK(event_assign(&sockets->sweep, sockets->base, -1, EV_PERSIST, on_timeout_check,
-                       sockets) == 0);
+    CHECK(event_assign(&sockets->sweep, sockets->base, -1, EV_PERSIST,
+                       on_timeout_check, sockets) == 0);
     CHECK(event_add(&sockets->sweep, &every) == 0);
 }
 
@@ -401,7 +401,7 @@ static void handle_message(struct client_socket *sock,
 }
 
 void client_sockets_handle_message(struct client_sockets *sockets,
-                           const struct message *message)
+                                   const struct message *message)
 {
     if (message->type == SOCKET_FREE) {
         /* Free the socket later, because callers up the stack may still use

@@ -196,7 +196,7 @@ void client_sockets_init(struct client_sockets *sockets);
 void client_sockets_deinit(struct client_sockets *sockets);
 /* Handles a SOCKET_* message from a connection. */
 void client_sockets_handle_message(struct client_sockets *sockets,
-                           const struct message *message);
+                                   const struct message *message);
 /* Locks the sockets for their own thread, which must call this first whenever
  * it wakes up. */
 void client_sockets_lock(struct client_sockets *sockets);

@@ -112,7 +112,8 @@ size_t net_client_count(const struct net_client *net)
     return net->count;
 }
 
-void net_client_get_memory_usage(const struct net_client *net, struct net_memory *memory)
+void net_client_get_memory_usage(const struct net_client *net,
+                                 struct net_memory *memory)
 {
     *memory = (struct net_memory){.held = atomic_load(&net->total.held) +
                                           loop_total_client_memory(net->loop),

@@ -20,7 +20,8 @@ struct config;
 struct sockaddr_storage;
 
 /* Opens the client ports. Connections are accepted only after
- * net_client_start_accepting(). Logs the reason and returns ERR_IO on failure. */
+ * net_client_start_accepting(). Logs the reason and returns ERR_IO on failure.
+ */
 int net_client_listen(struct event_base *base, const struct config *config,
                       struct loop *loop, struct net_client **net);
 /* Closes all connections and listeners. net may be NULL. */
@@ -73,7 +74,8 @@ size_t net_client_threads(const struct net_client *net);
 const struct thread_pulse *net_client_pulse(const struct net_client *net,
                                             size_t thread);
 size_t net_client_count(const struct net_client *net);
-void net_client_get_memory_usage(const struct net_client *net, struct net_memory *memory);
+void net_client_get_memory_usage(const struct net_client *net,
+                                 struct net_memory *memory);
 /* Returns the number of days until the server's certificate expires, or INT_MAX
  * if TLS is not used. */
 int net_client_certificate_days(const struct net_client *net);

@@ -183,7 +183,8 @@ struct client_conn *client_conn_find(const struct net_client *net,
                                      uint64_t conn_id);
 /* Handles a CONN_* message from a socket. The caller must handle CONN_MEMORY
  * itself. */
-void client_conn_handle_message(struct net_client *net, const struct message *message);
+void client_conn_handle_message(struct net_client *net,
+                                const struct message *message);
 /* Prefetches the memory that the next few messages will need. Returns the
  * number of messages covered. */
 size_t client_conns_prefetch(const struct net_client *net,

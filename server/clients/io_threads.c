@@ -75,7 +75,7 @@ static void on_messages_from_loop(evutil_socket_t fd, short what, void *arg)
     for (struct batch *batch = *end; batch != NULL; batch = batch->next) {
         for (size_t i = 0; i < batch->count; i++) {
             client_sockets_handle_message(&thread->io_thread->sockets,
-                                  &batch->messages[i]);
+                                          &batch->messages[i]);
         }
     }
 }
@@ -114,7 +114,8 @@ static void *io_thread_main(void *arg)
                                                  ? "handshakes"
                                                  : "clients");
     CHECK(event_assign(&thread->woken, sockets->base, thread->fd,
-                       EV_READ | EV_PERSIST, on_messages_from_loop, thread) == 0);
+                       EV_READ | EV_PERSIST, on_messages_from_loop,
+                       thread) == 0);
     CHECK(event_add(&thread->woken, NULL) == 0);
     while (!stopping) {
         /* Read the stop flag before running the iteration, so that the last
@@ -232,7 +233,8 @@ void io_threads_work(struct net_client *net)
                         client_conns_prefetch(net, &batch->messages[expected],
                                               batch->count - expected);
                 }
-                client_conn_handle_message(net, &batch->messages[batch->taken++]);
+                client_conn_handle_message(net,
+                                           &batch->messages[batch->taken++]);
             }
             if (batch->taken < batch->count) {
                 break;
@@ -289,7 +291,8 @@ void io_threads_open(struct net_client *net, bool secure)
 
     net->messages_fd = make_eventfd();
     CHECK(event_assign(&net->messages_event, net->base, net->messages_fd,
-                       EV_READ | EV_PERSIST, on_messages_from_sockets, net) == 0);
+                       EV_READ | EV_PERSIST, on_messages_from_sockets,
+                       net) == 0);
     CHECK(event_add(&net->messages_event, NULL) == 0);
     own->sockets.base = net->base;
     own->sockets.loop = net->loop;

@@ -124,7 +124,7 @@ static int listen_on_addresses(const struct net_endpoint *endpoint,
  * sockets or a negative errno value, or 0 if the name does not resolve to an
  * address of this machine. Sets *why on failure. */
 static int listen_on_host_name(const struct net_endpoint *endpoint,
-                     int fds[NET_LISTENERS_MAX], const char **why)
+                               int fds[NET_LISTENERS_MAX], const char **why)
 {
     struct addrinfo *found;
     int count, err = resolve(endpoint->address, 0, -1, -1, &found);
@@ -139,11 +139,12 @@ static int listen_on_host_name(const struct net_endpoint *endpoint,
     return count == -EADDRNOTAVAIL ? 0 : count;
 }
 
-/* Calls listen_on_host_name(), and on an ensemble member retries until the name resolves
- * to a local address. Kubernetes publishes a pod's name or new address only
- * some time after the pod starts. */
+/* Calls listen_on_host_name(), and on an ensemble member retries until the name
+ * resolves to a local address. Kubernetes publishes a pod's name or new address
+ * only some time after the pod starts. */
 static int listen_on_host_name_with_retry(const struct net_endpoint *endpoint,
-                                int fds[NET_LISTENERS_MAX], const char **why)
+                                          int fds[NET_LISTENERS_MAX],
+                                          const char **why)
 {
     static const struct timespec second = {1, 0};
     int count = listen_on_host_name(endpoint, fds, why);

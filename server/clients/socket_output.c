@@ -295,7 +295,8 @@ struct gather {
     uint32_t next; /* index plus 1 of the first item not included */
 };
 
-static void gather_queued_frames(const struct client_socket *sock, struct gather *g)
+static void gather_queued_frames(const struct client_socket *sock,
+                                 struct gather *g)
 {
     const struct client_sockets *sockets = sock->sockets;
     bool copied = false; /* the last piece is a copy and may grow */

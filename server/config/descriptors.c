@@ -41,7 +41,8 @@ struct descriptors descriptors_get_limits(const struct config *config)
                                          : limit.rlim_cur / 2;
     if (config->admin.enabled) {
         shares.http = clamp_descriptor_count(left / 8, HTTP_MAX);
-        shares.http_sessions = clamp_descriptor_count(left / 8 / SESSION, SESSIONS_MAX);
+        shares.http_sessions =
+            clamp_descriptor_count(left / 8 / SESSION, SESSIONS_MAX);
     }
     if (config->admin.metrics_port != 0) {
         shares.metrics = clamp_descriptor_count(left / 32, METRICS_MAX);

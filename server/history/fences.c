@@ -28,7 +28,7 @@ static bool any_subtree_acl_existed(struct index *index,
 /* Returns true if an enforced subtree ACL on ref.path denies access. Does not
  * check the ancestors of the path. */
 static bool subtree_acl_denies_access(struct query_context *query,
-                                struct node_ref ref, enum zk_perm perm)
+                                      struct node_ref ref, enum zk_perm perm)
 {
     struct index *index = ref.chapter->index;
     const struct zk_acl *acl;
@@ -71,8 +71,7 @@ static size_t common_ancestor_len(struct slice a, struct slice b)
 /* Returns the path length of the outermost subtree ACL that denies access to
  * ref.path, or 0 if there is none. */
 static size_t find_outermost_denying_acl(struct query_context *query,
-                                           struct node_ref ref,
-                                           enum zk_perm perm)
+                                         struct node_ref ref, enum zk_perm perm)
 {
     struct unfenced_path *known = ref.position.zxid == UINT64_MAX
                                       ? &query->unfenced_now

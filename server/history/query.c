@@ -121,7 +121,7 @@ bool query_acl_allows(struct query_context *query, const struct zk_acl *acl,
 
     query->work += WORK_PER_BUDGET_UNIT *
                    acl_check_cost(count, acl_stored_bytes(acl, count),
-                                   question->auth_count);
+                                  question->auth_count);
     return acl_allows(acl, count, perm, question->auth, question->auth_count);
 }
 

@@ -121,8 +121,8 @@ static bool acl_allows_now(struct query_context *query, struct slice path,
     return state == NODE_EXISTS || existing_ancestor_is_readable(query, path);
 }
 
-static bool subtree_acls_allow_now(struct query_context *query, struct slice path,
-                             enum zk_perm perm)
+static bool subtree_acls_allow_now(struct query_context *query,
+                                   struct slice path, enum zk_perm perm)
 {
     return access_allowed_by_fences(
         query, (struct node_ref){query->live, position_after(UINT64_MAX), path},

@@ -141,8 +141,8 @@ static bool overlaps_request(const struct query_context *query,
  * on the subtree's quota znodes, which the ACL also covers. The two entries
  * start a new page, because one change cannot be split across pages. */
 static bool report_subtree_acl_change(struct query_context *query,
-                                struct node_ref ref,
-                                const struct historical_change *change)
+                                      struct node_ref ref,
+                                      const struct historical_change *change)
 {
     struct buf bytes = {0};
     struct slice fenced, quotas;

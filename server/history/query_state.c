@@ -171,7 +171,8 @@ static void restore_walk_progress(struct subtree_walk *walk)
 
 /* Descends along the path at which the previous page ended, as far as the
  * client may read, and then moves to the next znode. */
-static bool resume_after_page_cursor(struct subtree_walk *walk, struct slice next)
+static bool resume_after_page_cursor(struct subtree_walk *walk,
+                                     struct slice next)
 {
     struct query_context *query = walk->query;
     size_t start;

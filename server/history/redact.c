@@ -401,7 +401,7 @@ static void erase_value_in_entry(struct eraser *eraser, struct slice raw)
 /* Copies a checkpoint file (run) to `writer` with redacted values erased. If
  * writer is NULL, only searches for such values. */
 static int copy_checkpoint_file(struct eraser *eraser, struct run *run,
-                    struct run_writer *writer)
+                                struct run_writer *writer)
 {
     struct run_cursor cursor;
     int err = run_cursor_open(&cursor, &eraser->reader.fs, run);
@@ -417,7 +417,8 @@ static int copy_checkpoint_file(struct eraser *eraser, struct run *run,
     return err;
 }
 
-static int rewrite_checkpoint_file(struct eraser *eraser, const char *dir, struct run *run)
+static int rewrite_checkpoint_file(struct eraser *eraser, const char *dir,
+                                   struct run *run)
 {
     struct run_writer writer;
     struct run *written = NULL;
@@ -434,7 +435,7 @@ static int rewrite_checkpoint_file(struct eraser *eraser, const char *dir, struc
 /* Searches the checkpoint files in dir for redacted values. If `rewrites` is
  * true, also rewrites the files that contain any. */
 static int erase_values_in_checkpoint(struct eraser *eraser, const char *dir,
-                                bool rewrites)
+                                      bool rewrites)
 {
     struct checkpoint_files *part = MEM_NEW(struct checkpoint_files);
     bool found = false;

@@ -66,7 +66,8 @@ bool redactions_add(struct redactions *set, const struct redaction *redaction,
 {
     struct map *map = &set->by_path[redaction->subtree];
     struct slice path = redaction->path;
-    struct redaction_entry *entry = redaction_entry_from_link(map_find_bytes(map, path));
+    struct redaction_entry *entry =
+        redaction_entry_from_link(map_find_bytes(map, path));
 
     if (entry != NULL && entry->zxid >= redaction->zxid) {
         return false;
@@ -96,7 +97,8 @@ next_covering_redaction(const struct redactions *set, struct slice path,
         struct redaction_entry *entry = NULL;
 
         if (len == 0) {
-            entry = redaction_entry_from_link(map_find_bytes(&set->by_path[0], path));
+            entry = redaction_entry_from_link(
+                map_find_bytes(&set->by_path[0], path));
         } else if (len == 1 || len == path.len || path.ptr[len] == '/') {
             entry = redaction_entry_from_link(
                 map_find_bytes(&set->by_path[1], slice_make(path.ptr, len)));

@@ -37,7 +37,7 @@ void import_warn_subtree_acls(const struct tree *tree, const char *server)
 }
 
 void import_warn_stored_subtree_acls(const struct import_location *location,
-                                const char *server)
+                                     const char *server)
 {
     char why[APACHE_TEXT_SIZE];
     struct loaded_data loaded = {0};

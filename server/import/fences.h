@@ -14,6 +14,6 @@ void import_warn_subtree_acls(const struct tree *tree, const char *server);
 /* Works like import_warn_subtree_acls() on the data of a stopped server. Prints
  * nothing if the data cannot be read. */
 void import_warn_stored_subtree_acls(const struct import_location *location,
-                                const char *server);
+                                     const char *server);
 
 #endif

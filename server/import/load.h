@@ -28,6 +28,7 @@ struct loaded_data {
 int load_zookeeper_data(const struct apache_directory *directory,
                         struct loaded_data *loaded,
                         char text[APACHE_TEXT_SIZE]);
-void loaded_data_deinit(struct loaded_data *loaded); /* accepts a zeroed structure */
+void loaded_data_deinit(
+    struct loaded_data *loaded); /* accepts a zeroed structure */
 
 #endif

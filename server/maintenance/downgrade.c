@@ -32,10 +32,10 @@ int downgrade_run(const struct config *config)
     if (store_exists_in_dir(config->data_dir)) {
         /* Print the warning about subtree ACLs first, because reading the data
          * after the downgrade would upgrade it again. */
-        import_warn_stored_subtree_acls(&(struct import_location){config->data_dir,
-                                                             config->log_dir,
-                                                             options.server_id},
-                                   "the older corrald");
+        import_warn_stored_subtree_acls(
+            &(struct import_location){config->data_dir, config->log_dir,
+                                      options.server_id},
+            "the older corrald");
         err = store_open(&options, &store, error, sizeof(error));
     }
     if (err == 0) {

@@ -174,7 +174,7 @@ static int handle_join_command(struct migrate *migrate, zxid_t zxid,
 /* Makes the server follow ZooKeeper in a new attempt. cluster is the ensemble
  * that the server leaves, or NULL if it is still following. */
 static int begin_migration_attempt(struct loop *loop, uint32_t attempt,
-                         const char *cluster, char why[LOOP_WHY_SIZE])
+                                   const char *cluster, char why[LOOP_WHY_SIZE])
 {
     uint8_t own[PEER_CLUSTER_ID_SIZE], id[PEER_CLUSTER_ID_SIZE];
     struct inspect_server server;
@@ -205,7 +205,7 @@ static int begin_migration_attempt(struct loop *loop, uint32_t attempt,
 }
 
 int migrate_run_command(struct loop *loop, struct migrate *migrate,
-                  struct slice command, char why[LOOP_WHY_SIZE])
+                        struct slice command, char why[LOOP_WHY_SIZE])
 {
     const uint8_t *end =
         command.len == 0 ? NULL : memchr(command.ptr, '\n', command.len);

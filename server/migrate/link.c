@@ -90,7 +90,7 @@ int link_open(struct link *link, const struct server_line *server,
         link->stream.tls = tls_stream_create(tls, link->stream.fd,
                                              check_name ? server->host : NULL);
         err = record_io_error(link, blocking_handshake(&link->stream, limit),
-                           "no TLS in time");
+                              "no TLS in time");
     }
     return err;
 }

@@ -90,7 +90,8 @@ static void drop_oldest_event(struct migrate *migrate)
     ring_pop(&migrate->events);
 }
 
-static void report_link_state(struct migrate *migrate, enum peer_link link, bool up)
+static void report_link_state(struct migrate *migrate, enum peer_link link,
+                              bool up)
 {
     struct replica_input input = {
         .type = up ? REPLICA_PEER_UP : REPLICA_PEER_DOWN,

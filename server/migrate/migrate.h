@@ -44,7 +44,7 @@ void migrate_drop_link(struct migrate *migrate, enum peer_link link);
 /* These implement loop_run_migrate_command() and loop_migrate_view(). migrate
  * may be NULL. */
 int migrate_run_command(struct loop *loop, struct migrate *migrate,
-                  struct slice command, char why[LOOP_WHY_SIZE]);
+                        struct slice command, char why[LOOP_WHY_SIZE]);
 bool migrate_get_status(const struct migrate *migrate,
                         struct migrate_view *view);
 bool migrate_has_work(const struct migrate *migrate);

@@ -37,7 +37,8 @@ void translate_snapshot_znode(struct znode_record *node)
     }
 }
 
-void translate_txn_to_event(const struct apache_txn *txn, struct source_event *event)
+void translate_txn_to_event(const struct apache_txn *txn,
+                            struct source_event *event)
 {
     struct buf bytes = {0};
 

@@ -16,7 +16,8 @@ int translate_txn(struct slice bytes, struct arena *arena,
 /* Removes server-specific data from a znode of a snapshot. */
 void translate_snapshot_znode(struct znode_record *node);
 /* Builds the SOURCE_TXN event for txn. The event owns its payload. */
-void translate_txn_to_event(const struct apache_txn *txn, struct source_event *event);
+void translate_txn_to_event(const struct apache_txn *txn,
+                            struct source_event *event);
 /* Returns true if zxid directly follows `last`: either the counter is one
  * higher in the same epoch, or it is 1 in a later epoch. */
 bool translate_is_next_zxid(zxid_t last, zxid_t zxid);

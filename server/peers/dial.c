@@ -218,7 +218,8 @@ void peer_dial_on_failure(struct peer_dial *dial, const char *why)
 
 /* ---- Timeouts ---- */
 
-void peer_dial_check_timeouts(struct peer_dial *dial, int64_t now_ms, int64_t late_ms)
+void peer_dial_check_timeouts(struct peer_dial *dial, int64_t now_ms,
+                              int64_t late_ms)
 {
     struct peer_conn *conn = dial->conn;
 

@@ -51,7 +51,7 @@ bool peer_park_if_duplicate(struct peer_conn *conn)
 }
 
 void peer_resolve_duplicate(struct peer_conn *duplicate, int64_t now_ms,
-                          int64_t late_ms)
+                            int64_t late_ms)
 {
     struct peer_conn *first = find_working_link(duplicate);
 

@@ -32,7 +32,8 @@ int64_t peer_postpone_time(int64_t at_ms, int64_t late_ms, int64_t latest_ms)
 /* Checks a link for silence and sends a keepalive if one is due. Reads the
  * socket before declaring the link silent, because data may be waiting if this
  * process was stalled. */
-static void check_link_liveness(struct peer_conn *conn, int64_t now_ms, int64_t late_ms)
+static void check_link_liveness(struct peer_conn *conn, int64_t now_ms,
+                                int64_t late_ms)
 {
     conn->received_ms = peer_postpone_time(conn->received_ms, late_ms, now_ms);
     if (now_ms - conn->received_ms >= PEER_SILENCE_MS && conn->reads) {
@@ -167,8 +168,8 @@ static int create_net_peer(struct event_base *base, const struct config *config,
     list_init(&made->behind);
     peer_table_init(made);
     peer_dial_init(&made->leader_dial, made, PEER_LINK_LEADER);
-    CHECK(event_assign(&made->sweep, base, -1, EV_PERSIST, on_periodic_check, made) ==
-          0);
+    CHECK(event_assign(&made->sweep, base, -1, EV_PERSIST, on_periodic_check,
+                       made) == 0);
     peer_listeners_init(made);
     err = peer_secrets_read(made);
     if (err == 0) {
@@ -274,7 +275,7 @@ static void release_blob(const void *bytes, size_t len, void *blob)
 }
 
 static void append_blob_to_links(struct net_peer *net, enum peer_link link,
-                               uint64_t peers, struct blob *blob)
+                                 uint64_t peers, struct blob *blob)
 {
     struct slice bytes = blob_bytes(blob);
 

@@ -467,7 +467,7 @@ const char *peer_secret_check(struct peer_conn *conn, struct slice proofs);
  * so, parks it as PEER_DUPLICATE and returns true. */
 bool peer_park_if_duplicate(struct peer_conn *conn);
 void peer_resolve_duplicate(struct peer_conn *duplicate, int64_t now_ms,
-                          int64_t late_ms);
+                            int64_t late_ms);
 
 /* accept.c */
 void peer_listeners_init(struct net_peer *net);
@@ -530,6 +530,7 @@ void peer_dial_on_connect_result(struct peer_conn *conn);
 void peer_dial_on_failure(struct peer_dial *dial, const char *why);
 /* Completes the attempt after its connection has come up. */
 void peer_dial_mark_succeeded(struct peer_dial *dial);
-void peer_dial_check_timeouts(struct peer_dial *dial, int64_t now_ms, int64_t late_ms);
+void peer_dial_check_timeouts(struct peer_dial *dial, int64_t now_ms,
+                              int64_t late_ms);
 
 #endif

@@ -38,7 +38,7 @@ static bool append_hash(struct buf *out, struct buf *text)
 }
 
 static void append_response_fields(struct buf *out, struct slice response,
-                          const char *const *names)
+                                   const char *const *names)
 {
     for (; *names != NULL; names++) {
         struct slice value = digest_md5_value(response, *names);

@@ -60,10 +60,10 @@ static struct session_table *put_sessions(const struct replica *r,
     const struct session *session = NULL;
 
     while ((session = session_next(r->sessions, session)) != NULL) {
-        struct session_record record = {.id = session_id(session),
-                                        .timeout_ms =
-                                            session_timeout_ms(session),
-                                        .zxid = session_created_at_zxid(session)};
+        struct session_record record = {
+            .id = session_id(session),
+            .timeout_ms = session_timeout_ms(session),
+            .zxid = session_created_at_zxid(session)};
 
         session_password_copy(session, record.password);
         record_put_session(list, &record);

@@ -64,7 +64,7 @@ struct bench_servers {
  * a role, queries each server's role with "srvr". access must outlive servers.
  * Returns 0, or 1 after printing an error. */
 int bench_servers_resolve(struct bench_servers *servers, const char *hosts,
-                       enum bench_to to, const struct bench_access *access);
+                          enum bench_to to, const struct bench_access *access);
 void bench_servers_deinit(struct bench_servers *servers);
 
 /* The PIDs of the server processes whose CPU and memory usage is reported. */
@@ -223,8 +223,8 @@ void bench_measure_end(const struct bench_options *options,
                        struct bench_result *result);
 struct timeval bench_timeval(double seconds);
 /* Builds a create request for a znode with the world:anyone ACL. */
-void bench_build_create_request(struct client_request *request, struct slice path,
-                       struct slice data);
+void bench_build_create_request(struct client_request *request,
+                                struct slice path, struct slice data);
 
 /* Runs the workload. Returns 0, or 1 after printing an error. */
 int bench_run(const struct bench_options *options, struct bench_result *result);

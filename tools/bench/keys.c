@@ -126,8 +126,8 @@ struct slice bench_key_path(const struct bench_options *options, uint64_t key,
     return slice_make(text, parent.len + 9);
 }
 
-void bench_build_create_request(struct client_request *request, struct slice path,
-                       struct slice data)
+void bench_build_create_request(struct client_request *request,
+                                struct slice path, struct slice data)
 {
     static const struct zk_acl open_acl = {
         ZK_PERM_ALL,
@@ -154,8 +154,9 @@ static void build_create_ancestor_request(const struct bench_options *options,
         end = slash == NULL ? options->path + strlen(options->path) : slash;
     }
     memcpy(text, options->path, (size_t)(end - options->path));
-    bench_build_create_request(request, slice_make(text, (size_t)(end - options->path)),
-                      SLICE_LITERAL(""));
+    bench_build_create_request(request,
+                               slice_make(text, (size_t)(end - options->path)),
+                               SLICE_LITERAL(""));
 }
 
 static void build_create_parent_request(const struct bench_options *options,
@@ -163,8 +164,8 @@ static void build_create_parent_request(const struct bench_options *options,
                                         char text[BENCH_PATH_MAX],
                                         struct client_request *request)
 {
-    bench_build_create_request(request, bench_parent_path(options, number, text),
-                      SLICE_LITERAL(""));
+    bench_build_create_request(
+        request, bench_parent_path(options, number, text), SLICE_LITERAL(""));
 }
 
 static void build_create_key_request(const struct bench_options *options,
@@ -172,7 +173,7 @@ static void build_create_key_request(const struct bench_options *options,
                                      struct client_request *request)
 {
     bench_build_create_request(request, bench_key_path(options, number, text),
-                      SLICE_LITERAL(""));
+                               SLICE_LITERAL(""));
 }
 
 static void build_delete_key_request(const struct bench_options *options,

@@ -339,7 +339,7 @@ int main(int argc, char **argv)
     set_up_tls_and_sasl(&given, &access);
     access.digest = options.digest;
     if (bench_servers_resolve(&options.servers, options.hosts, options.to,
-                           &access) != 0) {
+                              &access) != 0) {
         bench_servers_deinit(&options.servers);
         return 1;
     }

@@ -75,7 +75,7 @@ static bool has_role(const struct bench_server *server, enum bench_to to)
 }
 
 static bool is_target_server(const struct bench_servers *servers, size_t at,
-                      enum bench_to to)
+                             enum bench_to to)
 {
     switch (to) {
         case BENCH_TO_ALL:
@@ -111,7 +111,7 @@ static int select_target_servers(struct bench_servers *servers,
 }
 
 int bench_servers_resolve(struct bench_servers *servers, const char *hosts,
-                       enum bench_to to, const struct bench_access *access)
+                          enum bench_to to, const struct bench_access *access)
 {
     size_t capacity = 0;
     char *list = mem_copy_text(hosts);

@@ -58,9 +58,9 @@ static void apply_server_list(struct settings *settings, const char *list)
         mem_free(value);
     }
     if (numbered > 0 && numbered < count) {
-        settings_report_error(settings,
-                       mem_copy_text("ZOO_SERVERS: some servers have a number "
-                                     "behind ::, and others have none"));
+        settings_report_error(
+            settings, mem_copy_text("ZOO_SERVERS: some servers have a number "
+                                    "behind ::, and others have none"));
     }
 }
 
@@ -105,8 +105,8 @@ static void append_jaas_users(struct settings *settings)
 
     if (*names == '\0') {
         settings_report_error(settings, mem_copy_text("ZOO_ENABLE_AUTH needs "
-                                               "ZOO_SERVER_USERS and "
-                                               "ZOO_SERVER_PASSWORDS"));
+                                                      "ZOO_SERVER_USERS and "
+                                                      "ZOO_SERVER_PASSWORDS"));
         return;
     }
     for (;;) {
@@ -132,9 +132,10 @@ static void report_missing_authentication(struct settings *settings)
 {
     if (settings_has_variable(settings, "ALLOW_ANONYMOUS_LOGIN") ||
         settings_has_variable(settings, "ZOO_SERVER_USERS")) {
-        settings_report_error(settings, mem_copy_text("ZOO_ENABLE_AUTH is not yes: if "
-                                               "everybody may connect, set "
-                                               "ALLOW_ANONYMOUS_LOGIN=yes"));
+        settings_report_error(settings,
+                              mem_copy_text("ZOO_ENABLE_AUTH is not yes: if "
+                                            "everybody may connect, set "
+                                            "ALLOW_ANONYMOUS_LOGIN=yes"));
         return;
     }
     settings_warn(settings,
@@ -216,8 +217,9 @@ static void apply_quorum_auth(struct settings *settings)
     (void)settings_get_variable(settings, "ZOO_QUORUM_LEARNER_USER", NULL);
     (void)settings_get_variable(settings, "ZOO_QUORUM_SERVER_USERS", NULL);
     if (*own == '\0') {
-        settings_report_error(settings, mem_copy_text("ZOO_ENABLE_QUORUM_AUTH needs "
-                                               "ZOO_QUORUM_LEARNER_PASSWORD"));
+        settings_report_error(settings,
+                              mem_copy_text("ZOO_ENABLE_QUORUM_AUTH needs "
+                                            "ZOO_QUORUM_LEARNER_PASSWORD"));
         return;
     }
     add_quorum_secret(settings, slice_from_text(own));

@@ -31,9 +31,9 @@ static void check_server_ids_agree(struct settings *settings)
             settings_get_variable(settings, names[i], settings->my_id);
 
         if (strcmp(id, settings->my_id) != 0) {
-            settings_report_error(settings,
-                           text_printf("is this server %s, or %s as %s says?",
-                                       settings->my_id, id, names[i]));
+            settings_report_error(
+                settings, text_printf("is this server %s, or %s as %s says?",
+                                      settings->my_id, id, names[i]));
         }
     }
 }

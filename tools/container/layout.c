@@ -46,7 +46,8 @@ static char *choose_data_dir(const char *data_dir, const char *log_dir)
                                  VOLUMES_CONFLUENT_LOG};
     const char *available = NULL;
 
-    if (volumes_have_corral_state(data_dir) && !is_on_temporary_storage(data_dir)) {
+    if (volumes_have_corral_state(data_dir) &&
+        !is_on_temporary_storage(data_dir)) {
         return NULL;
     }
     for (size_t i = 0; i < ARRAY_SIZE(homes); i++) {
@@ -73,10 +74,11 @@ static char *choose_data_dir(const char *data_dir, const char *log_dir)
 static char *choose_log_dir(const char *data_dir, const char *log_dir)
 {
     char *dir = text_printf("%s/" LOG_SUBDIRECTORY, data_dir);
-    bool replace = volumes_have_log(dir)
-                       ? is_on_temporary_storage(log_dir) || !volumes_have_log(log_dir)
-                       : is_on_temporary_storage(log_dir) && !volumes_have_log(log_dir) &&
-                             !is_on_temporary_storage(data_dir);
+    bool replace =
+        volumes_have_log(dir)
+            ? is_on_temporary_storage(log_dir) || !volumes_have_log(log_dir)
+            : is_on_temporary_storage(log_dir) && !volumes_have_log(log_dir) &&
+                  !is_on_temporary_storage(data_dir);
 
     if (!replace) {
         mem_free(dir);

@@ -47,9 +47,9 @@ static void apply_key_value_list(struct settings *settings, const char *name,
             settings_set_text(settings, key, value);
             mem_free(value);
         } else {
-            settings_report_error(settings,
-                           text_printf("%s: %.*s has no KEY= before it", name,
-                                       (int)word.len, (const char *)word.ptr));
+            settings_report_error(
+                settings, text_printf("%s: %.*s has no KEY= before it", name,
+                                      (int)word.len, (const char *)word.ptr));
         }
     }
     mem_free(key);

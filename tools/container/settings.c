@@ -114,8 +114,8 @@ static void read_variable_from_file(struct settings *settings,
 
     variable->used = true;
     if (text == NULL) {
-        settings_report_error(settings,
-                       text_printf("%s: %s: %s", name, variable->value, why));
+        settings_report_error(
+            settings, text_printf("%s: %s: %s", name, variable->value, why));
         return;
     }
     add_variable(settings,
@@ -222,8 +222,8 @@ bool settings_variable_is_true(struct settings *settings, const char *name)
             return i % 2 == 1;
         }
     }
-    settings_report_error(settings,
-                   text_printf("%s: %s is neither yes nor no", name, value));
+    settings_report_error(
+        settings, text_printf("%s: %s is neither yes nor no", name, value));
     return false;
 }
 
@@ -325,7 +325,7 @@ void settings_set_server(struct settings *settings, const char *name,
 {
     if (settings_find(settings, key) != NULL) {
         settings_report_error(settings,
-                       text_printf("%s: %s is there twice", name, key));
+                              text_printf("%s: %s is there twice", name, key));
     }
     settings->given = true;
     settings_set(settings, key, value);
@@ -338,7 +338,7 @@ void settings_apply_variable(struct settings *settings, const char *name,
 
     if (strpbrk(value, "\r\n") != NULL) {
         settings_report_error(settings,
-                       text_printf("%s has more than one line", name));
+                              text_printf("%s has more than one line", name));
         return;
     }
     settings->given = true;
@@ -360,8 +360,9 @@ void settings_apply_mappings(struct settings *settings,
         settings_apply_variable(settings, row->name, row->key);
         if (row->is_switch) {
             settings_set_text(settings, row->key,
-                              settings_variable_is_true(settings, row->name) ? "true"
-                                                                   : "false");
+                              settings_variable_is_true(settings, row->name)
+                                  ? "true"
+                                  : "false");
         }
     }
 }
@@ -446,8 +447,9 @@ void settings_apply_log_level(struct settings *settings, const char *name)
         }
     }
     if (*value != '\0') {
-        settings_report_error(settings, text_printf("%s: %s is no level of the log",
-                                             name, value));
+        settings_report_error(
+            settings,
+            text_printf("%s: %s is no level of the log", name, value));
     }
 }
 

@@ -89,7 +89,8 @@ static bool parse_value(const struct cli_option *option, const char *text,
 }
 
 /* Validates the value of a given option and stores its parsed form. */
-static int validate_option_value(struct cli *cli, struct cli_args *args, size_t index)
+static int validate_option_value(struct cli *cli, struct cli_args *args,
+                                 size_t index)
 {
     const struct cli_option *option = &args->options[index];
     const char *text = args->values[index];
@@ -333,7 +334,7 @@ static bool command_has_own_dash_s(const struct parser *parser)
 /* Returns true if word is "-s" or an option group such as "-ps", and -s was
  * parsed as an option of the command instead of as --servers. */
 static bool ends_with_command_dash_s(const struct parser *parser,
-                                       const char *word)
+                                     const char *word)
 {
     return word[0] == '-' && word[1] != '-' && word[strlen(word) - 1] == 's' &&
            command_has_own_dash_s(parser);

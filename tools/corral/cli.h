@@ -83,8 +83,8 @@ struct cli {
     struct cli_auth *auths;
     size_t auths_count, auths_capacity;
     struct corral *client; /* Main client; see cli_get_client(). */
-    struct corral
-        *root_client; /* Client without the chroot; see cli_get_root_client(). */
+    struct corral *
+        root_client; /* Client without the chroot; see cli_get_root_client(). */
     /* True if the current command runs another program, so the client needs a
      * helper process that closes the session if corral is killed. */
     bool wants_helper;
@@ -126,7 +126,8 @@ struct corral *cli_get_client(struct cli *cli, int *status);
 /* Returns a client like cli_get_client(), but without the chroot, for access to
  * /zookeeper. */
 struct corral *cli_get_root_client(struct cli *cli, int *status);
-/* Returns a client like cli_get_client(), but does not wait for it to connect. */
+/* Returns a client like cli_get_client(), but does not wait for it to connect.
+ */
 struct corral *cli_get_client_nowait(struct cli *cli);
 /* Replaces a client whose session has expired while a command runs, without
  * waiting for the connection. Returns NULL after reporting an error. */
@@ -391,7 +392,8 @@ int cli_read_text(struct cli *cli, const char *name, char **text);
 struct cli_lines;
 /* Releases a line reader and reports any read error. Returns CLI_USAGE after an
  * error, and CLI_OK otherwise. */
-int cli_lines_close_and_report(struct cli *cli, const char *name, struct cli_lines *lines);
+int cli_lines_close_and_report(struct cli *cli, const char *name,
+                               struct cli_lines *lines);
 
 /* Returns a watch that posts its events to the mailbox as CLI_EVENT_WATCH. */
 struct corral_watch cli_make_watch(struct cli *cli);

@@ -78,7 +78,8 @@ const struct cli_command *cli_command_find(const struct cli *cli,
 
 /* Returns true if word is the first word of a two-word command, as "queue" is
  * for "queue put". */
-static bool is_in_command_group(const struct cli_command *command, const char *word)
+static bool is_in_command_group(const struct cli_command *command,
+                                const char *word)
 {
     size_t len = strlen(word);
 
@@ -91,7 +92,8 @@ bool cli_print_group_help(const struct cli *cli, const char *word)
     bool found = false;
 
     for (size_t i = 0; (command = cli_command_at(cli, i)) != NULL; i++) {
-        if (is_in_command_group(command, word) && cli_command_is_shown(cli, command)) {
+        if (is_in_command_group(command, word) &&
+            cli_command_is_shown(cli, command)) {
             cli_help(cli, command);
             found = true;
         }

@@ -78,7 +78,8 @@ int cli_read_file(struct cli *cli, const char *name, char **text, size_t *len)
     return finish_reading(cli, name, status, &bytes, text);
 }
 
-int cli_lines_close_and_report(struct cli *cli, const char *name, struct cli_lines *lines)
+int cli_lines_close_and_report(struct cli *cli, const char *name,
+                               struct cli_lines *lines)
 {
     int status = CLI_OK;
 
@@ -113,8 +114,8 @@ int cli_read_text(struct cli *cli, const char *name, char **text)
         buf_append(&all, slice_make(line, len));
         buf_append_text(&all, "\n");
     }
-    status =
-        cli_lines_close_and_report(cli, file == stdin ? "standard input" : name, &lines);
+    status = cli_lines_close_and_report(
+        cli, file == stdin ? "standard input" : name, &lines);
     cli_close_input(file);
     return finish_reading(cli, name, status, &all, text);
 }
@@ -151,7 +152,8 @@ static bool stdin_has_data(void)
  * data. Otherwise only warns, because the user may have intended to write the
  * address. */
 static int check_data_is_not_address(const struct cli *cli,
-                                const struct cli_args *args, const char *word)
+                                     const struct cli_args *args,
+                                     const char *word)
 {
     if (word == NULL || word != args->after_s || !is_server_address(word)) {
         return CLI_OK;

@@ -283,7 +283,7 @@ static bool is_superuser(const struct cli_auth *auth)
  * and others describes who has it besides the holder of the operator
  * credentials. */
 static int report_missing_privilege(const struct cli *cli, const char *what,
-                           const char *whom, const char *others)
+                                    const char *whom, const char *others)
 {
     for (size_t i = 0; i < cli->auths_count; i++) {
         if (is_superuser(&cli->auths[i])) {
@@ -305,15 +305,17 @@ static int report_missing_privilege(const struct cli *cli, const char *what,
 
 int cli_fail_needs_admin(const struct cli *cli, const char *what)
 {
-    return report_missing_privilege(cli, what, "administrators",
-                           "somebody whom 'administrators' in zoo.cfg names");
+    return report_missing_privilege(
+        cli, what, "administrators",
+        "somebody whom 'administrators' in zoo.cfg names");
 }
 
 int cli_fail_needs_superuser(const struct cli *cli, const char *what)
 {
-    return report_missing_privilege(cli, what, "the superuser",
-                           "the login of superDigest or superUser in zoo.cfg; "
-                           "'administrators' there is not enough");
+    return report_missing_privilege(
+        cli, what, "the superuser",
+        "the login of superDigest or superUser in zoo.cfg; "
+        "'administrators' there is not enough");
 }
 
 int cli_confirm(const struct cli *cli, const char *what)

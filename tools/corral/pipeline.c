@@ -95,7 +95,7 @@ bool cli_pipeline_record_result(struct cli_pipeline *pipe, int code,
 }
 
 void cli_pipeline_complete_request(struct cli_pipeline *pipe, int code,
-                           const char *path, size_t bytes)
+                                   const char *path, size_t bytes)
 {
     (void)cli_pipeline_record_result(pipe, code, path);
     cli_pipeline_release(pipe, bytes);

@@ -47,7 +47,7 @@ bool cli_pipeline_reserve(struct cli_pipeline *pipe, size_t bytes);
  * An error that would affect all other requests stops the pipeline. May be
  * called from any thread. */
 void cli_pipeline_complete_request(struct cli_pipeline *pipe, int code,
-                           const char *path, size_t bytes);
+                                   const char *path, size_t bytes);
 /* Releases a request's share of the window without recording a result. May be
  * called from any thread. */
 void cli_pipeline_release(struct cli_pipeline *pipe, size_t bytes);

@@ -35,7 +35,8 @@ struct servers {
     /* "No server can be reached" has been reported, and no connection has
      * succeeded since. */
     bool unreachable;
-    /* True if servers_set_next_to_dial() chose the server that is tried next. */
+    /* True if servers_set_next_to_dial() chose the server that is tried next.
+     */
     bool preferred;
 };
 
@@ -95,8 +96,8 @@ const char *servers_name(const struct servers *servers, size_t server)
     return servers->names[server].name;
 }
 
-void servers_report_failure(struct servers *servers, size_t server, const char *what,
-                  const char *why)
+void servers_report_failure(struct servers *servers, size_t server,
+                            const char *what, const char *why)
 {
     const struct host_name *name = &servers->names[server];
     char *text = text_printf("%s:%u: %s: %s", name->name, (unsigned)name->port,
@@ -261,8 +262,8 @@ static void on_tls_handshake_event(evutil_socket_t fd, short what, void *arg)
                        on_tls_handshake_event);
     } else {
         servers_report_failure(dial->servers, current_server_index(dial), "TLS",
-                     late ? "no answer in time"
-                          : tls_error_message(dial->stream.tls));
+                               late ? "no answer in time"
+                                    : tls_error_message(dial->stream.tls));
         dial->why = NULL;
         stream_close(&dial->stream);
         try_next_address(dial);
@@ -275,8 +276,9 @@ static void begin_tls(struct dial *dial)
     size_t server = current_server_index(dial);
 
     if (secure_reload_if_changed(&servers->settings.secure) != CORRAL_OK) {
-        servers_report_failure(servers, server, "the TLS files of before are used",
-                     corral_reason());
+        servers_report_failure(servers, server,
+                               "the TLS files of before are used",
+                               corral_reason());
     }
     dial->stream.tls =
         secure_create_stream(servers->settings.secure, dial->stream.fd,
@@ -367,7 +369,7 @@ struct dial *dial_start(struct servers *servers, dial_fn *done, void *arg)
 }
 
 struct dial *dial_start_avoiding_server(struct servers *servers, size_t server,
-                              dial_fn *done, void *arg)
+                                        dial_fn *done, void *arg)
 {
     if (servers->preferred && servers->next != server) {
         return dial_start(servers, done, arg);

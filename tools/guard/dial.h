@@ -32,8 +32,8 @@ void servers_set_next_to_dial(struct servers *servers, size_t server);
 const char *servers_name(const struct servers *servers, size_t server);
 /* Reports a failure of a server, unless the message is the same as the previous
  * one for that server. */
-void servers_report_failure(struct servers *servers, size_t server, const char *what,
-                  const char *why);
+void servers_report_failure(struct servers *servers, size_t server,
+                            const char *what, const char *why);
 
 /* Reports the result of a dial, which is freed afterward. The callback takes
  * ownership of the stream, whose TLS handshake is complete. stream.fd is -1 if
@@ -46,7 +46,7 @@ struct dial *dial_start(struct servers *servers, dial_fn *done, void *arg);
 /* Works like dial_start(), but tries the given server last. This is for a
  * session that has left that server, which may be unresponsive. */
 struct dial *dial_start_avoiding_server(struct servers *servers, size_t server,
-                              dial_fn *done, void *arg);
+                                        dial_fn *done, void *arg);
 /* Tests whether one server accepts TCP connections, without starting TLS. */
 struct dial *dial_probe_server(struct servers *servers, size_t server,
                                dial_fn *done, void *arg);

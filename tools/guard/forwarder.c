@@ -106,7 +106,8 @@ static void begin_graceful_stop(struct forwarder *forwarder, int number,
     forwarder->seen.count = 0;
 }
 
-void forwarder_send_signal(struct forwarder *forwarder, struct forwarded_signal signal)
+void forwarder_send_signal(struct forwarder *forwarder,
+                           struct forwarded_signal signal)
 {
     bool stops = forwarder_is_stop_signal(forwarder->own_group, signal);
     bool to_group = should_signal_group(forwarder, signal);

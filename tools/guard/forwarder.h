@@ -43,7 +43,7 @@ void forwarder_signal_children(int number, pid_t except_group);
 void forwarder_init(struct forwarder *forwarder, pid_t command, bool own_group);
 void forwarder_deinit(struct forwarder *forwarder);
 void forwarder_send_signal(struct forwarder *forwarder,
-                    struct forwarded_signal signal);
+                           struct forwarded_signal signal);
 /* Records that a child of the calling process has exited. The status is the
  * exit code, or 128 plus the number of the fatal signal. */
 void forwarder_child_exited(struct forwarder *forwarder, pid_t pid, int status);

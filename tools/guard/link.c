@@ -200,8 +200,8 @@ static void on_authenticated(void *arg, const char *failure)
     struct link *link = arg;
 
     if (failure != NULL) {
-        servers_report_failure(link->links->servers, link->server_index, "cannot log in",
-                     failure);
+        servers_report_failure(link->links->servers, link->server_index,
+                               "cannot log in", failure);
         /* Remove the session from the state file unless the client was resuming
          * it. A session that the relay was trying to close will expire after
          * its shortened timeout, and a new session owns no znodes because the
@@ -445,7 +445,7 @@ static void on_server_readable(evutil_socket_t fd, short what, void *arg)
     if (n < 0 && link->server.stream.tls != NULL &&
         link->server.frames.count == 0) {
         servers_report_failure(link->links->servers, link->server_index, "TLS",
-                     tls_error_message(link->server.stream.tls));
+                               tls_error_message(link->server.stream.tls));
     }
     if (n <= 0) {
         handle_server_disconnect(link);
@@ -555,10 +555,11 @@ static void connect_to_next_server(struct link *link, uint64_t session)
     const struct saved_session *saved =
         session_file_find(&links->state->file, session);
 
-    link->dial = saved == NULL || saved->server == 0
-                     ? dial_start(links->servers, on_dial_done, link)
-                     : dial_start_avoiding_server(links->servers, saved->server - 1,
-                                        on_dial_done, link);
+    link->dial =
+        saved == NULL || saved->server == 0
+            ? dial_start(links->servers, on_dial_done, link)
+            : dial_start_avoiding_server(links->servers, saved->server - 1,
+                                         on_dial_done, link);
 }
 
 /* Destroys older links for the session that the client is resuming. Otherwise,

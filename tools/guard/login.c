@@ -129,7 +129,8 @@ static void handle_sasl_reply(struct relay_login *login, struct slice frame)
             send_auth(login);
             break;
         case SASL_FAILED:
-            finish_login(login, "SASL was refused", sasl_error_message(login->sasl));
+            finish_login(login, "SASL was refused",
+                         sasl_error_message(login->sasl));
             break;
         case SASL_MALFORMED:
             finish_login(login, "SASL", "an answer that does not parse");

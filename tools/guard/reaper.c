@@ -146,7 +146,7 @@ static void send_signal_to_parent(const struct reaper_state *state, int number)
 }
 
 static void send_report_to_parent(const struct reaper_state *state,
-                              enum reaper_event event, int value)
+                                  enum reaper_event event, int value)
 {
     const struct reaper_report message = {event, value,
                                           state->forwarder.stop_signal};
@@ -278,7 +278,7 @@ static void forward_deferred_signal(struct reaper_state *state, bool wait)
 }
 
 static void handle_parent_request(struct reaper_state *state,
-                                   const struct reaper_request *request)
+                                  const struct reaper_request *request)
 {
     switch (request->type) {
         case REAPER_SET_DEADLINE:
@@ -354,7 +354,7 @@ static void read_signals(struct reaper_state *state, int fd)
              * "corral guard", which has no socket to this process and therefore
              * signals it directly. */
             forwarder_send_signal(&state->forwarder,
-                           (struct forwarded_signal){.number = number});
+                                  (struct forwarded_signal){.number = number});
         }
     }
 }
@@ -448,7 +448,7 @@ int reaper_main(char *const *args)
     CHECK(signal_fd >= 0);
     notify_helper(&state, HELPER_REAPER_STARTED);
     send_report_to_parent(&state, REAPER_STARTED,
-                      start_command(&state, args + 3, &before));
+                          start_command(&state, args + 3, &before));
     run_reaper_loop(&state, signal_fd);
     notify_helper(&state, HELPER_REAPER_FINISHED);
     forwarder_deinit(&state.forwarder);

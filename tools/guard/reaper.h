@@ -83,9 +83,9 @@ struct reaper_report {
 const char *reaper_executable_path(char path[PATH_MAX]);
 /* Starts the reaper process and waits until the command is running. Returns 0
  * or an errno. If reaper->pid is set after an error, the caller must still call
- * reaper_stop_and_wait(). If the reaper process is killed before it replies, returns
- * ECHILD if options->bound is set, and otherwise 0, because the command may be
- * running. */
+ * reaper_stop_and_wait(). If the reaper process is killed before it replies,
+ * returns ECHILD if options->bound is set, and otherwise 0, because the command
+ * may be running. */
 int reaper_start(const struct reaper_options *options, struct reaper *reaper);
 
 /* Extends the time for which a bound command may run. */

@@ -65,7 +65,7 @@ static bool has(struct watches *watches, int kind, char *name)
     struct corral_watch one = watch(name);
 
     return watches_has_matching(watches, slice_from_text("/n"), kind,
-                       name == NULL ? NULL : &one);
+                                name == NULL ? NULL : &one);
 }
 
 static bool leaves(struct watches *watches, int kind, char *name)
@@ -96,8 +96,8 @@ Test(watches_remove, has_goes_by_kind_path_and_watch)
     cr_assert(has(watches, CORRAL_WATCHES_PERSISTENT, NULL));
     cr_assert(has(watches, CORRAL_WATCHES_RECURSIVE, a));
     cr_assert_not(has(watches, 99, NULL));
-    cr_assert_not(
-        watches_has_matching(watches, slice_from_text("/m"), CORRAL_WATCHES_ANY, NULL));
+    cr_assert_not(watches_has_matching(watches, slice_from_text("/m"),
+                                       CORRAL_WATCHES_ANY, NULL));
     watches_destroy(watches);
 }
 

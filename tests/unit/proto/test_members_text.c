@@ -126,7 +126,8 @@ static void expect_host(const char *text, uint64_t id, const char *host,
                         const char *expected)
 {
     struct buf out = {0};
-    bool set = members_text_replace_local_host(slice_from_text(text), id, host, &out);
+    bool set =
+        members_text_replace_local_host(slice_from_text(text), id, host, &out);
 
     cr_expect_eq(set, strcmp(text, expected) != 0, "%s", text);
     cr_expect(slice_equal_text(buf_bytes(&out), expected), "%.*s", (int)out.len,

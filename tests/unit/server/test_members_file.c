@@ -28,7 +28,7 @@ static const char *members = ONE TWO "version=10000002f";
 
 /* What the replica has of the members. */
 bool inspect_last_members_change(const struct replica *replica, zxid_t *zxid,
-                             struct slice *text)
+                                 struct slice *text)
 {
     (void)replica;
     *zxid = 0x10000002f;

@@ -29,7 +29,8 @@ static enum zk_code fix_with(unsigned schemes, const char *scheme,
     struct zk_acl acl = make_acl(ZK_PERM_ALL, scheme, id);
     const struct zk_acl *fixed;
     size_t count;
-    enum zk_code code = acl_validate_and_normalize(&acl, 1, &author, arena, &fixed, &count);
+    enum zk_code code =
+        acl_validate_and_normalize(&acl, 1, &author, arena, &fixed, &count);
 
     arena_destroy(arena);
     return code;
@@ -104,8 +105,9 @@ Test(znode_acl, invalid_lists_are_refused)
     const struct zk_acl *fixed;
     size_t count;
 
-    cr_assert_eq(acl_validate_and_normalize(NULL, 0, &nobody, arena, &fixed, &count),
-                 ZK_INVALID_ACL);
+    cr_assert_eq(
+        acl_validate_and_normalize(NULL, 0, &nobody, arena, &fixed, &count),
+        ZK_INVALID_ACL);
     arena_destroy(arena);
     cr_assert_eq(fix_one("world", "anyone"), ZK_OK);
     cr_assert_eq(fix_one("world", "other"), ZK_INVALID_ACL);
@@ -225,15 +227,20 @@ Test(znode_acl, auth_becomes_what_was_proved)
     const struct zk_acl *fixed;
     size_t count;
 
-    cr_assert_eq(acl_validate_and_normalize(acl, 2, &users, arena, &fixed, &count), ZK_OK);
+    cr_assert_eq(
+        acl_validate_and_normalize(acl, 2, &users, arena, &fixed, &count),
+        ZK_OK);
     cr_assert_eq(count, 3);
     cr_assert(slice_equal(fixed[0].id.id, text("a:1")));
     cr_assert_eq(fixed[0].perms, ZK_PERM_READ);
     cr_assert(slice_equal(fixed[1].id.id, text("b:1")));
     cr_assert(slice_equal(fixed[2].id.id, text("anyone")));
-    cr_assert_eq(acl_validate_and_normalize(acl, 1, &address, arena, &fixed, &count),
-                 ZK_INVALID_ACL);
-    cr_assert_eq(acl_validate_and_normalize(acl, 1, &certified, arena, &fixed, &count), ZK_OK);
+    cr_assert_eq(
+        acl_validate_and_normalize(acl, 1, &address, arena, &fixed, &count),
+        ZK_INVALID_ACL);
+    cr_assert_eq(
+        acl_validate_and_normalize(acl, 1, &certified, arena, &fixed, &count),
+        ZK_OK);
     cr_assert_eq(count, 2);
     cr_assert(slice_equal(fixed[1].id.id, text("CN=a")));
     arena_destroy(arena);
@@ -248,7 +255,9 @@ Test(znode_acl, duplicates_go_and_the_first_stays)
     const struct zk_acl *fixed;
     size_t count;
 
-    cr_assert_eq(acl_validate_and_normalize(acl, 4, &nobody, arena, &fixed, &count), ZK_OK);
+    cr_assert_eq(
+        acl_validate_and_normalize(acl, 4, &nobody, arena, &fixed, &count),
+        ZK_OK);
     cr_assert_eq(count, 3);
     cr_assert_eq(fixed[1].perms, 2);
     cr_assert(slice_equal(fixed[2].id.id, text("b:1")));
@@ -268,17 +277,23 @@ Test(znode_acl, a_thousand_entries_are_the_limit)
     for (int i = 0; i <= 1000; i++) {
         acl[i] = make_acl(i, "digest", "a:1");
     }
-    cr_assert_eq(acl_validate_and_normalize(acl, 1000, &nobody, arena, &fixed, &count), ZK_OK);
+    cr_assert_eq(
+        acl_validate_and_normalize(acl, 1000, &nobody, arena, &fixed, &count),
+        ZK_OK);
     cr_assert_eq(count, 1000);
-    cr_assert_eq(acl_validate_and_normalize(acl, 1001, &nobody, arena, &fixed, &count),
-                 ZK_INVALID_ACL);
+    cr_assert_eq(
+        acl_validate_and_normalize(acl, 1001, &nobody, arena, &fixed, &count),
+        ZK_INVALID_ACL);
     for (int i = 0; i <= 1000; i++) {
         acl[i] = make_acl(i, "auth", "");
     }
-    cr_assert_eq(acl_validate_and_normalize(acl, 500, &users, arena, &fixed, &count), ZK_OK);
+    cr_assert_eq(
+        acl_validate_and_normalize(acl, 500, &users, arena, &fixed, &count),
+        ZK_OK);
     cr_assert_eq(count, 1000);
-    cr_assert_eq(acl_validate_and_normalize(acl, 501, &users, arena, &fixed, &count),
-                 ZK_INVALID_ACL);
+    cr_assert_eq(
+        acl_validate_and_normalize(acl, 501, &users, arena, &fixed, &count),
+        ZK_INVALID_ACL);
     mem_free(acl);
     arena_destroy(arena);
 }

@@ -27,8 +27,8 @@ struct replay_target {
     uint64_t zxid;   /* Target zxid, or 0 to use time_ms. */
     int64_t time_ms; /* Target time in milliseconds since the Unix epoch. */
 };
-/* Parses a zxid or a time in the syntax of parse_point_in_time(). Returns false if
- * text is neither. */
+/* Parses a zxid or a time in the syntax of parse_point_in_time(). Returns false
+ * if text is neither. */
 bool replay_parse_target(const char *text, struct replay_target *end);
 /* Loads the backup's tree and replays the archived transactions that follow it,
  * up to end. The caller must destroy *tree. On failure, reports the error, sets

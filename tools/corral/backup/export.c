@@ -141,10 +141,11 @@ static int export_from_history(struct cli *cli, const struct cli_args *args,
                                struct export *export)
 {
     const char *path = args->words[0];
-    struct historical_export job = {
-        .cli = cli,
-        .export = export,
-        .without_system = strcmp(path, "/") == 0 && cli_get_chroot(cli)[0] == '\0'};
+    struct historical_export job = {.cli = cli,
+                                    .export = export,
+                                    .without_system =
+                                        strcmp(path, "/") == 0 &&
+                                        cli_get_chroot(cli)[0] == '\0'};
     const struct cli_read_at_walk walk = {
         CORRAL_ALL_DEPTHS, CORRAL_HISTORY_VALUES | CORRAL_HISTORY_EXACT_ACLS,
         write_historical_node, &job};

@@ -48,7 +48,7 @@ static char *make_sibling_path(const char *path, const char *name)
  * the ACL in a multi that changes nothing: it always fails, because its last
  * operation expects a version that a new znode cannot have. */
 static bool acl_permits_create(const struct import *import, const char *path,
-                           const struct corral_acl_list *acl)
+                               const struct corral_acl_list *acl)
 {
     char *node = make_sibling_path(path, "/" TEMP_NODE_NAME);
     char *child =
@@ -318,7 +318,7 @@ static void on_advance_reply(void *arg, const struct corral_result *result)
     const struct counter_advance *advance = arg;
 
     cli_pipeline_complete_request(advance->pipe, result->code, advance->path,
-                          REQUEST_COST);
+                                  REQUEST_COST);
 }
 
 /* Advances a parent's sequence counter to its target value by repeatedly

@@ -137,9 +137,9 @@ static int confirm_restore(struct cli *cli, const char *name,
     struct corral *client = cli_get_root_client(cli, &status);
 
     if (client != NULL) {
-        status =
-            cli_fail(cli, corral_count_wait(client, "/", cli_reset_result_slot(cli)),
-                     "restore", NULL);
+        status = cli_fail(
+            cli, corral_count_wait(client, "/", cli_reset_result_slot(cli)),
+            "restore", NULL);
     }
     if (status != CLI_OK) {
         return status;
@@ -253,8 +253,8 @@ static int find_leader(struct cli *cli, struct restore *restore)
     if (client == NULL) {
         return status;
     }
-    if (corral_get_wait(client, CONFIG_PATH, NULL, cli_reset_result_slot(cli)) ==
-        CORRAL_OK) {
+    if (corral_get_wait(client, CONFIG_PATH, NULL,
+                        cli_reset_result_slot(cli)) == CORRAL_OK) {
         buf_append(&text, slice_make(cli->answer->data, cli->answer->data_len));
     }
     buf_clear(&restore->members);
@@ -411,8 +411,8 @@ static int64_t read_config_czxid(struct cli *cli, struct corral *client,
 {
     *code = corral_sync_wait(client, "/");
     if (*code == CORRAL_OK) {
-        *code =
-            corral_exists_wait(client, CONFIG_PATH, NULL, cli_reset_result_slot(cli));
+        *code = corral_exists_wait(client, CONFIG_PATH, NULL,
+                                   cli_reset_result_slot(cli));
     }
     return *code == CORRAL_OK ? cli->answer->stat->czxid : 0;
 }
@@ -427,8 +427,8 @@ static bool confirm_request_discarded(struct cli *cli, struct restore *restore)
 
 /* Prints the result of the restore. The znode counts match those of "corral
  * backup verify". */
-static void print_restore_result(const struct cli *cli, const struct restore *restore,
-                           int64_t zxid)
+static void print_restore_result(const struct cli *cli,
+                                 const struct restore *restore, int64_t zxid)
 {
     char without[64] = "";
 

@@ -154,7 +154,7 @@ static void print_fence_change(struct cli *cli, struct corral *client,
 }
 
 static int run_fence_change(struct cli *cli, const struct cli_args *args,
-                      enum fence_action action)
+                            enum fence_action action)
 {
     const char *path = args->words[0];
     char *whole =
@@ -187,7 +187,8 @@ static int run_fence_change(struct cli *cli, const struct cli_args *args,
 
 static int run_set(struct cli *cli, const struct cli_args *args)
 {
-    return run_fence_change(cli, args, args->count > 1 ? FENCE_SET : FENCE_ENFORCE);
+    return run_fence_change(cli, args,
+                            args->count > 1 ? FENCE_SET : FENCE_ENFORCE);
 }
 
 static int run_fence_dry_run(struct cli *cli, const struct cli_args *args)
@@ -198,8 +199,8 @@ static int run_fence_dry_run(struct cli *cli, const struct cli_args *args)
 static int run_remove(struct cli *cli, const struct cli_args *args)
 {
     return run_fence_change(cli, args,
-                      cli_has_opt(args, OPTION_TRIAL) ? FENCE_REMOVE_TRIAL
-                                                      : FENCE_REMOVE);
+                            cli_has_opt(args, OPTION_TRIAL) ? FENCE_REMOVE_TRIAL
+                                                            : FENCE_REMOVE);
 }
 
 /* ---- list ---------------------------------------------------------------- */

@@ -43,8 +43,9 @@ struct membership_change {
 
 /* ---- current membership ---- */
 
-static void begin_membership_change(struct cli *cli, const struct cli_args *args,
-                         struct membership_change *change)
+static void begin_membership_change(struct cli *cli,
+                                    const struct cli_args *args,
+                                    struct membership_change *change)
 {
     int64_t now_ms = clock_monotonic_ms();
 
@@ -79,7 +80,8 @@ static int read_members(struct membership_change *change)
      * server cannot sync and can only return its local state. */
     (void)corral_sync_wait(client, "/");
     status = cli_fail(
-        cli, corral_get_wait(client, CONFIG_PATH, NULL, cli_reset_result_slot(cli)),
+        cli,
+        corral_get_wait(client, CONFIG_PATH, NULL, cli_reset_result_slot(cli)),
         change->what, CONFIG_PATH);
     if (status != CLI_OK) {
         return status;
@@ -371,8 +373,8 @@ static int set_role(struct membership_change *change,
     return status;
 }
 
-static void print_member_change_result(const struct membership_change *change, uint64_t id,
-                       const char *state)
+static void print_member_change_result(const struct membership_change *change,
+                                       uint64_t id, const char *state)
 {
     char text[80];
 
@@ -411,7 +413,8 @@ static int add_member(struct membership_change *change,
         status = set_role(change, member, false);
     }
     if (status == CLI_OK) {
-        print_member_change_result(change, member->id, observer ? "observes" : "votes");
+        print_member_change_result(change, member->id,
+                                   observer ? "observes" : "votes");
     }
     return status;
 }
@@ -506,10 +509,11 @@ static int run_remove(struct cli *cli, const struct cli_args *args)
         if (status == CLI_OK) {
             /* If the server is absent after a retry, an earlier attempt may
              * have removed it and only the reply was lost. */
-            print_member_change_result(&change, ids[i],
-                       done || !change.absent ? "is removed: switch it off"
-                       : change.again ? "is no member any more: switch it off"
-                                      : "is no member");
+            print_member_change_result(
+                &change, ids[i],
+                done || !change.absent ? "is removed: switch it off"
+                : change.again         ? "is no member any more: switch it off"
+                                       : "is no member");
         }
     }
     buf_deinit(&all);
@@ -552,7 +556,8 @@ static int run_promote_or_demote(struct cli *cli, const struct cli_args *args)
         status = set_role(&change, member, observer);
     }
     if (status == CLI_OK) {
-        print_member_change_result(&change, member->id, observer ? "observes" : "votes");
+        print_member_change_result(&change, member->id,
+                                   observer ? "observes" : "votes");
     }
     return end_membership_change(&change, status);
 }
@@ -668,7 +673,8 @@ static int run_leader_move(struct cli *cli, const struct cli_args *args)
                                 server_number(member->id));
     }
     if (status == CLI_OK) {
-        print_member_change_result(&change, member->id, "is to take over: see corral status");
+        print_member_change_result(&change, member->id,
+                                   "is to take over: see corral status");
     }
     return end_membership_change(&change, status);
 }

@@ -351,8 +351,8 @@ int cli_quota_list(struct cli *cli, const struct cli_args *args)
 {
     /* List all quotas if no path is given. "/" also means all quotas, except
      * under a chroot, because the real root cannot have a quota. */
-    bool all = args->count == 0 ||
-               (strcmp(args->words[0], "/") == 0 && cli_get_chroot(cli)[0] == '\0');
+    bool all = args->count == 0 || (strcmp(args->words[0], "/") == 0 &&
+                                    cli_get_chroot(cli)[0] == '\0');
     char *node = all ? NULL : quota_node_path(cli, args->words[0]);
     int status = CLI_USAGE;
     struct corral *client =

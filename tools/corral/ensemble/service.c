@@ -22,9 +22,9 @@
 
 static int run_whoami(struct cli *cli, const struct cli_args *args)
 {
-    int status =
-        cli_fail(cli, corral_whoami_wait(cli->client, cli_reset_result_slot(cli)),
-                 "whoami", NULL);
+    int status = cli_fail(
+        cli, corral_whoami_wait(cli->client, cli_reset_result_slot(cli)),
+        "whoami", NULL);
     const struct corral_result *answer = cli->answer;
     bool digest = false;
 

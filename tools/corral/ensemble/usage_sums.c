@@ -159,7 +159,7 @@ static void add_session_usage(struct usage_sums *sums, struct session_usage use)
 }
 
 static void record_subtree_acl_flags(struct usage_sums *sums, struct slice name,
-                      const cJSON *line)
+                                     const cJSON *line)
 {
     struct usage_row *row =
         name.len == 0 ? sums->whole : row_find(&sums->children, name);

@@ -210,7 +210,8 @@ static int print_events(struct subscription *subscription)
         }
         if (event->code == CORRAL_SESSION_EXPIRED) {
             cli_close_session(cli);
-            status = resume_subscription(subscription, cli_get_client_nowait(cli));
+            status =
+                resume_subscription(subscription, cli_get_client_nowait(cli));
         } else if (event->code == CORRAL_HISTORY_UNKNOWN &&
                    try_next_server(subscription)) {
             status = resume_subscription(subscription, cli->client);

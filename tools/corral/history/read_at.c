@@ -20,8 +20,8 @@ int cli_parse_time_option(struct cli *cli, const struct cli_args *args, int id,
                           struct moment *moment)
 {
     const char *text = cli_opt_value(args, id);
-    const char *wrong =
-        parse_point_in_time(text == NULL ? "now" : text, clock_wall_ms(), moment);
+    const char *wrong = parse_point_in_time(text == NULL ? "now" : text,
+                                            clock_wall_ms(), moment);
 
     return wrong == NULL ? CLI_OK
                          : cli_error_about(cli, CLI_USAGE, wrong, text);

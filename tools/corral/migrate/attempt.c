@@ -148,12 +148,13 @@ migration_find_joined_server(const struct migration *migration)
 
 bool migration_has_taken_over(const struct migration *migration)
 {
-    const struct migration_server *joined = migration_find_joined_server(migration);
+    const struct migration_server *joined =
+        migration_find_joined_server(migration);
 
     return joined != NULL &&
-           (joined->serving ||
-            migration_count_is_quorum(migration, count_voters_in_cluster(
-                                               migration, joined->cluster)));
+           (joined->serving || migration_count_is_quorum(
+                                   migration, count_voters_in_cluster(
+                                                  migration, joined->cluster)));
 }
 
 /* ---- Starting a new attempt ---- */

@@ -330,10 +330,10 @@ static bool find_quorum_attempt(struct migration *migration)
 {
     for (size_t i = 0; i < migration->servers_count; i++) {
         migration->attempt = migration->servers[i].attempt;
-        if (migration_count_is_quorum(migration,
-                                migration_count_voters(migration, false,
-                                                       migration_is_in_attempt,
-                                                       migration->attempt))) {
+        if (migration_count_is_quorum(
+                migration, migration_count_voters(migration, false,
+                                                  migration_is_in_attempt,
+                                                  migration->attempt))) {
             return true;
         }
     }
@@ -416,7 +416,8 @@ static int restart_attempt(struct migration *migration)
 
 static int finish_migration(struct migration *migration)
 {
-    const struct migration_server *joined = migration_find_joined_server(migration);
+    const struct migration_server *joined =
+        migration_find_joined_server(migration);
     int status = CLI_OK;
 
     if (migration_has_taken_over(migration) ||
@@ -435,8 +436,9 @@ static int finish_migration(struct migration *migration)
         return status;
     }
     if (!find_quorum_attempt(migration) ||
-        (!migration_count_is_quorum(migration, migration_count_voters(
-                                             migration, false, is_ready, 0)) &&
+        (!migration_count_is_quorum(
+             migration,
+             migration_count_voters(migration, false, is_ready, 0)) &&
          !was_finish_interrupted(migration))) {
         (void)migration_print_status(migration);
         return cli_error(migration->cli, CLI_FAILED, "nothing was changed");

@@ -86,7 +86,8 @@ static bool is_following(const struct migration_server *server, uint64_t wanted)
 
 int migration_print_status(struct migration *migration)
 {
-    const struct migration_server *joined = migration_find_joined_server(migration);
+    const struct migration_server *joined =
+        migration_find_joined_server(migration);
 
     if (migration->cli->json) {
         print_status_json(migration);

@@ -353,7 +353,8 @@ static const struct cli_option setacl_options[] = {
 static int run_getacl(struct cli *cli, const struct cli_args *args)
 {
     const char *path = args->words[0];
-    int code = corral_get_acl_wait(cli->client, path, cli_reset_result_slot(cli));
+    int code =
+        corral_get_acl_wait(cli->client, path, cli_reset_result_slot(cli));
     const struct corral_result *answer = cli->answer;
 
     if (code != CORRAL_OK) {
@@ -397,10 +398,10 @@ static int set_acl(struct cli *cli, const struct cli_args *args,
         return cli_change_subtree(
             cli, client, path, &(struct cli_change){"setacl", "changed", acl});
     }
-    status = cli_fail(
-        cli,
-        corral_set_acl_wait(client, path, acl, version, cli_reset_result_slot(cli)),
-        "setacl", path);
+    status = cli_fail(cli,
+                      corral_set_acl_wait(client, path, acl, version,
+                                          cli_reset_result_slot(cli)),
+                      "setacl", path);
     if (status == CLI_OK) {
         print_stat_result(cli, path, cli->answer->stat, cli_has_opt(args, 's'));
     }

@@ -37,7 +37,7 @@ static void match_walked_node(void *arg, const struct walk_node *node)
                                .kind = (int32_t)found_kind_from_stat(stat),
                                .stat = stat,
                                .size = found_size_of_znode(node->path,
-                                                          stat->data_length)});
+                                                           stat->data_length)});
     }
 }
 
@@ -74,9 +74,10 @@ static void process_result_page(struct cli_search *search,
     for (size_t i = 0; i < page->parts_count; i++) {
         const struct corral_result *part = &page->parts[i];
 
-        emit_match(search, &(struct cli_found){
-                               part->path, found_node(part).kind, part->stat,
-                               found_size_of_reply_entry(&search->request, part)});
+        emit_match(search,
+                   &(struct cli_found){
+                       part->path, found_node(part).kind, part->stat,
+                       found_size_of_reply_entry(&search->request, part)});
     }
 }
 

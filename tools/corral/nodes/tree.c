@@ -379,7 +379,8 @@ static int run_ephemerals(struct cli *cli, const struct cli_args *args)
     client = cli_get_client(cli, &status);
     if (client != NULL) {
         status = cli_fail(
-            cli, corral_ephemerals_wait(client, prefix, cli_reset_result_slot(cli)),
+            cli,
+            corral_ephemerals_wait(client, prefix, cli_reset_result_slot(cli)),
             "ephemerals", prefix);
     }
     if (status == CLI_OK) {

@@ -68,10 +68,10 @@ int cli_barrier_await(struct cli *cli, const struct cli_args *args)
     if (client == NULL) {
         return status;
     }
-    status = wait_for_barrier_op(cli, args, "barrier wait",
-                                 corral_barrier_await(client, args->words[0],
-                                                      args->wait_ms,
-                                                      cli_post_done_event, cli));
+    status = wait_for_barrier_op(
+        cli, args, "barrier wait",
+        corral_barrier_await(client, args->words[0], args->wait_ms,
+                             cli_post_done_event, cli));
     if (status > 128) {
         /* The interrupted operation is still running. Close the client so that
          * its result cannot reach the shell's next command. */
@@ -111,9 +111,10 @@ static int run_inside_barrier(struct cli *cli, const struct cli_args *args,
         return status == CLI_OK ? cli_signal_exit_status(cli, cli->signal)
                                 : status;
     }
-    left = wait_for_barrier_op(cli, args, "barrier leave",
-                               corral_double_barrier_leave(
-                                   barrier, args->wait_ms, cli_post_done_event, cli));
+    left = wait_for_barrier_op(
+        cli, args, "barrier leave",
+        corral_double_barrier_leave(barrier, args->wait_ms, cli_post_done_event,
+                                    cli));
     return status == CLI_OK ? left : status;
 }
 

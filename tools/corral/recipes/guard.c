@@ -553,7 +553,8 @@ static int run_command(struct guard *guard)
     } else {
         /* The result is ignored because the relay warns if saving fails. */
         (void)state_save(&guard->state);
-        relay_end_sessions(guard->relay, INT32_MAX, start_accepting_connections, guard);
+        relay_end_sessions(guard->relay, INT32_MAX, start_accepting_connections,
+                           guard);
     }
     (void)event_base_dispatch(guard->base);
     (void)event_del(guard->timer);

@@ -461,10 +461,10 @@ static int run_member_list(struct cli *cli, const struct cli_args *args)
     }
     client = cli_get_client(cli, &status);
     if (client != NULL) {
-        status = cli_fail(
-            cli,
-            corral_members_wait(client, args->words[0], cli_reset_result_slot(cli)),
-            "member list", args->words[0]);
+        status = cli_fail(cli,
+                          corral_members_wait(client, args->words[0],
+                                              cli_reset_result_slot(cli)),
+                          "member list", args->words[0]);
     }
     if (status == CLI_OK) {
         cli_print_entries(cli, cli->answer, "member", CLI_PLAIN);
@@ -527,8 +527,9 @@ static int run_counter(struct cli *cli, const struct cli_args *args)
     }
     if (cli_get_client(cli, &status) != NULL) {
         status = cli_fail(cli,
-                          corral_counter_add_wait(
-                              cli->client, path, cli_get_layout_option(args), add, &value),
+                          corral_counter_add_wait(cli->client, path,
+                                                  cli_get_layout_option(args),
+                                                  add, &value),
                           "counter", path);
     }
     if (status == CLI_OK) {

@@ -62,7 +62,7 @@ static int supervise_while_held(struct supervisor *supervisor,
 }
 
 int cli_run_while_held(struct cli *cli, const struct cli_holding *holding,
-                  const struct job_options *options)
+                       const struct job_options *options)
 {
     struct supervisor supervisor;
     struct job job;

@@ -15,6 +15,6 @@ struct cli_holding {
  * status, CLI_LOST, or the status of job_start(). The caller may release the
  * resource afterward. Sets cli->signal if a signal stopped the command. */
 int cli_run_while_held(struct cli *cli, const struct cli_holding *holding,
-                  const struct job_options *options);
+                       const struct job_options *options);
 
 #endif

@@ -143,7 +143,7 @@ static bool is_interactive_shell(const struct job *job)
 /* Forwards a signal that the terminal has sent only to one job's process group,
  * so that it takes effect as if this process had received it. */
 static void forward_job_terminal_signal(struct supervisor *supervisor,
-                             const struct job *job, int number)
+                                        const struct job *job, int number)
 {
     /* Ignore keyboard signals if the job is an interactive shell, where Ctrl-C
      * only discards the current line. */
@@ -202,7 +202,8 @@ static bool is_only_terminal_user(void)
 /* Moves a job to the foreground before the job tries to use the terminal,
  * because some programs fail or hide their progress output in the
  * background. */
-static void move_job_to_foreground(struct supervisor *supervisor, const struct job *job)
+static void move_job_to_foreground(struct supervisor *supervisor,
+                                   const struct job *job)
 {
     if (job->foreground && job->monitor != 0 &&
         terminal_is_in_foreground(&supervisor->terminal)) {
@@ -309,7 +310,8 @@ static void suspend_supervisor(struct supervisor *supervisor, int number,
 static bool has_lent_terminal(const struct supervisor *supervisor)
 {
     LIST_EACH (&supervisor->jobs, at, after) {
-        if (terminal_is_held_by_job(&supervisor->terminal, job_from_link(at)->group)) {
+        if (terminal_is_held_by_job(&supervisor->terminal,
+                                    job_from_link(at)->group)) {
             return true;
         }
     }
@@ -385,7 +387,8 @@ static void ensure_monitor(struct supervisor *supervisor, struct job *job)
         job->group == job->monitored) {
         return;
     }
-    forward_job_terminal_signal(supervisor, job, terminal_monitor_stop(&job->monitor));
+    forward_job_terminal_signal(supervisor, job,
+                                terminal_monitor_stop(&job->monitor));
     job->monitored = job->group;
     job->monitor = monitor_start(job->group);
     if (job->monitor != 0) {
@@ -399,7 +402,8 @@ static void ensure_monitor(struct supervisor *supervisor, struct job *job)
     }
 }
 
-static void handle_monitor_signal(struct supervisor *supervisor, struct job *job)
+static void handle_monitor_signal(struct supervisor *supervisor,
+                                  struct job *job)
 {
     int number = monitor_poll(&job->monitor);
 
@@ -453,7 +457,8 @@ static void on_command_exit(struct supervisor *supervisor, struct job *job,
     }
     /* Stop the monitor process and forward any signal that it has not reported
      * yet, because the command may have died from a Ctrl-C. */
-    forward_job_terminal_signal(supervisor, job, terminal_monitor_stop(&job->monitor));
+    forward_job_terminal_signal(supervisor, job,
+                                terminal_monitor_stop(&job->monitor));
     job->monitored = 0;
 }
 
@@ -515,8 +520,9 @@ struct forwarded_signal supervisor_poll(struct supervisor *supervisor)
     /* Resume the jobs if this process is back in the foreground or the terminal
      * is gone. SIGCONT cannot be relied on, because a shell's "fg" does not
      * send it to a running process. */
-    if (supervisor->suspended && (terminal_is_in_foreground(&supervisor->terminal) ||
-                                  terminal_is_disconnected(&supervisor->terminal))) {
+    if (supervisor->suspended &&
+        (terminal_is_in_foreground(&supervisor->terminal) ||
+         terminal_is_disconnected(&supervisor->terminal))) {
         resume_jobs(supervisor);
     }
     return signal;
@@ -703,7 +709,8 @@ bool job_is_done(const struct supervisor *supervisor, const struct job *job)
     /* The job is not done while a signal is unread. A service manager signals
      * all processes at once, so that signal may be what terminated the
      * command. */
-    return must_kill_remaining_processes(job) || (!job->stopping && !has_pending_signal(supervisor));
+    return must_kill_remaining_processes(job) ||
+           (!job->stopping && !has_pending_signal(supervisor));
 }
 
 int job_finish(struct supervisor *supervisor, struct job *job)
@@ -714,7 +721,8 @@ int job_finish(struct supervisor *supervisor, struct job *job)
     if (job->keeper_died && jobs_die_with_parent(supervisor)) {
         (void)kill(-job->group, SIGKILL);
     }
-    keeper_how = stop_reaper(supervisor, job, must_kill_remaining_processes(job));
+    keeper_how =
+        stop_reaper(supervisor, job, must_kill_remaining_processes(job));
     /* Determine the command's wait status. If the reaper process died before
      * reporting it, a command that dies with its parent was killed with
      * SIGKILL. */

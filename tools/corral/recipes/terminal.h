@@ -25,8 +25,8 @@ bool terminal_is_disconnected(const struct terminal *terminal);
  * group is still either the given group or another group that the caller has
  * started. */
 bool terminal_is_held_by_job(const struct terminal *terminal, pid_t group);
-/* terminal_set_foreground() and terminal_take_back() require SIGTTOU to be blocked or
- * ignored. */
+/* terminal_set_foreground() and terminal_take_back() require SIGTTOU to be
+ * blocked or ignored. */
 bool terminal_set_foreground(struct terminal *terminal, pid_t group);
 void terminal_take_back(struct terminal *terminal);
 
