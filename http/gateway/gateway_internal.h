@@ -98,8 +98,9 @@ struct api_session {
     bool opening; /* POST /v1/session is waiting for the connection. */
     /* The session has permission to read /zookeeper/config. */
     bool reads_members;
-    /* True if the servers support neither searches nor session reports, so the
-     * gateway must use standard ZooKeeper requests instead. */
+    /* True once a server has rejected a search or a session report as
+     * unimplemented. The gateway then uses only standard ZooKeeper requests in
+     * place of both. */
     bool uses_fallbacks;
     size_t users; /* the number of calls in progress */
     /* The session has ended, and closes when its last call completes. */

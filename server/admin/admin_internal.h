@@ -22,9 +22,9 @@ enum admin_flag {
     ADMIN_AUTHORISED = 16, /* restricted to administrators */
     /* Makes minor changes, so GET is also accepted, as in ZooKeeper. */
     ADMIN_CHANGES = 32,
-    /* The command controls a migration. On a server with migrateFrom lines,
-     * full permissions on "/" suffice to run it, unless administrators are
-     * configured. */
+    /* The command reports on or controls a migration. On a server with
+     * migrateFrom lines, full permissions on "/" suffice to run it, unless
+     * administrators are configured. */
     ADMIN_MIGRATES = 64,
     ADMIN_TEXT = 128, /* the page is plain text instead of JSON */
 };

@@ -171,8 +171,9 @@ struct client_sockets {
      * have been copied into their output buffers. */
     struct list late;
     /* Readable sockets that are not read until the event loop has caught up
-     * with earlier input. A socket of the loop thread itself is listed only if
-     * no further read event would fire for it. */
+     * with earlier input and the client memory limit is no longer exceeded. A
+     * socket of the loop thread itself is listed only if no further read event
+     * would fire for it. */
     struct list blocked;
     struct list ended; /* closed sockets to free at the end of this wake-up */
     /* Readable sockets whose TLS handshake is in progress (handshaking) or has

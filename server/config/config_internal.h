@@ -61,8 +61,8 @@ struct config_key {
     int64_t min, max, scale; /* allowed range; the field stores value * scale */
     const char *const *choices; /* lowercase and NULL-terminated */
     /* For a NOT_YET, REFUSED or YES_NO key, the value that is equivalent to not
-     * setting the key. If NULL, the values "", "no" and "false" are. For a text
-     * key, setting this field to "" allows an empty value. */
+     * setting the key. NULL stands for "", "no" and "false". For a text key,
+     * setting this field to "" allows an empty value. */
     const char *harmless;
     /* For NOT_YET and REFUSED keys, advice on what to use instead. NULL means
      * that the key may be supported later. */

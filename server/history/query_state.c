@@ -112,9 +112,11 @@ static uint64_t hash_request(const struct zk_history_request *request)
     return hash_bytes((uint64_t)request->depth, request->next);
 }
 
-/* Saves the progress of a walk that was interrupted while it was still
- * descending to the page cursor (request.next), so that the next attempt can
- * continue from there. Saves nothing if all slots are in use. */
+/* Saves the progress of a walk that was interrupted before it found the page's
+ * first entry, so that the next attempt can continue from there. The saved path
+ * is always the page cursor (request.next) or one of its ancestors. If all
+ * slots are in use, saves nothing, and the query has to wait for a free
+ * slot. */
 static void save_walk_progress(const struct subtree_walk *walk)
 {
     const struct query_context *query = walk->query;

@@ -287,7 +287,8 @@ static void handle_hello_reply(struct peer_conn *conn,
         refusal = peer_secret_check(conn, hello->proofs);
     }
     /* Check for a replaced ensemble even if the peer has refused us, provided
-     * that it has proved knowledge of the shared secret. */
+     * that it has proved knowledge of the shared secret. A peer that refuses us
+     * because an ensemble was replaced sends its proofs for this purpose. */
     if (refusal == NULL || (!slice_is_absent(hello->refused) &&
                             peer_secret_check(conn, hello->proofs) == NULL)) {
         const char *why = check_ensemble_replaced(conn, &ours, hello);

@@ -54,8 +54,8 @@
 /* The backoff is reset after a link has been up for this long. */
 #define PEER_STABLE_MS 1000
 /* The limit on a link's unsent bytes. Normal traffic stays below it, because
- * the leader sends a learner at most 4 MiB of proposals, or two messages of any
- * size, ahead (see zab/), and outstanding_max bounds all other output. */
+ * the leader's send window for a learner is 4 MiB of proposals or two messages
+ * of any size (see zab/), and outstanding_max bounds all other output. */
 #define PEER_UNSENT_MAX (3 * (size_t)PEER_FRAME_SIZE_MAX)
 #define PEER_UNSENT_ELECTION_MAX ((size_t)1024 * 1024)
 /* Maximum number of accepted connections that have not sent a hello. */

@@ -211,7 +211,7 @@ void cli_age_format(int64_t ms, char text[24])
     } units[] = {{86400000, "d"}, {3600000, "h"}, {60000, "min"}, {1000, "s"}};
 
     for (size_t i = 0; i < ARRAY_SIZE(units); i++) {
-        /* Use a unit above seconds only from two of that unit, so that 90
+        /* Use minutes, hours or days only for a count of at least 2, so that 90
          * seconds is shown as "90 s" and not "1 min". */
         int64_t least = units[i].ms == 1000 ? 1 : 2;
 

@@ -164,7 +164,7 @@ static int choose_stop_signal(const struct forwarder *forwarder, pid_t pid)
     if (getpgid(pid) == forwarder->group) {
         return forwarder->group_signaled ? 0 : number;
     }
-    /* Use SIGTERM unless the signal came from the keyboard, because a daemon
+    /* Use SIGTERM unless the signal is SIGINT or SIGQUIT, because a daemon
      * would not treat SIGHUP or SIGUSR1 as a request to stop. */
     return is_keyboard_signal(number) ? number : SIGTERM;
 }

@@ -180,9 +180,10 @@ static bool reap_children(struct reaper_state *state)
 
 /* ---- the command --------------------------------------------------------- */
 
-/* Waits until the process that started the reaper has prepared the command's
- * new process group. That process announces this with its first message, which
- * is left in the socket for the reaper process to read. */
+/* Runs in the reaper's child before it executes the command. Waits until the
+ * process that started the reaper has prepared the command's new process group.
+ * That process announces this with its first message, which is left in the
+ * socket for the reaper process to read. */
 static void wait_for_parent_ready(const struct reaper_state *state)
 {
     const struct reaper_report forked = {REAPER_FORKED, getpid(), 0};

@@ -21,10 +21,10 @@
 /* An export computes the counter from the 32-bit cversion, so it records the
  * counter modulo this number. */
 #define COUNTER_MODULUS (INT64_C(1) << 31)
-/* Decides whether a large number in a child's name came from a sequence counter
- * that has wrapped around. The number must be within this distance of the
- * recorded counter plus a multiple of COUNTER_MODULUS. Timestamps and other IDs
- * are rarely that close. */
+/* A large number in a child's name is attributed to a sequence counter that has
+ * wrapped around only if the number is within this distance of the recorded
+ * counter plus a multiple of COUNTER_MODULUS. Timestamps and other IDs are
+ * rarely that close. */
 #define WRAPPED_LEAD_MAX 10000000
 /* A stricter limit that is used instead of WRAPPED_LEAD_MAX if nothing else
  * suggests that the sequence counter has wrapped around. */

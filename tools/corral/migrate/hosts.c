@@ -154,8 +154,9 @@ static bool run_shell(struct zookeeper_host *host, char *command,
 }
 
 /* A shell function that succeeds if the ZooKeeper server is disabled, meaning
- * that its myid file does not contain a number. Servers are disabled in this
- * way because container images re-create a deleted myid. */
+ * that its myid file does not contain a number, which prevents it from
+ * starting. Servers are disabled in this way because container images re-create
+ * a deleted myid. */
 static const char is_away[] = "is_away() {\n"
                               "    id=\n"
                               "    { read -r id <\"$D/myid\"; } 2>/dev/null\n"

@@ -28,8 +28,9 @@
 /* ---- Switching over to Corral ---- */
 
 /* Returns true if the server has all transactions up to zxid. A higher zxid
- * with counter 0 is also accepted: it marks the start of an epoch, not a
- * transaction. */
+ * with counter 0 is also accepted: it marks the start of an epoch rather than a
+ * transaction, and a server reports it after receiving a snapshot at that
+ * point. */
 static bool has_all_transactions(const struct migration_server *server,
                                  uint64_t zxid)
 {
@@ -132,7 +133,8 @@ static void send_join_command(struct migration *migration,
             continue;
         }
         /* To form a new ensemble, send the zxid from the last poll, which must
-         * still be current. To join an existing one, send 0. */
+         * still be current. To join an existing ensemble, send 0, because that
+         * ensemble accepts a server in any state. */
         (void)snprintf(command, sizeof(command),
                        "join %" PRIx64 " %s %" PRIx32 "%s",
                        is_new ? server->zxid : 0, ensemble->cluster,

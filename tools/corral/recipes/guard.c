@@ -361,8 +361,8 @@ static char *make_servers_variable(const struct guard *guard)
 
 /* Returns true if a variable must be removed from the command's environment.
  * The command needs none of the guard's credentials or TLS settings, because it
- * connects to the relay in plaintext. WATCHDOG_PID is removed because it names
- * the guard, so the command would not send systemd's watchdog notifications. */
+ * connects to the relay in plaintext. A WATCHDOG_PID that names the guard would
+ * stop the command from sending systemd's watchdog notifications. */
 static bool is_hidden_variable(const char *variable)
 {
     char watchdog[32];

@@ -706,9 +706,9 @@ bool job_is_done(const struct supervisor *supervisor, const struct job *job)
     if (!jobs_die_with_parent(supervisor) || job->exit_ms == 0) {
         return false;
     }
-    /* The job is not done while a signal is unread. A service manager signals
-     * all processes at once, so that signal may be what terminated the
-     * command. */
+    /* Unless its processes must be killed, the job is not done while a signal
+     * is unread. A service manager signals all processes at once, so that
+     * signal may be what terminated the command. */
     return must_kill_remaining_processes(job) ||
            (!job->stopping && !has_pending_signal(supervisor));
 }
