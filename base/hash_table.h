@@ -37,8 +37,8 @@ struct hash_bucket {
 struct hash_table {
     struct hash_bucket **segments;
     size_t buckets_count;
-    /* The mask that reduces a hash to a bucket index: the smallest value 2^n -
-     * 1 that is at least the highest bucket index. */
+    /* The mask that reduces a hash to a bucket index. It is the smallest value
+     * of the form 2^n - 1 that is at least the highest bucket index. */
     size_t mask;
     size_t count;
     size_t buckets_allocated; /* Number of allocated buckets. */

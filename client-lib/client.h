@@ -57,7 +57,7 @@ struct corral_listener {
     struct list link;
     corral_event_fn *fn;
     void *arg;
-    /* The number of events that had been delivered when this listener was
+    /* The number of events whose delivery had begun when this listener was
      * added. The listener receives only later events. */
     uint64_t since;
 };

@@ -81,9 +81,9 @@ struct set_watches {
 struct link {
     struct stream stream;
     struct login login;
-    /* The ID of the stale session (one left behind by a previous run of the
-     * program) that this connection was opened to close, or 0 for a normal
-     * connection. */
+    /* The ID of the stale session (one that an earlier client or run of the
+     * program left open) that this connection was opened to close, or 0 for a
+     * normal connection. */
     uint64_t stale_id;
     bool closing_stale;       /* closeSession was sent for the stale session */
     int64_t attempt_until_ms; /* deadline for connect and handshake */
@@ -159,13 +159,13 @@ struct outbox {
 
 /* The session state that persists across connections. */
 struct session {
-    /* True if a writable server, rather than a read-only one, created the
-     * session. */
+    /* True once a writable server has created or resumed the session, or if the
+     * application supplied a session to resume. */
     bool seen_writable;
     bool begun; /* the session has been reported to the application */
     uint64_t last_zxid;
-    /* The number of attempts so far to close a stale session, which is a
-     * session that a previous run of the program left open. */
+    /* The number of attempts so far to close the current stale session (see
+     * link.stale_id). */
     int stale_resumes;
     struct watches *watches;
     struct list auths;

@@ -75,8 +75,8 @@ static bool committed_work_is_ready(const struct replica *r)
             checkpoint_due(r));
 }
 
-/* Applies the next piece of committed work (TASK_COMMITTED). A due reply from
- * the leader is handled first, because it must reach the client before the next
+/* Runs the next piece of work for TASK_COMMITTED. A due reply from the leader
+ * belongs to the current zxid, so it must be handled before the next
  * transaction is applied. */
 static void run_committed_work(struct replica *r)
 {

@@ -76,7 +76,7 @@ static int find_oldest_segment(struct archive *archive, struct archive_job *job)
 }
 
 /* Checks whether reading stopped at the real end of the segment, and sets
- * job->damaged if it did not. The store has already verified the file, but the
+ * job->corrupt if it did not. The store has already verified the file, but the
  * disk may have corrupted the file since then. Returns 0 or ERR_IO. */
 static int check_segment_end(struct archive_job *job, enum log_item item)
 {

@@ -302,9 +302,9 @@ static bool can_decide_without_peer(const struct zab *zab, size_t peer)
                                            candidate_is_in_backoff(zab, peer)));
 }
 
-/* Returns true if the election must be unanimous, which is the case when a
- * server without valid data votes for a candidate without valid data. A voter
- * that disagrees may be about to lead servers that have since lost their
+/* Returns true if the election must be unanimous, which is the case when this
+ * server has no valid data and votes for a candidate that has none either. A
+ * voter that disagrees may be about to lead servers that have since lost their
  * disks. */
 static bool requires_unanimous_vote(const struct zab *zab)
 {

@@ -27,10 +27,10 @@ static bool subtree_acls_allow(struct prep_work *work, struct slice path,
 
 enum rules { RULES_QUOTAS = 1, RULES_FENCES = 2 };
 
-/* Returns a bit that tells whether a change to this path affects subtree ACLs
- * or quotas, or 0 if it affects neither. Creating either znode of a quota
- * counts as a quota change, because it makes every server count the znodes in a
- * subtree. */
+/* Returns RULES_FENCES if a change to this path affects subtree ACLs,
+ * RULES_QUOTAS if it affects quotas, and 0 otherwise. Creating either znode of
+ * a quota counts as a quota change, because it makes every server count the
+ * znodes in a subtree. */
 static unsigned rule_kind_for_path(struct slice path, bool creates)
 {
     if (!slice_starts_with(path, SLICE_LITERAL("/zookeeper/"))) {

@@ -46,9 +46,9 @@ static void on_reply(void *arg, const struct corral_result *result)
     adaptor_deliver(&completion->base, result);
 }
 
-/* Invokes the application's completion callback directly on the client's thread
- * instead of queuing it, as Apache's library does. Queued callbacks often wait
- * for this completion, so it must not be queued behind them. */
+/* Invokes the application's completion callback directly on the client's
+ * thread, because queued callbacks often wait for this completion. Apache's
+ * library does not queue this completion either. */
 static void complete_on_client_thread(void *arg,
                                       const struct corral_result *result)
 {

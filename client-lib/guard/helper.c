@@ -114,9 +114,9 @@ void helper_send_session(const struct helper *helper,
         session_file_add(&file, session);
     }
     session_file_format(&file, &text);
-    /* If session is NULL, the message cancels the helper's close of the
-     * session, so block instead of dropping it. Otherwise, the helper could
-     * close a session that now belongs to another client. */
+    /* A NULL session tells the helper not to close the session, so block until
+     * that message is sent. If it were dropped, the helper could close a
+     * session that now belongs to another client. */
     send_message(helper, HELPER_SESSION, buf_bytes(&text),
                  session == NULL ? 0 : MSG_DONTWAIT);
     buf_wipe(&text);

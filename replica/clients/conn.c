@@ -208,7 +208,7 @@ void conn_defer_reads(struct replica *r, struct conn *conn)
     list_push_back(&r->conns.job_waiters, &conn->in_waiters);
 }
 
-/* Counts a new outstanding request. If the server's total exceeds
+/* Counts a new outstanding request. If the server's total reaches
  * globalOutstandingLimit, pauses the connection, as ZooKeeper does. While fair
  * queuing is active, a connection with only one outstanding request is not
  * paused, so that other clients' load does not penalize it. */

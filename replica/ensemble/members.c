@@ -271,11 +271,11 @@ void members_begin_change(struct replica *r, const struct origin *origin,
     propose_txn_with_members(r, members, &txn);
 }
 
-/* Returns true if a voter's data ID differs from the one that the membership
- * record requires for its vote, because its disk was wiped or its machine
- * replaced. The vote can be moved to the new data only if the other members
- * form a quorum. Otherwise, the change could not be committed, and an election
- * would need both the old and the new machine. */
+/* Returns true if a voter's vote should move to a new data ID, because its disk
+ * was wiped or its machine replaced. The vote can be moved only if the other
+ * members form a quorum (may_replace). Without such a quorum, the change could
+ * not be committed, and an election would need both the old and the new
+ * machine. */
 static bool has_replaced_data(const struct member *member,
                               const struct zab_learner_status *learner)
 {

@@ -92,10 +92,10 @@ void disk_submit_op(struct replica *r, struct store_op *op)
 static void encode_checkpoint_marker(struct replica *r, struct buf *list)
 {
     struct marker_record marker = {
-        /* tree_count() counts the root twice. */
         .zxid = r->zxid_delivered,
         .tree_digest = tree_digest(r->tree),
         .session_digest = session_digest(r->sessions),
+        /* tree_count() counts the root twice. */
         .znode_count = tree_count(r->tree) - 1,
         .session_count = session_count(r->sessions),
     };
