@@ -66,13 +66,20 @@ static int prepare_search(struct cli_search *search,
     find_request_init(&search->request, (struct slice){0});
     for (size_t i = 0; i < FIND_CONDITIONS; i++) {
         int id = OPTION_CONDITION + (int)i;
-        const char *problem = find_condition_set(
-            &find_conditions[i], &search->request, cli_opt_value(args, id),
-            cli_opt_number(args, id, 0));
+        const char *value = cli_opt_value(args, id);
+        const char *problem =
+            find_condition_set(&find_conditions[i], &search->request, value,
+                               cli_opt_number(args, id, 0));
 
         if (problem != NULL) {
-            return cli_error(search->cli, CLI_USAGE, "--%s %s",
-                             find_conditions[i].name, problem);
+            char *text =
+                text_printf("--%s %s", find_conditions[i].name, problem);
+
+            status = value[0] == '\0'
+                         ? cli_error(search->cli, CLI_USAGE, "%s", text)
+                         : cli_error_about(search->cli, CLI_USAGE, text, value);
+            mem_free(text);
+            return status;
         }
     }
     (void)cli_get_client(search->cli, &status);
