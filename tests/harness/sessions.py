@@ -9,6 +9,7 @@ from harness import zkwire
 
 CONNECTING_MAX = 256  # at once: the listen queues are not what is tested
 DEADLINE_S = 60.0
+PING_XID = -2
 
 
 class Session:
@@ -16,6 +17,7 @@ class Session:
         self.id, self.password = 0, bytes(16)
         self.reader = self.writer = None
         self.took_s = 0.0
+        self.connected = False
 
     async def connect(self, address, timeout_ms):
         """The handshake; False when the server says the session is gone."""
@@ -31,6 +33,7 @@ class Session:
             raise AssertionError('another session came back')
         self.id, self.password = session, frame[20:36]
         self.took_s = time.monotonic() - began
+        self.connected = True
         return True
 
     async def frame(self):
@@ -42,7 +45,7 @@ class Session:
         self.writer.write(data)
         while True:
             xid, _, err = struct.unpack('>iqi', (await self.frame())[:16])
-            if xid != -1:
+            if xid not in (-1, PING_XID):
                 return err
 
     async def gone(self):
@@ -52,6 +55,7 @@ class Session:
                 pass
         except ConnectionError:
             pass
+        self.connected = False
 
 
 class Crowd:
@@ -123,11 +127,23 @@ class Crowd:
                 await asyncio.sleep(0.02)
         raise AssertionError('no server takes it')
 
+    async def keep_alive(self):
+        """Pings, because on a busy machine the first sessions would expire
+        before the last ones are open."""
+        while True:
+            await asyncio.sleep(self.timeout_ms / 3000)
+            for session in self.sessions:
+                if session.connected:
+                    session.writer.write(zkwire.request(PING_XID, 'ping'))
+
     def run(self, each):
         async def everybody():
             self.connecting = asyncio.Semaphore(CONNECTING_MAX)
+            pings = asyncio.ensure_future(self.keep_alive())
             await asyncio.wait_for(asyncio.gather(*(
                 each(session, i) for i, session in enumerate(self.sessions))),
                 DEADLINE_S)
+            pings.cancel()
+            await asyncio.wait([pings])
 
         self.loop.run_until_complete(everybody())
