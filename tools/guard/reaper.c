@@ -184,7 +184,7 @@ static bool reap_children(struct reaper_state *state)
  * process that started the reaper has prepared the command's new process group.
  * That process announces this with its first message, which is left in the
  * socket for the reaper process to read. */
-static void wait_for_parent_ready(const struct reaper_state *state)
+static void wait_for_starter_ready(const struct reaper_state *state)
 {
     const struct reaper_report forked = {REAPER_FORKED, getpid(), 0};
     struct reaper_request request;
@@ -204,7 +204,7 @@ static void exec_command(const struct reaper_state *state, char *const *command,
     if (state->bound) {
         (void)setpgid(0, 0);
         (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-        wait_for_parent_ready(state);
+        wait_for_starter_ready(state);
         /* The new process group is in the background. Restore the default
          * handling of the terminal signals, so that reading from the terminal
          * makes the starter hand over the terminal instead of failing with

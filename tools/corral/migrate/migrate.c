@@ -23,7 +23,6 @@
 #define READY_EVERY_MS 200
 /* how long Corral servers may take to execute a command */
 #define DONE_MS 60000
-#define PAGE_PORT 8080
 
 /* ---- Switching over to Corral ---- */
 
