@@ -108,8 +108,8 @@ static uint64_t random_seed(void)
     return number;
 }
 
-static int init_session_guard(struct corral *client,
-                              const struct corral_options *options)
+static int init_session_cleanup(struct corral *client,
+                                const struct corral_options *options)
 {
     struct buf warning = {0};
     int code = guarded_init(&client->guarded, options, &warning);
@@ -157,7 +157,7 @@ int client_create(const struct corral_options *options, enum driver driver,
         code = sasl_user_create(options, &user);
     }
     if (code == CORRAL_OK) {
-        code = init_session_guard(made, options);
+        code = init_session_cleanup(made, options);
     }
     if (code != CORRAL_OK) {
         client_log(made, CORRAL_LOG_ERROR, "%s", corral_reason());

@@ -7,9 +7,9 @@
 /* Returns true if the live tree still has data at the path, or if the check
  * fails. For a non-recursive request, also limits options to older versions, so
  * that the current value, which has replaced the secret, is not redacted. */
-static bool live_tree_has_data(struct corral *client,
-                               const struct forget_request *request,
-                               struct corral_history_options *options)
+static bool check_live_data_and_limit(struct corral *client,
+                                      const struct forget_request *request,
+                                      struct corral_history_options *options)
 {
     struct corral_result *result = NULL;
     int code = corral_exists_wait(client, request->path, NULL, &result);
@@ -45,7 +45,7 @@ static int redact_on_server(struct corral *client, const void *arg,
     if (code != CORRAL_OK) {
         return code;
     }
-    in_tree = live_tree_has_data(client, request, &options);
+    in_tree = check_live_data_and_limit(client, request, &options);
     code = corral_history_wait(client, request->path, &options, &page);
     if (code == CORRAL_OK) {
         report->notes = page->notes | (in_tree ? FORGET_STILL_IN_TREE : 0);
