@@ -336,13 +336,18 @@ class Run:
         self.counts['states compared'] += 1
 
     def check_log(self, member: Member, wire: h.Wire) -> None:
-        entries = wire.page(h.LOG, '/', depth=h.ALL, limit=200)['entries']
-        whole = not entries or entries[-1]['kind'] != h.GAP
-        for entry in entries:
+        """Checks the authors and times of the latest changes. An author is
+        recorded with the first write of a session, so it may be missing if a
+        gap precedes the change. A session makes at most 2 * WRITES changes.
+        """
+        entries = wire.page(h.LOG, '/', depth=h.ALL,
+                            limit=200 + 2 * WRITES)['entries']
+        for index, entry in enumerate(entries[:200]):
             zxid = entry['zxid']
+            after_gap = any(earlier['kind'] == h.GAP
+                            for earlier in entries[index:][:2 * WRITES + 1])
             if entry['kind'] == h.SET and zxid in self.whos and (
-                    entry['who'] or whole and zxid > entries[-1]['zxid'] and
-                    h.GAP not in [other['kind'] for other in entries]):
+                    entry['who'] or not after_gap):
                 assert (entry['who'], entry['time']) == (
                     self.whos[zxid], self.times[zxid]), (member, entry)
                 self.counts['whos compared'] += 1
