@@ -18,14 +18,17 @@ PYTHON = '/usr/bin/python3'  # Debian's modules, such as kazoo, belong to it.
 # the command line selects them. Every feature must keep an end-to-end test
 # that is not in this list.
 SLOW = [
-    # Static analysis. Both compilers still treat warnings as errors.
-    'tidy',
+    # Fuzzing needs a further build. The unit-fuzz programs still run each
+    # target on a fixed set of inputs, also with sanitizers.
+    'fuzz-*',
     # A further build, with link-time optimization. The same scripts run on
     # the gcc build.
     'release-*',
     # The most expensive form of every operation. The other cases of the
     # script still run.
     'server-expensive_requests-campaign',
+    # Millions of znodes and watches. unit-replica checks the same bounds.
+    'server-slices',
     # The same programs run without sanitizers. asan-sim and the end-to-end
     # tests of that stage still run this code with sanitizers.
     'asan-unit-replica', 'asan-unit-scenarios', 'asan-unit-store',
