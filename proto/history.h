@@ -164,7 +164,7 @@ struct history_client_query {
 bool history_request_valid(const struct zk_history_request *request);
 /* Returns a deep copy of the query, allocated in the arena. */
 struct history_client_query
-history_client_query_copy(const struct history_client_query *question,
+history_client_query_copy(const struct history_client_query *query,
                           struct arena *arena);
 
 #endif

@@ -31,7 +31,7 @@ enum zk_code report_handle_request(struct replica *r, const struct conn *conn,
  * activity_report() ignores page->bytes_max. */
 enum zk_code sessions_report(struct replica *r, struct report_page *page);
 enum zk_code fences_report(struct replica *r, struct report_page *page);
-enum zk_code usage_report(struct replica *r, struct report_page *page);
+enum zk_code usage_report(struct replica *r, struct report_page *report);
 enum zk_code activity_report(struct replica *r, struct report_page *page);
 
 #endif

@@ -234,7 +234,7 @@ bool index_next_ephemeral(struct index *index, uint64_t session_id,
                           struct buf *path);
 
 void index_add_author(struct index *index, uint64_t session_id, zxid_t zxid,
-                      struct slice who);
+                      struct slice author);
 /* Returns the last author (the client's address and identities) recorded for
  * the session between the zxids `first` and `last`, or a slice with a NULL
  * pointer if there is none. The result is valid until the index is used

@@ -163,7 +163,9 @@ enum cli_type {
 };
 
 /* Defines an option for parsing, validation, help and completion. A table of
- * options ends with a zeroed row, and help lists the rows in order. */
+ * options ends with a zeroed row, and help lists the rows in order. The
+ * fields are ordered so that a row can omit the names of the first ones. */
+/* NOLINTNEXTLINE(clang-analyzer-optin.performance.Padding) */
 struct cli_option {
     int id;            /* a letter, or a number from 256 on */
     const char *name;  /* the long name without "--", or NULL */
@@ -282,9 +284,9 @@ struct cli_command {
     int words_min, words_max;
     int (*run)(struct cli *cli, const struct cli_args *args);
     int flags;
+    int help_column;     /* where option descriptions begin; 0 for default */
     const char *example; /* follows "corral " in help; may be NULL */
     const char *notes; /* lines that follow the options in help; may be NULL */
-    int help_column;   /* where option descriptions begin; 0 for the default */
 };
 
 /* The command tables. Each ends with an entry whose name is NULL. */
