@@ -21,6 +21,9 @@ SLOW = [
     # Fuzzing needs a further build. The unit-fuzz programs still run each
     # target on a fixed set of inputs, also with sanitizers.
     'fuzz-*',
+    # ThreadSanitizer needs a further build. The unit stage runs the same
+    # thread tests without it.
+    'tsan-*',
     # A further build, with link-time optimization. The same scripts run on
     # the gcc build.
     'release-*',
@@ -52,6 +55,10 @@ UNIT_TESTS_WITH_CLOCKS = {
     'unit-client', 'unit-http', 'unit-recipes', 'unit-server-net',
     'unit-server-net-threads', 'unit-server-peer',
 }
+
+THREAD_TESTS = [
+    'threads-disk', 'threads-watchdog', 'threads-sasl', 'threads-handover',
+]
 
 END_TO_END = [
     'tests/system/*/test_*.py', 'tests/interop/test_*.py',
@@ -177,6 +184,8 @@ class Table:
     def unit(self) -> None:
         self.unit_programs('', env={'CRITERION_JOBS': '4'})
         self.client_programs('unit-', self.size(2000, 1000000), retry=True)
+        for name in THREAD_TESTS:
+            self.program('unit-' + name, 'tests/' + name, retry=True)
 
     def sim(self) -> None:
         def simulate(name: str, options: str, **fields: Any) -> None:
@@ -313,8 +322,9 @@ class Table:
         self.script('tsan-load',
                     'tests/chaos/load.py --seconds %d' % self.size(30, 600),
                     'tsan', targets=['corrald', 'corral-bench'])
-        for name in 'disk', 'watchdog', 'sasl', 'handover':
-            self.program('tsan-' + name, 'tests/threads-' + name, build='tsan')
+        for name in THREAD_TESTS:
+            self.program(name.replace('threads', 'tsan'), 'tests/' + name,
+                         build='tsan')
         self.client_programs('tsan-', 2000, build='tsan')
 
     def fuzz(self) -> None:
@@ -336,7 +346,10 @@ class Table:
                     targets=targets)
 
     def distcheck(self) -> None:
-        self.add('distcheck', 'scripts/distcheck.sh', targets=['all'],
+        # The unit stage runs the same programs. Only unit-scenarios reads
+        # files that could be missing from the tarball.
+        self.add('distcheck', 'scripts/distcheck.sh' +
+                 self.size(' tests/unit-scenarios', ''), targets=['all'],
                  alone=True)
 
     def tidy(self) -> None:
