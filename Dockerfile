@@ -1,4 +1,4 @@
-# Builds the Corral image, which replaces ZooKeeper's images (docs/container.md):
+# Builds the Corral image, which replaces ZooKeeper's images (docs/operate/containers.md):
 #
 #     docker build -t corral .
 #

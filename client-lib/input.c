@@ -162,7 +162,7 @@ static void on_auth_reply(struct corral *client, int32_t code)
 
 /* Sets the corral_reason() message that explains a reply's error code. If the
  * request was too large, the message includes the server's size limit, which
- * the server appends to the reply (docs/wire-protocol.md). */
+ * the server appends to the reply (docs/internals/wire-protocol.md). */
 static void set_reason(const struct pending *pending, struct slice frame,
                        int32_t code)
 {

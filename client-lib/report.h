@@ -9,10 +9,10 @@
 #include "proto/client_op.h"
 
 /* Fetches one page of a report. op is ZK_OP_SESSIONS or ZK_OP_LOAD, and query
- * is NULL or a query as described in docs/wire-protocol.md. after is NULL for
- * the first page, or the path field of the previous result. The result's data
- * consists of JSON lines, and its path is NULL on the last page. After
- * OPERATION_TIMEOUT, start again from the first page. */
+ * is NULL or a query as described in docs/internals/wire-protocol.md. after is
+ * NULL for the first page, or the path field of the previous result. The
+ * result's data consists of JSON lines, and its path is NULL on the last page.
+ * After OPERATION_TIMEOUT, start again from the first page. */
 int client_report_wait(struct corral *client, enum zk_op op, const char *query,
                        const char *after, struct corral_result **result);
 /* Requests only the first page of a report, asynchronously. */

@@ -1,4 +1,5 @@
 # Adapts the links of a manual page to the layout of the installed manual.
+# The makefile replaces TOP with the path from the page to the docs directory.
 
 # Read the whole page, because the text of a link can span lines.
 :read
@@ -7,6 +8,6 @@ N
 b read
 }
 # The examples and contrib/ are installed next to the pages.
-s,\]\(\.\./(examples|contrib),](\1,g
+s,\]\((@TOP@)\.\./(examples|contrib),](\1\2,g
 # The rest of the source tree is not installed, so keep only the text.
-s,\[([^][]*)\]\(\.\./[^)]*\),\1,g
+s,\[([^][]*)\]\(@TOP@\.\./[^)]*\),\1,g

@@ -1,6 +1,6 @@
-/* The format of backup files (see docs/backup.md). A file consists of a header,
- * blocks of records, and an empty block that marks the end. It contains either
- * the entire tree as of one zxid, or a part of the transaction log.
+/* The format of backup files (see docs/operate/backup.md). A file consists of a
+ * header, blocks of records, and an empty block that marks the end. It contains
+ * either the entire tree as of one zxid, or a part of the transaction log.
  *
  * Each block's checksum is chained to that of the previous block, which detects
  * blocks that are missing, reordered or taken from another file. These

@@ -1,5 +1,6 @@
 /* Defines how subtree ACLs, which are called fences, are stored in the tree
- * (see docs/tenants.md). Both servers and tools use these stateless functions.
+ * (see docs/operate/multi-tenancy.md). Both servers and tools use these
+ * stateless functions.
  *
  * Each fence is a child of /zookeeper/fences. The child's name encodes the
  * protected path, and its ACL is the ACL of the subtree. */

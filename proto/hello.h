@@ -1,6 +1,6 @@
 /* The hello, which is the first frame in each direction of a link between
- * servers (see docs/peer-protocol.md). It identifies the sender, the receiver,
- * the kind of link and the supported protocol versions.
+ * servers (see docs/internals/peer-protocol.md). It identifies the sender, the
+ * receiver, the kind of link and the supported protocol versions.
  *
  * The frame consists of a length, a CRC-32C, the magic "CRLp" and a Hello
  * message (see peer.proto). Every protocol version can read this frame. */

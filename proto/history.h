@@ -1,7 +1,7 @@
 /* Constants and helpers for the history operation, a Corral extension that
  * queries past states and changes of the tree. Both servers and clients use
- * this file. client_records.def defines the records, and docs/history.md
- * describes the behavior. */
+ * this file. client_records.def defines the records, and
+ * docs/operate/history.md describes the behavior. */
 #ifndef CORRAL_PROTO_HISTORY_H
 #define CORRAL_PROTO_HISTORY_H
 

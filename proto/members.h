@@ -1,5 +1,5 @@
 /* Membership records, which list the servers of the ensemble and their votes
- * (see docs/zab.md#members).
+ * (see docs/internals/zab.md#members).
  *
  * A membership record is an ordinary transaction with one additional field.
  * That field is encoded first, so zab/ and store/ can recognize the record by

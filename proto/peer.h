@@ -1,5 +1,5 @@
-/* The messages between servers, and their encoding with protobuf-c. docs/zab.md
- * describes who sends each message and what it means.
+/* The messages between servers, and their encoding with protobuf-c.
+ * docs/internals/zab.md describes who sends each message and what it means.
  *
  * A frame consists of the length of the rest of the frame, the CRC-32C of what
  * follows the checksum, the length of the head, the head (a protobuf message),

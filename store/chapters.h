@@ -2,7 +2,7 @@
  * divided into chapters, each of which consists of a base checkpoint and the
  * log that follows it. This module creates hard links to the checkpoint files
  * with which a chapter begins, and to the segments that the log no longer
- * needs. docs/disk-format.md describes the layout.
+ * needs. docs/internals/disk-format.md describes the layout.
  *
  * The disk thread adds files, and the history thread reads and deletes them.
  * The disk thread also deletes the oldest chapters if the store runs short of

@@ -6,7 +6,8 @@
  * LOG_HEADER_SIZE bytes in total) or a record (a CRC, the length, the zxid, the
  * payload, and zero padding to a multiple of 8 bytes). A batch header can be
  * verified on its own. A record's CRC continues the CRC of the preceding item,
- * so that the items form a chain. See docs/disk-format.md for details. */
+ * so that the items form a chain. See docs/internals/disk-format.md for
+ * details. */
 #ifndef CORRAL_STORE_LOG_WALK_H
 #define CORRAL_STORE_LOG_WALK_H
 

@@ -1,6 +1,6 @@
 /* A run is a checkpoint file whose records are sorted by key, as in an LSM
  * tree. A run receives its final name only when it is complete and synced, and
- * is immutable afterwards. docs/disk-format.md specifies the format.
+ * is immutable afterwards. docs/internals/disk-format.md specifies the format.
  *
  * A base run contains the whole tree as of the zxid in its marker record. A
  * delta run contains the changes since the preceding run. The records are

@@ -112,9 +112,9 @@ int state_load(struct store_fs *fs, struct state *state,
     return 0;
 }
 
-/* Encodes the state as specified in docs/disk-format.md. The magic number, the
- * format and the checksum must keep their offsets in all future formats, so
- * that every release can recognize a newer format. */
+/* Encodes the state as specified in docs/internals/disk-format.md. The magic
+ * number, the format and the checksum must keep their offsets in all future
+ * formats, so that every release can recognize a newer format. */
 static void encode_state(const struct state *state, uint8_t *to)
 {
     memset(to, 0, STATE_SIZE);

@@ -1,6 +1,6 @@
 /* The server's persistent storage. Segment files hold the transaction log,
  * sorted files hold the checkpoint, and two state files hold the epochs.
- * docs/disk-format.md specifies the format.
+ * docs/internals/disk-format.md specifies the format.
  *
  * All calls block. The event loop's thread opens and verifies the store before
  * the loop starts. Afterwards, only the disk thread and a second thread for

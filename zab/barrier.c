@@ -1,8 +1,9 @@
 /* Implements barriers on the leader, which work like Raft's ReadIndex
- * (docs/zab.md#barriers). A barrier is positioned between two proposals. It
- * completes when all earlier proposals have been delivered locally and a quorum
- * has confirmed our leadership since the barrier was requested. The
- * confirmation comes from ACKs of later proposals or from a PING round. */
+ * (docs/internals/zab.md#barriers). A barrier is positioned between two
+ * proposals. It completes when all earlier proposals have been delivered
+ * locally and a quorum has confirmed our leadership since the barrier was
+ * requested. The confirmation comes from ACKs of later proposals or from a PING
+ * round. */
 #include "base/check.h"
 #include "zab/zab_internal.h"
 

@@ -1,7 +1,7 @@
 /* Implements the leader's discovery phase, in which a quorum promises a new
  * epoch. Discovery runs after an election, during an in-place epoch change
- * (docs/zab.md#epoch-in-place), and after a restored backup has replaced the
- * data tree. */
+ * (docs/internals/zab.md#epoch-in-place), and after a restored backup has
+ * replaced the data tree. */
 #include "base/check.h"
 #include "zab/zab_internal.h"
 
@@ -79,9 +79,9 @@ static void send_new_epoch(struct zab *zab, uint64_t peers,
 
 /* Returns true if our new epoch must exceed the epoch that this learner has
  * promised. Once the membership has changed, this also applies to non-voters
- * (rule LaterPromises in docs/zab.md): a former voter may have promised an
- * epoch while it had a vote, and cannot follow us unless our epoch is
- * higher. */
+ * (rule LaterPromises in docs/internals/zab.md): a former voter may have
+ * promised an epoch while it had a vote, and cannot follow us unless our epoch
+ * is higher. */
 bool discovery_must_exceed_promise(const struct zab *zab,
                                    const struct zab_peer *learner)
 {
@@ -139,7 +139,8 @@ static void choose_epoch(struct zab *zab, struct zab_effects *effects)
     /* Persist the new epoch. The only voter of a new ensemble also stores it as
      * the current epoch at once. An accepted epoch without a current epoch,
      * found after a restart, then always means that the server was
-     * synchronizing from another leader (rule Founders in docs/zab.md). */
+     * synchronizing from another leader (rule Founders in
+     * docs/internals/zab.md). */
     zab_store_epochs(zab, zab->epoch,
                      members_has_single_voter(zab) && zab->logged == 0
                          ? zab->epoch

@@ -39,7 +39,8 @@ static bool is_first_election(const struct zab *zab)
 {
     /* Check whether the ensemble can still be new. A membership record proves
      * that it already exists. A record reported by a peer counts too, because
-     * the local files may be out of date (rule Founders in docs/zab.md). */
+     * the local files may be out of date (rule Founders in
+     * docs/internals/zab.md). */
     bool founders =
         !any_membership_record_known(zab) && !zab->config.members_of_record;
 
@@ -72,7 +73,7 @@ bool zab_may_vote(const struct zab *zab)
 {
     /* Only voters vote as long as no membership record exists. Afterwards, a
      * non-voter votes too, because a record that it has not received may make
-     * it a voter (rule WhoIsAsked in docs/zab.md). */
+     * it a voter (rule WhoIsAsked in docs/internals/zab.md). */
     if ((!zab->peers[zab->self].voter && !any_membership_record_known(zab)) ||
         zab->snap.state == SNAP_ENDING) {
         return false;

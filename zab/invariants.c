@@ -55,7 +55,8 @@ static void check_role_invariants(const struct zab *zab)
         CHECK(!voter);
     } else if (zab->role == ZAB_LEADING) {
         /* A leader that has lost its vote may only complete the membership
-         * change that removed the vote (rule Leaver in docs/zab.md). */
+         * change that removed the vote (rule Leaver in docs/internals/zab.md).
+         */
         CHECK(voter || zab->records.count > 1 ||
               zab->phase != ZAB_PHASE_LEADING);
     }

@@ -164,7 +164,7 @@ void leader_advance(struct zab *zab, struct zab_effects *effects)
     }
     if (zab->phase == ZAB_PHASE_DRAINING && zab->delivered == zab->logged) {
         /* Send the delayed COMMITs of this epoch before any RESIGN or NEW_EPOCH
-         * (rule EndOfEpoch in docs/zab.md). */
+         * (rule EndOfEpoch in docs/internals/zab.md). */
         sync_flush_delayed_commits(zab, UINT64_MAX, effects);
         if (zab->leader.replacing) {
             replace_tree_install(zab, effects);
@@ -580,9 +580,9 @@ void leader_allow_commit_delay(struct zab *zab, size_t peer, bool lazy,
 }
 
 /* Truncates the log to remove the first record of a membership change (JOINT)
- * that this leader proposed but did not commit (rule TakenBack in docs/zab.md).
- * If the record stayed, an election might require the votes of two machines
- * with the same server ID and never finish.
+ * that this leader proposed but did not commit (rule TakenBack in
+ * docs/internals/zab.md). If the record stayed, an election might require the
+ * votes of two machines with the same server ID and never finish.
  *
  * This is safe because only this leader decides what its epoch commits, and the
  * second record (FINAL) is proposed only after the first is committed. No other

@@ -238,7 +238,7 @@ static const char *on_new_epoch(struct zab *zab, const struct peer_msg *msg,
                                 struct zab_effects *effects)
 {
     /* The leader's membership record may make us a voter even if our own last
-     * record does not (rule WhoIsAsked in docs/zab.md). */
+     * record does not (rule WhoIsAsked in docs/internals/zab.md). */
     bool asked = msg->new_epoch.members != 0 && !zab_is_recovering(zab) &&
                  zab->snap.state == SNAP_NONE;
     bool voting = zab_may_vote(zab) || asked, new_id;

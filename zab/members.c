@@ -1,5 +1,5 @@
 /* Maintains the member table and the quorum rules. Both are derived from the
- * membership records in the local log (docs/zab.md#members). */
+ * membership records in the local log (docs/internals/zab.md#members). */
 #include "base/check.h"
 #include "base/mem.h"
 #include "zab/zab_internal.h"
@@ -194,10 +194,10 @@ static void rebuild_member_table(struct zab *zab, struct zab_effects *effects)
     }
     voters = quorum_voters(&summary.quorum);
     zab->quorum = summary.quorum;
-    /* A joining server must not be elected (rule Joining in docs/zab.md). As
-     * leader, it would count votes by its configured member list, which may
-     * contain only a few of the members. It could then form a quorum alone or
-     * with another new server. */
+    /* A joining server must not be elected (rule Joining in
+     * docs/internals/zab.md). As leader, it would count votes by its configured
+     * member list, which may contain only a few of the members. It could then
+     * form a quorum alone or with another new server. */
     if (members_is_joining(zab) && !zab->config.standalone) {
         summary.electable &= ~zab_bit(zab->self);
     }
@@ -432,7 +432,7 @@ enum zab_role members_role(const struct zab *zab)
  * withdrew an uncommitted membership change, our former followers may still
  * have its proposals. Until a later epoch is current, those proposals must not
  * make their histories appear longer than ours (rule TakenBack in
- * docs/zab.md). */
+ * docs/internals/zab.md). */
 zxid_t members_effective_last_zxid(const struct zab *zab)
 {
     return zab->withdrawn > zab->logged &&
@@ -443,9 +443,9 @@ zxid_t members_effective_last_zxid(const struct zab *zab)
 
 /* Returns true if the peer uses a different member list than we do. Such a peer
  * may need our vote, or may be elected, regardless of what our own list says
- * (rule WhoIsAsked in docs/zab.md). Otherwise, a lagging server would reject
- * the new members, and an available quorum could fail to elect a leader. The
- * epoch promises of the discovery phase keep this safe. */
+ * (rule WhoIsAsked in docs/internals/zab.md). Otherwise, a lagging server would
+ * reject the new members, and an available quorum could fail to elect a leader.
+ * The epoch promises of the discovery phase keep this safe. */
 bool members_peer_record_differs(const struct zab *zab, size_t peer)
 {
     return zab->peers[peer].known &&

@@ -28,7 +28,7 @@ struct proposal_batch {
  * applies to a voter that lost its disk, because it may have acknowledged
  * writes that a newer leader committed. It also applies to an observer without
  * data, which that leader's membership record may have made a voter (rule
- * BlankWaits in docs/zab.md). */
+ * BlankWaits in docs/internals/zab.md). */
 bool sync_needs_ping_round(const struct zab *zab,
                            const struct zab_peer *learner)
 {

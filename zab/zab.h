@@ -1,5 +1,5 @@
 /* ZAB, ZooKeeper's atomic broadcast protocol, implemented as a pure state
- * machine. docs/zab.md describes the protocol.
+ * machine. docs/internals/zab.md describes the protocol.
  *
  * zab_step() processes one input and appends effects, which the caller
  * executes. The state machine uses no clock, thread, file or socket, and its
@@ -50,10 +50,10 @@ struct zab_config {
      * session timeout. */
     uint32_t ticks_sync_max;
     /* The heartbeat interval, and the silence after which a leader is
-     * considered lost, in ticks. See docs/zab.md#heartbeats. */
+     * considered lost, in ticks. See docs/internals/zab.md#heartbeats. */
     uint32_t ticks_heartbeat, ticks_leader_timeout;
     /* Allows this server to vote even though it has no data. See
-     * docs/zab.md#election. */
+     * docs/internals/zab.md#election. */
     bool bootstrap;
     /* Random bytes that become the cluster ID if the ensemble has none yet. */
     uint8_t entropy[16];

@@ -1,6 +1,6 @@
-/* The functions shared by the files in zab/. docs/zab.md describes the
- * protocol, and zab/README describes the files. All functions must be called
- * from a single thread. */
+/* The functions shared by the files in zab/. docs/internals/zab.md describes
+ * the protocol, and zab/README describes the files. All functions must be
+ * called from a single thread. */
 #ifndef CORRAL_ZAB_ZAB_INTERNAL_H
 #define CORRAL_ZAB_ZAB_INTERNAL_H
 

@@ -213,7 +213,8 @@ struct zab_records {
     struct blob *configured;
 };
 
-/* The accepted epoch and the current epoch, as defined in docs/zab.md. */
+/* The accepted epoch and the current epoch, as defined in
+ * docs/internals/zab.md. */
 struct zab_epochs {
     uint32_t accepted, current;
 };
@@ -392,8 +393,8 @@ struct zab {
     /* True if the quorum oracle allows one of two voters to continue alone. */
     bool oracle;
     /* The last zxid that we proposed as leader and then removed from our log to
-     * withdraw a membership change (rule TakenBack in docs/zab.md), or 0.
-     * Cleared when we synchronize with another leader. */
+     * withdraw a membership change (rule TakenBack in docs/internals/zab.md),
+     * or 0. Cleared when we synchronize with another leader. */
     zxid_t withdrawn;
 
     enum zab_phase phase;

@@ -232,14 +232,16 @@ static const char *advice_for_wait(const char *waits)
     static const struct {
         const char *begins, *advice;
     } rows[] = {
-        {"no quorum", "start the missing servers, or mend the network between "
-                      "them; if their disks are lost: docs/members.md, \"When "
-                      "most are lost\""},
+        {"no quorum",
+         "start the missing servers, or mend the network between "
+         "them; if their disks are lost: docs/operate/membership.md, \"When "
+         "most are lost\""},
         {"only this server has data",
          "there: systemctl stop corral; corrald --new-ensemble "
          "/etc/corral/zoo.cfg; systemctl start corral"},
         {"too many voters have lost their data",
-         "start those that have data, or see docs/members.md, \"When most are "
+         "start those that have data, or see docs/operate/membership.md, "
+         "\"When most are "
          "lost\""},
         {"data lost", "start the others: they have to be a quorum without it"},
         {"empty, waiting for all voters",
@@ -248,13 +250,14 @@ static const char *advice_for_wait(const char *waits)
         {"empty, and", "start the servers that have data"},
         {"empty, as all others", "remove joinEnsemble from each zoo.cfg"},
         {"no member yet: waiting to be added", "corral member add"},
-        {"no member yet", "see docs/troubleshooting.md, \"A server waits\""},
+        {"no member yet",
+         "see docs/operate/troubleshooting.md, \"A server waits\""},
         {"no member: it was removed", "stop it, or corral member add"},
     };
 
     if (strstr(waits, "with data of another ensemble") != NULL) {
         return "where the data are not wanted: corrald --set-aside ZOO.CFG; "
-               "docs/ensembles.md, \"From packages to an ensemble\"";
+               "docs/operate/ensembles.md, \"From packages to an ensemble\"";
     }
     for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
         if (strncmp(waits, rows[i].begins, strlen(rows[i].begins)) == 0) {
@@ -299,7 +302,7 @@ static void diagnose_problem(struct server_state *state,
         set_problem(state,
                     refuses_writes ? "disk full: writes are refused"
                                    : "disk full",
-                    "free space on its disk: docs/operations.md, \"Disk "
+                    "free space on its disk: docs/operate/server.md, \"Disk "
                     "full\"");
     } else if (state->lag > LAG_MAX) {
         set_problem(state, "behind the leader: it shows old data",
@@ -389,7 +392,7 @@ static void diagnose_warning(struct server_state *state)
         state->certificate_days < CERTIFICATE_DAYS) {
         warn_certificate_expiry(state);
         advice = "renew the certificate, which it then reads by itself: "
-                 "docs/security.md, \"Renew a certificate\"";
+                 "docs/operate/security.md, \"Renew a certificate\"";
     } else if (state->damaged > 0) {
         (void)snprintf(state->warning, sizeof(state->warning),
                        "damaged data were set aside, in damaged.%lld",
@@ -530,10 +533,11 @@ bool diagnose_ensemble(struct server_state *states, size_t count)
         struct server_state *state = &states[i];
 
         if (is_stray_standalone(state, states, count)) {
-            set_problem(state, "it runs alone, with data of its own",
-                        "give it the server.N lines of the others and its "
-                        "myid, and restart it: docs/ensembles.md, \"From "
-                        "packages to an ensemble\"");
+            set_problem(
+                state, "it runs alone, with data of its own",
+                "give it the server.N lines of the others and its "
+                "myid, and restart it: docs/operate/ensembles.md, \"From "
+                "packages to an ensemble\"");
             continue;
         }
         if (leader != NULL && state->answered && state->role[0] != '\0') {

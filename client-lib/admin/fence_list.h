@@ -1,6 +1,6 @@
 /* Lists the subtree ACLs (fences) of an ensemble, and adds up the requests that
- * each fence has denied on all servers. See docs/tenants.md. Used by the CLI
- * and the HTTP gateway.
+ * each fence has denied on all servers. See docs/operate/multi-tenancy.md. Used
+ * by the CLI and the HTTP gateway.
  *
  * The client must not have a chroot. The list belongs to the client's thread
  * until the callback runs. */

@@ -6,9 +6,9 @@
 #include "base/json.h"
 #include "client-lib/admin/reports.h"
 
-/* Writes the merged report as a JSON object in the format that docs/http.md
- * describes. Client identities and paths are included only if the second
- * argument is true. */
+/* Writes the merged report as a JSON object in the format that
+ * docs/reference/http-api.md describes. Client identities and paths are
+ * included only if the second argument is true. */
 void load_merge(const struct reports *reports, bool show_clients,
                 struct json *json);
 

@@ -50,9 +50,10 @@ static const char *advice_for_no_reply(const char *why)
                "ends; if its machine is lost: corral member replace";
     }
     return strstr(why, "expired") != NULL
-               ? "renew the certificate: docs/security.md, \"Renew a "
+               ? "renew the certificate: docs/operate/security.md, \"Renew a "
                  "certificate\""
-               : "compare the certificates: docs/security.md, \"TLS for "
+               : "compare the certificates: docs/operate/security.md, \"TLS "
+                 "for "
                  "clients\"";
 }
 

@@ -46,13 +46,13 @@
  * process can open a new client.
  *
  * Cancellation. The blocking forms are cancellation points, with the exceptions
- * listed in docs/client.md. A canceled request continues, and its result is
- * discarded.
+ * listed in docs/develop/c-library.md. A canceled request continues, and its
+ * result is discarded.
  *
  * Compatibility. New releases may append fields to structs named ..._options,
  * and 0 in a new field selects the previous behavior. No other struct that
- * callers fill in, copy or index will change. See docs/client.md, which also
- * explains how to call the library from other languages. */
+ * callers fill in, copy or index will change. See docs/develop/c-library.md,
+ * which also explains how to call the library from other languages. */
 #ifndef CORRAL_CORRAL_H
 #define CORRAL_CORRAL_H
 
@@ -364,7 +364,7 @@ struct corral_options {
     /* An optional file in which the client records its session. Before
      * connecting, the client closes any sessions that a previous run left in
      * this file, which releases the locks of a crashed process. See
-     * docs/client.md. */
+     * docs/develop/c-library.md. */
     const char *state_file;
     /* The path of the `corral` program, which is started as a helper that
      * closes the session as soon as this process and its children have exited.

@@ -1,5 +1,5 @@
 /* The change feed delivers every change to a subtree, with its data, in order
- * and exactly once, even across reconnects. See docs/history.md for the
+ * and exactly once, even across reconnects. See docs/operate/history.md for the
  * guarantees.
  *
  * A subscriber to the feed (struct corral_follower) is a recipe, so the rules

@@ -1,6 +1,6 @@
 /* Queries the change history that Corral servers keep, which records who
- * changed each znode and what the znode contained before. See docs/history.md
- * for details.
+ * changed each znode and what the znode contained before. See
+ * docs/operate/history.md for details.
  *
  * The rules for threads, ownership and completion in corral.h apply. A query
  * sees a state at least as recent as the client's earlier requests did, but

@@ -1,6 +1,6 @@
 /* Coordination recipes built on the Corral client: locks, leader elections,
  * queues, barriers, group membership, work partitioning, counters and a subtree
- * cache. See docs/recipes.md for a guide.
+ * cache. See docs/develop/recipes.md for a guide.
  *
  * Threads. The rules in corral.h apply. A recipe may be used from any thread.
  * Its callbacks run on the client's thread, one at a time, and its _wait
@@ -65,8 +65,8 @@ enum corral_claim_kind {
 };
 
 /* Selects the naming scheme for the znodes that a recipe creates, so that it
- * can share a lock with kazoo or Curator clients. See docs/recipes.md. The
- * znodes of other clients are recognized in either layout. */
+ * can share a lock with kazoo or Curator clients. See docs/develop/recipes.md.
+ * The znodes of other clients are recognized in either layout. */
 enum corral_layout { CORRAL_LAYOUT_KAZOO, CORRAL_LAYOUT_CURATOR };
 
 struct corral_claim_options {

@@ -1,6 +1,6 @@
 /* Compares a subtree at two points in its history, and builds and applies plans
  * that restore an earlier state (undo, revert and undelete). See
- * docs/history.md for details.
+ * docs/operate/history.md for details.
  *
  * The rules for threads and completion in corral.h apply. Ownership differs,
  * however: a callback owns the diff or plan that it receives, and must free

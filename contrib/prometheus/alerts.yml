@@ -1,5 +1,5 @@
 # Alerts for Prometheus: name this file under rule_files of prometheus.yml.
-# The job of the scrape configuration is called corral here. docs/operations.md
+# The job of the scrape configuration is called corral here. docs/operate/server.md
 # says what the metrics mean.
 groups:
   - name: corral

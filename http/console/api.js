@@ -1,4 +1,4 @@
-/* Client for the HTTP API (docs/http.md). It holds the state that all pages
+/* Client for the HTTP API (docs/reference/http-api.md). It holds the state that all pages
  * share: the CSRF token, the credentials and the selected ensemble. */
 
 /**

@@ -87,7 +87,7 @@ export class Ensemble {
                 h("tbody", {}, servers.map(serverRow)))),
         servers.length === 1 && servers[0].role === "standalone" &&
             h("p", { class: "hint" }, "Three servers survive the loss of one: "
-                + "docs/ensembles.md, “From packages to an ensemble”."));
+                + "docs/operate/ensembles.md, “From packages to an ensemble”."));
         if (!this.load.known && health.verdict.state === "bad") {
             /* No metrics are available, and the summary already reports the
              * outage. */

@@ -291,7 +291,8 @@ static const struct route *find_route(struct http_request *request,
     if (named) {
         refuse_method(request, name, len);
     } else {
-        http_error(request, 404, "NOT_FOUND", "no such call: see docs/http.md");
+        http_error(request, 404, "NOT_FOUND",
+                   "no such call: see docs/reference/http-api.md");
     }
     return NULL;
 }

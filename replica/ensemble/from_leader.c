@@ -1,7 +1,7 @@
 /* Passes the leader's replies to the waiting clients of this server, which may
  * itself be the leader. Each reply carries a zxid, and must be handled after
- * that transaction is applied and before the next one (docs/zab.md). A reply
- * that violates this order causes the link to be closed. */
+ * that transaction is applied and before the next one (docs/internals/zab.md).
+ * A reply that violates this order causes the link to be closed. */
 #include "base/check.h"
 #include "replica/replica_internal.h"
 

@@ -1,5 +1,5 @@
-/* Implements read-only mode (docs/ensembles.md). After some time without a
- * leader, the server answers reads from clients that allow read-only
+/* Implements read-only mode (docs/operate/ensembles.md). After some time
+ * without a leader, the server answers reads from clients that allow read-only
  * connections. Its data is committed but may be stale. Such a client's session
  * continues or expires on the other servers, and this server checks only its
  * password. A client without a session gets an ID that the ensemble does not

@@ -1,7 +1,7 @@
 /* Reports answer the sessions and load requests with lines of JSON. A long
  * report is split into pages. Each page ends with a cursor, which the client
  * sends back to get the next page. Each report defines its own cursor format,
- * which docs/wire-protocol.md describes. */
+ * which docs/internals/wire-protocol.md describes. */
 #ifndef CORRAL_REPLICA_READ_REPORT_H
 #define CORRAL_REPLICA_READ_REPORT_H
 

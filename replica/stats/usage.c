@@ -1,8 +1,8 @@
 /* Produces the usage report (the load request with the query "usage PATH"),
  * which shows the clients of this server that use PATH and each of its
  * children. The pages list the sampled requests of the last minute, then the
- * watches, and then the subtree ACLs. docs/wire-protocol.md describes the
- * format. */
+ * watches, and then the subtree ACLs. docs/internals/wire-protocol.md describes
+ * the format. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>

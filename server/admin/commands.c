@@ -6,7 +6,8 @@
 #include "base/array_size.h"
 #include "server/admin/admin_internal.h"
 
-/* The commands, sorted by HTTP name. HACKING.md explains how to add one. */
+/* The commands, sorted by HTTP name. CONTRIBUTING.md explains how to add one.
+ */
 static const struct admin_command commands[] = {
     {"conf", {"configuration", "conf", "config"}, admin_conf, 0},
     {"crst",

@@ -1,6 +1,6 @@
 /* The server's configuration, which is read from zoo.cfg (see
- * docs/configuration.md). Every limit and default is defined in this module.
- * struct config owns all of its strings. */
+ * docs/reference/configuration.md). Every limit and default is defined in this
+ * module. struct config owns all of its strings. */
 #ifndef CORRAL_SERVER_CONFIG_CONFIG_H
 #define CORRAL_SERVER_CONFIG_CONFIG_H
 

@@ -1,7 +1,7 @@
 /* The LevelDB index of one chapter of the history. It records the state of a
  * znode after each change, and supports lookups by path and by zxid. The
  * znodes' data stays in the chapter's checkpoint and log files, and the index
- * stores only its location. docs/disk-format.md lists the keys.
+ * stores only its location. docs/internals/disk-format.md lists the keys.
  *
  * Errors are sticky: after the first failure, lookups find nothing and writes
  * are discarded. Callers must therefore check index_error() before trusting a

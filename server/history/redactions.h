@@ -36,7 +36,7 @@ void redactions_mark(struct redactions *set, struct slice path, zxid_t mzxid);
 /* Clears all marks. If `removes` is true, also removes unmarked redactions. */
 void redactions_sweep(struct redactions *set, bool removes);
 
-/* Appends the set to out in the file format that docs/disk-format.md
+/* Appends the set to out in the file format that docs/internals/disk-format.md
  * describes. */
 void redactions_encode(const struct redactions *set, struct buf *out);
 /* Adds the redactions from the output of redactions_encode(). Returns false if

@@ -1,7 +1,7 @@
-/* Manages the links to other servers (docs/peer-protocol.md). Election links
- * are kept connected automatically, and quorum links are opened when the
- * replica requests them. This module decodes incoming messages for the event
- * loop and encodes outgoing ones, but does not interpret them.
+/* Manages the links to other servers (docs/internals/peer-protocol.md).
+ * Election links are kept connected automatically, and quorum links are opened
+ * when the replica requests them. This module decodes incoming messages for the
+ * event loop and encodes outgoing ones, but does not interpret them.
  *
  * The server with the higher id opens the election link. Host names are
  * resolved in the background, and each connection attempt uses the last known

@@ -1,7 +1,7 @@
-/* Authenticates peer links with a shared secret (docs/peer-protocol.md). Each
- * end's hello carries one proof for each of its secrets, and one secret in
- * common is sufficient. This allows the secret to be rotated one server at a
- * time. */
+/* Authenticates peer links with a shared secret
+ * (docs/internals/peer-protocol.md). Each end's hello carries one proof for
+ * each of its secrets, and one secret in common is sufficient. This allows the
+ * secret to be rotated one server at a time. */
 #include <openssl/crypto.h>
 #include <openssl/hmac.h>
 #include <string.h>

@@ -12,7 +12,7 @@ struct signals;
  * this function before starting threads. */
 void signals_prepare(void);
 /* Starts handling signals on the event loop, as described in
- * docs/operations.md. The caller must release the result with
+ * docs/operate/server.md. The caller must release the result with
  * signals_close(). */
 struct signals *signals_open(struct event_base *base, struct loop *loop);
 void signals_close(struct signals *signals);

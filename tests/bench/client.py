@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """libcorral, the drop-in and Apache's C client, one connection each,
-alternately on the same server: the client's rows of docs/bench.md.
+alternately on the same server: the client's rows of
+docs/reference/performance.md.
 
     make -C build-tests/gcc bench-clients
     tests/bench/client.py --build build-tests/gcc

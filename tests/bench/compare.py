@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """corrald against Apache ZooKeeper, alternately in one run: the standalone
-rows of docs/bench.md as a Markdown table.
+rows of docs/reference/performance.md as a Markdown table.
 
     tests/bench/compare.py [--rounds N] [--seconds S] [--only NAME[,NAME]] [--big]
 

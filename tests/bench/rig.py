@@ -152,7 +152,7 @@ def timed(call, *arguments):
 
 
 class Table:
-    """Work | figure | Apache | Corral | ratio, as docs/bench.md has it."""
+    """A result table: work, figure, Apache, Corral and their ratio."""
 
     def __init__(self):
         self.table = benchlib.Table('work', 'figure', 'Apache', 'Corral',

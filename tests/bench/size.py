@@ -2,7 +2,7 @@
 """Measures how the costs of one server grow with the number of znodes.
 
     tests/bench/size.py [--sizes 1000000,10000000] [--against OLD_CORRALD]
-    tests/bench/size.py --curve docs/size.svg
+    tests/bench/size.py --curve docs/images/size.svg
 
 For each size, the script fills a fresh corrald with znodes of 100 B, updates
 them at a fixed rate for a minute so that checkpoint files are merged, and then

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Three servers of Corral against three of Apache ZooKeeper, and an observer
-of each, alternately in one run: the ensemble rows of docs/bench.md as a
-Markdown table.
+of each, alternately in one run: the ensemble rows of
+docs/reference/performance.md as a Markdown table.
 
     tests/bench/three.py [--rounds N] [--seconds S] [--only NAME[,NAME]] [--bars]
 

@@ -355,7 +355,7 @@ def candidates(build: Build, source: str) -> Dict[str, Iterable[str]]:
         ['GET %s/%s' % (top, word) for word in words
          for top in ('', '/commands')])
     parameters = set(re.findall(r'[a-z_]+', ' '.join(re.findall(
-        '`[^`]*`', read(source, 'docs/http.md')))))
+        '`[^`]*`', read(source, 'docs/reference/http-api.md')))))
     keys = literals(read(source, 'server/**/*.c'), r'[A-Za-z0-9][\w.]+')
     return {
         'command': commands, 'option': options,

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Checks that the documentation covers every configuration key (in the right
-# section of docs/configuration.md), operation (docs/compat.md), four-letter
-# command (docs/operations.md) and alert (docs/troubleshooting.md). Also checks
+# section of docs/reference/configuration.md), operation (docs/reference/compatibility.md), four-letter
+# command (docs/operate/server.md) and alert (docs/operate/troubleshooting.md). Also checks
 # that the files and functions named in the developer documentation exist.
 # Usage: docs.sh SOURCE_DIR
 # shellcheck disable=SC2016 # the backquotes are Markdown
@@ -35,40 +35,40 @@ documented=$(awk -F'|' '
     /^\| `/ {
         count = split($2, parts, "`")
         for (i = 2; i < count; i += 2) print class, parts[i]
-    }' docs/configuration.md)
+    }' docs/reference/configuration.md)
 echo "$keys" | while read -r key; do
     echo "$documented" | grep -qxF -e "$key" ||
-        echo "docs/configuration.md: missing: $key"
+        echo "docs/reference/configuration.md: missing: $key"
 done | grep . && failed=1
 echo "$documented" | while read -r key; do
     echo "$keys" | grep -qxF -e "$key" ||
-        echo "docs/configuration.md: not in server/config/keys.c: $key"
+        echo "docs/reference/configuration.md: not in server/config/keys.c: $key"
 done | grep . && failed=1
 
 ops=$(sed -n 's/^OP([A-Z0-9_]*, -*[0-9]*, "\([A-Za-z0-9]*\)", .*/\1/p' \
     proto/client_ops.def)
 [ "$(echo "$ops" | wc -l)" -gt 30 ] || complain 'client_ops.def: not read'
 for op in $ops; do
-    grep -q "^| \`$op\` | " docs/compat.md ||
-        complain "docs/compat.md: no row of $op"
+    grep -q "^| \`$op\` | " docs/reference/compatibility.md ||
+        complain "docs/reference/compatibility.md: no row of $op"
 done
 
 words=$(sed -n '/commands\[\]/,/};/p' server/admin/commands.c |
     sed -n 's/^    {"\([a-z]*\)".*/\1/p')
 [ "$(echo "$words" | wc -l)" -ge 18 ] || complain 'commands.c: not read'
 for word in $words; do
-    grep -q "^| \`$word\` | " docs/operations.md ||
-        complain "docs/operations.md: no row of $word"
+    grep -q "^| \`$word\` | " docs/operate/server.md ||
+        complain "docs/operate/server.md: no row of $word"
 done
 
 alerts=$(sed -n 's/.*alert: //p' contrib/prometheus/alerts.yml)
 for alert in $alerts; do
-    grep -q "\`$alert\`" docs/troubleshooting.md ||
-        complain "docs/troubleshooting.md: no row of $alert"
+    grep -q "\`$alert\`" docs/operate/troubleshooting.md ||
+        complain "docs/operate/troubleshooting.md: no row of $alert"
 done
 
 # Check that the functions and files named in the developer documentation exist.
-maps='docs/ARCHITECTURE.md docs/life-of-a-write.md docs/decisions.md HACKING.md'
+maps='docs/internals/architecture.md docs/internals/life-of-a-write.md docs/internals/decisions.md CONTRIBUTING.md'
 sources=$(find . -path './build*' -prune -o -name '*.[ch]' -print)
 names=$(echo "$sources" | xargs grep -ohE '[a-z][a-z0-9_]+' |
     LC_ALL=C sort -u)

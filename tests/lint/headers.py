@@ -54,7 +54,8 @@ def unknown_names() -> List[str]:
     headers = glob.glob('client-lib/corral/*.h')
     known = {name for path in headers for name in declared(path)}
     complaints = []
-    for path in headers + glob.glob('docs/*.md') + glob.glob('examples/*.c') \
+    pages = glob.glob('docs/**/*.md', recursive=True)
+    for path in headers + pages + glob.glob('examples/*.c') \
             + ['README.md', 'docs/man/libcorral.3']:
         with open(path) as f:
             text = f.read()

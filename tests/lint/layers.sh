@@ -1,5 +1,5 @@
 #!/bin/sh
-# Checks that #include lines follow the layers of docs/ARCHITECTURE.md.
+# Checks that #include lines follow the layers of docs/internals/architecture.md.
 # Usage: layers.sh SOURCE_DIR
 # shellcheck disable=SC2013,SC2046,SC2254 # splitting and patterns are intended
 src=${1:-${srcdir:-.}}

@@ -1,10 +1,10 @@
 #!/bin/sh
-# Checks that docs/wire-protocol.md lists every operation, error code and
+# Checks that docs/internals/wire-protocol.md lists every operation, error code and
 # four-letter command that the code defines.
 # Usage: tables.sh SOURCE_DIR
 # shellcheck disable=SC2015 # exit unless all three tables are found
 cd "${1:-${srcdir:-.}}" || exit 99
-page=docs/wire-protocol.md
+page=docs/internals/wire-protocol.md
 failed=0
 
 missing() {

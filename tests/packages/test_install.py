@@ -108,10 +108,10 @@ def test_an_example_with_the_static_library():
 
 
 def test_the_build_systems_of_the_guide() -> None:
-    """An example with the files that docs/client.md has for each."""
+    """Builds an example with the files in docs/develop/c-library.md."""
     if sanitized():
         raise named_tests.Skip('the build is instrumented')
-    with open(os.path.join(SOURCE, 'docs', 'client.md')) as f:
+    with open(os.path.join(SOURCE, 'docs', 'develop/c-library.md')) as f:
         files = dict(re.findall(r'^```(cmake|meson)\n(.*?)^```', f.read(),
                                 re.M | re.S))
     # pkg-config names the headers of OpenSSL as if they were there, too.
@@ -170,7 +170,7 @@ def test_quickstart_names_missing_packages_without_dpkg():
 def test_the_console_is_not_embedded_without_its_tools() -> None:
     """A missing tool would otherwise produce empty files or empty ETags."""
     needed = {'cksum', 'gzip', 'od', 'sed', 'tr'}
-    embed = [SOURCE + '/http/console/embed.sh', SOURCE, 'docs/size.svg']
+    embed = [SOURCE + '/http/console/embed.sh', SOURCE, 'docs/images/size.svg']
     for missing in needed:
         tools = tempfile.mkdtemp(dir=PLACE)
         for name in needed - {missing}:
@@ -195,7 +195,7 @@ def test_all_examples_compile_as_their_comments_say():
                  *(['-levent_core'] if line.group(3) else []))
 
 
-# What the code in docs/recipes.md leaves out.
+# What the code in docs/develop/recipes.md leaves out.
 AROUND = """#include <corral/recipes.h>
 #include <stddef.h>
 corral_%s_fn changed;
@@ -224,7 +224,7 @@ int use(struct corral *client, void *arg)
 
 def test_each_recipe_has_code_that_compiles() -> None:
     flags = pkg_config('--cflags', 'libcorral')
-    with open(os.path.join(SOURCE, 'docs', 'recipes.md')) as f:
+    with open(os.path.join(SOURCE, 'docs', 'develop/recipes.md')) as f:
         sections = f.read().split('\n## ')[1:]
     for number, section in enumerate(sections):
         blocks = re.findall(r'^```c\n(.*?)^```', section, re.M | re.S)
@@ -327,7 +327,7 @@ def test_pages_and_documents_are_there():
         if shutil.which('man'):
             out = run(['man', '-l', '--warnings', '-Tascii', page])
             assert not re.search(r':\d+: warning', out), out
-    assert os.path.exists(installed('share', 'doc', 'corral', 'client.md'))
+    assert os.path.exists(installed('share/doc/corral/develop/c-library.md'))
 
 
 def packaged() -> typing.Dict[str, typing.List[str]]:

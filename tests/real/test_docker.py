@@ -560,7 +560,7 @@ def test_times_use_the_zone_in_tz() -> None:
 
 def test_operator_commands_of_the_manual() -> None:
     """The log is on another file system, so the history cannot link to it."""
-    with open(os.path.join(SOURCE, 'docs', 'container.md')) as page:
+    with open(os.path.join(SOURCE, 'docs', 'operate/containers.md')) as page:
         login, = re.findall(r'^    (export CORRAL_AUTH=.*)', page.read(),
                             re.MULTILINE)
     with alone('hardened') as server:

@@ -327,7 +327,7 @@ def evict(corral: Installation, ordinal: int) -> None:
 
 
 def test_maintenance() -> None:
-    """Follows the procedures in docs/kubernetes.md."""
+    """Follows the procedures in docs/operate/kubernetes.md."""
     with installation() as corral:
         corral.helm('install', 'corral', CHART, '--wait')
         with contextlib.closing(Session(corral.service)) as session:
@@ -359,7 +359,7 @@ def test_maintenance() -> None:
 
 def test_update_without_a_quorum() -> None:
     """A rolling update stops at the first pod, which cannot become ready
-    alone. Follows the procedure in docs/kubernetes.md."""
+    alone. Follows the procedure in docs/operate/kubernetes.md."""
     with installation() as corral:
         corral.helm('install', 'corral', CHART, '--set=config=tickTime=typo')
         for ordinal in range(3):

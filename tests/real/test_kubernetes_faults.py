@@ -54,7 +54,7 @@ def readiness(address: str) -> str:
 
 def lineage(volume: str) -> bytes:
     """Returns the part of the cluster ID that --new-ensemble preserves, or
-    nothing if the volume has no data. See docs/disk-format.md."""
+    nothing if the volume has no data. See docs/internals/disk-format.md."""
     try:
         with open(os.path.join(volume, 'state.0'), 'rb') as file:
             state = file.read()

@@ -32,7 +32,7 @@ EXAMPLES = '''examples:
   ./runtests tests/unit/zab/test_follower.c        one test file
   ./runtests tests/system/cli/test_find.py::CASE   one case of a file
 
-The logs are in build-tests/logs. See docs/testing.md.'''
+The logs are in build-tests/logs. See docs/internals/testing.md.'''
 
 
 def seed_number(text: str) -> int:

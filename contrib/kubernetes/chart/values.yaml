@@ -10,7 +10,7 @@ resources:
   requests:
     cpu: 100m
     memory: 256Mi
-# Additional lines for zoo.cfg. See docs/configuration.md.
+# Additional lines for zoo.cfg. See docs/reference/configuration.md.
 config: ""
 # The name of a Secret with tls-combined.pem (a certificate and its key) and
 # ca.crt. If it is set, the servers also accept TLS connections on port 2281.

@@ -235,7 +235,7 @@ def test_wrong_words_are_explained() -> None:
 # ---- undo and revert -------------------------------------------------------
 
 def test_the_commands_of_the_docs_bring_a_subtree_back() -> None:
-    with open(os.path.join(SOURCE, 'docs', 'history.md')) as file:
+    with open(os.path.join(SOURCE, 'docs', 'operate/history.md')) as file:
         section = file.read().split('## A subtree was deleted')[1]
     commands = re.findall(r'^    \$ corral (.*)', section.split('\n## ')[0],
                           re.M)

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""The HTTP API of corral web: each call of docs/http.md as it stands there,
-and what that page promises beside them."""
+"""Tests the HTTP API of corral web: every example in
+docs/reference/http-api.md, and the other behavior that the page describes."""
 
 import base64
 import http.client
@@ -52,7 +52,8 @@ set -e
 def calls_of_the_page(of: Api, has_history: bool) -> List[str]:
     """Inline ones, and indented blocks that begin with a command; but not
     those that need the operator's file of an installed server."""
-    with open(os.path.join(SOURCE, 'docs/http.md'), encoding='utf-8') as page:
+    path = os.path.join(SOURCE, 'docs/reference/http-api.md')
+    with open(path, encoding='utf-8') as page:
         text = page.read().replace('at=10m', 'at=0s')  # the server is younger
     if not has_history:
         text = re.sub(r'(?s)\n## (History|The feed)\n.*?(?=\n## )', '', text)

@@ -116,7 +116,7 @@ CALLS = {
     ('DELETE', 'session'): Row(''),
     ('POST', 'session'): Row('', {'timeout': '9000', 'raw': ''}),
 }
-# Without them a call does what docs/http.md says, not what a slip makes of it.
+# These fields have documented defaults, so a request may omit them.
 OPTIONAL = {'version', 'sequential', 'acl', 'count', 'bytes', 'hard_count',
             'hard_bytes', 'path', 'tree', 'used_count', 'used_bytes'}
 OPTIONAL_DATA = ('create',)

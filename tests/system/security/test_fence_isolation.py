@@ -61,7 +61,7 @@ def but_places(answer: str) -> str:
 
 def but_totals(answer: str) -> str:
     """The words, without the figures and the codes of last operations, which
-    docs/tenants.md says include what is behind fences."""
+    docs/operate/multi-tenancy.md says include what is behind fences."""
     return ' '.join(sorted(set(re.findall(r'[A-Za-z_/]+', re.sub(
         r'0x[0-9a-f]+|\b[A-Z]+\d?\b', '', answer.replace('\\n', ' '))))))
 
@@ -74,7 +74,7 @@ def paths_named(answer: str) -> str:
 class Row(NamedTuple):
     ask: Ask
     # Who sees the difference. None: the operation is about no node.
-    # ADMINISTRATOR: docs/tenants.md says that administrators may do it.
+    # ADMINISTRATOR: allowed according to docs/operate/multi-tenancy.md.
     insider: Optional[str] = INSIDER
     compared: Callable[[str], str] = exactly
 

@@ -386,8 +386,8 @@ def test_whose_certificate_has_expired() -> None:
 
 
 def test_the_page() -> None:
-    """docs/security.md: from nothing to mutual TLS, but for the port."""
-    page = os.path.join(SOURCE, 'docs', 'security.md')
+    """Runs the mutual TLS example of the security page on a free port."""
+    page = os.path.join(SOURCE, 'docs', 'operate/security.md')
     text = Path(page).read_text().split('\n## TLS for clients\n')[1]
     block = text[text.index('\n    '):]
     block = block[:block.index('\n\n', 1)].replace('2281', str(free_port()))

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """The audit log: its lines for each kind of change, as Apache's server writes
-them (but for what docs/differences.md lists), a file that is moved, and a
+them (but for the documented differences), a file that is moved, and a
 reader that stops reading."""
 
 import os

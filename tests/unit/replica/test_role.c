@@ -57,7 +57,8 @@ Test(replica_role, an_observer_serves)
     rig_expect_log(rig, "observing leader=2 epoch=2");
 }
 
-/* Apache closes all connections: docs/decisions.md#change-of-leader. */
+/* Apache closes all connections: docs/internals/decisions.md#change-of-leader.
+ */
 Test(replica_role, idle_connections_stay_and_are_reclaimed_before_all_else)
 {
     struct test_client *one, *two;

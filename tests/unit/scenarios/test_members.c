@@ -1,5 +1,5 @@
 /* Members that change, against the schedules that break a simpler way: each
- * rule of docs/zab.md#members has one. */
+ * rule of docs/internals/zab.md#members has one. */
 #include <criterion/criterion.h>
 
 #include "tests/unit/scenarios/scenario.h"

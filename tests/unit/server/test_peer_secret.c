@@ -180,7 +180,7 @@ Test(peer_secret, the_next_one_comes_while_links_come_and_go)
 
 /* ---- strangers, by hand ---- */
 
-/* What docs/peer-protocol.md says is proven. */
+/* What docs/internals/peer-protocol.md says is proven. */
 static void prove(const char *secret, bool by_dialler, enum hello_link link,
                   uint64_t dialler, uint64_t acceptor,
                   const uint8_t nonces[2][HELLO_NONCE_SIZE],

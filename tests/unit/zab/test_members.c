@@ -1,4 +1,5 @@
-/* Members that change (docs/zab.md#members). Server 1 leads; our history is 3.1
+/* Members that change (docs/internals/zab.md#members). Server 1 leads; our
+ * history is 3.1
  * .. 3.5, the epoch is 4. */
 #include <criterion/criterion.h>
 

@@ -471,7 +471,7 @@ static int abort_migration(struct migration *migration)
         return cli_error(
             migration->cli, CLI_FAILED,
             "they have taken over, and clients have written since: "
-            "docs/migrate.md has the way back to ZooKeeper");
+            "docs/operate/migration.md has the way back to ZooKeeper");
     }
     if (!migration_begin_attempt(migration)) {
         (void)migration_print_status(migration);
@@ -641,7 +641,7 @@ static int run_migrate_command(struct cli *cli, const struct cli_args *args)
 const struct cli_command cli_migrate_commands[] = {
     {"migrate status", "SERVERS",
      "Prints how far our servers follow a ZooKeeper ensemble "
-     "(docs/migrate.md).",
+     "(docs/operate/migration.md).",
      NULL, 1, 1, run_migrate_command, .example = "migrate status " WEB_PAGES},
     {"migrate finish",
      "SERVERS [--run 'ssh {host} sh'] [--stop COMMAND] [--start COMMAND]\n"
