@@ -28,6 +28,7 @@ lint-sources:
 	$(srcdir)/tests/lint/docs.sh $(srcdir)
 	$(srcdir)/tests/lint/links.py $(srcdir)
 	$(srcdir)/tests/lint/headers.py $(srcdir)
+	$(srcdir)/scripts/c_docs.py --check $(srcdir)
 	$(srcdir)/tests/lint/order.py $(srcdir)
 	$(srcdir)/tests/lint/purity.sh $(builddir)
 	$(srcdir)/tests/lint/circles.py $(srcdir) $(builddir)
