@@ -165,7 +165,7 @@ class GuardedWorker(Worker):
             return False
         self.process = None
         if status not in (0, -signal.SIGKILL, 128 + signal.SIGKILL) and \
-                'its status went' not in self.error_text()[-100:]:
+                'status is unknown' not in self.error_text()[-100:]:
             self.run.finding('guard %d.%d ended with %d\n%s' % (
                 self.number, self.life, status, self.error_text()))
         return True

@@ -126,7 +126,7 @@ class Migration:
         process.stdin.write('\n')
         process.stdin.flush()
         said = ''
-        while 'has a myid' not in said:
+        while 'still contains myid' not in said:
             said += next_line(process, 'what to do by hand')
         for member in self.old.servers:
             myid = os.path.join(member.data_dir, 'myid')

@@ -255,7 +255,7 @@ static void handle_sasl_reply(struct bench_conn *conn, struct slice frame)
     } else if (status == SASL_DONE) {
         finish_authentication(conn);
     } else {
-        (void)fprintf(stderr, "corral-bench: SASL was refused\n");
+        (void)fprintf(stderr, "corral-bench: SASL authentication failed\n");
         fail_connection(conn);
     }
 }
@@ -305,7 +305,8 @@ static void handle_frame(struct bench_conn *conn, struct slice frame)
         return;
     }
     if (oldest == NULL || oldest->xid != header.xid) {
-        (void)fprintf(stderr, "corral-bench: xid %d answered out of turn\n",
+        (void)fprintf(stderr,
+                      "corral-bench: received an out-of-order reply (xid %d)\n",
                       header.xid);
         fail_connection(conn);
         return;
@@ -404,7 +405,8 @@ void bench_conn_open(struct bench_conn *conn, const struct bench_server *server,
     conn->expired = false;
     conn->server = server;
     if (fd < 0) {
-        (void)fprintf(stderr, "corral-bench: socket: %s\n", errno_text(-fd));
+        (void)fprintf(stderr, "corral-bench: cannot create a socket: %s\n",
+                      errno_text(-fd));
         conn->events->closed(conn);
         return;
     }

@@ -420,7 +420,8 @@ static void handle_connection_loss(struct writer *writer)
     }
     if (gap->phase == GAP_OPENING &&
         writer->tried > gap->options->servers.count) {
-        (void)fprintf(stderr, "corral-bench: no server takes a session\n");
+        (void)fprintf(stderr,
+                      "corral-bench: cannot create a session on any server\n");
         gap->failed = true;
         (void)event_base_loopbreak(gap->base);
         return;
@@ -536,8 +537,8 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
         return;
     }
     if (event_add(gap->input, NULL) != 0) {
-        (void)fprintf(stderr,
-                      "corral-bench: standard input is no pipe or terminal\n");
+        (void)fprintf(stderr, "corral-bench: --marks requires standard input "
+                              "to be a pipe or a terminal\n");
         gap->failed = true;
         (void)event_base_loopbreak(gap->base);
         return;

@@ -50,7 +50,9 @@ static void on_fill_reply(struct bench_conn *conn,
     (void)body;
     (void)started_ns;
     if (header->err != 0 && header->err != fill->tolerated) {
-        (void)fprintf(stderr, "corral-bench: preparing %s: %s\n",
+        (void)fprintf(stderr,
+                      "corral-bench: cannot create or delete the test znodes "
+                      "under %s: %s\n",
                       fill->options->path, zk_code_text(header->err));
         fill->failed = true;
     }

@@ -19,55 +19,63 @@ static const char usage[] =
     "usage: corral-bench [options] WORKLOAD\n"
     "\n"
     "Workloads\n"
-    "  get        getData of keys drawn at random\n"
-    "  set        setData of keys drawn at random\n"
-    "  mixed      both, --reads percent of them get\n"
-    "  create     create of new keys, until --keys are made\n"
-    "  delete     delete of all keys\n"
-    "  multi      multi of --ops setData each\n"
-    "  connect    connect, open a session, close it, again\n"
-    "  watch      one change told to --connections - 1 watchers, in rounds\n"
-    "  idle       sessions that only ping\n"
-    "  populate   make all keys\n"
-    "  gap        writes that are sent again, by sessions that are resumed, "
-    "on\n"
-    "             other servers; how long none was acknowledged, and whether\n"
-    "             each that was is there at the end; a key per connection\n"
+    "  get        read random keys (getData)\n"
+    "  set        write random keys (setData)\n"
+    "  mixed      read and write random keys; see --reads\n"
+    "  create     create new keys until there are --keys of them\n"
+    "  delete     delete all keys\n"
+    "  multi      send multi requests of --ops setData operations each\n"
+    "  connect    repeatedly connect, create a session and close it\n"
+    "  watch      repeatedly notify --connections - 1 watchers of one change\n"
+    "  idle       keep sessions open that send only pings\n"
+    "  populate   create all keys\n"
+    "  gap        measure failover: write one key per connection, resuming\n"
+    "             sessions and retrying on other servers; report the longest\n"
+    "             outage and verify that no acknowledged write was lost\n"
     "\n"
     "Options\n"
     "  -s, --server HOST:PORT[,HOST:PORT...]\n"
-    "                           127.0.0.1:2181; connections go to each in "
-    "turn\n"
-    "      --to WHOM            of these, only to the leader, the followers,\n"
-    "                           the observers, the first of the list: all\n"
-    "  -c, --connections N      10\n"
-    "  -d, --depth N            requests on their way on each connection: 1\n"
-    "  -b, --size BYTES         of a key's data: 100\n"
-    "  -k, --keys N             1000\n"
-    "  -t, --seconds S          how long is measured: 5\n"
-    "  -w, --warmup S           before it: 1\n"
-    "  -n, --requests N         end after so many instead\n"
-    "  -r, --rate N             requests per second, at fixed times; latency\n"
-    "                           counts from when a request was due\n"
-    "      --reads PERCENT      of mixed: 90\n"
-    "      --ops N              of a multi: 10\n"
-    "      --path PATH          root of the keys: /corral-bench\n"
-    "      --per-parent N       keys below one parent: 10000\n"
-    "      --timeout MS         of the sessions: 30000\n"
+    "                           servers, used in round-robin order\n"
+    "                           (default: 127.0.0.1:2181)\n"
+    "      --to ROLE            servers to connect to: all, leader, "
+    "followers,\n"
+    "                           observers or first (default: all)\n"
+    "  -c, --connections N      number of connections (default: 10)\n"
+    "  -d, --depth N            outstanding requests per connection (default: "
+    "1)\n"
+    "  -b, --size BYTES         data size of each key (default: 100 bytes)\n"
+    "  -k, --keys N             number of keys (default: 1000)\n"
+    "  -t, --seconds S          measurement duration (default: 5 seconds)\n"
+    "  -w, --warmup S           warmup before measuring (default: 1 second)\n"
+    "  -n, --requests N         stop after N requests instead of after "
+    "--seconds\n"
+    "  -r, --rate N             send N requests per second on a fixed "
+    "schedule,\n"
+    "                           and measure latency from the scheduled time\n"
+    "                           (default: no limit; 1000 for gap)\n"
+    "      --reads PERCENT      percentage of reads for mixed (default: 90)\n"
+    "      --ops N              operations per multi request (default: 10)\n"
+    "      --path PATH          root znode of the keys (default: "
+    "/corral-bench)\n"
+    "      --per-parent N       keys per parent znode (default: 10000)\n"
+    "      --timeout MS         session timeout (default: 30000 ms)\n"
     "      --digest USER:PASSWORD\n"
-    "                           each connection authenticates so\n"
-    "      --seed N             of the draws: 1\n"
-    "  -p, --pid PID[,PID...]   of the servers: their CPU and memory are "
-    "shown\n"
-    "      --marks              of gap: each line of standard input begins a "
-    "new\n"
-    "                           part of the report, its end ends the run;\n"
-    "                           \"running\" is printed when it begins\n"
-    "      --filled             the keys are there already: create none\n"
-    "      --keep               leave the keys there\n"
-    "      --json               one JSON object on stdout\n"
-    "      --no-progress        no line on stderr each second\n" ACCESS_USAGE
-    "      --help, --version\n";
+    "                           authenticate each connection with these "
+    "credentials\n"
+    "      --seed N             random seed (default: 1)\n"
+    "  -p, --pid PID[,PID...]   report the CPU and memory use of these "
+    "processes\n"
+    "      --marks              for gap, start a new reporting interval at "
+    "each\n"
+    "                           line of standard input and stop at end of "
+    "input;\n"
+    "                           \"running\" is printed when measurement "
+    "starts\n"
+    "      --filled             use existing keys instead of creating them\n"
+    "      --keep               do not delete the keys afterward\n"
+    "      --json               print the results as one JSON object\n"
+    "      --no-progress        do not print progress to standard "
+    "error\n" ACCESS_USAGE "      --help, --version\n";
 
 /* The command-line options. "at" is the offset of the option's field in struct
  * bench_options. */
@@ -143,7 +151,7 @@ static uint64_t parse_integer(const char *text, double min, double max)
     value = strtoull(text, &end, 10);
     if (errno != 0 || end == text || *end != '\0' || (double)value < min ||
         (double)value > max) {
-        exit_with_usage_error("not a number in range", text);
+        exit_with_usage_error("invalid or out-of-range number", text);
     }
     return value;
 }
@@ -154,7 +162,7 @@ static double parse_double(const char *text, double min, double max)
     double value = strtod(text, &end);
 
     if (end == text || *end != '\0' || !(value >= min && value <= max)) {
-        exit_with_usage_error("not a number in range", text);
+        exit_with_usage_error("invalid or out-of-range number", text);
     }
     return value;
 }
@@ -169,7 +177,9 @@ static enum bench_to parse_target_role(const char *text)
             return (enum bench_to)i;
         }
     }
-    exit_with_usage_error("all, leader, followers, observers or first", text);
+    exit_with_usage_error("invalid --to value (expected all, leader, "
+                          "followers, observers or first)",
+                          text);
 }
 
 static void parse_pids(struct bench_pids *pids, const char *text)
@@ -181,7 +191,7 @@ static void parse_pids(struct bench_pids *pids, const char *text)
     for (char *pid = strtok_r(list, ",", &rest); pid != NULL;
          pid = strtok_r(NULL, ",", &rest)) {
         if (pids->count == BENCH_PIDS_MAX) {
-            exit_with_usage_error("too many processes", text);
+            exit_with_usage_error("too many process IDs for --pid", text);
         }
         pids->items[pids->count++] = (long)parse_integer(pid, 1, INT32_MAX);
     }
@@ -218,7 +228,9 @@ static void apply_option(struct bench_options *options,
         case PATH:
             if (optarg[0] != '/' || strlen(optarg) > BENCH_PATH_MAX - 64 ||
                 optarg[1] == '\0') {
-                exit_with_usage_error("not a usable path", optarg);
+                exit_with_usage_error("invalid --path value (expected a short "
+                                      "absolute path other than /)",
+                                      optarg);
             }
             options->path = optarg;
             break;
@@ -271,7 +283,8 @@ static void parse_options(struct bench_options *options,
             if (!security_set_option(access,
                                      (enum security_option)(code - CODE_ACCESS),
                                      optarg)) {
-                exit_with_usage_error("TLS and SASL", access->why);
+                exit_with_usage_error("invalid TLS or SASL option",
+                                      access->why);
             }
             continue;
         }
@@ -296,7 +309,7 @@ static void set_up_tls_and_sasl(struct security_options *given,
 
     if (secure_create(&options, &access->secure) != CORRAL_OK ||
         sasl_user_create(&options, &access->user) != CORRAL_OK) {
-        exit_with_usage_error("cannot connect so", corral_reason());
+        exit_with_usage_error("cannot set up TLS or SASL", corral_reason());
     }
 }
 
@@ -323,7 +336,7 @@ int main(int argc, char **argv)
     int code;
 
     if (!security_read_environment(&given)) {
-        exit_with_usage_error("TLS and SASL", given.why);
+        exit_with_usage_error("invalid TLS or SASL option", given.why);
     }
     parse_options(&options, &given, argc, argv);
     if (optind != argc - 1) {

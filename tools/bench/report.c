@@ -59,10 +59,10 @@ static void print_gap_text(const struct bench_gap *gap)
                  ", sessions resumed: %" PRIu64 ", expired: %" PRIu64 "\n",
                  (double)gap->longest_ns / 1e6, gap->closed, gap->resumed,
                  gap->expired);
-    (void)printf("  writes sent again: %" PRIu64 ", without an answer: %" PRIu64
+    (void)printf("  writes retried: %" PRIu64 ", unanswered: %" PRIu64
                  "\n  lost: %" PRIu64 ", applied twice: %" PRIu64
-                 ", zxids gone back: %" PRIu64 ", errors: %" PRIu64
-                 ", keys not read back: %" PRIu64 "\n",
+                 ", zxid regressions: %" PRIu64 ", errors: %" PRIu64
+                 ", keys not verified: %" PRIu64 "\n",
                  gap->retried, gap->unanswered, gap->lost, gap->twice,
                  gap->zxids_back, gap->refused, gap->unverified);
     for (size_t i = 1; i < gap->marks_count; i++) {
@@ -119,20 +119,20 @@ void bench_print_text(const struct bench_options *options,
                  options->work, result->done, result->seconds,
                  (double)result->done / result->seconds, result->errors);
     if (result->hist->total > 0) {
-        (void)printf("  latency us: ");
+        (void)printf("  latency (us): ");
         print_hist(result->hist, false);
     }
     if (result->spread->total > 0) {
         (void)printf(result->gap.marks == NULL
-                         ? "  us until all were told: "
-                         : "  us until a session was resumed: ");
+                         ? "  time to notify all watchers (us): "
+                         : "  time to resume a session (us): ");
         print_hist(result->spread, false);
     }
     if (result->gap.marks != NULL) {
         print_gap_text(&result->gap);
     }
     if (result->cpu_s >= 0 && result->done > 0) {
-        (void)printf("  servers: %.2f us of CPU each\n",
+        (void)printf("  servers: %.2f us of CPU per operation\n",
                      result->cpu_s * 1e6 / (double)result->done);
     }
     if (result->cpu_s >= 0) {

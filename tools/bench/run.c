@@ -585,7 +585,8 @@ int bench_run(const struct bench_options *options, struct bench_result *result)
 
     run.work = find_workload(options->work);
     if (run.work == NULL) {
-        (void)fprintf(stderr, "corral-bench: no such workload: %s\n",
+        (void)fprintf(stderr,
+                      "corral-bench: unknown workload \"%s\" (see --help)\n",
                       options->work);
         return 1;
     }

@@ -104,7 +104,8 @@ static int select_target_servers(struct bench_servers *servers,
         }
     }
     if (servers->targets_count == 0) {
-        (void)fprintf(stderr, "corral-bench: none of the servers is one\n");
+        (void)fprintf(
+            stderr, "corral-bench: no server has the role selected by --to\n");
         return 1;
     }
     return 0;

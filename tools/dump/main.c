@@ -43,18 +43,23 @@ struct dump {
 
 static const char usage_text[] =
     "Usage: corral-dump [options] DIR\n"
-    "Prints a Corral data directory that no server has open, one record a "
-    "line.\n"
-    "      --log-dir DIR      where the log is (dataLogDir); DIR\n"
-    "      --verify           check everything, print nothing but damage\n"
-    "      --only WHAT        state, checkpoint or log; may be repeated\n"
-    "      --from ZXID        log records from this zxid on (0x... or "
-    "decimal)\n"
-    "      --to ZXID          log records up to this zxid\n"
-    "      --path PREFIX      znodes of the checkpoint whose path begins so\n"
-    "      --no-data          lengths in place of znode data\n"
+    "Prints the contents of a Corral data directory, one record per line.\n"
+    "The directory must not be in use by a server.\n"
+    "      --log-dir DIR      transaction log directory, as set by dataLogDir\n"
+    "                         (default: the data directory)\n"
+    "      --verify           check for corruption instead of printing "
+    "records\n"
+    "      --only WHAT        print only state, checkpoint or log; may be "
+    "repeated\n"
+    "      --from ZXID        first log record to print (0x... or decimal)\n"
+    "      --to ZXID          last log record to print\n"
+    "      --path PREFIX      print only checkpoint znodes with this path "
+    "prefix\n"
+    "      --no-data          print the size of znode data, but not the data\n"
     "      --help, --version\n"
-    "Exit status: 0 sound, 1 damaged, 2 cannot be read or is in use.\n";
+    "Exit status: 0 if the data is intact, 1 if it is corrupt, 2 if it cannot "
+    "be\n"
+    "read or is in use.\n";
 
 static int parse_only_option(struct dump *dump, const char *name)
 {
@@ -64,7 +69,9 @@ static int parse_only_option(struct dump *dump, const char *name)
                                                    : NULL;
 
     if (part == NULL) {
-        (void)fprintf(stderr, "corral-dump: not state, checkpoint or log: %s\n",
+        (void)fprintf(stderr,
+                      "corral-dump: invalid --only value \"%s\": expected "
+                      "state, checkpoint or log\n",
                       name);
         return EXIT_FAILED;
     }
@@ -78,7 +85,10 @@ static int parse_zxid(const char *text, zxid_t *zxid)
 
     *zxid = strtoull(text, &end, 0);
     if (end == text || *end != '\0') {
-        (void)fprintf(stderr, "corral-dump: not a zxid: %s\n", text);
+        (void)fprintf(stderr,
+                      "corral-dump: invalid zxid \"%s\": expected a decimal or "
+                      "0x-prefixed number\n",
+                      text);
         return EXIT_FAILED;
     }
     return -1;
@@ -102,7 +112,10 @@ static int parse_option(struct dump *dump, int option)
         case OPTION_PATH:
             dump->path = optarg;
             if (*optarg != '/' && *optarg != '\0') {
-                (void)fprintf(stderr, "corral-dump: not a path: %s\n", optarg);
+                (void)fprintf(stderr,
+                              "corral-dump: invalid --path value \"%s\": must "
+                              "start with /\n",
+                              optarg);
                 return EXIT_FAILED;
             }
             return -1;
@@ -432,7 +445,8 @@ int main(int argc, char **argv)
         return status;
     }
     if (access(dump.dir, F_OK) == 0 && !store_exists_in_dir(dump.dir)) {
-        (void)fprintf(stderr, "corral-dump: %s has no data of Corral's\n",
+        (void)fprintf(stderr,
+                      "corral-dump: %s is not a Corral data directory\n",
                       dump.dir);
         return EXIT_FAILED;
     }

@@ -158,7 +158,7 @@ static void finish_dial(struct dial *dial)
                dial->why != NULL) {
         const struct host_name *last =
             &servers->names[current_server_index(dial)];
-        char *text = text_printf("no server can be reached (%s:%u: %s)",
+        char *text = text_printf("cannot connect to any server (%s:%u: %s)",
                                  last->name, (unsigned)last->port, dial->why);
 
         servers->unreachable = true;
@@ -198,7 +198,7 @@ static void start_next_lookup(struct dial *dial)
 
     dial->count = dial->at = 0;
     if (!second) {
-        dial->why = "its name has no address";
+        dial->why = "cannot resolve the host name";
     }
     if (!name->is_address) {
         dial->lookup = lookup_start(name->name, second ? AF_INET6 : AF_INET);
@@ -232,7 +232,7 @@ static bool begin_connect(struct dial *dial, const struct host_address *address)
     int fd;
 
     if (is_relay_address(dial->servers, address)) {
-        dial->why = "that is the relay itself";
+        dial->why = "the address is the guard's own proxy";
         return false;
     }
     fd = socket_connect(&address->addr, address->len, SOCKET_NO_DELAY);
@@ -262,7 +262,7 @@ static void on_tls_handshake_event(evutil_socket_t fd, short what, void *arg)
                        on_tls_handshake_event);
     } else {
         servers_report_failure(dial->servers, current_server_index(dial), "TLS",
-                               late ? "no answer in time"
+                               late ? "handshake timed out"
                                     : tls_error_message(dial->stream.tls));
         dial->why = NULL;
         stream_close(&dial->stream);
@@ -276,9 +276,10 @@ static void begin_tls(struct dial *dial)
     size_t server = current_server_index(dial);
 
     if (secure_reload_if_changed(&servers->settings.secure) != CORRAL_OK) {
-        servers_report_failure(servers, server,
-                               "the TLS files of before are used",
-                               corral_reason());
+        servers_report_failure(
+            servers, server,
+            "cannot reload the TLS files, so the previous ones remain in use",
+            corral_reason());
     }
     dial->stream.tls =
         secure_create_stream(servers->settings.secure, dial->stream.fd,

@@ -201,7 +201,7 @@ static void on_authenticated(void *arg, const char *failure)
 
     if (failure != NULL) {
         servers_report_failure(link->links->servers, link->server_index,
-                               "cannot log in", failure);
+                               "cannot authenticate", failure);
         /* Remove the session from the state file unless the client was resuming
          * it. A session that the relay was trying to close will expire after
          * its shortened timeout, and a new session owns no znodes because the

@@ -50,7 +50,8 @@ static void on_login_done_or_timeout(evutil_socket_t fd, short what, void *arg)
 
     (void)fd;
     (void)what;
-    finish_login(login, "the login", "no answer in time");
+    finish_login(login, "protocol exchange failed",
+                 "timed out waiting for the server");
     login->settings.done(login->settings.arg,
                          login->failure[0] == '\0' ? NULL : login->failure);
 }
@@ -91,7 +92,7 @@ static void start_sasl_step(struct relay_login *login)
     login->sasl = NULL;
     login->job = blocking_job_start_with_wake(wake_event_loop, login, &work);
     if (login->job == NULL) {
-        finish_login(login, "SASL", "no thread");
+        finish_login(login, "SASL", "cannot create a thread");
     }
 }
 
@@ -129,11 +130,10 @@ static void handle_sasl_reply(struct relay_login *login, struct slice frame)
             send_auth(login);
             break;
         case SASL_FAILED:
-            finish_login(login, "SASL was refused",
-                         sasl_error_message(login->sasl));
+            finish_login(login, "SASL failed", sasl_error_message(login->sasl));
             break;
         case SASL_MALFORMED:
-            finish_login(login, "SASL", "an answer that does not parse");
+            finish_login(login, "SASL", "malformed reply from the server");
             break;
     }
 }
@@ -149,11 +149,12 @@ static void handle_reply(struct relay_login *login, struct slice frame)
 
     if (client_reply_header_decode(frame, &header) != 0 || login->job != NULL ||
         header.xid != (sasl ? XID_SASL : ZK_XID_AUTH)) {
-        finish_login(login, "the login", "an answer that it did not ask for");
+        finish_login(login, "protocol exchange failed",
+                     "unexpected reply from the server");
     } else if (sasl) {
         handle_sasl_reply(login, frame);
     } else if (header.err != ZK_OK) {
-        finish_login(login, "credentials were refused",
+        finish_login(login, "credentials rejected",
                      corral_code_text(header.err));
     } else {
         send_auth(login);
@@ -170,11 +171,13 @@ void relay_login_handle_input(struct relay_login *login, struct slice bytes)
         case FRAME_MORE:
             return;
         case FRAME_TOO_BIG:
-            finish_login(login, "the login", "an answer over the limit");
+            finish_login(login, "protocol exchange failed",
+                         "the server's reply is too large");
             break;
         case FRAME_COMPLETE:
             if (used < login->input.len) {
-                finish_login(login, "the login", "more answers than requests");
+                finish_login(login, "protocol exchange failed",
+                             "unexpected data after the server's reply");
             } else if (!login->over) {
                 handle_reply(login, frame);
             }
@@ -187,7 +190,8 @@ void relay_login_handle_disconnect(struct relay_login *login)
 {
     if (login->failure[0] == '\0') {
         login->over = false;
-        finish_login(login, "the login", "the server has hung up");
+        finish_login(login, "protocol exchange failed",
+                     "the server closed the connection");
     }
 }
 
@@ -206,7 +210,7 @@ relay_login_start(const struct relay_login_settings *settings)
     if (user == NULL) {
         send_auth(login);
     } else if (login->wake_fd < 0) {
-        finish_login(login, "SASL", "no descriptor");
+        finish_login(login, "SASL", "cannot create a file descriptor");
     } else {
         login->wake = event_new(settings->base, login->wake_fd,
                                 EV_READ | EV_PERSIST, on_sasl_step_done, login);

@@ -433,7 +433,7 @@ int reaper_main(char *const *args)
     int signal_fd;
 
     if (!parse_arguments(&state, args)) {
-        (void)fputs("corral: " REAPER_SUBCOMMAND " is for corral itself\n",
+        (void)fputs("corral: " REAPER_SUBCOMMAND " is for internal use only\n",
                     stderr);
         return 2;
     }

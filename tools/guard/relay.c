@@ -114,17 +114,17 @@ static bool is_peer_user_allowed(struct relay *relay, int fd)
         relay->refused = true;
         if (known) {
             (void)snprintf(text, sizeof(text),
-                           "refused a connection of user %u: --user lets "
-                           "another one in",
+                           "refused a connection from user %u (use --user to "
+                           "allow other users)",
                            (unsigned)user);
         } else if (errno == EMFILE || errno == ENFILE) {
             (void)snprintf(text, sizeof(text),
-                           "refused a connection, as no descriptor is left: "
-                           "each takes two (ulimit -Hn)");
+                           "refused a connection: too many open files (each "
+                           "connection needs two; see ulimit -Hn)");
         } else {
             (void)snprintf(text, sizeof(text),
-                           "refused a connection, as the kernel does not say "
-                           "whose it is: %s",
+                           "refused a connection: cannot determine which user "
+                           "opened it: %s",
                            errno_text(errno));
         }
         settings->warn(settings->arg, text);
@@ -228,8 +228,8 @@ static void on_link_changed(evutil_socket_t fd, short what, void *arg)
     if (relay->links.save_failed && !relay->warned_of_file) {
         relay->warned_of_file = true;
         relay->settings.warn(relay->settings.arg,
-                             "cannot write the state file: the next start will "
-                             "not know these sessions");
+                             "cannot write the state file; the next run will "
+                             "not be able to close these sessions");
     }
     if (relay->done == NULL) {
         return;

@@ -98,7 +98,8 @@ def test_lock_does_not_wait_for_ever():
             equal(cli('lock', '--wait', wait, '/l', '--', 'echo', 'x',
                       status=121), '')
         err = cli.result('lock', '--wait', '0', '/l', '--', 'true')[2]
-        assert re.match(b'corral: not within --wait, held by me, '
+        assert re.match(b'corral: timed out waiting for the lock '
+                        rb'\(--wait\), held by me, '
                         b'session 0x[0-9a-f]+: /l\n$', err), err
         assert ' me' in cli('line', '/l')
         equal(len(cli('line', '/l').splitlines()), 1)
@@ -117,7 +118,7 @@ def test_line_says_who_holds_and_what_helps():
         operator = ('--auth-file', server.operator_file)
         code, out, err = cli.result('line', '/l')
         equal((code, out), (0, b''))
-        assert b'nobody holds /l' in err, err
+        assert b'/l has no holders or waiters' in err, err
         holder = Follower(cli, 'lock', '/l', '--', 'sh', '-c',
                           'echo in; exec sleep 100')
         equal(holder.line(), 'in')
@@ -127,10 +128,10 @@ def test_line_says_who_holds_and_what_helps():
                                   socket.gethostname(), holder.process.pid)
         code, out, err = cli.result('line', '/l')
         first, second = out.decode().splitlines()
-        assert re.match(r'holds  asked \d+ m?s ago +0x\w+ +-  ', first), first
+        assert re.match(r'holds  queued \d+ m?s ago +0x\w+ +-  ', first), first
         assert first.endswith('  ' + me), first
         assert re.match(r'waits .*a\\nb$', second), second
-        assert b'administrators see addresses' in err, err
+        assert b'administrators can see client addresses' in err, err
         held, waits = cli.json(*operator, 'line', '/l')
         equal((held['data'], held['holds'], held['address'], waits['holds'],
                waits['data']), (me, True, '127.0.0.1', False, 'a\nb'))
@@ -154,7 +155,7 @@ def test_line_on_apaches_server():
         code, out, err = cli.result('line', '/e')
         equal(code, 0)
         assert re.match('holds .* corral$', out.decode()), out
-        assert b'these servers do not tell addresses' in err, err
+        assert b'these servers do not report client addresses' in err, err
         holder.end()
 
 

@@ -190,9 +190,9 @@ def test_files_as_people_save_them() -> None:
         # What cannot be known is asked for, not guessed.
         err = cli.result('import', '--to', '/g',
                          stdin=whole.decode().encode('latin-1'))[2]
-        assert b'line 2: not UTF-8' in err, err
+        assert b'line 2: invalid UTF-8' in err, err
         err = cli.result('import', stdin=b'CORRAL\0\1')[2]
-        assert b'a backup is for restore' in err, err
+        assert b"use 'corral restore' for a backup" in err, err
         # Nor does a misspelt "acl" open a node to everybody.
         with open(name, 'wb') as file:
             file.write(whole.replace(b'"acl"', b'"Acl"'))

@@ -110,7 +110,7 @@ def test_the_log_says_what_and_who() -> None:
             r'  session %s\n' % hex(zk.client_id[0]),
             cli(*operator, 'log', '/app/x', '--at', middle))
         assert 'bob' not in cli('log')
-        assert 'administrators see who' in said(cli, 'log', status=0)
+        assert 'administrators can see who' in said(cli, 'log', status=0)
         assert 'administrators' in said(cli, 'log', '--user', 'bob', status=6)
         equal([line for line in cli('log', '-p', '-n', '3').splitlines()
                if line[0] == ' '],
@@ -143,7 +143,7 @@ def test_reads_at_a_moment_give_what_they_gave_then() -> None:
         for words, zone in (([moment + '+02:00'], 'UTC'), ([moment], 'EET-2')):
             got, = cli.json('get', '/app/n2', '--at', *words, env={'TZ': zone})
             equal((got['zxid'], got['clock_went_back']), (zxid, False))
-        assert 'Z is %s\n' % zxid in said(
+        assert 'Z corresponds to zxid %s\n' % zxid in said(
             cli, 'stat', '/app/none', '--at', moment + '+02', status=3)
         assert 'in the future' in said(cli, 'ls', '--at', '2999-01-01',
                                        status=0)
@@ -179,7 +179,7 @@ def test_diff() -> None:
             r'changed   /d/empty\n    \(no data before, empty data after\)\n'
             r'deleted   /d/gone\n    - 1\n'
             r'changed   /d/line\n    - 1\n    \+ 1\\n\n'
-            r'unknown   /d/shut  \(you may not read it\)\n', text), text
+            r'unknown   /d/shut  \(permission denied\)\n', text), text
         assert BOB_ALL.id.id not in cli(*BOB, '--json', 'diff', '/d', '--at',
                                         before)
         cli('diff', '/never', '--at', before, status=3)
@@ -209,14 +209,15 @@ def test_wrong_words_are_explained() -> None:
     with world() as (_, _, cli, _):
         for line, wanted in (
                 ('get / --at 17', 'ambiguous'), ('ls --at soon', 'a moment'),
-                ('stat / -w --at 1h', '-w not'), ('diff /', '--at names'),
+                ('stat / -w --at 1h', '-w cannot be used with --at'),
+                ('diff /', 'missing --at'),
                 ('diff / --at 1h --to 12:00CET', 'zone'),
                 ('log --since 2026-02-30', 'no such date'),
                 ('log --user=', 'empty'), ('log app', 'not a path'),
-                ('log --forget', 'needs a path'),
+                ('log --forget', 'requires a valid absolute path'),
                 ('log --forget app', 'absolute'),
                 ('log --forget / --since 1h', 'used with --since'),
-                ('undo 17', 'not a zxid'), ('undo 0x0', 'zxid'),
+                ('undo 17', 'invalid zxid'), ('undo 0x0', 'zxid'),
                 ('revert /a --at 1h --at 2h', 'given twice'),
                 ('log --since 1h --since 2h', 'given twice'),
                 ('follow --once --from 1h --from 2h', 'given twice'),
@@ -226,7 +227,7 @@ def test_wrong_words_are_explained() -> None:
                 ('revert /a', '--deleted')):
             assert wanted in said(cli, *line.split(), status=2), line
         assert 'the last is' in said(cli, 'undo', '0x900000000', status=3)
-        assert 'follow: too old or unknown' in said(
+        assert 'follow: starting point is too old or unknown' in said(
             cli, 'follow', '--once', '--from', '0x900000000', status=UNKNOWN)
         assert 'no deletion' in said(cli, 'revert', '--deleted', '/', status=3)
         equal(cli('_complete', 'revert', '--d'), '--deleted\n--dry-run\n')
@@ -295,8 +296,8 @@ def test_a_long_plan_ends_with_what_stays() -> None:
         zk.delete('/p', recursive=True)
         code, out, err = cli.result('revert', '--deleted', '/p')
         equal((code, out.decode().splitlines()[-2:]), (2, [
-            '1 to leave: it was ephemeral, and belonged to its session',
-            '1 to leave: you may not read it']))
+            '1 skipped: it was ephemeral, and belonged to its session',
+            '1 skipped: you may not read it']))
         assert b'operator.auth' in err and b'nothing was changed' in err, err
         zk.create('/q')
         zk.create('/q/hidden', acl=[BOB_ALL])
@@ -314,7 +315,7 @@ def test_forget_warns_of_a_path_without_changes() -> None:
         zk.delete('/app/password')
         for words, warns in ((['/app/pasword'], True), (['-R', '/ap'], True),
                              (['/app/password'], False), (['-R', '/'], False)):
-            equal('misspelt' in said(cli, *operator, 'log', '--forget', *words,
+            equal('spelling' in said(cli, *operator, 'log', '--forget', *words,
                                      status=0), warns)
 
 
@@ -375,7 +376,7 @@ def test_revert_with_a_chroot_and_acls() -> None:
         equal(steps(cli, *words), ['set /'])
         equal(steps(cli, *words, '--deleted'),
               ['create /gone', 'create /gone/deep'])
-        assert 'cannot set ACLs: 1 to set after it' in cli(*words, '-R')
+        assert 'after the transaction (not atomic): 1.' in cli(*words, '-R')
         words = ['revert', '/', '--at', zxid, '--yes', '-R']
         assert 'the transaction is done, but the ACL of /acl' in said(
             cli, *words, status=6)
@@ -451,7 +452,7 @@ def test_undo_below_an_unreadable_root() -> None:
         zk.set_acls('/', [BOB_ALL])
         zk.set('/open', b'new')
         zxid = last(zk)
-        assert 'name a path' in said(cli, 'undo', zxid, '-y', status=6)
+        assert 'specify a PATH' in said(cli, 'undo', zxid, '-y', status=6)
         equal(steps(cli, 'undo', zxid, '/open', '-y'), ['set /open'])
 
 
@@ -546,7 +547,7 @@ def test_other_members_are_asked_and_forget() -> None:
         new.wait_serving()
         cli, operator = Cli(new.hosts), ('--auth-file', leader.operator_file)
         code, out, err = cli.result('get', '/s', '--at', zxid)
-        assert (code, out) == (0, b'password') and b' answers' in err, err
+        assert (code, out) == (0, b'password') and b' instead' in err, err
         cli('revert', '--deleted', '/t', '--yes')
         equal(cli('get', '/t'), 'old')
 
@@ -554,10 +555,10 @@ def test_other_members_are_asked_and_forget() -> None:
         code, out, err = cli.result(*operator, 'log', '--forget', '/s')
         text = out.decode()
         assert code == 1 and new.hosts in err.decode(), (code, out, err)
-        assert new.hosts + ': NOT forgotten' in text and 'backups' in text
-        assert 'the tree still has a value' in text
+        assert new.hosts + ': NOT redacted' in text and 'backups' in text
+        assert 'the current value was not redacted' in text
         for member in (leader, other):
-            assert member.hosts + ': forgotten' in text
+            assert member.hosts + ': redacted' in text
             patch = Cli(member.hosts)('log', '-p', '/s')
             assert 'password' not in patch and 'better' in patch, patch
 
@@ -580,11 +581,11 @@ def test_unknown_says_how_far_the_history_reaches() -> None:
         created, = cli.json('create', '/a', 'lost by the restore')
         zxid = hex(created['stat']['czxid'])
         cli(*operator, 'restore', '--yes', backup)
-        assert 'does not know the changes up to here' in cli('log')
+        assert 'is missing changes up to this zxid' in cli('log')
         assert 'operator.auth' in said(cli, 'get', '/a', '--at', zxid,
                                        status=6)
-        assert '--at ZXID' in said(cli, *operator, 'revert', '--deleted', '/a',
-                                   status=UNKNOWN)
+        assert 'add --at' in said(cli, *operator, 'revert', '--deleted', '/a',
+                                  status=UNKNOWN)
         cli(*operator, 'revert', '/a', '--at', zxid, '--yes')
         equal(cli('get', '/a'), 'lost by the restore')
 
@@ -596,8 +597,9 @@ def test_unknown_says_how_far_the_history_reaches() -> None:
                       ['revert', '/a', '--at', zxid],
                       ['revert', '/b', '--deleted']):
             error = said(cli, *words, status=UNKNOWN)
-            assert re.search(r'unknown.*%s has 0x\w+ \(20.*Z\) to 0x' %
-                             server.hosts, error), error
+            assert re.search(
+                r"no server's history covers.*%s covers 0x\w+ \(20.*Z\) to 0x"
+                % server.hosts, error), error
 
 
 if __name__ == '__main__':

@@ -84,7 +84,7 @@ def several_servers():
         for whom in ('leader', 'followers', 'observers'):
             _, err = run(CORRAL_BENCH, '-s', hosts, '--to', whom, 'get',
                          status=1)
-            assert 'none of the servers' in err, err
+            assert 'no server has the role' in err, err
 
 
 def all_write(server, keys):
@@ -249,8 +249,8 @@ def dump():
         err = run(CORRAL_DUMP, '--only', 'state', word, '/nowhere',
                   status=2)[1]
         assert word.partition('=')[2] in err, err
-    assert 'no data of Corral' in run(CORRAL_DUMP, '--verify', '/usr',
-                                      status=2)[1]
+    assert 'is not a Corral data directory' in run(
+        CORRAL_DUMP, '--verify', '/usr', status=2)[1]
 
 
 def released_data():

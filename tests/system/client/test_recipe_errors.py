@@ -584,7 +584,7 @@ def test_command_reports_an_expired_session() -> None:
         backup = os.path.join(world.server.directory, 'backup')
         world.root('backup', backup)
         world.root('restore', '--yes', backup)
-        assert 'lost because the session has expired;' in \
+        assert 'lost because the session expired;' in \
             holder.communicate(timeout=DEADLINE_S)[1]
         equal(holder.returncode, 120)
 

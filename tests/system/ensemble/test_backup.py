@@ -187,7 +187,7 @@ def test_refused() -> None:
             status, _, error = CLI.result(*command, wrong)
             assert status in (1, 2), error
             if place:
-                found = re.search(rb'between the bytes (\d+) and (\d+)',
+                found = re.search(rb'between bytes (\d+) and (\d+)',
                                   error) or re.search(rb'byte ()(\d+)', error)
                 assert found and int(found[1] or 0) <= at <= int(found[2]), \
                     (at, error)

@@ -101,7 +101,7 @@ def test_servers_that_come_back_have_no_ghosts() -> None:
         s.server.kill()
         with holder(s, state, '/ghost') as guard:
             assert guard.process.stderr is not None
-            for wanted in b'no server can be reached', b'wait for that':
+            for wanted in b'cannot connect to any server', b'will wait until':
                 assert wanted in next_line(guard.process, 'a notice',
                                            stream=guard.process.stderr)
             s.server.start()
@@ -271,7 +271,7 @@ def test_killed_guard(s: Any) -> None:
             equal(second.wait(), 1)
             # Its command would have said something.
             equal(second.rest(), b'')
-            assert 'still runs' in second.errors()
+            assert 'is still running' in second.errors()
 
 
 @each_server
@@ -521,8 +521,9 @@ def test_servers_that_cannot_be_reached() -> None:
     """The guard says why, once. 127.1 is another way to write its address."""
     port = free_port()
     for hosts, wanted in (('127.0.0.1:1', 'Connection refused'),
-                          ('no..name:1', 'its name has no address'),
-                          ('127.1:%d' % port, 'that is the relay itself')):
+                          ('no..name:1', 'cannot resolve the host name'),
+                          ('127.1:%d' % port,
+                           "the address is the guard's own proxy")):
         with state_file() as state, Guard(
                 hosts, state, 'sh', '-c', 'echo; read end',
                 options=('--listen', str(port))) as guard:
@@ -531,8 +532,8 @@ def test_servers_that_cannot_be_reached() -> None:
                 with zkwire.Conn(('127.0.0.1', port)) as client:
                     assert not client.handshake() and client.closed
             guard.tell('end')
-            equal(guard.errors(), 'corral: guard: no server can be reached '
-                  '(%s: %s)\n' % (hosts, wanted))
+            equal(guard.errors(), 'corral: guard: cannot connect to any '
+                  'server (%s: %s)\n' % (hosts, wanted))
 
 
 def test_the_proc_of_another_namespace() -> None:
@@ -551,7 +552,7 @@ def test_the_default_file() -> None:
         for env, command, status, wanted in (
                 (home, '', 127, b'No such file'),
                 (home, '/tmp/', 126, b'/tmp/: Permission denied'),
-                ('/dev/null', 'true', 1, b'--state FILE says where')):
+                ('/dev/null', 'true', 1, b'use --state to choose another')):
             code, _, err = Cli('127.0.0.1:1').result(
                 'guard', '--', command,
                 env={'HOME': env, 'XDG_STATE_HOME': ''})
@@ -571,7 +572,7 @@ def test_refusals() -> None:
                 (state, ('--user', 'no-such-user'), 'no-such-user'),
                 (state, ('--tls-ca', '/no/such'), '/no/such'),
                 (state, ('--sasl', 'DIGEST-MD5:bob'), 'a password'),
-                (state, ('--listen', '1'), 'its own server'),
+                (state, ('--listen', '1'), 'also in the server list'),
                 (state, ('--user', 'root', '--user', 'nobody'), 'twice'),
                 (state, ('--user', 'root, nobody'), "' nobody'"),
                 (state, ('--release-delay', 'soon'), 'soon'),
@@ -589,7 +590,7 @@ def test_refusals() -> None:
         with Guard('127.0.0.1:1', state, 'sh', '-c', 'echo; read end') as one:
             one.line()
             for command, wanted in (('true',), 'another command'), (
-                    ('sh', '-c', 'echo; read end'), 'still'):
+                    ('sh', '-c', 'echo; read end'), 'another guard'):
                 with Guard('127.0.0.1:1', state, *command) as guard:
                     equal(guard.wait(), 1)
                     errors = guard.errors()

@@ -209,8 +209,8 @@ def test_failures_are_named() -> None:
                  'TLS: hostname mismatch'),
                 (s.hosts, here.tls[:2], 'TLS: '),
                 (s.plain, here.tls, 'TLS: '),
-                (s.plain, wrong, 'cannot log in'),
-                (s.plain, ('--auth', 'none:such'), 'cannot log in')):
+                (s.plain, wrong, 'cannot authenticate'),
+                (s.plain, ('--auth', 'none:such'), 'cannot authenticate')):
             with relay(hosts, options) as (guard, port):
                 for _ in range(3):
                     with zkwire.Conn(('127.0.0.1', port)) as client:

@@ -327,13 +327,14 @@ def test_copies_say_that_fences_stay_behind() -> None:
         root('fence', 'set', '/shop', SHOP_ACL)
         root('backup', after)
         for words in (['export'], ['backup', 'export', after]):
-            says(root, 0, 'the fence at /shop is not exported',
+            says(root, 0, 'the subtree ACL at /shop is not exported',
                  *words, '/shop/cart', file)
         says(people.stranger, 1, 'not authorised', 'import', file)
         people.shop('import', '--to', '/shop/copy', file)
 
-        says(root, 2, 'The fences are replaced', 'restore', before)
-        says(root, 0, 'no fence at /shop', 'restore', '--yes', before)
+        says(root, 2, 'Subtree ACLs will also be replaced', 'restore', before)
+        says(root, 0, 'the subtree ACL at /shop was removed',
+             'restore', '--yes', before)
         people.stranger('get', '/shop/cart')
         root('backup', 'export', after, '/zookeeper/fences', file)
         root('import', file)

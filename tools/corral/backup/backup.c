@@ -29,7 +29,8 @@ struct backup {
 
 const struct cli_option cli_backup_options[] = {
     {OPTION_RATE, "rate", "MB", CLI_INT,
-     .help = "reads so much a second (20); 0: no limit"},
+     .help = "limit the transfer to this many megabytes per second;\n"
+             "0 means no limit (default: 20 MB/s)"},
     {0}};
 
 static void throttle_backup(const struct backup *backup, int64_t began_ms)
@@ -63,7 +64,8 @@ static int write_backup_parts(struct cli *cli, struct backup *backup,
         if (fwrite(part->data, 1, part->data_len, backup->file) <
                 part->data_len ||
             (last && fflush(backup->file) != 0)) {
-            status = cli_error(cli, CLI_FAILED, "backup: cannot write: %s",
+            status = cli_error(cli, CLI_FAILED,
+                               "backup: cannot write the backup file: %s",
                                strerror(errno));
             break;
         }
@@ -84,7 +86,7 @@ static int write_backup_parts(struct cli *cli, struct backup *backup,
     corral_result_free(part);
     cli_progress_end(&progress);
     if (status == CLI_OK && *code == CORRAL_OK) {
-        cli_notice(cli, "backup: %" PRIu64 " bytes", backup->bytes);
+        cli_notice(cli, "backup: wrote %" PRIu64 " bytes", backup->bytes);
     }
     return status;
 }
@@ -96,14 +98,14 @@ int cli_backup_report_error(struct cli *cli, int code, const char *what)
             return cli_fail_needs_admin(cli, what);
         case CORRAL_UNIMPLEMENTED:
             return cli_error(cli, CLI_FAILED,
-                             "%s: this server cannot do it (Apache ZooKeeper, "
-                             "or an older release)",
+                             "%s: not supported by this server (Apache "
+                             "ZooKeeper or an older Corral release)",
                              what);
         case CORRAL_THROTTLED:
-            return cli_error(cli, CLI_FAILED,
-                             "%s: others do the same, as many as may at once; "
-                             "try again later",
-                             what);
+            return cli_error(
+                cli, CLI_FAILED,
+                "%s: too many such operations are in progress; try again later",
+                what);
         default:
             return cli_fail(cli, code, what, NULL);
     }
@@ -139,10 +141,14 @@ static int write_backup_with_retries(struct cli *cli, struct backup *backup,
             tries == TRIES || !(again || backup->bytes == 0)) {
             return cli_backup_report_error(cli, code, "backup");
         }
-        cli_notice(cli, "backup: the server has changed, beginning anew");
+        cli_notice(
+            cli,
+            "backup: interrupted by a connection loss or timeout; restarting");
         if (again && (fseek(backup->file, 0, SEEK_SET) != 0 ||
                       ftruncate(fileno(backup->file), 0) != 0)) {
-            return cli_error(cli, CLI_FAILED, "backup: %s", strerror(errno));
+            return cli_error(cli, CLI_FAILED,
+                             "backup: cannot truncate the backup file: %s",
+                             strerror(errno));
         }
         backup->bytes = 0;
         (void)corral_connect_wait(backup->client, cli->timeout_ms);
@@ -165,7 +171,10 @@ int cli_backup(struct cli *cli, const struct cli_args *args)
     }
     if (isatty(fileno(file.file)) == 1) {
         return atomic_file_finish(
-            cli, &file, cli_error(cli, CLI_USAGE, "backup: not to a terminal"));
+            cli, &file,
+            cli_error(cli, CLI_USAGE,
+                      "backup: refusing to write binary data to a terminal "
+                      "(specify a file or redirect the output)"));
     }
     backup.file = file.file;
     return atomic_file_finish(

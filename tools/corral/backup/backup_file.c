@@ -19,7 +19,7 @@ int backup_file_report_corruption(const struct cli *cli,
 {
     return cli_error(
         cli, CLI_FAILED,
-        "%.512s: damaged between the bytes %" PRIu64 " and %" PRIu64 ": %s",
+        "%.512s: file is corrupt between bytes %" PRIu64 " and %" PRIu64 ": %s",
         file->name, file->offset, file->offset + file->block.len, why);
 }
 
@@ -37,11 +37,12 @@ static int read_bytes(const struct cli *cli, struct backup_file *file,
                                                   file->name, strerror(errno))
                    : file->offset + file->block.len < BACKUP_HEAD_SIZE
                        ? cli_error(cli, CLI_FAILED,
-                                   "%.512s: too short for a backup", file->name)
-                       : cli_error(cli, CLI_FAILED,
-                                   "%.512s: ends at byte %" PRIu64
-                                   ", in the middle of the backup",
-                                   file->name, file->offset + file->block.len);
+                                   "%.512s: file is too short to be a backup",
+                                   file->name)
+                       : cli_error(
+                             cli, CLI_FAILED,
+                             "%.512s: backup is truncated at byte %" PRIu64,
+                             file->name, file->offset + file->block.len);
         }
         count -= piece;
     }
@@ -67,13 +68,17 @@ int backup_file_open(const struct cli *cli, const char *name,
     err = backup_get_head(buf_bytes(&file->block), &file->chain, &file->head);
     if (err == ERR_MALFORMED) {
         return cli_error(cli, CLI_USAGE,
-                         "%.512s: not a backup (an export is for import)",
+                         "%.512s: not a Corral backup (to load an export, use "
+                         "'corral import')",
                          name);
     }
     if (err == ERR_INVALID) {
-        return cli_error(cli, CLI_USAGE, "%.512s: of a later release", name);
+        return cli_error(cli, CLI_USAGE,
+                         "%.512s: unsupported backup format (written by a "
+                         "newer Corral release)",
+                         name);
     }
-    return err != 0 ? backup_file_report_corruption(cli, file, "its head")
+    return err != 0 ? backup_file_report_corruption(cli, file, "invalid header")
                     : CLI_OK;
 }
 
@@ -146,8 +151,9 @@ static int count_records(const struct cli *cli, struct backup_file *file,
         err = err == ERR_NOT_FOUND ? 0 : err;
     }
     arena_destroy(arena);
-    return err == 0 ? CLI_OK
-                    : backup_file_report_corruption(cli, file, "not a record");
+    return err == 0
+               ? CLI_OK
+               : backup_file_report_corruption(cli, file, "invalid record");
 }
 
 /* Returns true if the records read from a tree backup match the zxid in its
@@ -178,7 +184,7 @@ int backup_file_next(const struct cli *cli, struct backup_file *file,
     }
     len = backup_get_block_length(buf_bytes(&file->block));
     if (len < 0) {
-        return backup_file_report_corruption(cli, file, "a length");
+        return backup_file_report_corruption(cli, file, "invalid block length");
     }
     status = read_bytes(cli, file, (size_t)len);
     if (status != CLI_OK) {
@@ -188,14 +194,14 @@ int backup_file_next(const struct cli *cli, struct backup_file *file,
     *records = slice_after(block, BACKUP_BLOCK_HEAD_SIZE);
     block.len = BACKUP_BLOCK_HEAD_SIZE;
     if (backup_check_block(&file->chain, block, *records) != 0) {
-        return backup_file_report_corruption(cli, file, "a checksum is wrong");
+        return backup_file_report_corruption(cli, file, "checksum mismatch");
     }
     if (len > 0) {
         return count_records(cli, file, *records);
     }
     if (fgetc(file->file) != EOF) {
-        return backup_file_report_corruption(cli, file,
-                                             "something follows its end");
+        return backup_file_report_corruption(
+            cli, file, "unexpected data after the end of the backup");
     }
     return has_all_records(file) ? CLI_OK
                                  : backup_file_report_corruption(

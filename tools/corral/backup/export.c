@@ -30,7 +30,7 @@ struct export
 };
 
 #define NO_ACL_OPTION \
-    CLI_ROW(CLI_OPTION_NO_ACL, "no-acl", .help = "leaves ACLs out")
+    CLI_ROW(CLI_OPTION_NO_ACL, "no-acl", .help = "omit ACLs from the export")
 
 static const struct cli_option export_options[] = {
     NO_ACL_OPTION, CLI_AT_OPTION, {0}};
@@ -69,18 +69,18 @@ static int write_trailer(const struct cli *cli, const struct export *export)
     json_int(&json, EXPORT_END, (int64_t) export->nodes);
     cli_write_json(export->file, &json);
     if (fflush(export->file) != 0 || ferror(export->file)) {
-        return cli_error(cli, CLI_FAILED, "export: cannot write: %s",
+        return cli_error(cli, CLI_FAILED, "export: cannot write the output: %s",
                          strerror(errno));
     }
-    cli_notice(cli, "nodes exported: %" PRIu64, export->nodes);
+    cli_notice(cli, "znodes exported: %" PRIu64, export->nodes);
     return CLI_OK;
 }
 
 static void warn_fence_not_exported(const struct cli *cli, struct slice path)
 {
     cli_notice(cli,
-               "the fence at %.*s is not exported: elsewhere these nodes have "
-               "only their own ACLs",
+               "the subtree ACL at %.*s is not exported; imported copies will "
+               "be protected only by their own ACLs",
                (int)min_size(path.len, 512), (const char *)path.ptr);
 }
 
@@ -128,7 +128,7 @@ static void write_historical_node(void *arg, const struct corral_entry *node)
         /* The history no longer has this znode's data. Skip its subtree without
          * failing, so that the other znodes are still exported. */
         (void)cli_error(job->cli, CLI_OK,
-                        "export: %.512s and all below it are left out: %s",
+                        "export: skipping %.512s and its descendants: %s",
                         node->path, cli_missing_value_reason(node));
         mem_free(job->left_out);
         job->left_out = mem_copy_text(node->path);
@@ -189,11 +189,11 @@ static int export_to_file(struct cli *cli, struct corral *client,
         status = cli_walk(cli, client, &walk);
     }
     if (status == CLI_OK && export.masked != NULL) {
-        status = cli_error_about(
-            cli, CLI_NO_AUTH,
-            "export: passwords in an ACL are hidden from you (give credentials "
-            "that administer it, or --no-acl)",
-            export.masked);
+        status = cli_error_about(cli, CLI_NO_AUTH,
+                                 "export: no permission to read the password "
+                                 "hashes in an ACL (authenticate with ADMIN "
+                                 "permission on the znode, or use --no-acl)",
+                                 export.masked);
     }
     mem_free(export.masked);
     if (status == CLI_OK && !cli->quiet) {
@@ -301,7 +301,8 @@ static int export_backup(struct cli *cli, struct backup_file *backup,
         status = backup_file_next(cli, backup, &records);
         if (status == CLI_OK &&
             write_records(cli, &export, root, records, arena) != 0) {
-            status = backup_file_report_corruption(cli, backup, "not a record");
+            status =
+                backup_file_report_corruption(cli, backup, "invalid record");
         }
     } while (status == CLI_OK && records.len > 0);
     arena_destroy(arena);
@@ -309,9 +310,9 @@ static int export_backup(struct cli *cli, struct backup_file *backup,
      * the complete ACLs. */
     mem_free(export.masked);
     if (status == CLI_OK && export.nodes == 0) {
-        status =
-            cli_error_about(cli, CLI_NO_NODE,
-                            "backup export: the backup has no such node", root);
+        status = cli_error_about(cli, CLI_NO_NODE,
+                                 "backup export: znode not found in the backup",
+                                 root);
     }
     return status == CLI_OK ? write_trailer(cli, &export) : status;
 }
@@ -331,8 +332,10 @@ static int run_backup_export(struct cli *cli, const struct cli_args *args)
     int status = backup_file_open(cli, args->words[0], &backup);
 
     if (status == CLI_OK && backup.head.kind != BACKUP_TREE) {
-        status = cli_error(cli, CLI_USAGE, "%.512s: only a part of the log",
-                           backup.name);
+        status = cli_error(
+            cli, CLI_USAGE,
+            "%.512s: file is an archived transaction log, not a backup",
+            backup.name);
     }
     if (status == CLI_OK && args->count > 2 &&
         is_same_file(args->words[0], args->words[2])) {
@@ -355,27 +358,27 @@ static int run_backup_export(struct cli *cli, const struct cli_args *args)
 
 const struct cli_command cli_copy_commands[] = {
     {"export", "[--no-acl] [--at TIME|ZXID] PATH [FILE]",
-     "Writes a node and all below it as lines of JSON.", export_options, 1, 2,
-     run_export, CLI_CLIENT, .example = "export /app app.jsonl"},
+     "Export a subtree as JSON lines.", export_options, 1, 2, run_export,
+     CLI_CLIENT, .example = "export /app app.jsonl"},
     {"import",
      "[--to PATH] [--skip-existing | --overwrite] [--no-acl]\n"
      "       [--keep-numbers | --renumber] [FILE]",
-     "Makes the nodes of an export; --to: elsewhere.", cli_import_options, 0, 1,
-     cli_import, .example = "import --to /copy app.jsonl"},
-    {"backup verify", "FILE", "Checks a backup, and prints what it has.", NULL,
+     "Create znodes from an export.", cli_import_options, 0, 1, cli_import,
+     .example = "import --to /copy app.jsonl"},
+    {"backup verify", "FILE", "Verify a backup file and print a summary.", NULL,
      1, 1, cli_backup_verify, .example = "backup verify corral.backup"},
     {"backup export", "[--no-acl] BACKUP PATH [FILE]",
-     "Writes a node of a backup and all below it as lines of JSON, for import.",
+     "Export a subtree from a backup file as JSON lines.",
      backup_export_options, 2, 3, run_backup_export,
      .example =
          "backup export corral.backup /app | corral import --skip-existing"},
     {"backup", "[--rate MB] FILE",
-     "Copies all znodes as they are at one moment; --rate: MB a second (20; 0: "
-     "any).",
-     cli_backup_options, 1, 1, cli_backup, CLI_CLIENT,
+     "Save a consistent snapshot of all znodes to a file.", cli_backup_options,
+     1, 1, cli_backup, CLI_CLIENT,
      .example = CLI_OPERATOR_AUTH "backup corral.backup"},
     {"restore", "[--yes] [--at TIME|ZXID --archive DIR] FILE",
-     "Puts a backup in the place of all znodes, and ends all sessions.",
-     cli_restore_options, 1, 1, cli_restore,
-     .example = CLI_OPERATOR_AUTH "restore corral.backup"},
+     "Replace all znodes with the contents of a backup.", cli_restore_options,
+     1, 1, cli_restore, .example = CLI_OPERATOR_AUTH "restore corral.backup",
+     .notes = "A restore closes all sessions and does not restore ephemeral "
+              "znodes.\n"},
     {0}};

@@ -16,12 +16,13 @@ static bool has_key(const cJSON *json, const char *key)
 static const char *parse_header(struct export_line *node)
 {
     if (input_number(node->json, EXPORT_MARK, 0) != EXPORT_VERSION) {
-        return "an export of a newer corral? " EXPORT_MARK " is not 1";
+        return "unsupported export version (written by a newer Corral "
+               "release?): " EXPORT_MARK " must be 1";
     }
     node->root = input_text(node->json, "root");
     return path_is_valid(slice_from_text(node->root))
                ? NULL
-               : "\"root\" is no path of a node";
+               : "\"root\" is not a valid znode path";
 }
 
 static const char *parse_node(struct export_line *node, struct buf *why)
@@ -36,13 +37,13 @@ static const char *parse_node(struct export_line *node, struct buf *why)
     node->data = data.ptr;
     node->len = data.len;
     if (!path_is_valid(slice_from_text(node->path))) {
-        return "\"path\" is no path of a node";
+        return "\"path\" is not a valid znode path";
     }
     if (kind != NULL && strcmp(kind, "ephemeral") != 0) {
-        return "the \"kind\" is not known";
+        return "invalid \"kind\": expected \"ephemeral\"";
     }
     if (node->sequence < 0 && has_key(node->json, "sequence")) {
-        return "\"sequence\" is no number of a node";
+        return "\"sequence\" is not a valid sequence number";
     }
     if (acl != NULL) {
         (void)input_parse_acl(acl, &node->acl, why);
@@ -57,7 +58,8 @@ static void parse_line_object(struct export_line *node, struct buf *why)
 
     /* GET /v1/export writes such a line when it fails. */
     if (has_key(json, "error")) {
-        reason = "the export had ended with this error";
+        reason = "the export is incomplete because it failed with the error on "
+                 "this line";
     } else if (has_key(json, EXPORT_MARK)) {
         reason = input_validate_object(json, EXPORT_MARK " root", "", why)
                      ? parse_header(node)

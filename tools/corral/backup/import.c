@@ -16,16 +16,21 @@
 #include "tools/corral/text_file.h"
 
 const struct cli_option cli_import_options[] = {
-    {CLI_OPTION_TO, "to", "PATH", .help = "there, not where the nodes were"},
+    {CLI_OPTION_TO, "to", "PATH",
+     .help = "import the subtree at this path\n"
+             "(default: its original path)"},
     {CLI_OPTION_SKIP, "skip-existing", .excludes = {CLI_OPTION_OVERWRITE},
-     .help = "leaves nodes that exist as they are"},
-    {CLI_OPTION_OVERWRITE, "overwrite", .help = "sets their data and ACLs"},
-    {CLI_OPTION_NO_ACL, "no-acl", .help = "new nodes are open to all"},
+     .help = "leave existing znodes unchanged"},
+    {CLI_OPTION_OVERWRITE, "overwrite",
+     .help = "overwrite the data and ACLs of existing znodes"},
+    {CLI_OPTION_NO_ACL, "no-acl",
+     .help = "ignore exported ACLs; new znodes are open to everyone"},
     {CLI_OPTION_KEEP_NUMBERS, "keep-numbers", .excludes = {CLI_OPTION_RENUMBER},
-     .help =
-         "continues the numbers of sequential nodes, however long it\ntakes"},
+     .help = "preserve sequence counters even if they are large,\n"
+             "which can be slow"},
     {CLI_OPTION_RENUMBER, "renumber",
-     .help = "gives sequential nodes new numbers, from 0"},
+     .help = "renumber sequential znodes from 0 if their parent's\n"
+             "counter is large"},
     {0}};
 
 typedef int line_fn(struct import *import, struct export_line *line);
@@ -45,11 +50,11 @@ static void print_summary(const struct import *import)
         return;
     }
     cli_notice(cli,
-               "nodes created: %" PRIu64 ", skipped: %" PRIu64
+               "znodes created: %" PRIu64 ", skipped: %" PRIu64
                ", overwritten: %" PRIu64,
                import->created, import->skipped, import->overwritten);
     if (import->ephemerals > 0) {
-        cli_notice(cli, "ephemeral nodes left out: %" PRIu64,
+        cli_notice(cli, "ephemeral znodes skipped: %" PRIu64,
                    import->ephemerals);
     }
 }
@@ -75,11 +80,11 @@ static int check_node_count(struct import *import, int64_t nodes)
     if ((uint64_t)nodes == import->nodes) {
         return CLI_OK;
     }
-    return cli_error(import->cli, CLI_USAGE,
-                     "import: line %" PRIu64 ": %" PRId64
-                     " nodes are wanted here, and %" PRIu64
-                     " are there (if it was edited, correct the number)",
-                     import->line, nodes, import->nodes);
+    return cli_error(
+        import->cli, CLI_USAGE,
+        "import: line %" PRIu64 ": %" PRId64 " znodes expected, but %" PRIu64
+        " found (if you edited the file, update the count on this line)",
+        import->line, nodes, import->nodes);
 }
 
 /* Validates a line against the preceding lines. Sets *take to true if the line
@@ -91,14 +96,17 @@ static int check_line(struct import *import, const struct export_line *line,
 
     *take = false;
     if (import->ended) {
-        return report_bad_line(import, "behind the last line of an export");
+        return report_bad_line(
+            import, "unexpected data after the last line of the export");
     }
     if (import->root == NULL && line->root != NULL) {
         import->root = mem_copy_text(line->root);
         return CLI_OK;
     }
     if (line->root != NULL) {
-        return report_bad_line(import, "a second first line");
+        return report_bad_line(
+            import,
+            "unexpected export header (only the first line can be a header)");
     }
     if (line->path == NULL) {
         return check_node_count(import, line->nodes);
@@ -113,9 +121,9 @@ static int check_line(struct import *import, const struct export_line *line,
     if (!cli_path_is_within(line->path, import->root)) {
         return report_bad_line(import,
                                import->headless
-                                   ? "a path that is not below the first one, "
-                                     "which --to moves"
-                                   : "a path that is not below the root");
+                                   ? "with --to, every path must be below the "
+                                     "first path in the file"
+                                   : "path is outside the root of the export");
     }
     /* With --to, the root of the subtree gets a different parent, so do not
      * count it as a child of its original parent. */
@@ -129,15 +137,16 @@ static int check_line(struct import *import, const struct export_line *line,
 static int check_file_complete(const struct import *import)
 {
     if (import->nodes == 0 && !import->ended) {
-        return cli_error(import->cli, CLI_USAGE, "import: no nodes are there");
+        return cli_error(import->cli, CLI_USAGE,
+                         "import: the input contains no znodes");
     }
     if (import->ended || import->headless) {
         return CLI_OK;
     }
     return cli_error(import->cli, CLI_USAGE,
                      "import: line %" PRIu64
-                     ": the file is cut off: its last line is missing (if no "
-                     "other is, add {\"nodes\":%" PRIu64 "})",
+                     ": the file is truncated: the final line is missing (if "
+                     "no znodes are missing, append {\"nodes\":%" PRIu64 "})",
                      import->line, import->nodes);
 }
 
@@ -159,7 +168,8 @@ static int for_each_line(struct import *import, FILE *file, line_fn *fn)
             continue;
         }
         if (lines.first_invalid_line > 0) {
-            status = report_bad_line(import, "not UTF-8 (an older code page?)");
+            status = report_bad_line(
+                import, "invalid UTF-8 (convert the file to UTF-8)");
             break;
         }
         if (export_line_parse(text, len, &line, &why) != 0) {
@@ -180,9 +190,10 @@ static int for_each_line(struct import *import, FILE *file, line_fn *fn)
     }
     status = cli_lines_close_and_report(import->cli, "import", &lines);
     if (status != CLI_OK) {
-        cli_notice(import->cli, "import takes the lines of an export; a backup "
-                                "is for restore, and data of ZooKeeper's for "
-                                "corrald --import");
+        cli_notice(import->cli,
+                   "import expects the output of 'corral export'; use 'corral "
+                   "restore' for a backup, or 'corrald --import' for a "
+                   "ZooKeeper data directory");
     }
     return status == CLI_OK ? check_file_complete(import) : status;
 }
@@ -195,9 +206,9 @@ static int check_file(struct import *import, FILE *file)
     import_parents_unwrap_counters(&import->parents);
     import->pipe.total = import->nodes;
     if (status == CLI_OK && fseek(file, 0, SEEK_SET) != 0) {
-        status = cli_error(import->cli, CLI_USAGE,
-                           "import: cannot read the file again: %s",
-                           strerror(errno));
+        status =
+            cli_error(import->cli, CLI_USAGE,
+                      "import: cannot rewind the file: %s", strerror(errno));
     }
     return status;
 }
@@ -284,8 +295,8 @@ static FILE *open_rewindable(const struct cli *cli, const char *name)
     if (copy == NULL || ferror(from) || !feof(from) || fflush(copy) != 0 ||
         fseek(copy, 0, SEEK_SET) != 0) {
         (void)cli_error(cli, CLI_USAGE,
-                        "import: cannot keep what comes through the pipe: %s "
-                        "(set TMPDIR, or give a file)",
+                        "import: cannot copy the piped input to a temporary "
+                        "file: %s (set TMPDIR, or specify a file)",
                         strerror(errno));
         cli_close_input(copy);
         copy = NULL;
@@ -310,10 +321,14 @@ int cli_import(struct cli *cli, const struct cli_args *args)
     int status;
 
     if (import.to != NULL && import.to[0] != '/') {
-        return cli_error_about(cli, CLI_USAGE, "not a path", import.to);
+        return cli_error_about(cli, CLI_USAGE,
+                               "invalid --to path (expected an absolute path)",
+                               import.to);
     }
     if (cli->shell && strcmp(name, "-") == 0) {
-        return cli_error(cli, CLI_USAGE, "import: a file is wanted");
+        return cli_error(
+            cli, CLI_USAGE,
+            "import: missing FILE argument (required in the shell)");
     }
     file = open_rewindable(cli, name);
     if (file == NULL) {

@@ -148,10 +148,11 @@ import_choose_acl(struct import *import, struct import_node *node, int *status)
         return acl;
     }
     if (!build_client_only_acl(import)) {
-        *status = cli_error_about(import->cli, CLI_NO_AUTH,
-                                  "import: its ACL forbids you to make its "
-                                  "children (give credentials, or --no-acl)",
-                                  node->path);
+        *status =
+            cli_error_about(import->cli, CLI_NO_AUTH,
+                            "import: the znode's ACL does not allow you to "
+                            "create its children (use --auth or --no-acl)",
+                            node->path);
         return NULL;
     }
     node->acl_last = true;
@@ -176,7 +177,8 @@ static int set_deferred_acls(struct import *import, int status)
                      CORRAL_OK);
         if (code != CORRAL_OK) {
             int failed = cli_fail(import->cli, code,
-                                  "import: only you may use it: set its ACL",
+                                  "import: cannot replace the temporary ACL, "
+                                  "which allows only you",
                                   node->path);
 
             status = status == CLI_OK ? failed : status;
@@ -241,7 +243,8 @@ static int read_parent_counters(struct import *import)
     struct import_parent *parent = NULL;
     struct cli_pipeline pipe;
 
-    cli_pipeline_init(&pipe, import->cli, "import: sequence numbers");
+    cli_pipeline_init(&pipe, import->cli,
+                      "import: cannot restore the sequence counter");
     while ((parent = import_parents_next(&import->parents, parent)) != NULL) {
         struct counter_query *query;
         int code;
@@ -292,17 +295,18 @@ int import_check_parents(struct import *import)
             continue;
         }
         if (parent->next >= 0) {
-            status = cli_error(
-                import->cli, CLI_USAGE,
-                "import: the next sequential node is to have the number "
-                "%" PRId64 ", which takes long (--keep-numbers) or new numbers "
-                "(--renumber): %.512s",
-                parent->next, parent->path);
+            status =
+                cli_error(import->cli, CLI_USAGE,
+                          "import: advancing the sequence counter to %" PRId64
+                          " would be slow (use --keep-numbers to do so anyway, "
+                          "or --renumber): %.512s",
+                          parent->next, parent->path);
         } else {
-            cli_notice(import->cli,
-                       "sequential nodes will have smaller numbers than those "
-                       "that are there (see --keep-numbers): %.512s",
-                       parent->path);
+            cli_notice(
+                import->cli,
+                "new sequential znodes will have lower numbers than the "
+                "imported ones (use --keep-numbers to prevent this): %.512s",
+                parent->path);
         }
     }
     return status;
@@ -344,7 +348,8 @@ static int advance_counter(struct import *import, struct import_parent *parent)
         ops[2 * i + 1] = (struct corral_op){
             .type = CORRAL_OP_DELETE, .path = buf_text(&name), .version = -1};
     }
-    cli_pipeline_init(&pipe, import->cli, "import: sequence numbers");
+    cli_pipeline_init(&pipe, import->cli,
+                      "import: cannot restore the sequence counter");
     pipe.total = ((uint64_t)missing + most - 1) / most;
     while (missing > 0 && cli_pipeline_reserve(&pipe, REQUEST_COST)) {
         size_t count = (uint64_t)missing < most ? (size_t)missing : most;

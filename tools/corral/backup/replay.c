@@ -72,7 +72,7 @@ static int load_backup_tree(struct replay *replay, struct backup_file *file)
                 (record_get_znode(&entry, replay->arena, &znode) != 0 ||
                  tree_load(replay->tree, &znode) != 0)) {
                 return backup_file_report_corruption(replay->cli, file,
-                                                     "not a tree");
+                                                     "invalid znode record");
             }
         }
     } while (records.len > 0);
@@ -139,7 +139,7 @@ static int replay_records(struct replay *replay, const struct backup_file *file,
         arena_reset(replay->arena);
         if (txn_decode(payload, replay->arena, &txn) != 0) {
             return backup_file_report_corruption(replay->cli, file,
-                                                 "no transaction");
+                                                 "invalid transaction");
         }
         if (end->zxid != 0 ? zxid > end->zxid : txn.time_ms > end->time_ms) {
             replay->reached = true;
@@ -155,7 +155,7 @@ static int replay_records(struct replay *replay, const struct backup_file *file,
     }
     return err == ERR_NOT_FOUND ? CLI_OK
                                 : backup_file_report_corruption(
-                                      replay->cli, file, "not a record");
+                                      replay->cli, file, "invalid record");
 }
 
 /* Notes that a file from another ensemble was skipped, taking ownership of
@@ -172,10 +172,11 @@ static void skip_foreign_file(struct replay *replay, char *name)
 
 static int report_foreign_archive(const struct replay *replay)
 {
-    return cli_error(replay->cli, CLI_USAGE,
-                     "restore: %.512s is of another ensemble; the backup's own "
-                     "has nothing there behind zxid 0x%" PRIx64,
-                     replay->foreign, replay->zxid);
+    return cli_error(
+        replay->cli, CLI_USAGE,
+        "restore: %.512s belongs to a different ensemble; the archive has no "
+        "transactions of the backup's ensemble after zxid 0x%" PRIx64,
+        replay->foreign, replay->zxid);
 }
 
 static int replay_archive_file(struct replay *replay,
@@ -199,13 +200,14 @@ static int replay_archive_file(struct replay *replay,
         return CLI_OK;
     }
     if (status == CLI_OK && file.head.zxid > replay->zxid) {
-        status = replay->foreign != NULL
-                     ? report_foreign_archive(replay)
-                     : cli_error(cli, CLI_FAILED,
-                                 "restore: the archive lacks what is between "
-                                 "the zxids 0x%" PRIx64 " and 0x%" PRIx64
-                                 ": take a backup from behind it",
-                                 replay->zxid, file.head.zxid);
+        status =
+            replay->foreign != NULL
+                ? report_foreign_archive(replay)
+                : cli_error(cli, CLI_FAILED,
+                            "restore: the archive is missing the transactions "
+                            "between zxids 0x%" PRIx64 " and 0x%" PRIx64
+                            " (use a backup taken after this gap)",
+                            replay->zxid, file.head.zxid);
     }
     mem_free(replay->foreign);
     replay->foreign = NULL;
@@ -229,8 +231,8 @@ static int report_target_not_reached(const struct replay *replay)
 
     cli_time_format(time_ms, time);
     return cli_error(replay->cli, CLI_FAILED,
-                     "restore: the archive ends with zxid 0x%" PRIx64
-                     " of %s: later transactions are not there yet",
+                     "restore: the archive ends at zxid 0x%" PRIx64
+                     " (%s); later transactions have not been archived yet",
                      replay->zxid, time);
 }
 
@@ -251,8 +253,8 @@ int replay_archive(struct cli *cli, struct backup_file *file,
     if (end->zxid != 0 ? end->zxid < file->head.zxid
                        : end->time_ms < file->head.time_ms) {
         return cli_error(cli, CLI_USAGE,
-                         "restore: %.300s is later than that: take an older "
-                         "backup",
+                         "restore: backup %.300s is newer than the --at target "
+                         "(use an older backup)",
                          file->name);
     }
     status = list_archive_files(&replay, &pieces, &count);

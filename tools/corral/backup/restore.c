@@ -58,12 +58,14 @@ struct restore {
 enum { OPTION_ARCHIVE = CLI_OPTION_LAST, OPTION_MIN_ZXID };
 
 const struct cli_option cli_restore_options[] = {
-    {'y', "yes", .help = "does not ask"},
-    CLI_AT_OPTION_WITH("as it was then: 2026-01-31T12:00:00Z, or 0x..."),
+    {'y', "yes", .help = "do not ask for confirmation"},
+    CLI_AT_OPTION_WITH("replay the archive up to this point in time, such as\n"
+                       "2026-01-31T12:00:00Z or 0x1f (requires --archive)"),
     {OPTION_ARCHIVE, "archive", "DIR",
-     .help = "the servers' archiveDir, for --at"},
+     .help = "directory of archived transaction logs (the servers'\n"
+             "archiveDir; requires --at)"},
     {OPTION_MIN_ZXID, "min-zxid", "ZXID",
-     .help = "makes new zxids and fencing tokens exceed ZXID"},
+     .help = "make new zxids and fencing tokens greater than ZXID"},
     {0}};
 
 /* Appends a record that tells the leader the last zxid that the old ensemble is
@@ -105,13 +107,14 @@ static int replay_if_requested(struct cli *cli, const struct cli_args *args,
     }
     if (at == NULL || archive == NULL) {
         return cli_error(cli, CLI_USAGE,
-                         "restore: --at and --archive go together");
+                         "restore: --at and --archive must be used together");
     }
     if (!replay_parse_target(at, &end)) {
-        return cli_error_about(cli, CLI_USAGE,
-                               "restore: neither a zxid (0x...) nor a time "
-                               "(2026-01-31T12:00:00Z)",
-                               at);
+        return cli_error_about(
+            cli, CLI_USAGE,
+            "restore: invalid --at value (expected a zxid such as 0x1f or a "
+            "time such as 2026-01-31T12:00:00Z)",
+            at);
     }
     return replay_archive(cli, file, archive, &end, tree);
 }
@@ -146,26 +149,28 @@ static int confirm_restore(struct cli *cli, const char *name,
     }
     cli_time_format(file->head.time_ms, time);
     (void)snprintf(text, sizeof(text),
-                   "This replaces all %" PRId64 " znodes of %.300s by those of "
-                   "%.300s, as of %s, and ends all sessions.",
+                   "This will replace all %" PRId64
+                   " znodes on %.300s with the backup %.300s, taken at %s, and "
+                   "close all sessions.",
                    (int64_t)cli->answer->number + 1, cli->hosts, name, time);
     cli_warn(cli, text);
     if (read_fences(cli, &fences) == CORRAL_OK && fences.count > 0) {
-        cli_warn(cli, "The fences are replaced, too: those that the backup "
-                      "does not have are gone.");
+        cli_warn(cli, "Subtree ACLs will also be replaced; any that are not in "
+                      "the backup will be removed.");
     }
     fence_list_deinit(&fences);
     return strcmp(name, "-") == 0
                ? cli_error(cli, CLI_USAGE,
-                           "restore: --yes says that you want it")
+                           "restore: --yes is required when the backup is read "
+                           "from standard input")
                : cli_confirm(cli, "restore");
 }
 
 static int report_leader_lost(const struct cli *cli)
 {
     return cli_error(cli, CLI_UNREACHABLE,
-                     "restore: the leader is gone, nothing was replaced: begin "
-                     "anew");
+                     "restore: lost the connection to the leader; nothing was "
+                     "replaced (run the command again)");
 }
 
 static int send_restore_step(struct cli *cli, struct restore *restore,
@@ -186,8 +191,8 @@ static int send_restore_step(struct cli *cli, struct restore *restore,
             return restore->leads || step == ZK_RESTORE_BEGIN
                        ? CLI_OK
                        : cli_error(cli, CLI_FAILED,
-                                   "restore: the leader has changed, nothing "
-                                   "was replaced: begin anew");
+                                   "restore: the leader changed; nothing was "
+                                   "replaced (run the command again)");
         case CORRAL_CONNECTION_LOSS:
             /* If the connection is lost during ZK_RESTORE_END, the restore may
              * have succeeded, so let wait_for_restore_result() determine the
@@ -195,13 +200,12 @@ static int send_restore_step(struct cli *cli, struct restore *restore,
             return step == ZK_RESTORE_END ? CLI_OK : report_leader_lost(cli);
         case CORRAL_QUOTA_EXCEEDED:
             return cli_error(cli, CLI_FAILED,
-                             "restore: the leader's disk, or most of the "
-                             "others', have no room");
+                             "restore: not enough disk space on the leader or "
+                             "on a majority of the servers");
         case CORRAL_BAD_ARGUMENTS:
-            return cli_error(
-                cli, CLI_FAILED,
-                "restore: the leader refuses these znodes; nothing "
-                "was replaced");
+            return cli_error(cli, CLI_FAILED,
+                             "restore: the leader rejected the znodes in the "
+                             "backup; nothing was replaced");
         default:
             return cli_backup_report_error(cli, code, "restore");
     }
@@ -342,7 +346,7 @@ static int send_backup_file(struct cli *cli, struct restore *restore,
         status = backup_file_next(cli, file, &records);
         if (status == CLI_OK &&
             buffer_znode_records(restore, records, arena) != 0) {
-            status = backup_file_report_corruption(cli, file, "not a record");
+            status = backup_file_report_corruption(cli, file, "invalid record");
         }
         while (status == CLI_OK &&
                restore->piece.len >
@@ -434,10 +438,10 @@ static void print_restore_result(const struct cli *cli,
 
     if (restore->ephemerals > 0) {
         (void)snprintf(without, sizeof(without),
-                       ", %" PRIu64 " of them ephemeral and so left out",
+                       ", %" PRIu64 " of them ephemeral and therefore skipped",
                        restore->ephemerals);
     }
-    cli_notice(cli, "restored: %" PRIu64 " znodes%s; by zxid 0x%" PRIx64,
+    cli_notice(cli, "restored: %" PRIu64 " znodes%s, at zxid 0x%" PRIx64,
                restore->znodes, without, (uint64_t)zxid);
 }
 
@@ -459,8 +463,9 @@ static void warn_about_removed_fences(struct cli *cli,
         if (fence->kind == FENCE_ENFORCED &&
             fence_list_find(&now, fence->path, FENCE_ENFORCED) == NULL) {
             cli_notice(cli,
-                       "the backup has no fence at %.512s: that subtree is "
-                       "open until 'corral fence set'",
+                       "the subtree ACL at %.512s was removed because it is "
+                       "not in the backup; use 'corral fence set' to protect "
+                       "the subtree again",
                        fence->path);
         }
     }
@@ -495,16 +500,15 @@ static int wait_for_restore_result(struct cli *cli, struct restore *restore)
         }
         if (code == CORRAL_OK && sure) {
             return cli_error(cli, CLI_FAILED,
-                             "restore: nothing was replaced: the leader was "
-                             "lost before the end, and the old tree is still "
-                             "there");
+                             "restore: the leader was lost before the restore "
+                             "completed; nothing was replaced");
         }
         if (cli->signal != 0 || clock_monotonic_ms() >= end_ms) {
-            return cli_error(
-                cli, CLI_UNREACHABLE,
-                "restore: not known whether the tree was replaced: it was if "
-                "the czxid of " CONFIG_PATH " is not 0x%" PRIx64 " any more",
-                (uint64_t)restore->before);
+            return cli_error(cli, CLI_UNREACHABLE,
+                             "restore: cannot determine the outcome; the "
+                             "restore succeeded if the czxid of " CONFIG_PATH
+                             " is no longer 0x%" PRIx64,
+                             (uint64_t)restore->before);
         }
         (void)usleep(POLL_INTERVAL_MS * 1000);
     }
@@ -519,8 +523,10 @@ int cli_restore(struct cli *cli, const struct cli_args *args)
     int code;
 
     if (status == CLI_OK && file.head.kind != BACKUP_TREE) {
-        status = cli_error(cli, CLI_USAGE, "%.512s: only a part of the log",
-                           file.name);
+        status = cli_error(
+            cli, CLI_USAGE,
+            "%.512s: file is an archived transaction log, not a backup",
+            file.name);
     }
     if (status == CLI_OK) {
         status = append_last_zxid_record(cli, args, &file, &restore.piece);

@@ -19,7 +19,7 @@ static void print_author(const struct cli *cli,
                          const struct corral_entry *entry)
 {
     if ((entry->flags & CORRAL_ENTRY_BY_SERVER) != 0) {
-        (void)fputs("  by the leader, as it was no longer used", stdout);
+        (void)fputs("  by the leader (automatic cleanup)", stdout);
         return;
     }
     if (entry->users != NULL && entry->users[0] != '\0') {
@@ -51,7 +51,7 @@ void cli_print_change(const struct cli *cli, const struct corral_entry *entry)
                                                     : CLI_YELLOW,
               kind);
     if (entry->kind == CORRAL_ENTRY_GAP) {
-        (void)puts("this server does not know the changes up to here");
+        (void)puts("this server's history is missing changes up to this zxid");
         return;
     }
     cli_print_name(cli, entry->path);
@@ -188,8 +188,8 @@ static void print_acl_diff(const struct cli *cli,
     if (from != NULL && to != NULL &&
         slice_equal(buf_bytes(&before), buf_bytes(&after))) {
         (void)puts((differs & CORRAL_DIFFERS_ACL) != 0
-                       ? INDENT "(a password in the ACL differs)"
-                       : INDENT "(passwords in the ACL may differ)");
+                       ? INDENT "(an ACL password differs)"
+                       : INDENT "(ACL passwords may differ)");
     }
     buf_deinit(&before);
     buf_deinit(&after);

@@ -15,14 +15,15 @@ enum { OPTION_FROM = CLI_OPTION_LAST, OPTION_STATE, OPTION_ONCE };
 enum { SIGNALS_EVERY_MS = 200, CONNECT_MS = 3000 };
 
 static const struct cli_option follow_options[] = {
-    {OPTION_FROM, "from", "PLACE", CLI_MOMENT,
-     .help = "the id that an earlier run ended with, a zxid, a time,\n"
-             "start, or now (the default)"},
+    {OPTION_FROM, "from", "CURSOR", CLI_MOMENT,
+     .help = "start after a cursor from an earlier run, a zxid or a\n"
+             "time, or at 'start' or 'now' (default: now)"},
     {OPTION_STATE, "state",
-     .help = "first prints all nodes as they were there"},
-    {OPTION_ONCE, "once", .help = "ends when it has caught up"},
+     .help = "first print all znodes as of the starting point"},
+    {OPTION_ONCE, "once", .help = "exit after catching up with the present"},
     {'n', "count", "CHANGES", CLI_INT, .min = 1,
-     .help = "ends after as many, with their last transaction"},
+     .help = "exit after this many changes, at the end of a\n"
+             "transaction (default: no limit)"},
     {0}};
 
 struct subscription {
@@ -61,11 +62,11 @@ static void print_entry(const struct cli *cli, const struct corral_entry *entry)
         /* Omit the last value of a deleted znode, which would look like a new
          * value. */
     } else if ((entry->flags & CORRAL_ENTRY_FORGOTTEN) != 0) {
-        cli_print(cli, CLI_DIM, " (forgotten)");
+        cli_print(cli, CLI_DIM, " (redacted)");
     } else if ((entry->flags & CORRAL_ENTRY_NOT_RECORDED) != 0) {
         cli_print(cli, CLI_DIM, " (not recorded)");
     } else if ((entry->flags & CORRAL_ENTRY_DATA_LOST) != 0) {
-        cli_print(cli, CLI_DIM, " (damaged)");
+        cli_print(cli, CLI_DIM, " (corrupt)");
     } else if (entry->data_len > 0) {
         (void)putchar(' ');
         cli_print_bytes(slice_make(entry->data, entry->data_len));
@@ -87,11 +88,13 @@ static void print_event(struct subscription *subscription,
         print_entry(cli, event->entry);
     } else if (event->type == CORRAL_FEED_STALE) {
         subscription->was_stale = true;
-        cli_notice(cli, "no connection: the changes come later");
+        cli_notice(
+            cli,
+            "connection lost; changes will be delivered after reconnecting");
     } else if (event->type == CORRAL_FEED_CURRENT && !subscription->once) {
         (void)fflush(stdout);
-        cli_notice(cli,
-                   subscription->was_stale ? "caught up" : "waits for changes");
+        cli_notice(cli, subscription->was_stale ? "caught up"
+                                                : "waiting for changes");
     }
     if (event->id != NULL) {
         (void)snprintf(subscription->id, sizeof(subscription->id), "%s",
@@ -166,11 +169,12 @@ static int report_feed_error(struct subscription *subscription,
     (void)fflush(stdout);
     subscription->id[0] = '\0';
     (void)snprintf(text, sizeof(text), "follow: %s%.*s%s",
-                   end->code == CORRAL_HISTORY_UNKNOWN ? "too old or unknown: "
-                                                       : "",
+                   end->code == CORRAL_HISTORY_UNKNOWN
+                       ? "starting point is too old or unknown: "
+                       : "",
                    REASON_SIZE, why,
                    end->code == CORRAL_HISTORY_UNKNOWN
-                       ? "; read everything again, with --state and no --from"
+                       ? "; to resynchronize, use --state without --from"
                        : "");
     return cli_fail_with_text(subscription->cli, end->code, text,
                               subscription->path);
@@ -246,8 +250,8 @@ static int run_follow(struct cli *cli, const struct cli_args *args)
     if (feed_parse_start(from == NULL ? "now" : from, clock_wall_ms(),
                          &options)) {
         return cli_error_about(cli, CLI_USAGE,
-                               "--from is the id of an event, a zxid (0x...), "
-                               "a time, now or start",
+                               "invalid --from value (expected a cursor, a "
+                               "zxid such as 0x1f, a time, 'now' or 'start')",
                                from);
     }
     client = cli_get_client(cli, &status);
@@ -267,7 +271,7 @@ static int run_follow(struct cli *cli, const struct cli_args *args)
     status = print_events(&subscription);
     corral_follow_stop(subscription.follower);
     if (fflush(stdout) == 0 && !cli->json && subscription.id[0] != '\0') {
-        cli_notice(cli, "to go on%s: --from %s",
+        cli_notice(cli, "to resume%s, use --from %s",
                    subscription.at_id ? ""
                                       : " from before the last transaction",
                    subscription.id);
@@ -277,7 +281,7 @@ static int run_follow(struct cli *cli, const struct cli_args *args)
 }
 
 const struct cli_command cli_follow_commands[] = {
-    {"follow", "[--from PLACE] [--state] [--once] [-n CHANGES] [PATH]",
-     "Prints each change of a subtree with its value, and misses none.",
-     follow_options, 0, 1, run_follow, .example = "follow --from 10m /app"},
+    {"follow", "[--from CURSOR] [--state] [--once] [-n CHANGES] [PATH]",
+     "Stream every change to a subtree, with its data.", follow_options, 0, 1,
+     run_follow, .example = "follow --from 10m /app"},
     {0}};

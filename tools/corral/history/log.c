@@ -29,21 +29,25 @@ enum {
 
 static const struct cli_option log_options[] = {
     {'R', "recursive",
-     .help = "also of all nodes below; without a PATH of all nodes"},
-    {'p', "patch", .help = "with the differences of data and ACLs"},
+     .help = "include all descendants (implied if PATH is omitted)"},
+    {'p', "patch", .help = "show how the data and ACLs changed"},
     {'n', "lines", "N", CLI_INT,
-     .help = "at most N changes (50 at a terminal); 0: all"},
+     .help = "show at most N changes, or all if N is 0\n"
+             "(default: 50 on a terminal, otherwise all)"},
     {OPTION_SINCE, "since", "TIME|ZXID", CLI_MOMENT,
-     .help = "only later ones: 2h, 14:30, 2026-01-31T14:30Z, 0x..."},
-    CLI_AT_OPTION_WITH("only those up to then"),
+     .help = "show only changes after this point in time, such as\n"
+             "2h, 14:30, 2026-01-31T14:30Z or 0x1f"},
+    CLI_AT_OPTION_WITH("show only changes up to this point in time\n"
+                       "(default: now)"),
     {OPTION_USER, "user", "NAME", CLI_FILTER,
-     .help = "only those of this user (for administrators)"},
+     .help = "show only changes by this user (administrators only)"},
     {OPTION_DELETED, "deleted",
-     .help = "only deletions of nodes that are missing"},
+     .help = "show only deletions of znodes that no longer exist"},
     {OPTION_FORGET, "forget",
      .excludes = {'p', 'n', OPTION_SINCE, CLI_OPTION_AT, OPTION_USER,
                   OPTION_DELETED},
-     .help = "erases the old values of PATH on all servers, for good"},
+     .help = "permanently redact the earlier values of PATH from the\n"
+             "history of all servers"},
     {0}};
 
 /* ---- log --forget -------------------------------------------------------- */
@@ -58,13 +62,13 @@ static void print_redaction_reports(const struct cli *cli,
 
         cli_print(cli, CLI_PLAIN, report->server);
         (void)printf(": %s%s%s\n",
-                     report->code == CORRAL_OK ? "forgotten" : "NOT forgotten",
+                     report->code == CORRAL_OK ? "redacted" : "NOT redacted",
                      (report->notes & CORRAL_PAGE_STILL_ON_DISK) != 0
-                         ? "; its own log or checkpoint has them until it is "
-                           "replaced"
+                         ? "; the values remain in its transaction log or "
+                           "checkpoint until that file is replaced"
                          : "",
                      (report->notes & CORRAL_PAGE_HAS_ARCHIVE) != 0
-                         ? "; its archiveDir keeps the values"
+                         ? "; the values remain in its archiveDir"
                          : "");
         notes |= report->notes;
     }
@@ -80,8 +84,8 @@ static void print_redaction_reports(const struct cli *cli,
     if ((notes & FORGET_STILL_IN_TREE) != 0) {
         cli_println(
             cli, CLI_YELLOW,
-            "warning: the tree still has a value there. If it must go, too, "
-            "set or delete the node, and forget again");
+            "warning: the current value was not redacted. To remove it, "
+            "overwrite or delete the znode and run this command again");
     }
 }
 
@@ -113,8 +117,8 @@ static void warn_if_path_unknown(struct cli *cli, const char *path,
     } while (!changed && page.next != NULL);
     if (!changed && page.code == CORRAL_OK) {
         (void)fflush(stdout);
-        cli_notice(cli, "warning: there is no such node, and no change of it "
-                        "that you may read: is the path misspelt?");
+        cli_notice(cli, "warning: the znode does not exist and has no history "
+                        "that you can read; check the spelling of the path");
     }
     corral_page_free(kept);
 }
@@ -131,8 +135,8 @@ static int run_log_forget(struct cli *cli, const struct cli_args *args)
 
     if (!path_is_valid(slice_from_text(path))) {
         return cli_error_about(cli, CLI_USAGE,
-                               "log: --forget needs a path that is absolute "
-                               "and valid, such as /app/password",
+                               "log: --forget requires a valid absolute path, "
+                               "such as /app/password",
                                path);
     }
     whole = text_printf("%s%s", chroot,
@@ -188,7 +192,8 @@ static int read_log_options(struct cli *cli, const struct cli_args *args,
     if ((cli_has_opt(args, OPTION_SINCE) && since.kind == CORRAL_AT_NOW) ||
         at.kind == CORRAL_AT_START) {
         return cli_error(cli, CLI_USAGE,
-                         "log: no change lies since now, or before the start");
+                         "log: empty time range: --since cannot be 'now' and "
+                         "--at cannot be 'start'");
     }
     options->question = CORRAL_HISTORY_LOG;
     options->user = cli_opt_value(args, OPTION_USER);
@@ -215,9 +220,8 @@ static struct corral_page fetch_log_page(struct corral *client, void *arg)
                                                      &log->options, &log->page);
 
     if (page.code == CORRAL_NO_AUTH && log->options.user != NULL) {
-        page.reason =
-            "not authorised (--user is for administrators: " CLI_AS_OPERATOR
-            ")";
+        page.reason = "permission denied (--user requires an "
+                      "administrator; " CLI_AS_OPERATOR ")";
     }
     return page;
 }
@@ -251,7 +255,7 @@ static void print_entry_patch(const struct cli *cli,
                         entries_difference_mask(before, entry) & aspect);
     } else if (entry->kind != CORRAL_ENTRY_GAP) {
         if (entry->kind != CORRAL_ENTRY_CREATED) {
-            (void)puts("    (what it was before is not known)");
+            (void)puts("    (previous state unknown)");
         }
         cli_print_patch(cli, NULL, entry,
                         entry->kind == CORRAL_ENTRY_CREATED
@@ -338,23 +342,24 @@ static void print_log_notices(const struct log_listing *log,
 
     (void)fflush(stdout);
     if (log->lines == 0) {
-        cli_notice(cli, "no such changes in the history%s",
-                   log->options.depth == 0 ? " (-R looks below the node, too)"
+        cli_notice(cli, "no matching changes in the history%s",
+                   log->options.depth == 0 ? " (use -R to include descendants)"
                                            : "");
     } else if (log->cut && !cli_has_opt(args, 'n')) {
-        cli_notice(cli, "there are older changes: -n 0 shows all");
+        cli_notice(cli, "older changes were omitted (use -n 0 to show all)");
     }
     if (log->gap) {
-        cli_notice(cli, "another server may have what lies in a gap: name it "
-                        "alone in --servers");
+        cli_notice(cli, "the history has a gap; another server may have the "
+                        "missing changes (select it with --servers)");
     }
     if (log->author_hidden) {
-        cli_notice(cli,
-                   "administrators see who made the changes: " CLI_AS_OPERATOR);
+        cli_notice(cli, "only administrators can see who made the "
+                        "changes; " CLI_AS_OPERATOR);
     }
     if (log->lines > 0 && cli_has_opt(args, OPTION_DELETED)) {
-        cli_notice(cli, "'corral revert --deleted PATH' brings back a node and "
-                        "what was deleted with it");
+        cli_notice(
+            cli,
+            "to restore a deleted subtree, run 'corral revert --deleted PATH'");
     }
 }
 
@@ -394,10 +399,10 @@ static int run_log(struct cli *cli, const struct cli_args *args)
 /* ---- diff ---------------------------------------------------------------- */
 
 static const struct cli_option diff_options[] = {
-    CLI_AT_OPTION_WITH(
-        "the earlier moment: 10m, 14:30, 2026-01-31T14:30Z, 0x..."),
+    CLI_AT_OPTION_WITH("the earlier point in time, such as 10m, 14:30,\n"
+                       "2026-01-31T14:30Z or 0x1f (required)"),
     {CLI_OPTION_TO, "to", "TIME|ZXID", CLI_MOMENT,
-     .help = "the later one (now)"},
+     .help = "the later point in time (default: now)"},
     {0}};
 
 struct diff_job {
@@ -439,7 +444,7 @@ static void print_difference(const struct cli *cli,
                                                            : "changed   ");
     cli_print_name(cli, item->path);
     (void)puts((differs & CORRAL_DIFFERS_UNREADABLE) != 0
-                   ? "  (you may not read it)"
+                   ? "  (permission denied)"
                    : "");
     cli_print_patch(cli, item->from, item->to, differs);
 }
@@ -451,7 +456,9 @@ static void print_diff(const struct cli *cli, const struct diff_job *job)
     cli_report_resolved_zxid(cli, &job->from, diff->from_zxid, diff->notes);
     cli_report_resolved_zxid(cli, &job->to, diff->to_zxid, diff->notes);
     if (diff->from_zxid > diff->to_zxid) {
-        cli_notice(cli, "--to is before --at: the changes are shown backwards");
+        cli_notice(
+            cli,
+            "--to is earlier than --at, so the changes are shown in reverse");
     }
     if (cli->json) {
         struct json json = cli_json_begin("path", job->path);
@@ -477,8 +484,8 @@ static int run_diff(struct cli *cli, const struct cli_args *args)
         cli_has_opt(args, CLI_OPTION_AT)
             ? cli_parse_time_option(cli, args, CLI_OPTION_AT, &job.from)
             : cli_error(cli, CLI_USAGE,
-                        "diff: --at names the earlier moment (" MOMENT_EXAMPLES
-                        ")");
+                        "diff: missing --at option, the point in time to "
+                        "compare with (" MOMENT_EXAMPLES ")");
 
     if (status == CLI_OK) {
         status = cli_parse_time_option(cli, args, CLI_OPTION_TO, &job.to);
@@ -498,11 +505,10 @@ const struct cli_command cli_log_commands[] = {
     {"log",
      "[-R] [-p] [-n N] [--since TIME] [--at TIME] [--user NAME] [--deleted]\n"
      "       [PATH] | --forget [-R] PATH",
-     "Lists changes and who made them, newest first; -p with the differences.",
-     log_options, 0, 1, run_log,
-     .example = CLI_OPERATOR_AUTH "log -R --deleted /app",
-     .notes = "Only administrators see who made a change.\n"},
+     "List changes and their authors, newest first.", log_options, 0, 1,
+     run_log, .example = CLI_OPERATOR_AUTH "log -R --deleted /app",
+     .notes = "Only administrators can see who made a change.\n"},
     {"diff", "--at TIME|ZXID [--to TIME|ZXID] PATH",
-     "Shows how a node and all below it differ from an earlier moment.",
-     diff_options, 1, 1, run_diff, .example = "diff --at 1h /app"},
+     "Compare a subtree at two points in time.", diff_options, 1, 1, run_diff,
+     .example = "diff --at 1h /app"},
     {0}};

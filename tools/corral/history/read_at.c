@@ -34,21 +34,23 @@ void cli_report_resolved_zxid(const struct cli *cli,
     char time[40];
 
     if (moment->kind == CORRAL_AT_START) {
-        cli_notice(cli, "the start of the history is 0x%" PRIx64,
+        cli_notice(cli, "the history starts at zxid 0x%" PRIx64,
                    (uint64_t)zxid);
     } else if (moment->kind == CORRAL_AT_ZXID && zxid < moment->at) {
         cli_notice(cli,
-                   "the last transaction up to 0x%" PRIx64 " is 0x%" PRIx64,
+                   "the last transaction at or before 0x%" PRIx64
+                   " is 0x%" PRIx64,
                    (uint64_t)moment->at, (uint64_t)zxid);
     } else if (moment->kind == CORRAL_AT_TIME) {
         cli_time_format(moment->at, time);
-        cli_notice(cli, "%s is 0x%" PRIx64 "%s", time, (uint64_t)zxid,
-                   (notes & CORRAL_PAGE_CLOCK_WENT_BACK) != 0
-                       ? "; the leader's clock went back and passed this time "
-                         "more than once: this is the first time"
-                   : moment->at > clock_wall_ms()
-                       ? ", the present: this time is in the future"
-                       : "");
+        cli_notice(
+            cli, "%s corresponds to zxid 0x%" PRIx64 "%s", time, (uint64_t)zxid,
+            (notes & CORRAL_PAGE_CLOCK_WENT_BACK) != 0
+                ? "; this time occurred more than once because the leader's "
+                  "clock went back, so the first occurrence is used"
+            : moment->at > clock_wall_ms()
+                ? " (the current state, because this time is in the future)"
+                : "");
     }
 }
 
@@ -83,7 +85,8 @@ static void append_history_ranges(struct buf *text,
     const struct corral_chapter *chapters = page->chapters;
     char time[40];
 
-    buf_append_text(text, page->chapters_count == 0 ? "has none yet" : "has");
+    buf_append_text(text, page->chapters_count == 0 ? "has no history yet"
+                                                    : "covers");
     for (size_t i = 0, last; i < page->chapters_count; i = last + 1) {
         last = i;
         while (last + 1 < page->chapters_count &&
@@ -92,8 +95,9 @@ static void append_history_ranges(struct buf *text,
         }
         cli_time_format(chapters[i].began, time);
         buf_printf(text, "%s 0x%" PRIx64 " (%s) to 0x%" PRIx64,
-                   i == 0 ? "" : ", a gap, and", (uint64_t)chapters[i].first,
-                   time, (uint64_t)chapters[last].last);
+                   i == 0 ? "" : ", then after a gap",
+                   (uint64_t)chapters[i].first, time,
+                   (uint64_t)chapters[last].last);
     }
 }
 
@@ -117,7 +121,7 @@ static void append_server_coverage(struct buf *text,
     if (page.code == CORRAL_OK || page.code == CORRAL_HISTORY_UNKNOWN) {
         append_history_ranges(text, &page);
     } else {
-        buf_printf(text, "says: %s",
+        buf_printf(text, "replied: %s",
                    page.reason[0] != '\0' ? page.reason
                                           : corral_code_text(page.code));
     }
@@ -164,13 +168,15 @@ static struct corral_page query_other_servers(struct cli *cli,
                   cli_server_open(cli, hosts, &history->other);
         mem_free(hosts);
         if (!reached) {
-            buf_printf(reach, "; %s was not reached", server->address);
+            buf_printf(reach, "; %s is unreachable", server->address);
             continue;
         }
         page = query_server(history, history->other.client);
         if (!should_try_other_servers(page.code)) {
-            cli_notice(cli, "%s lacks this in its history: %s answers", first,
-                       server->address);
+            cli_notice(
+                cli,
+                "the history of %s does not cover this query; using %s instead",
+                first, server->address);
             break;
         }
         append_server_coverage(reach, history, &page);
@@ -178,7 +184,8 @@ static struct corral_page query_other_servers(struct cli *cli,
         page = (struct corral_page){.code = code, .reason = ""};
     }
     if (servers.missing > 0) {
-        buf_printf(reach, "; %zu more were not asked: name them in --servers",
+        buf_printf(reach,
+                   "; other servers not queried: %zu (list them in --servers)",
                    servers.missing);
     }
     servers_deinit(&servers);
@@ -194,10 +201,9 @@ int cli_history_report_error(const struct cli *cli,
     int status;
 
     if (page->code == CORRAL_NO_AUTH && reason[0] == '\0') {
-        reason =
-            "not authorised (the ACLs and fences of then and of now count, "
-            "and only the superuser sees a node that went in a "
-            "gap: " CLI_AS_OPERATOR ")";
+        reason = "permission denied (both past and current ACLs and subtree "
+                 "ACLs apply, and only the superuser can read a znode that was "
+                 "deleted during a gap in the history; " CLI_AS_OPERATOR ")";
     }
     if (page->code == CORRAL_OK || reason[0] == '\0') {
         return cli_fail(cli, page->code, history->what, history->path);
@@ -225,11 +231,12 @@ int cli_history_query(struct cli *cli, struct cli_history *history)
         page = query_other_servers(cli, history, page.code, &reach);
     }
     if (should_try_other_servers(page.code)) {
-        text = text_printf("%s: %s: %s", history->what,
-                           page.code == CORRAL_HISTORY_UNKNOWN
-                               ? "unknown, as no history reaches there"
-                               : "there is no history",
-                           buf_text(&reach));
+        text = text_printf(
+            "%s: %s: %s", history->what,
+            page.code == CORRAL_HISTORY_UNKNOWN
+                ? "no server's history covers the requested point in time"
+                : "history is not available",
+            buf_text(&reach));
         status = cli_fail_with_text(cli, page.code, text, NULL);
         mem_free(text);
     } else {
@@ -292,7 +299,8 @@ int cli_read_at_open(struct cli *cli, const struct cli_args *args,
                                              .attempt = read_node,
                                              .arg = past}};
     if (cli_has_opt(args, 'w')) {
-        return cli_error(cli, CLI_USAGE, "%s: -w not with --at", args->name);
+        return cli_error(cli, CLI_USAGE, "%s: -w cannot be used with --at",
+                         args->name);
     }
     status = cli_parse_time_option(cli, args, CLI_OPTION_AT, &past->moment);
     if (status == CLI_OK) {
@@ -305,7 +313,8 @@ int cli_read_at_open(struct cli *cli, const struct cli_args *args,
     if (past->node != NULL) {
         return CLI_OK;
     }
-    (void)snprintf(text, sizeof(text), "%s: no node at 0x%" PRIx64, args->name,
+    (void)snprintf(text, sizeof(text),
+                   "%s: znode did not exist at zxid 0x%" PRIx64, args->name,
                    (uint64_t)past->zxid);
     return cli_fail_with_text(cli, CORRAL_NO_NODE, text, path);
 }
@@ -327,7 +336,8 @@ int cli_read_at_walk(struct cli *cli, const struct cli_read_at *past,
             if (!cli_path_is_within(page.entries[i].path, past->history.path)) {
                 page = (struct corral_page){
                     .code = CORRAL_DATA_INCONSISTENCY,
-                    .reason = "the server names a node of another subtree"};
+                    .reason = "invalid reply: the server returned a znode "
+                              "outside the requested subtree"};
                 break;
             }
             walk->visit(walk->arg, &page.entries[i]);

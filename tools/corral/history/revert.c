@@ -17,19 +17,22 @@
 enum { OPTION_DRY_RUN = CLI_OPTION_LAST, OPTION_DELETED };
 enum { STEPS_ON_A_SCREEN = 20 };
 
-#define PLAN_OPTIONS                                                       \
-    CLI_ROW('y', "yes", .help = "does not ask"),                           \
-        CLI_ROW(OPTION_DRY_RUN, "dry-run", .help = "only shows the plan"), \
-        CLI_ROW('p', "patch",                                              \
-                .help = "shows the differences of the data, too")
+#define PLAN_OPTIONS                                            \
+    CLI_ROW('y', "yes", .help = "do not ask for confirmation"), \
+        CLI_ROW(OPTION_DRY_RUN, "dry-run",                      \
+                .help = "show the plan without applying it"),   \
+        CLI_ROW('p', "patch",                                   \
+                .help = "include the data differences in the plan")
 
 static const struct cli_option undo_options[] = {PLAN_OPTIONS, {0}};
 static const struct cli_option revert_options[] = {
     CLI_AT_OPTION,
-    {'R', "recursive", .help = "all nodes below, too: newer ones are deleted"},
+    {'R', "recursive",
+     .help = "also revert all descendants, and delete those that were\n"
+             "created later"},
     {OPTION_DELETED, "deleted",
-     .help = "only creates missing nodes, at and below PATH; without\n"
-             "--at those of its last deletion"},
+     .help = "only recreate missing znodes at or below PATH; without\n"
+             "--at, restore the most recent deletion"},
     PLAN_OPTIONS,
     {0}};
 
@@ -59,8 +62,8 @@ static struct corral_page make_plan(struct corral *client, void *arg)
     }
     page = plan_error_to_page(job->plan);
     if (page.code == CORRAL_NO_AUTH && job->options.kind == CORRAL_PLAN_UNDO) {
-        page.reason =
-            "not authorised (behind the zxid, name a path that you may read)";
+        page.reason = "permission denied (after the zxid, specify a PATH that "
+                      "you can read)";
     }
     return page;
 }
@@ -78,7 +81,7 @@ static void print_restored_value_summary(const struct corral_entry *then)
     if (then->node_kind == CORRAL_CONTAINER) {
         (void)fputs(", container", stdout);
     } else if (then->node_kind == CORRAL_TTL) {
-        (void)printf(", time to live %" PRId64 " ms", then->ttl_ms);
+        (void)printf(", TTL %" PRId64 " ms", then->ttl_ms);
     }
 }
 
@@ -150,7 +153,7 @@ static void print_unchanged_summary(const struct corral_plan *plan)
         size_t count = count_unchanged_steps(plan, whys[i]);
 
         if (count > 0) {
-            (void)printf("%zu to leave: %s\n", count, corral_why_text(whys[i]));
+            (void)printf("%zu skipped: %s\n", count, corral_why_text(whys[i]));
         }
     }
 }
@@ -172,13 +175,14 @@ static void print_plan(const struct plan_job *job)
     }
     if (plan->cause != NULL && plan->changes > 0) {
         (void)puts(job->options.kind == CORRAL_PLAN_UNDO
-                       ? "This takes back the transaction of:"
-                       : "The deletion began with:");
+                       ? "Transaction to undo:"
+                       : "The deletion started with:");
         cli_print_change(job->cli, plan->cause);
     }
     if (plan->changes > 0) {
-        (void)printf("Back to 0x%" PRIx64 " in one transaction: %zu to create, "
-                     "%zu to set, %zu to delete; %zu to leave.\n",
+        (void)printf("Plan to revert to 0x%" PRIx64
+                     " in one transaction: %zu to create, %zu to set, %zu to "
+                     "delete, %zu to skip.\n",
                      (uint64_t)plan->zxid,
                      count_steps(plan, CORRAL_STEP_CREATE),
                      count_steps(plan, CORRAL_STEP_SET),
@@ -189,9 +193,9 @@ static void print_plan(const struct plan_job *job)
         print_unchanged_summary(plan);
     }
     if (acls > 0) {
-        (void)printf(
-            "A transaction cannot set ACLs: %zu to set after it, one by one.\n",
-            acls);
+        (void)printf("ACLs to set individually after the transaction (not "
+                     "atomic): %zu.\n",
+                     acls);
     }
     (void)fflush(stdout);
 }
@@ -228,13 +232,13 @@ static void suggest_export_import(const struct plan_job *job)
     struct buf quoted = {0};
 
     cli_word_quote(&quoted, top);
-    cli_notice(job->cli,
-               "a copy goes node by node, continues counters, deletes nothing, "
-               "%sand makes new nodes persistent: corral export --at 0x%" PRIx64
-               " %s | corral import %s",
-               sets ? "overwrites all later changes, " : "",
-               (uint64_t)plan->zxid, buf_text(&quoted),
-               sets ? "--overwrite" : "--skip-existing");
+    cli_notice(
+        job->cli,
+        "alternatively, copy the znodes; a copy is not atomic, preserves "
+        "sequence counters, deletes nothing, %sand creates all znodes as "
+        "persistent: corral export --at 0x%" PRIx64 " %s | corral import %s",
+        sets ? "overwrites all later changes, " : "", (uint64_t)plan->zxid,
+        buf_text(&quoted), sets ? "--overwrite" : "--skip-existing");
     buf_deinit(&quoted);
     mem_free(top);
 }
@@ -252,11 +256,10 @@ static void suggest_revert_deleted(const struct plan_job *job)
         cause->kind == CORRAL_ENTRY_DELETED && cause->stat.cversion > 0 &&
         cause->stat.pzxid != cause->zxid) {
         cli_word_quote(&quoted, cause->path);
-        cli_notice(
-            job->cli,
-            "its children were deleted by other transactions; this brings "
-            "them back, too: corral revert --deleted %s",
-            buf_text(&quoted));
+        cli_notice(job->cli,
+                   "the znode's children were deleted by other transactions; "
+                   "to restore them too, run: corral revert --deleted %s",
+                   buf_text(&quoted));
         buf_deinit(&quoted);
     }
 }
@@ -273,8 +276,9 @@ static void print_suggestions(const struct plan_job *job)
          (plan->cause->flags & CORRAL_ENTRY_BY_SERVER) == 0) ||
         count_unchanged_steps(plan, CORRAL_WHY_UNREADABLE) > 0 ||
         count_unchanged_steps(plan, CORRAL_WHY_ACL_MASKED) > 0) {
-        cli_notice(job->cli, "what is hidden from you does not come back; the "
-                             "superuser sees all: " CLI_AS_OPERATOR);
+        cli_notice(job->cli,
+                   "znodes and ACLs that you cannot read are skipped; to "
+                   "restore them as the superuser " CLI_AS_OPERATOR);
     }
     for (size_t i = 0; i < plan->steps_count && plan->code == CORRAL_OK; i++) {
         if (plan->steps[i].why == CORRAL_WHY_COUNTER) {
@@ -327,14 +331,14 @@ static int report_no_changes(const struct plan_job *job)
         job->options.at > clock_wall_ms()) {
         return cli_error(job->cli, CLI_USAGE,
                          "revert: nothing was changed: --at is in the future "
-                         "(a time without a zone is local)");
+                         "(times without a time zone are local)");
     }
     if (plan->steps_count == 0) {
         cli_notice(
-            job->cli, "nothing to do: it is as it was at 0x%" PRIx64 "%s",
+            job->cli, "nothing to do: no differences from zxid 0x%" PRIx64 "%s",
             (uint64_t)plan->zxid,
             job->options.kind == CORRAL_PLAN_REVERT && job->options.depth == 0
-                ? " (-R looks below the node, too)"
+                ? " (use -R to include descendants)"
                 : "");
         return CLI_OK;
     }
@@ -342,9 +346,10 @@ static int report_no_changes(const struct plan_job *job)
         code = plan->steps[i].why == CORRAL_WHY_CHANGED ? CORRAL_BAD_VERSION
                                                         : code;
     }
-    return cli_error(job->cli, cli_exit_status(code),
-                     "%s: nothing was changed: all that differs stays",
-                     job->history.what);
+    return cli_error(
+        job->cli, cli_exit_status(code),
+        "%s: nothing was changed: every step of the plan was skipped",
+        job->history.what);
 }
 
 static int apply_plan(struct plan_job *job)
@@ -358,7 +363,8 @@ static int apply_plan(struct plan_job *job)
     if (cli->json) {
         print_plan(job);
     } else if (job->plan->applied != 0) {
-        (void)printf("Done in 0x%" PRIx64 ".\n", (uint64_t)job->plan->applied);
+        (void)printf("Applied at zxid 0x%" PRIx64 ".\n",
+                     (uint64_t)job->plan->applied);
     }
     return code == CORRAL_OK ? CLI_OK : report_plan_failure(job);
 }
@@ -411,8 +417,9 @@ static int run_plan(struct cli *cli, const struct cli_args *args,
         status = show_and_apply(&job);
     } else if (status == CLI_UNKNOWN && options->moment == CORRAL_AT_NOW &&
                !cli->json) {
-        cli_notice(cli, "if the node went in a gap, as by a restore, add --at "
-                        "ZXID with the last zxid before the gap");
+        cli_notice(cli, "if the znode was deleted during a gap in the history "
+                        "(for example, by a restore), add --at with the last "
+                        "zxid before the gap");
     }
     corral_plan_free(job.plan);
     cli_history_deinit(&job.history);
@@ -426,7 +433,8 @@ static int run_undo(struct cli *cli, const struct cli_args *args)
     if (parse_point_in_time(args->words[0], 0, &moment) != NULL ||
         moment.kind != CORRAL_AT_ZXID) {
         return cli_error_about(
-            cli, CLI_USAGE, "undo: not a zxid (0x..., as corral log shows it)",
+            cli, CLI_USAGE,
+            "undo: invalid zxid (expected 0x..., as shown by 'corral log')",
             args->words[0]);
     }
     return run_plan(cli, args, args->count > 1 ? args->words[1] : "/",
@@ -446,9 +454,10 @@ static int run_revert(struct cli *cli, const struct cli_args *args)
     }
     if (moment.kind == CORRAL_AT_NOW &&
         (!deleted || cli_has_opt(args, CLI_OPTION_AT))) {
-        return cli_error(cli, CLI_USAGE,
-                         "revert: --at names an earlier moment, or --deleted "
-                         "finds the one before the last deletion");
+        return cli_error(
+            cli, CLI_USAGE,
+            "revert: specify an earlier point in time with --at, or use "
+            "--deleted alone to restore the most recent deletion");
     }
     return run_plan(
         cli, args, args->words[0],
@@ -462,10 +471,11 @@ static int run_revert(struct cli *cli, const struct cli_args *args)
 
 const struct cli_command cli_revert_commands[] = {
     {"undo", "[--yes | --dry-run] [-p] ZXID [PATH]",
-     "Takes back one transaction; what has changed since stays.", undo_options,
-     1, 2, run_undo, .example = "undo 0x100000017",
-     .notes = "With a PATH: only what the transaction did at and below it.\n"},
+     "Undo one transaction, keeping later changes.", undo_options, 1, 2,
+     run_undo, .example = "undo 0x100000017",
+     .notes =
+         "With PATH, only the changes at or below that path are undone.\n"},
     {"revert", "[--yes | --dry-run] [-p] [-R] --at TIME|ZXID | --deleted PATH",
-     "Makes a node as it was; --deleted brings back a deleted subtree.",
-     revert_options, 1, 1, run_revert, .example = "revert --deleted /app"},
+     "Restore a znode or subtree to an earlier state.", revert_options, 1, 1,
+     run_revert, .example = "revert --deleted /app"},
     {0}};

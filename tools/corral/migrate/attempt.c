@@ -241,8 +241,8 @@ bool migration_begin_attempt(struct migration *migration)
         if (!server->answered || !migration_is_in_attempt(server, attempt)) {
             migration_print(
                 migration, CLI_YELLOW,
-                "%s could not be told (%s). It serves nobody without the "
-                "others: run this command again when it is back.",
+                "Could not notify %s (%s). It cannot serve clients on its own; "
+                "run this command again when it is reachable.",
                 server->address,
                 server->why[0] != '\0' ? server->why : server->stage);
         }

@@ -146,9 +146,10 @@ static bool run_shell(struct zookeeper_host *host, char *command,
     if (err != 0) {
         (void)snprintf(host->why, sizeof(host->why), "%s", errno_text(err));
     } else if (status != 0) {
-        (void)snprintf(
-            host->why, sizeof(host->why), "the shell ended with status %d",
-            WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status));
+        (void)snprintf(host->why, sizeof(host->why),
+                       "the shell command exited with status %d",
+                       WIFEXITED(status) ? WEXITSTATUS(status)
+                                         : 128 + WTERMSIG(status));
     }
     return host->why[0] == '\0';
 }
@@ -297,7 +298,7 @@ static void stop_zookeeper_server(struct migration *migration, size_t index)
     }
     if (host->reached && !host->stopped) {
         (void)snprintf(host->why, sizeof(host->why),
-                       "it still listens on port %u", host->election_port);
+                       "still listening on port %u", host->election_port);
     }
 }
 
@@ -321,7 +322,7 @@ static void restart_zookeeper_server(struct migration *migration, size_t index)
         "a=\n"
         "{ read -r a <\"$D/myid.attempt\"; } 2>/dev/null\n"
         "if [ \"$a\" = %" PRIx32 " ]; then\n"
-        "    echo \"another 'corral migrate finish' has stopped it\" >&2\n"
+        "    echo \"another 'corral migrate finish' stopped this server\" >&2\n"
         "    exit 6\n"
         "fi\n"
         "rm -f \"$D/myid.attempt\"\n"

@@ -185,7 +185,7 @@ static int decode_log_chunk(struct zookeeper_log *log, zxid_t known,
         is_chunk_complete(log, bytes.len)) {
         err = parse_log_chunk(log, known, buf_bytes(&bytes), more, why);
     } else {
-        (void)snprintf(why, 256, "its log did not come whole");
+        (void)snprintf(why, 256, "incomplete transfer of the transaction log");
     }
     buf_deinit(&packed);
     buf_deinit(&bytes);
@@ -229,7 +229,8 @@ int migration_log_parse_output(struct zookeeper_log *log, zxid_t known,
     }
     if (printed.len < 4 ||
         memcmp(printed.ptr + printed.len - 4, "end\n", 4) != 0) {
-        (void)snprintf(why, 256, "its logs did not come whole");
+        (void)snprintf(why, 256,
+                       "incomplete output while reading the transaction logs");
         return ERR_MALFORMED;
     }
     printed.len -= 4;

@@ -157,9 +157,9 @@ static int switch_over_to_corral(struct migration *migration,
             }
         }
         return cli_error(migration->cli, CLI_FAILED,
-                         "they do not serve yet: 'corral migrate status', and "
-                         "their logs, say more; 'corral migrate finish' goes "
-                         "on from here");
+                         "the Corral servers are not serving clients yet; "
+                         "check 'corral migrate status' and the server logs, "
+                         "then run 'corral migrate finish' again to resume");
     }
     if (migration_count_voters(migration, false, migration_is_following, 0) >
         0) {
@@ -205,12 +205,13 @@ static int complete_migration(struct migration *migration)
     best = find_most_recent_log(migration);
     if (!migration_is_host_majority(migration, REACHED) || best == NULL) {
         migration_print_failed_hosts(migration, REACHED);
-        return migration_roll_back(
-            migration, "no majority of ZooKeeper's logs can be read");
+        return migration_roll_back(migration,
+                                   "cannot read the transaction logs of a "
+                                   "majority of the ZooKeeper servers");
     }
     if (!wait_until_no_leader(migration)) {
         return migration_roll_back(
-            migration, "a server of ZooKeeper's out of reach still leads");
+            migration, "an unreachable ZooKeeper server is still the leader");
     }
     epoch = best->epoch > zxid_epoch(best->last) ? best->epoch
                                                  : zxid_epoch(best->last);
@@ -226,13 +227,13 @@ static int complete_migration(struct migration *migration)
     }
     if (!migration_wait_for_quorum(migration, has_all_transactions,
                                    best->last)) {
-        return migration_roll_back(migration,
-                                   "no quorum of Corral's servers has all of "
-                                   "ZooKeeper's transactions");
+        return migration_roll_back(
+            migration, "could not transfer all ZooKeeper transactions to a "
+                       "quorum of the Corral servers");
     }
     migration_print(migration, CLI_PLAIN,
-                    "Corral's servers have all transactions up to 0x%" PRIx64
-                    ". They take over ...",
+                    "The Corral servers have all transactions up to 0x%" PRIx64
+                    ". Switching over ...",
                     best->last);
     derive_cluster_id(migration, best->last, &ensemble);
     return switch_over_to_corral(migration, &ensemble, true);
@@ -246,18 +247,18 @@ static int print_migration_result(const struct migration *migration, int status)
     if (status != CLI_OK) {
         return status;
     }
-    migration_print(migration, CLI_GREEN,
-                    "Done: clients are served by Corral. Next: take the lines "
-                    "migrateFrom out of zoo.cfg, and keep ZooKeeper's servers "
-                    "stopped.");
+    migration_print(
+        migration, CLI_GREEN,
+        "Done: clients are now served by Corral. Next: remove the migrateFrom "
+        "lines from zoo.cfg, and keep the ZooKeeper servers stopped.");
     for (size_t i = 0; i < migration->servers_count; i++) {
         const struct migration_server *server = &migration->servers[i];
 
         if (!migration_has_joined(server, 0)) {
             migration_print(
                 migration, CLI_YELLOW,
-                "%s has not joined (%s): leave its lines migrateFrom, and "
-                "run 'corral migrate finish' again when it is back.",
+                "%s has not joined (%s). Keep its migrateFrom lines, and run "
+                "'corral migrate finish' again when it is reachable.",
                 server->address,
                 server->why[0] != '\0' ? server->why : server->stage);
         }
@@ -268,9 +269,10 @@ static int print_migration_result(const struct migration *migration, int status)
         if (!host->disabled || !host->stopped) {
             migration_print(
                 migration, CLI_YELLOW,
-                "Out of reach was ZooKeeper's server %" PRId64
-                " on %s. Alone it commits nothing, but may show old data: "
-                "stop it, and rename its dataDir/myid to myid.corral.",
+                "Could not stop and disable ZooKeeper server %" PRId64
+                " on %s. It cannot commit writes on its own, but may serve "
+                "stale data. Stop it, and rename its dataDir/myid to "
+                "myid.corral.",
                 host->id, host->name);
         }
     }
@@ -306,7 +308,8 @@ static int resume_migration(struct migration *migration,
     (void)snprintf(ensemble.cluster, sizeof(ensemble.cluster), "%s",
                    joined->cluster);
     migration_print(migration, CLI_PLAIN,
-                    "Some have taken over already; the others join them.");
+                    "Some Corral servers have already switched over; resuming "
+                    "with the remaining servers.");
     migration->attempt = joined->attempt;
     if (migration->run != NULL) {
         migration_check_hosts(migration);
@@ -394,16 +397,16 @@ static int restart_attempt(struct migration *migration)
 {
     int64_t until_ms = migration_sleep(0) + DONE_MS, now_ms;
 
-    migration_print(
-        migration, CLI_PLAIN,
-        "An earlier 'finish' or 'abort' did not reach all of Corral's "
-        "servers: they begin again ...");
+    migration_print(migration, CLI_PLAIN,
+                    "An earlier 'finish' or 'abort' did not reach all Corral "
+                    "servers; starting a new migration attempt ...");
     if (!migration_begin_attempt(migration)) {
         (void)migration_print_status(migration);
-        return cli_error(migration->cli, CLI_FAILED,
-                         "no majority of Corral's servers can be told so: "
-                         "start the others, and run this again; ZooKeeper's "
-                         "servers are as they were");
+        return cli_error(
+            migration->cli, CLI_FAILED,
+            "cannot start a new migration attempt on a majority of the Corral "
+            "servers; start the missing servers and run this command again "
+            "(the ZooKeeper servers were not changed)");
     }
     do { /* Wait until a quorum follows again, unless ZooKeeper is stopped. */
         now_ms = migration_sleep(READY_EVERY_MS);
@@ -442,7 +445,9 @@ static int finish_migration(struct migration *migration)
              migration_count_voters(migration, false, is_ready, 0)) &&
          !was_finish_interrupted(migration))) {
         (void)migration_print_status(migration);
-        return cli_error(migration->cli, CLI_FAILED, "nothing was changed");
+        return cli_error(migration->cli, CLI_FAILED,
+                         "the Corral servers are not ready to take over; "
+                         "nothing was changed");
     }
     migration->known = UINT64_MAX;
     for (size_t i = 0; i < migration->servers_count; i++) {
@@ -450,8 +455,8 @@ static int finish_migration(struct migration *migration)
 
         if (server->answered && server->differs) {
             return cli_error(migration->cli, CLI_FAILED,
-                             "%s has another tree than ZooKeeper: its log says "
-                             "more; nothing was changed",
+                             "the data on %s differs from ZooKeeper's (see the "
+                             "server's log); nothing was changed",
                              server->address);
         }
         if (server->answered && server->zxid != 0 &&
@@ -470,38 +475,39 @@ static int abort_migration(struct migration *migration)
     if (migration_has_taken_over(migration)) {
         return cli_error(
             migration->cli, CLI_FAILED,
-            "they have taken over, and clients have written since: "
-            "docs/operate/migration.md has the way back to ZooKeeper");
+            "cannot abort: Corral has already taken over and may have accepted "
+            "writes (see \"Rolling back to ZooKeeper\" in "
+            "docs/operate/migration.md)");
     }
     if (!migration_begin_attempt(migration)) {
         (void)migration_print_status(migration);
         return cli_error(
             migration->cli, CLI_FAILED,
-            "no majority of Corral's servers says that it has "
-            "not taken over; nothing was changed. Start them, and run this "
-            "again. If they are gone: keep them stopped, rename myid.corral to "
-            "myid on ZooKeeper's servers, and start these");
+            "cannot confirm with a majority of the Corral servers that they "
+            "have not taken over; nothing was changed. Start them and run this "
+            "command again. If they are permanently lost, make sure that they "
+            "stay stopped, then rename myid.corral to myid on each ZooKeeper "
+            "server and start it");
     }
     if (migration->run == NULL) {
-        migration_print(
-            migration, CLI_PLAIN,
-            "On each of ZooKeeper's servers rename dataDir/myid.corral to "
-            "myid, and start it. Corral's servers follow again, or can be "
-            "stopped.");
+        migration_print(migration, CLI_PLAIN,
+                        "On each ZooKeeper server, rename dataDir/myid.corral "
+                        "to myid and start the server. The Corral servers will "
+                        "resume following ZooKeeper, or you can stop them.");
         return CLI_OK;
     }
     migration_restart_zookeeper(migration);
     if (migration_count_hosts(migration, REACHED) <
         migration_count_voting_hosts(migration)) {
         migration_print_failed_hosts(migration, REACHED);
-        return cli_error(migration->cli, CLI_FAILED,
-                         "not all of ZooKeeper's servers were started: run "
-                         "this again");
+        return cli_error(
+            migration->cli, CLI_FAILED,
+            "failed to start some ZooKeeper servers; run this command again");
     }
-    migration_print(
-        migration, CLI_GREEN,
-        "ZooKeeper's servers have their myid again and were started. "
-        "Corral's follow them, or can be stopped.");
+    migration_print(migration, CLI_GREEN,
+                    "The ZooKeeper servers were restarted with their myid "
+                    "files restored. The Corral servers will resume following "
+                    "ZooKeeper, or you can stop them.");
     return CLI_OK;
 }
 
@@ -513,27 +519,39 @@ enum {
     OPTION_COPIES
 };
 
-#define RUN_HELP "opens a shell on the machine of one of ZooKeeper's servers"
-#define CONFIG_OPTION                         \
-    CLI_ROW(OPTION_CONFIG, "zoo-cfg", "FILE", \
-            .help = "ZooKeeper's (/etc/zookeeper/conf/zoo.cfg)")
-#define WEB_PAGES "alpha:8090,beta:8090,gamma:8090"
+#define RUN_HELP                                           \
+    "command that opens a shell on a ZooKeeper host, in\n" \
+    "which {host} and {id} are replaced"
+#define CONFIG_OPTION                                          \
+    CLI_ROW(OPTION_CONFIG, "zoo-cfg", "FILE",                  \
+            .help = "path of zoo.cfg on the ZooKeeper hosts\n" \
+                    "(default: /etc/zookeeper/conf/zoo.cfg)")
+#define SERVERS_NOTE                                             \
+    "SERVERS lists the HTTP addresses of the Corral servers as " \
+    "HOST:PORT,...\n"                                            \
+    "(see admin.serverPort and docs/operate/migration.md).\n"
+#define EXAMPLE_SERVERS "c1:8090,c2:8090,c3:8090"
 
 static const struct cli_option finish_options[] = {
     {OPTION_RUN, "run", "COMMAND",
-     .help = RUN_HELP ":\n{host} and {id} are replaced"},
+     .help = RUN_HELP "\n"
+                      "(default: prompt for the manual steps)"},
     {OPTION_STOP, "stop", "COMMAND",
-     .help = "stops ZooKeeper there (systemctl stop zookeeper)"},
+     .help = "command that stops ZooKeeper on its host\n"
+             "(default: systemctl stop zookeeper)"},
     {OPTION_START, "start", "COMMAND",
-     .help = "starts it again, if this fails"},
+     .help = "command that restarts ZooKeeper if the migration fails\n"
+             "(default: systemctl start zookeeper)"},
     CONFIG_OPTION,
     {OPTION_COPIES, "copies", "DIR",
-     .help = "without --run: where you copied its data to"},
+     .help = "without --run, the local copy of each ZooKeeper\n"
+             "server's data (default: ./zookeeper-{id})"},
     {0}};
 static const struct cli_option abort_options[] = {
     {OPTION_RUN, "run", "COMMAND", .help = RUN_HELP},
     {OPTION_START, "start", "COMMAND",
-     .help = "starts ZooKeeper there (systemctl start zookeeper)"},
+     .help = "command that starts ZooKeeper on its host\n"
+             "(default: systemctl start zookeeper)"},
     CONFIG_OPTION,
     {OPTION_STOP, "stop", .value = "COMMAND"},
     {OPTION_COPIES, "copies", .value = "DIR"},
@@ -598,9 +616,9 @@ static int run_migrate_command(struct cli *cli, const struct cli_args *args)
     int status;
 
     if (EVP_Digest("", 0, hash, NULL, EVP_sha256(), NULL) != 1) {
-        return cli_error(
-            cli, CLI_FAILED,
-            "OpenSSL has no SHA256 on this machine: see its openssl.cnf");
+        return cli_error(cli, CLI_FAILED,
+                         "SHA256 is not available in OpenSSL on this machine "
+                         "(check openssl.cnf)");
     }
     if (hosts_create(args->words[0], true, 0, &migration.parsed, &why) != 0) {
         return cli_error_about(cli, CLI_USAGE, why, args->words[0]);
@@ -616,21 +634,23 @@ static int run_migrate_command(struct cli *cli, const struct cli_args *args)
     if (migration.hosts == NULL) {
         (void)migration_print_status(&migration);
         status = cli_error(cli, CLI_UNREACHABLE,
-                           "no server answers: name the addresses of their web "
-                           "pages (admin.serverPort)");
+                           "no Corral server replied (SERVERS must list the "
+                           "HTTP addresses; see admin.serverPort)");
     } else if (migration.hosts_count == 0) {
         status = cli_error(cli, CLI_FAILED,
-                           "their zoo.cfg has no lines migrateFrom.server.N");
+                           "no migration is configured: the servers' zoo.cfg "
+                           "has no migrateFrom.server.N lines");
     } else if (fn != migration_print_status &&
                migration_find_local_host(&migration) != NULL) {
         const struct zookeeper_host *host =
             migration_find_local_host(&migration);
 
-        status = cli_error(cli, CLI_FAILED,
-                           "ZooKeeper's server %" PRId64 " is %s in "
-                           "migrateFrom.server.%" PRId64 ": write the name of "
-                           "its machine there, on one of ours at least",
-                           host->id, host->name, host->id);
+        status = cli_error(
+            cli, CLI_FAILED,
+            "ZooKeeper server %" PRId64
+            " has the local address %s in migrateFrom.server.%" PRId64
+            "; use its host name instead on at least one Corral server",
+            host->id, host->name, host->id);
     } else {
         status = fn(&migration);
     }
@@ -640,22 +660,23 @@ static int run_migrate_command(struct cli *cli, const struct cli_args *args)
 
 const struct cli_command cli_migrate_commands[] = {
     {"migrate status", "SERVERS",
-     "Prints how far our servers follow a ZooKeeper ensemble "
-     "(docs/operate/migration.md).",
-     NULL, 1, 1, run_migrate_command, .example = "migrate status " WEB_PAGES},
+     "Show the progress of a migration from ZooKeeper.", NULL, 1, 1,
+     run_migrate_command, .example = "migrate status " EXAMPLE_SERVERS,
+     .notes = SERVERS_NOTE},
     {"migrate finish",
-     "SERVERS [--run 'ssh {host} sh'] [--stop COMMAND] [--start COMMAND]\n"
-     "       [--zoo-cfg FILE] | [--copies DIR]; SERVERS: their web pages' "
-     "host:port,...",
-     "Stops ZooKeeper and lets our servers take its place.", finish_options, 1,
-     1, run_migrate_command,
-     .example = "migrate finish " WEB_PAGES " --run 'ssh root@{host} sh'"},
+     "SERVERS [--run 'ssh {host} sh'] [--stop COMMAND]\n"
+     "       [--start COMMAND] [--zoo-cfg FILE] | [--copies DIR]",
+     "Stop ZooKeeper and switch over to Corral.", finish_options, 1, 1,
+     run_migrate_command,
+     .example = "migrate finish " EXAMPLE_SERVERS " --run 'ssh root@{host} sh'",
+     .notes = SERVERS_NOTE},
     {"migrate abort",
-     "SERVERS [--run 'ssh {host} sh'] [--start COMMAND] "
-     "[--zoo-cfg FILE]",
-     "Gives the service back to ZooKeeper, as long as Corral has no clients.",
-     abort_options, 1, 1, run_migrate_command,
-     .example = "migrate abort " WEB_PAGES " --run 'ssh root@{host} sh'",
-     .notes =
-         "      --stop, --copies as for migrate finish, without effect here\n"},
+     "SERVERS [--run 'ssh {host} sh'] [--start COMMAND]\n"
+     "       [--zoo-cfg FILE]",
+     "Cancel a migration before Corral has taken over.", abort_options, 1, 1,
+     run_migrate_command,
+     .example = "migrate abort " EXAMPLE_SERVERS " --run 'ssh root@{host} sh'",
+     .notes = SERVERS_NOTE "--stop and --copies are accepted for symmetry with "
+                           "'migrate finish', but\n"
+                           "have no effect.\n"},
     {0}};

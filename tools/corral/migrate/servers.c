@@ -73,9 +73,9 @@ static char *send_http_request(const struct migration *migration,
     buf_append(answer, slice_make("", 1));
     body = strstr((char *)answer->data, "\r\n\r\n");
     if (body == NULL || strncmp((char *)answer->data, "HTTP/1.", 7) != 0) {
-        (void)snprintf(server->why, sizeof(server->why),
-                       "it does not speak HTTP: name the port of the web page "
-                       "(admin.serverPort)");
+        (void)snprintf(
+            server->why, sizeof(server->why),
+            "not an HTTP server (use the port set by admin.serverPort)");
         return NULL;
     }
     return body + 4;
@@ -216,7 +216,7 @@ static void parse_server_state(struct migration_server *server,
         (void)snprintf(server->why, sizeof(server->why), "%s",
                        message != NULL
                            ? message
-                           : "it is no server of Corral's that can migrate");
+                           : "not a Corral server that supports migration");
     }
 }
 
@@ -283,7 +283,7 @@ bool migration_send_command(struct migration *migration,
         copy_json_text(state, "error", server->why, sizeof(server->why));
         if (state == NULL) {
             (void)snprintf(server->why, sizeof(server->why),
-                           "its answer does not parse");
+                           "invalid JSON in the server's reply");
         }
     }
     cJSON_Delete(state);

@@ -99,18 +99,18 @@ int migration_print_status(struct migration *migration)
             migration, CLI_PLAIN, "%s",
             count_servers_in_stage(migration, "moved") ==
                     migration->servers_count
-                ? "They have taken ZooKeeper's place. Next: take the lines "
-                  "migrateFrom out of their zoo.cfg."
-                : "Some have taken ZooKeeper's place. Next: 'corral migrate "
-                  "finish' for the others.");
+                ? "All Corral servers have taken over from ZooKeeper. Next: "
+                  "remove the migrateFrom lines from their zoo.cfg."
+                : "Some Corral servers have taken over from ZooKeeper. Next: "
+                  "run 'corral migrate finish' to switch over the rest.");
         return CLI_OK;
     }
     if (joined != NULL) {
         migration_print(
             migration, CLI_PLAIN,
-            "%s was told to take over, but no majority is known to have done "
-            "so. Next: 'corral migrate finish' goes on, or 'corral migrate "
-            "abort' leaves the service to ZooKeeper.",
+            "%s was told to take over, but a majority has not confirmed the "
+            "switchover. Next: run 'corral migrate finish' to resume, or "
+            "'corral migrate abort' to return to ZooKeeper.",
             joined->address);
         return CLI_FAILED;
     }
@@ -119,14 +119,13 @@ int migration_print_status(struct migration *migration)
             migration_count_voters(migration, false, is_following, 0))) {
         migration_print(
             migration, CLI_PLAIN,
-            "They follow ZooKeeper's ensemble, which has all clients. Next: "
-            "'corral migrate finish'. To go back: stop them; ZooKeeper notices "
-            "nothing.");
+            "The Corral servers are following ZooKeeper, which still serves "
+            "all clients. Next: run 'corral migrate finish'. To cancel, stop "
+            "the Corral servers; ZooKeeper is not affected.");
         return CLI_OK;
     }
-    migration_print(
-        migration, CLI_PLAIN,
-        "Not enough of them follow ZooKeeper's ensemble yet: their logs say "
-        "more.");
+    migration_print(migration, CLI_PLAIN,
+                    "Not enough Corral servers are following ZooKeeper yet; "
+                    "check their logs.");
     return CLI_FAILED;
 }

@@ -50,7 +50,7 @@ void migration_print_failed_hosts(const struct migration *migration,
         if (!host_meets_condition(host, what)) {
             migration_print(
                 migration, CLI_RED, "  server %" PRId64 " on %s: %s", host->id,
-                host->name, host->why[0] != '\0' ? host->why : "out of reach");
+                host->name, host->why[0] != '\0' ? host->why : "unreachable");
         }
     }
 }
@@ -60,29 +60,31 @@ void migration_print_failed_hosts(const struct migration *migration,
 int migration_roll_back(struct migration *migration, const char *why)
 {
     if (!migration_begin_attempt(migration)) {
-        return cli_error(migration->cli, CLI_FAILED,
-                         "%s, and no majority of Corral's servers says that it "
-                         "will not take over: ZooKeeper's servers stay as they "
-                         "are. Next: start Corral's, then 'corral migrate "
-                         "finish' or 'corral migrate abort'",
-                         why);
+        return cli_error(
+            migration->cli, CLI_FAILED,
+            "%s. Cannot roll back, because a majority of the Corral servers "
+            "did not confirm that they will not take over; the ZooKeeper "
+            "servers were not restarted. Start the Corral servers, then run "
+            "'corral migrate finish' or 'corral migrate abort'",
+            why);
     }
     if (migration->run != NULL) {
         migration_restart_zookeeper(migration);
         migration_print_failed_hosts(migration, REACHED);
-        return cli_error(migration->cli, CLI_FAILED,
-                         migration_is_host_majority(migration, REACHED)
-                             ? "%s; ZooKeeper's servers were started again, "
-                               "and Corral's go on following"
-                             : "%s; no majority of ZooKeeper's servers could "
-                               "be started again: 'corral migrate abort' "
-                               "tries it once more",
-                         why);
+        return cli_error(
+            migration->cli, CLI_FAILED,
+            migration_is_host_majority(migration, REACHED)
+                ? "%s; the ZooKeeper servers were restarted, and the Corral "
+                  "servers continue to follow them"
+                : "%s; failed to restart a majority of the ZooKeeper servers "
+                  "(run 'corral migrate abort' to retry)",
+            why);
     }
-    return cli_error(migration->cli, CLI_FAILED,
-                     "%s. To go back: rename myid.corral to myid, start "
-                     "ZooKeeper's servers; Corral's go on following",
-                     why);
+    return cli_error(
+        migration->cli, CLI_FAILED,
+        "%s. To roll back, rename myid.corral to myid on each ZooKeeper server "
+        "and start it; the Corral servers continue to follow ZooKeeper",
+        why);
 }
 
 int migration_stop_remotely(struct migration *migration)
@@ -93,32 +95,33 @@ int migration_stop_remotely(struct migration *migration)
     if (!migration_is_host_majority(migration, REACHED)) {
         migration_print_failed_hosts(migration, REACHED);
         return cli_error(migration->cli, CLI_FAILED,
-                         "--run reaches no majority of ZooKeeper's servers; "
-                         "nothing was changed");
+                         "cannot reach a majority of the ZooKeeper servers "
+                         "with --run; nothing was changed");
     }
-    migration_print(migration, CLI_PLAIN,
-                    "Reading ZooKeeper's logs while it runs ...");
+    migration_print(
+        migration, CLI_PLAIN,
+        "Reading the transaction logs while ZooKeeper is running ...");
     migration_read_logs(migration);
     if (!migration_is_host_majority(migration, REACHED)) {
         migration_print_failed_hosts(migration, REACHED);
         return cli_error(migration->cli, CLI_FAILED,
-                         "no majority of ZooKeeper's logs can be read; nothing "
-                         "was changed");
+                         "cannot read the transaction logs of a majority of "
+                         "the ZooKeeper servers; nothing was changed");
     }
-    migration_print(migration, CLI_PLAIN, "Stopping ZooKeeper's servers ...");
+    migration_print(migration, CLI_PLAIN, "Stopping the ZooKeeper servers ...");
     began_ms = migration_sleep(0);
     migration_stop_zookeeper(migration);
     if (!migration_is_host_majority(migration, DISABLED)) {
         migration_print_failed_hosts(migration, DISABLED);
         return migration_roll_back(
-            migration, "no majority of ZooKeeper's servers has stopped");
+            migration, "failed to stop a majority of the ZooKeeper servers");
     }
-    migration_print(
-        migration, CLI_PLAIN,
-        "%zu of %zu are stopped and cannot start again: their myid is now in "
-        "myid.corral (%" PRId64 " ms).",
-        migration_count_hosts(migration, DISABLED),
-        migration_count_voting_hosts(migration), migration_sleep(0) - began_ms);
+    migration_print(migration, CLI_PLAIN,
+                    "Stopped %zu of %zu ZooKeeper servers, and renamed myid to "
+                    "myid.corral to prevent a restart (%" PRId64 " ms).",
+                    migration_count_hosts(migration, DISABLED),
+                    migration_count_voting_hosts(migration),
+                    migration_sleep(0) - began_ms);
     return CLI_OK;
 }
 
@@ -128,7 +131,7 @@ static bool wait_for_enter(const struct migration *migration)
     int c;
 
     migration_print(migration, CLI_YELLOW,
-                    "Then press Enter. (Ctrl-C: give up.)");
+                    "Then press Enter to continue, or Ctrl-C to cancel.");
     do {
         c = getchar();
     } while (c != '\n' && c != EOF);
@@ -144,11 +147,12 @@ static bool verify_manual_stop(struct migration *migration)
         struct zookeeper_host *host = &migration->hosts[i];
 
         host->stopped = migration_host_is_down(host, DOWN_MS);
-        (void)snprintf(host->why, sizeof(host->why), "%s",
-                       !host->stopped   ? "it is not known to be stopped"
-                       : !host->reached ? "there is no copy of its data"
-                                        : "its copy has a myid: rename that "
-                                          "on its machine first");
+        (void)snprintf(
+            host->why, sizeof(host->why), "%s",
+            !host->stopped   ? "cannot confirm that the server is stopped"
+            : !host->reached ? "no copy of the server's data was found"
+                             : "the copy still contains myid; rename that file "
+                               "on the ZooKeeper host first");
         host->disabled = host->disabled && host->stopped;
     }
     migration_print_failed_hosts(migration, DISABLED);
@@ -157,23 +161,23 @@ static bool verify_manual_stop(struct migration *migration)
 
 int migration_stop_manually(struct migration *migration)
 {
-    migration_print(migration, CLI_PLAIN, "1. Stop ZooKeeper's servers:");
+    migration_print(migration, CLI_PLAIN, "1. Stop the ZooKeeper servers:");
     for (size_t i = 0; i < migration->hosts_count; i++) {
         migration_print(migration, CLI_PLAIN, "     server %" PRId64 " on %s",
                         migration->hosts[i].id, migration->hosts[i].name);
     }
+    migration_print(migration, CLI_PLAIN,
+                    "2. On each server, rename dataDir/myid to myid.corral to "
+                    "prevent a restart.");
     migration_print(
         migration, CLI_PLAIN,
-        "2. On each rename dataDir/myid to myid.corral: then it cannot start "
-        "again.");
-    migration_print(
-        migration, CLI_PLAIN,
-        "3. Copy its dataDir, and what is in its dataLogDir if it has one, to "
-        "%s here; {id} is the server's number.",
+        "3. Copy the contents of each server's dataDir and dataLogDir (if set) "
+        "to %s on this machine, where {id} is the server ID.",
         migration->copies);
     do {
         if (!wait_for_enter(migration)) {
-            return migration_roll_back(migration, "nobody confirms it");
+            return migration_roll_back(migration,
+                                       "the manual steps were not confirmed");
         }
     } while (!verify_manual_stop(migration));
     return CLI_OK;

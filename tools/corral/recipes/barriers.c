@@ -41,7 +41,8 @@ static int wait_for_barrier_op(struct cli *cli, const struct cli_args *args,
         return cli_signal_exit_status(cli, cli->signal);
     }
     if (code == CORRAL_OPERATION_TIMEOUT && args->wait_ms >= 0) {
-        return cli_error_about(cli, CLI_TIMED_OUT, "not within --wait",
+        return cli_error_about(cli, CLI_TIMED_OUT,
+                               "timed out waiting for the barrier (--wait)",
                                args->words[0]);
     }
     return cli_fail(cli, code, what, args->words[0]);
@@ -127,7 +128,9 @@ int cli_barrier_enter(struct cli *cli, const struct cli_args *args)
     struct cli_barrier *entered;
 
     if (!cli_parse_int(args->words[1], 1, INT_MAX, &count)) {
-        return cli_error_about(cli, CLI_USAGE, "not a count", args->words[1]);
+        return cli_error_about(cli, CLI_USAGE,
+                               "invalid COUNT (expected a positive integer)",
+                               args->words[1]);
     }
     client = begin_barrier_command(cli, &status);
     if (client == NULL) {
@@ -173,8 +176,10 @@ int cli_barrier_leave(struct cli *cli, const struct cli_args *args)
         at = &(*at)->next;
     }
     if (*at == NULL) {
-        return cli_error_about(cli, CLI_FAILED, "not entered here",
-                               args->words[0]);
+        return cli_error_about(
+            cli, CLI_FAILED,
+            "cannot leave a barrier that this shell has not entered",
+            args->words[0]);
     }
     if (begin_barrier_command(cli, &status) == NULL) {
         return status;

@@ -41,14 +41,19 @@ enum { GUARD_LISTEN = CLI_OPTION_LAST, GUARD_STATE };
 
 static const struct cli_option guard_options[] = {
     {GUARD_LISTEN, "listen", "127.0.0.1:PORT",
-     .help = "where the command reaches the servers; without it at a free\n"
-             "port, which is in its CORRAL_SERVERS"},
+     .help = "address of the proxy that the command connects to,\n"
+             "which is passed to it in CORRAL_SERVERS\n"
+             "(default: a free port)"},
     {GUARD_STATE, "state", "FILE",
-     .help = "remembers its sessions: the next start ends what is left"},
+     .help = "file that records the command's sessions, so that the\n"
+             "next run can close stale ones\n"
+             "(default: ~/.local/state/corral/guard/COMMAND)"},
     {CLI_OPTION_USERS, "user", "NAMES", CLI_LIST,
-     .help = "others who may connect: kafka,www"},
+     .help = "other users who may connect to the proxy, such as\n"
+             "kafka,www (default: only the current user)"},
     {CLI_OPTION_DELAY, "release-delay", "TIME", CLI_TIME,
-     .help = "waits before the sessions end"},
+     .help = "wait this long after the command exits before closing\n"
+             "its sessions (default: 0s)"},
     {0}};
 
 struct guard {
@@ -127,12 +132,12 @@ static int parse_allowed_users(struct guard *guard, const char *names)
            (name = strsep(&rest, ",")) != NULL) {
         if (guard->users_count == USERS_MAX) {
             status = cli_error(guard->cli, CLI_USAGE,
-                               "guard: --user takes %d names at most",
+                               "guard: --user accepts at most %d users",
                                USERS_MAX - 1);
         } else if (!find_user(name, &guard->users[guard->users_count++])) {
             status = cli_error(guard->cli, CLI_USAGE,
-                               "guard: no such user: '%.64s' (--user takes "
-                               "names or numbers, with commas between)",
+                               "guard: no such user: '%.64s' (--user expects a "
+                               "comma-separated list of user names or IDs)",
                                name);
         }
     }
@@ -164,25 +169,29 @@ static int parse_guard_options(struct guard *guard)
     const char *reason;
 
     if (cli->shell) {
-        return cli_error(cli, CLI_USAGE, "guard: not in the shell");
+        return cli_error(cli, CLI_USAGE, "guard: not available in the shell");
     }
     if (sysconf(_SC_OPEN_MAX) < DESCRIPTORS_MIN) {
-        return cli_error(cli, CLI_FAILED,
-                         "guard: it needs %d descriptors at least (ulimit -n)",
-                         DESCRIPTORS_MIN);
+        return cli_error(
+            cli, CLI_FAILED,
+            "guard: the open file limit must be at least %d (see ulimit -n)",
+            DESCRIPTORS_MIN);
     }
     if (listen != NULL && !parse_listen(listen, &guard->port)) {
         return cli_error_about(
-            cli, CLI_USAGE, "guard: it listens on 127.0.0.1:PORT only", listen);
+            cli, CLI_USAGE,
+            "guard: invalid --listen address (expected 127.0.0.1:PORT)",
+            listen);
     }
     if (hosts_create(cli->hosts, true, 0, &guard->hosts, &reason) != 0) {
         return cli_error_about(cli, CLI_USAGE, reason, cli->hosts);
     }
     if (is_relay_in_server_list(guard)) {
-        return cli_error_about(cli, CLI_USAGE,
-                               "guard: the relay would be its own server: "
-                               "--servers names the ensemble",
-                               cli->hosts);
+        return cli_error_about(
+            cli, CLI_USAGE,
+            "guard: the --listen address is also in the server list (set "
+            "--servers to the ensemble's addresses)",
+            cli->hosts);
     }
     return parse_allowed_users(guard,
                                cli_opt_value(guard->args, CLI_OPTION_USERS));
@@ -232,13 +241,13 @@ static int open_state_file(struct guard *guard)
 
     if (path == NULL) {
         status = cli_error(guard->cli, CLI_USAGE,
-                           "guard: there is no HOME: --state FILE says where "
-                           "to keep the sessions");
+                           "guard: cannot locate the state file because HOME "
+                           "is not set (use --state FILE)");
     } else if (state_open(path, &guard->state, &why) != 0) {
         status = cli_error(
-            guard->cli, CLI_FAILED, "guard: %.512s: %s%s", path, why,
-            given == NULL ? " (--state FILE says where to keep the sessions)"
-                          : "");
+            guard->cli, CLI_FAILED, "guard: cannot use state file %.512s: %s%s",
+            path, why,
+            given == NULL ? " (use --state to choose another file)" : "");
     }
     mem_free(path);
     mem_free(name);
@@ -427,12 +436,12 @@ static int start_relay(struct guard *guard)
     if (relay_create(&settings, &guard->relay, &why) == 0) {
         return CLI_OK;
     }
-    return cli_error(guard->cli, CLI_FAILED,
-                     "guard: cannot listen on 127.0.0.1:%u: %s%s",
-                     (unsigned)settings.port, why,
-                     guard->adopted ? " (does the guard of this command still "
-                                      "run? --state is for a second one)"
-                                    : "");
+    return cli_error(
+        guard->cli, CLI_FAILED, "guard: cannot listen on 127.0.0.1:%u: %s%s",
+        (unsigned)settings.port, why,
+        guard->adopted ? " (another guard may be running this command; use "
+                         "--state to run a second instance)"
+                       : "");
 }
 
 static int start_notify_relay(struct guard *guard)
@@ -488,8 +497,7 @@ static int clean_up_previous_run(struct guard *guard)
 
     state_append_warnings(&guard->state, &warnings);
     if (warnings.len > 0) {
-        cli_notice(guard->cli, "guard: the state file: %s",
-                   buf_text(&warnings));
+        cli_notice(guard->cli, "guard: state file: %s", buf_text(&warnings));
     }
     buf_deinit(&warnings);
     guard->may_stop = true;
@@ -500,11 +508,13 @@ static int clean_up_previous_run(struct guard *guard)
     }
     if (file->count > 0) {
         cli_notice(guard->cli,
-                   "guard: could not end the last run's sessions yet (%zu): "
-                   "the command's connections wait for that",
+                   "guard: cannot close the previous run's sessions yet (%zu "
+                   "remaining); the command's connections will wait until they "
+                   "are closed",
                    file->count);
     } else if (count > 0) {
-        cli_notice(guard->cli, "guard: ended the last run's sessions: %zu",
+        cli_notice(guard->cli,
+                   "guard: stale sessions closed from the previous run: %zu",
                    count);
     }
     session_file_set_command(file, guard->args->command);
@@ -579,8 +589,8 @@ static void close_sessions_after_delay(struct guard *guard)
     }
     if (!close_recorded_sessions(guard)) {
         cli_notice(guard->cli,
-                   "guard: could not end all sessions in time: %zu are left "
-                   "to their time-outs, or to the next start",
+                   "guard: timed out closing sessions (%zu remaining); they "
+                   "will expire or be closed by the next run",
                    guard->state.file.count);
     }
 }
@@ -595,8 +605,8 @@ static int compute_exit_status(struct guard *guard, int signalled)
     return signalled != 0
                ? cli_signal_exit_status(guard->cli, signalled)
                : cli_error(guard->cli, CLI_FAILED,
-                           "guard: the command has ended; its status went "
-                           "with the guard that started it");
+                           "guard: the command has exited; its exit status is "
+                           "unknown because an earlier guard started it");
 }
 
 static int run_command_under_guard(struct guard *guard)
@@ -609,14 +619,16 @@ static int run_command_under_guard(struct guard *guard)
     memcpy(ours, text.command, sizeof(ours));
     guard->adopted = !state_lock_wait(&guard->state);
     if (guard->adopted && strcmp(ours, guard->state.file.command) != 0) {
-        return cli_error_about(guard->cli, CLI_FAILED,
-                               "guard: another command has this state file: "
-                               "--state FILE names one for each",
-                               guard->state.file.command);
+        return cli_error_about(
+            guard->cli, CLI_FAILED,
+            "guard: the state file is in use by another command (use --state "
+            "to give each command its own file)",
+            guard->state.file.command);
     }
     status = start_relay(guard);
     if (status == CLI_OK && guard->adopted) {
-        cli_notice(guard->cli, "guard: the command still runs: relays for it");
+        cli_notice(guard->cli, "guard: the command is still running from an "
+                               "earlier guard; resuming its proxy");
     }
     status = status == CLI_OK ? run_command(guard) : status;
     if (guard->phase != AFTER) {
@@ -660,10 +672,13 @@ const struct cli_command cli_guard_commands[] = {
     {"guard",
      "[--listen 127.0.0.1:PORT] [--state FILE] [--user NAMES]\n"
      "       [--release-delay TIME] -- COMMAND...",
-     "Runs any program; its sessions end when all of its processes are gone.",
-     guard_options, 0, 0, run_guard, CLI_RUNS | CLI_MUST_RUN,
+     "Run a program and close its sessions when it exits.", guard_options, 0, 0,
+     run_guard, CLI_RUNS | CLI_MUST_RUN,
      .example = "guard -s alpha:2181,beta:2181 -- ./worker",
-     .notes = "With --tls..., --sasl... or --auth the command's connections "
-              "get TLS and these\n"
-              "logins on their way to the servers: it needs neither itself.\n"},
+     .notes = "The sessions are closed once all of the command's processes "
+              "have exited.\n"
+              "The proxy applies the --tls*, --sasl* and --auth options to the "
+              "command's\n"
+              "connections, so the command itself needs no TLS support or "
+              "credentials.\n"},
     {0}};

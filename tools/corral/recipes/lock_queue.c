@@ -30,9 +30,9 @@ static void describe_lock_owner(struct buf *out,
     bool known = session != NULL && session->who[0] != '\0';
 
     if (node->code != CORRAL_OK) {
-        buf_append_text(out, "(we may not read it)");
+        buf_append_text(out, "(permission denied)");
     } else if (slice_equal_text(data, CLAIM_REVOKE)) {
-        buf_append_text(out, "(was asked to give up)");
+        buf_append_text(out, "(release requested)");
     } else if (data.len > DATA_SHOWN) {
         buf_append(out, slice_make(data.ptr, DATA_SHOWN));
         buf_append_text(out, "...");
@@ -69,17 +69,17 @@ static bool fetch_sessions(struct cli *cli, struct session_list *list,
     if (code == CORRAL_OK &&
         cli_fetch_reports(cli, ZK_OP_SESSIONS, NULL, &reports) == CLI_OK) {
         session_list_from_reports(&reports, list);
-        *why = list->whole
-                   ? NULL
-                   : "addresses are missing: some servers have not answered";
+        *why = list->whole ? NULL
+                           : "some client addresses are missing because not "
+                             "all servers replied";
         return true;
     }
-    *why = "no server has told addresses";
+    *why = "cannot retrieve client addresses from any server";
     if (code == CORRAL_NO_AUTH) {
-        *why = "administrators see addresses: on a server's machine, with "
-               "--auth-file /var/lib/corral/operator.auth";
+        *why = "only administrators can see client addresses; on a server "
+               "host, use --auth-file /var/lib/corral/operator.auth";
     } else if (code == CORRAL_UNIMPLEMENTED) {
-        *why = "these servers do not tell addresses";
+        *why = "these servers do not report client addresses";
     }
     return false;
 }
@@ -92,7 +92,7 @@ static void print_queue_row(const struct cli *cli,
     char age[24], asked[40], left[24], id[24] = "-", address[64] = "-";
 
     cli_age_format(lock_queue_node_age_ms(node), age);
-    (void)snprintf(asked, sizeof(asked), "asked %s ago", age);
+    (void)snprintf(asked, sizeof(asked), "queued %s ago", age);
     if (owner_session_id(node) != 0) {
         (void)snprintf(id, sizeof(id), "0x%" PRIx64,
                        (uint64_t)owner_session_id(node));
@@ -101,10 +101,10 @@ static void print_queue_row(const struct cli *cli,
         (void)snprintf(address, sizeof(address), "%s", session->address);
     } else if (session != NULL && !session->maybe_connected) {
         cli_age_format(session->ends_ms, left);
-        (void)snprintf(address, sizeof(address), "not connected, ends in %s",
+        (void)snprintf(address, sizeof(address), "disconnected, expires in %s",
                        left);
     }
-    buf_printf(&line, "%s  %-16s  %-17s  %-15s  ",
+    buf_printf(&line, "%s  %-17s  %-17s  %-15s  ",
                node->number != 0 ? "holds" : "waits", asked, id, address);
     describe_lock_owner(&line, node, session);
     cli_println(cli, node->number != 0 ? CLI_GREEN : CLI_PLAIN,
@@ -131,16 +131,16 @@ static void print_release_hint(const struct cli *cli, const char *path,
 
     (void)fflush(stdout);
     if (line->parts_count == 0) {
-        cli_notice(cli, "nobody holds %s, and nobody waits", path);
+        cli_notice(cli, "%s has no holders or waiters", path);
     } else if (first->stat != NULL && owner_session_id(first) == 0) {
         cli_notice(cli,
-                   "no session's end frees it: if its holder is gone, 'corral "
-                   "delete %s'",
+                   "the lock znode is not ephemeral, so it never expires; if "
+                   "its holder is gone, run 'corral delete %s'",
                    first->path);
     } else if (first->number != 0 && first->stat != NULL) {
         cli_notice(cli,
-                   "if the holder hangs: 'corral revoke %s' asks it to give "
-                   "up, 'corral session end 0x%" PRIx64 "' ends its session",
+                   "if the holder hangs, 'corral revoke %s' requests a release "
+                   "and 'corral session end 0x%" PRIx64 "' closes its session",
                    path, (uint64_t)owner_session_id(first));
     }
 }
@@ -197,8 +197,8 @@ int cli_lock_revoke(struct cli *cli, const struct cli_args *args)
         struct buf who = {0};
 
         describe_lock_owner(&who, line->parts, NULL);
-        cli_notice(cli, "asked %s, session 0x%" PRIx64, buf_text(&who),
-                   (uint64_t)owner_session_id(line->parts));
+        cli_notice(cli, "requested a release from %s, session 0x%" PRIx64,
+                   buf_text(&who), (uint64_t)owner_session_id(line->parts));
         buf_deinit(&who);
     }
     corral_result_free(line);
@@ -238,7 +238,7 @@ int lock_queue_report_timeout(struct cli *cli, struct corral *client,
     struct corral_result *line = NULL;
     int status;
 
-    buf_append_text(&text, "not within --wait");
+    buf_append_text(&text, "timed out waiting for the lock (--wait)");
     if (corral_state(client) == CORRAL_STATE_CONNECTED &&
         corral_claim_line_wait(client, path, &line) == CORRAL_OK &&
         describe_holder(&who, line)) {

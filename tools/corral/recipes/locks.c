@@ -19,26 +19,29 @@
 #define POLL_INTERVAL_MS 200
 
 /* The options and the synopsis that lock, semaphore and elect share. */
-#define CLAIM_OPTIONS                                                       \
-    CLI_WAIT_OPTION(" (status 121); 0: tries once"),                        \
-        CLI_LAYOUT_OPTION(": whose locks it excludes"),                     \
-        CLI_ROW(CLI_OPTION_DATA, "data", "DATA",                            \
-                .help = "shown by 'corral line', in place of who runs it"), \
-        CLI_ROW(CLI_OPTION_REVOCABLE, "revocable",                          \
-                .help = "'corral revoke' ends the command"),                \
+#define CLAIM_OPTIONS                                                         \
+    CLI_WAIT_OPTION("\nand exit with status 121; 0 tries only once"),         \
+        CLI_LAYOUT_OPTION(""),                                                \
+        CLI_ROW(CLI_OPTION_DATA, "data", "DATA",                              \
+                .help = "text that 'corral line' shows for this client\n"     \
+                        "(default: USER@HOST pid PID PROGRAM)"),              \
+        CLI_ROW(CLI_OPTION_REVOCABLE, "revocable",                            \
+                .help = "terminate the command when 'corral revoke' is run"), \
         CLI_DELAY_OPTION
 #define CLAIM_USAGE                                          \
     "[--wait TIME] [--layout kazoo|curator] [--data DATA]\n" \
     "       [--revocable] [--release-delay TIME] PATH [-- COMMAND...]"
 
 static const struct cli_option lock_options[] = {
-    {'r', "read", .excludes = {'w'}, .help = "shares it with other readers"},
-    {'w', "write", .help = "excludes readers and writers"},
+    {'r', "read", .excludes = {'w'},
+     .help = "acquire a read lock, shared with other readers"},
+    {'w', "write",
+     .help = "acquire a write lock, excluding readers and writers"},
     CLAIM_OPTIONS,
     {0}};
 static const struct cli_option semaphore_options[] = {
     {'n', "leases", "LEASES", CLI_INT, .min = 1,
-     .help = "how many may hold it at a time"},
+     .help = "maximum number of simultaneous holders (required)"},
     CLAIM_OPTIONS,
     {0}};
 static const struct cli_option elect_options[] = {CLAIM_OPTIONS, {0}};
@@ -374,7 +377,8 @@ static int run_lock(struct cli *cli, const struct cli_args *args)
 static int run_semaphore(struct cli *cli, const struct cli_args *args)
 {
     if (!cli_has_opt(args, 'n')) {
-        return cli_error(cli, CLI_USAGE, "semaphore: -n LEASES is wanted");
+        return cli_error(cli, CLI_USAGE,
+                         "semaphore: missing required option -n LEASES");
     }
     return run_lock_command(cli, args, CORRAL_SEMAPHORE);
 }
@@ -385,20 +389,17 @@ static int run_elect(struct cli *cli, const struct cli_args *args)
 }
 
 const struct cli_command cli_claim_commands[] = {
-    {"lock", "[-r | -w] " CLAIM_USAGE,
-     "Runs a command while holding a lock; -r to read, -w to write.",
+    {"lock", "[-r | -w] " CLAIM_USAGE, "Run a command while holding a lock.",
      lock_options, 1, 1, run_lock, CLI_RUNS,
      .example = "lock /locks/deploy -- ./deploy.sh"},
     {"semaphore", "-n LEASES " CLAIM_USAGE,
-     "Runs a command while holding one of so many leases.", semaphore_options,
-     1, 1, run_semaphore, CLI_RUNS,
-     .example = "semaphore -n 3 /locks/build -- make"},
-    {"elect", CLAIM_USAGE,
-     "Waits to be the leader; runs a command while it is.", elect_options, 1, 1,
-     run_elect, CLI_RUNS, .example = "elect /leader -- ./serve"},
-    {"line", "PATH", "Lists who holds, since when, and who waits, in order.",
-     NULL, 1, 1, cli_lock_queue_list, CLI_CLIENT,
-     .example = "line /locks/deploy"},
-    {"revoke", "PATH", "Asks whoever holds to give up.", NULL, 1, 1,
+     "Run a command while holding a semaphore lease.", semaphore_options, 1, 1,
+     run_semaphore, CLI_RUNS, .example = "semaphore -n 3 /locks/build -- make"},
+    {"elect", CLAIM_USAGE, "Wait to be elected leader, then run a command.",
+     elect_options, 1, 1, run_elect, CLI_RUNS,
+     .example = "elect /leader -- ./serve"},
+    {"line", "PATH", "List the holders and waiters of a lock, in order.", NULL,
+     1, 1, cli_lock_queue_list, CLI_CLIENT, .example = "line /locks/deploy"},
+    {"revoke", "PATH", "Ask the holder of a lock to release it.", NULL, 1, 1,
      cli_lock_revoke, CLI_CLIENT, .example = "revoke /locks/deploy"},
     {0}};

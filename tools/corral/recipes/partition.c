@@ -187,7 +187,8 @@ static void update_partition(struct partition_runner *parts, int number)
         part->start_at = now + RESTART_DELAY_MS;
         if (part->ours && !part->job.lost && !parts->stopping) {
             cli_notice(parts->cli,
-                       "share %d: the command has ended with status %d: again",
+                       "partition %d: the command exited with status %d; "
+                       "restarting it",
                        number, status);
         }
     }
@@ -240,8 +241,10 @@ int cli_partition(struct cli *cli, const struct cli_args *args)
     int status, code;
 
     if (!cli_parse_int(args->words[1], 1, INT_MAX, &count)) {
-        return cli_error_about(cli, CLI_USAGE, "not a number of shares",
-                               args->words[1]);
+        return cli_error_about(
+            cli, CLI_USAGE,
+            "invalid number of partitions (expected a positive integer)",
+            args->words[1]);
     }
     parts.client = cli_get_client(cli, &status);
     if (parts.client == NULL) {

@@ -16,17 +16,20 @@
 
 static const struct cli_option put_options[] = {
     {CLI_OPTION_PRIORITY, "priority", "N", CLI_INT,
-     .help = "0 to 999, smaller ones first (100)"},
+     .help = "priority from 0 to 999; lower numbers are taken first\n"
+             "(default: 100)"},
     CLI_DATA_OPTIONS,
     {0}};
 static const struct cli_option take_options[] = {
-    CLI_WAIT_OPTION(" (status 121)"),
-    {CLI_OPTION_REPEAT, "repeat", .help = "goes on with the next item"},
+    CLI_WAIT_OPTION("\nand exit with status 121"),
+    {CLI_OPTION_REPEAT, "repeat",
+     .help = "keep taking items until interrupted or an error occurs"},
     CLI_DELAY_OPTION,
     {0}};
 static const struct cli_option barrier_options[] = {CLI_WAIT_OPTION(""), {0}};
 static const struct cli_option join_options[] = {
-    {CLI_OPTION_DATA, "data", "DATA", .help = "shown by 'corral member list'"},
+    {CLI_OPTION_DATA, "data", "DATA",
+     .help = "data that 'corral member list' shows for this member"},
     CLI_DELAY_OPTION,
     {0}};
 static const struct cli_option counter_options[] = {CLI_LAYOUT_OPTION(""), {0}};
@@ -55,7 +58,8 @@ static int run_queue_put(struct cli *cli, const struct cli_args *args)
     int status;
 
     if (args->count < 2 && !cli_has_opt(args, 'f')) {
-        return cli_error(cli, CLI_USAGE, "queue put: data are wanted");
+        return cli_error(cli, CLI_USAGE,
+                         "queue put: missing DATA argument (or use --file)");
     }
     status = cli_read_data(cli, args, args->count > 1 ? args->words[1] : NULL,
                            &data);
@@ -161,7 +165,9 @@ static int create_item_data_file(struct cli *cli,
         len -= (size_t)n;
     }
     if (fd < 0 || lseek(fd, 0, SEEK_SET) != 0) {
-        (void)cli_error(cli, CLI_FAILED, "queue take: no room for the data");
+        (void)cli_error(
+            cli, CLI_FAILED,
+            "queue take: cannot create a temporary file for the item's data");
     }
     return fd;
 }
@@ -203,7 +209,9 @@ static int print_item(struct cli *cli, const struct corral_item *item)
         cli_print_data(cli, bytes);
     }
     if (fflush(stdout) != 0) {
-        return cli_error(cli, CLI_FAILED, "queue take: cannot write");
+        return cli_error(
+            cli, CLI_FAILED,
+            "queue take: cannot write the item to standard output");
     }
     return CLI_OK;
 }
@@ -240,11 +248,13 @@ static int process_item(struct cli *cli, const struct cli_args *args,
     }
     if (status != CLI_OK) {
         (void)corral_item_return(item, cli_post_done_event, cli);
-        (void)wait_for_item_release(cli, args, "queue take: return", open);
+        (void)wait_for_item_release(
+            cli, args, "queue take: cannot return the item to the queue", open);
         return status;
     }
     (void)corral_item_finish(item, cli_post_done_event, cli);
-    return wait_for_item_release(cli, args, "queue take: finish", open);
+    return wait_for_item_release(
+        cli, args, "queue take: cannot remove the item from the queue", open);
 }
 
 /* Returns any items that are still in the mailbox to the queue. Must be called
@@ -288,7 +298,8 @@ static int run_queue_take(struct cli *cli, const struct cli_args *args)
         cli_close_session(cli);
     }
     if (status == CLI_TIMED_OUT) {
-        status = cli_error_about(cli, CLI_TIMED_OUT, "no item within --wait",
+        status = cli_error_about(cli, CLI_TIMED_OUT,
+                                 "timed out waiting for a queue item (--wait)",
                                  args->words[0]);
     }
     cli_signals_end_command(cli);
@@ -347,7 +358,9 @@ static int wait_as_member(struct cli *cli, const struct cli_args *args,
                 return cli_fail(cli, code, "member join", args->words[0]);
             }
             if (over) {
-                return cli_error(cli, CLI_UNREACHABLE, "the session is over");
+                return cli_error(
+                    cli, CLI_UNREACHABLE,
+                    "the session has expired or failed to authenticate");
             }
         }
         (void)cli_wait(cli, -1, -1);
@@ -523,7 +536,9 @@ static int run_counter(struct cli *cli, const struct cli_args *args)
     if (args->count > 1 &&
         !cli_parse_int(args->words[1] + (args->words[1][0] == '+' ? 1 : 0),
                        INT64_MIN, INT64_MAX, &add)) {
-        return cli_error_about(cli, CLI_USAGE, "not a number", args->words[1]);
+        return cli_error_about(cli, CLI_USAGE,
+                               "invalid NUMBER (expected a 64-bit integer)",
+                               args->words[1]);
     }
     if (cli_get_client(cli, &status) != NULL) {
         status = cli_fail(cli,
@@ -540,49 +555,63 @@ static int run_counter(struct cli *cli, const struct cli_args *args)
 
 const struct cli_command cli_recipe_commands[] = {
     {"queue put", "[--priority 0-999] PATH DATA | -f FILE",
-     "Puts an item into a queue; smaller priorities come first.", put_options,
-     1, 2, run_queue_put, .example = "queue put /jobs 'resize 17.png'"},
+     "Add an item to a queue.", put_options, 1, 2, run_queue_put,
+     .example = "queue put /jobs 'resize 17.png'"},
     {"queue take",
      "[--wait TIME] [--repeat] [--release-delay TIME] PATH\n"
      "       [-- COMMAND...]",
-     "Takes an item; a command has it as stdin, and must succeed.",
-     take_options, 1, 1, run_queue_take, CLI_RUNS,
-     .example = "queue take --repeat /jobs -- ./worker"},
-    {"queue count", "PATH", "Counts a queue's items.", NULL, 1, 1,
+     "Take an item from a queue and print or process it.", take_options, 1, 1,
+     run_queue_take, CLI_RUNS,
+     .example = "queue take --repeat /jobs -- ./worker",
+     .notes = "COMMAND receives the item on standard input. The item is "
+              "removed if COMMAND\n"
+              "succeeds, and is returned to the queue otherwise.\n"},
+    {"queue count", "PATH", "Count the items in a queue.", NULL, 1, 1,
      run_queue_count, .example = "queue count /jobs"},
-    {"barrier raise", "PATH", "Raises a barrier.", NULL, 1, 1,
-     cli_barrier_raise, CLI_CLIENT, .example = "barrier raise /maintenance"},
-    {"barrier lift", "PATH", "Lifts a barrier.", NULL, 1, 1, cli_barrier_lift,
-     CLI_CLIENT, .example = "barrier lift /maintenance"},
-    {"barrier wait", "[--wait TIME] PATH", "Waits until no barrier stands.",
+    {"barrier raise", "PATH", "Raise a barrier, so that 'barrier wait' blocks.",
+     NULL, 1, 1, cli_barrier_raise, CLI_CLIENT,
+     .example = "barrier raise /maintenance"},
+    {"barrier lift", "PATH", "Lift a barrier, releasing all waiting clients.",
+     NULL, 1, 1, cli_barrier_lift, CLI_CLIENT,
+     .example = "barrier lift /maintenance"},
+    {"barrier wait", "[--wait TIME] PATH", "Wait until a barrier is lifted.",
      barrier_options, 1, 1, cli_barrier_await,
      .example = "barrier wait /maintenance"},
     {"barrier enter", "[--wait TIME] PATH COUNT [-- COMMAND...]",
-     "Goes in when COUNT are there; without the shell also out, together.",
-     barrier_options, 2, 2, cli_barrier_enter, CLI_RUNS,
-     .example = "barrier enter /start 3 -- ./step"},
+     "Enter a double barrier and wait for COUNT clients.", barrier_options, 2,
+     2, cli_barrier_enter, CLI_RUNS,
+     .example = "barrier enter /start 3 -- ./step",
+     .notes =
+         "After COMMAND exits, corral waits for all clients to leave the "
+         "barrier. In the\n"
+         "shell, omit COMMAND to stay inside until you run 'barrier leave'.\n"},
     {"barrier leave", "[--wait TIME] PATH",
-     "Goes out of what was entered, together.", barrier_options, 1, 2,
+     "Leave a double barrier together with all clients.", barrier_options, 1, 2,
      cli_barrier_leave, CLI_SHELL, .example = "barrier leave /start"},
     {"member join",
      "[--data DATA] [--release-delay TIME] PATH NAME\n"
      "       [-- COMMAND...]",
-     "Is a member of a group until it ends.", join_options, 2, 2,
+     "Join a group, optionally while running a command.", join_options, 2, 2,
      run_member_join, CLI_RUNS | CLI_CLIENT,
      .example = "member join --data 'port 8080' /workers alpha -- ./worker"},
     {"member list", "[PATH]",
-     "Lists the ensemble's members, or a group's and their data.", NULL, 0, 1,
-     run_member_list, .example = "member list /workers"},
-    {"member watch", "PATH", "Prints who joins and leaves, until it is ended.",
-     NULL, 1, 1, run_group_watch, CLI_CLIENT,
-     .example = "member watch /workers"},
+     "List a group's members or the ensemble's servers.", NULL, 0, 1,
+     run_member_list, .example = "member list /workers",
+     .notes = "With PATH, lists the group's members and their data. Without "
+              "PATH, lists the\n"
+              "servers of the ensemble.\n"},
+    {"member watch", "PATH", "Stream the membership changes of a group.", NULL,
+     1, 1, run_group_watch, CLI_CLIENT, .example = "member watch /workers"},
     {"partition",
-     "[--data DATA] [--release-delay TIME] PATH SHARES\n"
+     "[--data DATA] [--release-delay TIME] PATH COUNT\n"
      "       [-- COMMAND...]",
-     "Runs a command for each share of a job that falls to this member.",
-     join_options, 2, 2, cli_partition, CLI_RUNS,
-     .example = "partition /jobs/mail 8 -- ./worker"},
+     "Run a command for each partition this member owns.", join_options, 2, 2,
+     cli_partition, CLI_RUNS, .example = "partition /jobs/mail 8 -- ./worker",
+     .notes = "The COUNT partitions are divided among the group's members. "
+              "COMMAND receives\n"
+              "its partition number in CORRAL_SHARE, and is restarted if it "
+              "exits.\n"},
     {"counter", "[--layout kazoo|curator] PATH [NUMBER]",
-     "Adds to a counter and prints it.", counter_options, 1, 2, run_counter,
-     .example = "counter /visits 1"},
+     "Print a counter, optionally adding a number first.", counter_options, 1,
+     2, run_counter, .example = "counter /visits 1"},
     {0}};

@@ -24,14 +24,15 @@ static void handle_revocations(struct cli *cli,
 
 static void report_loss(const struct cli *cli)
 {
-    const char *cause = "no server has replied in time";
+    const char *cause = "no server replied in time";
 
     if (corral_state(cli->client) == CORRAL_STATE_EXPIRED) {
-        cause = "the session has expired";
+        cause = "the session expired";
     } else if (corral_time_left_ms(cli->client) > 0) {
         cause = "its znode was deleted or became inaccessible";
     }
-    (void)cli_error(cli, CLI_LOST, "lost because %s; terminating the command",
+    (void)cli_error(cli, CLI_LOST,
+                    "ownership lost because %s; terminating the command",
                     cause);
 }
 
@@ -69,7 +70,8 @@ int cli_run_while_held(struct cli *cli, const struct cli_holding *holding,
     int status;
 
     if (!holding->held(holding->arg) || corral_time_left_ms(cli->client) <= 0) {
-        return cli_error(cli, CLI_LOST, "lost before the command was started");
+        return cli_error(cli, CLI_LOST,
+                         "ownership lost before the command could start");
     }
     supervisor_begin(&supervisor, cli, SUPERVISE_HOLDER);
     status = job_start(&supervisor, options, &job);
