@@ -1,4 +1,5 @@
-# Builds the Corral image, which replaces ZooKeeper's images (docs/operate/containers.md):
+# Builds the Corral image, which replaces the ZooKeeper images (see
+# docs/operate/containers.md):
 #
 #     docker build -t corral .
 #

@@ -17,12 +17,12 @@ PKG_INSTALLDIR
 
 AC_CANONICAL_HOST
 AS_CASE([$host_os], [linux*], [],
-    [AC_MSG_ERROR([Corral runs on Linux (fallocate, eventfd, accept4)])])
+    [AC_MSG_ERROR([unsupported operating system: Corral requires Linux])])
 
 # Options
 AC_ARG_ENABLE([werror],
     [AS_HELP_STRING([--enable-werror],
-        [warnings stop the build, as they do in runtests])])
+        [treat compiler warnings as errors, as runtests does])])
 AC_ARG_ENABLE([sanitize],
     [AS_HELP_STRING([--enable-sanitize=LIST],
         [build with sanitizers: address,undefined or thread])])
@@ -30,20 +30,23 @@ AC_ARG_ENABLE([fuzz],
     [AS_HELP_STRING([--enable-fuzz],
         [build the libFuzzer targets (clang only)])])
 AC_ARG_ENABLE([coverage],
-    [AS_HELP_STRING([--enable-coverage], [build for gcov])])
+    [AS_HELP_STRING([--enable-coverage], [build with coverage instrumentation for gcov])])
 AC_ARG_ENABLE([lto],
     [AS_HELP_STRING([--disable-lto],
-        [link corrald without optimizing across its files])])
+        [build corrald without link-time optimization])])
 AC_ARG_ENABLE([zookeeper-compat],
     [AS_HELP_STRING([--enable-zookeeper-compat],
-        [install libzookeeper_mt and libzookeeper_st, drop-ins for Apache's])])
+        [install libzookeeper_mt and libzookeeper_st, drop-in replacements for
+         the Apache ZooKeeper C client])])
 AC_ARG_WITH([systemdsystemunitdir],
     [AS_HELP_STRING([--with-systemdsystemunitdir=DIR],
-        [where the unit corral.service goes [PREFIX/lib/systemd/system]])],
+        [directory for the systemd unit corral.service (default:
+         PREFIX/lib/systemd/system)])],
     [], [with_systemdsystemunitdir='${prefix}/lib/systemd/system'])
 AC_SUBST([systemdsystemunitdir], [$with_systemdsystemunitdir])
 AC_ARG_ENABLE([tests],
-    [AS_HELP_STRING([--disable-tests], [no unit tests: Criterion not needed])])
+    [AS_HELP_STRING([--disable-tests],
+        [do not build the unit tests, so that Criterion is not needed])])
 AC_ARG_ENABLE([server],
     [AS_HELP_STRING([--disable-server],
         [build only libcorral and the client tools, which do not need LevelDB
@@ -83,7 +86,7 @@ AS_IF([test "x$sanitized" = xno && test "x$enable_coverage" != xyes],
 # does not support such objects.
 AS_IF([test "x$enable_lto" != xno && test "x$sanitized" = xno &&
         test "x$enable_coverage" != xyes && test "x$enable_fuzz" != xyes], [
-    AC_MSG_CHECKING([whether $CC optimizes across files])
+    AC_MSG_CHECKING([whether $CC supports link-time optimization])
     saved_CFLAGS=$CFLAGS
     CFLAGS="$CFLAGS -Werror -flto=auto -ffat-lto-objects"
     AC_LINK_IFELSE([AC_LANG_PROGRAM([], [])], [lto=yes], [lto=no])
@@ -134,7 +137,8 @@ AS_IF([test "x$with_sasl" != xno], [
     AS_IF([test -n "$sasl_missing"], [AC_MSG_ERROR([$sasl_missing is missing: install \
 its development package, or configure with --without-sasl])])])
 AC_PATH_PROG([PROTOC_C], [protoc-c])
-AS_IF([test -z "$PROTOC_C"], [AC_MSG_ERROR([protoc-c is missing])])
+AS_IF([test -z "$PROTOC_C"], [AC_MSG_ERROR([protoc-c is missing: install \
+the protobuf-c compiler (Debian: protobuf-c-compiler)])])
 # LevelDB and Snappy do not have pkg-config files on every system.
 AS_IF([test "x$enable_server" != xno], [
     CORRAL_SERVER_LIBRARY([LevelDB], [leveldb/c.h], [leveldb], [leveldb_open])
@@ -153,16 +157,16 @@ AM_CONDITIONAL([APACHE_CLIENT], [test "x$apache_client" = xyes])
 
 AS_IF([test "x$enable_tests" != xno],
     [PKG_CHECK_MODULES([CRITERION], [criterion >= 2.4], [],
-        [AC_MSG_ERROR([Criterion is missing, which the unit tests need. Install \
-it (Debian: libcriterion-dev), or build without them: configure \
---disable-tests])])])
+        [AC_MSG_ERROR([Criterion is missing: install its development package \
+(Debian: libcriterion-dev), or configure with --disable-tests to build without \
+the unit tests])])])
 AM_CONDITIONAL([UNIT_TESTS], [test "x$enable_tests" != xno])
 
 AS_IF([test "x$enable_fuzz" = xyes], [
     saved_CFLAGS=$CFLAGS
     CFLAGS="$CFLAGS -fsanitize=fuzzer-no-link"
     AC_COMPILE_IFELSE([AC_LANG_PROGRAM([], [])], [],
-        [AC_MSG_ERROR([--enable-fuzz needs clang: configure CC=clang])])
+        [AC_MSG_ERROR([--enable-fuzz requires clang: configure with CC=clang])])
     CFLAGS=$saved_CFLAGS
     CORRAL_FUZZ="-fsanitize=fuzzer-no-link"])
 AC_SUBST([CORRAL_FUZZ])

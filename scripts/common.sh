@@ -47,7 +47,7 @@ need() {
     if ! dpkg-query -W dpkg >/dev/null 2>&1; then
         check_requirements
         [ "$*" = build ] ||
-            say 'install the equivalents of the packages in scripts/packages yourself'
+            say 'cannot install packages without dpkg; install the equivalents of those in scripts/packages'
         return 0
     fi
     wanted=
@@ -62,12 +62,12 @@ need() {
     done
     [ -n "$missing" ] || return 0
     command -v apt-get >/dev/null 2>&1 ||
-        die "these Debian packages are missing:$missing"
-    say "installing:$missing"
+        die "cannot install missing Debian packages without apt-get:$missing"
+    say "installing missing packages:$missing"
     as_root=
     if [ "$(id -u)" != 0 ]; then
         command -v sudo >/dev/null 2>&1 ||
-            die "run as root, or install yourself:$missing"
+            die "cannot install packages without sudo; run as root, or install them manually:$missing"
         as_root=sudo
     fi
     log=$(mktemp)
@@ -80,7 +80,7 @@ need() {
             $as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y \
                 --no-install-recommends $missing; } >"$log" 2>&1 || {
             cat "$log" >&2
-            die "could not install:$missing"
+            die "cannot install packages:$missing"
         }
     fi
     rm -f "$log"
@@ -113,7 +113,7 @@ configured() {
         (cd "$dir" && dependency_files && CONFIG_SHELL=/bin/sh \
             /bin/sh "$source/configure" -q "$@" >configure.log 2>&1) || {
         tail -n 30 "$dir/configure.log" >&2
-        die "configure failed (the log is $dir/configure.log)"
+        die "configure failed (see $dir/configure.log)"
     }
 }
 
@@ -124,8 +124,8 @@ copied_source() {
     source=$dir/source
     make -C "$root" distdir distdir="$source" >"$dir/source.log" 2>&1 || {
         tail -n 30 "$dir/source.log" >&2
-        die "could not copy the source, which is configured in its own folder:" \
-            "'make distclean' there lets it be built elsewhere"
+        die "cannot copy the source tree, which contains an in-tree build" \
+            "(run 'make distclean' in $root)"
     }
 }
 
@@ -162,7 +162,7 @@ built() {
         # shellcheck disable=SC2086 # several words
         make -C "$dir" -j"$(nproc)" $targets >"$dir/make.log" 2>&1 || {
             tail -n 60 "$dir/make.log" >&2
-            die "the build failed (the log is $dir/make.log)"
+            die "the build failed (see $dir/make.log)"
         }
     done
 }
@@ -179,7 +179,7 @@ built_visibly() {
     } | tee "$dir/make.log" | told_steps "$steps"
     [ ! -e "$dir/make.failed" ] || {
         tail -n 60 "$dir/make.log" >&2
-        die "the build failed (the log is $dir/make.log)"
+        die "the build failed (see $dir/make.log)"
     }
 }
 
@@ -192,7 +192,7 @@ told_steps() { # STEPS
         case $kind in
             CC) what=compiling ;;
             CCLD | AR) what=linking ;;
-            GEN) what=making ;;
+            GEN) what=generating ;;
             *) continue ;;
         esac
         # Strip the library prefix from object names such as x/libx_la-file.lo.

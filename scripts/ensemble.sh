@@ -24,31 +24,34 @@ dir=./corral-data/ensemble
 
 number() { # NAME TEXT LEAST MOST
     case $2 in
-        '' | *[!0-9]* | ??????* | 0?*) die "$1: not a number: $2" ;;
+        '' | *[!0-9]* | ??????* | 0?*)
+            die "invalid $1 value '$2': expected a number from $3 to $4" \
+                "without leading zeros"
+            ;;
     esac
     if [ "$2" -lt "$3" ] || [ "$2" -gt "$4" ]; then
-        die "$1: $2 is not between $3 and $4"
+        die "invalid $1 value '$2': must be between $3 and $4"
     fi
 }
 
 while [ $# -gt 0 ]; do
-    [ $# -ge 2 ] || die "$1: its value is missing, or it is no option"
+    [ $# -ge 2 ] || die "unknown option or missing value: $1"
     case $1 in
         --bin) bin=$2 ;;
         --servers) servers=$2 ;;
         --observers) observers=$2 ;;
         --base-port) base_port=$2 ;;
         --data) dir=$2 ;;
-        *) die "no such option of an ensemble: $1 (there are --servers," \
+        *) die "unknown option: $1 (an ensemble accepts --servers," \
             "--observers, --base-port and --data)" ;;
     esac
     shift 2
 done
-[ -x "$bin" ] || die "--bin: no such program: $bin"
+[ -x "$bin" ] || die "invalid --bin value '$bin': not an executable file"
 number --servers "$servers" 1 9
 number --observers "$observers" 0 9
 [ "$servers" -gt 1 ] || [ "$observers" = 0 ] ||
-    die "observers need at least two servers"
+    die "--observers requires at least two servers"
 all=$((servers + observers))
 number --base-port "$base_port" 1 $((65535 - 1707 - all + 1))
 bin=$(cd "$(dirname "$bin")" && pwd)/${bin##*/}
@@ -79,13 +82,14 @@ check_ports() {
     taken=
     for id in $(seq $all); do
         port=$(client_port "$id")
-        for use in "0 clients" "707 quorum" "1707 election"; do
+        for use in "0 client" "707 quorum" "1707 election"; do
             at=$((port + ${use%% *}))
             in_use $at &&
                 taken="$taken $at (server $id, ${use#* });"
         done
     done
-    [ -z "$taken" ] || die "ports in use:${taken%;}: choose another --base-port"
+    [ -z "$taken" ] ||
+        die "ports already in use:${taken%;}; use a different --base-port"
 }
 
 # Exits if the data directory was created for a different number of servers or
@@ -94,9 +98,9 @@ check_members() {
     if [ -f "$dir/members" ]; then
         read -r had_servers had_observers <"$dir/members"
         [ "$had_servers $had_observers" = "$servers $observers" ] ||
-            die "$dir holds an ensemble of --servers $had_servers" \
-                "--observers $had_observers: start that, or choose another" \
-                "--data"
+            die "$dir was created with --servers $had_servers" \
+                "--observers $had_observers; use the same options, or a" \
+                "different --data directory"
     else
         echo "$servers $observers" >"$dir/members"
     fi
@@ -107,8 +111,8 @@ write_configs() {
         mkdir -p "$dir/$id/data" || exit 1
         echo "$id" >"$dir/$id/data/myid"
         {
-            echo "# Written at each start; more settings go into extra.cfg in"
-            echo "# the directory above."
+            echo "# This file is overwritten at each start. To add settings,"
+            echo "# put them in extra.cfg in the parent directory."
             printf 'dataDir=%s/%s/data\n' "$dir" "$id" | sed 's/\\/\\\\/g'
             echo "tickTime=2000"
             echo "initLimit=10"
@@ -169,7 +173,7 @@ tell_leaders() {
     tail -q -n +1 -F "$dir"/*/corrald.log >"$logs" 2>/dev/null &
     pid_tail=$!
     {
-        next="Now try, in another terminal:
+        next="To check the ensemble, run this in another terminal:
     $(dirname "$bin")/corral -s $hosts status"
         # The shell filters the lines, because not every grep can flush each one.
         while read -r _ line; do
@@ -178,7 +182,7 @@ tell_leaders() {
                 *) continue ;;
             esac
             line=${line#* leader=}
-            say "server ${line%% *} leads${next:+
+            say "server ${line%% *} is the leader${next:+
 $next}"
             next=
         done
@@ -201,10 +205,11 @@ look_after() {
         [ -z "$stop" ] || return 0
         collect "$id"
         status=$?
-        say "server $id ended with status $status; the end of" \
+        say "server $id exited with status $status; last lines of" \
             "$dir/$id/corrald.log:"
         tail -n 10 "$dir/$id/corrald.log" | sed 's/^/    /'
-        say "this one again: $bin $dir/$id/zoo.cfg >>$dir/$id/corrald.log 2>&1"
+        say "To restart it, run: $bin $dir/$id/zoo.cfg" \
+            ">>$dir/$id/corrald.log 2>&1"
     done
     [ $left -gt 0 ]
 }
@@ -245,7 +250,7 @@ stop_all() {
         status=$?
         [ $status = 0 ] || {
             failed=1
-            say "server $id ended with status $status (log:" \
+            say "server $id exited with status $status (see" \
                 "$dir/$id/corrald.log)"
         }
     done
@@ -262,17 +267,17 @@ say_how() {
     for id in $(seq $all); do
         hosts="$hosts${hosts:+,}127.0.0.1:$(client_port "$id")"
     done
-    say "servers: $servers, observers: $observers; zoo.cfg, data and log of" \
-        "each below $dir:"
+    say "Starting an ensemble in $dir (voters: $servers," \
+        "observers: $observers):"
     for id in $(seq $all); do
         role=
         [ "$id" -le "$servers" ] || role=" (observer)"
-        say "    server $id$role: clients on 127.0.0.1:$(client_port "$id")," \
+        say "    server $id$role: client address 127.0.0.1:$(client_port "$id")," \
             "log $dir/$id/corrald.log"
     done
     say "Connect to $hosts"
-    say "Web page of server 1: http://127.0.0.1:$(page_port 1)/"
-    say "Ctrl-C stops all of them."
+    say "Web console of server 1: http://127.0.0.1:$(page_port 1)/"
+    say "Press Ctrl-C to stop all servers."
 }
 
 check_members
@@ -288,7 +293,7 @@ say_how
 tell_leaders
 while [ -z "$stop" ]; do
     nap 1
-    [ -n "$stop" ] || look_after || die "no server is left"
+    [ -n "$stop" ] || look_after || die "all servers have exited"
 done
 say "stopping"
 stop_all || exit 1

@@ -12,8 +12,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * In the place of curator-test's class of this name: it starts the corrald in
- * PATH. Put this file among the sources of your tests, which come before
+ * Replaces the curator-test class of the same name, and starts the corrald in
+ * PATH instead of ZooKeeper. Add this file to your test sources, which precede
  * curator-test in the class path.
  */
 public class TestingServer implements Closeable {
@@ -102,7 +102,7 @@ public class TestingServer implements Closeable {
         return file;
     }
 
-    /** Returns when the server serves. */
+    /** Starts the server and waits until it accepts clients. */
     public synchronized void start() throws Exception {
         if (process != null) {
             return;
@@ -116,7 +116,7 @@ public class TestingServer implements Closeable {
         Matcher serving = SERVING.matcher(String.valueOf(line));
         if (!serving.matches()) {
             stop();
-            throw new IOException("corrald did not start: the standard error says why");
+            throw new IOException("corrald failed to start; see its standard error output");
         }
         port = Integer.parseInt(serving.group(1));
     }
@@ -128,7 +128,7 @@ public class TestingServer implements Closeable {
         }
     }
 
-    /** The data and the sessions stay for the next start. */
+    /** Stops the server. Its data and sessions are kept for the next start. */
     public synchronized void stop() throws IOException {
         if (process == null) {
             return;
@@ -149,7 +149,7 @@ public class TestingServer implements Closeable {
         try {
             Runtime.getRuntime().removeShutdownHook(atExit);
         } catch (IllegalStateException e) {
-            // Another hook closes us while the JVM ends.
+            // The JVM is shutting down, and another shutdown hook called this method.
         }
     }
 

@@ -80,7 +80,7 @@ def test_invalid_variables_are_named() -> None:
             ('SERVICE', '', 'SERVICE must be'),
             ('REPLICAS', '08', 'REPLICAS must be'),
             ('CORRAL_AUTH', 'digest:super:', 'CORRAL_AUTH must be'),
-            ('CORRAL_AUTH', 'digest:super:a\r\nb\r\n', 'more than one line')):
+            ('CORRAL_AUTH', 'digest:super:a\r\nb\r\n', 'a line break')):
         with new_pod(**{name: value}) as pod:
             result = pod.run(SCRIPT, 'start')
             assert result.returncode == 2 and message in result.stderr, result

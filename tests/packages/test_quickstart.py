@@ -220,7 +220,7 @@ def test_one_command_runs_an_ensemble_until_ctrl_c():
     with tempfile.TemporaryDirectory(prefix='corral-test-') as place:
         base = free_base(4)
         with Run(place, base, 3, 1) as run:
-            run.wait_line('server [123] leads')
+            run.wait_line('server [123] is the leader')
             command = run.wait_line('^    (/.*/corral .* status)$').group(1)
             wait_for(lambda: typed(command + ' || true').count(' ok') == 4,
                      'the observer')
@@ -240,7 +240,7 @@ def test_one_command_runs_an_ensemble_until_ctrl_c():
             assert run.lines[-1] == 'stopped', run.text()
         # On the same data everything is there again.
         with Run(place, base, 3, 1) as run:
-            run.wait_line('server [123] leads')
+            run.wait_line('server [123] is the leader')
             with Client(base + 1) as kazoo:
                 kazoo.sync('/')
                 assert kazoo.get('/through-one')[0] == b'1'
@@ -259,7 +259,7 @@ def test_an_ensemble_runs_with_the_utilities_of_busybox() -> None:
         os.mkdir(tools)
         subprocess.run([busybox, '--install', '-s', tools], check=True)
         with Run(place, free_base(3), env=dict(os.environ, PATH=tools)) as run:
-            run.wait_line('server [123] leads|BusyBox')
+            run.wait_line('server [123] is the leader|BusyBox')
             assert 'BusyBox' not in run.text(), run.text()
             assert run.interrupt() == 0, run.text()
 
@@ -268,23 +268,23 @@ def test_death_of_a_server_is_told_and_the_others_go_on():
     with tempfile.TemporaryDirectory(prefix='corral-test-') as place:
         base = free_base(3)
         with Run(place, base) as run:
-            leader = int(run.wait_line(r'server (\d) leads').group(1))
+            leader = int(run.wait_line(r'server (\d) is the leader')[1])
             run.lines.clear()
             os.kill(run.server_pid(leader), signal.SIGKILL)
-            run.wait_line(r'server %d ended with status 137' % leader)
+            run.wait_line(r'server %d exited with status 137' % leader)
             run.wait_line('    ts=.*event=leading')
-            run.wait_line(r'server [^%d] leads' % leader)
+            run.wait_line(r'server [^%d] is the leader' % leader)
             with Client(base + leader % 3) as kazoo:
                 kazoo.create('/after', b'2')
-            # Started again as the screen says, it is told when it leads.
-            again = run.wait_line('^this one again: (.*)$').group(1)
-            second = int(run.wait_line(r'server (\d) leads').group(1))
+            # A server that is restarted as suggested is announced as leader.
+            again = run.wait_line('^To restart it, run: (.*)$').group(1)
+            second = int(run.wait_line(r'server (\d) is the leader')[1])
             run.lines.clear()
             with started(again):
                 with Client(base + leader - 1) as kazoo:
                     kazoo.sync('/')
                 os.kill(run.server_pid(second), signal.SIGKILL)
-                run.wait_line(r'server [^%d] leads' % second)
+                run.wait_line(r'server [^%d] is the leader' % second)
                 assert run.interrupt() == 1, run.text()  # as one was killed
 
 
@@ -305,29 +305,30 @@ def test_what_is_wrong_is_said_and_nothing_started():
             with Run(place, base) as run:
                 assert run.end() == 1
                 assert run.text() == \
-                    'ensemble.sh: ports in use: %d (server 2, election): ' \
-                    'choose another --base-port' % (base + 1 + 1707), \
+                    'ensemble.sh: ports already in use: ' \
+                '%d (server 2, election); ' \
+                    'use a different --base-port' % (base + 1 + 1707), \
                     run.text()
         with Run(place, base, 5) as run:
             assert run.end() == 1
-            assert 'holds an ensemble of --servers 3 --observers 0: start ' \
-                'that, or choose another --data' in run.text(), run.text()
+            assert 'was created with --servers 3 --observers 0; use the ' \
+                'same options, or a different --data' in run.text(), run.text()
         with Run(place, base, 1, 2) as run:
             assert run.end() == 1
-            assert 'observers need at least two servers' in run.text()
+            assert '--observers requires at least two servers' in run.text()
         with Run(place, 64000) as run:
             assert run.end() == 1
-            assert '--base-port: 64000 is not between 1 and' in run.text()
+            assert "--base-port value '64000': must be between 1" in run.text()
         with Run(place, '08181') as run:  # octal to the shell
             assert run.end() == 1
-            assert '--base-port: not a number: 08181' in run.text(), run.text()
+            assert "'08181': expected a number" in run.text(), run.text()
         # A setting that corrald refuses stops all, with its reason.
         with open(os.path.join(place, 'data', 'extra.cfg'), 'w') as f:
             f.write('tickTme=1\n')
         with Run(place, base) as run:
             assert run.end() == 1
             assert 'unknown key tickTme' in run.text(), run.text()
-            assert run.lines[-1] == 'ensemble.sh: no server is left'
+            assert run.lines[-1] == 'ensemble.sh: all servers have exited'
 
 
 # What configure and make do here as automake's do, without their seconds.

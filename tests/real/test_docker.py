@@ -182,9 +182,9 @@ def test_variables_of_another_image_hide_no_data() -> None:
     with single(volumes=['data:/data']) as server:
         create(server.up().wait_healthy(), '/kept')
         server.service['environment'] = {'ZOO_PORT_NUMBER': 2999}
-        check_refuses(server, "/data has Corral's data")
+        check_refuses(server, '/data contains Corral data')
         server.service['command'] = ['sh', '-c', 'exec /run.sh']
-        check_refuses(server, "/data has Corral's data")
+        check_refuses(server, '/data contains Corral data')
 
 
 def test_mounted_config_hides_no_data() -> None:
@@ -192,7 +192,7 @@ def test_mounted_config_hides_no_data() -> None:
         create(server.up().wait_healthy(), '/kept')
         server.mount_file('/conf/zoo.cfg',
                           b'clientPort=2181\ndataDir=/var/lib/zookeeper\n')
-        check_refuses(server, "/data has Corral's data")
+        check_refuses(server, '/data contains Corral data')
 
 
 def test_changed_mount_point_hides_no_data() -> None:
@@ -203,7 +203,7 @@ def test_changed_mount_point_hides_no_data() -> None:
             create(server.up().wait_healthy(), '/kept')
             server.project.compose('down')
             server.service['volumes'] = ['data:' + second]
-            check_refuses(server, "has Corral's data")
+            check_refuses(server, 'contains Corral data')
             server.project.compose('down')
             server.service['volumes'] = ['data:' + first]
             assert exists(server.up().wait_healthy(), '/kept'), first
@@ -286,7 +286,7 @@ def test_data_of_zookeeper_in_unusual_places() -> None:
         with single(volumes=['other:/opt/zookeeper/data']) as server:
             server.fill('/opt/zookeeper/data', snapshots, 0)
             assert server.up().wait() == 1
-            assert 'data are in /opt/zookeeper/data' in server.log()
+            assert 'ZooKeeper data in /opt/zookeeper/data' in server.log()
 
 
 def test_myid_that_a_power_cut_left_empty() -> None:
@@ -499,7 +499,7 @@ def test_single_servers() -> None:
 def test_variables_that_contradict() -> None:
     with single(environment={'ZOO_MY_ID': 1, 'ZOO_SERVER_ID': 2}) as server:
         assert server.up().wait() == 1
-        assert 'is this server 2, or 1 as ZOO_MY_ID says?' in server.log()
+        assert 'server IDs: 2 and 1 (from ZOO_MY_ID)' in server.log()
 
 
 def test_wrong_server_id_is_not_stored() -> None:
@@ -508,7 +508,7 @@ def test_wrong_server_id_is_not_stored() -> None:
             'ZOO_MY_ID': 4, 'ZOO_STANDALONE_ENABLED': 'false',
             'ZOO_SERVERS': 'server.1=zk:2888:3888;2181'}) as server:
         assert server.up().wait() == 1
-        assert 'this is server 4, but' in server.log()
+        assert 'the server ID is 4, but' in server.log()
         server.service['environment']['ZOO_MY_ID'] = 1
         server.up().wait_healthy()
 

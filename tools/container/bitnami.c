@@ -59,8 +59,8 @@ static void apply_server_list(struct settings *settings, const char *list)
     }
     if (numbered > 0 && numbered < count) {
         settings_report_error(
-            settings, mem_copy_text("ZOO_SERVERS: some servers have a number "
-                                    "behind ::, and others have none"));
+            settings, mem_copy_text("ZOO_SERVERS: either all servers or none "
+                                    "must have an ::ID suffix"));
     }
 }
 
@@ -104,9 +104,9 @@ static void append_jaas_users(struct settings *settings)
     bool has_name, has_password;
 
     if (*names == '\0') {
-        settings_report_error(settings, mem_copy_text("ZOO_ENABLE_AUTH needs "
-                                                      "ZOO_SERVER_USERS and "
-                                                      "ZOO_SERVER_PASSWORDS"));
+        settings_report_error(
+            settings, mem_copy_text("ZOO_ENABLE_AUTH requires ZOO_SERVER_USERS "
+                                    "and ZOO_SERVER_PASSWORDS"));
         return;
     }
     for (;;) {
@@ -120,7 +120,7 @@ static void append_jaas_users(struct settings *settings)
     if (has_name || has_password) {
         settings_report_error(
             settings, mem_copy_text("ZOO_SERVER_USERS and ZOO_SERVER_PASSWORDS "
-                                    "have different numbers of words"));
+                                    "must have the same number of entries"));
     }
 }
 
@@ -132,10 +132,12 @@ static void report_missing_authentication(struct settings *settings)
 {
     if (settings_has_variable(settings, "ALLOW_ANONYMOUS_LOGIN") ||
         settings_has_variable(settings, "ZOO_SERVER_USERS")) {
-        settings_report_error(settings,
-                              mem_copy_text("ZOO_ENABLE_AUTH is not yes: if "
-                                            "everybody may connect, set "
-                                            "ALLOW_ANONYMOUS_LOGIN=yes"));
+        settings_report_error(
+            settings,
+            mem_copy_text(
+                "authentication is not enabled: set ZOO_ENABLE_AUTH=yes, or "
+                "set ALLOW_ANONYMOUS_LOGIN=yes to allow unauthenticated "
+                "clients"));
         return;
     }
     settings_warn(settings,
@@ -161,8 +163,8 @@ static void apply_client_auth(struct settings *settings)
     if (open) {
         settings_warn(
             settings,
-            mem_copy_text("ALLOW_ANONYMOUS_LOGIN has no effect beside "
-                          "ZOO_ENABLE_AUTH: clients must log in"));
+            mem_copy_text("ALLOW_ANONYMOUS_LOGIN is ignored because "
+                          "ZOO_ENABLE_AUTH is set; clients must authenticate"));
     }
     buf_append_text(&settings->jaas,
                     "Server {\n    org.apache.zookeeper.server."
@@ -217,9 +219,10 @@ static void apply_quorum_auth(struct settings *settings)
     (void)settings_get_variable(settings, "ZOO_QUORUM_LEARNER_USER", NULL);
     (void)settings_get_variable(settings, "ZOO_QUORUM_SERVER_USERS", NULL);
     if (*own == '\0') {
-        settings_report_error(settings,
-                              mem_copy_text("ZOO_ENABLE_QUORUM_AUTH needs "
-                                            "ZOO_QUORUM_LEARNER_PASSWORD"));
+        settings_report_error(
+            settings,
+            mem_copy_text(
+                "ZOO_ENABLE_QUORUM_AUTH requires ZOO_QUORUM_LEARNER_PASSWORD"));
         return;
     }
     add_quorum_secret(settings, slice_from_text(own));

@@ -66,9 +66,10 @@ void confluent_apply_variables(struct settings *settings)
         settings_set_text(settings, "syncLimit", "5");
         if (settings->my_id == NULL) {
             settings_report_error(
-                settings, mem_copy_text("ZOOKEEPER_SERVERS needs "
-                                        "ZOOKEEPER_SERVER_ID, the number of "
-                                        "this server among them"));
+                settings,
+                mem_copy_text(
+                    "ZOOKEEPER_SERVERS requires ZOOKEEPER_SERVER_ID (this "
+                    "server's position in the list, starting at 1)"));
         }
     }
     apply_numbered_list(settings, "ZOOKEEPER_SERVERS", "server.");

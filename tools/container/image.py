@@ -1,15 +1,14 @@
 #!/usr/bin/python3
-"""Makes the container's image, an archive for `docker load` and `podman load`.
-It needs Debian, but no engine, and root only to install what is missing.
+"""Builds the container image as an archive for `docker load` or `podman load`.
+It requires Debian but no container engine, and needs root privileges only to
+install missing packages.
 
     tools/container/image.py [--build DIR] [--out FILE]
     tools/container/image.py --build DIR --overlay DIR
 
-Without --build the programs are built in ./build.
-
-The image has our programs, busybox, bash, curl, nc, getent, the libraries that
-these need and the time zones, from the packages of this machine's Debian, with
-their licences.
+The image contains Corral's programs, busybox, bash, curl, nc, getent, the
+libraries that they need, and time zone data. These files and their licenses
+are copied from the Debian packages installed on this machine.
 
 The Dockerfile uses --overlay, which writes only the files that Corral adds to
 a base image, and lists the packages that they need in
@@ -139,7 +138,8 @@ class Tree:
         pairs = [line.split(': ', 1) for line in found.splitlines()]
         lost = self.debians - {names.get(path, '') for _, path in pairs}
         if lost:
-            raise SystemExit('image.py: of no package: ' + ', '.join(lost))
+            raise SystemExit('image.py: cannot find the Debian package of: ' +
+                             ', '.join(lost))
         return sorted({package for package, _ in pairs})
 
     def libraries(self, program: str) -> None:
@@ -314,8 +314,11 @@ def main(arguments: Optional[List[str]] = None) -> None:
     assert __doc__
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument('--build', help='has the programs')
-    parser.add_argument('--out', help='the archive (corral-VERSION.tar)')
+    parser.add_argument('--build', metavar='DIR',
+                        help='directory that contains the built programs\n'
+                        '(default: build them in ./build)')
+    parser.add_argument('--out', metavar='FILE',
+                        help='archive to write (default: corral-VERSION.tar)')
     parser.add_argument('--overlay', metavar='DIR',
                         help='write files for a base image, not an archive')
     options = parser.parse_args(arguments)

@@ -32,7 +32,8 @@ static void check_server_ids_agree(struct settings *settings)
 
         if (strcmp(id, settings->my_id) != 0) {
             settings_report_error(
-                settings, text_printf("is this server %s, or %s as %s says?",
+                settings, text_printf("conflicting server IDs: %s and %s (from "
+                                      "%s); remove one of the variables",
                                       settings->my_id, id, names[i]));
         }
     }

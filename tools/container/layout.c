@@ -178,12 +178,12 @@ static bool report_misplaced_state(const char *data_dir, const char *name)
     if (state == NULL) {
         return false;
     }
-    (void)fprintf(stderr,
-                  "corral-container: cannot start: %s has Corral's data, but "
-                  "the configuration selects the data directory %s, which has "
-                  "none (mount the data there, or remove its volume to start "
-                  "with an empty tree)\n",
-                  state, name);
+    (void)fprintf(
+        stderr,
+        "corral-container: cannot start: %s contains Corral data, but the "
+        "configured data directory %s does not (mount the data there, or "
+        "remove its volume to start with an empty tree)\n",
+        state, name);
     mem_free(state);
     return true;
 }
@@ -208,11 +208,12 @@ bool layout_report_misplaced_data(const struct settings *settings,
     if (other == NULL) {
         return false;
     }
-    (void)fprintf(stderr,
-                  "corral-container: ZooKeeper's data are in %s, but this "
-                  "server's are to be in %s. Mount them there to take them "
-                  "over, or leave their volume out to begin without them\n",
-                  other, named_data);
+    (void)fprintf(
+        stderr,
+        "corral-container: cannot start: found ZooKeeper data in %s, but the "
+        "configured data directory is %s (mount the data there to import it, "
+        "or remove its volume to start with an empty tree)\n",
+        other, named_data);
     mem_free(other);
     return true;
 }

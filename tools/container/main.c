@@ -18,11 +18,13 @@ static const char usage[] =
     "usage: corral-container [COMMAND [arguments]]\n"
     "       corral-container --check\n"
     "\n"
-    "Makes a zoo.cfg of the variables that ZooKeeper's container images have, "
-    "and\n"
-    "runs the command, or the server. --check prints that zoo.cfg, and ends.\n"
+    "Generates zoo.cfg from the environment variables of ZooKeeper's "
+    "container\n"
+    "images, and then runs COMMAND (default: the server). --check prints and\n"
+    "validates the generated zoo.cfg, and exits.\n"
     "\n"
-    "Called zkServer.sh it knows start-foreground, status and version.\n";
+    "When invoked as zkServer.sh, it supports start-foreground, status and "
+    "version.\n";
 
 /* Prepares the container and executes corrald. If file is not NULL, it is used
  * instead of the default zoo.cfg. Returns an exit status on failure. */
@@ -82,7 +84,7 @@ static int emulate_zkserver_script(const char *const *args)
     (void)fputs(
         "usage: zkServer.sh [--config DIR] start-foreground|status [zoo.cfg]\n"
         "       zkServer.sh version\n"
-        "The container's engine starts and stops the server.\n",
+        "To start or stop the server, start or stop the container.\n",
         stderr);
     mem_free(file);
     return EXIT_USAGE;

@@ -48,8 +48,9 @@ static void apply_key_value_list(struct settings *settings, const char *name,
             mem_free(value);
         } else {
             settings_report_error(
-                settings, text_printf("%s: %.*s has no KEY= before it", name,
-                                      (int)word.len, (const char *)word.ptr));
+                settings,
+                text_printf("%s: invalid entry \"%.*s\": expected KEY=VALUE",
+                            name, (int)word.len, (const char *)word.ptr));
         }
     }
     mem_free(key);

@@ -276,8 +276,8 @@ static bool check_server_id(const struct settings *settings)
 
     if (!can) {
         (void)fprintf(stderr,
-                      "corral-container: this is server %s, but the variables "
-                      "have no server.%s among the others\n",
+                      "corral-container: the server ID is %s, but the server "
+                      "list in the environment variables has no server.%s\n",
                       settings->my_id, settings->my_id);
     }
     mem_free(path);
@@ -307,13 +307,14 @@ static bool write_myid_file(const struct settings *settings)
         }
     } else if (!slice_equal_text(slice_trim(buf_bytes(&before)),
                                  settings->my_id)) {
-        log_event(LOG_WARN, "container",
-                  "text=\"%s has another number than the variables, and "
-                  "counts: if it is wrong, delete it\"",
-                  path);
+        log_event(
+            LOG_WARN, "container",
+            "text=\"the server ID in %s differs from the environment variables "
+            "and takes precedence; delete the file if it is wrong\"",
+            path);
     }
     if (err != 0) {
-        (void)fprintf(stderr, "corral-container: %s: %s\n", path,
+        (void)fprintf(stderr, "corral-container: cannot write %s: %s\n", path,
                       errno_text(err));
     }
     buf_deinit(&before);
@@ -419,10 +420,10 @@ static void drop_privileges(struct user user)
 {
     if (getuid() == 0 && (setgroups(0, NULL) != 0 || setgid(user.group) != 0 ||
                           setuid(user.id) != 0)) {
-        log_event(LOG_WARN, "container",
-                  "text=\"the server runs as root, which may not become user "
-                  "%u here\"",
-                  (unsigned)user.id);
+        log_event(
+            LOG_WARN, "container",
+            "text=\"cannot switch to user %u; the server will run as root\"",
+            (unsigned)user.id);
     }
 }
 
@@ -439,12 +440,13 @@ static bool check_writable(const char *dir)
     err = errno;
     (void)stat(dir, &status); /* The directory may not exist. */
     (void)fprintf(stderr,
-                  "corral-container: user %u cannot write into %s, which "
-                  "belongs to user %u: %s. %s\n",
+                  "corral-container: user %u cannot write to %s, which is "
+                  "owned by user %u: %s. %s\n",
                   (unsigned)geteuid(), dir, (unsigned)status.st_uid,
                   errno_text(err),
                   err == EROFS ? "Mount a volume there"
-                               : "Change its owner, or the container's user");
+                               : "Change the directory's owner, or run the "
+                                 "container as that user");
     return false;
 }
 
@@ -537,10 +539,10 @@ char *prepare_container(bool serves)
             return NULL;
         }
     } else if (settings.given && getenv(PREPARED_VARIABLE) == NULL) {
-        log_event(LOG_WARN, "container",
-                  "text=\"%s was there before: it counts, and not the "
-                  "variables\"",
-                  config);
+        log_event(
+            LOG_WARN, "container",
+            "text=\"the existing file %s overrides the environment variables\"",
+            config);
     }
     done = set_up_files_and_user(&settings, serves, &config);
     settings_deinit(&settings);

@@ -25,7 +25,7 @@ int program_exec(const char *const *words)
         copies[i] = mem_copy_text(words[i]);
     }
     (void)execvp(copies[0], copies);
-    (void)fprintf(stderr, "corral-container: %s: %s\n", words[0],
+    (void)fprintf(stderr, "corral-container: cannot execute %s: %s\n", words[0],
                   errno_text(errno));
     return EXIT_NOT_FOUND;
 }

@@ -223,7 +223,8 @@ bool settings_variable_is_true(struct settings *settings, const char *name)
         }
     }
     settings_report_error(
-        settings, text_printf("%s: %s is neither yes nor no", name, value));
+        settings, text_printf("%s: invalid value \"%s\": expected yes or no",
+                              name, value));
     return false;
 }
 
@@ -250,9 +251,10 @@ void settings_warn_unused(struct settings *settings)
         buf_printf(&names, "%s%s", names.len > 0 ? ", " : "", name);
     }
     if (names.len > 0) {
-        settings_warn(settings, text_printf("these variables have no meaning "
-                                            "here: %s",
-                                            buf_text(&names)));
+        settings_warn(
+            settings,
+            text_printf("ignoring unsupported environment variables: %s",
+                        buf_text(&names)));
     }
     buf_deinit(&names);
 }
@@ -324,8 +326,9 @@ void settings_set_server(struct settings *settings, const char *name,
                          const char *key, struct slice value)
 {
     if (settings_find(settings, key) != NULL) {
-        settings_report_error(settings,
-                              text_printf("%s: %s is there twice", name, key));
+        settings_report_error(
+            settings,
+            text_printf("%s: %s is specified more than once", name, key));
     }
     settings->given = true;
     settings_set(settings, key, value);
@@ -337,8 +340,8 @@ void settings_apply_variable(struct settings *settings, const char *name,
     const char *value = settings_get_variable(settings, name, "");
 
     if (strpbrk(value, "\r\n") != NULL) {
-        settings_report_error(settings,
-                              text_printf("%s has more than one line", name));
+        settings_report_error(
+            settings, text_printf("%s must not contain a line break", name));
         return;
     }
     settings->given = true;
@@ -422,8 +425,11 @@ void settings_apply_java_options(struct settings *settings, const char *name)
         mem_free(option);
     }
     if (others.len > 0) {
-        settings_warn(settings, text_printf("%s: no meaning without Java: %s",
-                                            name, buf_text(&others)));
+        settings_warn(
+            settings,
+            text_printf(
+                "%s: ignoring Java options that do not apply to Corral: %s",
+                name, buf_text(&others)));
     }
     buf_deinit(&others);
 }
@@ -447,9 +453,10 @@ void settings_apply_log_level(struct settings *settings, const char *name)
         }
     }
     if (*value != '\0') {
-        settings_report_error(
-            settings,
-            text_printf("%s: %s is no level of the log", name, value));
+        settings_report_error(settings,
+                              text_printf("%s: invalid log level \"%s\": "
+                                          "expected ERROR, WARN, INFO or DEBUG",
+                                          name, value));
     }
 }
 

@@ -1,5 +1,5 @@
 apiVersion: v2
 name: corral
-description: A coordination service that takes ZooKeeper's place
+description: A ZooKeeper-compatible coordination service
 version: 0.4.0
 appVersion: 0.4.0

@@ -120,7 +120,7 @@ def test_it_leaves_ports_to_zookeeper() -> None:
         listener.listen()
         for lines in local + str(port), 'clientPort=%d' % port:
             ok, said = starts(lines)
-            assert not ok and 'another program has port' in said, said
+            assert not ok and 'in use by another program' in said, said
         # The other program is only to be replaced, or has another address.
         assert starts('clientPort=%d\nserver.1=a:1:2\nserver.2=b:1:2\n'
                       'initLimit=5\nsyncLimit=5\n'
@@ -129,13 +129,13 @@ def test_it_leaves_ports_to_zookeeper() -> None:
             == (True, '')
         open(os.path.join(wants, 'zookeeper.service'), 'w').close()
         ok, said = starts(local + '2181', '--net')
-        assert not ok and "port 2181 is ZooKeeper's" in said, said
+        assert not ok and '2181 is reserved for ZooKeeper' in said, said
         # After an upgrade it serves where it has served before.
         open(os.path.join(place, 'state.0'), 'w').close()
         assert starts(local + '2181\nadmin.serverPort=8090',
                       '--net') == (True, '')
         ok, said = starts(local + '2190', '--net')
-        assert ok and 'ends without its admin.serverPort' in said, said
+        assert ok and 'with the same admin.serverPort' in said, said
         assert starts(local + '2190\nadmin.serverPort=8090',
                       '--net') == (True, '')
 

@@ -45,12 +45,13 @@ Test(container_bitnami, variables)
         {"ZOO_ENABLE_PROMETHEUS_METRICS=yes", "metricsProvider.httpPort=7000"},
         {"ZOO_CFG_jute_maxbuffer=4194304", "jute.maxbuffer=4194304"},
         {"ZOO_CFG_EXTRA=tickTime=1",
-         "N these variables have no meaning here: ZOO_CFG_EXTRA"},
+         "N ignoring unsupported environment variables: ZOO_CFG_EXTRA"},
         {"ZOO_HEAP_SIZE=1024",
-         "N these variables have no meaning here: ZOO_HEAP_SIZE"},
-        {"ZOO_ENABLE_AUTH=yse", "E ZOO_ENABLE_AUTH: yse is neither yes nor no"},
+         "N ignoring unsupported environment variables: ZOO_HEAP_SIZE"},
+        {"ZOO_ENABLE_AUTH=yse",
+         "E ZOO_ENABLE_AUTH: invalid value \"yse\": expected yes or no"},
         {"ZOO_TLS_QUORUM_ENABLE=on",
-         "E ZOO_TLS_QUORUM_ENABLE: on is neither yes nor no"},
+         "E ZOO_TLS_QUORUM_ENABLE: invalid value \"on\": expected yes or no"},
         {"ZOO_PORT_NUMBER_FILE=/none",
          "E ZOO_PORT_NUMBER_FILE: /none: no such file"},
     };
@@ -68,10 +69,9 @@ Test(container_bitnami, servers)
          "server.5=a:2888:3888;2181\nserver.7=b:2888:3888:observer;2181\n"
          "server.9=c:2888:3888;2181"},
         {"ZOO_SERVERS=a:2888:3888::1,b:2888:3888::1",
-         "E ZOO_SERVERS: server.1 is there twice"},
+         "E ZOO_SERVERS: server.1 is specified more than once"},
         {"ZOO_SERVERS=a:2888:3888::5,b:2888:3888",
-         "E ZOO_SERVERS: some servers have a number behind ::, and others have "
-         "none"},
+         "E ZOO_SERVERS: either all servers or none must have an ::ID suffix"},
     };
 
     RIG_EXPECT(OPEN, rows);
@@ -94,10 +94,10 @@ Test(container_bitnami, authentication_is_never_left_out_silently)
                             "ZOO_ENABLE_AUTH=yes to require it, or "
                             "ALLOW_ANONYMOUS_LOGIN=yes to confirm)"},
         {"ALLOW_ANONYMOUS_LOGIN=no",
-         "E ZOO_ENABLE_AUTH is not yes: if everybody may connect, set "
-         "ALLOW_ANONYMOUS_LOGIN=yes"},
-        {"ZOO_ENABLE_AUTH=yes",
-         "E ZOO_ENABLE_AUTH needs ZOO_SERVER_USERS and ZOO_SERVER_PASSWORDS"},
+         "E authentication is not enabled: set ZOO_ENABLE_AUTH=yes, or set "
+         "ALLOW_ANONYMOUS_LOGIN=yes to allow unauthenticated clients"},
+        {"ZOO_ENABLE_AUTH=yes", "E ZOO_ENABLE_AUTH requires ZOO_SERVER_USERS "
+                                "and ZOO_SERVER_PASSWORDS"},
     };
     static const struct rig_row users[] = {
         {"ZOO_SERVER_PASSWORDS=x,a\"b",
@@ -105,9 +105,8 @@ Test(container_bitnami, authentication_is_never_left_out_silently)
          "java.security.auth.login.config=/conf/jaas.conf\n"
          "    user_bob=\"x\"\n    user_alice=\"a\\\"b\";"},
         {"ZOO_SERVER_PASSWORDS=x",
-         "E ZOO_SERVER_USERS and ZOO_SERVER_PASSWORDS have different numbers "
-         "of "
-         "words"},
+         "E ZOO_SERVER_USERS and ZOO_SERVER_PASSWORDS must have the same "
+         "number of entries"},
     };
     static const struct rig_row one[] = {
         {"ZOO_SERVER_PASSWORDS=\"x\"", "    user_bob=\"\\\"x\\\"\";"},
@@ -115,14 +114,14 @@ Test(container_bitnami, authentication_is_never_left_out_silently)
          "sessionRequireClientSASLAuth=false"},
         {"ZOO_SERVER_PASSWORDS_FILE=/run/secret",
          "    user_bob=\"from-a-file\";"},
-        {"ALLOW_ANONYMOUS_LOGIN=yes", "N ALLOW_ANONYMOUS_LOGIN has no effect "
-                                      "beside ZOO_ENABLE_AUTH: clients "
-                                      "must log in"},
+        {"ALLOW_ANONYMOUS_LOGIN=yes",
+         "N ALLOW_ANONYMOUS_LOGIN is ignored because ZOO_ENABLE_AUTH is set; "
+         "clients must authenticate"},
     };
     static const struct rig_row forgotten[] = {
         {"ZOO_SERVER_USERS=bob",
-         "E ZOO_ENABLE_AUTH is not yes: if everybody may connect, set "
-         "ALLOW_ANONYMOUS_LOGIN=yes"},
+         "E authentication is not enabled: set ZOO_ENABLE_AUTH=yes, or set "
+         "ALLOW_ANONYMOUS_LOGIN=yes to allow unauthenticated clients"},
     };
 
     RIG_EXPECT(((const char *const[]){NULL}), none);
@@ -145,7 +144,7 @@ Test(container_bitnami, servers_prove_a_secret)
          "quorumSecretFile=/conf/quorum.secret"
          "\n154e273ca7c456f499f2dea679063c0cb8629e6b670054850ccdddb5ebc604e8"},
         {"ZOO_QUORUM_LEARNER_USER=u",
-         "E ZOO_ENABLE_QUORUM_AUTH needs ZOO_QUORUM_LEARNER_PASSWORD"},
+         "E ZOO_ENABLE_QUORUM_AUTH requires ZOO_QUORUM_LEARNER_PASSWORD"},
     };
 
     RIG_EXPECT(((const char *const[]){"ALLOW_ANONYMOUS_LOGIN=yes",

@@ -47,9 +47,9 @@ Test(container_confluent, variables)
         {"KAFKA_OPTS=-Dzookeeper.4lw.commands.whitelist=*",
          "4lw.commands.whitelist=*"},
         {"KAFKA_HEAP_OPTS=-Xmx1g",
-         "N these variables have no meaning here: KAFKA_HEAP_OPTS"},
+         "N ignoring unsupported environment variables: KAFKA_HEAP_OPTS"},
         {"ZOOKEEPER_TRACE_FILE=/t",
-         "N these variables have no meaning here: ZOOKEEPER_TRACE_FILE"},
+         "N ignoring unsupported environment variables: ZOOKEEPER_TRACE_FILE"},
     };
 
     RIG_EXPECT(PORT, rows);
@@ -82,8 +82,8 @@ Test(container_confluent, servers)
          "server.1=a:2888:3888\nserver.2=b:2888:3888\nserver.3=c:2888:3888\n"
          "initLimit=10\nsyncLimit=5\nmyid=2"},
         {"ZOOKEEPER_TICK_TIME=2000",
-         "E ZOOKEEPER_SERVERS needs ZOOKEEPER_SERVER_ID, the number of this "
-         "server among them"},
+         "E ZOOKEEPER_SERVERS requires ZOOKEEPER_SERVER_ID (this server's "
+         "position in the list, starting at 1)"},
     };
 
     RIG_EXPECT(

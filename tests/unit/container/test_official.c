@@ -27,7 +27,8 @@ Test(container_official, variables)
         {"ZOO_TICK_TIME= 3000\n", "tickTime=3000"},
         {"ZOO_TICK_TIME=\"3000\"\r", "tickTime=3000"},
         {"ZOO_TICK_TIME='3000'", "tickTime=3000"},
-        {"ZOO_TICK_TIME=3000\nx=y", "E ZOO_TICK_TIME has more than one line"},
+        {"ZOO_TICK_TIME=3000\nx=y",
+         "E ZOO_TICK_TIME must not contain a line break"},
         {"ZOO_INIT_LIMIT=7", "initLimit=7"},
         {"ZOO_SYNC_LIMIT=7", "syncLimit=7"},
         {"ZOO_MAX_CLIENT_CNXNS=0", "maxClientCnxns=0"},
@@ -37,12 +38,12 @@ Test(container_official, variables)
         {"ZOO_4LW_COMMANDS_WHITELIST=srvr, mntr",
          "4lw.commands.whitelist=srvr, mntr"},
         {"ZOO_LOG4J_PROP=WARN,CONSOLE", "logLevel=warn"},
-        {"ZOO_LOG4J_PROP=LOUD",
-         "E ZOO_LOG4J_PROP: LOUD is no level of the log"},
+        {"ZOO_LOG4J_PROP=LOUD", "E ZOO_LOG4J_PROP: invalid log level \"LOUD\": "
+                                "expected ERROR, WARN, INFO or DEBUG"},
         {"ZOO_STANDALONE_ENABLED=no",
          "standaloneEnabled=false\nserver.1=localhost:2888:3888"},
-        {"ZOO_STANDALONE_ENABLED=flase",
-         "E ZOO_STANDALONE_ENABLED: flase is neither yes nor no"},
+        {"ZOO_STANDALONE_ENABLED=flase", "E ZOO_STANDALONE_ENABLED: invalid "
+                                         "value \"flase\": expected yes or no"},
         {"ZOO_STANDALONE_ENABLED=false",
          "standaloneEnabled=false\nserver.1=localhost:2888:3888\n"
          "clientPort=2181"},
@@ -54,19 +55,21 @@ Test(container_official, variables)
          "# all of them\nadmin.serverPort=81",
          "tickTime=9\nadmin.serverPort=81"},
         {"ZOO_CFG_EXTRA=quorumListenOnAllIPs",
-         "E ZOO_CFG_EXTRA: quorumListenOnAllIPs has no KEY= before it"},
+         "E ZOO_CFG_EXTRA: invalid entry \"quorumListenOnAllIPs\": expected "
+         "KEY=VALUE"},
         {"JVMFLAGS=-Xmx1g -Dzookeeper.snapCount=5 -Djute.maxbuffer=4194304 "
          "-Dsome.password=secret",
          "snapCount=5\njute.maxbuffer=4194304\n"
-         "N JVMFLAGS: no meaning without Java: -Xmx1g, -Dsome.password"},
+         "N JVMFLAGS: ignoring Java options that do not apply to Corral: "
+         "-Xmx1g, -Dsome.password"},
         {"JVMFLAGS=-Djava.security.auth.login.config=/conf/jaas.conf",
          "java.security.auth.login.config=/conf/jaas.conf"},
         {"SERVER_JVMFLAGS=-Dzookeeper.4lw.commands.whitelist=*",
          "4lw.commands.whitelist=*"},
         {"ZK_SERVER_HEAP=1000",
-         "N these variables have no meaning here: ZK_SERVER_HEAP"},
+         "N ignoring unsupported environment variables: ZK_SERVER_HEAP"},
         {"ZOO_TICKTIME=3000",
-         "N these variables have no meaning here: ZOO_TICKTIME"},
+         "N ignoring unsupported environment variables: ZOO_TICKTIME"},
     };
 
     RIG_EXPECT(NONE, rows);
@@ -96,9 +99,9 @@ Test(container_official, servers_of_zookeeper_3_4_have_a_common_client_port)
         {"ZOO_SERVERS=server.1=a:2888:3888;2181,server.2=b:2888:3888;2181",
          "server.1=a:2888:3888;2181\nserver.2=b:2888:3888;2181"},
         {"ZOO_SERVERS=server.1=a:2888:3888 server.1=b:2888:3888",
-         "E ZOO_SERVERS: server.1 is there twice"},
+         "E ZOO_SERVERS: server.1 is specified more than once"},
         {"ZOO_SERVERS=zoo1:2888:3888",
-         "E ZOO_SERVERS: zoo1:2888:3888 has no KEY= before it"},
+         "E ZOO_SERVERS: invalid entry \"zoo1:2888:3888\": expected KEY=VALUE"},
     };
 
     RIG_EXPECT(NONE, rows);
@@ -131,7 +134,8 @@ Test(container_official, variables_of_others_do_not_count)
 Test(container_official, contradictions)
 {
     static const struct rig_row rows[] = {
-        {"ZOO_SERVER_ID=2", "E is this server 2, or 1 as ZOO_MY_ID says?"},
+        {"ZOO_SERVER_ID=2", "E conflicting server IDs: 2 and 1 (from "
+                            "ZOO_MY_ID); remove one of the variables"},
     };
 
     RIG_EXPECT(((const char *const[]){"ZOO_MY_ID=1", NULL}), rows);
