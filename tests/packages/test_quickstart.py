@@ -306,7 +306,7 @@ def test_what_is_wrong_is_said_and_nothing_started():
                 assert run.end() == 1
                 assert run.text() == \
                     'ensemble.sh: ports already in use: ' \
-                '%d (server 2, election); ' \
+                    '%d (server 2, election); ' \
                     'use a different --base-port' % (base + 1 + 1707), \
                     run.text()
         with Run(place, base, 5) as run:
