@@ -9,12 +9,12 @@
 #define CORRAL_BASE_ERR_H
 
 #define ERR_MAP(X)                                    \
-    X(ERR_IO, -1, "i/o error")                        \
-    X(ERR_CORRUPT, -2, "stored data fails its check") \
-    X(ERR_MALFORMED, -3, "bytes do not parse")        \
-    X(ERR_TOO_BIG, -4, "over a configured limit")     \
+    X(ERR_IO, -1, "I/O error")                        \
+    X(ERR_CORRUPT, -2, "data is corrupt")             \
+    X(ERR_MALFORMED, -3, "malformed data")            \
+    X(ERR_TOO_BIG, -4, "configured limit exceeded")   \
     X(ERR_NOT_FOUND, -5, "not found")                 \
-    X(ERR_BUSY, -6, "queue full, try later")          \
+    X(ERR_BUSY, -6, "queue is full, try again later") \
     X(ERR_CLOSED, -7, "closed")                       \
     X(ERR_INVALID, -8, "invalid argument or setting")
 

@@ -29,7 +29,9 @@ static uint32_t read_utf16_unit(const uint8_t *at, bool big)
 static const char *decode_utf16(struct slice bytes, bool big, struct buf *text)
 {
     uint8_t *to = buf_extend(text, bytes.len / 2 * 3 + 1);
-    const char *why = bytes.len % 2 == 0 ? NULL : "half a character at its end";
+    const char *why = bytes.len % 2 == 0
+                          ? NULL
+                          : "invalid UTF-16: the last character is truncated";
 
     for (size_t i = 0; i + 1 < bytes.len;) {
         uint32_t c = read_utf16_unit(bytes.ptr + i, big);
@@ -41,7 +43,8 @@ static const char *decode_utf16(struct slice bytes, bool big, struct buf *text)
             i += 2;
         }
         if (c == 0 || (c >= 0xd800 && c < 0xe000)) {
-            why = c == 0 ? "a zero byte" : "malformed UTF-16";
+            why = c == 0 ? "file contains a NUL byte"
+                         : "file contains invalid UTF-16";
             break;
         }
         to += utf8_encode(c, to);
@@ -79,7 +82,7 @@ int text_decode(struct slice bytes, struct buf *text, const char **why)
         bytes = strip_utf8_bom(bytes);
         zero = bytes.len > 0 ? memchr(bytes.ptr, 0, bytes.len) : NULL;
         if (zero != NULL) {
-            *why = "a zero byte";
+            *why = "file contains a NUL byte";
             bytes.len = (size_t)(zero - bytes.ptr);
         }
         (void)buf_extend(text, bytes.len + 1);
@@ -181,7 +184,7 @@ int text_file_read(const char *path, size_t size_max, struct buf *text,
     if (err != 0) {
         *why = errno_text(errno);
     } else if (bytes.len > size_max) {
-        *why = "it is too long";
+        *why = "file is too large";
         err = ERR_TOO_BIG;
     } else {
         err = text_decode(buf_bytes(&bytes), text, why);
@@ -197,7 +200,7 @@ int text_file_read_first_line(const char *path, struct buf *line,
     struct slice rest = buf_bytes(line), first = {0};
 
     if (err == 0 && !text_next_line(&rest, &first)) {
-        *why = "it is empty";
+        *why = "file is empty";
         err = ERR_NOT_FOUND;
     }
     if (line->len > first.len) {

@@ -64,7 +64,7 @@ const struct client_op *client_op_find(int32_t op);
     X(ZK_NEW_CONFIG_NO_QUORUM, -13, "no quorum of new config")           \
     X(ZK_RECONFIG_IN_PROGRESS, -14, "reconfig in progress")              \
     X(ZK_NO_NODE, -101, "no node")                                       \
-    X(ZK_NO_AUTH, -102, "not authorised")                                \
+    X(ZK_NO_AUTH, -102, "not authorized")                                \
     X(ZK_BAD_VERSION, -103, "bad version")                               \
     X(ZK_NO_CHILDREN_FOR_EPHEMERALS, -108, "no children for ephemerals") \
     X(ZK_NODE_EXISTS, -110, "node exists")                               \

@@ -70,7 +70,7 @@ const char *members_text_parse_server(struct slice line, struct arena *arena,
         key = slice_after(key, 7);
     }
     if (!parse_uint(key, 10, SERVER_NUMBER_MAX, &number)) {
-        return "a server's number is not between 0 and 255";
+        return "server ID must be between 0 and 255";
     }
     error = server_line_parse(trim(line), &server);
     if (error == NULL) {
@@ -121,7 +121,7 @@ static const char *add_server(struct members_parser *parser, struct slice line)
         return error;
     }
     if (find_member(parser, member.id) != NULL) {
-        return "a server is given twice";
+        return "duplicate server ID";
     }
     if (parser->count == MEMBERS_MAX) {
         return "too many servers";
@@ -142,21 +142,21 @@ static const char *parse_group_line(struct members_parser *parser,
     uint64_t group, number;
 
     if (!parse_uint(key, 10, UINT32_MAX, &group) || group == 0) {
-        return "a group's number is not one from 1 on";
+        return "group ID must be a positive integer";
     }
     while (value.len > 0) {
         struct member *member;
 
         if (!parse_uint(next_field(&value, ":"), 10, SERVER_NUMBER_MAX,
                         &number)) {
-            return "a group is a list of servers with colons between";
+            return "a group must be a colon-separated list of server IDs";
         }
         member = find_member(parser, server_id_from_number(number));
         if (member == NULL) {
-            return "a group has a server that is not there";
+            return "a group contains an unknown server";
         }
         if (member->group != 0) {
-            return "a server is in two groups";
+            return "a server belongs to more than one group";
         }
         member->group = (uint32_t)group;
     }
@@ -172,11 +172,11 @@ static const char *parse_weight_line(struct members_parser *parser,
 
     if (!parse_uint(key, 10, SERVER_NUMBER_MAX, &number) ||
         !parse_uint(value, 10, UINT32_MAX, &weight)) {
-        return "a weight is not a number";
+        return "a weight must be a non-negative integer";
     }
     member = find_member(parser, server_id_from_number(number));
     if (member == NULL) {
-        return "a weight is that of a server that is not there";
+        return "a weight is set for an unknown server";
     }
     /* Ignore the weight of an observer, which must remain 0. */
     if (member->weight != 0) {
@@ -210,7 +210,7 @@ static const char *parse_line(struct members_parser *parser, struct slice line,
     if (begins_with(key, "weight.")) {
         return parse_weight_line(parser, slice_after(key, 7), trim(rest));
     }
-    return "a line is neither server.N, group.N, weight.N nor version";
+    return "invalid line: expected server.N, group.N, weight.N or version";
 }
 
 const char *members_text_parse(struct slice text, struct arena *arena,
@@ -236,7 +236,7 @@ const char *members_text_parse(struct slice text, struct arena *arena,
     }
     for (size_t i = 0; i < parser.count && parser.groups; i++) {
         if (parser.items[i].weight > 0 && parser.items[i].group == 0) {
-            return "a server is in no group";
+            return "every server must belong to a group";
         }
     }
     *list = (struct member_list){parser.items, parser.count};

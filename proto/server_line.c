@@ -64,10 +64,10 @@ static const char *parse_client_address(struct slice part,
     bool has_host = part.len > 0 && memchr(part.ptr, ':', part.len) != NULL;
 
     if (has_host && !consume_host(&part, &name)) {
-        return "the client address is not a host";
+        return "invalid client address";
     }
     if (!parse_port(part, &line->client_port)) {
-        return "the client port is not a number from 1 to 65535";
+        return "client port must be a number from 1 to 65535";
     }
     if (has_host) {
         line->client_host = text_copy(name);
@@ -105,21 +105,21 @@ static const char *parse_peer_address(struct slice part,
     struct slice host, role;
 
     if (memchr(part.ptr, '|', part.len) != NULL) {
-        return "several addresses (multiAddress) are not supported yet";
+        return "multiple addresses (multiAddress) are not supported";
     }
     if (!consume_host(&part, &host)) {
-        return "it does not begin with a host";
+        return "missing or invalid host name";
     }
     if (!parse_port(parse_field(&part, ':'), &line->quorum_port)) {
-        return "the quorum port is not a number from 1 to 65535";
+        return "quorum port must be a number from 1 to 65535";
     }
     if (!parse_port(parse_field(&part, ':'), &line->election_port)) {
-        return "the election port is not a number from 1 to 65535";
+        return "election port must be a number from 1 to 65535";
     }
     role = part;
     line->observer = is_role(role, "observer");
     if (role.len > 0 && !line->observer && !is_role(role, "participant")) {
-        return "the role is neither participant nor observer";
+        return "role must be participant or observer";
     }
     line->host = text_copy(host);
     return NULL;
@@ -128,15 +128,16 @@ static const char *parse_peer_address(struct slice part,
 const char *server_line_parse(struct slice text, struct server_line *line)
 {
     struct slice part = parse_field(&text, ';');
-    const char *error =
-        part.len == 0 ? "it is empty" : parse_peer_address(part, line);
+    const char *error = part.len == 0 ? "server address is empty"
+                                      : parse_peer_address(part, line);
 
     if (error != NULL || text.len == 0) {
         return error;
     }
     part = parse_field(&text, ';');
-    return text.len > 0 ? "the port for TLS belongs into secureClientPort"
-                        : parse_client_address(part, line);
+    return text.len > 0
+               ? "the TLS client port must be set with secureClientPort"
+               : parse_client_address(part, line);
 }
 
 void server_line_deinit(struct server_line *line)

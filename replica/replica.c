@@ -217,7 +217,9 @@ static void report_missed_events(struct replica *r)
 
     while ((conn = missed_events_catch_up(r)) != NULL) {
         budget_charge(&r->budget, COST_EVENT);
-        conn_close(r, conn, "its watches missed events behind a subtree ACL");
+        conn_close(r, conn,
+                   "the client's watches missed events while a subtree ACL "
+                   "denied access");
     }
 }
 
@@ -254,8 +256,9 @@ static void handle_replica_message(struct replica *r,
         if (zab_peer_synced(r->zab, input->peer_id)) {
             from_learner_handle_message(r, input->peer_id, input->message);
         } else {
-            peer_drop_link(r, input->link, input->peer_id,
-                           "a request before the learner was synced");
+            peer_drop_link(
+                r, input->link, input->peer_id,
+                "request received before the learner was synchronized");
         }
     } else if (input->link == PEER_LINK_LEADER &&
                (role == ZAB_FOLLOWING || role == ZAB_OBSERVING) &&
@@ -263,7 +266,7 @@ static void handle_replica_message(struct replica *r,
         from_leader_handle_message(r, input->message);
     } else if (input->link == PEER_LINK_ELECTION) {
         peer_drop_link(r, input->link, input->peer_id,
-                       "a request on the election link");
+                       "unexpected request on the election connection");
     }
 }
 
@@ -338,7 +341,7 @@ static void handle_store_result(struct replica *r,
                                 const struct store_result *result)
 {
     if (result->err != 0 && result->err != ERR_NOT_FOUND) {
-        replica_fatal(r, "reason=\"the disk failed: %s\" op=%d",
+        replica_fatal(r, "reason=\"disk operation failed: %s\" op=%d",
                       err_text(result->err), (int)result->type);
         return;
     }

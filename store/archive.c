@@ -48,7 +48,8 @@ static int find_oldest_segment(struct archive *archive, struct archive_job *job)
     archive->waiting = 0;
     if (dir == NULL) {
         (void)snprintf(archive->error, sizeof(archive->error),
-                       "open %.400s: %s", archive->log_dir, errno_text(errno));
+                       "cannot open %.400s: %s", archive->log_dir,
+                       errno_text(errno));
         return ERR_IO;
     }
     (void)snprintf(job->fs.data_dir, sizeof(job->fs.data_dir), "%s",
@@ -81,7 +82,8 @@ static int find_oldest_segment(struct archive *archive, struct archive_job *job)
 static int check_segment_end(struct archive_job *job, enum log_item item)
 {
     struct log_walk *walk = &job->walk;
-    const char *what = item == LOG_BAD ? walk->reason : "batches are missing";
+    const char *what =
+        item == LOG_BAD ? walk->reason : "log batches are missing";
     uint64_t at = walk->item;
     bool dirty;
     int err = log_walk_skip_to_next_batch(walk, &dirty);

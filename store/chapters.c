@@ -261,8 +261,8 @@ void chapters_open(struct chapters *chapters, const struct state *state,
         chapters->last_base = last->base;
     } else {
         chapters_remove_all(chapters,
-                            "the chapter belongs to other data, or to a "
-                            "later state of this data");
+                            "the chapter belongs to a different data set or is "
+                            "newer than this server's data");
         last = NULL;
     }
     /* Keep enough disk space free to recreate the store's reserve file after it
@@ -323,11 +323,12 @@ static const char *describe_link_error(bool in_log_dir)
     }
     if (errno == EPERM || errno == EOPNOTSUPP || errno == EMLINK ||
         errno == ENOSYS || errno == EXDEV) {
-        return in_log_dir ? "the file system of dataLogDir has no hard links"
-                          : "the file system of dataDir has no hard links";
+        return in_log_dir
+                   ? "the file system of dataLogDir does not support hard links"
+                   : "the file system of dataDir does not support hard links";
     }
-    return in_log_dir ? "dataLogDir/history cannot be written"
-                      : "dataDir/history cannot be written";
+    return in_log_dir ? "cannot write to dataLogDir/history"
+                      : "cannot write to dataDir/history";
 }
 
 /* Tests whether files in live_dir can be hard-linked into dir. Testing early is

@@ -35,7 +35,7 @@ struct state;
 /* Every name that the history creates is shorter than this. */
 #define CHAPTERS_NAME_MAX 32
 
-#define CHAPTERS_NO_SPACE "the disk has too little free space for a history"
+#define CHAPTERS_NO_SPACE "not enough free disk space for the history"
 
 /* The metadata of a chapter, as stored in its file "head". */
 struct chapter_head {

@@ -54,8 +54,8 @@ int checkpoint_read_marker(struct checkpoint_files *part, struct store_fs *fs)
     if (err == 0 && list.len > 0 &&
         (record_next(&list, &entry) != 0 ||
          record_get_marker(&entry, &part->marker) != 0)) {
-        err = store_fs_report_corruption(
-            fs, part->dir, 0, "the checkpoint's marker does not parse");
+        err = store_fs_report_corruption(fs, part->dir, 0,
+                                         "malformed checkpoint marker");
     }
     buf_deinit(&raw);
     return err;
@@ -110,14 +110,14 @@ static int list_runs(struct store_fs *fs, const char *dir,
             names->count * sizeof(struct run_name));
     if (names->items[0].kind != RUN_BASE) {
         store_fs_join_path(path, dir, "base.*");
-        return store_fs_report_corruption(fs, path, 0,
-                                          "the checkpoint's base is missing");
+        return store_fs_report_corruption(
+            fs, path, 0, "the checkpoint's base file is missing");
     }
     for (size_t i = 1; i < names->count; i++) {
         if (names->items[i].number != names->items[i - 1].number + 1) {
             run_path(dir, RUN_DELTA, names->items[i - 1].number + 1, path);
-            return store_fs_report_corruption(
-                fs, path, 0, "a file of the checkpoint is missing");
+            return store_fs_report_corruption(fs, path, 0,
+                                              "a checkpoint file is missing");
         }
     }
     return 0;
@@ -193,8 +193,7 @@ int checkpoint_read_members(const struct checkpoint_files *part,
             record_get_members(&entry, arena, &kept) != 0) {
             err = store_fs_report_corruption(
                 fs, part->dir, 0,
-                "the checkpoint's record of members does not "
-                "parse");
+                "malformed membership record in the checkpoint");
         } else {
             members->zxid = kept.zxid;
             members->payload = blob_copy(kept.payload);

@@ -262,7 +262,7 @@ static int remove_some_files(struct store_fs *fs, const char *dir)
         }
     }
     if (err == 0 && count < COLLECT_FILES && rmdir(dir) != 0) {
-        err = store_fs_report_errno(fs, "rmdir", dir);
+        err = store_fs_report_errno(fs, "remove directory", dir);
     }
     return err;
 }

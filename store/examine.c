@@ -43,8 +43,8 @@ static int check_log_end(struct store *store)
         return 0;
     }
     (void)snprintf(what, sizeof(what),
-                   "log ends at batch %" PRIu64 ", batch %" PRIu64
-                   " was durable",
+                   "log ends at batch %" PRIu64 ", but batch %" PRIu64
+                   " had been synced to disk",
                    log->number, store->state.batch);
     if (log->count == 0) {
         store_fs_join_path(path, store->fs.log_dir, "log.*");
@@ -99,10 +99,10 @@ static int check_server_id(struct store *store)
     }
     store_fs_join_path(path, store->fs.data_dir, "state.0");
     (void)snprintf(text, sizeof(text),
-                   "these are the data of server %" PRIu64
-                   ", and myid says %" PRIu64
-                   ": its promises to the other servers would be broken; "
-                   "correct myid, or begin with an empty directory",
+                   "the data belongs to server %" PRIu64
+                   ", but myid contains %" PRIu64
+                   "; using another server's data is unsafe (correct myid, or "
+                   "start with an empty directory)",
                    server_number(found), server_number(id));
     (void)store_fs_report_error(&store->fs, path, text);
     store->fs.err = ERR_INVALID;
@@ -123,7 +123,7 @@ static int report_corrupt_state_files(struct store *store,
             store_fs_join_path(path, store->fs.data_dir,
                                i == 0 ? "state.0" : "state.1");
             err = store_fs_report_corruption(&store->fs, path, 0,
-                                             "state file fails its checksum");
+                                             "state file checksum mismatch");
         }
     }
     return err;
@@ -136,9 +136,9 @@ static int report_pending_quarantine(struct store *store)
     char path[STORE_PATH_SIZE];
 
     store_fs_join_path(path, store->fs.data_dir, "state.0");
-    return store_fs_report_corruption(
-        &store->fs, path, 0,
-        "damage was found beside it, and is being set aside");
+    return store_fs_report_corruption(&store->fs, path, 0,
+                                      "corruption was found earlier, and "
+                                      "quarantining the data has not finished");
 }
 
 static bool has_data_files(const struct store *store)
@@ -168,9 +168,9 @@ static int handle_missing_state(struct store *store)
 
     if (has_data_files(store)) {
         store_fs_join_path(path, store->fs.data_dir, "state.0");
-        return store_fs_report_corruption(
-            &store->fs, path, 0,
-            "state files are missing or empty beside data");
+        return store_fs_report_corruption(&store->fs, path, 0,
+                                          "state files are missing or empty, "
+                                          "but the directory contains data");
     }
     store->fresh = true;
     err = state_init_new(&store->fs, &store->state);
@@ -248,8 +248,8 @@ int store_open_checkpoint(struct store *store)
         err = old_checkpoint_convert(&store->fs, store->checkpoint_dir, dir,
                                      store->state.generation);
         if (err == ERR_BUSY) {
-            err = store_report_disk_full(store, "write the checkpoint anew in",
-                                         dir);
+            err =
+                store_report_disk_full(store, "rewrite the checkpoint in", dir);
         }
     }
     return err != 0 ? err
@@ -267,7 +267,8 @@ static int report_stale_checkpoint(struct store *store, zxid_t known)
     char what[128];
 
     (void)snprintf(what, sizeof(what),
-                   "checkpoint is at 0x%" PRIx64 ", 0x%" PRIx64 " was durable",
+                   "checkpoint is at zxid 0x%" PRIx64 ", but 0x%" PRIx64
+                   " had been synced to disk",
                    store->checkpoint.marker.zxid, known);
     if (scan->log.torn) {
         return store_fs_report_corruption(&store->fs, scan->log.path,
@@ -301,15 +302,16 @@ int store_check_consistency(struct store *store)
             return 0;
         }
         store_fs_join_path(path, store->fs.log_dir, "log.*");
-        (void)snprintf(what, sizeof(what),
-                       "no log, and the checkpoint is at 0x%" PRIx64, marker);
+        (void)snprintf(
+            what, sizeof(what),
+            "log is missing, and the checkpoint is at zxid 0x%" PRIx64, marker);
         return store_fs_report_corruption(&store->fs, path, 0, what);
     }
     if (log->floor > marker) {
         log_segment_path(log, &log->segments[0], path);
         (void)snprintf(what, sizeof(what),
-                       "log begins behind 0x%" PRIx64
-                       ", the checkpoint is at 0x%" PRIx64,
+                       "log begins after zxid 0x%" PRIx64
+                       ", but the checkpoint is at 0x%" PRIx64,
                        log->floor, marker);
         return store_fs_report_corruption(&store->fs, path, 0, what);
     }
@@ -320,8 +322,8 @@ int store_check_consistency(struct store *store)
         log_segment_path(log, last, path);
         offset = last->end;
         (void)snprintf(what, sizeof(what),
-                       "log ends at 0x%" PRIx64
-                       ", the checkpoint is at 0x%" PRIx64,
+                       "log ends at zxid 0x%" PRIx64
+                       ", but the checkpoint is at 0x%" PRIx64,
                        log->last, marker);
         return store_fs_report_corruption(&store->fs, path, offset, what);
     }

@@ -120,7 +120,7 @@ static int classify_segment_end(struct log *log, size_t index,
     bool is_last = index + 1 == log->count;
     uint64_t at = walk->item;
     const char *reason =
-        item == LOG_BAD ? walk->reason : "batches missing before the next one";
+        item == LOG_BAD ? walk->reason : "log batches are missing";
     bool dirty;
     int err = log_walk_skip_to_next_batch(walk, &dirty);
 
@@ -134,7 +134,9 @@ static int classify_segment_end(struct log *log, size_t index,
          * synced. */
         (void)store_fs_report_corruption(
             log->fs, walk->path, at,
-            end == 0 && item == LOG_END ? "empty, but not last" : reason);
+            end == 0 && item == LOG_END
+                ? "log segment is empty but is not the last segment"
+                : reason);
         walk->linked = false;
         if (log->fs->found == NULL) {
             return ERR_CORRUPT;
@@ -144,11 +146,11 @@ static int classify_segment_end(struct log *log, size_t index,
     if (is_last && end == 0) {
         log->drop_last = true;
         store_fs_report_note(log->fs, walk->path, at,
-                             "segment without a whole record");
+                             "log segment contains no complete record");
     } else if (is_last && dirty) {
         log->cut_at = end;
         store_fs_report_note(log->fs, walk->path, at,
-                             "torn tail of the last batch");
+                             "incomplete write at the end of the log");
     }
     return ERR_NOT_FOUND;
 }
@@ -173,7 +175,7 @@ static int scan_segment_items(struct log *log, size_t index,
                     walk->zxid < segment->first) {
                     return store_fs_report_corruption(
                         log->fs, walk->path, walk->item,
-                        "below the zxid in the file's name");
+                        "record precedes the zxid in the file name");
                 }
                 note_scanned_record(log, walk->zxid, walk->payload);
                 end = walk->offset;

@@ -107,22 +107,22 @@ static enum log_item parse_batch_header(struct log_walk *walk)
     const uint8_t *bytes;
 
     if (walk->end - walk->offset < LOG_HEADER_SIZE) {
-        return reject_item(walk, "batch header cut short");
+        return reject_item(walk, "truncated batch header");
     }
     if (buffer_file_range(walk, walk->offset, LOG_HEADER_SIZE, &bytes) != 0) {
         return LOG_FAILED;
     }
     if (!header_decode(bytes, walk->salt, &walk->header)) {
-        return reject_item(walk, "batch header fails its checksum");
+        return reject_item(walk, "batch header checksum mismatch");
     }
     walk->misplaced = true;
     if (walk->header.generation != walk->generation) {
-        return reject_item(walk, "batch of another generation");
+        return reject_item(walk, "batch belongs to a different log generation");
     }
     if (walk->linked && (walk->header.number != walk->number + 1 ||
                          walk->header.chain != walk->chain ||
                          walk->header.before != walk->last)) {
-        return reject_item(walk, "batch does not follow the one before");
+        return reject_item(walk, "batch is out of sequence");
     }
     walk->misplaced = false;
     walk->linked = true;
@@ -156,11 +156,11 @@ static enum log_item parse_record(struct log_walk *walk, uint32_t len)
     if (crc != bytes_load32(bytes) ||
         !slice_is_zero(slice_make(bytes + LOG_RECORD_HEADER_SIZE + len,
                                   size - LOG_RECORD_HEADER_SIZE - len))) {
-        return reject_item(walk, "record fails its checksum");
+        return reject_item(walk, "record checksum mismatch");
     }
     if (walk->zxid <= walk->last) {
         walk->misplaced = true;
-        return reject_item(walk, "zxid does not rise");
+        return reject_item(walk, "zxid is out of order");
     }
     walk->payload = slice_make(bytes + LOG_RECORD_HEADER_SIZE, len);
     walk->chain = crc;

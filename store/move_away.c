@@ -54,7 +54,7 @@ int store_move_data_aside(const struct store_options *options, uint64_t *number,
     int err;
 
     if (store == NULL) {
-        (void)snprintf(error, error_size, "a directory's name is too long");
+        (void)snprintf(error, error_size, "directory path is too long");
         return ERR_INVALID;
     }
     fs = &store->fs;

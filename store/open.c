@@ -242,7 +242,8 @@ int store_lock_dirs(struct store *store)
             return store_fs_report_errno(fs, "open", fs->data_dir);
         }
         if (mkdtemp(store->copy_dir) == NULL) {
-            return store_fs_report_errno(fs, "mkdir", store->copy_dir);
+            return store_fs_report_errno(fs, "create directory",
+                                         store->copy_dir);
         }
     } else {
         err = file_make_dir(fs, fs->data_dir);
@@ -344,7 +345,7 @@ int store_open(const struct store_options *options, struct store **store,
 
     *store = NULL;
     if (made == NULL) {
-        (void)snprintf(error, error_size, "a directory's name is too long");
+        (void)snprintf(error, error_size, "directory path is too long");
         return ERR_INVALID;
     }
     err = open_or_quarantine(made);

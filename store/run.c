@@ -64,8 +64,7 @@ static int read_footer(struct store_fs *fs, struct run *run)
         bytes_load32(end + 24) != (uint32_t)run->kind ||
         bytes_load32(end + 28) != crc32c(0, slice_make(end, 28))) {
         return store_fs_report_corruption(
-            fs, run->path, run->size,
-            "a file of the checkpoint has no valid end");
+            fs, run->path, run->size, "checkpoint file has an invalid footer");
     }
     run->records = bytes_load64(end + 16);
     run->estimate = run->size;
@@ -118,8 +117,8 @@ struct run *run_ref(struct run *run)
 static int report_corrupt_block(struct store_fs *fs, const struct run *run,
                                 uint64_t at)
 {
-    return store_fs_report_corruption(
-        fs, run->path, at, "a block of the checkpoint fails its checksum");
+    return store_fs_report_corruption(fs, run->path, at,
+                                      "checkpoint block checksum mismatch");
 }
 
 /* Reads and verifies the block at offset *at, and advances *at to the next
@@ -213,9 +212,9 @@ int run_cursor_next(struct run_cursor *cursor)
     }
     begin = cursor->rest.ptr;
     if (record_next(&cursor->rest, &entry) != 0) {
-        return store_fs_report_corruption(
-            cursor->fs, cursor->run->path, cursor->next,
-            "a record of the checkpoint does not parse");
+        return store_fs_report_corruption(cursor->fs, cursor->run->path,
+                                          cursor->next,
+                                          "malformed checkpoint record");
     }
     cursor->entry = (struct run_entry){
         .raw = slice_make(begin, (size_t)(cursor->rest.ptr - begin)),

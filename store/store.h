@@ -70,9 +70,9 @@ bool store_exists_in_dir(const char *dir);
 /* Returns true if no store has used dir, but dir contains a file that a store
  * would overwrite or remove. The file's path is then written to path. */
 bool store_find_foreign_file(const char *dir, char *path, size_t size);
-#define STORE_FOREIGN_TEXT                                                  \
-    "Corral needs this name but did not create the file (move it away, or " \
-    "use a directory of its own for Corral)"
+#define STORE_FOREIGN_TEXT                                                    \
+    "Corral needs this file name but did not create the file (move the file " \
+    "elsewhere, or give Corral a dedicated directory)"
 /* Returns true if dir is empty or contains only the files of a store. */
 bool store_owns_directory(const char *dir);
 

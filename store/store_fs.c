@@ -30,8 +30,8 @@ int store_fs_report_errno(struct store_fs *fs, const char *operation,
     int error = errno;
     char text[STORE_ERROR_SIZE];
 
-    (void)snprintf(text, sizeof(text), "%.20s %.300s: %.120s", operation, file,
-                   errno_text(error));
+    (void)snprintf(text, sizeof(text), "cannot %.40s %.300s: %.120s", operation,
+                   file, errno_text(error));
     record_first_error(fs, ERR_IO, text);
     errno = error;
     return ERR_IO;
@@ -53,7 +53,7 @@ int store_fs_report_corruption(struct store_fs *fs, const char *file,
     char text[STORE_ERROR_SIZE];
 
     (void)snprintf(text, sizeof(text),
-                   "damage in %.300s at offset %llu: %.150s", file,
+                   "corruption in %.300s at offset %llu: %.150s", file,
                    (unsigned long long)offset, what);
     record_first_error(fs, ERR_CORRUPT, text);
     if (fs->found != NULL) {
@@ -236,7 +236,7 @@ int file_start_writeback(struct store_fs *fs, int fd, const char *path,
         return 0;
     }
     return errno == ENOSYS ? file_sync(fs, fd, path)
-                           : store_fs_report_errno(fs, "write out", path);
+                           : store_fs_report_errno(fs, "flush", path);
 }
 
 int file_sync_dir(struct store_fs *fs, const char *path)
@@ -259,7 +259,7 @@ int file_sync_dir(struct store_fs *fs, const char *path)
 int file_unlink(struct store_fs *fs, const char *path)
 {
     if (unlink(path) != 0 && errno != ENOENT) {
-        return store_fs_report_errno(fs, "unlink", path);
+        return store_fs_report_errno(fs, "remove", path);
     }
     return 0;
 }
@@ -326,7 +326,7 @@ int file_make_dir(struct store_fs *fs, const char *path)
     }
     while (mkdir(path, 0700) != 0 && errno != EEXIST) {
         if (!reclaim_space_if_full(fs)) {
-            return store_fs_report_errno(fs, "mkdir", path);
+            return store_fs_report_errno(fs, "create directory", path);
         }
     }
     owner_inherit_from_parent(path);
@@ -348,7 +348,7 @@ int file_allocate(struct store_fs *fs, int fd, const char *path, uint64_t size)
     if (errno == ENOSPC || errno == EDQUOT) {
         return ERR_BUSY;
     }
-    return store_fs_report_errno(fs, "fallocate", path);
+    return store_fs_report_errno(fs, "allocate space for", path);
 }
 
 /* Returns the free space in bytes, or UINT64_MAX if it is unknown, as on

@@ -37,8 +37,9 @@ static int verify_record_counts(struct store *store)
     if (err == 0 && (znodes != checkpoint->marker.znode_count ||
                      sessions != checkpoint->marker.session_count)) {
         (void)snprintf(what, sizeof(what),
-                       "holds %" PRIu64 " znodes and %" PRIu64
-                       " sessions, its marker says %" PRIu64 " and %" PRIu64,
+                       "checkpoint has %" PRIu64 " znodes and %" PRIu64
+                       " sessions, but its marker records %" PRIu64
+                       " and %" PRIu64,
                        znodes, sessions, checkpoint->marker.znode_count,
                        checkpoint->marker.session_count);
         err = store_fs_report_corruption(&store->fs, store->checkpoint_dir, 0,
@@ -57,7 +58,7 @@ int store_verify(const struct store_options *options, store_finding_fn *found,
     given.read_only = true;
     store = store_create(&given);
     if (store == NULL) {
-        (void)snprintf(error, error_size, "a directory's name is too long");
+        (void)snprintf(error, error_size, "directory path is too long");
         return ERR_INVALID;
     }
     store->fs.found = found;

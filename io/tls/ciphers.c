@@ -69,14 +69,15 @@ static int split_by_tls_version(const char *names, struct buf lists[2],
         } else if (known) {
             memcpy(left_out, name, sizeof(name));
         } else if (len > 0) {
-            buf_printf(why, "OpenSSL has no cipher suite %s", name);
+            buf_printf(why, "unknown cipher suite %s", name);
             err = ERR_INVALID;
         }
         names += len + (names[len] != '\0' ? 1 : 0);
     }
     if (err == 0 && left_out[0] != '\0' && lists[0].len + lists[1].len == 0) {
         buf_printf(why,
-                   "this machine's OpenSSL does not allow the cipher suite %s",
+                   "cipher suite %s is not allowed by the system's OpenSSL "
+                   "configuration",
                    left_out);
         err = ERR_INVALID;
     }

@@ -40,8 +40,9 @@ static int read_store_file(const struct tls_store *store, struct buf *bytes,
         return contents_report_error(store, errno_text(errno), why);
     }
     return bytes->len > FILE_SIZE_MAX
-               ? contents_report_error(store, "is too long for certificates",
-                                       why)
+               ? contents_report_error(
+                     store,
+                     "file is too large to be a key store or trust store", why)
                : 0;
 }
 
@@ -205,9 +206,9 @@ static int report_java_only_format(const struct tls_store *store,
 
     buf_printf(
         &cause,
-        "only Java reads this format; convert it with: keytool "
-        "-importkeystore -srckeystore %s -destkeystore %.*s.p12 "
-        "-deststoretype PKCS12%s",
+        "unsupported Java-only format; convert the file with: keytool "
+        "-importkeystore -srckeystore %s -destkeystore %.*s.p12 -deststoretype "
+        "PKCS12%s",
         file, (int)stem, file,
         find_bcfks_extension(file) == NULL
             ? ""
@@ -252,8 +253,9 @@ static int detect_format_and_parse(struct contents *contents,
         attempt.read = pem_read;
         attempt.bytes = buf_bytes(&text);
     } else {
-        err =
-            contents_report_error(store, "is neither PEM, PKCS12 nor JKS", why);
+        err = contents_report_error(
+            store, "unrecognized file format: expected PEM, PKCS12 or JKS",
+            why);
     }
     if (err == 0 && !parse_with_legacy_fallback(contents, &attempt)) {
         attempt.password = store->other_password;

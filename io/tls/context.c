@@ -35,7 +35,7 @@ static int read_separate_key_file(const struct tls_settings *settings,
     store.file = settings->own_key;
     err = contents_read(&apart, &store, true, why);
     if (err == 0 && apart.key == NULL) {
-        err = contents_report_error(&store, "has no private key", why);
+        err = contents_report_error(&store, "no private key found", why);
     }
     EVP_PKEY_free(contents->key);
     contents->key = apart.key;
@@ -57,11 +57,11 @@ static int read_cert_and_key(const struct tls_settings *settings,
         return err;
     }
     if (contents->key == NULL) {
-        return contents_report_error(own, "has no private key", why);
+        return contents_report_error(own, "no private key found", why);
     }
     if (!contents_put_leaf_cert_first(contents)) {
         return contents_report_error(
-            own, "has no certificate that belongs to the key", why);
+            own, "no certificate matches the private key", why);
     }
     return 0;
 }
@@ -112,8 +112,8 @@ static int load_trust_store(SSL_CTX *ssl, const struct tls_settings *settings,
     err = contents_read(&contents, &settings->trust, false, why);
     count = sk_X509_num(contents.certificates);
     if (err == 0 && count == 0) {
-        err =
-            contents_report_error(&settings->trust, "has no certificate", why);
+        err = contents_report_error(&settings->trust, "no certificate found",
+                                    why);
     }
     for (int i = contents.trusted > 0 ? count - contents.trusted : 0;
          err == 0 && i < count; i++) {
@@ -147,8 +147,8 @@ static int load_crls(SSL_CTX *ssl, const struct tls_settings *settings,
     err = contents_read(&contents, &settings->revoked, false, why);
     count = sk_X509_CRL_num(contents.revoked);
     if (err == 0 && count == 0) {
-        err = contents_report_error(&settings->revoked,
-                                    "has no list of revoked certificates", why);
+        err = contents_report_error(
+            &settings->revoked, "no certificate revocation list found", why);
     }
     for (int i = 0; err == 0 && i < count; i++) {
         if (X509_STORE_add_crl(store, sk_X509_CRL_value(contents.revoked, i)) !=
@@ -261,12 +261,11 @@ static int create_context(const struct tls_settings *settings,
         err = ciphers_apply(ssl, settings->ciphers, why);
     }
     if (err == 0 && !ciphers_any_usable(ssl)) {
-        err = report_error(
-            settings->ciphers != NULL ? settings->ciphers_name
-                                      : settings->own.name,
-            "no cipher suite is left that the versions of TLS and this "
-            "machine's OpenSSL allow",
-            why);
+        err = report_error(settings->ciphers != NULL ? settings->ciphers_name
+                                                     : settings->own.name,
+                           "no usable cipher suite for the enabled TLS "
+                           "versions and the system's OpenSSL configuration",
+                           why);
     }
     if (err != 0) {
         SSL_CTX_free(ssl);
@@ -300,7 +299,8 @@ int tls_digests_check(struct buf *why)
     for (size_t i = 0; i < ARRAY_SIZE(digests); i++) {
         if (EVP_Digest("", 0, digest, NULL, digests[i], NULL) != 1) {
             buf_printf(why,
-                       "OpenSSL has no %s on this machine: see its openssl.cnf",
+                       "OpenSSL does not provide %s on this system (check "
+                       "openssl.cnf)",
                        EVP_MD_get0_name(digests[i]));
             ERR_clear_error();
             return ERR_INVALID;

@@ -16,44 +16,47 @@ static const struct {
     int library, reason;
     const char *text;
 } known[] = {
-    {ERR_LIB_PEM, PEM_R_BAD_END_LINE, "a certificate or key in it has no end"},
+    {ERR_LIB_PEM, PEM_R_BAD_END_LINE,
+     "a PEM certificate or key has no END line"},
     {ERR_LIB_PEM, PEM_R_BAD_BASE64_DECODE,
-     "a certificate or key in it is damaged"},
-    {ERR_LIB_USER, ERROR_CORRUPT_STORE, "is damaged, or not the whole file"},
+     "a PEM certificate or key contains invalid base64"},
+    {ERR_LIB_USER, ERROR_CORRUPT_STORE, "file is corrupt or truncated"},
     {ERR_LIB_USER, ERROR_KEY_PASSWORD,
-     "its key has another password than the store; give it the same with: "
-     "keytool -keypasswd"},
-    {ERR_LIB_SSL, SSL_R_HTTP_REQUEST, "the other end speaks HTTP, not TLS"},
-    {ERR_LIB_SSL, SSL_R_WRONG_VERSION_NUMBER,
-     "the other end does not speak TLS"},
+     "the key password differs from the key store password (make them equal "
+     "with keytool -keypasswd)"},
+    {ERR_LIB_SSL, SSL_R_HTTP_REQUEST,
+     "the other end uses plain HTTP instead of TLS"},
+    {ERR_LIB_SSL, SSL_R_WRONG_VERSION_NUMBER, "the other end does not use TLS"},
     {ERR_LIB_SSL, SSL_R_LIBRARY_HAS_NO_CIPHERS,
-     "OpenSSL has no algorithms for TLS on this machine: see its openssl.cnf"},
+     "OpenSSL provides no TLS algorithms on this system (check openssl.cnf)"},
     {ERR_LIB_SSL, SSL_R_EE_KEY_TOO_SMALL,
-     "the certificate's key is shorter than this machine's OpenSSL allows"},
+     "the certificate's key is too short for the system's OpenSSL security "
+     "level"},
     {ERR_LIB_SSL, SSL_R_CA_KEY_TOO_SMALL,
-     "an authority's key is shorter than this machine's OpenSSL allows"},
+     "a CA certificate's key is too short for the system's OpenSSL security "
+     "level"},
     {ERR_LIB_SSL, SSL_R_CA_MD_TOO_WEAK,
-     "the certificate is signed with an algorithm that this machine's OpenSSL "
-     "does not allow, such as SHA-1"},
+     "the certificate's signature algorithm (such as SHA-1) is too weak for "
+     "the system's OpenSSL security level"},
     {ERR_LIB_SSL, SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED,
-     "the other end wants a certificate"},
+     "the other end requires a client certificate"},
     {ERR_LIB_SSL, SSL_R_TLSV1_ALERT_UNKNOWN_CA,
-     "the other end does not trust our certificate's authority"},
+     "the other end does not trust the CA that issued our certificate"},
     {ERR_LIB_SSL, SSL_R_SSLV3_ALERT_BAD_CERTIFICATE,
-     "the other end refuses our certificate"},
+     "the other end rejected our certificate"},
     {ERR_LIB_SSL, SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN,
-     "the other end refuses our certificate"},
+     "the other end rejected our certificate"},
     {ERR_LIB_SSL, SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED,
-     "the other end refuses our certificate: it has expired"},
+     "the other end rejected our certificate as expired"},
     {ERR_LIB_SSL, SSL_R_SSLV3_ALERT_CERTIFICATE_REVOKED,
-     "the other end refuses our certificate: it was revoked"},
+     "the other end rejected our certificate as revoked"},
     {ERR_LIB_SSL, SSL_R_SSLV3_ALERT_HANDSHAKE_FAILURE,
-     "the other end has no cipher suite or curve in common with us, or wants a "
-     "certificate"},
+     "the other end rejected the handshake: no cipher suite or curve in "
+     "common, or a client certificate is required"},
     {ERR_LIB_SSL, SSL_R_TLSV1_ALERT_PROTOCOL_VERSION,
-     "the other end has no version of TLS in common with us"},
+     "the other end supports none of the enabled TLS versions"},
     {ERR_LIB_SSL, SSL_R_UNSUPPORTED_PROTOCOL,
-     "the other end has no version of TLS in common with us"},
+     "the other end supports none of the enabled TLS versions"},
 };
 
 static bool is_password_error(int library, int reason)
@@ -79,7 +82,7 @@ static const char *find_replacement_message(unsigned long error,
     if (!is_password_error(library, reason)) {
         return NULL;
     }
-    return password == NULL ? "needs a password" : "the password is wrong";
+    return password == NULL ? "a password is required" : "incorrect password";
 }
 
 /* How informative an error is, in increasing order. The first error with the
@@ -117,14 +120,14 @@ void errors_describe_and_clear(const char *password, struct buf *out)
                                             : ERR_reason_error_string(error);
         }
         buf_clear(&text);
-        buf_append_text(&text, words != NULL ? words : "unknown to OpenSSL");
+        buf_append_text(&text, words != NULL ? words : "unknown OpenSSL error");
         /* Append the details, such as the name of a missing algorithm. */
         if (weight == COMMON && (flags & ERR_TXT_STRING) != 0 && *data != 0) {
             buf_printf(&text, " (%s)", data);
         }
     }
     if (best == NOTHING) {
-        buf_append_text(&text, "OpenSSL gives no reason");
+        buf_append_text(&text, "unspecified OpenSSL error");
     }
     buf_append(out, buf_bytes(&text));
     buf_deinit(&text);

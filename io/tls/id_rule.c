@@ -29,12 +29,12 @@ static const char *find_java_only_syntax(const char *expression)
         if (*c == '\\') {
             c++;
             if (strchr("acdefhknprtuvxzADEGHKNPQRVXZ0123456789", *c) != NULL) {
-                return "of letters and digits only \\w, \\W, \\s, \\S, \\b and "
-                       "\\B may follow a backslash";
+                return "unsupported escape sequence: the supported letter "
+                       "escapes are \\w, \\W, \\s, \\S, \\b and \\B";
             }
         } else if (strchr("*+?}", *c) != NULL && (c[1] == '?' || c[1] == '+')) {
-            return "repetitions are always greedy: *?, +?, ?? and *+ are not "
-                   "supported";
+            return "lazy and possessive quantifiers (*?, +?, ?? and *+) are "
+                   "not supported";
         }
     }
     return NULL;
@@ -56,7 +56,8 @@ static int compile_regex(regex_t *compiled, const char *expression,
         }
         if (error == 0) {
             regfree(compiled);
-            reason = "has fewer groups than that";
+            reason = "the group index exceeds the number of groups in the "
+                     "regular expression";
         } else {
             (void)regerror(error, compiled, text, sizeof(text));
             reason = text;

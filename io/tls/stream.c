@@ -275,7 +275,7 @@ static int translate_ssl_error(struct tls_stream *stream, int returned)
         return -1;
     }
     if (ERR_peek_error() == 0) {
-        set_error_message(stream, "the other end broke off");
+        set_error_message(stream, "the other end broke off the connection");
     } else if (ERR_GET_REASON(ERR_peek_last_error()) ==
                SSL_R_CERTIFICATE_VERIFY_FAILED) {
         long why = SSL_get_verify_result(stream->ssl);
@@ -307,8 +307,8 @@ static int continue_handshake(struct tls_stream *stream)
             set_error_message(stream,
                               SSL_is_server(stream->ssl)
                                   ? "the other end closed the connection"
-                                  : "the other end closed the connection: "
-                                    "perhaps its port is not for TLS");
+                                  : "the other end closed the connection "
+                                    "(check that the port uses TLS)");
         }
         result = result < 0 && errno == EAGAIN ? ERR_BUSY : ERR_CLOSED;
     }

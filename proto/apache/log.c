@@ -101,12 +101,12 @@ static int read_header(struct apache_log *log, struct apache_error *error)
     }
     jute_reader_init(&reader, bytes);
     if (jute_read_int(&reader) != MAGIC) {
-        return apache_set_error(error, 0, "the file is no log");
+        return apache_set_error(error, 0, "not a ZooKeeper transaction log");
     }
     version = jute_read_int(&reader);
     if (version != VERSION) {
-        return apache_set_error(error, 4, "the log has the unknown version %d",
-                                version);
+        return apache_set_error(
+            error, 4, "unsupported transaction log version %d", version);
     }
     log->at += HEADER_SIZE;
     log->phase = PHASE_RECORDS;
@@ -195,8 +195,8 @@ static int classify_invalid_tail(struct apache_log *log,
     for (size_t i = 0; i + HEAD_SIZE < bytes.len; i++) {
         if (starts_with_valid_record(slice_after(bytes, i))) {
             return apache_set_error(error, log->end,
-                                    "a transaction is damaged, and whole ones "
-                                    "follow it at %" PRIu64,
+                                    "corrupt transaction, followed by valid "
+                                    "transactions at offset %" PRIu64,
                                     log->offset + log->at + i);
         }
     }

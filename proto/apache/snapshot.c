@@ -126,7 +126,7 @@ static int report_incomplete_input(const struct apache_snapshot *s,
         return ERR_NOT_FOUND;
     }
     return apache_set_error(error, s->offset + s->input.len,
-                            "the snapshot ends too early");
+                            "snapshot is truncated");
 }
 
 static int report_corruption(const struct apache_snapshot *s, const char *what,
@@ -163,11 +163,11 @@ static int read_header(struct apache_snapshot *s, struct apache_error *error)
     magic = jute_read_int(&reader);
     version = jute_read_int(&reader);
     if (magic != MAGIC) {
-        return apache_set_error(error, 0, "the file is no snapshot");
+        return apache_set_error(error, 0, "not a ZooKeeper snapshot");
     }
     if (version != VERSION) {
-        return apache_set_error(
-            error, 4, "the snapshot has the unknown version %d", version);
+        return apache_set_error(error, 4, "unsupported snapshot version %d",
+                                version);
     }
     s->phase = PHASE_SESSIONS_COUNT;
     return 0;
@@ -186,7 +186,7 @@ static int read_section_item_count(struct apache_snapshot *s,
     s->left = jute_read_int(&reader);
     if (s->left < 0) {
         s->at -= 4;
-        return report_corruption(s, "a count is below 0", error);
+        return report_corruption(s, "negative element count", error);
     }
     s->phase = next;
     return 0;
@@ -226,9 +226,8 @@ static int skip_length_prefixed_string(const struct apache_snapshot *s,
     jute_reader_init(&reader, slice_after(bytes, *at));
     len = jute_read_int(&reader);
     if (len < JUTE_NULL || len > LENGTH_MAX) {
-        return apache_set_error(
-            error, s->offset + s->at + *at,
-            "a string or data have the impossible length %d", len);
+        return apache_set_error(error, s->offset + s->at + *at,
+                                "invalid string or data length %d", len);
     }
     *at += 4 + (len > 0 ? (size_t)len : 0);
     return *at > bytes.len ? report_incomplete_input(s, error) : 0;
@@ -259,7 +258,7 @@ static int measure_acl(const struct apache_snapshot *s, size_t *size,
             return err;
         }
         if (*size > ACL_SIZE_MAX) {
-            return report_corruption(s, "an ACL is impossibly long", error);
+            return report_corruption(s, "ACL is too large", error);
         }
     }
     return 0;
@@ -281,14 +280,14 @@ static int read_acl(struct apache_snapshot *s, struct apache_error *error)
     id = (uint64_t)jute_read_long(&reader);
     if (map_find_number(&s->acls, id) != NULL) {
         s->at -= size;
-        return report_corruption(s, "an ACL occurs twice", error);
+        return report_corruption(s, "duplicate ACL", error);
     }
     entry = ARENA_NEW(s->acl_arena, struct acl_by_id, 1);
     *entry = (struct acl_by_id){0};
     apache_read_acl(&reader, s->acl_arena, &entry->acl, &entry->count);
     if (reader.err != 0 || reader.left.len > 0) {
         s->at -= size;
-        return report_corruption(s, "an ACL does not parse", error);
+        return report_corruption(s, "malformed ACL", error);
     }
     map_add_number(&s->acls, &entry->link, id);
     s->left--;
@@ -373,7 +372,7 @@ static int read_node(struct apache_snapshot *s, struct apache_item *item,
     if (!path_is_valid(node->path) ||
         !is_known_ephemeral_owner(node->ephemeral_owner)) {
         s->at -= size;
-        return report_corruption(s, "a node has an invalid path or owner",
+        return report_corruption(s, "znode has an invalid path or owner",
                                  error);
     }
     return 0;
@@ -415,11 +414,12 @@ static int read_trailer(struct apache_snapshot *s, struct apache_item *item,
         return bytes.len <= TRAILER_MAX
                    ? ERR_NOT_FOUND
                    : report_corruption(
-                         s, "bytes follow the end of the snapshot", error);
+                         s, "unexpected data after the end of the snapshot",
+                         error);
     }
     *item = (struct apache_item){.type = APACHE_ITEM_END};
     if (!consume_checksummed_block(s, 0)) {
-        return report_corruption(s, "the snapshot fails its checksum", error);
+        return report_corruption(s, "snapshot checksum mismatch", error);
     }
     jute_reader_init(&reader, apache_snapshot_unconsumed(s));
     if (consume_checksummed_block(s, DIGEST_SIZE)) {
@@ -429,8 +429,8 @@ static int read_trailer(struct apache_snapshot *s, struct apache_item *item,
     }
     (void)consume_checksummed_block(s, ZXID_SIZE);
     if (apache_snapshot_unconsumed(s).len > 0) {
-        return report_corruption(
-            s, "the bytes behind the snapshot fail their checksum", error);
+        return report_corruption(s, "checksum mismatch in the snapshot trailer",
+                                 error);
     }
     s->phase = PHASE_END;
     return 0;
@@ -450,7 +450,7 @@ static int read_signature(struct apache_snapshot *s, struct apache_item *item,
     if (!slice_equal(jute_read_bytes(&reader), SIGNATURE)) {
         s->at -= size;
         return report_corruption(
-            s, "the leader's copy does not end as it should", error);
+            s, "the leader's snapshot has an invalid trailer", error);
     }
     *item = (struct apache_item){.type = APACHE_ITEM_END};
     s->phase = PHASE_END;

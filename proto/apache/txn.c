@@ -25,14 +25,14 @@ static int report_invalid_txn(struct txn_decoder *d, const char *what)
 {
     const struct client_op *op = client_op_find(d->type);
 
-    return apache_set_error(d->error, 0, "a transaction (%s) %s",
-                            op != NULL ? op->name : "of unknown type", what);
+    return apache_set_error(d->error, 0, "transaction (%s) %s",
+                            op != NULL ? op->name : "unknown type", what);
 }
 
 static int check_path(struct txn_decoder *d, struct slice path)
 {
     if (d->reader.err != 0) {
-        return report_invalid_txn(d, "ends too early");
+        return report_invalid_txn(d, "is truncated");
     }
     return path_is_valid(path) ? 0
                                : report_invalid_txn(d, "has an invalid path");
@@ -53,7 +53,8 @@ static int decode_create(struct txn_decoder *d, uint64_t session_id,
     if (plain && jute_read_bool(reader)) {
         txn->create.ephemeral_owner = session_id;
         if (zk_owner_kind(session_id) != ZK_NODE_EPHEMERAL) {
-            return report_invalid_txn(d, "has an ephemeral node of no session");
+            return report_invalid_txn(
+                d, "creates an ephemeral znode without a session");
         }
     }
     if (d->type != ZK_OP_CREATE || reader->left.len > 0 || reader->err != 0) {
@@ -64,7 +65,7 @@ static int decode_create(struct txn_decoder *d, uint64_t session_id,
     } else if (d->type == ZK_OP_CREATE_TTL) {
         ttl_ms = jute_read_long(reader);
         if (reader->err == 0 && (ttl_ms <= 0 || ttl_ms > ZK_TTL_MS_MAX)) {
-            return report_invalid_txn(d, "has an impossible TTL");
+            return report_invalid_txn(d, "has an invalid TTL");
         }
         txn->create.ephemeral_owner =
             reader->err == 0 ? zk_owner_from_ttl(ttl_ms) : 0;
@@ -135,8 +136,8 @@ static int decode_txn_operation(struct txn_decoder *d, uint64_t session_id,
             make_noop_txn(txn);
             return 0;
         default: /* The type comes from the input, so it may have any value. */
-            return apache_set_error(
-                d->error, 0, "a transaction has the unknown type %d", d->type);
+            return apache_set_error(d->error, 0, "unknown transaction type %d",
+                                    d->type);
     }
 }
 
@@ -149,7 +150,7 @@ static int decode_multi(struct txn_decoder *d, struct txn *txn)
     bool refused = false;
 
     if (count < 0) {
-        return report_invalid_txn(d, "has no parts");
+        return report_invalid_txn(d, "contains no operations");
     }
     ops = ARENA_NEW(d->arena, struct txn, (size_t)count);
     for (int32_t i = 0; i < count; i++) {
@@ -160,7 +161,7 @@ static int decode_multi(struct txn_decoder *d, struct txn *txn)
         jute_reader_init(&part.reader, jute_read_bytes(&d->reader));
         ops[i] = (struct txn){0};
         if (d->reader.err != 0) {
-            return report_invalid_txn(d, "ends too early");
+            return report_invalid_txn(d, "is truncated");
         }
         err = decode_txn_operation(&part, txn->session_id, &ops[i]);
         if (err != 0) {
@@ -168,7 +169,7 @@ static int decode_multi(struct txn_decoder *d, struct txn *txn)
         }
         if (part.reader.err != 0 || part.reader.left.len > 0) {
             return report_invalid_txn(&part,
-                                      "does not parse as part of a multi");
+                                      "is not a valid operation of a multi");
         }
         refused |= part.type == ZK_OP_ERROR;
     }
@@ -220,13 +221,13 @@ static void decode_close_session(struct txn_decoder *d, struct apache_txn *txn)
 static int decode_digest(struct txn_decoder *d, struct apache_txn *txn)
 {
     if (d->reader.err != 0) {
-        return report_invalid_txn(d, "ends too early");
+        return report_invalid_txn(d, "is truncated");
     }
     if (d->reader.left.len == 0) {
         return 0;
     }
     if (d->reader.left.len != DIGEST_SIZE) {
-        return report_invalid_txn(d, "has bytes behind its end");
+        return report_invalid_txn(d, "has trailing data");
     }
     txn->digest_version = jute_read_int(&d->reader);
     txn->digest = (uint64_t)jute_read_long(&d->reader);
@@ -248,7 +249,9 @@ int apache_txn_decode(struct slice bytes, struct arena *arena,
     d.type = jute_read_int(&d.reader);
     if (d.reader.err != 0) {
         return apache_set_error(
-            error, 0, "a transaction of %zu bytes has no header", bytes.len);
+            error, 0,
+            "transaction of %zu bytes is too short to contain a header",
+            bytes.len);
     }
     switch (d.type) {
         case ZK_OP_CREATE_SESSION:

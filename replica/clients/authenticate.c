@@ -78,7 +78,7 @@ bool auth_check_frame(struct replica *r, struct conn *conn,
     }
     refuse_unauthenticated(r, conn, frame);
     r->counts.auth_failed++;
-    conn_close(r, conn, "no authentication of a scheme that is required");
+    conn_close(r, conn, "client did not authenticate with a required scheme");
     *taken = FRAME_HANDLED;
     return false;
 }

@@ -24,7 +24,7 @@ static void handle_ping_or_auth(struct replica *r, struct conn *conn,
     struct client_request request;
 
     if (client_request_decode(frame->bytes, r->arena, &request) != 0) {
-        conn_close(r, conn, "malformed authentication");
+        conn_close(r, conn, "malformed authentication request");
         return;
     }
     if (frame->op->op == ZK_OP_PING) {
@@ -66,7 +66,7 @@ enum frame_outcome client_dispatch_request(struct replica *r, struct conn *conn,
     enum frame_outcome taken;
 
     if (!frame->has_header) {
-        conn_close(r, conn, "request without a header");
+        conn_close(r, conn, "request has no header");
         return FRAME_HANDLED;
     }
     if (conn->close_received) {

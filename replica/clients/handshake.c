@@ -145,7 +145,7 @@ static void reject_as_expired(struct replica *r, struct conn *conn)
 
     r->counts.connections_refused++;
     send_connect_response(r, conn, &response, false);
-    conn_close(r, conn, "session is expired or the password is wrong");
+    conn_close(r, conn, "session has expired or its password is incorrect");
 }
 
 static void accept_read_only_conn(struct replica *r, struct conn *conn,
@@ -189,7 +189,7 @@ static void handle_read_only_connect(struct replica *r, struct conn *conn,
         reject_as_expired(r, conn);
     } else {
         r->counts.connections_refused++;
-        conn_close(r, conn, "a session that is not known here");
+        conn_close(r, conn, "session is unknown to this server");
     }
 }
 
@@ -222,7 +222,8 @@ enum frame_outcome handshake_handle_connect(struct replica *r,
     }
     if (r->role.leading && leader_rejects_clients(r) && !conn->internal) {
         r->counts.connections_refused++;
-        conn_close(r, conn, "a leader that takes no clients");
+        conn_close(r, conn,
+                   "the leader does not accept clients (leaderServes=no)");
         return FRAME_HANDLED;
     }
     /* Open a local session only if this server has applied every zxid that the
@@ -274,8 +275,8 @@ static void log_client_ahead(struct replica *r, const struct conn *conn,
     r->conns.handshakes.ahead_logged_ms = r->now_ms;
     replica_log(r, REPLICA_INFO, "session_outlived_data",
                 "session=0x%llx zxid_seen=0x%llx zxid=0x%llx sessions=%llu "
-                "why=\"its client has seen a later zxid than the ensemble has: "
-                "data were lost, or restored from an older copy\"",
+                "why=\"the client has seen a later zxid than the ensemble's "
+                "last zxid: data was lost or restored from an older backup\"",
                 (unsigned long long)conn->session_id,
                 (unsigned long long)zxid_seen,
                 (unsigned long long)r->zxid_delivered,
@@ -381,7 +382,7 @@ void handshake_on_resume_reply(struct replica *r, const struct peer_msg *msg)
 
     if (entry != NULL && entry->kind != WAIT_RESUME) {
         peer_drop_link(r, PEER_LINK_LEADER, r->role.leader_id,
-                       "a resume reply to another request");
+                       "session resume reply does not match the request");
     } else if (forwarded_take_request(r, origin_request, &wait)) {
         conn = conn_find(r, wait.conn_id);
         if (conn != NULL && msg->revalidate_reply.ok) {

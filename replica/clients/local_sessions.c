@@ -157,7 +157,7 @@ static void drop_local_session(struct replica *r, struct session *session,
 void local_session_terminate(struct replica *r, uint64_t id)
 {
     drop_local_session(r, session_find(r->locals, id),
-                       "an administrator ended the session");
+                       "session closed by an administrator");
 }
 
 void local_sessions_start_serving(struct replica *r)
@@ -167,8 +167,9 @@ void local_sessions_start_serving(struct replica *r)
     LOCALS_EACH(r, session, after)
     {
         if (!local_sessions_enabled(r)) {
-            drop_local_session(r, session,
-                               "the leader's release knows no local sessions");
+            drop_local_session(
+                r, session,
+                "the leader's version does not support local sessions");
         } else if (alone && session_conn(session) == 0) {
             /* The client cannot reconnect to a leader that accepts no
              * clients. */
@@ -184,7 +185,8 @@ void local_sessions_stop_serving(struct replica *r)
     {
         if (session_closing(session)) {
             drop_local_session(r, session,
-                               "the leader was lost during an upgrade");
+                               "lost the leader while upgrading the local "
+                               "session to a global session");
         }
     }
 }
@@ -196,7 +198,7 @@ void local_sessions_drop_all(struct replica *r)
 {
     LOCALS_EACH(r, session, after)
     {
-        drop_local_session(r, session, "another tree was restored");
+        drop_local_session(r, session, "the data was replaced by a restore");
     }
 }
 

@@ -58,7 +58,7 @@ void read_only_end(struct replica *r)
                 (unsigned long long)r->zxid_delivered);
     CONNS_EACH (r, conn, after) {
         if (conn->read_only_ms > 0) {
-            conn_close(r, conn, "read-only mode ends");
+            conn_close(r, conn, "server is leaving read-only mode");
         }
     }
 }

@@ -28,7 +28,7 @@ void load_begin(struct replica *r)
      * events they missed. Their setWatches requests will detect the changes. */
     CONNS_EACH (r, conn, after) {
         if (conn->state != CONN_NEW) {
-            conn_close(r, conn, "the tree is loaded again");
+            conn_close(r, conn, "server is reloading its data");
         }
     }
     read_only_end(r);
@@ -107,8 +107,9 @@ void load_chunk(struct replica *r, struct blob *payload)
         }
     }
     if (err != ERR_NOT_FOUND) {
-        replica_fatal(r, "reason=\"the checkpoint is damaged: a record %s\"",
-                      err_text(err))
+        replica_fatal(
+            r, "reason=\"checkpoint is corrupt: cannot load a record: %s\"",
+            err_text(err))
             ->log.damage = true;
     }
     blob_unref(payload);
@@ -133,28 +134,25 @@ void load_end(struct replica *r, zxid_t zxid)
         return; /* There was no checkpoint to load. */
     }
     if (!r->load.marker_seen || marker->zxid != zxid) {
-        replica_fatal(r,
-                      "reason=\"the checkpoint has no marker of its zxid\" "
-                      "zxid=0x%llx",
-                      (unsigned long long)zxid)
+        replica_fatal(
+            r, "reason=\"checkpoint has no marker for its zxid\" zxid=0x%llx",
+            (unsigned long long)zxid)
             ->log.damage = true;
     } else if (marker->znode_count != tree_count(r->tree) - 1 ||
                marker->session_count != session_count(r->sessions)) {
-        replica_fatal(r,
-                      "reason=\"the checkpoint is damaged: records are "
-                      "missing\" znodes=%zu znodes_marked=%llu sessions=%zu "
-                      "sessions_marked=%llu",
-                      tree_count(r->tree) - 1,
-                      (unsigned long long)marker->znode_count,
-                      session_count(r->sessions),
-                      (unsigned long long)marker->session_count)
+        replica_fatal(
+            r,
+            "reason=\"checkpoint is corrupt: records are missing\" znodes=%zu "
+            "znodes_marked=%llu sessions=%zu sessions_marked=%llu",
+            tree_count(r->tree) - 1, (unsigned long long)marker->znode_count,
+            session_count(r->sessions),
+            (unsigned long long)marker->session_count)
             ->log.damage = true;
     } else if (marker->tree_digest != tree_digest(r->tree) ||
                marker->session_digest != session_digest(r->sessions)) {
-        replica_fatal(r,
-                      "reason=\"the checkpoint is damaged: its digests "
-                      "differ\" zxid=0x%llx",
-                      (unsigned long long)zxid)
+        replica_fatal(
+            r, "reason=\"checkpoint is corrupt: digest mismatch\" zxid=0x%llx",
+            (unsigned long long)zxid)
             ->log.damage = true;
     } else {
         replica_log(r, REPLICA_INFO, "loaded",

@@ -321,7 +321,8 @@ static void prune_removed_fences(struct replica *r)
  * existing link may predate the first subtree ACL. */
 static void drop_peers_without_subtree_acls(struct replica *r)
 {
-    static const char why[] = "its release does not know fences";
+    static const char why[] =
+        "the peer's version does not support subtree ACLs";
 
     for (size_t i = 0; i < zab_slots_count(r->zab); i++) {
         uint64_t id = zab_member_id(r->zab, i);

@@ -45,10 +45,9 @@ void deliver_begin(struct replica *r, zxid_t zxid, struct blob *payload)
     d->zxid = zxid;
     d->payload = payload;
     if (txn_decode(blob_bytes(payload), r->delivery.arena, &d->txn) != 0) {
-        replica_fatal(r,
-                      "reason=\"a log record is no transaction\" "
-                      "zxid=0x%llx",
-                      (unsigned long long)zxid);
+        replica_fatal(
+            r, "reason=\"log record is not a valid transaction\" zxid=0x%llx",
+            (unsigned long long)zxid);
     }
 }
 

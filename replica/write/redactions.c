@@ -240,6 +240,6 @@ bool redaction_replicate(struct replica *r, struct conn *conn,
             ? "a client has created " REDACTIONS_PATH
               "; delete it as the superuser"
         : state->code == ZK_QUOTA_EXCEEDED ? "the ensemble's disks are full"
-                                           : "the leader refused the write");
+                                           : "the leader rejected the write");
     return true;
 }

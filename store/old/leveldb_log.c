@@ -201,12 +201,12 @@ static int scan_records(struct leveldb_log_reader *reader,
     }
     if (bad && (!log->last || has_later_record(reader, at))) {
         return store_fs_report_corruption(log->fs, log->path, at,
-                                          "LevelDB record fails its checksum");
+                                          "LevelDB record checksum mismatch");
     }
     if (!bad && reader->inside && !log->last) {
         return store_fs_report_corruption(log->fs, log->path,
                                           reader->complete_end,
-                                          "LevelDB record cut short");
+                                          "truncated LevelDB record");
     }
     if (bad || reader->inside || at < reader->file.len) {
         tail->torn = true;

@@ -134,7 +134,7 @@ int leveldb_version_load(struct store_fs *fs, const char *path,
     err = leveldb_log_scan(&log, tail);
     if (err == ERR_MALFORMED) {
         return store_fs_report_corruption(fs, path, 0,
-                                          "LevelDB manifest does not parse");
+                                          "malformed LevelDB manifest");
     }
     if (err == 0 &&
         (!version->has_log || !version->has_next || !version->has_sequence)) {

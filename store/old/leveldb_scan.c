@@ -36,7 +36,7 @@ static int handle_missing_current_file(struct store_fs *fs, const char *dir,
     if (tables) {
         store_fs_join_path(scan->manifest.path, dir, "CURRENT");
         return store_fs_report_corruption(fs, scan->manifest.path, 0,
-                                          "LevelDB's root is missing");
+                                          "LevelDB CURRENT file is missing");
     }
     return 0;
 }
@@ -69,14 +69,14 @@ static int find_current_manifest(struct store_fs *fs, const char *dir,
     }
     (void)snprintf(again, sizeof(again), "MANIFEST-%06llu\n", number);
     if (strcmp(text, again) != 0) {
-        return store_fs_report_corruption(fs, path, 0,
-                                          "names no LevelDB manifest");
+        return store_fs_report_corruption(
+            fs, path, 0, "file does not name a LevelDB manifest");
     }
     again[strlen(again) - 1] = '\0';
     store_fs_join_path(manifest, dir, again);
     if (access(manifest, F_OK) != 0) {
-        return store_fs_report_corruption(fs, path, 0,
-                                          "names a missing LevelDB manifest");
+        return store_fs_report_corruption(
+            fs, path, 0, "file refers to a missing LevelDB manifest");
     }
     return 0;
 }
@@ -206,7 +206,7 @@ int leveldb_scan(struct store_fs *fs, const char *dir,
         fs->err = 0;
         (void)store_fs_report_corruption(
             fs, scan->manifest.path, scan->manifest.offset,
-            "LevelDB manifest ends in a bad record");
+            "LevelDB manifest ends with an invalid record");
     }
     leveldb_version_deinit(&version);
     return err;

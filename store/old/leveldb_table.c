@@ -70,12 +70,12 @@ static int check_block(const struct table *table, const struct handle *handle,
                              leveldb_load32(p + size + 1))) {
         return store_fs_report_corruption(table->fs, table->path,
                                           handle->offset,
-                                          "LevelDB block fails its checksum");
+                                          "LevelDB block checksum mismatch");
     }
     if (p[size] != 0) {
         return store_fs_report_corruption(
             table->fs, table->path, handle->offset + size,
-            "LevelDB block is compressed, and ours never are");
+            "unexpected compressed LevelDB block");
     }
     *bytes = slice_make(p, size);
     return 0;
@@ -139,7 +139,7 @@ static int check_indexed_blocks(struct table *table, struct slice index)
             handle.size + BLOCK_TRAILER > table->meta_at - handle.offset) {
             return store_fs_report_corruption(
                 table->fs, table->path, table->next,
-                "LevelDB index names no block here");
+                "LevelDB index refers to an invalid block");
         }
         err = check_block(table, &handle, &bytes);
         if (err != 0 && (first_err = err, table->fs->found == NULL)) {
@@ -183,7 +183,7 @@ static int verify_table(struct table *table)
     if (err == 0 && table->next != meta.offset) {
         err = store_fs_report_corruption(
             table->fs, table->path, table->next,
-            "LevelDB table has bytes that belong to no block");
+            "LevelDB table contains data outside any block");
     }
     return err;
 }

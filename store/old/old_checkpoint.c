@@ -50,8 +50,8 @@ static int append_converted_record(struct store_fs *fs,
     buf_append(&plain,
                slice_make(key + OLD_KEY_HEADER, key_len - OLD_KEY_HEADER));
     if (record_verify_value(buf_bytes(&plain), sealed, &inside) != 0) {
-        err = store_fs_report_corruption(
-            fs, dir, 0, "a record of the checkpoint fails its checksum");
+        err = store_fs_report_corruption(fs, dir, 0,
+                                         "checkpoint record checksum mismatch");
     } else {
         record_put_raw(list, buf_bytes(&plain), sealed);
     }

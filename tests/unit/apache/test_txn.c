@@ -169,19 +169,19 @@ Test(apache_txn, what_is_decoded_can_be_logged_by_us)
 Test(apache_txn, what_is_not_one_is_refused_with_the_reason)
 {
     apache_put(&bytes, "l", INT64_C(1));
-    refuse("a transaction of 8 bytes has no header");
+    refuse("transaction of 8 bytes is too short to contain a header");
     apache_put(&bytes, "h", 33, INT64_C(1));
-    refuse("a transaction has the unknown type 33");
+    refuse("unknown transaction type 33");
     apache_put(&bytes, "hs", 2, INT64_C(1), "a");
-    refuse("a transaction (delete) has an invalid path");
+    refuse("transaction (delete) has an invalid path");
     apache_put(&bytes, "hi", 2, INT64_C(1), 100);
-    refuse("a transaction (delete) ends too early");
+    refuse("transaction (delete) is truncated");
     apache_put(&bytes, "hsb", 2, INT64_C(1), "/a", 0);
-    refuse("a transaction (delete) has bytes behind its end");
+    refuse("transaction (delete) has trailing data");
     apache_put(&bytes, "hssail", 21, INT64_C(1), "/a", "", "", 1, INT64_C(0));
-    refuse("a transaction (createTTL) has an impossible TTL");
+    refuse("transaction (createTTL) has an invalid TTL");
     apache_put(&bytes, "hi", 14, INT64_C(1), 1000000);
-    refuse("a transaction (multi) ends too early");
+    refuse("transaction (multi) is truncated");
 }
 
 Test(apache_txn, a_cut_transaction_is_refused_or_an_older_one)

@@ -199,7 +199,7 @@ Test(base_arena, copies_keep_absent_absent)
 Test(base_err, every_code_has_its_text)
 {
     cr_assert_str_eq(err_text(0), "ok");
-    cr_assert_str_eq(err_text(ERR_CORRUPT), "stored data fails its check");
+    cr_assert_str_eq(err_text(ERR_CORRUPT), "data is corrupt");
     cr_assert_str_eq(err_text(-9999), "unknown error");
 }
 

@@ -43,20 +43,20 @@ Test(base_text_file, marks_and_codings_are_no_part_of_the_text)
 
 Test(base_text_file, what_is_no_text_is_said_and_where)
 {
-    decodes(SLICE_LITERAL("ab\0c"), "ab", "a zero byte");
+    decodes(SLICE_LITERAL("ab\0c"), "ab", "file contains a NUL byte");
     decodes(SLICE_LITERAL("\xff\xfe"
                           "a\0\0\0b\0"),
-            "a", "a zero byte");
+            "a", "file contains a NUL byte");
     decodes(SLICE_LITERAL("\xff\xfe"
                           "a\0b"),
-            "a", "half a character at its end");
+            "a", "invalid UTF-16: the last character is truncated");
     decodes(SLICE_LITERAL("\xff\xfe"
                           "a\0\x3d\xd8"
                           "b\0"),
-            "a", "malformed UTF-16");
+            "a", "file contains invalid UTF-16");
     decodes(SLICE_LITERAL("\xff\xfe"
                           "a\0\x00\xde"),
-            "a", "malformed UTF-16");
+            "a", "file contains invalid UTF-16");
 }
 
 Test(base_text_file, lines_end_in_three_ways)

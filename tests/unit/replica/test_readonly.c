@@ -176,7 +176,7 @@ Test(replica_readonly, of_an_unknown_session_nothing_is_said)
     rig_settle(rig);
     rig_expect(client, "");
     cr_assert(client->closed);
-    cr_assert_str_eq(client->why, "a session that is not known here");
+    cr_assert_str_eq(client->why, "session is unknown to this server");
 }
 
 Test(replica_readonly, who_has_seen_more_is_not_shown_less)
@@ -210,7 +210,7 @@ Test(replica_readonly, its_connections_end_with_it)
     peers_gain_leader(&peers, 3);
     rig_settle(rig);
     cr_assert(reads->closed);
-    cr_assert_str_eq(reads->why, "read-only mode ends");
+    cr_assert_str_eq(reads->why, "server is leaving read-only mode");
     cr_assert_not(rig_view(rig).read_only);
     cr_assert_not(held->closed);
     rig_expect(held, "1 exists z1 v0 c1\n");

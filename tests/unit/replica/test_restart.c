@@ -243,7 +243,7 @@ Test(replica_restart, a_lost_record_is_found)
     cr_assert(rig.fatal);
     cr_assert(!rig.serving);
     cr_assert(rig.damaged);
-    rig_expect_log(&rig, "fatal reason=\"the checkpoint is damaged");
+    rig_expect_log(&rig, "fatal reason=\"checkpoint is corrupt");
 }
 
 /* In an ensemble the next start sets it aside. */
@@ -274,7 +274,7 @@ Test(replica_restart, a_forged_record_is_found)
     rig_settle(&rig);
     cr_assert(rig.fatal);
     cr_assert(rig.damaged);
-    rig_expect_log(&rig, "its digests differ");
+    rig_expect_log(&rig, "digest mismatch");
 }
 
 Test(replica_restart, a_failing_disk_ends_everything)
@@ -287,7 +287,7 @@ Test(replica_restart, a_failing_disk_ends_everything)
     rig_disk(&rig);
     cr_assert(rig.fatal);
     cr_assert_not(rig.damaged); /* what it has given before may be right */
-    rig_expect_log(&rig, "fatal reason=\"the disk failed");
+    rig_expect_log(&rig, "fatal reason=\"disk operation failed");
     /* Nothing is acknowledged after it, whatever comes. */
     rig_settle(&rig);
     rig_tick(&rig, 0);

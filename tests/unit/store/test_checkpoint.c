@@ -264,7 +264,7 @@ Test(store_checkpoint, a_snapshot_is_lost_with_a_part_that_cannot_be_written)
     bench_open(&bench);
     bench_write_outs_end = EIO;
     cr_assert_eq(receive_large(&bench), ERR_IO);
-    cr_assert_not_null(strstr(store_failure(bench.store), "write out"));
+    cr_assert_not_null(strstr(store_failure(bench.store), "cannot flush"));
     bench_write_outs_end = 0;
 }
 

@@ -164,7 +164,7 @@ Test(store_damage, a_missing_segment_is_noticed)
     (void)snprintf(path, sizeof(path), "%s/%s", bench.dir, SEGMENT);
     cr_assert_eq(unlink(path), 0);
     cr_assert_eq(bench_try_open(&bench), ERR_CORRUPT);
-    cr_assert_not_null(strstr(bench.error, "log begins behind"), "%s",
+    cr_assert_not_null(strstr(bench.error, "log begins after"), "%s",
                        bench.error);
 }
 
@@ -177,8 +177,8 @@ Test(store_damage, a_missing_log_is_noticed_after_the_first_crash)
     (void)snprintf(path, sizeof(path), "%s/%s", bench.dir, SEGMENT);
     cr_assert_eq(unlink(path), 0);
     cr_assert_eq(bench_try_open(&bench), ERR_CORRUPT);
-    cr_assert_not_null(strstr(bench.error, "batch 1 was durable"), "%s",
-                       bench.error);
+    cr_assert_not_null(strstr(bench.error, "batch 1 had been synced to disk"),
+                       "%s", bench.error);
 }
 
 static void with_checkpoint(struct bench *b)
@@ -207,8 +207,8 @@ Test(store_damage, a_log_that_ends_before_the_checkpoint_is_damage)
 {
     bench_in_child(&bench, with_checkpoint);
     lose_two_segments();
-    cr_assert_not_null(strstr(bench.error, "log ends at 0x100000014"), "%s",
-                       bench.error);
+    cr_assert_not_null(strstr(bench.error, "log ends at zxid 0x100000014"),
+                       "%s", bench.error);
 }
 
 Test(store_damage, after_a_clean_stop_no_segment_can_be_lost)
@@ -285,10 +285,12 @@ Test(store_damage, a_missing_file_of_the_checkpoint_is_noticed)
     expect_named("checkpoint/base.* at offset 0: the checkpoint's base");
     bench_restore(&bench);
     lose("checkpoint/delta.2");
-    expect_named("checkpoint/delta.2 at offset 0: a file of the");
+    expect_named(
+        "checkpoint/delta.2 at offset 0: a checkpoint file is missing");
     bench_restore(&bench);
     lose("checkpoint/delta.3"); /* the state files know of it */
-    expect_named("checkpoint is at 0x10000001e, 0x10000002d was durable");
+    expect_named("checkpoint is at zxid 0x10000001e, but 0x10000002d had been "
+                 "synced to disk");
 }
 
 /* The large record does not fit where the one before it was. */

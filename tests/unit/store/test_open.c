@@ -381,7 +381,7 @@ static void expect_not_of_two(void)
     bench.options.server_id = 2;
     cr_assert_eq(bench_try_open(&bench), ERR_INVALID);
     cr_assert_not_null(
-        strstr(bench.error, "the data of server 1, and myid says 2"), "%s",
+        strstr(bench.error, "belongs to server 1, but myid contains 2"), "%s",
         bench.error);
     cr_assert_eq(tree_hash(bench.dir), before);
 }
@@ -409,7 +409,7 @@ Test(store_open, the_server_with_the_number_0_has_its_data)
     bench.options.server_id = 2;
     cr_assert_eq(bench_try_open(&bench), ERR_INVALID);
     cr_assert_not_null(
-        strstr(bench.error, "the data of server 0, and myid says 2"), "%s",
+        strstr(bench.error, "belongs to server 0, but myid contains 2"), "%s",
         bench.error);
 }
 

@@ -199,17 +199,17 @@ Test(contents, a_block_that_is_not_whole_is_an_error)
 
     save(slice_make(all.data, all.len - 40));
     expect("cut at the end", with(NULL), 0, false,
-           "a certificate or key in it has no end");
+           "a PEM certificate or key has no END line");
     memmove(all.data + half - 60, all.data + half, all.len - half);
     save(slice_make(all.data, all.len - 60));
     expect("cut between them", with(NULL), 0, false,
-           "a certificate or key in it has no end");
+           "a PEM certificate or key has no END line");
     buf_deinit(&all);
     all = bundle("", "", "\n", "\n");
     all.data[100] = '*';
     save(buf_bytes(&all));
     expect("damaged", with(NULL), 0, false,
-           "a certificate or key in it is damaged");
+           "a PEM certificate or key contains invalid base64");
     buf_deinit(&all);
 }
 
@@ -247,7 +247,7 @@ Test(contents, keys_are_read_whatever_they_are_encrypted_with)
     expect("AES", with("secret"), 0, true, NULL);
     save_key(0, EVP_aes_128_cbc(), true);
     expect("AES, traditional", with("secret"), 0, true, NULL);
-    expect("AES, traditional", with("wrong"), 0, true, "the password is wrong");
+    expect("AES, traditional", with("wrong"), 0, true, "incorrect password");
     save_key(NID_pbe_WithSHA1And3_Key_TripleDES_CBC, NULL, false);
     expect("3DES", with("secret"), 0, true, NULL);
     /* To write it we need what only reading loads otherwise. */
@@ -257,9 +257,9 @@ Test(contents, keys_are_read_whatever_they_are_encrypted_with)
     save_key(NID_pbeWithMD5AndDES_CBC, NULL, false);
     (void)OSSL_PROVIDER_unload(legacy);
     expect("DES, of OpenSSL 1.0", with("secret"), 0, true, NULL);
-    expect("DES, of OpenSSL 1.0", with("wrong"), 0, true,
-           "the password is wrong");
-    expect("DES, of OpenSSL 1.0", with(NULL), 0, true, "needs a password");
+    expect("DES, of OpenSSL 1.0", with("wrong"), 0, true, "incorrect password");
+    expect("DES, of OpenSSL 1.0", with(NULL), 0, true,
+           "a password is required");
     (void)OSSL_PROVIDER_unload(usual);
 }
 
@@ -271,7 +271,7 @@ Test(contents, a_password_may_be_the_whole_of_its_file)
     save_key(0, EVP_aes_256_cbc(), false);
     expect("the other one", &store, 0, true, NULL);
     store.other_password = "other";
-    expect("neither", &store, 0, true, "the password is wrong");
+    expect("neither", &store, 0, true, "incorrect password");
 }
 
 /* One file may serve as both stores, with a password for one of them. */
@@ -346,7 +346,7 @@ Test(contents, pkcs12_has_many_forms)
                forms[i].key, NULL);
         if (forms[i].mac == 0) {
             expect(forms[i].name, with("wrong"), 0, false,
-                   "the password is wrong");
+                   "incorrect password");
         }
         (void)OSSL_PROVIDER_unload(usual);
     }

@@ -107,9 +107,9 @@ Test(context, reads_pkcs12_with_its_password)
         PKCS12_create("secret", "own", key, certificate, NULL, 0, 0, 0, 0, 0);
     cr_assert(store != NULL && i2d_PKCS12_fp(out, store) == 1);
     (void)fclose(out);
-    expect(&settings, ": needs a password");
+    expect(&settings, ": a password is required");
     settings.own.password = "wrong";
-    expect(&settings, ": the password is wrong");
+    expect(&settings, ": incorrect password");
     settings.own.password = "secret";
     expect(&settings, NULL);
     PKCS12_free(store);
@@ -132,9 +132,9 @@ Test(context, reads_an_encrypted_key_before_its_certificate)
     (void)fputs("text between them\n", out);
     cr_assert_eq(PEM_write_X509(out, certificate), 1);
     (void)fclose(out);
-    expect(&settings, ": needs a password");
+    expect(&settings, ": a password is required");
     settings.own.password = "wrong";
-    expect(&settings, ": the password is wrong");
+    expect(&settings, ": incorrect password");
     settings.own.password = "secret";
     expect(&settings, NULL);
     X509_free(certificate);
@@ -176,15 +176,15 @@ Test(context, trusts_what_javas_key_store_has)
     write_jks(&store);
     for (size_t len = 4; len < store.len; len += 7) {
         write_file(store.data, len);
-        expect(&settings, ": is damaged, or not the whole file");
+        expect(&settings, ": file is corrupt or truncated");
     }
     write_file(store.data, store.len);
     expect(&settings, NULL);
     settings.trust.password = "wrong";
-    expect(&settings, ": the password is wrong");
+    expect(&settings, ": incorrect password");
     /* Not a reason to look for another password. */
     write_file(store.data, store.len - 1);
-    expect(&settings, ": is damaged, or not the whole file");
+    expect(&settings, ": file is corrupt or truncated");
     /* Java reads no further either. */
     settings.trust.password = NULL;
     buf_append_text(&store, "\n");
@@ -203,32 +203,33 @@ Test(context, says_what_is_wrong_with_a_file)
     char reason[256];
 
     write_file("", 0);
-    expect(&settings, ": has no private key");
+    expect(&settings, ": no private key found");
     write_file("hello\n", 6);
-    expect(&settings, ": has no private key");
+    expect(&settings, ": no private key found");
     write_file("0hello\n", 7);
-    expect(&settings, ": has no private key");
+    expect(&settings, ": no private key found");
     write_file("he\0lo\n", 6);
-    expect(&settings, ": is neither PEM, PKCS12 nor JKS");
+    expect(&settings,
+           ": unrecognized file format: expected PEM, PKCS12 or JKS");
     write_file(jceks, sizeof(jceks));
     (void)snprintf(reason, sizeof(reason),
-                   "a.key: %s: only Java reads this format; convert it with: "
-                   "keytool -importkeystore -srckeystore %s -destkeystore "
-                   "%s.p12 -deststoretype PKCS12",
+                   "a.key: %s: unsupported Java-only format; convert the file "
+                   "with: keytool -importkeystore -srckeystore %s "
+                   "-destkeystore %s.p12 -deststoretype PKCS12",
                    file, file, file);
     expect(&settings, reason);
     settings.own.file = "/";
     expect(&settings, "a.key: /: Is a directory");
     settings.own.file = own.file;
     settings.own_key = other.file;
-    expect(&settings, ": has no certificate that belongs to the key");
+    expect(&settings, ": no certificate matches the private key");
     settings.own_key = NULL;
     settings.trust.file = file;
     write_file("", 0);
-    expect(&settings, ": has no certificate");
+    expect(&settings, ": no certificate found");
     settings.trust.file = own.file;
     settings.revoked.file = own.file;
-    expect(&settings, ": has no list of revoked certificates");
+    expect(&settings, ": no certificate revocation list found");
     settings.revoked.file = NULL;
     expect(&settings, NULL);
 }
@@ -244,19 +245,19 @@ Test(context, takes_cipher_suites_by_every_name)
 
     expect(&settings, NULL);
     settings.ciphers = "ECDHE-RSA-AES256-GCM-SHA384,ALL";
-    expect(&settings, "OpenSSL has no cipher suite ALL");
+    expect(&settings, "unknown cipher suite ALL");
     settings.ciphers =
         "TLS_RSA_WITH_SEED_CBC_SHA"; /* in a provider of its own */
-    expect(&settings, "this machine's OpenSSL does not allow the cipher suite "
-                      "TLS_RSA_WITH_SEED_CBC_SHA");
+    expect(&settings, "cipher suite TLS_RSA_WITH_SEED_CBC_SHA is not allowed "
+                      "by the system's OpenSSL configuration");
     settings.ciphers = "TLS_RSA_WITH_SEED_CBC_SHA,TLS_AES_128_GCM_SHA256,"
                        "TLS_EMPTY_RENEGOTIATION_INFO_SCSV"; /* Java lists it */
     expect(&settings, NULL);
     settings.ciphers = "TLS_AES_128_CCM_SHA256";
     expect(&settings, NULL);
     settings.versions = TLS_1_2;
-    expect(&settings, "no cipher suite is left that the versions of TLS and "
-                      "this machine's OpenSSL allow");
+    expect(&settings, "no usable cipher suite for the enabled TLS versions and "
+                      "the system's OpenSSL configuration");
 }
 
 /* In FIPS mode X25519 is missing. */

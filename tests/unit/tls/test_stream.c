@@ -161,16 +161,16 @@ Test(stream, says_that_the_other_end_may_not_speak_tls)
     cr_assert_eq(tls_handshake(ends[0]), ERR_BUSY);
     cr_assert_eq(shutdown(fds[1], SHUT_WR), 0);
     cr_expect_eq(tls_handshake(ends[0]), ERR_CLOSED);
-    cr_expect_str_eq(tls_error_message(ends[0]),
-                     "the other end closed the connection: perhaps its port is "
-                     "not for TLS");
+    cr_expect_str_eq(
+        tls_error_message(ends[0]),
+        "the other end closed the connection (check that the port uses TLS)");
     close_ends();
     open_ends(NULL);
     cr_assert_eq(tls_handshake(ends[0]), ERR_BUSY);
     cr_assert_eq(send(fds[1], http, sizeof(http), 0), sizeof(http));
     cr_expect_eq(tls_handshake(ends[0]), ERR_CLOSED);
     cr_expect_str_eq(tls_error_message(ends[0]),
-                     "the other end does not speak TLS");
+                     "the other end does not use TLS");
 }
 
 /* A name with the dot of the root, which spares the search list. */

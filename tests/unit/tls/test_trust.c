@@ -231,7 +231,7 @@ Test(trust, both_need_a_version_in_common)
 {
     accepts.versions = TLS_1_3;
     connects.versions = TLS_1_2;
-    expect("the other end has no version of TLS in common with us");
+    expect("the other end supports none of the enabled TLS versions");
     accepts.versions = TLS_1_2;
     expect("");
     accepts.ciphers = "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256";
