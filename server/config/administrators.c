@@ -72,18 +72,20 @@ static const char *validate_identity(const char *scheme, struct slice id)
                        config_is_sha1(
                            slice_after(id, (size_t)(colon - id.ptr) + 1))
                    ? NULL
-                   : "digest wants USER:HASH, where HASH is the output of "
-                     "printf USER:PASSWORD | openssl sha1 -binary | base64";
+                   : "invalid digest identity: expected USER:HASH, where HASH "
+                     "is the output of printf USER:PASSWORD | openssl sha1 "
+                     "-binary | base64";
     }
     if (strcmp(scheme, "ip") == 0) {
         return address_prefix_parse(id, &prefix)
                    ? NULL
-                   : "ip wants an address, perhaps with /BITS";
+                   : "invalid ip identity: expected ADDRESS or ADDRESS/BITS";
     }
     if (contains_second_identity(scheme, id)) {
-        return "each identity wants its scheme: sasl:A, sasl:B";
+        return "each identity needs its own scheme prefix, as in sasl:A, "
+               "sasl:B";
     }
-    return id.len > 0 ? NULL : "an id is missing";
+    return id.len > 0 ? NULL : "missing ID after the scheme";
 }
 
 bool config_parse_administrators(struct config_parser *parser, char **lines,
@@ -94,12 +96,12 @@ bool config_parse_administrators(struct config_parser *parser, char **lines,
     struct buf list = {0};
 
     if (config_has_control_char(rest)) {
-        typo = ": a value with control characters";
+        typo = ": the value contains control characters";
     }
     while (*rest != '\0' && *typo == '\0') {
         const char *scheme = find_scheme(rest);
-        const char *fault = "identities are digest:..., sasl:..., x509:... or "
-                            "ip:..., with commas between them";
+        const char *fault = "expected a comma-separated list of digest:..., "
+                            "sasl:..., x509:... or ip:... identities";
         size_t len = identity_length(rest);
 
         if (scheme != NULL) {

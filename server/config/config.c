@@ -166,15 +166,15 @@ static void report_unknown_key(struct config_parser *parser,
                                const struct config_entry *entry)
 {
     const char *typo = config_key_typo(entry->key);
+    const char *suggestion = config_key_suggest(entry->key);
     char shown[CONFIG_SANITIZED_SIZE];
 
     (void)config_sanitize(entry->key, shown);
-    if (*typo != '\0') {
+    if (*typo != '\0' || suggestion == NULL) {
         config_error(parser, entry->line, "unknown key %s%s", shown, typo);
     } else {
-        config_error(parser, entry->line,
-                     "unknown key %s; the nearest known one is %s", shown,
-                     config_key_nearest(entry->key));
+        config_error(parser, entry->line, "unknown key %s (did you mean %s?)",
+                     shown, suggestion);
     }
 }
 
@@ -197,7 +197,7 @@ static void apply_entry(struct config_parser *parser,
         buf_printf(&parser->ignored, "%s%s", parser->ignored.len > 0 ? "," : "",
                    entry->key);
     } else if (key->class == CONFIG_NOT_YET && !harmless) {
-        config_report_key(parser, false, "has no effect yet", entry,
+        config_report_key(parser, false, "setting has no effect", entry,
                           key->instead != NULL ? key->instead : "");
     } else if (key->class == CONFIG_REFUSED && !harmless) {
         config_report_key(parser, true,
@@ -234,10 +234,10 @@ static void mark_duplicate_keys(struct config_parser *parser, size_t from)
         if (strcmp(sorted[i]->key, sorted[i + 1]->key) == 0 &&
             strncmp(sorted[i]->key, "server.", 7) != 0) {
             sorted[i]->overridden = true;
-            config_warning(parser, sorted[i + 1]->line,
-                           "%s was given in line %zu too; this one counts",
-                           config_sanitize(sorted[i]->key, shown),
-                           sorted[i]->line);
+            config_warning(
+                parser, sorted[i + 1]->line,
+                "%s is also set on line %zu; the last value takes precedence",
+                config_sanitize(sorted[i]->key, shown), sorted[i]->line);
         }
     }
     mem_free(sorted);
@@ -296,14 +296,14 @@ static void check_timeouts(struct config_parser *parser)
     if (min > max) {
         config_error(parser,
                      config_key_line_number(parser, "minSessionTimeout"),
-                     "minSessionTimeout: %" PRId64
-                     " is over maxSessionTimeout, %" PRId64,
+                     "minSessionTimeout (%" PRId64
+                     ") must not exceed maxSessionTimeout (%" PRId64 ")",
                      min, max);
     }
     if (config->leader_timeout_ms < config->leader_heartbeat_ms * 2) {
         config_error(parser, config_key_line_number(parser, "leaderTimeoutMs"),
-                     "leaderTimeoutMs: %d is less than two "
-                     "leaderHeartbeatMs, %d",
+                     "leaderTimeoutMs (%d) must be at least twice "
+                     "leaderHeartbeatMs (%d)",
                      config->leader_timeout_ms, config->leader_heartbeat_ms);
     }
 }
@@ -322,8 +322,8 @@ static void resolve_client_port(struct config_parser *parser)
                       config->client_address != NULL);
     if (line != 0 && !config->client_port_given) {
         config_warning(parser, line,
-                       "clientPort=0 beside secureClientPort: there is no port "
-                       "without TLS; leave the line out");
+                       "clientPort=0 disables the plaintext port when "
+                       "secureClientPort is set; omit clientPort instead");
     }
 }
 
@@ -338,7 +338,7 @@ static void check_admin_settings(struct config_parser *parser)
     admin->port_given = config_key_line_number(parser, "admin.serverPort") != 0;
     if (admin->url != NULL && admin->url[0] != '/') {
         config_error(parser, config_key_line_number(parser, "admin.commandURL"),
-                     "admin.commandURL: it must begin with /");
+                     "admin.commandURL must begin with /");
     }
     if (admin->metrics_class != NULL &&
         strcmp(admin->metrics_class, prometheus) == 0 &&
@@ -369,20 +369,21 @@ static void check_dependent_keys(struct config_parser *parser)
     config_sasl_validate(parser);
     if (config->output_max != 0 && config->output_max < config->output_mark) {
         config_error(parser, config_key_line_number(parser, "outputMax"),
-                     "outputMax is less than outputMark");
+                     "outputMax must not be less than outputMark");
     }
     if (config->client_memory_max != 0 &&
         config->client_memory_max < config->output_mark) {
         config_error(parser, config_key_line_number(parser, "clientMemoryMax"),
-                     "clientMemoryMax is less than outputMark");
+                     "clientMemoryMax must not be less than outputMark");
     }
     if (!config->force_sync) {
-        config_warning(parser, config_key_line_number(parser, "forceSync"),
-                       "forceSync=no: a power cut loses acknowledged writes");
+        config_warning(
+            parser, config_key_line_number(parser, "forceSync"),
+            "forceSync=no: acknowledged writes can be lost in a power failure");
     }
     if (config->skip_acl) {
         config_warning(parser, config_key_line_number(parser, "skipACL"),
-                       "skipACL=yes: no ACL is checked");
+                       "skipACL=yes: ACL checks are disabled");
     }
 }
 
@@ -444,7 +445,7 @@ static void check_secret_file(struct config_parser *parser, const char *key,
                        key, errno_text(errno));
     } else if ((status.st_mode & S_IROTH) != 0) {
         config_warning(parser, config_key_line_number(parser, key),
-                       "%s: everybody can read it", key);
+                       "%s: the file is readable by all users", key);
     }
 }
 
@@ -481,10 +482,10 @@ static void check_files(struct config_parser *parser)
         char shown[CONFIG_SANITIZED_SIZE];
 
         if (!is_directory(dirs[i])) {
-            config_error(parser,
-                         config_key_line_number(parser, "datadir.autocreate"),
-                         "%s is not a directory, and it may not be made",
-                         config_sanitize(dirs[i], shown));
+            config_error(
+                parser, config_key_line_number(parser, "datadir.autocreate"),
+                "directory %s does not exist and datadir.autocreate is false",
+                config_sanitize(dirs[i], shown));
             return;
         }
     }

@@ -72,8 +72,9 @@ struct config_key {
 /* Looks up a key by its name without the "zookeeper." prefix. Returns NULL if
  * the key is unknown. */
 const struct config_key *config_key_find(const char *name);
-/* Returns the known key name with the smallest edit distance to name. */
-const char *config_key_nearest(const char *name);
+/* Returns the known key that the unknown key `name` was probably meant to be,
+ * or NULL if there is no single convincing candidate. */
+const char *config_key_suggest(const char *name);
 const struct config_key *config_keys(size_t *count);
 
 struct config_location {

@@ -48,11 +48,12 @@ static void check_dynamic_entries(struct config_parser *parser, size_t from)
         entry->overridden = true;
         if (strcmp(entry->key, "version") == 0) {
             config_error(parser, entry->line,
-                         "the version of a dynamicConfigFile stands at the "
-                         "end of its name, not in it");
+                         "version is not allowed in a dynamicConfigFile: the "
+                         "version is the suffix of the file name");
         } else {
             config_error(parser, entry->line,
-                         "%s: only server.N lines belong here",
+                         "key %s is not allowed in a dynamicConfigFile, which "
+                         "may contain only membership keys such as server.N",
                          config_sanitize(entry->key, shown));
         }
     }
@@ -147,8 +148,8 @@ void config_read_dynamic_file(struct config_parser *parser)
 
         if (is_member_key(entry->key)) {
             config_error(parser, entry->line,
-                         "%s belongs into the dynamicConfigFile when there "
-                         "is one",
+                         "%s must be in the dynamicConfigFile when "
+                         "dynamicConfigFile is set",
                          entry->key);
             entry->overridden = true;
         }
@@ -203,11 +204,12 @@ static void check_port_conflict(struct config_parser *parser, size_t first,
         port = b->client_port;
     }
     if (port != 0) {
-        (void)snprintf(
-            text, sizeof(text),
-            "port %u of %.255s is that of server.%" PRIu64 " too (%.128s:%zu)",
-            port, b->host, server_number(a->id), parser->servers[first].file,
-            parser->servers[first].line);
+        (void)snprintf(text, sizeof(text),
+                       "port %u on %.255s is already used by server.%" PRIu64
+                       " (%.128s:%zu)",
+                       port, b->host, server_number(a->id),
+                       parser->servers[first].file,
+                       parser->servers[first].line);
         report_server_line(parser, second, text);
     }
 }
@@ -220,12 +222,13 @@ static void check_addresses(struct config_parser *parser)
         const struct server_line *line = &config->servers[i];
 
         if (line->quorum_port == line->election_port) {
-            report_server_line(parser, i,
-                               "quorum and election port are the same");
+            report_server_line(
+                parser, i, "the quorum port and the election port must differ");
         }
         if (line->client_port != 0 && uses_peer_port(line, line->client_port)) {
             report_server_line(parser, i,
-                               "the client port is one of the other two");
+                               "the client port must differ from the quorum "
+                               "and election ports");
         }
         for (size_t j = 0; j < i; j++) {
             check_port_conflict(parser, j, i);
@@ -252,25 +255,28 @@ static void check_voters(struct config_parser *parser, size_t voters)
     if (servers == 0 && !config->standalone_enabled) {
         config_error(parser,
                      config_key_line_number(parser, "standaloneEnabled"),
-                     "standaloneEnabled: false needs server.N lines");
+                     "standaloneEnabled=false requires server.N lines");
     } else if (servers == 0 && config->observer_wanted) {
         config_error(parser, config_key_line_number(parser, "peerType"),
-                     "peerType: an observer needs server.N lines");
+                     "peerType=observer requires server.N lines");
     } else if (servers == 1 && voters == 0) {
         config_server_report(parser, true, 0,
                              "the only server cannot be an observer");
     } else if (servers > 0 && voters == 0) {
-        config_server_report(parser, true, 0,
-                             "all servers are observers: nobody could vote");
-    } else if (servers > 1 && voters == 1 && config->standalone_enabled &&
-               !members_are_committed(config)) {
         config_server_report(
             parser, true, 0,
-            "one voter and observers need standaloneEnabled=false");
+            "all servers are observers; at least one must be a participant");
+    } else if (servers > 1 && voters == 1 && config->standalone_enabled &&
+               !members_are_committed(config)) {
+        config_server_report(parser, true, 0,
+                             "an ensemble with observers and only one voter "
+                             "requires standaloneEnabled=false");
     } else if (voters > 0 && voters % 2 == 0 && !config->joins) {
-        config_warning(parser, 0,
-                       "%zu voters bear the loss of %zu, as %zu would", voters,
-                       voters / 2 - 1, voters - 1);
+        config_warning(
+            parser, 0,
+            "an ensemble of %zu voters tolerates no more failures (%zu) than "
+            "an ensemble of %zu; use an odd number of voters",
+            voters, voters / 2 - 1, voters - 1);
     }
 }
 
@@ -284,19 +290,19 @@ static void check_ensemble_timeouts(struct config_parser *parser)
     bool has_grown = members_are_committed(config);
 
     if (config->init_limit == 0 && !has_grown) {
-        config_error(parser, 0, "initLimit is not set: an ensemble needs it");
+        config_error(parser, 0, "initLimit must be set for an ensemble");
     }
     if (config->sync_limit == 0 && !has_grown) {
-        config_error(parser, 0, "syncLimit is not set: an ensemble needs it");
+        config_error(parser, 0, "syncLimit must be set for an ensemble");
     }
     least = least < 0 ? (int64_t)config->tick_ms * 2 : least;
     if (config->leader_timeout_ms > least / 2) {
-        config_warning(parser,
-                       config_key_line_number(parser, "leaderTimeoutMs"),
-                       "leaderTimeoutMs: %d is over half of the shortest "
-                       "session time-out, %" PRId64 ": when a leader dies, "
-                       "clients give up first",
-                       config->leader_timeout_ms, least);
+        config_warning(
+            parser, config_key_line_number(parser, "leaderTimeoutMs"),
+            "leaderTimeoutMs (%d) is more than half of the minimum session "
+            "timeout (%" PRId64
+            "), so clients may time out before a failed leader is replaced",
+            config->leader_timeout_ms, least);
     }
 }
 
@@ -335,7 +341,8 @@ static void check_groups_and_weights(struct config_parser *parser)
     for (size_t i = 0; i < list.count; i++) {
         votes = votes || list.items[i].weight > 0;
     }
-    wrong = wrong == NULL && !votes ? "nobody has a vote" : wrong;
+    wrong = wrong == NULL && !votes ? "at least one server must have a vote"
+                                    : wrong;
     if (wrong != NULL) {
         config_error(parser, 0, "group.N, weight.N: %s", wrong);
     }
@@ -416,15 +423,15 @@ static void parse_my_id(struct config_parser *parser, struct slice my_id,
     }
     text = text_copy(line);
     if (!config_parse_int(text, &id)) {
-        config_error(parser, 0, "\"%s\" is not a number",
+        config_error(parser, 0, "invalid server ID \"%s\": expected a number",
                      config_sanitize(text, shown));
     } else if (id < 0 || id > SERVER_NUMBER_MAX) {
-        config_error(parser, 0, "%" PRId64 " is not between 0 and %d", id,
-                     SERVER_NUMBER_MAX);
+        config_error(parser, 0, "server ID %" PRId64 " is not between 0 and %d",
+                     id, SERVER_NUMBER_MAX);
     } else if (config_server_find(
                    config, server_id_from_number((uint64_t)id)) == NULL) {
-        config_error(parser, 0, "there is no server.%" PRId64 " in %.256s", id,
-                     servers_file);
+        config_error(parser, 0, "server.%" PRId64 " is not defined in %.256s",
+                     id, servers_file);
     } else {
         parser->config->my_id = server_id_from_number((uint64_t)id);
     }
@@ -449,8 +456,8 @@ static void read_my_id(struct config_parser *parser)
         config_error(parser, 0, "%s", errno_text(errno));
     } else if (config->ensemble) {
         config_error(parser, 0,
-                     "there is no such file: it holds the N of this server's "
-                     "server.N line");
+                     "file not found; create it with this server's ID (the N "
+                     "of its server.N line)");
     }
     parser->name = name;
     mem_free(path);
@@ -468,10 +475,11 @@ static void apply_client_address(struct config_parser *parser,
 
     if (config->client_port_given && config->client_port != line->client_port &&
         !members_are_committed(config)) {
-        config_error(parser, config_key_line_number(parser, "clientPort"),
-                     "clientPort: %u is not the %u of server.%" PRIu64,
-                     config->client_port, line->client_port,
-                     server_number(line->id));
+        config_error(
+            parser, config_key_line_number(parser, "clientPort"),
+            "clientPort %u does not match client port %u in the server.%" PRIu64
+            " line",
+            config->client_port, line->client_port, server_number(line->id));
     }
     config->client_port = line->client_port;
     config->client_port_given = true;
@@ -483,8 +491,8 @@ static void apply_client_address(struct config_parser *parser,
 
         config_error(parser,
                      config_key_line_number(parser, "clientPortAddress"),
-                     "clientPortAddress: %s is not the %.255s of "
-                     "server.%" PRIu64,
+                     "clientPortAddress %s does not match client address "
+                     "%.255s in the server.%" PRIu64 " line",
                      config_sanitize(config->client_address, shown),
                      line->client_host, server_number(line->id));
     } else if (named) {
@@ -512,14 +520,16 @@ void config_identify_own_server(struct config_parser *parser)
     if (line != NULL && config_key_line_number(parser, "peerType") != 0 &&
         config->observer_wanted != line->observer) {
         config_warning(parser, config_key_line_number(parser, "peerType"),
-                       "peerType: server.%" PRIu64
-                       " is %s by its line, which counts",
+                       "peerType is ignored because the server.%" PRIu64
+                       " line defines this server as %s",
                        server_number(line->id),
                        line->observer ? "an observer" : "a participant");
     }
     if (!config->client_port_given && config->secure_port == 0 &&
         parser->errors == errors) {
-        config_error(parser, 0, "clientPort is not set: nobody could connect");
+        config_error(
+            parser, 0,
+            "no client port is configured: set clientPort or secureClientPort");
     }
 }
 

@@ -83,7 +83,7 @@ static bool skip_space_and_comments(struct jaas_parser *reader)
             }
             if (reader->rest.len == 0) {
                 return set_syntax_error(reader,
-                                        "a comment without its end, */");
+                                        "unterminated comment: missing */");
             }
             skip_bytes(reader, 2);
         } else if (*reader->rest.ptr <= ' ') {
@@ -148,7 +148,7 @@ static void scan_quoted_string(struct jaas_parser *reader)
         }
     }
     if (reader->rest.len == 0 || *reader->rest.ptr != '"') {
-        (void)set_syntax_error(reader, "a quote that does not end in its line");
+        (void)set_syntax_error(reader, "unterminated quoted string");
         return;
     }
     skip_bytes(reader, 1);
@@ -165,14 +165,16 @@ static void reject_unexpected_char(struct jaas_parser *reader)
     switch (*reader->rest.ptr) {
         case '#':
             (void)set_syntax_error(reader,
-                                   "a comment begins with //, not with #");
+                                   "comments must begin with //, not #");
             break;
         case '\'':
-            (void)set_syntax_error(reader, "single quotes: write double ones");
+            (void)set_syntax_error(
+                reader, "single quotes are not supported; use double quotes");
             break;
         default:
-            (void)set_syntax_error(
-                reader, "a value with such a sign needs double quotes");
+            (void)set_syntax_error(reader,
+                                   "a value that contains special characters "
+                                   "must be in double quotes");
             break;
     }
 }
@@ -237,7 +239,7 @@ static char *expect_text(struct jaas_parser *reader, const char *error)
     }
     if (reader->text.len > 0 &&
         memchr(reader->text.data, '\0', reader->text.len) != NULL) {
-        (void)set_syntax_error(reader, "a zero byte in a value");
+        (void)set_syntax_error(reader, "value contains a NUL byte");
         return NULL;
     }
     *buf_extend(&reader->text, 1) = '\0';
@@ -250,8 +252,9 @@ static bool parse_control_flag(struct jaas_parser *reader)
 {
     static const char *const flags[] = {"required", "requisite", "sufficient",
                                         "optional"};
-    char *flag = expect_text(reader, "a module without a flag: write required "
-                                     "behind its class");
+    char *flag = expect_text(
+        reader,
+        "missing flag after the login module class (for example, required)");
     bool known = false;
 
     for (size_t i = 0; flag != NULL && i < ARRAY_SIZE(flags); i++) {
@@ -259,8 +262,8 @@ static bool parse_control_flag(struct jaas_parser *reader)
     }
     if (flag != NULL && !known) {
         (void)set_syntax_error(reader,
-                               "behind a module's class stands required, "
-                               "requisite, sufficient or optional");
+                               "expected required, requisite, sufficient or "
+                               "optional after the login module class");
     }
     mem_free(flag);
     return known;
@@ -275,17 +278,19 @@ static bool parse_option(struct jaas_parser *reader, struct jaas_module *module)
                  module->options_count + 1, sizeof(*module->options));
     option = &module->options[module->options_count++];
     *option = (struct jaas_option){NULL, NULL};
-    option->name = expect_text(reader, "a module without a ; at its end");
+    option->name =
+        expect_text(reader, "missing ; at the end of the login module");
     if (option->name == NULL ||
-        !expect_punctuation(
-            reader, '=',
-            "an option is name=\"value\"; a module ends with a ;")) {
+        !expect_punctuation(reader, '=',
+                            "expected an option (name=\"value\") or a ; to end "
+                            "the login module")) {
         return false;
     }
-    option->value = expect_text(reader, "an option without a value");
+    option->value = expect_text(reader, "missing option value");
     if (option->value != NULL && strstr(option->value, "${") != NULL) {
         return set_syntax_error(reader,
-                                "a Java property, ${...}: write its value");
+                                "Java property references (${...}) are not "
+                                "supported; specify the value directly");
     }
     return option->value != NULL;
 }
@@ -300,7 +305,7 @@ static bool parse_module(struct jaas_parser *reader, const char *section)
     module = &jaas->modules[jaas->count++];
     *module = (struct jaas_module){.section = mem_copy_text(section),
                                    .line = reader->line};
-    module->class = expect_text(reader, "a section without a } at its end");
+    module->class = expect_text(reader, "missing } at the end of the section");
     if (module->class == NULL || !parse_control_flag(reader)) {
         return false;
     }
@@ -315,7 +320,7 @@ static bool parse_module(struct jaas_parser *reader, const char *section)
 
 static bool parse_section(struct jaas_parser *reader)
 {
-    char *name = expect_text(reader, "a section begins with its name");
+    char *name = expect_text(reader, "expected a section name");
     struct jaas_section *section;
     bool ok;
 
@@ -324,12 +329,12 @@ static bool parse_section(struct jaas_parser *reader)
     }
     if (map_find_bytes(&reader->sections, slice_from_text(name)) != NULL) {
         mem_free(name);
-        return set_syntax_error(reader, "a second section of this name");
+        return set_syntax_error(reader, "duplicate section name");
     }
     section = MEM_NEW(struct jaas_section);
     section->name = name;
     map_add_bytes(&reader->sections, &section->link, slice_from_text(name));
-    ok = expect_punctuation(reader, '{', "behind a section's name stands {");
+    ok = expect_punctuation(reader, '{', "expected { after the section name");
     while (ok && !is_punctuation(reader, '}')) {
         ok = parse_module(reader, name);
     }
@@ -337,7 +342,8 @@ static bool parse_section(struct jaas_parser *reader)
         return false;
     }
     next_token(reader);
-    return expect_punctuation(reader, ';', "behind a section's } stands a ;");
+    return expect_punctuation(reader, ';',
+                              "expected ; after the } that closes the section");
 }
 
 static void free_sections(struct jaas_parser *reader)

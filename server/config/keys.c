@@ -3,7 +3,6 @@
 #include <ctype.h>
 
 #include "base/array_size.h"
-#include "base/edit_distance.h"
 #include "server/config/config_internal.h"
 
 #define FIELD(field)                                          \
@@ -70,8 +69,8 @@
     {                                                                       \
         .name = (text), .class = CONFIG_REFUSED, .type = (kind), .min = -1, \
         .max = INT64_MAX, .harmless = (off),                                \
-        .instead = ": servers know one another by quorumSecretFile or "     \
-                   "sslQuorum"                                              \
+        .instead =                                                          \
+            ": use quorumSecretFile or sslQuorum to authenticate servers"   \
     }
 
 /* Defines a TLS key twice: as ssl.* for clients and as ssl.quorum.* for links
@@ -185,9 +184,9 @@ static const struct config_key keys[] = {
     RANGE("metricsProvider.httpPort", CONFIG_INT, admin.metrics_port, 0, 65535,
           1),
     NOT_YET_BUT("metricsProvider.httpsPort", CONFIG_INT, "0",
-                "no port is opened; /metrics is at metricsProvider.httpPort, "
-                "and by TLS at admin.serverPort with "
-                "admin.portUnification=true"),
+                "this port is not opened; /metrics is available on "
+                "metricsProvider.httpPort, and over TLS on admin.serverPort "
+                "with admin.portUnification=true"),
     IGNORED("metricsProvider.exportJvmInfo", CONFIG_BOOL),
     NOT_YET("metricsProvider.*", CONFIG_TEXT, NULL),
 
@@ -346,15 +345,16 @@ static const struct config_key keys[] = {
     TLS_TEXT("enabledProtocols", protocols),
     TLS_TEXT("ciphersuites", ciphers),
     TLS_REFUSED("context.supplier.class", CONFIG_TEXT, NULL,
-                "it is a Java class"),
+                "Java classes cannot be loaded"),
     TLS("hostnameVerification", check_server_name, .type = CONFIG_BOOL),
     TLS("clientHostnameVerification", check_client_name, .type = CONFIG_BOOL),
-    TLS_REFUSED("allowReverseDnsLookup", CONFIG_BOOL, "false",
-                "whoever answers for an address could choose its name"),
+    TLS_REFUSED(
+        "allowReverseDnsLookup", CONFIG_BOOL, "false",
+        "reverse DNS lookups can be spoofed by whoever controls the address"),
     TLS("crl", check_revoked, .type = CONFIG_BOOL),
     TLS_PATH("crlFile", revoked_file),
     TLS_REFUSED("ocsp", CONFIG_BOOL, "false",
-                "revoked certificates are read from crlFile"),
+                "use crlFile to check for revoked certificates"),
     TLS("clientAuth", client_auth, .type = CONFIG_CHOICE,
         .choices = client_auths),
     TLS("handshakeDetectionTimeoutMillis", handshake_timeout_ms,
@@ -565,20 +565,4 @@ const char *config_key_find_loosely(const char *letters)
         }
     }
     return NULL;
-}
-
-const char *config_key_nearest(const char *name)
-{
-    const char *nearest = keys[0].name;
-    size_t least = SIZE_MAX;
-
-    for (size_t i = 0; i < KEYS_COUNT; i++) {
-        size_t d = edit_distance(name, keys[i].name, false);
-
-        if (d < least) {
-            least = d;
-            nearest = keys[i].name;
-        }
-    }
-    return nearest;
 }

@@ -155,8 +155,8 @@ struct name_rules *name_rules_parse(const char *text, const char **why)
         rules->items[rules->count] = (struct name_rule){0};
         if (!parse_rule(&text, &rules->items[rules->count++])) {
             name_rules_free(rules);
-            *why = "DEFAULT, or RULE:[N:FORMAT](REGEX)s/REGEX/TEXT/ with "
-                   "regular expressions of POSIX";
+            *why = "DEFAULT or RULE:[N:FORMAT](REGEX)s/REGEX/TEXT/, with POSIX "
+                   "regular expressions";
             return NULL;
         }
         while (isspace((unsigned char)*text)) {

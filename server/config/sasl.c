@@ -49,8 +49,8 @@ bool config_lines_append(struct config_parser *parser, char **lines,
     size_t more = strlen(entry->value);
 
     if (config_has_control_char(entry->value)) {
-        config_error(parser, entry->line, "%s: a value with control characters",
-                     entry->key);
+        config_error(parser, entry->line,
+                     "%s: the value contains control characters", entry->key);
         return false;
     }
     if (more == 0) {
@@ -107,13 +107,14 @@ bool config_add_provider(struct config_parser *parser, uint32_t *providers,
     if (entry->value[0] == '\0') {
         return true;
     }
-    config_error(parser, entry->line,
-                 strstr(entry->value, "X509ZNodeGroupAclProvider") != NULL
-                     ? "%s: X509ZNodeGroupAclProvider is not supported: ACLs "
-                       "name certificates, by X509AuthenticationProvider"
-                     : "%s: a Java class; only ZooKeeper's own providers for "
-                       "sasl, x509, digest and ip are known here",
-                 entry->key);
+    config_error(
+        parser, entry->line,
+        strstr(entry->value, "X509ZNodeGroupAclProvider") != NULL
+            ? "%s: X509ZNodeGroupAclProvider is not supported; use "
+              "X509AuthenticationProvider and list certificate names in ACLs"
+            : "%s: custom Java classes are not supported; only ZooKeeper's "
+              "built-in sasl, x509, digest and ip providers are available",
+        entry->key);
     return false;
 }
 
@@ -147,8 +148,8 @@ static void check_schemes(struct config_parser *parser, const char *schemes)
         if (len > 0 && !is_known_scheme(slice_make(name, len))) {
             config_error(parser,
                          config_key_line_number(parser, "enforce.auth.schemes"),
-                         "enforce.auth.schemes: the schemes here are digest, "
-                         "ip, sasl and x509, with commas between them");
+                         "enforce.auth.schemes: expected a comma-separated "
+                         "list of digest, ip, sasl or x509");
             return;
         }
     }
@@ -166,7 +167,7 @@ static void parse_auth_to_local(struct config_parser *parser)
     if (sasl->rules == NULL) {
         config_error(parser,
                      config_key_line_number(parser, "security.auth_to_local"),
-                     "security.auth_to_local: each rule is %s", why);
+                     "security.auth_to_local: invalid rule: expected %s", why);
     }
 }
 
@@ -185,8 +186,8 @@ void config_sasl_validate(struct config_parser *parser)
     } else if (config->schemes_required == NULL) {
         config_error(parser,
                      config_key_line_number(parser, "enforce.auth.enabled"),
-                     "enforce.auth.enabled needs enforce.auth.schemes, such "
-                     "as sasl");
+                     "enforce.auth.enabled requires enforce.auth.schemes (for "
+                     "example, sasl)");
     } else {
         check_schemes(parser, config->schemes_required);
         sasl_alone = strcmp(config->schemes_required, "sasl") == 0;
@@ -197,15 +198,15 @@ void config_sasl_validate(struct config_parser *parser)
             config_key_line_number(parser, config->sasl_required
                                                ? "sessionRequireClientSASLAuth"
                                                : "enforce.auth.schemes"),
-            "only clients with SASL may connect, and nobody can: "
-            "set " FILE_KEY " to the path of the jaas.conf");
+            "SASL authentication is required but not configured, so no client "
+            "can connect: set " FILE_KEY " to the path of the JAAS file");
     } else if (config->sasl.file == NULL &&
                (config->providers & CONFIG_SASL_PROVIDER) != 0) {
         config_warning(parser, 0,
-                       "SASLAuthenticationProvider: no client can authenticate "
-                       "before " FILE_KEY
-                       " is the path of the jaas.conf; Java's "
-                       "options (JVMFLAGS) are not read");
+                       "SASLAuthenticationProvider: clients cannot "
+                       "authenticate until " FILE_KEY
+                       " is set to the path of the JAAS file; JVM options "
+                       "(JVMFLAGS) are ignored");
     }
 }
 
@@ -304,16 +305,15 @@ static void apply_kerberos_module(struct config_parser *parser,
 
     if (uses == NULL || strcasecmp(uses, "true") != 0) {
         config_error(parser, module->line,
-                     "Krb5LoginModule: a server needs useKeyTab=true and its "
-                     "keyTab");
+                     "Krb5LoginModule: useKeyTab=true and keyTab are required");
     } else if (slash == NULL || slash == principal) {
         config_error(
             parser, module->line,
-            "Krb5LoginModule: principal is \"%s\", not of the form "
+            "Krb5LoginModule: invalid principal \"%s\": expected "
             "zookeeper/HOST@REALM",
             config_sanitize(principal == NULL ? "" : principal, shown));
     } else if (keytab != NULL && access(strip_file_prefix(keytab), R_OK) != 0) {
-        config_error(parser, module->line, "keyTab %s: %s",
+        config_error(parser, module->line, "cannot read keyTab %s: %s",
                      config_sanitize(keytab, shown), errno_text(errno));
     } else {
         replace_text(&sasl->principal, principal);
@@ -346,7 +346,8 @@ static void check_module_options(struct config_parser *parser,
 
         if (user && module_option->value[0] == '\0') {
             config_warning(parser, module->line,
-                           "%s has an empty password: anybody can be this user",
+                           "%s has an empty password, so anyone can "
+                           "authenticate as this user",
                            config_sanitize(module_option->name, shown));
         } else if (!user &&
                    !text_has_word(options_known, module_option->name)) {
@@ -382,8 +383,8 @@ static void apply_login_module(struct config_parser *parser,
     } else if (strcmp(module->class, DIGEST_MODULE) != 0 &&
                sasl->users_count == users) {
         config_error(parser, module->line,
-                     "%s: of login modules without users only " DIGEST_MODULE
-                     " and " KERBEROS_MODULE " are known here",
+                     "login module %s is not supported and defines no users; "
+                     "use " DIGEST_MODULE " or " KERBEROS_MODULE,
                      config_sanitize(module->class, shown));
     }
 }
@@ -405,13 +406,13 @@ static void apply_server_section(struct config_parser *parser,
     merge_duplicate_users(sasl);
     if (line == 0) {
         config_error(parser, 0,
-                     "no section %s with a login module; sasl.serverconfig "
-                     "names another one",
+                     "section %s is missing or has no login module (set "
+                     "sasl.serverconfig to use another section)",
                      config_sanitize(section, shown));
     } else if (sasl->users_count == 0 && sasl->principal == NULL &&
                parser->errors == errors) {
         config_error(parser, line,
-                     "nobody can authenticate: DigestLoginModule needs "
+                     "no users are defined: DigestLoginModule requires "
                      "user_NAME=\"PASSWORD\" for each user");
     }
 }

@@ -22,13 +22,13 @@ static const char *add_secret(struct config_secrets *secrets, struct slice line)
         return NULL;
     }
     if (secrets->count == CONFIG_SECRETS_MAX) {
-        return "a fifth secret; four are the most";
+        return "too many secrets (the maximum is 4)";
     }
     if (line.len < CONFIG_SECRET_SIZE_MIN) {
-        return "a secret has at least 16 characters";
+        return "a secret must have at least 16 characters";
     }
     if (line.len > CONFIG_SECRET_SIZE_MAX) {
-        return "a secret has at most 256 characters";
+        return "a secret must have at most 256 characters";
     }
     memcpy(secret->bytes, line.ptr, line.len);
     secret->len = line.len;
@@ -63,7 +63,7 @@ static int parse_secret_lines(const char *file, struct slice text,
         }
     }
     if (secrets->count == 0) {
-        buf_printf(why, "%s: there is no secret in it", file);
+        buf_printf(why, "%s: file contains no secret", file);
         return ERR_INVALID;
     }
     return 0;
@@ -106,7 +106,7 @@ int config_secrets_read(const char *file, struct config_secrets *secrets,
     if (err != 0) {
         buf_printf(why, "%s: %s", file, errno_text(errno));
     } else if (bytes.len > FILE_SIZE_MAX) {
-        buf_printf(why, "%s: too long for a file of secrets", file);
+        buf_printf(why, "%s: file is too large", file);
         err = ERR_INVALID;
     } else {
         err = parse_secrets_file(file, buf_bytes(&bytes), secrets, why);

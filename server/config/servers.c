@@ -57,10 +57,10 @@ static bool report_if_duplicate_id(struct config_parser *parser,
         const struct config_location *location =
             &parser->servers[known - parser->config->servers];
 
-        config_error(parser, entry->line,
-                     "%s: id %" PRIu64 " is given in %.256s:%zu too",
-                     entry->key, server_number(id), location->file,
-                     location->line);
+        config_error(
+            parser, entry->line,
+            "%s: server ID %" PRIu64 " is already defined at %.256s:%zu",
+            entry->key, server_number(id), location->file, location->line);
     }
     return known != NULL;
 }
@@ -93,17 +93,18 @@ static bool parse_server_entry(struct config_parser *parser,
     if (!config_parse_int(strrchr(entry->key, '.') + 1, &id) || id < 0 ||
         id > SERVER_NUMBER_MAX) {
         config_error(parser, entry->line,
-                     "%.64s: the id is not between 0 and %d", entry->key,
+                     "%.64s: server ID must be between 0 and %d", entry->key,
                      SERVER_NUMBER_MAX);
         return false;
     }
     line->id = server_id_from_number((uint64_t)id);
     wrong = server_line_parse(value, line);
     if (wrong != NULL) {
-        config_error(parser, entry->line,
-                     "%s: %s (host:quorum port:election port[:role]"
-                     "[;[host:]client port])%s",
-                     entry->key, wrong, config_find_typo(entry->value));
+        config_error(
+            parser, entry->line,
+            "%s: %s (expected "
+            "HOST:QUORUM_PORT:ELECTION_PORT[:ROLE][;[HOST:]CLIENT_PORT])%s",
+            entry->key, wrong, config_find_typo(entry->value));
         server_line_deinit(line);
     }
     return wrong == NULL;
@@ -114,8 +115,9 @@ static bool report_if_too_many_servers(struct config_parser *parser,
                                        size_t count)
 {
     if (count == CONFIG_SERVERS_MAX) {
-        config_error(parser, entry->line, "%s: more than %d servers",
-                     entry->key, CONFIG_SERVERS_MAX);
+        config_error(parser, entry->line,
+                     "%s: too many servers (the maximum is %d)", entry->key,
+                     CONFIG_SERVERS_MAX);
     }
     return count == CONFIG_SERVERS_MAX;
 }

@@ -200,11 +200,12 @@ static void report_unprintable_key(struct config_parser *parser, size_t line,
     char shown[CONFIG_SANITIZED_SIZE];
     const char *text = buf_text(key);
 
-    config_error(parser, line, "a key of odd characters: %s%s",
-                 config_sanitize(text, shown),
-                 config_has_invisible_char(text)
-                     ? ": an invisible one, such as a no-break space, is in it"
-                     : "");
+    config_error(
+        parser, line, "invalid characters in key %s%s",
+        config_sanitize(text, shown),
+        config_has_invisible_char(text)
+            ? ": it contains an invisible character, such as a no-break space"
+            : "");
 }
 
 static void parse_entry(struct config_parser *parser,
@@ -219,16 +220,17 @@ static void parse_entry(struct config_parser *parser,
     }
     if (!ok) {
         config_error(parser, logical->line,
-                     "a \\u without four hexadecimal digits");
+                     "invalid escape sequence: \\u must be followed by four "
+                     "hexadecimal digits");
     } else if (key.len == 0) {
-        config_error(parser, logical->line, "a value without a key");
+        config_error(parser, logical->line, "missing key before the value");
     } else if (!is_printable_key(&key)) {
         report_unprintable_key(parser, logical->line, &key);
     } else if (key.len > CONFIG_KEY_MAX) {
-        config_error(parser, logical->line, "a key of over %d bytes",
+        config_error(parser, logical->line, "key is longer than %d bytes",
                      CONFIG_KEY_MAX);
     } else if (value.len > CONFIG_VALUE_MAX) {
-        config_error(parser, logical->line, "a value of over %d bytes",
+        config_error(parser, logical->line, "value is longer than %d bytes",
                      CONFIG_VALUE_MAX);
     } else {
         add_entry(parser, &key, &value, logical->line);
@@ -244,7 +246,8 @@ bool config_text_decode(struct config_parser *parser, struct slice bytes,
     size_t line = 1;
 
     if (bytes.len > CONFIG_FILE_MAX) {
-        config_error(parser, 0, "larger than %zu bytes", CONFIG_FILE_MAX);
+        config_error(parser, 0, "file is larger than %zu bytes",
+                     CONFIG_FILE_MAX);
         return false;
     }
     if (text_decode(bytes, text, &why) == 0) {
@@ -264,7 +267,8 @@ void config_text_split(struct config_parser *parser, struct slice text)
 
     while (read_logical_line(&reader, &logical)) {
         if (parser->entries_count == CONFIG_ENTRIES_MAX) {
-            config_error(parser, logical.line, "more than %d settings",
+            config_error(parser, logical.line,
+                         "too many settings (the maximum is %d)",
                          CONFIG_ENTRIES_MAX);
             break;
         }

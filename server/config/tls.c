@@ -77,8 +77,8 @@ static int parse_tls_versions(const struct config_tls *tls,
         rest += len + (rest[len] != '\0' ? 1 : 0);
     }
     if (!old && !new) {
-        return format_key_error(tls, key,
-                                "neither TLSv1.2 nor TLSv1.3 is in it", why);
+        return format_key_error(tls, key, "must include TLSv1.2 or TLSv1.3",
+                                why);
     }
     *versions = old && new ? TLS_1_2_AND_1_3 : old ? TLS_1_2 : TLS_1_3;
     return 0;
@@ -97,11 +97,10 @@ static int check_tls_settings(const struct config_tls *tls, struct buf *why)
     }
     if (err == 0 && tls->check_revoked &&
         null_if_empty(tls->revoked_file) == NULL) {
-        err = format_key_error(
-            tls, "crl",
-            "revoked certificates are read from a file, not from the "
-            "network: name it with crlFile",
-            why);
+        err = format_key_error(tls, "crl",
+                               "downloading certificate revocation lists is "
+                               "not supported; set crlFile to a local file",
+                               why);
     }
     buf_deinit(&cause);
     return err;
@@ -120,8 +119,8 @@ int config_tls_create_id_rule(const struct config_tls_ids *ids,
     if (ids->san_type != TLS_EMAIL && ids->san_type != TLS_DNS &&
         ids->san_type != TLS_URI) {
         buf_printf(why,
-                   "ssl.x509.clientCertIdSanMatchType: %d is not 1 (email), "
-                   "2 (DNS) or 6 (URI)",
+                   "ssl.x509.clientCertIdSanMatchType: invalid value %d: "
+                   "expected 1 (email), 2 (DNS) or 6 (URI)",
                    ids->san_type);
         return ERR_INVALID;
     }
@@ -166,7 +165,7 @@ static int read_password_file(const char *file, struct store_buffers *buffers,
         return ERR_IO;
     }
     if (saved->len > PASSWORD_MAX) {
-        *wrong = "it is too long";
+        *wrong = "file is too large";
         return ERR_TOO_BIG;
     }
     if (text_decode(buf_bytes(saved), password, wrong) != 0) {
@@ -240,12 +239,13 @@ static int check_required_stores(const struct config_tls *tls,
     if (settings->own.file == NULL) {
         return format_key_error(
             tls, "keyStore.location",
-            "is not set: TLS needs a certificate and its key", why);
+            "must be set: TLS requires a certificate and a private key", why);
     }
     if (settings->peer != TLS_PEER_ANY && settings->trust.file == NULL) {
-        return format_key_error(
-            tls, "trustStore.location",
-            "is not set: whose certificates are to be trusted?", why);
+        return format_key_error(tls, "trustStore.location",
+                                "must be set: trusted CA certificates are "
+                                "required to verify the other end",
+                                why);
     }
     return 0;
 }
@@ -427,7 +427,8 @@ static void check_tls_files(struct config_parser *parser,
         (void)snprintf(key, sizeof(key), "%s%s.location", tls->prefix,
                        stores[kind].key);
         config_warning(parser, config_key_line_number(parser, key),
-                       "%s: everybody can read the key", key);
+                       "%s: the private key file is readable by all users",
+                       key);
     }
     tls_context_destroy(context);
 }

@@ -6,9 +6,12 @@
 #include <sys/stat.h>
 
 #include "base/array_size.h"
+#include "base/edit_distance.h"
 #include "server/config/config_internal.h"
 
 #define SHA1_BASE64_LEN 28
+/* In a shorter key, one edit can produce an unrelated word. */
+#define FUZZY_KEY_LEN_MIN 7
 
 /* Returns true if text contains any of the strings in `parts`, which is a
  * NULL-terminated array. */
@@ -92,19 +95,21 @@ const char *config_find_typo(const char *value)
     size_t len = strlen(value);
 
     if (config_has_invisible_char(value)) {
-        return ": an invisible character, such as a no-break space, is in it";
+        return ": the value contains an invisible character, such as a "
+               "no-break space";
     }
     if (is_quoted(value)) {
-        return ": quotes belong to the value here: leave them out";
+        return ": quotes are treated as part of the value; remove them";
     }
     if (contains_any(value, comments)) {
-        return ": a comment needs a line of its own, which begins with #";
+        return ": a comment must be on its own line and begin with #";
     }
     if (has_placeholder(value)) {
-        return ": nothing is put in the place of a variable here";
+        return ": variables are not expanded";
     }
     if (len > 0 && (value[len - 1] == ';' || value[len - 1] == ',')) {
-        return ": the sign at its end belongs to the value here: leave it out";
+        return ": the trailing punctuation is treated as part of the value; "
+               "remove it";
     }
     return "";
 }
@@ -114,13 +119,13 @@ const char *config_key_typo(const char *key)
     static const struct {
         const char *start, *hint;
     } typos[] = {
-        {";", ": a comment begins with #"},
-        {"//", ": a comment begins with #"},
-        {"--", ": a comment begins with #"},
-        {"[", ": there are no sections here"},
-        {"\"", ": keys have no quotes"},
-        {"'", ": keys have no quotes"},
-        {"-D", ": -D belongs to Java's command line: leave it out"},
+        {";", ": comments must begin with #"},
+        {"//", ": comments must begin with #"},
+        {"--", ": comments must begin with #"},
+        {"[", ": sections are not supported"},
+        {"\"", ": keys must not be quoted"},
+        {"'", ": keys must not be quoted"},
+        {"-D", ": remove the -D prefix, which is Java command-line syntax"},
     };
     static const char *const shell_words[] = {"export",  "set",      "setenv",
                                               "declare", "readonly", "local"};
@@ -132,10 +137,98 @@ const char *config_key_typo(const char *key)
     }
     for (size_t i = 0; i < ARRAY_SIZE(shell_words); i++) {
         if (strcasecmp(key, shell_words[i]) == 0) {
-            return ": a line begins with its key, as no shell reads it";
+            return ": shell syntax is not supported; use KEY=VALUE";
         }
     }
     return "";
+}
+
+/* Copies key without the characters that separate words. Returns false if the
+ * result does not fit. */
+static bool strip_separators(const char *key, char out[EDIT_DISTANCE_LEN_MAX])
+{
+    size_t len = 0;
+
+    for (; *key != '\0'; key++) {
+        if (strchr("._-", *key) != NULL) {
+            continue;
+        }
+        if (len == EDIT_DISTANCE_LEN_MAX - 1) {
+            return false;
+        }
+        out[len++] = *key;
+    }
+    out[len] = '\0';
+    return true;
+}
+
+/* Returns the key for a name that people commonly guess, or NULL. The name must
+ * not contain separators. */
+static const char *find_guessed_key(const char *name)
+{
+    static const struct {
+        const char *guess, *key;
+    } guesses[] = {
+        {"logDir", "dataLogDir"},
+        {"txnLogDir", "dataLogDir"},
+        {"transactionLogDir", "dataLogDir"},
+        {"snapDir", "dataDir"},
+        {"snapshotDir", "dataDir"},
+        {"adminPort", "admin.serverPort"},
+        {"adminAddress", "admin.serverAddress"},
+        {"clientAddress", "clientPortAddress"},
+        {"securePort", "secureClientPort"},
+        {"metricsPort", "metricsProvider.httpPort"},
+        {"maxClientConnections", "maxClientCnxns"},
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(guesses); i++) {
+        if (strcasecmp(name, guesses[i].guess) == 0) {
+            return guesses[i].key;
+        }
+    }
+    return NULL;
+}
+
+/* Returns the only key that differs from name by at most `edits` edits,
+ * ignoring case and separators. Returns NULL if no key or several keys do. */
+static const char *find_similar_key(const char *name, size_t edits)
+{
+    size_t count;
+    const struct config_key *keys = config_keys(&count);
+    const char *found = NULL;
+
+    for (size_t i = 0; i < count; i++) {
+        char known[EDIT_DISTANCE_LEN_MAX];
+
+        if (!strip_separators(keys[i].name, known) ||
+            (edits > 0 && strlen(known) < FUZZY_KEY_LEN_MIN) ||
+            edit_distance(name, known, true) > edits) {
+            continue;
+        }
+        if (found != NULL) {
+            return NULL;
+        }
+        found = keys[i].name;
+    }
+    return found;
+}
+
+const char *config_key_suggest(const char *name)
+{
+    char stripped[EDIT_DISTANCE_LEN_MAX];
+    const char *key;
+
+    if (!strip_separators(name, stripped)) {
+        return NULL;
+    }
+    key = find_guessed_key(stripped);
+    /* Allow only one edit, because two can already reverse the meaning of a
+     * key, as in "min" and "max". */
+    for (size_t edits = 0; key == NULL && edits <= 1; edits++) {
+        key = find_similar_key(stripped, edits);
+    }
+    return key;
 }
 
 static const char *find_path_typo(const char *path)
@@ -143,12 +236,12 @@ static const char *find_path_typo(const char *path)
     const char *typo = config_find_typo(path);
 
     if (*path == '\0') {
-        typo = ": a path cannot be empty";
+        typo = ": the path must not be empty";
     } else if (*typo == '\0' && path[0] == '~') {
-        typo = ": only a shell puts a directory in the place of ~";
+        typo = ": ~ is not expanded; use an absolute path";
     } else if (*typo == '\0' && isalpha((unsigned char)path[0]) &&
                path[1] == ':') {
-        typo = ": it is a path of Windows";
+        typo = ": Windows paths are not supported";
     }
     return typo;
 }
@@ -186,15 +279,17 @@ void config_path_check(struct config_parser *parser, const char *key,
 
     (void)config_sanitize(path, shown);
     if (*typo != '\0' && parser->files && path_exists(path)) {
-        config_warning(parser, line, "%s: \"%s\"%s; but it exists, and is used",
+        config_warning(parser, line,
+                       "%s: \"%s\"%s (using the path anyway because it exists)",
                        key, shown, typo);
     } else if (*typo != '\0') {
         config_error(parser, line, "%s: \"%s\"%s", key, shown, typo);
     } else if (is_implicitly_relative(path)) {
-        config_warning(parser, line,
-                       "%s: \"%s\" depends on where corrald is started: begin "
-                       "it with /, or with ./ if that is meant",
-                       key, shown);
+        config_warning(
+            parser, line,
+            "%s: \"%s\" is relative to the working directory; use an absolute "
+            "path, or prefix it with ./ if this is intended",
+            key, shown);
     }
 }
 

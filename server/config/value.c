@@ -116,10 +116,11 @@ static void report_bad_value(struct config_parser *parser,
     char shown[CONFIG_SANITIZED_SIZE];
 
     if (key->secret) {
-        config_error(parser, entry->line, "%s is not %s%s", entry->key, wanted,
-                     typo);
+        config_error(parser, entry->line, "%s: invalid value: expected %s%s",
+                     entry->key, wanted, typo);
     } else {
-        config_error(parser, entry->line, "%s: \"%s\" is not %s%s", entry->key,
+        config_error(parser, entry->line,
+                     "%s: invalid value \"%s\": expected %s%s", entry->key,
                      config_sanitize(entry->value, shown), wanted, typo);
     }
 }
@@ -220,8 +221,7 @@ static bool set_text_value(struct config_parser *parser,
     if (config_has_control_char(entry->value)) {
         report_bad_value(
             parser, key, entry,
-            "text without control characters; a backslash is written as "
-            "\\\\");
+            "text without control characters (write a backslash as \\\\)");
         return false;
     }
     if (key->stored) {
@@ -229,7 +229,8 @@ static bool set_text_value(struct config_parser *parser,
 
         if (entry->value[0] == '\0' && key->type != CONFIG_WORDS &&
             (key->harmless == NULL || *key->harmless != '\0')) {
-            config_error(parser, entry->line, "%s has no value", entry->key);
+            config_error(parser, entry->line, "%s requires a value",
+                         entry->key);
             return false;
         }
         if (key->type == CONFIG_TEXT) {
@@ -248,7 +249,7 @@ static bool set_host_value(struct config_parser *parser,
     char *host = config_parse_host(entry->value);
 
     if (host == NULL) {
-        report_bad_value(parser, key, entry, "a host name or an address alone");
+        report_bad_value(parser, key, entry, "a plain host name or IP address");
         return false;
     }
     mem_free(*(char **)config_field(parser, key));
@@ -278,10 +279,11 @@ static bool set_four_letter_commands(struct config_parser *parser,
         if (len > 0 && !(len == 1 && *rest == '*') &&
             (len != sizeof(word) - 1 ||
              frame_four_letter_word((const uint8_t *)word) == NULL)) {
-            config_warning(parser, entry->line,
-                           "%s: not all are words of this server: %s%s",
-                           entry->key, config_sanitize(entry->value, shown),
-                           config_find_typo(entry->value));
+            config_warning(
+                parser, entry->line,
+                "%s: the list contains an unknown four-letter command: %s%s",
+                entry->key, config_sanitize(entry->value, shown),
+                config_find_typo(entry->value));
             return true;
         }
         rest += len + (rest[len] != '\0' ? 1 : 0);
@@ -321,8 +323,8 @@ static bool set_yes_no_value(struct config_parser *parser,
         if (strcmp(word, key->harmless) != 0 &&
             strcmp(word, entry->value) != 0) {
             config_error(parser, entry->line,
-                         "%s: \"%s\" means %s in ZooKeeper, which knows only "
-                         "yes and no here: write %s",
+                         "%s: ZooKeeper accepts only yes or no for this key "
+                         "and would treat \"%s\" as %s; use %s instead",
                          entry->key, config_sanitize(entry->value, shown),
                          key->harmless, word);
             return false;
@@ -377,7 +379,8 @@ bool config_value_store(struct config_parser *parser,
         case CONFIG_DURATION:
             if (!is_duration(entry->value)) {
                 report_bad_value(parser, key, entry,
-                                 "hours, or a number with ms, s, m, h or d");
+                                 "a number of hours or a duration with the "
+                                 "unit ms, s, m, h or d");
                 return false;
             }
             return true;
@@ -392,8 +395,7 @@ bool config_value_store(struct config_parser *parser,
             return set_choice_value(parser, key, entry);
         case CONFIG_DIGEST:
             if (!is_super_digest(entry->value)) {
-                report_bad_value(parser, key, entry,
-                                 "of the form super:<base64 of SHA-1>");
+                report_bad_value(parser, key, entry, "super:<base64 of SHA-1>");
                 return false;
             }
             return set_text_value(parser, key, entry);

@@ -51,14 +51,13 @@ def test_every_problem_stops_the_start():
             'server.1=a:2888:3888\nserver.2=b:2888:3888|c:2888:3888\n')
         assert status == 1 and out == '', (status, out)
         assert err.splitlines() == [
-            'corrald: zoo.cfg:4: unknown key tickTme; the nearest known one '
-            'is tickTime',
+            'corrald: zoo.cfg:4: unknown key tickTme (did you mean tickTime?)',
             'corrald: not supported yet: db.autocreate (zoo.cfg:5)',
-            'corrald: zoo.cfg:6: forceSync: "perhaps" is not yes, no, true or '
-            'false',
-            'corrald: zoo.cfg:8: server.2: several addresses (multiAddress) '
-            'are not supported yet (host:quorum port:election port[:role]'
-            '[;[host:]client port])'], err
+            'corrald: zoo.cfg:6: forceSync: invalid value "perhaps": expected '
+            'yes, no, true or false',
+            'corrald: zoo.cfg:8: server.2: multiple addresses (multiAddress) '
+            'are not supported (expected HOST:QUORUM_PORT:ELECTION_PORT[:ROLE]'
+            '[;[HOST:]CLIENT_PORT])'], err
         assert place.entries() == ['zoo.cfg']  # nothing was made
 
 
@@ -74,7 +73,7 @@ def test_check_config_prints_what_it_means():
                      'dataLogDir=./data', 'forceSync=yes',
                      '# DigestAuthenticationProvider.superDigest is set'):
             assert line in lines, (line, out)
-        assert 'has no effect yet: syncEnabled (zoo.cfg:6)' in err, err
+        assert 'setting has no effect: syncEnabled (zoo.cfg:6)' in err, err
         assert 'event=config_ignored keys=snapCount\n' in err, err
         for secret in SECRETS:
             assert secret not in out + err
@@ -94,10 +93,11 @@ def test_warnings_come_at_each_start():
         server.restart()
         log = server.log_text()
         for text in (r'level=warn event=config text="[^"]*zoo.cfg:1: '
-                     r'forceSync=no: a power cut loses acknowledged writes"',
+                     r'forceSync=no: acknowledged writes can be lost in a '
+                     r'power failure"',
                      r'level=warn event=config text="[^"]*zoo.cfg:5: '
-                     r'maxClientCnxns was given in line 4 too; this one '
-                     r'counts"',
+                     r'maxClientCnxns is also set on line 4; the last value '
+                     r'takes precedence"',
                      r'level=info event=config_ignored '
                      r'keys=snapCount,jvm.pause.monitor\n'):
             assert len(re.findall(text, log)) == 2, (text, log)
@@ -114,8 +114,8 @@ def test_openssl_that_lacks_algorithms_is_named() -> None:
         for args in ([], ['--check-config']):
             status, _, err = place.run(BASE, *args, OPENSSL_CONF=settings)
             assert status == 1, (status, err)
-            assert err == ('corrald: OpenSSL has no SHA1 on this machine: see '
-                           'its openssl.cnf\n'), err
+            assert err == ('corrald: OpenSSL does not provide SHA1 on this '
+                           'system (check openssl.cnf)\n'), err
 
 
 def test_secrets_stay_out_of_messages():
@@ -154,16 +154,17 @@ def test_myid_says_which_server_it_is():
             assert (status, out) == (1, ''), (status, out, err)
             assert err == 'corrald: ./data/myid: %s\n' % error, err
 
-        check(None, 'there is no such file: it holds the N of this server\'s '
-                    'server.N line')
-        check('one\n', '"one" is not a number')
-        check('', '"" is not a number')
-        check('1 2\n', '"1 2" is not a number')
-        check('\n \r\n', '"" is not a number')
-        check('9' * 5000, '"%s..." is not a number' % ('9' * 76))
-        check('0\n', 'there is no server.0 in zoo.cfg')
-        check('256', '256 is not between 0 and 255')
-        check('3\n', 'there is no server.3 in zoo.cfg')
+        check(None, 'file not found; create it with this server\'s ID (the N '
+                    'of its server.N line)')
+        invalid = 'invalid server ID "%s": expected a number'
+        check('one\n', invalid % 'one')
+        check('', invalid % '')
+        check('1 2\n', invalid % '1 2')
+        check('\n \r\n', invalid % '')
+        check('9' * 5000, invalid % ('9' * 76 + '...'))
+        check('0\n', 'server.0 is not defined in zoo.cfg')
+        check('256', 'server ID 256 is not between 0 and 255')
+        check('3\n', 'server.3 is not defined in zoo.cfg')
         os.unlink(os.path.join(place.path, 'data/myid'))
         os.mkdir(os.path.join(place.path, 'data/myid'))
         check(None, 'Is a directory')
@@ -197,13 +198,13 @@ def test_own_line_says_where_clients_connect():
         assert '# clientPortAddress is not set' in out.splitlines(), out
         assert run('2', 'clientPort=2182\nclientPortAddress=::1\n')[0] == 0
         assert run('2', 'clientPort=2181\n')[2] == \
-            'corrald: zoo.cfg:8: clientPort: 2181 is not the 2182 of ' \
-            'server.2\n'
+            'corrald: zoo.cfg:8: clientPort 2181 does not match client port ' \
+            '2182 in the server.2 line\n'
         assert run('1', 'clientPortAddress=::1\n')[2] == \
-            'corrald: zoo.cfg:8: clientPortAddress: ::1 is not the ' \
-            '127.0.0.1 of server.1\n'
-        assert run('5')[2] == 'corrald: zoo.cfg: clientPort is not set: ' \
-            'nobody could connect\n'
+            'corrald: zoo.cfg:8: clientPortAddress ::1 does not match ' \
+            'client address 127.0.0.1 in the server.1 line\n'
+        assert run('5')[2] == 'corrald: zoo.cfg: no client port is ' \
+            'configured: set clientPort or secureClientPort\n'
         assert run('5', 'clientPort=1\n')[0] == 0
         # The directory of the command line has another myid.
         write(place, 'other/myid', '2\n')
@@ -225,11 +226,11 @@ def test_peer_type_that_contradicts_is_warned_of():
         assert warnings('1', 'participant') == []
         assert warnings('7', 'observer') == []
         assert warnings('1', 'observer') == [
-            'zoo.cfg:8: peerType: server.1 is a participant by its line, '
-            'which counts']
+            'zoo.cfg:8: peerType is ignored because the server.1 line '
+            'defines this server as a participant']
         assert warnings('7', 'participant') == [
-            'zoo.cfg:8: peerType: server.7 is an observer by its line, which '
-            'counts']
+            'zoo.cfg:8: peerType is ignored because the server.7 line '
+            'defines this server as an observer']
 
 
 def test_dynamic_file_is_read_as_zookeeper_does():
@@ -240,7 +241,7 @@ def test_dynamic_file_is_read_as_zookeeper_does():
         assert status == 1
         _, _, err = place.run(BASE + 'dynamicConfigFile="a"\n')
         assert err.startswith('corrald: "a": No such file or directory: '
-                              'quotes belong to the value'), err
+                              'quotes are treated as part of the value'), err
         _, _, err = place.run(BASE + 'dynamicConfigFile=a\\u001b[2J\n')
         assert err.startswith('corrald: zoo.cfg:4: ') and '\x1b' not in err
         write(place, 'data/myid', '2\n')
@@ -253,14 +254,16 @@ def test_dynamic_file_is_read_as_zookeeper_does():
               'tickTime=2000\nserver.2=b:1:2\nserver.9=\n')
         status, out, err = place.run(static, '--check-config')
         assert err.splitlines() == [
-            'corrald: zoo.cfg.dynamic.1f:5: the version of a '
-            'dynamicConfigFile stands at the end of its name, not in it',
-            'corrald: zoo.cfg.dynamic.1f:6: tickTime: only server.N lines '
-            'belong here',
-            'corrald: zoo.cfg.dynamic.1f:7: server.2: id 2 is given in '
-            'zoo.cfg.dynamic.1f:2 too',
-            'corrald: zoo.cfg.dynamic.1f:8: server.9: it is empty '
-            '(host:quorum port:election port[:role][;[host:]client port])'
+            'corrald: zoo.cfg.dynamic.1f:5: version is not allowed in a '
+            'dynamicConfigFile: the version is the suffix of the file name',
+            'corrald: zoo.cfg.dynamic.1f:6: key tickTime is not allowed in a '
+            'dynamicConfigFile, which may contain only membership keys such '
+            'as server.N',
+            'corrald: zoo.cfg.dynamic.1f:7: server.2: server ID 2 is already '
+            'defined at zoo.cfg.dynamic.1f:2',
+            'corrald: zoo.cfg.dynamic.1f:8: server.9: server address is empty '
+            '(expected HOST:QUORUM_PORT:ELECTION_PORT[:ROLE]'
+            '[;[HOST:]CLIENT_PORT])'
         ], err
 
 
@@ -291,7 +294,7 @@ def test_found_configurations_serve_but_not_their_data() -> None:
             server.start(wait=False)
             assert server.wait_exit() == 1
             for log in (checked.stderr.decode(), server.log_text()):
-                assert snapshot + " is ZooKeeper's" in log, log
+                assert 'found ZooKeeper data in ' + snapshot in log, log
                 assert 'corrald --import ' + snapshot.split('/version-2')[0] in \
                     log, log
             assert not os.path.exists(os.path.join(top, 'datalog'))
@@ -358,9 +361,9 @@ def test_command_line():
         status, out, err = run(*args)
         assert status == 2 and out == '' and len(err) > 0, (args, status)
     status, out, err = run('--data-dir=~/corral-none')
-    assert (status, out) == (2, '') and 'only a shell' in err, err
+    assert (status, out) == (2, '') and '~ is not expanded' in err, err
     status, out, err = run('--data-dir', '')  # of a variable that is not set
-    assert (status, out) == (2, '') and 'cannot be empty' in err, err
+    assert (status, out) == (2, '') and 'must not be empty' in err, err
     status, out, err = run('')
     assert (status, out) == (2, '') and 'is empty' in err, err
     status, out, err = run('/nonexistent/zoo.cfg')

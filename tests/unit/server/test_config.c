@@ -170,17 +170,21 @@ Test(server_config, broken_syntax_is_named_with_its_line)
     struct buf said = {0};
 
     config_rig_expect(BASE "\n\ntickTime=\\u12\n",
-                      "E z:5: a \\u without four hexadecimal digits\n");
+                      "E z:5: invalid escape sequence: \\u must be followed by "
+                      "four hexadecimal digits\n");
     config_rig_expect(BASE "tickTime=\\ude00\n",
-                      "E z:3: a \\u without four hexadecimal digits\n");
+                      "E z:3: invalid escape sequence: \\u must be followed by "
+                      "four hexadecimal digits\n");
     config_rig_expect(BASE "tickTime=\\u0000\n",
-                      "E z:3: a \\u without four hexadecimal digits\n");
-    config_rig_expect(BASE "= 7\n", "E z:3: a value without a key\n");
+                      "E z:3: invalid escape sequence: \\u must be followed by "
+                      "four hexadecimal digits\n");
+    config_rig_expect(BASE "= 7\n", "E z:3: missing key before the value\n");
     cr_expect_eq(config_parse(&config, "z", zero, sizeof(zero) - 1,
                               config_rig_collect, &said),
                  ERR_INVALID);
     buf_append(&said, slice_make("", 1));
-    cr_expect_str_eq((const char *)said.data, "E z:3: a zero byte\n");
+    cr_expect_str_eq((const char *)said.data,
+                     "E z:3: file contains a NUL byte\n");
     buf_deinit(&said);
     config_deinit(&config);
 }
@@ -193,14 +197,14 @@ Test(server_config, every_problem_is_reported_not_only_the_first)
         "clientPort=70000\n"
         "ssl.authProvider=sasl\n"
         "forceSync=maybe\n",
-        "E z:1: unknown key tickTme; the nearest known one is tickTime\n"
-        "E z:2: tickTime: \"soon\" is not a number\n"
-        "E z:3: clientPort: 70000 is not between 0 and 65535\n"
-        "E not supported yet: ssl.authProvider (z:4)\n"
-        "E z:5: forceSync: \"maybe\" is not yes, no, true or false\n"
-        "E z: dataDir is not set\n");
+        "E z:1: unknown key tickTme (did you mean tickTime?)\nE z:2: tickTime: "
+        "invalid value \"soon\": expected a number\nE z:3: clientPort: 70000 "
+        "is not between 0 and 65535\nE not supported yet: ssl.authProvider "
+        "(z:4)\nE z:5: forceSync: invalid value \"maybe\": expected yes, no, "
+        "true or false\nE z: dataDir is not set\n");
     config_rig_expect("", "E z: dataDir is not set\n"
-                          "E z: clientPort is not set: nobody could connect\n");
+                          "E z: no client port is configured: set clientPort "
+                          "or secureClientPort\n");
 }
 
 struct case_of_value {
@@ -211,37 +215,44 @@ Test(server_config, wrong_values_name_key_value_and_line)
 {
     static const struct case_of_value cases[] = {
         {"tickTime=0", "E z:3: tickTime: 0 is not between 1 and 3600000\n"},
-        {"tickTime=", "E z:3: tickTime: \"\" is not a number\n"},
-        {"tickTime=12 4", "E z:3: tickTime: \"12 4\" is not a number\n"},
-        {"tickTime=0x", "E z:3: tickTime: \"0x\" is not a number\n"},
+        {"tickTime=",
+         "E z:3: tickTime: invalid value \"\": expected a number\n"},
+        {"tickTime=12 4",
+         "E z:3: tickTime: invalid value \"12 4\": expected a number\n"},
+        {"tickTime=0x",
+         "E z:3: tickTime: invalid value \"0x\": expected a number\n"},
         {"tickTime=99999999999999999999",
-         "E z:3: tickTime: \"99999999999999999999\" is not a number\n"},
+         "E z:3: tickTime: invalid value \"99999999999999999999\": expected a "
+         "number\n"},
         {"electionAlg=1", "E z:3: electionAlg: 1 is not between 3 and 3\n"},
-        {"snapCount=many", "E z:3: snapCount: \"many\" is not a number\n"},
-        {"snapshotSizeFactor=nan",
-         "E z:3: snapshotSizeFactor: \"nan\" is not a number\n"},
+        {"snapCount=many",
+         "E z:3: snapCount: invalid value \"many\": expected a number\n"},
+        {"snapshotSizeFactor=nan", "E z:3: snapshotSizeFactor: invalid value "
+                                   "\"nan\": expected a number\n"},
         {"autopurge.purgeInterval=1y",
-         "E z:3: autopurge.purgeInterval: \"1y\" is not hours, or a number "
-         "with ms, s, m, h or d\n"},
-        {"diskReserve=1T",
-         "E z:3: diskReserve: \"1T\" is not a number of bytes\n"},
+         "E z:3: autopurge.purgeInterval: invalid value \"1y\": expected a "
+         "number of hours or a duration with the unit ms, s, m, h or d\n"},
+        {"diskReserve=1T", "E z:3: diskReserve: invalid value \"1T\": expected "
+                           "a number of bytes\n"},
         {"diskReserve=9999999999G",
-         "E z:3: diskReserve: \"9999999999G\" is not a number of bytes\n"},
-        {"logLevel=loud",
-         "E z:3: logLevel: \"loud\" is not error, warn, info or debug\n"},
-        {"dataLogDir=", "E z:3: dataLogDir has no value\n"},
+         "E z:3: diskReserve: invalid value \"9999999999G\": expected a number "
+         "of bytes\n"},
+        {"logLevel=loud", "E z:3: logLevel: invalid value \"loud\": expected "
+                          "error, warn, info or debug\n"},
+        {"dataLogDir=", "E z:3: dataLogDir requires a value\n"},
         {"dataLogDir=a\\nb",
-         "E z:3: dataLogDir: \"a?b\" is not text without "
-         "control characters; a backslash is written as \\\\\n"},
-        {"admin.enableServer=1", "E z:3: admin.enableServer: \"1\" is not yes, "
-                                 "no, true or false\n"},
-        {"audit.enable=on", "E z:3: audit.enable: \"on\" is not yes, no, true "
-                            "or false\n"},
-        {"minSessionTimeout=70000",
-         "E z:3: minSessionTimeout: 70000 is over maxSessionTimeout, 60000\n"},
-        {"leaderTimeoutMs=150", "E z:3: leaderTimeoutMs: 150 is less than two "
-                                "leaderHeartbeatMs, 100\n"},
-        {"outputMax=65536", "E z:3: outputMax is less than outputMark\n"},
+         "E z:3: dataLogDir: invalid value \"a?b\": expected text without "
+         "control characters (write a backslash as \\\\)\n"},
+        {"admin.enableServer=1", "E z:3: admin.enableServer: invalid value "
+                                 "\"1\": expected yes, no, true or false\n"},
+        {"audit.enable=on", "E z:3: audit.enable: invalid value \"on\": "
+                            "expected yes, no, true or false\n"},
+        {"minSessionTimeout=70000", "E z:3: minSessionTimeout (70000) must not "
+                                    "exceed maxSessionTimeout (60000)\n"},
+        {"leaderTimeoutMs=150", "E z:3: leaderTimeoutMs (150) must be at least "
+                                "twice leaderHeartbeatMs (100)\n"},
+        {"outputMax=65536",
+         "E z:3: outputMax must not be less than outputMark\n"},
     };
 
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
@@ -285,9 +296,10 @@ Test(server_config, refused_keys_stop_the_start_only_when_on)
 
 Test(server_config, sasl_between_servers_names_what_takes_its_place)
 {
-    config_rig_expect(BASE "quorum.auth.enableSasl=true\n",
-                      "E not supported: quorum.auth.enableSasl (z:3): servers "
-                      "know one another by quorumSecretFile or sslQuorum\n");
+    config_rig_expect(
+        BASE "quorum.auth.enableSasl=true\n",
+        "E not supported: quorum.auth.enableSasl (z:3): use quorumSecretFile "
+        "or sslQuorum to authenticate servers\n");
 }
 
 Test(server_config, keys_without_effect_yet_are_warned_of_once)
@@ -301,15 +313,15 @@ Test(server_config, keys_without_effect_yet_are_warned_of_once)
              "syncEnabled=false\n"
              "multiAddress.enabled=true\npathStats.enabled=true\n"
              "connection_throttle_tokens=5\n",
-        "W has no effect yet: leader.maxConcurrentSnapSyncs (z:3)\n"
-        "W has no effect yet: admin.rateLimiterIntervalInMS (z:4)\n"
-        "W has no effect yet: metricsProvider.httpsPort (z:5): no port is "
-        "opened; /metrics is at metricsProvider.httpPort, and by TLS at "
-        "admin.serverPort with admin.portUnification=true\n"
-        "W has no effect yet: syncEnabled (z:6)\n"
-        "W has no effect yet: multiAddress.enabled (z:7)\n"
-        "W has no effect yet: pathStats.enabled (z:8)\n"
-        "W has no effect yet: connection_throttle_tokens (z:9)\n");
+        "W setting has no effect: leader.maxConcurrentSnapSyncs (z:3)\n"
+        "W setting has no effect: admin.rateLimiterIntervalInMS (z:4)\n"
+        "W setting has no effect: metricsProvider.httpsPort (z:5): this port "
+        "is not opened; /metrics is available on metricsProvider.httpPort, and "
+        "over TLS on admin.serverPort with admin.portUnification=true\n"
+        "W setting has no effect: syncEnabled (z:6)\n"
+        "W setting has no effect: multiAddress.enabled (z:7)\n"
+        "W setting has no effect: pathStats.enabled (z:8)\n"
+        "W setting has no effect: connection_throttle_tokens (z:9)\n");
     config_rig_accept(&config,
                       BASE "admin.restore.enabled=false\nreconfigEnabled=no\n"
                            "observerMasterPort=2191\n");
@@ -343,7 +355,7 @@ Test(server_config, http_is_on_for_this_machine_only)
     cr_expect_eq(config.admin.metrics_port, 7000);
     config_deinit(&config);
     config_rig_expect(BASE "admin.commandURL=x\n",
-                      "E z:3: admin.commandURL: it must begin with /\n");
+                      "E z:3: admin.commandURL must begin with /\n");
 }
 
 Test(server_config, keys_without_a_meaning_are_collected)
@@ -362,22 +374,20 @@ Test(server_config, keys_without_a_meaning_are_collected)
     config_deinit(&config);
 }
 
-Test(server_config, unknown_keys_name_the_nearest)
+Test(server_config, unknown_keys_get_a_suggestion)
 {
-    config_rig_expect(BASE "maxClientCnxn=60\n",
-                      "E z:3: unknown key maxClientCnxn; the "
-                      "nearest known one is maxClientCnxns\n");
     config_rig_expect(
-        BASE "DATADIR=/d\n",
-        "E z:3: unknown key DATADIR; the nearest known one is dataDir\n");
-    config_rig_expect(BASE "zookeeper.snapcount=1\n",
-                      "E z:3: unknown key snapcount; the nearest known one is "
-                      "snapCount\n");
+        BASE "maxClientCnxn=60\n",
+        "E z:3: unknown key maxClientCnxn (did you mean maxClientCnxns?)\n");
+    config_rig_expect(BASE "DATADIR=/d\n",
+                      "E z:3: unknown key DATADIR (did you mean dataDir?)\n");
     config_rig_expect(
-        BASE "server.x=a:1:2\n",
-        "E z:3: unknown key server.x; the nearest known one is server.N\n");
+        BASE "zookeeper.snapcount=1\n",
+        "E z:3: unknown key snapcount (did you mean snapCount?)\n");
+    config_rig_expect(BASE "server.x=a:1:2\n",
+                      "E z:3: unknown key server.x (did you mean server.N?)\n");
     config_rig_expect(BASE "k\\u0001y=1\n",
-                      "E z:3: a key of odd characters: k?y\n");
+                      "E z:3: invalid characters in key k?y\n");
 }
 
 Test(server_config, last_of_two_counts_and_is_told)
@@ -390,8 +400,8 @@ Test(server_config, last_of_two_counts_and_is_told)
                                   &said),
                  0);
     cr_expect_str_eq((const char *)said.data,
-                     "W z:4: tickTime was given in line 3 too; this one "
-                     "counts\n");
+                     "W z:4: tickTime is also set on line 3; the last value "
+                     "takes precedence\n");
     cr_expect_eq(config.tick_ms, 5);
     buf_deinit(&said);
     config_deinit(&config);
@@ -399,14 +409,13 @@ Test(server_config, last_of_two_counts_and_is_told)
 
 Test(server_config, risky_settings_warn_at_each_start)
 {
-    config_rig_expect(
-        BASE "forceSync=no\nskipACL=yes\n",
-        "W z:3: forceSync=no: a power cut loses acknowledged writes\n"
-        "W z:4: skipACL=yes: no ACL is checked\n");
-    config_rig_expect(
-        BASE "4lw.commands.whitelist=stat,reqs\n",
-        "W z:3: 4lw.commands.whitelist: not all are words of this server: "
-        "stat,reqs\n");
+    config_rig_expect(BASE "forceSync=no\nskipACL=yes\n",
+                      "W z:3: forceSync=no: acknowledged writes can be lost in "
+                      "a power failure\n"
+                      "W z:4: skipACL=yes: ACL checks are disabled\n");
+    config_rig_expect(BASE "4lw.commands.whitelist=stat,reqs\n",
+                      "W z:3: 4lw.commands.whitelist: the list contains an "
+                      "unknown four-letter command: stat,reqs\n");
 }
 
 Test(server_config, one_server_line_is_a_standalone_server)
@@ -428,39 +437,40 @@ Test(server_config, one_server_line_is_a_standalone_server)
         "dataDir=/d\nserver.1=h:1:2:observer;3\n",
         "E z:2: server.1: the only server cannot be an observer\n");
     config_rig_expect(BASE "server.1=h:1:2;3\n",
-                      "E z:2: clientPort: 2181 is not the 3 of server.1\n");
+                      "E z:2: clientPort 2181 does not match client port 3 in "
+                      "the server.1 line\n");
 }
 
 #define SERVER_FORM \
-    " (host:quorum port:election port[:role][;[host:]client port])\n"
+    " (expected HOST:QUORUM_PORT:ELECTION_PORT[:ROLE][;[HOST:]CLIENT_PORT])\n"
 
 Test(server_config, broken_server_lines_say_what_is_wrong)
 {
     static const struct case_of_value cases[] = {
-        {"server.1=", "E z:3: server.1: it is empty" SERVER_FORM},
-        {"server.1=h", "E z:3: server.1: the quorum port is not a number from "
-                       "1 to 65535" SERVER_FORM},
-        {"server.1=h:1:0", "E z:3: server.1: the election port is not a number "
+        {"server.1=", "E z:3: server.1: server address is empty" SERVER_FORM},
+        {"server.1=h", "E z:3: server.1: quorum port must be a number from 1 "
+                       "to 65535" SERVER_FORM},
+        {"server.1=h:1:0", "E z:3: server.1: election port must be a number "
                            "from 1 to 65535" SERVER_FORM},
         {"server.1=:1:2",
-         "E z:3: server.1: it does not begin with a host" SERVER_FORM},
+         "E z:3: server.1: missing or invalid host name" SERVER_FORM},
         {"server.1=[::1:1:2",
-         "E z:3: server.1: it does not begin with a host" SERVER_FORM},
-        {"server.1=h:1:2:king", "E z:3: server.1: the role is neither "
-                                "participant nor observer" SERVER_FORM},
-        {"server.1=h:1:2|g:1:2", "E z:3: server.1: several addresses "
-                                 "(multiAddress) are not supported "
-                                 "yet" SERVER_FORM},
-        {"server.1=h:1:2;x", "E z:3: server.1: the client port is not a number "
+         "E z:3: server.1: missing or invalid host name" SERVER_FORM},
+        {"server.1=h:1:2:king",
+         "E z:3: server.1: role must be participant or observer" SERVER_FORM},
+        {"server.1=h:1:2|g:1:2",
+         "E z:3: server.1: multiple addresses (multiAddress) are not "
+         "supported" SERVER_FORM},
+        {"server.1=h:1:2;x", "E z:3: server.1: client port must be a number "
                              "from 1 to 65535" SERVER_FORM},
         {"server.1=h:1:2;2181;2281",
-         "E z:3: server.1: the port for TLS belongs into "
+         "E z:3: server.1: the TLS client port must be set with "
          "secureClientPort" SERVER_FORM},
         {"server.1=h:1:2:observer;;[::1]:2281",
-         "E z:3: server.1: the port for TLS belongs into "
+         "E z:3: server.1: the TLS client port must be set with "
          "secureClientPort" SERVER_FORM},
         {"server.256=h:1:2",
-         "E z:3: server.256: the id is not between 0 and 255\n"},
+         "E z:3: server.256: server ID must be between 0 and 255\n"},
     };
 
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
@@ -469,8 +479,9 @@ Test(server_config, broken_server_lines_say_what_is_wrong)
         (void)snprintf(text, sizeof(text), BASE "%s\n", cases[i].line);
         config_rig_expect(text, cases[i].reports);
     }
-    config_rig_expect(BASE "server.1=h:1:2\nserver.01=h:1:2\n",
-                      "E z:4: server.01: id 1 is given in z:3 too\n");
+    config_rig_expect(
+        BASE "server.1=h:1:2\nserver.01=h:1:2\n",
+        "E z:4: server.01: server ID 1 is already defined at z:3\n");
 }
 
 /* A secret is in no message and in no print-out. */
@@ -479,14 +490,14 @@ Test(server_config, secrets_are_never_shown)
     struct config config = {0};
     struct buf printed = {0};
 
-    config_rig_expect(
-        BASE "DigestAuthenticationProvider.superDigest=super:geheim\n",
-        "E z:3: DigestAuthenticationProvider.superDigest is not of the form "
-        "super:<base64 of SHA-1>\n");
+    config_rig_expect(BASE
+                      "DigestAuthenticationProvider.superDigest=super:geheim\n",
+                      "E z:3: DigestAuthenticationProvider.superDigest: "
+                      "invalid value: expected super:<base64 of SHA-1>\n");
     config_rig_expect(
         BASE "ssl.keyStore.password=gehe\\u0001im\n",
-        "E z:3: ssl.keyStore.password is not text without control "
-        "characters; a backslash is written as \\\\\n");
+        "E z:3: ssl.keyStore.password: invalid value: expected text without "
+        "control characters (write a backslash as \\\\)\n");
     config_rig_accept(&config, BASE "DigestAuthenticationProvider.superDigest="
                                     "super:D/InIHSb7yEEbrWz8b9l71RjZJU=\n"
                                     "ensembleAuthName=geheim\n");
@@ -540,7 +551,8 @@ Test(server_config, limits_of_the_text_are_errors)
                               config_rig_collect, &said),
                  ERR_INVALID);
     buf_append(&said, slice_make("", 1));
-    cr_expect(strstr((const char *)said.data, "more than 4096 settings"));
+    cr_expect(strstr((const char *)said.data,
+                     "too many settings (the maximum is 4096)"));
     buf_clear(&said);
     buf_clear(&text);
     buf_append_text(&text, "a");
@@ -556,8 +568,8 @@ Test(server_config, limits_of_the_text_are_errors)
                  ERR_INVALID);
     buf_append(&said, slice_make("", 1));
     cr_expect(strstr((const char *)said.data,
-                     "E z:1: a key of over 256 bytes\n"
-                     "E z:2: a value of over 4096 bytes\n"));
+                     "E z:1: key is longer than 256 bytes\n"
+                     "E z:2: value is longer than 4096 bytes\n"));
     buf_clear(&text);
     (void)buf_extend(&text, CONFIG_FILE_MAX + 1);
     memset(text.data, '\n', text.len);
@@ -567,7 +579,7 @@ Test(server_config, limits_of_the_text_are_errors)
                  ERR_INVALID);
     buf_append(&said, slice_make("", 1));
     cr_expect_str_eq((const char *)said.data,
-                     "E z: larger than 1048576 bytes\n");
+                     "E z: file is larger than 1048576 bytes\n");
     buf_deinit(&text);
     buf_deinit(&said);
     config_deinit(&config);
@@ -661,24 +673,22 @@ Test(server_config, administrators_are_named_as_in_acls)
     config_deinit(&config);
     config_rig_expect(
         BASE "administrators=bob\n",
-        "E z:3: administrators: identities are digest:..., "
-        "sasl:..., x509:... or ip:..., with commas between them\n");
+        "E z:3: administrators: expected a comma-separated list of digest:..., "
+        "sasl:..., x509:... or ip:... identities\n");
     config_rig_expect(BASE "administrators=\"ip:10.0.0.1\"\n",
-                      "E z:3: administrators: quotes belong to the value here: "
-                      "leave them out\n");
-    config_rig_expect(
-        BASE "administrators=ip:10.0.0.1, ip:zk1\n",
-        "E z:3: administrators: ip wants an address, perhaps with "
-        "/BITS\n");
+                      "E z:3: administrators: quotes are treated as part of "
+                      "the value; remove them\n");
+    config_rig_expect(BASE "administrators=ip:10.0.0.1, ip:zk1\n",
+                      "E z:3: administrators: invalid ip identity: expected "
+                      "ADDRESS or ADDRESS/BITS\n");
     config_rig_expect(BASE "administrators=sasl:a, b\n",
-                      "E z:3: administrators: each identity wants its scheme: "
-                      "sasl:A, sasl:B\n");
+                      "E z:3: administrators: each identity needs its own "
+                      "scheme prefix, as in sasl:A, sasl:B\n");
     config_rig_expect(BASE "administrators=x509:CN=a\\, b,O=c, d\n",
-                      "E z:3: administrators: each identity wants its scheme: "
-                      "sasl:A, sasl:B\n");
-    config_rig_expect(
-        BASE "administrators=digest:bob:geheim\n",
-        "E z:3: administrators: digest wants USER:HASH, where HASH "
-        "is the output of printf USER:PASSWORD | openssl sha1 "
-        "-binary | base64\n");
+                      "E z:3: administrators: each identity needs its own "
+                      "scheme prefix, as in sasl:A, sasl:B\n");
+    config_rig_expect(BASE "administrators=digest:bob:geheim\n",
+                      "E z:3: administrators: invalid digest identity: "
+                      "expected USER:HASH, where HASH is the output of printf "
+                      "USER:PASSWORD | openssl sha1 -binary | base64\n");
 }

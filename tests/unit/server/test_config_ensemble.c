@@ -8,7 +8,9 @@
 #include "server/config/config_internal.h"
 
 #define LIMITS CONFIG_BASE "initLimit=10\nsyncLimit=5\n" /* four lines */
-#define TWO "W z: 2 voters bear the loss of 0, as 1 would\n"
+#define TWO                                                                \
+    "W z: an ensemble of 2 voters tolerates no more failures (0) than an " \
+    "ensemble of 1; use an odd number of voters\n"
 
 struct case_of_lines {
     const char *lines, *reports;
@@ -85,19 +87,20 @@ Test(server_config_ensemble, one_voter_is_one_only_when_told_so)
 {
     static const struct case_of_lines cases[] = {
         {"server.1=a:1:2\nserver.2=b:1:2:observer",
-         "E z:5: server.1: one voter and observers need "
-         "standaloneEnabled=false\n"},
+         "E z:5: server.1: an ensemble with observers and only one voter "
+         "requires standaloneEnabled=false\n"},
         {"standaloneEnabled=false\nserver.1=a:1:2\nserver.2=b:1:2:observer",
          ""},
         {"standaloneEnabled=false\nserver.1=a:1:2", ""},
         {"standaloneEnabled=false",
-         "E z:5: standaloneEnabled: false needs server.N lines\n"},
+         "E z:5: standaloneEnabled=false requires server.N lines\n"},
         {"server.1=a:1:2:observer",
          "E z:5: server.1: the only server cannot be an observer\n"},
         {"server.2=a:1:2:observer\nserver.1=b:1:2:observer",
-         "E z:6: server.1: all servers are observers: nobody could vote\n"},
+         "E z:6: server.1: all servers are observers; at least one must be a "
+         "participant\n"},
         {"peerType=observer",
-         "E z:5: peerType: an observer needs server.N lines\n"},
+         "E z:5: peerType=observer requires server.N lines\n"},
         {"peerType=Participant", ""},
         {"peerType=king",
          "E z:5: peerType: \"king\" is not participant or observer\n"},
@@ -124,7 +127,8 @@ Test(server_config_ensemble, voters_that_help_nobody_are_told)
          "server.4=d:1:2:observer",
          ""},
         {"server.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2\nserver.4=d:1:2",
-         "W z: 4 voters bear the loss of 1, as 3 would\n"},
+         "W z: an ensemble of 4 voters tolerates no more failures (1) than an "
+         "ensemble of 3; use an odd number of voters\n"},
     };
 
     expect_all(LIMITS, cases, sizeof(cases) / sizeof(cases[0]));
@@ -134,8 +138,8 @@ Test(server_config_ensemble, voters_that_help_nobody_are_told)
 Test(server_config_ensemble, limits_must_be_given)
 {
     config_rig_expect(CONFIG_BASE "server.1=a:1:2\nserver.2=b:1:2\n",
-                      TWO "E z: initLimit is not set: an ensemble needs it\n"
-                          "E z: syncLimit is not set: an ensemble needs it\n");
+                      TWO "E z: initLimit must be set for an ensemble\n"
+                          "E z: syncLimit must be set for an ensemble\n");
     config_rig_expect(CONFIG_BASE "server.1=a:1:2\n", "");
 }
 
@@ -147,12 +151,12 @@ Test(server_config_ensemble, settings_that_break_one_are_refused)
         {PAIR "jute.maxbuffer=67108864", TWO},
         {PAIR "leaderTimeoutMs=3000", TWO},
         {PAIR "leaderTimeoutMs=3001",
-         TWO "W z:7: leaderTimeoutMs: 3001 is over half of the shortest "
-             "session time-out, 6000: when a leader dies, clients give up "
-             "first\n"},
+         TWO "W z:7: leaderTimeoutMs (3001) is more than half of the minimum "
+             "session timeout (6000), so clients may time out before a failed "
+             "leader is replaced\n"},
         {PAIR "leaderTimeoutMs=150",
-         TWO "E z:7: leaderTimeoutMs: 150 is less than two leaderHeartbeatMs, "
-             "100\n"},
+         TWO "E z:7: leaderTimeoutMs (150) must be at least twice "
+             "leaderHeartbeatMs (100)\n"},
         {PAIR "linearizableReads=some",
          "E z:7: linearizableReads: \"some\" is not off or all\n" TWO},
         {PAIR "sessionPasswords=plain",
@@ -161,10 +165,9 @@ Test(server_config_ensemble, settings_that_break_one_are_refused)
          "E z:7: peerProtocolVersion: 6 is not between 1 and 5\n" TWO},
         {PAIR "group.1=1:2\nweight.2=3", TWO},
         {PAIR "weight.3=2\ngroup.1=1:2",
-         TWO "E z: group.N, weight.N: a weight is that of a server that is "
-             "not there\n"},
+         TWO "E z: group.N, weight.N: a weight is set for an unknown server\n"},
         {PAIR "group.1=1",
-         TWO "E z: group.N, weight.N: a server is in no group\n"},
+         TWO "E z: group.N, weight.N: every server must belong to a group\n"},
     };
 
     expect_all(LIMITS, cases, sizeof(cases) / sizeof(cases[0]));
@@ -174,21 +177,23 @@ Test(server_config_ensemble, doubles_name_both_lines)
 {
     static const struct case_of_lines cases[] = {
         {"server.1=a:1:2\nserver.2=b:1:2\nserver.1=c:1:2",
-         "E z:7: server.1: id 1 is given in z:5 too\n" TWO},
+         "E z:7: server.1: server ID 1 is already defined at z:5\n" TWO},
         {"server.1=a:1:2\nserver.2=b:1:2\nserver.02=c:1:2",
-         "E z:7: server.02: id 2 is given in z:6 too\n" TWO},
-        {"server.1=a:1:2\nserver.2=A:1:3",
-         TWO "E z:6: server.2: port 1 of A is that of server.1 too (z:5)\n"},
-        {"server.1=a:1:2\nserver.2=a:3:1",
-         TWO "E z:6: server.2: port 1 of a is that of server.1 too (z:5)\n"},
-        {"server.1=a:1:2;9\nserver.2=a:3:4;9",
-         TWO "E z:6: server.2: port 9 of a is that of server.1 too (z:5)\n"},
+         "E z:7: server.02: server ID 2 is already defined at z:6\n" TWO},
+        {"server.1=a:1:2\nserver.2=A:1:3", TWO
+         "E z:6: server.2: port 1 on A is already used by server.1 (z:5)\n"},
+        {"server.1=a:1:2\nserver.2=a:3:1", TWO
+         "E z:6: server.2: port 1 on a is already used by server.1 (z:5)\n"},
+        {"server.1=a:1:2;9\nserver.2=a:3:4;9", TWO
+         "E z:6: server.2: port 9 on a is already used by server.1 (z:5)\n"},
         {"server.1=a:1:2;x:9\nserver.2=a:3:4;y:9", TWO},
         {"server.1=a:1:2;9\nserver.2=b:1:2;9", TWO},
         {"server.1=a:1:1\nserver.2=b:1:2",
-         TWO "E z:5: server.1: quorum and election port are the same\n"},
+         TWO "E z:5: server.1: the quorum port and the election port must "
+             "differ\n"},
         {"server.1=a:1:2;2\nserver.2=b:1:2",
-         TWO "E z:5: server.1: the client port is one of the other two\n"},
+         TWO "E z:5: server.1: the client port must differ from the quorum and "
+             "election ports\n"},
     };
 
     expect_all(LIMITS, cases, sizeof(cases) / sizeof(cases[0]));
@@ -211,8 +216,9 @@ Test(server_config_ensemble, sixty_four_members_are_the_most)
     buf_append_text(&text, "server.99=x:1:2\n");
     buf_append(&text, slice_make("", 1));
     cr_expect_neq(config_rig_parse(&config, (const char *)text.data, &said), 0);
-    cr_expect_str_eq((const char *)said.data,
-                     "E z:69: server.99: more than 64 servers\n");
+    cr_expect_str_eq(
+        (const char *)said.data,
+        "E z:69: server.99: too many servers (the maximum is 64)\n");
     buf_deinit(&said);
     buf_deinit(&text);
     config_deinit(&config);
@@ -253,14 +259,14 @@ Test(server_config_ensemble, dynamic_file_holds_all_servers)
     config_rig_accept(&config, CONFIG_BASE "dynamicConfigFile=/c/dynamic\n");
     cr_expect_eq(config.members_zxid, 0);
     config_deinit(&config);
-    config_rig_expect(
-        CONFIG_BASE "dynamicConfigFile=/c/d\nserver.1=a:1:2\nweight.1=1\n",
-        "E z:4: server.1 belongs into the dynamicConfigFile when there is "
-        "one\n"
-        "E z:5: weight.1 belongs into the dynamicConfigFile when there is "
-        "one\n");
+    config_rig_expect(CONFIG_BASE
+                      "dynamicConfigFile=/c/d\nserver.1=a:1:2\nweight.1=1\n",
+                      "E z:4: server.1 must be in the dynamicConfigFile when "
+                      "dynamicConfigFile is set\n"
+                      "E z:5: weight.1 must be in the dynamicConfigFile when "
+                      "dynamicConfigFile is set\n");
     config_rig_expect(CONFIG_BASE "dynamicConfigFile=\n",
-                      "E z:3: dynamicConfigFile has no value\n");
+                      "E z:3: dynamicConfigFile requires a value\n");
 }
 
 Test(server_config_ensemble, printed_members_read_back_the_same)

@@ -90,18 +90,19 @@ Test(server_config_found, zookeepers_keys_are_known)
     for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
         cr_expect_not_null(config_key_find(keys[i]), "%s", keys[i]);
     }
-    config_rig_expect(CONFIG_BASE "requestThrottleLimit=0\n"
-                                  "requestThrottleStallTime=10\n"
-                                  "letAnySaslUserDoX=true\n",
-                      "W has no effect yet: requestThrottleStallTime (z:4)\n"
-                      "W has no effect yet: letAnySaslUserDoX (z:5)\n");
+    config_rig_expect(
+        CONFIG_BASE "requestThrottleLimit=0\n"
+                    "requestThrottleStallTime=10\n"
+                    "letAnySaslUserDoX=true\n",
+        "W setting has no effect: requestThrottleStallTime (z:4)\n"
+        "W setting has no effect: letAnySaslUserDoX (z:5)\n");
 }
 
-#define OPPOSITE(key, given, means, word)                   \
-    config_rig_expect(                                      \
-        CONFIG_BASE key "=" given "\n",                     \
-        "E z:3: " key ": \"" given "\" means " means " in " \
-        "ZooKeeper, which knows only yes and no here: write " word "\n")
+#define OPPOSITE(key, given, means, word)                                \
+    config_rig_expect(                                                   \
+        CONFIG_BASE key "=" given "\n",                                  \
+        "E z:3: " key ": ZooKeeper accepts only yes or no for this key " \
+        "and would treat \"" given "\" as " means "; use " word " instead\n")
 
 /* In ZooKeeper forceSync=false syncs, and skipACL=true checks every ACL. */
 Test(server_config_found, words_that_mean_the_opposite_in_zookeeper)

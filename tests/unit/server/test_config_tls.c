@@ -86,8 +86,8 @@ Test(server_config_tls, no_port_is_open_that_nobody_asked_for)
                                   &said),
                  0);
     cr_expect_str_eq((const char *)said.data,
-                     "W z:2: clientPort=0 beside secureClientPort: there is no "
-                     "port without TLS; leave the line out\n");
+                     "W z:2: clientPort=0 disables the plaintext port when "
+                     "secureClientPort is set; omit clientPort instead\n");
     cr_expect_not(config.client_port_given);
     buf_deinit(&said);
     config_deinit(&config);
@@ -118,41 +118,40 @@ Test(server_config_tls, wrong_values_name_key_and_cause)
         const char *line, *reports;
     } cases[] = {
         {"ssl.protocol=TLSv1.1",
-         "E z:3: ssl.protocol: neither TLSv1.2 nor TLSv1.3 is in it\n"},
+         "E z:3: ssl.protocol: must include TLSv1.2 or TLSv1.3\n"},
         {"ssl.quorum.enabledProtocols=SSLv3, TLSv1",
-         "E z:3: ssl.quorum.enabledProtocols: neither TLSv1.2 nor TLSv1.3 is "
-         "in it\n"},
+         "E z:3: ssl.quorum.enabledProtocols: must include TLSv1.2 or "
+         "TLSv1.3\n"},
         {"ssl.ciphersuites=TLS_AES_128_GCM_SHA256,TLS_FOO",
-         "E z:3: ssl.ciphersuites: OpenSSL has no cipher suite TLS_FOO\n"},
+         "E z:3: ssl.ciphersuites: unknown cipher suite TLS_FOO\n"},
         {"ssl.crl=true",
-         "E z:3: ssl.crl: revoked certificates are read from a file, not from "
-         "the network: name it with crlFile\n"},
-        {"ssl.ocsp=true", "E not supported: ssl.ocsp (z:3): revoked "
-                          "certificates are read from crlFile\n"},
+         "E z:3: ssl.crl: downloading certificate revocation lists is not "
+         "supported; set crlFile to a local file\n"},
+        {"ssl.ocsp=true", "E not supported: ssl.ocsp (z:3): use crlFile to "
+                          "check for revoked certificates\n"},
         {"ssl.context.supplier.class=org.example.S",
-         "E not supported: ssl.context.supplier.class (z:3): it is a Java "
-         "class\n"},
-        {"ssl.clientAuth=maybe",
-         "E z:3: ssl.clientAuth: \"maybe\" is not none, want or need\n"},
+         "E not supported: ssl.context.supplier.class (z:3): Java classes "
+         "cannot be loaded\n"},
+        {"ssl.clientAuth=maybe", "E z:3: ssl.clientAuth: invalid value "
+                                 "\"maybe\": expected none, want or need\n"},
         {"ssl.keyStore.location=~/k.pem",
-         "E z:3: ssl.keyStore.location: \"~/k.pem\": only a shell puts a "
-         "directory in the place of ~\n"},
+         "E z:3: ssl.keyStore.location: \"~/k.pem\": ~ is not expanded; use an "
+         "absolute path\n"},
         {"ssl.x509.clientCertIdType=SAN\n"
          "ssl.x509.clientCertIdSanMatchRegex=\\\\d+",
-         "E z:4: ssl.x509.clientCertIdSanMatchRegex: of letters and digits "
-         "only \\w, \\W, \\s, \\S, \\b and \\B may follow a backslash\n"},
+         "E z:4: ssl.x509.clientCertIdSanMatchRegex: unsupported escape "
+         "sequence: the supported letter escapes are \\w, \\W, \\s, \\S, \\b "
+         "and \\B\n"},
         {"ssl.x509.clientCertIdType=SAN\n"
          "ssl.x509.clientCertIdSanMatchType=4",
-         "E z:4: ssl.x509.clientCertIdSanMatchType: 4 is not 1 (email), 2 "
-         "(DNS) or 6 (URI)\n"},
+         "E z:4: ssl.x509.clientCertIdSanMatchType: invalid value 4: expected "
+         "1 (email), 2 (DNS) or 6 (URI)\n"},
         {"ssl.x509.clientCertIdType=SAN\n"
          "ssl.x509.clientCertIdSanExtractMatcherGroupIndex=1",
-         "E z: ssl.x509.clientCertIdSanExtractRegex: has fewer groups than "
-         "that\n"},
-        {"ssl.keystore.location=/k",
-         "E z:3: unknown key ssl.keystore.location; "
-         "the nearest known one is "
-         "ssl.keyStore.location\n"},
+         "E z: ssl.x509.clientCertIdSanExtractRegex: the group index exceeds "
+         "the number of groups in the regular expression\n"},
+        {"ssl.keystore.location=/k", "E z:3: unknown key ssl.keystore.location "
+                                     "(did you mean ssl.keyStore.location?)\n"},
     };
 
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
@@ -186,13 +185,14 @@ Test(server_config_tls, context_needs_its_files)
 
     certificate_make(&own, "own", "localhost", NULL);
     config_rig_accept(&config, BASE);
-    expect_context(&config, "ssl.keyStore.location: is not set: TLS needs a "
-                            "certificate and its key");
+    expect_context(&config, "ssl.keyStore.location: must be set: TLS requires "
+                            "a certificate and a private key");
     (void)snprintf(text, sizeof(text), BASE "ssl.keyStore.location=%s\n",
                    own.file);
     config_rig_accept(&config, text);
-    expect_context(&config, "ssl.trustStore.location: is not set: whose "
-                            "certificates are to be trusted?");
+    expect_context(&config,
+                   "ssl.trustStore.location: must be set: trusted CA "
+                   "certificates are required to verify the other end");
     (void)strcat(text, "ssl.trustStore.location=/nowhere/t.pem\n");
     config_rig_accept(&config, text);
     expect_context(&config, "ssl.trustStore.location: /nowhere/t.pem: No such "
@@ -203,9 +203,9 @@ Test(server_config_tls, context_needs_its_files)
     (void)strcat(text, "ssl.protocol=TLSv1.2\n"
                        "ssl.ciphersuites=TLS_AES_128_GCM_SHA256\n");
     config_rig_accept(&config, text);
-    expect_context(
-        &config, "ssl.ciphersuites: no cipher suite is left that the versions "
-                 "of TLS and this machine's OpenSSL allow");
+    expect_context(&config,
+                   "ssl.ciphersuites: no usable cipher suite for the enabled "
+                   "TLS versions and the system's OpenSSL configuration");
     (void)strcat(text, "ssl.keyStore.passwordPath=/nowhere/p\n");
     config_rig_accept(&config, text);
     expect_context(&config, "ssl.keyStore.passwordPath: /nowhere/p: No such "

@@ -3,8 +3,10 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
+#include "base/array_size.h"
 #include "base/err.h"
 #include "config_rig.h"
+#include "server/config/config_internal.h"
 
 struct slip {
     const char *value, *report;
@@ -24,16 +26,17 @@ static void expect_each(const char *format, const struct slip *slips,
 #define EXPECT_EACH(format, slips) \
     expect_each(format, slips, sizeof(slips) / sizeof(slips[0]))
 
-#define QUOTES ": quotes belong to the value here: leave them out\n"
-#define COMMENT ": a comment needs a line of its own, which begins with #\n"
-#define VARIABLE ": nothing is put in the place of a variable here\n"
-#define SIGN ": the sign at its end belongs to the value here: leave it out\n"
+#define QUOTES ": quotes are treated as part of the value; remove them\n"
+#define COMMENT ": a comment must be on its own line and begin with #\n"
+#define VARIABLE ": variables are not expanded\n"
+#define SIGN \
+    ": the trailing punctuation is treated as part of the value; remove it\n"
 #define INVISIBLE \
-    ": an invisible character, such as a no-break space, is in it\n"
-#define NO_HOST " is not a host name or an address alone"
-#define ANYWHERE                                                            \
-    " depends on where corrald is started: begin it with /, or with ./ if " \
-    "that is meant\n"
+    ": the value contains an invisible character, such as a no-break space\n"
+#define NO_HOST ": expected a plain host name or IP address"
+#define ANYWHERE                                                       \
+    " is relative to the working directory; use an absolute path, or " \
+    "prefix it with ./ if this is intended\n"
 
 Test(server_config_slips, directories_are_those_that_were_meant)
 {
@@ -45,18 +48,19 @@ Test(server_config_slips, directories_are_those_that_were_meant)
         {"/zk-none # mine", "E z:2: dataDir: \"/zk-none # mine\"" COMMENT},
         {"/zk-none ; mine", "E z:2: dataDir: \"/zk-none ; mine\"" COMMENT},
         {"/zk-none\t// x",
-         "E z:2: dataDir: \"/zk-none?// x\" is not text "
-         "without control characters; a backslash is written as \\\\" COMMENT},
+         "E z:2: dataDir: invalid value \"/zk-none?// x\": expected text "
+         "without control characters (write a backslash as \\\\)" COMMENT},
         {"/zk-none;", "E z:2: dataDir: \"/zk-none;\"" SIGN},
-        {"~/zk-none", "E z:2: dataDir: \"~/zk-none\": only a shell puts a "
-                      "directory in the place of ~\n"},
+        {"~/zk-none", "E z:2: dataDir: \"~/zk-none\": ~ is not expanded; use "
+                      "an absolute path\n"},
         {"$ZK/none", "E z:2: dataDir: \"$ZK/none\"" VARIABLE},
         {"/srv/${ZK}/none", "E z:2: dataDir: \"/srv/${ZK}/none\"" VARIABLE},
         {"{{ zk_dir }}", "E z:2: dataDir: \"{{ zk_dir }}\"" VARIABLE},
         {"C:\\zk\\data",
-         "E z:2: dataDir: \"C:zkdata\": it is a path of Windows\n"},
-        {"C:\\none", "E z:2: dataDir: \"C:?one\" is not text without control "
-                     "characters; a backslash is written as \\\\\n"},
+         "E z:2: dataDir: \"C:zkdata\": Windows paths are not supported\n"},
+        {"C:\\none",
+         "E z:2: dataDir: invalid value \"C:?one\": expected text without "
+         "control characters (write a backslash as \\\\)\n"},
         {"/zk-none\xc2\xa0", "E z:2: dataDir: \"/zk-none??\"" INVISIBLE},
         {"zk/none", "W z:2: dataDir: \"zk/none\"" ANYWHERE},
         {".zk-none", "W z:2: dataDir: \".zk-none\"" ANYWHERE},
@@ -69,8 +73,8 @@ Test(server_config_slips, directories_are_those_that_were_meant)
 
     EXPECT_EACH("clientPort=1\ndataDir=%s\n", slips);
     config_rig_expect(CONFIG_BASE "dataLogDir=~/zk-none\n",
-                      "E z:3: dataLogDir: \"~/zk-none\": only a shell puts a "
-                      "directory in the place of ~\n");
+                      "E z:3: dataLogDir: \"~/zk-none\": ~ is not expanded; "
+                      "use an absolute path\n");
     config_rig_expect(CONFIG_BASE "audit.file=/log/audit\n",
                       "W z:3: audit.file has no effect without "
                       "audit.enable=true\n");
@@ -86,23 +90,23 @@ Test(server_config_slips, other_values_name_the_cause_too)
 {
     static const struct slip slips[] = {
         {"clientPortAddress=\"::1\"",
-         "E z:3: clientPortAddress: \"'::1'\"" NO_HOST QUOTES},
-        {"tickTime=2000 # ms",
-         "E z:3: tickTime: \"2000 # ms\" is not a number" COMMENT},
+         "E z:3: clientPortAddress: invalid value \"'::1'\"" NO_HOST QUOTES},
+        {"tickTime=2000 # ms", "E z:3: tickTime: invalid value \"2000 # ms\": "
+                               "expected a number" COMMENT},
         {"tickTime='2000'",
-         "E z:3: tickTime: \"'2000'\" is not a number" QUOTES},
-        {"tickTime=${TICK}",
-         "E z:3: tickTime: \"${TICK}\" is not a number" VARIABLE},
+         "E z:3: tickTime: invalid value \"'2000'\": expected a number" QUOTES},
+        {"tickTime=${TICK}", "E z:3: tickTime: invalid value \"${TICK}\": "
+                             "expected a number" VARIABLE},
         {"standaloneEnabled=true;",
-         "E z:3: standaloneEnabled: \"true;\" is not yes, no, true or "
-         "false" SIGN},
+         "E z:3: standaloneEnabled: invalid value \"true;\": expected yes, no, "
+         "true or false" SIGN},
         {"4lw.commands.whitelist=\"*\"",
-         "W z:3: 4lw.commands.whitelist: not all are words of this server: "
-         "'*'" QUOTES},
+         "W z:3: 4lw.commands.whitelist: the list contains an unknown "
+         "four-letter command: '*'" QUOTES},
         {"server.1=a:1:2 # first",
-         "E z:3: server.1: the election port is not a number from 1 to 65535 "
-         "(host:quorum port:election port[:role][;[host:]client "
-         "port])" COMMENT},
+         "E z:3: server.1: election port must be a number from 1 to 65535 "
+         "(expected "
+         "HOST:QUORUM_PORT:ELECTION_PORT[:ROLE][;[HOST:]CLIENT_PORT])" COMMENT},
         /* A secret may be any text, and is not shown. */
         {"ensembleAuthName='blue'", "W z:3: ensembleAuthName" QUOTES},
     };
@@ -113,26 +117,89 @@ Test(server_config_slips, other_values_name_the_cause_too)
 Test(server_config_slips, unknown_keys_name_what_they_are)
 {
     static const struct slip slips[] = {
-        {"; a note", "E z:3: unknown key ;: a comment begins with #\n"},
+        {"; a note", "E z:3: unknown key ;: comments must begin with #\n"},
         {";tickTime=5",
-         "E z:3: unknown key ;tickTime: a comment begins with #\n"},
-        {"// a note", "E z:3: unknown key //: a comment begins with #\n"},
-        {"[zk]", "E z:3: unknown key [zk]: there are no sections here\n"},
-        {"export tickTime=5", "E z:3: unknown key export: a line begins with "
-                              "its key, as no shell reads it\n"},
-        {"SET tickTime=5", "E z:3: unknown key SET: a line begins with its "
-                           "key, as no shell reads it\n"},
-        {"\"tickTime\": 5", "E z:3: unknown key 'tickTime': keys have no "
-                            "quotes\n"},
+         "E z:3: unknown key ;tickTime: comments must begin with #\n"},
+        {"// a note", "E z:3: unknown key //: comments must begin with #\n"},
+        {"[zk]", "E z:3: unknown key [zk]: sections are not supported\n"},
+        {"export tickTime=5", "E z:3: unknown key export: shell syntax is not "
+                              "supported; use KEY=VALUE\n"},
+        {"SET tickTime=5", "E z:3: unknown key SET: shell syntax is not "
+                           "supported; use KEY=VALUE\n"},
+        {"\"tickTime\": 5",
+         "E z:3: unknown key 'tickTime': keys must not be quoted\n"},
         {"-Dzookeeper.tickTime=5",
-         "E z:3: unknown key -Dzookeeper.tickTime: -D belongs to Java's "
-         "command line: leave it out\n"},
+         "E z:3: unknown key -Dzookeeper.tickTime: remove the -D prefix, which "
+         "is Java command-line syntax\n"},
         {"\xef\xbb\xbftickTime=5",
-         "E z:3: a key of odd characters: ???tickTime: an invisible one, such "
-         "as a no-break space, is in it\n"},
+         "E z:3: invalid characters in key ???tickTime: it contains an "
+         "invisible character, such as a no-break space\n"},
     };
 
     EXPECT_EACH(CONFIG_BASE "%s\n", slips);
+}
+
+Test(server_config_slips, suggests_the_key_that_was_meant)
+{
+    static const char *const cases[][2] = {
+        /* Names that people guess */
+        {"logDir", "dataLogDir"},
+        {"log.dir", "dataLogDir"},
+        {"txnLogDir", "dataLogDir"},
+        {"transactionLogDir", "dataLogDir"},
+        {"snapDir", "dataDir"},
+        {"snapshotDir", "dataDir"},
+        {"adminPort", "admin.serverPort"},
+        {"admin.port", "admin.serverPort"},
+        {"adminAddress", "admin.serverAddress"},
+        {"clientAddress", "clientPortAddress"},
+        {"securePort", "secureClientPort"},
+        {"metricsPort", "metricsProvider.httpPort"},
+        {"maxClientConnections", "maxClientCnxns"},
+        /* Differences in case and separators */
+        {"DATA_DIR", "dataDir"},
+        {"client-port", "clientPort"},
+        {"adminServerPort", "admin.serverPort"},
+        /* A missing, added, wrong or transposed character */
+        {"tickTme", "tickTime"},
+        {"tickTimee", "tickTime"},
+        {"tickTyme", "tickTime"},
+        {"tickTmie", "tickTime"},
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        const char *key = config_key_suggest(cases[i][0]);
+
+        cr_assert_not_null(key, "%s", cases[i][0]);
+        cr_expect_str_eq(key, cases[i][1]);
+        cr_expect_not_null(config_key_find(key), "%s", key);
+    }
+    config_rig_expect(CONFIG_BASE "logDir=/log\n",
+                      "E z:3: unknown key logDir (did you mean dataLogDir?)\n");
+}
+
+Test(server_config_slips, suggests_nothing_for_unrelated_or_ambiguous_keys)
+{
+    static const char *const names[] = {
+        "httpPort",
+        "serverPort",
+        "pidFile",
+        "tmpDir",
+        "minClientCnxns",
+        "x",
+        "...",
+        /* One edit away from both minSessionTimeout and maxSessionTimeout */
+        "mixSessionTimeout",
+    };
+    char too_long[CONFIG_KEY_MAX + 1] = "";
+
+    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+        cr_expect_null(config_key_suggest(names[i]), "%s", names[i]);
+    }
+    memset(too_long, 'x', CONFIG_KEY_MAX);
+    cr_expect_null(config_key_suggest(too_long));
+    config_rig_expect(CONFIG_BASE "httpPort=80\n",
+                      "E z:3: unknown key httpPort\n");
 }
 
 /* CONFIG_BASE with two bytes for each character. */
@@ -188,18 +255,25 @@ Test(server_config_slips, a_client_address_is_a_host_and_nothing_else)
     };
     static const struct slip bad[] = {
         {"0.0.0.0:2181",
-         "E z:3: clientPortAddress: \"0.0.0.0:2181\"" NO_HOST "\n"},
-        {"[::1]:2181", "E z:3: clientPortAddress: \"[::1]:2181\"" NO_HOST "\n"},
-        {"zk:2181", "E z:3: clientPortAddress: \"zk:2181\"" NO_HOST "\n"},
-        {"[::1", "E z:3: clientPortAddress: \"[::1\"" NO_HOST "\n"},
-        {"[zk]", "E z:3: clientPortAddress: \"[zk]\"" NO_HOST "\n"},
-        {"::g", "E z:3: clientPortAddress: \"::g\"" NO_HOST "\n"},
+         "E z:3: clientPortAddress: invalid value \"0.0.0.0:2181\"" NO_HOST
+         "\n"},
+        {"[::1]:2181",
+         "E z:3: clientPortAddress: invalid value \"[::1]:2181\"" NO_HOST "\n"},
+        {"zk:2181",
+         "E z:3: clientPortAddress: invalid value \"zk:2181\"" NO_HOST "\n"},
+        {"[::1",
+         "E z:3: clientPortAddress: invalid value \"[::1\"" NO_HOST "\n"},
+        {"[zk]",
+         "E z:3: clientPortAddress: invalid value \"[zk]\"" NO_HOST "\n"},
+        {"::g", "E z:3: clientPortAddress: invalid value \"::g\"" NO_HOST "\n"},
         {"127.0.0.256",
-         "E z:3: clientPortAddress: \"127.0.0.256\"" NO_HOST "\n"},
-        {"a,b", "E z:3: clientPortAddress: \"a,b\"" NO_HOST "\n"},
-        {"http://zk", "E z:3: clientPortAddress: \"http://zk\"" NO_HOST "\n"},
-        {"127.0.0.1 # only here",
-         "E z:3: clientPortAddress: \"127.0.0.1 # only here\"" NO_HOST COMMENT},
+         "E z:3: clientPortAddress: invalid value \"127.0.0.256\"" NO_HOST
+         "\n"},
+        {"a,b", "E z:3: clientPortAddress: invalid value \"a,b\"" NO_HOST "\n"},
+        {"http://zk",
+         "E z:3: clientPortAddress: invalid value \"http://zk\"" NO_HOST "\n"},
+        {"127.0.0.1 # only here", "E z:3: clientPortAddress: invalid value "
+                                  "\"127.0.0.1 # only here\"" NO_HOST COMMENT},
     };
 
     for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++) {

@@ -53,30 +53,36 @@ Test(server_jaas, is_read_as_java_reads_it)
 Test(server_jaas, faults_have_a_line_and_a_cause)
 {
     expect("Server {\nM required\nuser_a=\"b\"\n};",
-           "4: a module without a ; at its end");
+           "4: missing ; at the end of the login module");
     expect("Server {\nM required user_a=\"b c\" d;\n};",
-           "2: an option is name=\"value\"; a module ends with a ;");
-    expect("Server {\nM required;\n}\n", "4: behind a section's } stands a ;");
-    expect("Server {\nM required;\n", "3: a section without a } at its end");
+           "2: expected an option (name=\"value\") or a ; to end the login "
+           "module");
+    expect("Server {\nM required;\n}\n",
+           "4: expected ; after the } that closes the section");
+    expect("Server {\nM required;\n", "3: missing } at the end of the section");
     expect("Server {\nM user_a=\"b\";\n};",
-           "2: behind a module's class stands required, requisite, sufficient "
-           "or optional");
-    expect("Server {\nM ;\n};", "2: a module without a flag: write required "
-                                "behind its class");
-    expect("# c\nServer", "1: a comment begins with //, not with #");
-    expect("S{M required a='b';};", "1: single quotes: write double ones");
-    expect("S{M required\nkeyTab=/etc/k;};",
-           "2: a value with such a sign needs double quotes");
-    expect("S{M required a=\"b;\n};",
-           "1: a quote that does not end in its line");
-    expect("S{M required a=\"b\\0c\";};", "1: a zero byte in a value");
+           "2: expected required, requisite, sufficient or optional after the "
+           "login module class");
+    expect(
+        "Server {\nM ;\n};",
+        "2: missing flag after the login module class (for example, required)");
+    expect("# c\nServer", "1: comments must begin with //, not #");
+    expect("S{M required a='b';};",
+           "1: single quotes are not supported; use double quotes");
+    expect(
+        "S{M required\nkeyTab=/etc/k;};",
+        "2: a value that contains special characters must be in double quotes");
+    expect("S{M required a=\"b;\n};", "1: unterminated quoted string");
+    expect("S{M required a=\"b\\0c\";};", "1: value contains a NUL byte");
     expect("S{M required a=\"${user.home}/k\";};",
-           "1: a Java property, ${...}: write its value");
-    expect("S{};\n/* c", "2: a comment without its end, */");
-    expect("S{M required;};\nS{M required;};",
-           "2: a second section of this name");
-    expect("S [", "1: a value with such a sign needs double quotes");
-    expect("S;", "1: behind a section's name stands {");
+           "1: Java property references (${...}) are not supported; specify "
+           "the value directly");
+    expect("S{};\n/* c", "2: unterminated comment: missing */");
+    expect("S{M required;};\nS{M required;};", "2: duplicate section name");
+    expect(
+        "S [",
+        "1: a value that contains special characters must be in double quotes");
+    expect("S;", "1: expected { after the section name");
 }
 
 /* Reports, as config_rig_expect(), of the jaas.conf "z". */
@@ -116,7 +122,8 @@ Test(server_jaas, is_read_as_it_was_saved)
     cr_expect_str_eq(config.sasl.users[0].name, "a");
     config_deinit(&config);
     take_once("S{M required;};\r\n\rS [",
-              "E z:3: a value with such a sign needs double quotes\n");
+              "E z:3: a value that contains special characters must be in "
+              "double quotes\n");
 }
 
 Test(server_jaas, the_section_of_the_server_counts)
@@ -194,11 +201,11 @@ Test(server_jaas, kerberos_has_a_principal_and_a_keytab)
     cr_expect_str_eq(config.sasl.principal, "zookeeper/h@R");
     cr_expect_str_eq(config.sasl.keytab, "/dev/null");
     config_deinit(&config);
-    take_once("Server{" KERBEROS "principal=\"zookeeper/h@R\";};",
-              "E z:1: Krb5LoginModule: a server needs useKeyTab=true and its "
-              "keyTab\n");
+    take_once(
+        "Server{" KERBEROS "principal=\"zookeeper/h@R\";};",
+        "E z:1: Krb5LoginModule: useKeyTab=true and keyTab are required\n");
     take_once("Server{\n" KERBEROS "useKeyTab=True principal=bob;};",
-              "E z:2: Krb5LoginModule: principal is \"bob\", not of the form "
+              "E z:2: Krb5LoginModule: invalid principal \"bob\": expected "
               "zookeeper/HOST@REALM\n");
     take_once("Server{" KERBEROS "useKeyTab=true keyTab=\"/none/k\" "
               "principal=\"zookeeper/h@R\";};",
@@ -215,8 +222,8 @@ Test(server_jaas, misspelt_options_are_named)
               "username=d;};",
               "W z:2: usr_al has no effect\nW z:2: User_c has no effect\n");
     take_once("Server{" DIGEST "user_bob=\"\";};",
-              "W z:1: user_bob has an empty password: anybody can be this "
-              "user\n");
+              "W z:1: user_bob has an empty password, so anyone can "
+              "authenticate as this user\n");
     take_once("Server{" KERBEROS "useKeyTab=true keytab=\"/none/k\" "
               "principal=\"zookeeper/h@R\";};",
               "W z:1: keytab has no effect\n");
@@ -225,50 +232,51 @@ Test(server_jaas, misspelt_options_are_named)
 Test(server_jaas, a_file_that_lets_nobody_in_is_explained)
 {
     take_once("KafkaServer{a.b required;};",
-              "E z: no section Server with a login module; sasl.serverconfig "
-              "names another one\n");
+              "E z: section Server is missing or has no login module (set "
+              "sasl.serverconfig to use another section)\n");
     take_once("Server{\norg.apache.kafka.PlainLoginModule required u=v;};",
-              "E z:2: org.apache.kafka.PlainLoginModule: of login modules "
-              "without users only "
-              "org.apache.zookeeper.server.auth.DigestLoginModule and "
-              "com.sun.security.auth.module.Krb5LoginModule are known here\n");
+              "E z:2: login module org.apache.kafka.PlainLoginModule is not "
+              "supported and defines no users; use "
+              "org.apache.zookeeper.server.auth.DigestLoginModule or "
+              "com.sun.security.auth.module.Krb5LoginModule\n");
     take_once("Server{" DIGEST "username=a password=b;};",
-              "E z:1: nobody can authenticate: DigestLoginModule needs "
+              "E z:1: no users are defined: DigestLoginModule requires "
               "user_NAME=\"PASSWORD\" for each user\n");
-    take_once("Server {", "E z:1: a section without a } at its end\n");
+    take_once("Server {", "E z:1: missing } at the end of the section\n");
 }
 
 Test(server_jaas, keys_need_one_another)
 {
     struct config config = {0};
 
-    config_rig_expect(CONFIG_BASE "sessionRequireClientSASLAuth=true\n",
-                      "E z:3: only clients with SASL may connect, and nobody "
-                      "can: set java.security.auth.login.config to the path of "
-                      "the jaas.conf\n");
+    config_rig_expect(
+        CONFIG_BASE "sessionRequireClientSASLAuth=true\n",
+        "E z:3: SASL authentication is required but not configured, so no "
+        "client can connect: set java.security.auth.login.config to the path "
+        "of the JAAS file\n");
     config_rig_expect(CONFIG_BASE "enforce.auth.enabled=true\n",
-                      "E z:3: enforce.auth.enabled needs enforce.auth.schemes, "
-                      "such as sasl\n");
+                      "E z:3: enforce.auth.enabled requires "
+                      "enforce.auth.schemes (for example, sasl)\n");
     config_rig_expect(CONFIG_BASE "enforce.auth.enabled=true\n"
                                   "enforce.auth.schemes=sasl,kerberos\n",
-                      "E z:4: enforce.auth.schemes: the schemes here are "
-                      "digest, ip, sasl and x509, with commas between them\n");
+                      "E z:4: enforce.auth.schemes: expected a comma-separated "
+                      "list of digest, ip, sasl or x509\n");
     config_rig_expect(
         CONFIG_BASE "authProvider.1=org.apache.zookeeper.server.auth."
                     "SASLAuthenticationProvider\n",
-        "W z: SASLAuthenticationProvider: no client can authenticate before "
-        "java.security.auth.login.config is the path of the jaas.conf; Java's "
-        "options (JVMFLAGS) are not read\n");
-    config_rig_expect(
-        CONFIG_BASE "authProvider.1=org.example.Provider\n",
-        "E z:3: authProvider.1: a Java class; only ZooKeeper's "
-        "own providers for sasl, x509, digest and ip are known here\n");
+        "W z: SASLAuthenticationProvider: clients cannot authenticate until "
+        "java.security.auth.login.config is set to the path of the JAAS file; "
+        "JVM options (JVMFLAGS) are ignored\n");
+    config_rig_expect(CONFIG_BASE "authProvider.1=org.example.Provider\n",
+                      "E z:3: authProvider.1: custom Java classes are not "
+                      "supported; only ZooKeeper's built-in sasl, x509, digest "
+                      "and ip providers are available\n");
     config_rig_expect(
         CONFIG_BASE "authProvider.1=org.apache.zookeeper.server.auth.znode."
                     "groupacl.X509ZNodeGroupAclProvider\n"
                     "X509ZNodeGroupAclProvider.enforceDedicatedDomain=true\n",
-        "E z:3: authProvider.1: X509ZNodeGroupAclProvider is not supported: "
-        "ACLs name certificates, by X509AuthenticationProvider\n"
+        "E z:3: authProvider.1: X509ZNodeGroupAclProvider is not supported; "
+        "use X509AuthenticationProvider and list certificate names in ACLs\n"
         "E not supported yet: X509ZNodeGroupAclProvider.enforceDedicatedDomain "
         "(z:4)\n");
     config_rig_accept(&config, CONFIG_BASE "enforce.auth.enabled=true\n"

@@ -91,15 +91,15 @@ Test(server_secrets, what_is_none_is_said_with_its_line)
 {
     char text[300];
 
-    (void)read_text("", ": there is no secret in it");
-    (void)read_text("# " LONG "\n", ": there is no secret in it");
+    (void)read_text("", ": file contains no secret");
+    (void)read_text("# " LONG "\n", ": file contains no secret");
     (void)read_text(LONG "\nsecret\n",
-                    ":2: a secret has at least 16 characters");
+                    ":2: a secret must have at least 16 characters");
     (void)read_text(LONG "\n" LONG "\n" LONG "\n" LONG "\n" LONG "\n",
-                    ":5: a fifth secret; four are the most");
+                    ":5: too many secrets (the maximum is 4)");
     memset(text, 'x', sizeof(text));
     text[257] = '\0';
-    (void)read_text(text, ":1: a secret has at most 256 characters");
+    (void)read_text(text, ":1: a secret must have at most 256 characters");
     text[256] = '\0';
     cr_expect_eq(read_text(text, "").count, 1);
 }
