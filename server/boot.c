@@ -251,8 +251,8 @@ static int open_store(const struct config *config, struct store **store)
     int err;
 
     if (!config->data_dir_autocreate && access(config->data_dir, F_OK) != 0) {
-        return log_start_failure("the data directory does not exist, and "
-                                 "datadir.autocreate is off");
+        return log_start_failure("the data directory does not exist and "
+                                 "datadir.autocreate is false");
     }
     if (zookeeper_data_find(config->data_dir, config->log_dir,
                             &zookeeper_message)) {
@@ -293,10 +293,11 @@ int boot_open(struct config *config, struct restart_state *previous,
     if (config->sources_count == 0 && cluster_is_following(cluster_id)) {
         store_close(*store);
         return log_start_failure(
-            "dataDir has a copy of ZooKeeper's ensemble, which this server has "
-            "not replaced: put the lines migrateFrom back into zoo.cfg, or "
-            "move what is in dataDir away. If it has served clients all the "
-            "same, as release 0.2.0 let it: corrald --new-ensemble");
+            "dataDir contains data from an unfinished ZooKeeper migration: "
+            "restore the migrateFrom lines in zoo.cfg, or move the contents of "
+            "dataDir elsewhere. If this server has already served clients with "
+            "this data, which release 0.2.0 allowed, run corrald "
+            "--new-ensemble");
     }
     config->follows_sources =
         config->sources_count > 0 &&
@@ -304,8 +305,8 @@ int boot_open(struct config *config, struct restart_state *previous,
     if (config->sources_count > 0 && !config->follows_sources &&
         !cluster_has_joined(cluster_id)) {
         log_event(LOG_WARN, "migrate_not",
-                  "reason=\"dataDir has other data than ZooKeeper's, which "
-                  "migrateFrom does not replace\"");
+                  "reason=\"ignoring migrateFrom because dataDir contains data "
+                  "that was not copied from ZooKeeper\"");
     }
     members = make_members(config, &settings.zab.members_count);
     settings.zab.members = members;

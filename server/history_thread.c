@@ -109,7 +109,7 @@ static void refuse_as_busy(struct history_thread *thread,
                            struct history_message *message)
 {
     history_reject_query(question, ZK_HISTORY_BUSY,
-                         "the history is being indexed, or has many questions",
+                         "the history is busy with indexing or other queries",
                          &message->bytes);
     mailbox_put(&thread->replies, &message->link);
 }
@@ -315,7 +315,8 @@ struct history_thread *history_thread_start(struct event_base *base,
     thread->input = input;
     thread->loop = loop;
     thread->store = options.store;
-    thread->status.reason = "historyBytes is 0 on this server";
+    thread->status.reason =
+        "the history is disabled on this server (historyBytes=0)";
     mailbox_init(&thread->replies);
     CHECK(pthread_mutex_init(&thread->mutex, NULL) == 0);
     CHECK(event_assign(&thread->answered, base, thread->replies.fd,
@@ -338,7 +339,7 @@ struct history_thread *history_thread_start(struct event_base *base,
         mailbox_deinit(&thread->queries);
         thread->status = (struct history_status){
             .state = HISTORY_PAUSED,
-            .reason = "cannot start the history's thread; raise the task limit "
+            .reason = "cannot start the history thread; raise the task limit "
                       "and restart the server"};
         /* Stop retaining files, because no thread would enforce the limits. */
         atomic_store(&options.store->on, false);

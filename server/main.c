@@ -45,50 +45,62 @@ enum { EXIT_USAGE = 2 };
 static const char usage[] =
     "usage: corrald [options] [zoo.cfg]\n"
     "\n"
-    "A coordination service that speaks the ZooKeeper client protocol. "
-    "Without\n"
-    "a zoo.cfg it serves 127.0.0.1:2181 and keeps its data in ./corral-data.\n"
+    "Run a ZooKeeper-compatible coordination server. Without a configuration "
+    "file,\n"
+    "corrald listens on 127.0.0.1:2181 and stores its data in ./corral-data.\n"
     "\n"
-    "  -d, --data-dir DIR       keep the data there (the zoo.cfg's dataDir)\n"
-    "  -p, --port N             client port; 0: a free one, printed when it\n"
-    "                           serves\n"
-    "  -l, --log-level LEVEL    error, warn, info (as it is) or debug\n"
-    "      --log-file FILE      log to FILE, opened anew on SIGHUP; as it is:\n"
-    "                           to standard error\n"
-    "      --ephemeral          for test suites: data in memory, a free port, "
-    "and\n"
-    "                           the first line printed is HOST:PORT\n"
-    "      --bootstrap          an empty server may begin a new ensemble\n"
-    "      --new-ensemble       recover after most servers were lost, or "
+    "Server options:\n"
+    "  -d, --data-dir DIR       store data in DIR (overrides dataDir)\n"
+    "  -p, --port N             listen for clients on port N; 0 selects a free "
+    "port\n"
+    "  -l, --log-level LEVEL    error, warn, info (default) or debug\n"
+    "      --log-file FILE      log to FILE instead of standard error; the "
+    "file is\n"
+    "                           reopened on SIGHUP\n"
+    "      --ephemeral          run a temporary server for tests, with data "
+    "in\n"
+    "                           memory and a free port; prints HOST:PORT "
+    "first\n"
+    "      --bootstrap          allow a server without data to form a new "
+    "ensemble\n"
+    "      --import-first       before the first start, import any ZooKeeper "
+    "data\n"
+    "                           found in dataDir\n"
+    "\n"
+    "Maintenance options (these perform one task and exit):\n"
+    "      --check-config FILE  validate FILE and print the effective "
+    "settings\n"
+    "      --import DIR         import the ZooKeeper data directory DIR\n"
+    "      --import-log DIR     with --import: ZooKeeper's dataLogDir, if "
+    "separate\n"
+    "      --check              with --import: verify the data but write "
+    "nothing\n"
+    "      --export DIR         export a stopped server's data in ZooKeeper's "
+    "format\n"
+    "      --downgrade          convert a stopped server's data for release "
+    "0.1.0\n"
+    "      --set-aside          quarantine a stopped server's data, so that "
+    "the\n"
+    "                           server resynchronizes from the ensemble on "
+    "startup\n"
+    "      --new-ensemble       form a new ensemble from this server's data, "
     "after\n"
-    "                           an older copy of the data was put back; exit\n"
-    "      --yes                with --new-ensemble: do not ask\n"
+    "                           quorum loss or after restoring older data\n"
+    "      --yes                with --new-ensemble: do not ask for "
+    "confirmation\n"
     "      --min-zxid ZXID      with --new-ensemble: make all new zxids and\n"
     "                           fencing tokens greater than ZXID\n"
     "      --keep-sessions      with --new-ensemble: do not close the "
     "sessions;\n"
     "                           safe only if no write was lost\n"
-    "      --set-aside          keep a stopped member's data elsewhere: it "
-    "takes\n"
-    "                           a copy from the others at its next start, end\n"
-    "      --check-config FILE  read the zoo.cfg, print what it means, end\n"
-    "      --import DIR         take over ZooKeeper's data directory, end\n"
-    "      --import-log DIR     ZooKeeper's dataLogDir, if that is another "
-    "one\n"
-    "      --check              with --import: only look, write nothing\n"
-    "      --import-first       if dataDir has ZooKeeper's data, take them "
-    "over\n"
-    "                           before the first start\n"
-    "      --export DIR         write a stopped server's data for ZooKeeper, "
-    "end\n"
-    "      --downgrade          write a stopped server's data for release\n"
-    "                           0.1.0, end\n"
-    "  -h, --help\n"
-    "  -V, --version\n"
     "\n"
-    "When it serves it prints where, and the address of its web page. SIGTERM "
-    "and\n"
-    "SIGINT end it cleanly.\n";
+    "Other options:\n"
+    "  -h, --help               print this help and exit\n"
+    "  -V, --version            print the version and exit\n"
+    "\n"
+    "When the server is ready, it prints its client address and the URL of its "
+    "web\n"
+    "console. SIGTERM and SIGINT shut it down cleanly.\n";
 
 struct options {
     const char *file, *check_file, *data_dir, *log_file;
@@ -182,7 +194,7 @@ static int handle_option(int option, struct options *options)
         case 'p':
             if (!parse_int(slice_from_text(optarg), PARSE_SPACE | PARSE_PLUS, 0,
                            UINT16_MAX, &port)) {
-                return usage_error("not a port", optarg);
+                return usage_error("invalid port number", optarg);
             }
             options->port = (int)port;
             return -1;
@@ -190,7 +202,7 @@ static int handle_option(int option, struct options *options)
             options->log_level = parse_log_level(optarg);
             return options->log_level >= 0
                        ? -1
-                       : usage_error("not a log level", optarg);
+                       : usage_error("invalid log level", optarg);
         case 'f':
             options->log_file = optarg;
             return check_path_argument(optarg) ? -1 : EXIT_USAGE;
@@ -299,40 +311,42 @@ static int parse_command_line(int argc, char **argv, struct options *options)
         }
     }
     if (argc - optind > 1) {
-        return usage_error("one argument too many", argv[optind + 1]);
+        return usage_error("unexpected argument", argv[optind + 1]);
     }
     if (options->check_file != NULL && argc > optind) {
-        return usage_error("--check-config reads one file", argv[optind]);
+        return usage_error("unexpected argument after --check-config FILE",
+                           argv[optind]);
     }
     if (options->import_from == NULL &&
         (options->check || options->import_log != NULL)) {
-        return usage_error("only with --import",
+        return usage_error("option requires --import",
                            options->check ? "--check" : "--import-log");
     }
     if ((options->import_from != NULL) + (options->export_to != NULL) +
             options->new_ensemble + options->downgrade + options->set_aside +
             options->ephemeral >
         1) {
-        return usage_error("one at a time",
+        return usage_error("these options are mutually exclusive",
                            "--import, --export, --downgrade, --new-ensemble, "
                            "--set-aside, --ephemeral");
     }
     if (options->ephemeral && options->data_dir != NULL) {
-        return usage_error("not with --ephemeral, whose data are in memory",
+        return usage_error("option cannot be used with --ephemeral",
                            "--data-dir");
     }
     if (!options->new_ensemble &&
         find_recovery_option(&options->recovery) != NULL) {
-        return usage_error("only with --new-ensemble",
+        return usage_error("option requires --new-ensemble",
                            find_recovery_option(&options->recovery));
     }
     options->file = argv[optind];
     if (options->ephemeral && options->file != NULL) {
-        return usage_error("--ephemeral takes no zoo.cfg", options->file);
+        return usage_error("--ephemeral does not accept a configuration file",
+                           options->file);
     }
     if (options->file != NULL && *options->file == '\0') {
-        return usage_error("the path of the zoo.cfg is empty",
-                           "is a variable not set?");
+        return usage_error("the configuration file path is empty",
+                           "check for an unset shell variable");
     }
     return -1;
 }
@@ -418,8 +432,8 @@ static int start_logging(const struct config *config, struct buf *held)
         int err = errno;
 
         log_flush();
-        (void)fprintf(stderr, "corrald: logFile %s: %s\n", config->log_file,
-                      errno_text(err));
+        (void)fprintf(stderr, "corrald: cannot open log file %s: %s\n",
+                      config->log_file, errno_text(err));
         return -1;
     }
     log_begin(&line, LOG_INFO, "starting");
@@ -466,12 +480,14 @@ static void append_example_command(const struct service *service, uint16_t port,
     const char *slash = strrchr(service->program, '/');
     int len = slash == NULL ? 0 : (int)(slash + 1 - service->program);
 
-    buf_printf(text, "corrald: now try, in another terminal:\n    %.*scorral",
-               len, service->program);
+    buf_printf(
+        text,
+        "corrald: to try it out, run this in another terminal:\n    %.*scorral",
+        len, service->program);
     if (port != 2181) {
         buf_printf(text, " -s 127.0.0.1:%u", port);
     }
-    buf_append_text(text, " lock /locks/first -- echo mine alone\n");
+    buf_append_text(text, " lock /locks/first -- echo lock acquired\n");
 }
 
 /* Writes the ready message to standard output and frees it. Avoids stdio,
@@ -560,7 +576,8 @@ static int run_server(struct service *service)
     }
     log_flush();
     if (err != 0 && service->terminal >= 0) {
-        (void)dprintf(service->terminal, "corrald: the end of %s says why\n",
+        (void)dprintf(service->terminal,
+                      "corrald: see the end of %s for details\n",
                       service->config.log_file);
     }
     return err == 0 ? EXIT_SUCCESS : EXIT_FAILURE;

@@ -86,8 +86,8 @@ static void warn_about_ignored_edits(const struct member_addresses *table,
         log_begin(&line, LOG_WARN, "members_not_in_force");
         log_text(&line, "lines", buf_text(&names));
         log_text(&line, "reason",
-                 "the data have other members, which count: change them by "
-                 "corral member");
+                 "these lines differ from the stored membership, which takes "
+                 "precedence; use 'corral member' to change it");
         log_end(&line);
     }
     buf_deinit(&names);

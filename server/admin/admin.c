@@ -133,8 +133,8 @@ static void authorize_request(struct admin_job *job)
     if (request->authorization == NULL) {
         set_job_error(
             job, 401,
-            "Auth info is missing for the command: the header Authorization "
-            "names an administrator");
+            "Auth info is missing for the command: send an administrator's "
+            "credentials in the Authorization header");
         return;
     }
     space = strchrnul(request->authorization, ' ');
@@ -161,10 +161,9 @@ static void authorize_request(struct admin_job *job)
         default:
             set_job_error(
                 job, 403,
-                "Not authorized: this is for administrators. On the "
-                "server's machine use the password in "
-                "dataDir/operator.auth; for others zoo.cfg has the key "
-                "administrators");
+                "Not authorized: this command requires an administrator. Use "
+                "the credentials in dataDir/operator.auth on the server, or "
+                "add your identity to the administrators key in zoo.cfg");
             return;
     }
 }
@@ -200,10 +199,11 @@ static void check_request(struct admin_job *job)
         flags |= ADMIN_AUTHORISED;
     }
     if ((flags & ADMIN_POST) != 0 && !job->request->post) {
-        set_job_error(job, 405, "This command changes the server: use POST");
+        set_job_error(job, 405,
+                      "This command modifies the server and requires POST");
     } else if ((flags & (ADMIN_CHANGES | ADMIN_AUTHORISED)) != 0 &&
                job->request->cross_site) {
-        set_job_error(job, 403, "A page of another site asks for this");
+        set_job_error(job, 403, "Cross-site requests are not allowed");
     } else if ((flags & ADMIN_AUTHORISED) != 0) {
         authorize_request(job);
     }

@@ -16,17 +16,17 @@ static bool report_unsupported(struct admin_job *job, const char *why)
 bool admin_snapshot(struct admin_job *job, struct buf *out)
 {
     (void)out;
-    return report_unsupported(
-        job, "Corral makes no snapshots in ZooKeeper's format: "
-             "'corral backup' copies all nodes");
+    return report_unsupported(job,
+                              "ZooKeeper-format snapshots are not supported: "
+                              "use 'corral backup' to back up all znodes");
 }
 
 bool admin_restore(struct admin_job *job, struct buf *out)
 {
     (void)out;
-    return report_unsupported(
-        job, "Corral reads no snapshots in ZooKeeper's format: "
-             "'corral restore' brings a backup back");
+    return report_unsupported(job,
+                              "ZooKeeper-format snapshots are not supported: "
+                              "use 'corral restore' to restore a backup");
 }
 
 /* Parses a body of the form {"percentage": 10}. Returns the percentage, or -1
@@ -59,7 +59,8 @@ bool admin_shed_connections(struct admin_job *job, struct buf *out)
     if (share < 0) {
         job->status = 400;
         (void)snprintf(job->error, sizeof(job->error),
-                       "the body must be {\"percentage\": 0 to 100}");
+                       "invalid request body: expected {\"percentage\": N}, "
+                       "where N is from 0 to 100");
         return true;
     }
     while (inspect_conn_next(job->replica, &job->cursor, &conn)) {

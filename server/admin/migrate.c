@@ -95,9 +95,10 @@ bool admin_migrate(struct admin_job *job, struct buf *out)
               : loop_has_migrated(job->loop) ? "moved"
                                              : "none");
     if (other) {
-        json_text(json, "reason",
-                  "its dataDir has other data than ZooKeeper's: stop it, move "
-                  "them away, and start it again");
+        json_text(
+            json, "reason",
+            "its dataDir contains data that was not copied from ZooKeeper: "
+            "stop the server, move the data elsewhere, and restart the server");
     }
     json_int(json, "id", (int64_t)server_number(config->my_id));
     json_int(json, "voters", config->ensemble ? count_voters(config) : 1);

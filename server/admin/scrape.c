@@ -58,7 +58,8 @@ static void print_histograms(const struct admin_job *job,
     const struct metric_histogram all[] = {
         {.name = "corral_request_duration_seconds",
          .labels = "kind=\"read\"",
-         .help = "From a request to its answer, in whole ms",
+         .help =
+             "Request latency in seconds, measured with millisecond resolution",
          .values = server->reads,
          .unit_s = 1e-3},
         {.name = "corral_request_duration_seconds",
@@ -67,8 +68,8 @@ static void print_histograms(const struct admin_job *job,
          .unit_s = 1e-3},
         {.name = "corral_write_step_seconds",
          .labels = "step=\"proposed\"",
-         .help = "From the arrival of a client's write to each step of its "
-                 "way, in whole ms",
+         .help = "Time from the arrival of a client write to each processing "
+                 "stage in seconds, measured with millisecond resolution",
          .values = &server->steps[INSPECT_PROPOSED],
          .unit_s = 1e-3},
         {.name = "corral_write_step_seconds",
@@ -85,13 +86,13 @@ static void print_histograms(const struct admin_job *job,
          .unit_s = 1e-3},
         {.name = "corral_commit_duration_seconds",
          .labels = "",
-         .help = "From the leader's proposal of a write to its delivery here, "
-                 "in whole ms",
+         .help = "Time from the leader proposing a write to this server "
+                 "applying it in seconds, measured with millisecond resolution",
          .values = server->commits,
          .unit_s = 1e-3},
         {.name = "corral_fsync_duration_seconds",
          .labels = "",
-         .help = "Syncs of the disk",
+         .help = "Disk sync latency in seconds",
          .values = &job->view.store.sync_us,
          .unit_s = 1e-6},
     };

@@ -244,7 +244,7 @@ static void on_page(void *arg, struct http_request *request)
         return;
     }
     if (http_path_rest(request)[0] != '\0') {
-        http_error(request, 404, "not_found", "there is no %s", path);
+        http_error(request, 404, "not_found", "page not found: %s", path);
         return;
     }
     if (strcmp(path, "/metrics") == 0) {

@@ -64,7 +64,7 @@ static void expire_handshakes(struct client_sockets *sockets, int64_t now_ms)
             list_push_back(&sockets->silent, &sock->timed);
             continue;
         }
-        client_socket_refuse(sock, "no handshake in time");
+        client_socket_refuse(sock, "timed out waiting for the handshake");
     }
 }
 
@@ -79,7 +79,7 @@ static void expire_stalled_output(struct client_sockets *sockets,
         int64_t most_ms = sock->closing ? CLOSING_MS : STUCK_MS;
 
         if (now_ms - sock->since_ms >= most_ms) {
-            client_socket_refuse(sock, "does not read its answers");
+            client_socket_refuse(sock, "client is not reading its responses");
             if (++closes == SWEEP_CLOSES_MAX) {
                 return;
             }

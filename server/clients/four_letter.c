@@ -38,7 +38,7 @@ static void finish_command(struct net_client *net, struct client_conn *conn)
 {
     four_letter_end(conn);
     client_conn_free_input(net, conn);
-    client_conn_close_after_output(conn, "four-letter word answered");
+    client_conn_close_after_output(conn, "four-letter command completed");
 }
 
 static void refuse_command(struct net_client *net, struct client_conn *conn)

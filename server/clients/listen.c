@@ -188,8 +188,8 @@ static void warn_if_loopback_only(const struct net_endpoint *endpoint,
         log_begin(&line, LOG_WARN, "own_name_local");
         log_text(&line, "host", endpoint->address);
         log_text(&line, "reason",
-                 "this machine has only loopback addresses for it (see "
-                 "/etc/hosts): clients on other machines cannot connect");
+                 "the host name resolves only to loopback addresses (check "
+                 "/etc/hosts), so remote clients cannot connect");
         log_end(&line);
     }
 }

@@ -108,7 +108,8 @@ static unsigned find_cutoff_class(const struct net_client *net, size_t wanted,
 static size_t close_for_memory(struct net_client *net, struct client_conn *conn,
                                size_t held)
 {
-    static const char why[] = "holds most of what clients may hold";
+    static const char why[] = "clientMemoryMax was reached and this connection "
+                              "is among the largest consumers";
 
     net->closed_for_memory++;
     net_log_too_big("client_memory", &conn->sock->from,

@@ -68,16 +68,16 @@ const char *client_socket_wrong_protocol(uint32_t first)
                                           "PUT ", "OPTI", "CONN"};
 
     if (first >> 16 == 0x1603) { /* TLS 1.x handshake */
-        return "speaks TLS, which this port does not";
+        return "client uses TLS on a plaintext port";
     }
     /* PROXY protocol, version 1 ("PROX") or version 2 */
     if (first == 0x50524f58 || first == 0x0d0a0d0a) {
-        return "begins with the PROXY protocol, which this port does not know: "
-               "turn it off at the proxy (send-proxy, proxy_protocol)";
+        return "client sent a PROXY protocol header, which is not supported: "
+               "disable it in the proxy (send-proxy, proxy_protocol)";
     }
     for (size_t i = 0; i < ARRAY_SIZE(methods); i++) {
         if (first == bytes_load32((const uint8_t *)methods[i])) {
-            return "speaks HTTP, which this port does not";
+            return "client sent an HTTP request to the ZooKeeper client port";
         }
     }
     return NULL;
@@ -85,7 +85,7 @@ const char *client_socket_wrong_protocol(uint32_t first)
 
 static void close_for_bad_length(struct client_socket *sock, uint32_t len)
 {
-    static const char why[] = "frame length is negative or too big";
+    static const char why[] = "frame length is negative or too large";
     uint32_t max = frame_size_max(sock);
     const char *who =
         sock->established ? NULL : client_socket_wrong_protocol(len);
@@ -124,7 +124,7 @@ static size_t refuse_frame(struct client_socket *sock, struct slice bytes)
         return 0;
     }
     net_log_too_big("request_refused", &sock->from,
-                    &(struct net_size){"request is too big", len,
+                    &(struct net_size){"request is too large", len,
                                        sock->sockets->config->frame_size_max,
                                        "jute.maxbuffer"});
     memcpy(head, bytes.ptr, sizeof(head));

@@ -49,8 +49,9 @@ static int detect_protocol(struct client_socket *sock)
                   ? NULL
                   : client_socket_wrong_protocol(bytes_load32(first));
         client_socket_refuse(
-            sock,
-            who != NULL ? who : "does not speak TLS, which this port needs");
+            sock, who != NULL
+                      ? who
+                      : "client does not use TLS, which this port requires");
         return ERR_CLOSED;
     }
     return 0;
@@ -84,7 +85,7 @@ static void begin_tls_handshake(struct client_socket *sock)
         (void)fail_handshake(
             LIST_ENTRY(sockets->unfinished.next, struct client_socket,
                        unfinished),
-            "too many are unfinished, and this was the oldest");
+            "too many pending TLS handshakes; closing the oldest");
     }
     list_push_back(&sockets->unfinished, &sock->unfinished);
     sockets->unfinished_count++;
@@ -114,7 +115,8 @@ static int identify_tls_client(struct client_socket *sock, struct buf *id)
     (void)tls_peer_id(sock->stream.tls, sock->sockets->ids,
                       id); /* On failure, id stays empty. */
     if (id->len > ID_MAX) {
-        return fail_handshake(sock, "the name in the certificate is too long");
+        return fail_handshake(sock,
+                              "the name in the client certificate is too long");
     }
     if (!config->check_client_name ||
         (id->len == 0 && config->client_auth != TLS_PEER_MUST)) {
@@ -123,8 +125,8 @@ static int identify_tls_client(struct client_socket *sock, struct buf *id)
     net_address_format(sock->from.key, address, sizeof(address));
     return tls_peer_matches(sock->stream.tls, address)
                ? 0
-               : fail_handshake(
-                     sock, "the certificate is not for the client's address");
+               : fail_handshake(sock, "the client certificate does not match "
+                                      "the client's address");
 }
 
 static void continue_handshake(struct client_socket *sock)

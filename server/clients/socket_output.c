@@ -65,7 +65,8 @@ static void update_state_after_write(struct client_socket *sock)
     }
     if (sock->output.unsent > sock->sockets->config->output_max &&
         !sock->got_command && !sock->closing) {
-        client_socket_refuse(sock, "too much unread output");
+        client_socket_refuse(
+            sock, "too much output is waiting for the client to read it");
         return;
     }
     if (sock->output.unsent == 0 && sock->established && !sock->closing) {

@@ -158,7 +158,7 @@ static void open_index(struct chapter *chapter,
                    indexing->hash_seed);
     owner_inherit_from_parent(path);
     if (!chapter->is_new && index_progress(chapter->index)->has_base == 0) {
-        index_invalidate(chapter->index, "it was not finished");
+        index_invalidate(chapter->index, "the index is incomplete");
     }
 }
 
@@ -238,7 +238,8 @@ static int index_log_tail(struct chapter *chapter, zxid_t last,
         err = segment_reader_resume(reader, &progress->log);
     }
     if (err == ERR_CORRUPT) {
-        index_invalidate(chapter->index, "the log lacks its last record");
+        index_invalidate(chapter->index,
+                         "the last indexed record is missing from the log");
         err = 0;
     } else if (err == 0) {
         err = index_records(chapter, reader, last, indexing);

@@ -60,7 +60,7 @@ void history_remove(const char *data_dir, const char *log_dir)
     struct chapters *chapters = MEM_NEW(struct chapters);
 
     chapters_init(chapters, data_dir, log_dir);
-    chapters_remove_all(chapters, "historyBytes is 0");
+    chapters_remove_all(chapters, "the history is disabled (historyBytes=0)");
     mem_free(chapters);
 }
 
@@ -215,7 +215,8 @@ static void dispatch_query(struct history *history, struct query_context *query)
         set_rejection(query, ZK_HISTORY_OFF, retention_pause_reason(retention));
     } else if (!slice_is_absent(request->cluster) &&
                !slice_equal(request->cluster, query->response.cluster)) {
-        query_set_outcome_unknown(query, "that zxid is of another ensemble");
+        query_set_outcome_unknown(query,
+                                  "the zxid belongs to a different ensemble");
     } else if (request->question == ZK_HISTORY_FORGET) {
         handle_redaction_request(history, query);
     } else if (request->question == ZK_HISTORY_CHAPTERS) {
@@ -287,8 +288,7 @@ bool history_answer_query(struct history *history,
     if (query.err == ERR_IO) {
         set_rejection(
             &query, ZK_HISTORY_OFF,
-            "the index of the history cannot be built; the server's log has "
-            "the reason");
+            "cannot build the history index; see the server log for details");
         encode_reply(&query, packet);
     }
     query_context_deinit(&query);
@@ -341,7 +341,7 @@ void history_status(const struct history *history,
     if (reason == NULL && live == NULL) {
         reason = retention_pause_reason(retention) != NULL
                      ? retention_pause_reason(retention)
-                     : "a new chapter is about to begin";
+                     : "the server is starting a new history chapter";
     }
     *status = (struct history_status){
         .state = reason == NULL ? HISTORY_ON : HISTORY_PAUSED,

@@ -89,7 +89,7 @@ void index_check_missing_tables(struct index *index)
         missing = find_missing_table(index);
     } while (missing != before && missing != 0);
     if (missing != 0) {
-        record_failure(index, ERR_CORRUPT, "a table is missing");
+        record_failure(index, ERR_CORRUPT, "a LevelDB table is missing");
     }
 }
 
@@ -108,7 +108,7 @@ void index_invalidate_all(void)
 int index_error(struct index *index)
 {
     if (index->disk_faults != atomic_load(&disk_faults)) {
-        index_invalidate(index, "the disk did not give a page of an index");
+        index_invalidate(index, "I/O error while reading an index page");
     }
     return index->err;
 }
@@ -386,12 +386,13 @@ static void read_progress(struct index *index, struct slice head)
     key_begin(index, KEY_HEAD);
     if (!index_get_required(index) ||
         !slice_equal(buf_bytes(&index->value), head)) {
-        index_invalidate(index, "it is of another chapter or release");
+        index_invalidate(index,
+                         "the index belongs to a different chapter or release");
     }
     key_begin(index, KEY_BATCH);
     if (!index_seek(index, 1, &pair) || pair.key.len != 9 ||
         pair.value.len != sizeof(index->progress)) {
-        index_invalidate(index, "its progress is missing");
+        index_invalidate(index, "the progress record is missing");
         return;
     }
     index->batches = bytes_load64(pair.key.ptr + 1);

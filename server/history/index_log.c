@@ -20,7 +20,7 @@ static bool decode_current_change(struct index *index,
     }
     if (pair.key.len != 1 + POSITION_SIZE ||
         pair.value.len <= sizeof(found->change)) {
-        index_invalidate(index, "a change does not parse");
+        index_invalidate(index, "malformed change record");
         return false;
     }
     found->position = key_position(pair.key);

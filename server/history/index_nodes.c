@@ -29,7 +29,7 @@ static struct cached_acl *parse_acl(struct index *index, struct slice bytes,
     jute_reader_init(&reader, bytes);
     parsed->count = read_vector_acl(&reader, arena, &parsed->acl);
     if (reader.err != 0) {
-        index_invalidate(index, "an ACL does not parse");
+        index_invalidate(index, "malformed ACL record");
         return NULL;
     }
     return parsed;
@@ -275,7 +275,7 @@ static bool find_change(struct index *index, struct slice path,
     key_add_position(index, found->position);
     if (!index_get_required(index) ||
         index->value.len != sizeof(found->change) + path.len) {
-        index_invalidate(index, "a change does not parse");
+        index_invalidate(index, "malformed change record");
         return false;
     }
     memcpy(&found->change, index->value.data, sizeof(found->change));

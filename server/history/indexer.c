@@ -131,7 +131,7 @@ static int add_znode(struct base_loader *loader, struct index *index,
                               (struct historical_children){.count = 1}) &&
                index_error(index) == 0) {
         return store_fs_report_corruption(&loader->fs, loader->part.dir, 0,
-                                          "a node has no parent");
+                                          "znode has no parent");
     }
     add_change(index, record->path, loader->position, &change);
     loader->position.part++;
@@ -180,7 +180,7 @@ static int add_checkpoint_entry(struct base_loader *loader, struct index *index)
         record_get_znode(&entry, loader->arena, &record) != 0) {
         return store_fs_report_corruption(&loader->fs, cursor->run->path,
                                           block.offset,
-                                          "a node does not parse");
+                                          "malformed znode record");
     }
     loader->acl_bytes = acl_stored_bytes(record.acl, record.acl_count);
     return add_znode(loader, index, &record,
@@ -195,7 +195,7 @@ static int open_base(struct base_loader *loader)
 
     if (err == 0 && part->marker.zxid != loader->position.zxid) {
         err = store_fs_report_corruption(&loader->fs, part->dir, 0,
-                                         "a file of the checkpoint is missing");
+                                         "a checkpoint file is missing");
     }
     return err != 0 ? err
                     : run_merge_open(&loader->merge, &loader->fs, part->runs,

@@ -9,7 +9,8 @@
 
 /* The index's failure message if a transaction refers to a znode that is
  * missing from the index. */
-#define INDEXER_INCONSISTENT "a transaction does not fit"
+#define INDEXER_INCONSISTENT \
+    "a transaction is inconsistent with the indexed state"
 
 /* A callback that is invoked for each indexed change. An empty path means that
  * the change may affect any znode. */

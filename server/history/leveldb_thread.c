@@ -103,8 +103,8 @@ const char *leveldb_thread_start(const char *scratch_dir)
     if (db != NULL) {
         leveldb_put(db, writing, "k", 1, "v", 1, &error);
         if (!can_create_threads()) {
-            failure = "cannot start the thread for the index; raise the task "
-                      "limit (ulimit -u, TasksMax or pids.max)";
+            failure = "cannot start the index thread; raise the task limit "
+                      "(ulimit -u, TasksMax or pids.max)";
         } else if (error == NULL && force_compaction(db)) {
             atomic_store(&started, true);
             failure = NULL;

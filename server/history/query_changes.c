@@ -271,8 +271,7 @@ void query_answer_changes(struct query_context *query, zxid_t quiet)
             query_get_index(query, chapter) == NULL) {
             if (response->entries_count == 0 && query->err == 0) {
                 query_set_outcome_unknown(
-                    query, "the history of this server has a gap "
-                           "behind that zxid");
+                    query, "this server's history has a gap after that zxid");
                 return;
             }
             all = false;

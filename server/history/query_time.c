@@ -2,8 +2,8 @@
  * chapter that contains it. */
 #include "server/history/query.h"
 
-#define TOO_OLD "the history of this server does not reach back so far"
-#define IN_GAP "the history of this server has a gap there"
+#define TOO_OLD "this server's history does not go back that far"
+#define IN_GAP "this server's history has a gap at that point in time"
 
 /* Finds the oldest zxid from which the history continues to the present without
  * a gap. */

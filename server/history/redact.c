@@ -121,7 +121,7 @@ static const char *read_redactions_file(struct redactor *redactor,
     if (fd < 0) {
         return errno == ENOENT || errno == ENOTDIR
                    ? NULL
-                   : "dataDir/history/forgotten cannot be read";
+                   : "cannot read dataDir/history/forgotten";
     }
     if (file_size(retention->fs, fd, path, &size) == 0 &&
         size <= REDACTIONS_BYTES_MAX) {
@@ -133,8 +133,8 @@ static const char *read_redactions_file(struct redactor *redactor,
     valid = redactions_decode(&redactor->set, buf_bytes(&bytes));
     buf_deinit(&bytes);
     return valid ? NULL
-                 : "dataDir/history/forgotten is damaged: copy it from another "
-                   "member, or delete it and forget the values again";
+                 : "dataDir/history/forgotten is corrupt: copy it from another "
+                   "server, or delete it and redact the values again";
 }
 
 void redactor_load(struct redactor *redactor, struct retention *retention)

@@ -34,7 +34,7 @@
 /* An index is closed after this much idle time, to free its memory. */
 #define INDEX_IDLE_MS 30000
 
-#define TOO_LARGE "the tree needs more than half of historyBytes"
+#define TOO_LARGE "a snapshot of the tree needs more than half of historyBytes"
 
 void retention_init(struct retention *retention,
                     const struct history_options *options)
@@ -360,7 +360,7 @@ static const char *chapter_deletion_reason(const struct retention *retention,
                                            const struct chapter *chapter)
 {
     if (chapter->base_corrupt) {
-        return "the chapter's checkpoint is corrupted";
+        return "the chapter's checkpoint is corrupt";
     }
     if (chapter->head.base < retention->base_min) {
         return "this server has missed redactions that may cover the chapter";

@@ -164,7 +164,7 @@ int segment_reader_open(struct segment_reader *reader, zxid_t first)
     }
     return errno == ENOENT
                ? store_fs_report_corruption(walk->fs, walk->path, 0,
-                                            "it is missing")
+                                            "log segment is missing")
                : store_fs_report_errno(walk->fs, "open", walk->path);
 }
 
@@ -231,7 +231,7 @@ int segment_reader_next(struct segment_reader *reader)
             if (before != reader->last) {
                 return store_fs_report_corruption(
                     walk->fs, walk->path, walk->item,
-                    "records before this one are missing");
+                    "preceding log records are missing");
             }
             reader->last = walk->zxid;
             return 0;

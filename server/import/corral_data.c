@@ -72,7 +72,7 @@ static int load_records(struct store_reader *reader, struct slice list)
     return err == ERR_NOT_FOUND
                ? 0
                : report_corruption(reader,
-                                   "the checkpoint has a damaged record");
+                                   "the checkpoint contains a corrupt record");
 }
 
 static int read_checkpoint(struct store_reader *reader)
@@ -89,7 +89,7 @@ static int read_checkpoint(struct store_reader *reader)
     while (err == 0 && !result.last && loaded->zxid != 0) {
         store_run(reader->store, &read, 1, &result);
         if (result.err != 0) {
-            err = report_corruption(reader, "the checkpoint cannot be read");
+            err = report_corruption(reader, "cannot read the checkpoint");
         } else if (result.payload != NULL) {
             err = load_records(reader, blob_bytes(result.payload));
             blob_unref(result.payload);
@@ -99,8 +99,8 @@ static int read_checkpoint(struct store_reader *reader)
     if (err == 0 && loaded->zxid != 0 &&
         (reader->marker.tree_digest != tree_digest(loaded->tree) ||
          reader->marker.session_digest != session_digest(loaded->sessions))) {
-        err = report_corruption(
-            reader, "the checkpoint is damaged: its digests differ");
+        err = report_corruption(reader,
+                                "the checkpoint is corrupt: digest mismatch");
     }
     return err;
 }
@@ -149,7 +149,7 @@ static int apply_records(struct store_reader *reader, struct slice list)
     }
     return err == ERR_NOT_FOUND
                ? 0
-               : report_corruption(reader, "the log has a damaged record");
+               : report_corruption(reader, "the log contains a corrupt record");
 }
 
 static int read_log(struct store_reader *reader)
@@ -168,7 +168,7 @@ static int read_log(struct store_reader *reader)
 
         store_run(reader->store, &read, 1, &result);
         if (result.err != 0) {
-            err = report_corruption(reader, "the log cannot be read");
+            err = report_corruption(reader, "cannot read the log");
         } else if (result.payload != NULL) {
             err = apply_records(reader, blob_bytes(result.payload));
             blob_unref(result.payload);
@@ -208,7 +208,7 @@ int load_corral_data(const struct import_location *location,
 
     *loaded = (struct loaded_data){0};
     if (!store_exists_in_dir(location->data_dir)) {
-        (void)snprintf(text, APACHE_TEXT_SIZE, "%s has no data of Corral's",
+        (void)snprintf(text, APACHE_TEXT_SIZE, "no Corral data found in %s",
                        location->data_dir);
         return ERR_NOT_FOUND;
     }

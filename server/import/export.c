@@ -241,7 +241,8 @@ static int write_zookeeper_data_dir(struct export_state *state, const char *dir,
     path = text_printf("%s/%s", below, name);
     if (access(below, F_OK) == 0) {
         (void)snprintf(state->text, sizeof(state->text),
-                       "%s is there already: an export replaces no data",
+                       "%s already exists, and an export never overwrites data "
+                       "(export to a new directory)",
                        below);
         err = ERR_IO;
     }
@@ -316,7 +317,7 @@ static void remove_created_paths(struct export_state *state)
         }
         path = (const char *)created->data + created->len;
         if (remove(path) != 0 && errno != ENOENT) {
-            (void)fprintf(stderr, "corrald: %s stays: %s\n", path,
+            (void)fprintf(stderr, "corrald: cannot remove %s: %s\n", path,
                           errno_text(errno));
         }
     }
@@ -348,25 +349,24 @@ static void print_export_summary(const struct export_state *state)
                  tree_count(loaded->tree) - 1, session_count(loaded->sessions),
                  loaded->zxid, state->options->to);
     if (state->options->voters_count > 0) {
-        (void)puts("Each voter needs its own directory of it as dataDir before "
-                   "any of them starts.");
+        (void)puts("Give every voter its own copy of this directory as dataDir "
+                   "before you start any of them.");
     }
     if (state->ttls > 0) {
-        (void)printf("%zu znodes have a time to live: without "
-                     "-Dzookeeper.extendedTypesEnabled=true\nZooKeeper deletes "
-                     "them when it starts.\n",
+        (void)printf("%zu znodes have a TTL. Start ZooKeeper with "
+                     "-Dzookeeper.extendedTypesEnabled=true,\nor it will "
+                     "delete them at startup.\n",
                      state->ttls);
     }
     if (foreign > 0) {
-        (void)printf(
-            "%zu sessions began with Corral: ZooKeeper does not know "
-            "their passwords, and\nends them after their time-out, with "
-            "their ephemeral znodes.\n",
-            foreign);
+        (void)printf("%zu sessions were created by Corral. ZooKeeper does not "
+                     "know their passwords, so\nthey will expire and their "
+                     "ephemeral znodes will be deleted.\n",
+                     foreign);
     }
     if (state->largest > DATA_MAX) {
-        (void)printf("The largest znode has %zu bytes: ZooKeeper needs "
-                     "-Djute.maxbuffer of more.\n",
+        (void)printf("The largest znode has %zu bytes. Start ZooKeeper with a "
+                     "larger -Djute.maxbuffer.\n",
                      state->largest);
     }
     import_warn_subtree_acls(loaded->tree, "ZooKeeper");

@@ -15,9 +15,10 @@ void import_warn_subtree_acls(const struct tree *tree, const char *server)
     if (tree_fences(tree)->enforced == 0) {
         return;
     }
-    (void)printf("Warning: %s has no fences. These subtrees are open there to "
-                 "all whom\nthe ACLs of their nodes allow:\n",
-                 server);
+    (void)printf(
+        "Warning: %s does not support subtree ACLs (fences). These subtrees "
+        "will be\nprotected only by the ACLs of their znodes:\n",
+        server);
     arena = arena_create(4096);
     for (const struct znode *node = znode_walk_next(parent, parent);
          node != NULL; node = znode_walk_next(parent, node)) {
@@ -32,8 +33,8 @@ void import_warn_subtree_acls(const struct tree *tree, const char *server)
         }
     }
     arena_destroy(arena);
-    (void)puts("The fences stay in " FENCES_PATH
-               ", and count again in this release.");
+    (void)puts("The subtree ACLs remain stored in " FENCES_PATH
+               " and take effect again if you return to this release.");
 }
 
 void import_warn_stored_subtree_acls(const struct import_location *location,

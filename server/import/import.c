@@ -70,8 +70,8 @@ static int find_logs_in_log_dir(const struct import_options *options,
         !same_file(directory->logs[0].path, other.logs[0].path)) {
         (void)snprintf(
             text, APACHE_TEXT_SIZE,
-            "ZooKeeper's logs are in %s and in %s: name the one that "
-            "it used with --import-log DIR",
+            "found ZooKeeper transaction logs in both %s and %s; select the "
+            "directory that ZooKeeper used with --import-log DIR",
             options->from, options->to.log_dir);
         apache_directory_deinit(&other);
         return ERR_INVALID;
@@ -101,15 +101,15 @@ static int list_zookeeper_files(const struct import_options *options,
         return 0;
     }
     if (err == 0) {
-        (void)snprintf(text, APACHE_TEXT_SIZE,
-                       directory->snapshots_count == 0
-                           ? "%s has no data of ZooKeeper's"
-                           : "%s has no logs of ZooKeeper's, and without them "
-                             "the latest changes are missing. Give its "
-                             "dataLogDir with --import-log DIR, or "
-                             "--import-log none if a snapshot is all there is",
-                       options->from_log != NULL ? options->from_log
-                                                 : options->from);
+        (void)snprintf(
+            text, APACHE_TEXT_SIZE,
+            directory->snapshots_count == 0
+                ? "no ZooKeeper data found in %s"
+                : "no ZooKeeper transaction logs found in %s, so the latest "
+                  "changes would be missing. Specify ZooKeeper's dataLogDir "
+                  "with --import-log DIR, or use --import-log none to import "
+                  "only the snapshot",
+            options->from_log != NULL ? options->from_log : options->from);
         err = ERR_NOT_FOUND;
     }
     apache_directory_deinit(directory);
@@ -133,9 +133,10 @@ static int check_znode_sizes(const struct import_options *options,
             struct slice path = znode_path(node, arena);
 
             (void)snprintf(text, APACHE_TEXT_SIZE,
-                           "%.*s has %zu bytes, and clients can read %" PRIu64
-                           ": set jute.maxbuffer in zoo.cfg, as it is set "
-                           "for ZooKeeper (at most 64 MiB)",
+                           "znode %.*s has %zu bytes, but clients can read at "
+                           "most %" PRIu64
+                           ": set jute.maxbuffer in zoo.cfg to the value that "
+                           "ZooKeeper uses (at most 64 MiB)",
                            path.len < 300 ? (int)path.len : 300,
                            (const char *)path.ptr, size, options->data_max);
             arena_destroy(arena);
@@ -178,29 +179,29 @@ static void print_import_summary(const struct loaded_data *loaded)
 {
     struct znode_counts counts = count_special_znodes(loaded);
 
-    (void)printf("%s%s, %" PRIu64 " transactions of the logs: up to zxid "
-                 "0x%" PRIx64,
+    (void)printf("%s%s, %" PRIu64
+                 " transactions from the logs, up to zxid 0x%" PRIx64,
                  loaded->snapshot != NULL ? "Snapshot " : "No snapshot",
                  loaded->snapshot != NULL ? loaded->snapshot : "", loaded->txns,
                  loaded->zxid);
-    import_print_time(" of ", loaded->time_ms);
+    import_print_time(" at ", loaded->time_ms);
     (void)putchar('\n');
     (void)printf("%zu znodes, %" PRIu64
-                 " bytes; %zu ephemeral, %zu containers, "
-                 "%zu with a time to live, %zu quotas; %zu sessions\n",
+                 " bytes; %zu ephemeral, %zu containers, %zu with a TTL, %zu "
+                 "quotas; %zu sessions\n",
                  tree_count(loaded->tree) - 1, tree_data_size(loaded->tree),
                  tree_ephemerals_count(loaded->tree), counts.containers,
                  counts.ttls, counts.quotas, session_count(loaded->sessions));
     if (loaded->digest_equal) {
-        (void)puts("ZooKeeper's digest of the whole tree is the same.");
+        (void)puts("The data matches ZooKeeper's digest.");
     } else if (loaded->digest_known) {
-        (void)puts("Warning: ZooKeeper's digest of the tree is another one: "
-                   "this server's copy\nmay have differed from the others'. "
-                   "Compare with --check on another server.");
+        (void)puts("Warning: the data does not match ZooKeeper's digest. This "
+                   "server's data may have\ndiverged from the ensemble. Run "
+                   "the import with --check on another server to compare.");
     }
     if (loaded->dead_sessions > 0) {
-        (void)printf("Deleted the ephemeral nodes of %" PRIu64
-                     " sessions that had ended.\n",
+        (void)printf("Deleted the ephemeral znodes of %" PRIu64
+                     " closed or expired sessions.\n",
                      loaded->dead_sessions);
     }
     (void)printf("%.*s", (int)loaded->notes.len,
@@ -274,11 +275,11 @@ int import_run(const struct import_options *options)
     if (!options->check && !import_was_interrupted(to->data_dir) &&
         (store_exists_in_dir(to->data_dir) ||
          store_exists_in_dir(to->log_dir))) {
-        (void)snprintf(text, sizeof(text),
-                       "%s has data of Corral's, which an import never "
-                       "replaces: give another dataDir, or move them away",
-                       store_exists_in_dir(to->data_dir) ? to->data_dir
-                                                         : to->log_dir);
+        (void)snprintf(
+            text, sizeof(text),
+            "%s already contains Corral data, which an import never "
+            "overwrites: use another dataDir, or move the data elsewhere",
+            store_exists_in_dir(to->data_dir) ? to->data_dir : to->log_dir);
         return report_failure(text);
     }
     if (list_zookeeper_files(options, &directory, text) != 0) {

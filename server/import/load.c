@@ -86,7 +86,7 @@ static int load_snapshot(struct load_state *state,
             err = load_snapshot_item(state, &item);
             if (err != 0) {
                 error = (struct apache_error){
-                    .text = "a node has no parent, or is there twice"};
+                    .text = "znode is a duplicate or has no parent"};
             }
         }
         if (err != 0) {
@@ -124,7 +124,7 @@ static int load_newest_snapshot(struct load_state *state,
         if (err == ERR_IO) {
             return err;
         }
-        buf_printf(&loaded->notes, "left out a damaged snapshot: %s\n", text);
+        buf_printf(&loaded->notes, "skipped a corrupt snapshot: %s\n", text);
     }
     reset_for_load(loaded);
     state->digest_version = 0;
@@ -188,7 +188,8 @@ static int replay_logs(struct load_state *state,
     torn = apache_history_torn_tails(history);
     if (*torn != '\0') {
         buf_printf(&loaded->notes,
-                   "left out what was being written when a server ended:\n%s",
+                   "skipped incomplete writes left by a server that stopped "
+                   "while writing:\n%s",
                    torn);
     }
     apache_history_destroy(history);
@@ -207,18 +208,17 @@ static int check_logs_complete(const struct loaded_data *loaded,
 
     if (loaded->snapshot == NULL && loaded->txns == 0) {
         (void)snprintf(text, APACHE_TEXT_SIZE,
-                       "there is no whole snapshot and no log to begin with");
+                       "no valid snapshot or transaction log found");
         return ERR_MALFORMED;
     }
     if (loaded->zxid >= newest ||
         (zxid_counter(newest) == 0 && directory->logs_count > 0)) {
         return 0;
     }
-    (void)snprintf(
-        text, APACHE_TEXT_SIZE,
-        "the newest snapshot is damaged, and the logs end at 0x%" PRIx64
-        ", before it",
-        loaded->zxid);
+    (void)snprintf(text, APACHE_TEXT_SIZE,
+                   "the newest snapshot is corrupt, and the logs end before "
+                   "it, at zxid 0x%" PRIx64,
+                   loaded->zxid);
     return ERR_MALFORMED;
 }
 
@@ -256,8 +256,8 @@ static int check_tree(struct load_state *state, char text[APACHE_TEXT_SIZE])
         if (has_missing_acl(&record) ||
             is_modified_after(&record, loaded->zxid)) {
             (void)snprintf(text, APACHE_TEXT_SIZE,
-                           "%s has changes behind 0x%" PRIx64
-                           ", where the logs end: a log is missing",
+                           "a transaction log is missing: %s contains changes "
+                           "after zxid 0x%" PRIx64 ", where the logs end",
                            loaded->snapshot, loaded->zxid);
             err = ERR_MALFORMED;
         }

@@ -313,8 +313,8 @@ int save_data_dir(const struct loaded_data *loaded,
         }
         if (err == 0 && !import_was_interrupted(options->data_dir)) {
             (void)snprintf(text, APACHE_TEXT_SIZE,
-                           "%s got data of Corral's while this import ran: "
-                           "they stay as they are",
+                           "another process wrote Corral data to %s during the "
+                           "import; that data was not changed",
                            options->data_dir);
             err = ERR_BUSY;
         }

@@ -23,7 +23,7 @@ int downgrade_run(const struct config *config)
         .sync = true,
         .server_id = config->ensemble ? config->my_id : 0,
     };
-    char error[512] = "the dataDir has no data";
+    char error[512] = "no data found in dataDir";
     struct store *store = NULL;
     uint32_t format = 0;
     int err = ERR_NOT_FOUND;
@@ -35,7 +35,7 @@ int downgrade_run(const struct config *config)
         import_warn_stored_subtree_acls(
             &(struct import_location){config->data_dir, config->log_dir,
                                       options.server_id},
-            "the older corrald");
+            "the older release");
         err = store_open(&options, &store, error, sizeof(error));
     }
     if (err == 0) {
@@ -45,13 +45,13 @@ int downgrade_run(const struct config *config)
     store_close(store);
     as_owner_end();
     if (err != 0) {
-        (void)fprintf(stderr, "corrald: no way back: %s\n", error);
+        (void)fprintf(stderr, "corrald: cannot downgrade: %s\n", error);
         return EXIT_FAILURE;
     }
-    (void)printf("%s is in disk format %" PRIu32
-                 " again: the older corrald may start now%s.\n",
-                 config->data_dir, format,
-                 format == 1 ? ""
-                             : ",\nif it is one that can change the members");
+    (void)printf(
+        "Converted %s to disk format %" PRIu32
+        ". You can now start the older release%s.\n",
+        config->data_dir, format,
+        format == 1 ? "" : ",\nprovided that it supports membership changes");
     return EXIT_SUCCESS;
 }

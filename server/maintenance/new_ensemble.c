@@ -51,7 +51,7 @@ struct recovery_run {
 static int report_failure(const char *why)
 {
     (void)fflush(stdout);
-    (void)fprintf(stderr, "corrald: no new ensemble: %s\n", why);
+    (void)fprintf(stderr, "corrald: cannot create a new ensemble: %s\n", why);
     return ERR_INVALID;
 }
 
@@ -92,7 +92,8 @@ static int open_existing_store(struct recovery_run *recovery)
                          : recovery->durable->zxid_checkpoint;
     return recovery->durable->recovering ||
                    recovery->durable->epoch_current == 0
-               ? report_failure("this server has no whole copy of the data")
+               ? report_failure(
+                     "this server does not have a complete copy of the data")
                : 0;
 }
 
@@ -176,7 +177,7 @@ static int find_members(struct recovery_run *recovery)
     if (members_decode(
             blob_bytes(durable->members[durable->members_count - 1].payload),
             recovery->arena, &found) != 0) {
-        return report_failure("the record of members does not parse");
+        return report_failure("the stored membership record is malformed");
     }
     recovery->members = found.now;
     for (size_t i = 0; i < found.old.count; i++) {
@@ -248,26 +249,28 @@ static void print_member(struct recovery_run *recovery,
     (void)printf("    server %" PRIu64 " (%s%s%s)%s\n",
                  server_number(member->id), known ? line.host : "",
                  known ? ", " : "", member->weight > 0 ? "voter" : "observer",
-                 on ? ": IT IS ON" : "");
+                 on ? ": STILL RUNNING" : "");
     server_line_deinit(&line);
 }
 
 static void print_data_loss_warning(struct recovery_run *recovery)
 {
-    (void)printf("Server %" PRIu64 " becomes an ensemble of its own.\n\n"
-                 "Its last write is zxid 0x%" PRIx64,
+    (void)printf("Server %" PRIu64
+                 " will form a new ensemble as its only voter.\n\nIts last "
+                 "write is zxid 0x%" PRIx64,
                  server_number(recovery->config->my_id), recovery->last);
-    import_print_time(", of ", last_txn_time_ms(recovery));
-    (void)printf(".\nWhat the others acknowledged later is lost. If one of "
-                 "them still has its data\nand a later zxid, do this there "
-                 "instead.\n\nThese servers must be off:\n");
+    import_print_time(", at ", last_txn_time_ms(recovery));
+    (void)printf(
+        ".\nAny later writes that other servers acknowledged will be lost. If "
+        "another server\nstill has its data and a later zxid, run this command "
+        "on that server instead.\n\nThese servers must be stopped:\n");
     for (size_t i = 0; i < recovery->members.count; i++) {
         if (recovery->members.items[i].id != recovery->config->my_id) {
             print_member(recovery, &recovery->members.items[i]);
         }
     }
-    (void)printf("One that is switched on later sets its data aside, and "
-                 "takes a copy.\n\n");
+    (void)printf("When one of them is started again, it will quarantine its "
+                 "data and resynchronize\nfrom a snapshot.\n\n");
 }
 
 static void print_plan(struct recovery_run *recovery)
@@ -275,11 +278,11 @@ static void print_plan(struct recovery_run *recovery)
     if (needs_members_record(recovery)) {
         print_data_loss_warning(recovery);
     } else {
-        (void)printf("This server will continue from its present data.\n\n"
-                     "Its last write is zxid 0x%" PRIx64,
+        (void)printf("This server will continue from its current data.\n\nIts "
+                     "last write is zxid 0x%" PRIx64,
                      recovery->last);
-        import_print_time(", of ", last_txn_time_ms(recovery));
-        (void)printf(".\nAny later writes are lost.\n\n");
+        import_print_time(", at ", last_txn_time_ms(recovery));
+        (void)printf(".\nAny later writes will be lost.\n\n");
     }
     if (should_close_sessions(recovery)) {
         (void)printf(
@@ -314,11 +317,11 @@ static int confirm_recovery(const struct recovery_run *recovery)
     if (recovery->options->assume_yes) {
         return recovery->running_count == 0
                    ? 0
-                   : report_failure(
-                         "a server is on that must be off. If another "
-                         "program has its port, go on without --yes");
+                   : report_failure("a server that must be stopped is still "
+                                    "running. If another program is using its "
+                                    "port, run this command without --yes");
     }
-    (void)printf("Type yes to go on: ");
+    (void)printf("Type yes to continue: ");
     (void)fflush(stdout);
     if (fgets(answer, sizeof(answer), stdin) == NULL ||
         strcmp(answer, "yes\n") != 0) {
@@ -450,17 +453,18 @@ int new_ensemble_run(const struct config *config,
         print_plan(&recovery);
         err = confirm_recovery(&recovery);
     } else if (err == 0) {
-        (void)printf("Server %" PRIu64 " begins the ensemble with its data.\n",
+        (void)printf("Server %" PRIu64
+                     " will initialize the ensemble with its data.\n",
                      server_number(config->my_id));
     }
     err = err != 0 ? err : write_all_changes(&recovery);
     store_close(recovery.store);
     as_owner_end();
     if (err == 0) {
-        (void)printf("Done. Start corrald as ever.\n");
+        (void)printf("Done. Start corrald as usual.\n");
         print_promote_commands(&recovery,
-                               "When it serves and the others run, too, "
-                               "give them their votes:\n");
+                               "When this server is serving and the others are "
+                               "running, promote them to voters:\n");
     }
     arena_destroy(recovery.arena);
     return err == 0 ? EXIT_SUCCESS : EXIT_FAILURE;

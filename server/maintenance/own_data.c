@@ -24,11 +24,12 @@ int own_data_discard_if_empty(const struct store_options *options,
         return 0;
     }
     if (corral_data_has_znodes(*store, options->data_dir)) {
-        log_event(LOG_WARN, "own_data",
-                  "reason=\"the data are of the time before this server had "
-                  "others beside it: 'corrald --new-ensemble' begins the "
-                  "ensemble with them, 'corrald --set-aside' lets it take a "
-                  "copy of the others'\"");
+        log_event(
+            LOG_WARN, "own_data",
+            "reason=\"this server has data from before it was configured as "
+            "part of an ensemble: run 'corrald --new-ensemble' to initialize "
+            "the ensemble with this data, or 'corrald --set-aside' to "
+            "quarantine it and resynchronize from the other servers\"");
         return 0;
     }
     store_close(*store);
@@ -38,14 +39,14 @@ int own_data_discard_if_empty(const struct store_options *options,
         return err;
     }
     log_event(LOG_INFO, "own_data_left",
-              "reason=\"there were no znodes in them before this server became "
-              "a member\"");
+              "reason=\"the data from before this server joined the ensemble "
+              "contained no znodes\"");
     return store_open(options, store, error, error_size);
 }
 
 static int report_failure(const char *why)
 {
-    (void)fprintf(stderr, "corrald: nothing is set aside: %s\n", why);
+    (void)fprintf(stderr, "corrald: cannot quarantine the data: %s\n", why);
     return EXIT_FAILURE;
 }
 
@@ -59,11 +60,11 @@ int own_data_quarantine(const struct config *config)
 
     if (!config_has_other_servers(config)) {
         return report_failure(
-            "the zoo.cfg names no other servers to take a copy from");
+            "the configuration lists no other servers to resynchronize from");
     }
     if (!store_exists_in_dir(config->data_dir) &&
         !store_exists_in_dir(config->log_dir)) {
-        return report_failure("there are no data");
+        return report_failure("no data found in dataDir");
     }
     as_owner_begin(config->data_dir);
     err = zookeeper_data_mark_obsolete(config->data_dir);
@@ -74,10 +75,11 @@ int own_data_quarantine(const struct config *config)
     if (err != 0) {
         return report_failure(error[0] != '\0' ? error : err_text(err));
     }
-    (void)printf("The data are in %s/left.%" PRIu64 " now.\nStart corrald as "
-                 "ever: it takes a copy from the other servers, which have to "
-                 "be a\nquorum without it. If the disk has no room for both, "
-                 "remove left.%" PRIu64 " before.\n",
+    (void)printf("Moved the data to %s/left.%" PRIu64
+                 ".\nStart corrald as usual. It will resynchronize from the "
+                 "other servers, which must\nhave a quorum without it. If the "
+                 "disk cannot hold both copies, remove left.%" PRIu64
+                 " first.\n",
                  config->data_dir, number, number);
     return EXIT_SUCCESS;
 }

@@ -136,20 +136,20 @@ bool zookeeper_data_find(const char *data_dir, const char *log_dir,
         buf_printf(what,
                    "an import into %.255s was interrupted: run 'corrald "
                    "--import' again, or remove %.255s/" IMPORT_DIR
-                   " to begin with an empty tree",
+                   " to start with an empty tree",
                    data_dir, data_dir);
         found = true;
     } else if (!store_exists_in_dir(data_dir) &&
                !store_exists_in_dir(log_dir) &&
                (find_zookeeper_file(data_dir, search, &path) ||
                 find_zookeeper_file(log_dir, search, &path))) {
-        buf_printf(what,
-                   "%.255s is ZooKeeper's, and there are no data of Corral's "
-                   "own: clients would see an empty tree. To take ZooKeeper's "
-                   "data over, stop it and run 'corrald --import %.255s' with "
-                   "this zoo.cfg. To begin with an empty tree, move "
-                   "ZooKeeper's files away",
-                   buf_text(&path), data_dir);
+        buf_printf(
+            what,
+            "found ZooKeeper data in %.255s but no Corral data, so clients "
+            "would see an empty tree. To import the data, stop ZooKeeper and "
+            "run 'corrald --import %.255s' with this zoo.cfg. To start with an "
+            "empty tree, move ZooKeeper's files elsewhere",
+            buf_text(&path), data_dir);
         found = true;
     }
     buf_deinit(&path);
@@ -221,13 +221,12 @@ bool zookeeper_data_is_newer(const char *data_dir, const char *log_dir,
                   find_zookeeper_file(log_dir, search, &path));
 
     if (newer) {
-        buf_printf(
-            what,
-            "%.255s is newer than Corral's data: ZooKeeper has run here "
-            "since. To take its data over, move everything but version-2 "
-            "and myid out of %.255s and %.255s. To go on with Corral's, "
-            "move version-2 away",
-            buf_text(&path), data_dir, log_dir);
+        buf_printf(what,
+                   "%.255s is newer than Corral's data, so ZooKeeper has run "
+                   "here more recently. To import ZooKeeper's data, first move "
+                   "everything except version-2 and myid out of %.255s and "
+                   "%.255s. To keep Corral's data, move version-2 elsewhere",
+                   buf_text(&path), data_dir, log_dir);
     }
     buf_deinit(&path);
     return newer;

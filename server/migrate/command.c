@@ -60,7 +60,7 @@ static int read_txns(struct slice bytes, zxid_t last, struct ring *events,
         size_t len = bytes.len < 4 ? SIZE_MAX : bytes_load32(bytes.ptr);
 
         if (bytes.len < 4 || len > bytes.len - 4) {
-            err = reject_command(why, "a transaction is not whole");
+            err = reject_command(why, "received a truncated transaction");
             break;
         }
         arena_reset(arena);
@@ -70,10 +70,11 @@ static int read_txns(struct slice bytes, zxid_t last, struct ring *events,
         if (err != 0) {
             (void)reject_command(why, error.text);
         } else if (txn.zxid > last && !translate_is_next_zxid(last, txn.zxid)) {
-            (void)snprintf(why, LOOP_WHY_SIZE,
-                           "transactions are missing: we have 0x%" PRIx64
-                           ", and 0x%" PRIx64 " comes next",
-                           last, txn.zxid);
+            (void)snprintf(
+                why, LOOP_WHY_SIZE,
+                "transactions are missing: the last zxid is 0x%" PRIx64
+                ", but the next one received is 0x%" PRIx64,
+                last, txn.zxid);
             err = ERR_INVALID;
         } else if (txn.zxid > last) {
             translate_txn_to_event(&txn, ring_push(events));
@@ -94,16 +95,19 @@ static int handle_append_command(struct migrate *migrate, uint32_t epoch,
 
     inspect_own_server(migrate, &server);
     if (migrate->stage != MIGRATE_NO_LEADER && migrate->server_id != 0) {
-        return reject_command(why, "ZooKeeper's ensemble still has a leader");
+        return reject_command(why, "the ZooKeeper ensemble still has a leader");
     }
     if (migrate->stage == MIGRATE_LEAVING) {
-        return reject_command(why, "this server begins anew: try it again");
+        return reject_command(
+            why, "this server is resetting its migration state; try again");
     }
     if (server.epoch == 0) {
-        return reject_command(why, "this server has no whole copy yet");
+        return reject_command(
+            why, "this server does not have a complete copy of the data yet");
     }
     if (epoch < server.epoch_accepted) {
-        return reject_command(why, "we have seen a later epoch");
+        return reject_command(why,
+                              "this server has already accepted a later epoch");
     }
     /* The transactions of the previous append command may not all be logged
      * yet. */
@@ -122,7 +126,11 @@ static int handle_append_command(struct migrate *migrate, uint32_t epoch,
     return err;
 }
 
-static const char no_id[] = "the cluster's id is not 32 hexadecimal digits";
+/* corral migrate compares this text to detect an older server. */
+static const char unknown_command[] = "no such order";
+
+static const char no_id[] =
+    "invalid cluster ID: expected 32 hexadecimal digits";
 
 static bool parse_cluster_id(const char *text, uint8_t id[PEER_CLUSTER_ID_SIZE])
 {
@@ -154,16 +162,17 @@ static int handle_join_command(struct migrate *migrate, zxid_t zxid,
     cluster_make_joined_id(attempt, id);
     (void)loop_cluster_id(migrate->loop, own);
     if (!cluster_may_join(own, id, most)) {
-        return reject_command(why,
-                              "'corral migrate abort' has ended this attempt: "
-                              "'corral migrate finish' begins another one");
+        return reject_command(
+            why, "this attempt was canceled by 'corral migrate abort'; run "
+                 "'corral migrate finish' to start a new one");
     }
     if (migrate->stage != MIGRATE_NO_LEADER && migrate->server_id != 0) {
-        return reject_command(why, "ZooKeeper's ensemble still has a leader");
+        return reject_command(why, "the ZooKeeper ensemble still has a leader");
     }
     if (zxid != 0 && (zxid != server.zxid || zxid != server.zxid_logged)) {
         (void)snprintf(why, LOOP_WHY_SIZE,
-                       "our last transaction is 0x%" PRIx64 ", not 0x%" PRIx64,
+                       "this server's last zxid is 0x%" PRIx64
+                       ", expected 0x%" PRIx64,
                        server.zxid, zxid);
         return ERR_INVALID;
     }
@@ -187,17 +196,18 @@ static int begin_migration_attempt(struct loop *loop, uint32_t attempt,
         return reject_command(why, no_id);
     }
     if (view.config->sources_count == 0) {
-        return reject_command(why,
-                              "its zoo.cfg has no lines migrateFrom.server.N");
+        return reject_command(
+            why, "this server's zoo.cfg has no migrateFrom.server.N lines");
     }
     if (cluster == NULL ? !view.config->follows_sources
                         : memcmp(own, id, sizeof(id)) != 0 ||
                               !cluster_has_joined(own) || server.serving) {
         return reject_command(
-            why, cluster == NULL ? "this server does not follow ZooKeeper's "
-                                   "ensemble"
-                                 : "this server belongs to an ensemble that "
-                                   "serves, or to another one");
+            why,
+            cluster == NULL
+                ? "this server is not replicating from a ZooKeeper ensemble"
+                : "this server belongs to a different ensemble or to one that "
+                  "is already serving");
     }
     cluster_make_following_id(attempt, id);
     loop_join_cluster(loop, id);
@@ -216,7 +226,7 @@ int migrate_run_command(struct loop *loop, struct migrate *migrate,
     int words;
 
     if (len >= sizeof(line)) {
-        return reject_command(why, "no such order");
+        return reject_command(why, unknown_command);
     }
     if (len > 0) {
         memcpy(line, command.ptr, len);
@@ -230,7 +240,7 @@ int migrate_run_command(struct loop *loop, struct migrate *migrate,
     }
     if (migrate == NULL) {
         return reject_command(
-            why, "this server does not follow ZooKeeper's ensemble");
+            why, "this server is not replicating from a ZooKeeper ensemble");
     }
     if (sscanf(line, "append %" SCNu32, &epoch) == 1) {
         return handle_append_command(
@@ -249,5 +259,5 @@ int migrate_run_command(struct loop *loop, struct migrate *migrate,
         return handle_join_command(migrate, zxid, cluster, attempt,
                                    strcmp(most, "most") == 0, why);
     }
-    return reject_command(why, "no such order");
+    return reject_command(why, unknown_command);
 }

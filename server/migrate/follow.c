@@ -109,17 +109,20 @@ int follow_register_observer(struct follow *follow, uint32_t *epoch)
     }
     /* A server that is still electing a leader also closes the connection. */
     if (err == ERR_IO) {
-        return protocol_error(follow,
-                              "it closed the connection unanswered (with "
-                              "quorum.auth.serverRequireSasl it wants "
-                              "migrateFrom.passwordFile)");
+        return protocol_error(
+            follow,
+            "ZooKeeper closed the connection without replying (if it uses "
+            "quorum.auth.serverRequireSasl, set migrateFrom.passwordFile)");
     }
     if (err != 0) {
-        return err == ERR_BUSY ? protocol_error(follow, "it does not lead")
-                               : err;
+        return err == ERR_BUSY
+                   ? protocol_error(follow,
+                                    "the ZooKeeper server is not the leader")
+                   : err;
     }
     if (packet.type != QUORUM_LEADER_INFO || zxid_epoch(packet.zxid) == 0) {
-        return protocol_error(follow, "it does not answer as a leader");
+        return protocol_error(follow,
+                              "the ZooKeeper server did not reply as a leader");
     }
     follow->epoch_zxid = packet.zxid;
     *epoch = zxid_epoch(packet.zxid);
@@ -163,7 +166,7 @@ static int handle_committed_txn(struct follow *follow, struct slice bytes)
     }
     if (!translate_is_next_zxid(follow->last, txn.zxid)) {
         return protocol_error(follow,
-                              "transactions are missing in what it sends");
+                              "the leader's transaction stream has a gap");
     }
     follow->last = txn.zxid;
     if (follow->copy != NULL && !follow->up_to_date) {
@@ -220,7 +223,8 @@ static int send_reply(struct follow *follow, int32_t type, zxid_t zxid)
 static int handle_up_to_date(struct follow *follow)
 {
     if (follow->up_to_date) {
-        return protocol_error(follow, "it is up to date twice");
+        return protocol_error(follow,
+                              "the leader sent a second UPTODATE packet");
     }
     follow->up_to_date = true;
     if (follow->copy != NULL) {
@@ -253,7 +257,8 @@ static int handle_packet(struct follow *follow,
         /* The data starts with the 8-byte id of the next leader. */
         case QUORUM_INFORM_AND_ACTIVATE:
             return packet->data.len < 8
-                       ? protocol_error(follow, "a packet is too short")
+                       ? protocol_error(follow,
+                                        "the leader sent a truncated packet")
                        : handle_inform(follow, slice_after(packet->data, 8));
         case QUORUM_PING:
             return send_reply(follow, QUORUM_PING, packet->zxid);
@@ -263,8 +268,8 @@ static int handle_packet(struct follow *follow,
         case QUORUM_UP_TO_DATE:
             return handle_up_to_date(follow);
         default:
-            return protocol_error(follow,
-                                  "it sends a packet that no observer gets");
+            return protocol_error(follow, "the leader sent a packet type that "
+                                          "is invalid for an observer");
     }
 }
 
@@ -291,7 +296,8 @@ static int load_snapshot_items(struct follow *follow,
         }
         if (err != 0) {
             return protocol_error(
-                follow, "its snapshot has a record that does not fit");
+                follow,
+                "the leader's snapshot contains an inconsistent record");
         }
     }
     return err == ERR_NOT_FOUND ? err : protocol_error(follow, error.text);
@@ -335,7 +341,8 @@ static int handle_trunc(struct follow *follow)
     for (size_t i = 0; i < ARRAY_SIZE(events); i++) {
         source_post(follow->source, &(struct source_event){.type = events[i]});
     }
-    return protocol_error(follow, "it lacks transactions that we have");
+    return protocol_error(
+        follow, "the leader is missing transactions that this server has");
 }
 
 static int synchronize_with_leader(struct follow *follow)
@@ -350,7 +357,8 @@ static int synchronize_with_leader(struct follow *follow)
         return handle_trunc(follow);
     }
     if (packet.type != QUORUM_DIFF && packet.type != QUORUM_SNAP) {
-        return protocol_error(follow, "it does not synchronize us");
+        return protocol_error(follow,
+                              "the leader did not synchronize this server");
     }
     if (packet.type == QUORUM_DIFF && follow->last != 0) {
         post_or_hold_event(follow, &(struct source_event){.type = SOURCE_DIFF});
@@ -403,7 +411,9 @@ static int follow_step(struct follow *follow)
     }
     err = link_receive(follow->link, &packet, timeout_ms);
     if (err == ERR_BUSY) {
-        return copies ? 0 : protocol_error(follow, "it is silent");
+        return copies
+                   ? 0
+                   : protocol_error(follow, "timed out waiting for the leader");
     }
     return err != 0 ? err : handle_packet(follow, &packet);
 }

@@ -83,14 +83,14 @@ int link_open(struct link *link, const struct server_line *server,
         link_close(link);
         err = blocking_connect(&link->stream, at->ai_addr, at->ai_addrlen,
                                SOCKET_NO_DELAY, limit);
-        err = record_io_error(link, err, "no connection in time");
+        err = record_io_error(link, err, "connection timed out");
     }
     freeaddrinfo(found);
     if (err == 0 && tls != NULL) {
         link->stream.tls = tls_stream_create(tls, link->stream.fd,
                                              check_name ? server->host : NULL);
         err = record_io_error(link, blocking_handshake(&link->stream, limit),
-                              "no TLS in time");
+                              "TLS handshake timed out");
     }
     return err;
 }
@@ -111,7 +111,9 @@ int link_fill(struct link *link, int timeout_ms)
                         READ_SIZE, make_wait_limit(link, timeout_ms));
     link->input.len = left + (got > 0 ? (size_t)got : 0);
     if (got >= 0) {
-        return got > 0 ? 0 : set_link_error(link, "it closed the connection");
+        return got > 0
+                   ? 0
+                   : set_link_error(link, "ZooKeeper closed the connection");
     }
     return got == ERR_BUSY ? ERR_BUSY : record_io_error(link, (int)got, NULL);
 }
@@ -142,9 +144,8 @@ int link_receive(struct link *link, struct quorum_packet *packet,
             return 0;
         }
         if (err != ERR_NOT_FOUND) {
-            return set_link_error(link,
-                                  "it sends what is no packet of ZooKeeper's "
-                                  "servers");
+            return set_link_error(
+                link, "received data that is not a ZooKeeper quorum packet");
         }
         err = link_fill(link, timeout_ms);
         if (err != 0) {
@@ -158,8 +159,9 @@ int link_write(struct link *link, struct slice left)
     int err =
         blocking_send(&link->stream, left, make_wait_limit(link, SEND_MS));
 
-    return err == ERR_IO ? set_link_error(link, errno_text(errno))
-                         : record_io_error(link, err, "it takes no bytes");
+    return err == ERR_IO
+               ? set_link_error(link, errno_text(errno))
+               : record_io_error(link, err, "timed out sending to ZooKeeper");
 }
 
 int link_send(struct link *link, const struct quorum_packet *packet)

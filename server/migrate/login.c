@@ -35,7 +35,7 @@ static int read_credentials(struct link *link, const char *file,
     *password = strchr((char *)line->data, ':');
     if (*password == NULL) {
         return set_sasl_error(link, "migrateFrom.passwordFile: ",
-                              "its first line is not NAME:PASSWORD");
+                              "the first line must be NAME:PASSWORD");
     }
     *(*password)++ = '\0';
     return 0;
@@ -65,16 +65,20 @@ static int receive_token(struct link *link, int32_t *status,
         if (err == 0) {
             link_consume(link, before - bytes.len);
             return *status == QUORUM_AUTH_FAILED
-                       ? set_sasl_error(link, "it does not accept us", "")
+                       ? set_sasl_error(
+                             link, "ZooKeeper rejected the credentials", "")
                        : 0;
         }
         if (err != ERR_NOT_FOUND) {
-            return set_sasl_error(link, "it does not ask for it", "");
+            return set_sasl_error(
+                link, "the ZooKeeper server does not use SASL authentication",
+                "");
         }
         err = link_fill(link, ANSWER_MS);
         if (err != 0) {
             return err == ERR_BUSY
-                       ? set_sasl_error(link, "it does not answer", "")
+                       ? set_sasl_error(link, "timed out waiting for a reply",
+                                        "")
                        : err;
         }
     }
@@ -101,7 +105,9 @@ static int run_sasl_exchange(struct link *link, Gsasl_session *session,
             gsasl_free(ours);
             return code == GSASL_OK
                        ? 0
-                       : set_sasl_error(link, "it ends too early", "");
+                       : set_sasl_error(
+                             link, "ZooKeeper ended the exchange prematurely",
+                             "");
         }
         digest_md5_set_name(slice_make(ours, len), name, &sent);
         gsasl_free(ours);
@@ -111,7 +117,7 @@ static int run_sasl_exchange(struct link *link, Gsasl_session *session,
             err = receive_token(link, &status, &token);
         }
         if (err == 0 && !digest_md5_token_is_valid(token)) {
-            return set_sasl_error(link, "its answer is malformed", "");
+            return set_sasl_error(link, "malformed reply", "");
         }
     }
     return err;

@@ -271,8 +271,9 @@ static bool handle_source_event(struct migrate *migrate,
             return finish_replica_sync(migrate);
         case SOURCE_BEHIND:
             log_event(LOG_WARN, "migrate_behind",
-                      "zxid=0x%llx reason=\"ZooKeeper's ensemble lacks "
-                      "transactions that we have: we take a copy\"",
+                      "zxid=0x%llx reason=\"the ZooKeeper ensemble is missing "
+                      "transactions that this server has; resynchronizing from "
+                      "a snapshot\"",
                       (unsigned long long)migrate->last);
             migrate_force_resync(migrate);
             return true;

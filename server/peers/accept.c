@@ -63,7 +63,8 @@ static void accept_connection(struct peer_listener *listener, int fd,
 
     (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
     if (net->unidentified_count >= PEER_UNIDENTIFIED_MAX) {
-        drop_oldest_unidentified(net, "too many connections without a hello");
+        drop_oldest_unidentified(
+            net, "too many connections with a pending handshake");
     }
     conn = peer_link_create(net, fd);
     conn->accepted = true;
@@ -227,9 +228,11 @@ static void warn_own_name_unresolved(struct net_peer *net, int64_t now_ms)
     net->port.name_noted_ms = now_ms;
     log_begin(&line, LOG_WARN, "own_name_unknown");
     log_text(&line, "host", self->line.host);
-    log_text(&line, "reason",
-             self->name.count > 0 ? "it has addresses of other machines only"
-                                  : self->name.why);
+    log_text(
+        &line, "reason",
+        self->name.count > 0
+            ? "the host name does not resolve to an address of this machine"
+            : self->name.why);
     log_end(&line);
 }
 
@@ -385,11 +388,11 @@ static void check_loopback_only(struct net_peer *net)
     log_begin(&line, LOG_WARN, "own_name_local");
     log_text(&line, "host", host);
     log_text(&line, "reason",
-             meant ? "it is a loopback address: members on other machines "
-                     "cannot connect; name an address that they reach, or set "
-                     "quorumListenOnAllIPs=true"
-                   : "this machine has only loopback addresses for it (see "
-                     "/etc/hosts): listening on all addresses");
+             meant ? "this is a loopback address, so servers on other machines "
+                     "cannot connect; use an address that they can reach, or "
+                     "set quorumListenOnAllIPs=true"
+                   : "the host name resolves only to loopback addresses (check "
+                     "/etc/hosts); listening on all addresses");
     log_end(&line);
 }
 

@@ -134,7 +134,9 @@ static void try_next_address(struct peer_dial *dial, const char *why)
     }
     if (name->count > 0 || !peer_name_is_resolving(name)) {
         why = name->count > 0 ? why : name->why;
-        fail_attempt(dial, why != NULL ? why : "its address is not known yet");
+        fail_attempt(
+            dial,
+            why != NULL ? why : "the peer's address has not been resolved yet");
     }
 }
 
@@ -245,9 +247,9 @@ void peer_dial_check_timeouts(struct peer_dial *dial, int64_t now_ms,
         /* Reset the backoff, because waiting for the connect timeout has
          * already delayed the next attempt. */
         dial->pause_ms = 0;
-        peer_link_fail(conn, "no connection in time");
+        peer_link_fail(conn, "connection timed out");
     } else if (conn != NULL && conn->stage == PEER_HANDSHAKE &&
                now_ms - conn->since_ms >= PEER_HELLO_MS) {
-        peer_link_fail(conn, "no hello in time");
+        peer_link_fail(conn, "timed out waiting for the handshake");
     }
 }

@@ -39,7 +39,8 @@ bool peer_park_if_duplicate(struct peer_conn *conn)
     if (other != NULL) {
         /* Keep the start time of the earliest of the repeated attempts. */
         since_ms = other->since_ms;
-        peer_link_fail(other, "replaced by a newer duplicate");
+        peer_link_fail(
+            other, "replaced by a newer connection with the same server ID");
     }
     if (first == NULL) {
         return false;
@@ -63,7 +64,7 @@ void peer_resolve_duplicate(struct peer_conn *duplicate, int64_t now_ms,
     if (first != NULL && first->reads &&
         first->received_ms - duplicate->since_ms >= PROOF_AFTER_MS) {
         peer_hello_refuse(duplicate,
-                          "another server with this id is already connected");
+                          "another server with this ID is already connected");
     } else {
         peer_hello_accept(duplicate);
     }

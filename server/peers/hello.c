@@ -76,14 +76,14 @@ static const char *check_ensemble_replaced(const struct peer_conn *conn,
     }
     if (cluster_id_is_successor(hello->cluster_id, ours->cluster_id)) {
         log_event(LOG_ERROR, "replaced",
-                  "by=%" PRIu64 " reason=\"a new ensemble has taken the place "
-                  "of this server's\"",
+                  "by=%" PRIu64 " reason=\"this server's ensemble has been "
+                  "replaced by a new ensemble\"",
                   server_number(hello->sender));
         loop_stop_as_replaced(conn->net->loop);
-        return "its ensemble has taken the place of ours";
+        return "the peer's ensemble has replaced this server's ensemble";
     }
     return cluster_id_is_successor(ours->cluster_id, hello->cluster_id)
-               ? "our ensemble has taken the place of its"
+               ? "this server's ensemble has replaced the peer's ensemble"
                : NULL;
 }
 
@@ -100,14 +100,16 @@ static bool is_other_ensemble(const struct hello *ours,
 }
 
 /* The reason for a refusal when both ends connect at the same time. This is
- * normal after a period without a link, so it is not logged. */
+ * normal after a period without a link, so it is not logged. The other end
+ * compares the text, which is therefore part of the protocol and must not
+ * change. */
 static const char we_dial[] = "we dial the election link to it";
 
 static const char *version_mismatch_reason(const struct hello *ours,
                                            const struct hello *hello)
 {
     return hello->version_max < ours->version_min
-               ? "its release is too old for this ensemble's data"
+               ? "the peer's version is too old for this ensemble's data"
                : "no common protocol version";
 }
 
@@ -133,26 +135,28 @@ static const char *check_incoming_hello(const struct peer_conn *conn,
     size_t member = peer_table_find(net, hello->sender);
 
     if (hello->sender == ours->sender) {
-        return "it has our own id";
+        return "both servers have the same server ID";
     }
     if (member == SIZE_MAX &&
         !peer_may_connect_as_non_member(net, ours, hello)) {
-        return "it is not a member";
+        return "the connecting server is not a member of the ensemble";
     }
     if (hello->receiver != ours->sender) {
-        return "its hello is for another server";
+        return "the handshake is addressed to a different server ID";
     }
     if (hello->link != ours->link) {
-        return "the port is for the other kind of link";
+        return "connection to the wrong port (check the order of the quorum "
+               "and election ports)";
     }
     if (member != SIZE_MAX && !peer_certificate_matches(conn, member)) {
-        return "its certificate is not for that member's host";
+        return "the connecting server's certificate does not match its "
+               "configured host";
     }
     if (hello_common_version(ours, hello) == 0) {
         return version_mismatch_reason(ours, hello);
     }
     if (is_other_ensemble(ours, hello)) {
-        return "it is of another cluster";
+        return "the servers belong to different ensembles";
     }
     if (hello->link == HELLO_ELECTION && member != SIZE_MAX &&
         peer_own_dial_preferred(net, member)) {
@@ -202,11 +206,13 @@ static void handle_incoming_hello(struct peer_conn *conn,
 
     if (refusal == NULL && member == SIZE_MAX) {
         member = peer_table_add_non_member(net, hello->sender);
-        refusal =
-            member == SIZE_MAX ? "too many servers that are no members" : NULL;
+        refusal = member == SIZE_MAX
+                      ? "too many connections from servers that are not members"
+                      : NULL;
     }
     if (refusal == NULL && conn->proof.begun && member != conn->member) {
-        refusal = "its second hello is another server's";
+        refusal =
+            "the connecting server changed its server ID during the handshake";
     }
     if (refusal == NULL) {
         peer_table_learn_address(net, member, hello->address, &conn->at);
@@ -254,14 +260,14 @@ static const char *check_hello_reply(const struct peer_conn *conn,
         return we_dial;
     }
     if (!slice_is_absent(hello->refused)) {
-        return "it refused us";
+        return "the peer refused the connection";
     }
     if (hello->sender != conn->net->members[conn->member].id ||
         hello->receiver != ours->sender || hello->link != ours->link) {
-        return "another server answers at its address";
+        return "a different server answered at the peer's address";
     }
     if (is_other_ensemble(ours, hello)) {
-        return "it is of another cluster";
+        return "the servers belong to different ensembles";
     }
     return NULL;
 }
@@ -318,10 +324,10 @@ static void handle_hello_frame(struct peer_conn *conn, struct slice frame)
     err = hello_decode(frame, conn->net->arena, &hello);
     if (err != 0) {
         peer_log_refused(conn, 0,
-                         err == ERR_CORRUPT ? "a hello that fails its checksum"
-                                            : "a malformed hello",
+                         err == ERR_CORRUPT ? "handshake checksum mismatch"
+                                            : "malformed handshake",
                          slice_make(NULL, 0));
-        peer_link_fail(conn, "no hello");
+        peer_link_fail(conn, "no valid handshake received");
     } else if (conn->accepted) {
         handle_incoming_hello(conn, &hello);
     } else {
@@ -354,10 +360,11 @@ void peer_hello_read(struct peer_conn *conn)
                 peer_log_refused(conn, 0,
                                  conn->input[0] == PEER_TLS_FIRST_BYTE &&
                                          conn->stream.tls == NULL
-                                     ? "it uses TLS, which is off here"
-                                     : "no hello",
+                                     ? "the peer uses TLS, but sslQuorum is "
+                                       "disabled on this server"
+                                     : "no valid handshake received",
                                  slice_make(conn->input, conn->end));
-                peer_link_fail(conn, "no hello");
+                peer_link_fail(conn, "no valid handshake received");
                 return;
             }
             want = LENGTH_SIZE + len;
@@ -371,7 +378,7 @@ void peer_hello_read(struct peer_conn *conn)
             return;
         }
         if (n <= 0) {
-            peer_link_fail(conn, n == 0 ? "closed by the other end"
+            peer_link_fail(conn, n == 0 ? "connection closed by the peer"
                                         : peer_secure_error_text(conn));
             return;
         }

@@ -197,9 +197,10 @@ static void deliver_frame(struct peer_conn *conn, struct slice frame)
     arena_reset(net->arena);
     err = peer_msg_decode(frame, net->arena, &msg);
     if (err != 0) {
-        peer_link_fail(conn, err == ERR_CORRUPT   ? "a frame fails its checksum"
-                             : err == ERR_TOO_BIG ? "a frame is over a limit"
-                                                  : "a frame is malformed");
+        peer_link_fail(conn, err == ERR_CORRUPT ? "frame checksum mismatch"
+                             : err == ERR_TOO_BIG
+                                 ? "frame exceeds a protocol limit"
+                                 : "malformed frame");
         return;
     }
     input.message = &msg;
@@ -247,7 +248,7 @@ static void deliver_buffered_frames(struct peer_conn *conn)
         if (len > PREFIX_SIZE + (conn->link == PEER_LINK_ELECTION
                                      ? PEER_FRAME_SIZE_OLD
                                      : PEER_FRAME_SIZE_MAX)) {
-            peer_link_fail(conn, "a frame is too long");
+            peer_link_fail(conn, "frame is too large");
             return;
         }
         if (conn->end - conn->begin - LENGTH_SIZE < len) {
@@ -287,7 +288,7 @@ void peer_link_read(struct peer_conn *conn)
             return;
         }
         if (n <= 0) {
-            peer_link_fail(conn, n == 0 ? "closed by the other end"
+            peer_link_fail(conn, n == 0 ? "connection closed by the peer"
                                         : peer_secure_error_text(conn));
             return;
         }

@@ -256,7 +256,8 @@ static void start_lookup(struct net_peer *net, size_t member, int which)
     lookup->lookup =
         lookup_start(net->members[member].line.host, families[which]);
     if (lookup->lookup == NULL) {
-        name->why = "no thread or descriptor to look it up";
+        name->why =
+            "cannot resolve the host name: out of threads or file descriptors";
         return;
     }
     CHECK(event_assign(&lookup->answered, net->base, lookup_fd(lookup->lookup),

@@ -267,13 +267,13 @@ static bool detect_tls(struct peer_conn *conn)
         return false;
     }
     if (n <= 0) {
-        peer_link_fail(conn,
-                       n == 0 ? "closed by the other end" : errno_text(errno));
+        peer_link_fail(conn, n == 0 ? "connection closed by the peer"
+                                    : errno_text(errno));
         return false;
     }
     if (first != PEER_TLS_FIRST_BYTE) {
         if (!net->config->peer_port_unified) {
-            refuse_connection(conn, "it does not use TLS");
+            refuse_connection(conn, "the peer does not use TLS");
             return false;
         }
         conn->secured = true;

@@ -125,10 +125,10 @@ static void on_bus_error(int number, siginfo_t *info, void *context)
         errno = error;
         return;
     }
-    append_text(text, &len, "level=error event=disk_failed reason=\"read ");
-    append_text(text, &len, mapping.path);
     append_text(text, &len,
-                ": the disk does not give it, or it was cut short\"\n");
+                "level=error event=disk_failed reason=\"cannot read ");
+    append_text(text, &len, mapping.path);
+    append_text(text, &len, ": I/O error, or the file was truncated\"\n");
     log_writer_flush(text, len);
     _exit(EXIT_FAILURE);
 }

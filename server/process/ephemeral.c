@@ -140,7 +140,7 @@ int ephemeral_create_dir(struct ephemeral *ephemeral)
             return 0;
         }
     }
-    (void)fputs("corrald: --ephemeral needs 48 MB that it may write to, in "
+    (void)fputs("corrald: --ephemeral requires 48 MB of writable space in "
                 "/dev/shm, $TMPDIR, /tmp or the working directory\n",
                 stderr);
     return -1;

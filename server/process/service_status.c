@@ -19,8 +19,9 @@ static void format_status(const struct inspect_server *server, const char *why,
                           bool migrates, char *text, size_t size)
 {
     if (migrates) {
-        (void)snprintf(text, size, "moving in from ZooKeeper: %s",
-                       server->serving ? "follows its leader" : server->phase);
+        (void)snprintf(text, size, "migrating from ZooKeeper: %s",
+                       server->serving ? "replicating from its leader"
+                                       : server->phase);
     } else if (!server->serving) {
         (void)snprintf(text, size, "%s%s",
                        server->read_only ? "read-only, waiting: " : "waiting: ",

@@ -111,15 +111,15 @@ static bool init_kerberos_settings(struct sasl_server *server, struct buf *why)
         server->realm = mem_copy_text(at + 1);
     }
     if (server->realm == NULL && config->remove_realm) {
-        buf_append_text(why, "kerberos.removeRealmFromPrincipal needs the "
-                             "default_realm of krb5.conf");
+        buf_append_text(why, "kerberos.removeRealmFromPrincipal requires "
+                             "default_realm in krb5.conf");
         return false;
     }
     good = ticket_has_key(server->service, &said);
     if (!good) {
         buf_printf(why, "Kerberos cannot use %s for %s: %.*s",
                    config->keytab != NULL ? config->keytab
-                                          : "the system's keytab",
+                                          : "the default keytab",
                    config->principal, (int)said.len, (const char *)said.data);
     }
     buf_deinit(&said);
@@ -181,9 +181,9 @@ int sasl_server_reload(const struct sasl_server *server,
 
     *fresh = NULL;
     if (err != 0) {
-        buf_append_text(&why, "the jaas.conf has faults");
+        buf_append_text(&why, "the JAAS file contains errors");
     } else if (!strings_equal(config->keytab, server->config->keytab)) {
-        buf_append_text(&why, "another keyTab takes a restart");
+        buf_append_text(&why, "changing keyTab requires a restart");
         err = ERR_INVALID;
     } else {
         err = sasl_server_create(config, fresh, &why);
@@ -241,19 +241,20 @@ static bool start_mechanism(struct sasl_exchange *exchange, struct slice token,
     const struct sasl_server *server = exchange->server;
 
     if (token.len > 0 && server->service == NULL) {
-        fail_exchange(answer,
-                      "a client with Kerberos, but the jaas.conf has no "
-                      "Krb5LoginModule");
+        fail_exchange(answer, "the client uses Kerberos, but the JAAS file has "
+                              "no Krb5LoginModule");
     } else if (token.len > 0) {
         exchange->ticket = ticket_create(server->service);
     } else if (server->config->users_count == 0) {
-        fail_exchange(answer,
-                      "a client with DIGEST-MD5, but the jaas.conf has no "
-                      "users");
+        fail_exchange(
+            answer,
+            "the client uses DIGEST-MD5, but the JAAS file defines no users");
     } else if (gsasl_server_start(server->gsasl, "DIGEST-MD5",
                                   &exchange->session) != GSASL_OK) {
         exchange->session = NULL;
-        fail_exchange(answer, "this GNU SASL has no DIGEST-MD5");
+        fail_exchange(
+            answer,
+            "the installed GNU SASL library does not support DIGEST-MD5");
     } else {
         gsasl_session_hook_set(exchange->session, exchange);
     }
@@ -273,7 +274,7 @@ static void set_client_identity(const struct sasl_exchange *exchange,
     } else if (!principal_id(server->config,
                              server->realm == NULL ? "" : server->realm, name,
                              &answer->id)) {
-        fail_exchange(answer, "not a principal: USER/HOST@REALM");
+        fail_exchange(answer, "invalid principal: expected USER/HOST@REALM");
     } else {
         answer->super =
             principal_is_super(server->config, buf_bytes(&answer->id));
@@ -326,11 +327,11 @@ static const char *describe_gsasl_error(int err)
 {
     switch (err) {
         case GSASL_NO_PASSWORD:
-            return "no such user in the jaas.conf";
+            return "user not found in the JAAS file";
         case GSASL_AUTHENTICATION_ERROR:
             return "wrong password";
         case GSASL_MECHANISM_PARSE_ERROR:
-            return "a malformed token";
+            return "malformed SASL token";
         default:
             return gsasl_strerror(err);
     }
@@ -381,6 +382,6 @@ void sasl_exchange_step(struct sasl_exchange *exchange, struct slice token,
         step_digest_md5(exchange, buf_bytes(&response), answer);
         buf_deinit(&response);
     } else {
-        fail_exchange(answer, "a malformed token");
+        fail_exchange(answer, "malformed SASL token");
     }
 }

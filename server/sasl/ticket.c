@@ -251,7 +251,8 @@ static enum ticket_status read_security_layer_choice(struct ticket *ticket,
     buf_deinit(&choice);
     if (!good) {
         (void)snprintf(ticket->reason, sizeof(ticket->reason),
-                       "the client wants SASL to sign or encrypt: TLS does");
+                       "the client requires SASL integrity or encryption, "
+                       "which is not supported (use TLS)");
         return TICKET_FAILED;
     }
     major = gss_display_name(&minor, ticket->client, &made, NULL);

@@ -188,9 +188,10 @@ def test_a_first_server_is_small_and_says_what_to_type() -> None:
                 stdin=its, stdout=its, stderr=subprocess.DEVNULL) as process:
             os.close(its)
             said = b''
-            while b'echo mine alone\r\n' not in said:
+            while b'echo lock acquired\r\n' not in said:
                 said += os.read(ours, 4096)
-            assert typed(said.decode().splitlines()[-1]) == 'mine alone\n'
+            assert typed(said.decode().splitlines()[-1]) == \
+                'lock acquired\n'
             # The last file that it makes, once it is idle.
             reserve = os.path.join(place, 'corral-data', 'reserve')
             wait_for(lambda: os.path.exists(reserve), reserve)

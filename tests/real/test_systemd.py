@@ -130,7 +130,7 @@ def test_journal_priorities() -> None:
         with extra_config(lines):
             assert try_run('systemctl restart corral').returncode != 0
     for pattern, priority in ((r'ts=\S+ level=error ', 3),
-                              (r'.*"two" is not a number', 3),
+                              (r'.*invalid value "two"', 3),
                               (r'ts=\S+ level=warn ', 4),
                               (r'ts=\S+ level=info ', 6),
                               (r'corrald: serving on ', 6),

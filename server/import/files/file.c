@@ -143,7 +143,7 @@ static int read_gzip(struct apache_file *file, char text[APACHE_TEXT_SIZE])
         return report_io_error(file, text);
     }
     return got < 0 || code != Z_OK
-               ? report_corruption(file, "the gzip stream is damaged", text)
+               ? report_corruption(file, "corrupt gzip stream", text)
                : 0;
 }
 
@@ -159,7 +159,7 @@ static int skip_snappy_header(struct apache_file *file,
     }
     if (file->packed.len < SNAPPY_HEADER_SIZE - 4 ||
         memcmp(file->packed.data, snappy_magic + 4, 4) != 0) {
-        return report_corruption(file, "the snappy header is damaged", text);
+        return report_corruption(file, "corrupt snappy header", text);
     }
     return read_bytes(file, &file->packed, 4, text);
 }
@@ -184,7 +184,7 @@ static int read_snappy(struct apache_file *file, char text[APACHE_TEXT_SIZE])
         len = bytes_load32(file->packed.data);
     }
     if (len == 0 || len > SNAPPY_BLOCK_MAX) {
-        return report_corruption(file, "a snappy block has no length", text);
+        return report_corruption(file, "invalid snappy block length", text);
     }
     err = read_bytes(file, &file->packed, len, text);
     if (err != 0) {
@@ -198,7 +198,7 @@ static int read_snappy(struct apache_file *file, char text[APACHE_TEXT_SIZE])
                           (char *)buf_extend(&file->piece, len),
                           &len) != SNAPPY_OK) {
         buf_clear(&file->piece);
-        return report_corruption(file, "a snappy block is damaged", text);
+        return report_corruption(file, "corrupt snappy block", text);
     }
     return 0;
 }

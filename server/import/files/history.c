@@ -174,7 +174,7 @@ int apache_history_next(struct apache_history *history, struct apache_txn *txn,
                 history,
                 &(struct apache_error){
                     .offset = record.offset,
-                    .text = "transactions are missing before this one"},
+                    .text = "preceding transactions are missing"},
                 text);
         }
         history->last = txn->zxid;

@@ -80,8 +80,10 @@ def test_paused_and_off_are_notes_of_healthy_servers() -> None:
         equal((metrics_of(bare)['paused'], metrics_of(bare)['max_bytes']),
               (0, 0))
         out = cli('status')  # with the exit status 0
-        assert 'History of 1: paused: the tree needs more than' in out, out
-        assert 'History of 2: off: historyBytes is 0' in out, out
+        assert ('History of 1: paused: a snapshot of the tree needs more '
+                'than') in out, out
+        assert ('History of 2: off: the history is disabled on this server '
+                '(historyBytes=0)') in out, out
         state, = cli.json('status')
         equal([(one['problem'], one['warning'], one['history']['state'])
                for one in state['servers']],

@@ -624,7 +624,7 @@ def test_data_of_another_server_are_refused():
                         os.path.join(two.data_dir, name))
         two.start()
         assert two.wait_exit() == 1
-        assert 'these are the data of server 1, and myid says 2' in \
+        assert 'the data belongs to server 1, but myid contains 2' in \
             two.log_text()
         two.wipe()
         one.start()

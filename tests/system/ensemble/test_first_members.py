@@ -65,8 +65,9 @@ def test_znodes_stay_until_somebody_says_whose_count() -> None:
         for member in two, three:
             member.stop()
             said = shell(CORRALD, '--set-aside', member.config_path)
-            assert member.data_dir + '/left.1 now' in said, said
-            assert 'no room for both, remove left.1 before' in said, said
+            assert 'Moved the data to %s/left.1.' % member.data_dir in said, \
+                said
+            assert 'hold both copies, remove left.1 first' in said, said
             member.start()
         one.wait_log('only this server has data')
         one.stop()
@@ -88,7 +89,7 @@ def test_alone_there_is_nobody_to_copy_from() -> None:
         done = subprocess.run(
             [CORRALD, '--set-aside', e.servers[0].config_path],
             stderr=subprocess.PIPE, text=True, timeout=60)
-        assert (done.returncode, 'names no other servers' in done.stderr) == \
+        assert (done.returncode, 'lists no other servers' in done.stderr) == \
             (1, True), done
 
 

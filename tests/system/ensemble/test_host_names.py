@@ -78,7 +78,7 @@ def test_own_name_of_debian() -> None:
         for member in e.servers:
             log = member.log_text()
             assert 'listening on all addresses' in log, member
-            assert 'clients on other machines cannot connect' in log, member
+            assert 'remote clients cannot connect' in log, member
             assert answers(address(member.id), member.quorum_port), member
 
 

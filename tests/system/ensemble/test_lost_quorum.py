@@ -78,7 +78,7 @@ def lose(e: Ensemble) -> int:
     # Who must be off is looked for, and nothing happens unasked.
     said = run(one, '--yes')
     assert 'server 2 (127.0.0.1, voter)\n' in said, said
-    assert 'server 3 (127.0.0.1, voter): IT IS ON\n' in said, said
+    assert 'server 3 (127.0.0.1, voter): STILL RUNNING\n' in said, said
     assert said.endswith('= 1'), said
     three.kill()
     said = run(one, answer='no\n')

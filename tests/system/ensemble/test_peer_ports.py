@@ -188,16 +188,16 @@ def refused_hellos(e):
         dialler = max(others + [server.id]) if link == 1 else others[0]
         for why, data in (
                 (b'not a member', hello(link, 99, server.id)),
-                (b'our own id', hello(link, server.id, server.id)),
-                (b'for another server', hello(link, others[0], 98)),
+                (b'the same server ID', hello(link, server.id, server.id)),
+                (b'a different server', hello(link, others[0], 98)),
                 (b'no common', hello(link, others[0], server.id, (77, 78))),
-                (b'other kind', hello(3 - link, others[0], server.id))):
+                (b'wrong port', hello(3 - link, others[0], server.id))):
             answer = say(address, data)
             assert why in answer, (why, answer)
         if dialler != server.id:
             answer = say(address, hello(link, dialler, server.id, (1, 2),
                                         foreign))
-            assert b'another cluster' in answer, answer
+            assert b'different ensembles' in answer, answer
 
 
 def impostors(e):

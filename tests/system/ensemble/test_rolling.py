@@ -104,7 +104,7 @@ def put_back(member: Member) -> None:
         return
     said = capture([CORRALD, '--downgrade', member.config_path], merge=True,
                    timeout=120)
-    assert said.returncode == 0 and 'may start now' in said.stdout, said
+    assert said.returncode == 0 and 'can now start' in said.stdout, said
     older(member)
 
 
@@ -217,7 +217,7 @@ def finish(e: Ensemble, clients: List[Client]) -> None:
     last.start()
     wait_for(lambda: its.refusals(leader), 'it to be told', 30)
     wait_for(lambda: ours.refusals(last), 'the leader to refuse it', 30)
-    assert 'its release is too old' in ours.refusals(last)[0]
+    assert "the peer's version is too old" in ours.refusals(last)[0]
     all_work(clients)
     assert last.mode() is None and e.leader() is leader
     restart(last, newer)

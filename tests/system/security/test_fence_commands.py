@@ -355,7 +355,8 @@ def test_the_ways_back_warn() -> None:
         for words in (['--export', os.path.join(server.directory, 'out')],
                       ['--downgrade']):
             text = corrald(server, *words)
-            assert re.search('no fences(?s:.*)\n  /shop\n[A-Z]', text), text
+            assert re.search('does not support subtree ACLs(?s:.*)\n'
+                             '  /shop\n[A-Z]', text), text
         server.start()
         people.stranger('get', '/shop/cart', status=6)
 

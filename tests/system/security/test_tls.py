@@ -205,8 +205,8 @@ def test_strangers_are_refused_with_one_line() -> None:
 def test_who_does_not_speak_tls_is_named() -> None:
     for said, reason in ((b'PROXY TCP4 10.0.0.1 10.0.0.2 5000 2281\r\n',
                           'PROXY protocol'),
-                         (b'GET / HTTP/1.1\r\n\r\n', 'speaks HTTP'),
-                         (b'\0\0\0\x2d', 'does not speak TLS')):
+                         (b'GET / HTTP/1.1\r\n\r\n', 'an HTTP request'),
+                         (b'\0\0\0\x2d', 'does not use TLS')):
         before = len(refused_lines())
         with socket.create_connection(('127.0.0.1', scene.secure_port),
                                       DEADLINE_S) as other:
@@ -372,7 +372,7 @@ def test_whose_certificate_has_expired() -> None:
     old = scene.authority.issue('old', days=-1)
     try:
         said = status_by(old)
-        assert 'refuses our certificate: it has expired' in said, said
+        assert 'rejected our certificate as expired' in said, said
         scene.authority.issue('server', days=-1)
         scene.server.wait_log('event=certificate_expired')
         said = status_by(scene.alice)

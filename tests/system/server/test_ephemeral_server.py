@@ -174,8 +174,9 @@ def refused(arguments: List[str]) -> str:
 
 
 def test_what_cannot_be_meant_is_refused() -> None:
-    assert 'data are in memory' in refused(['--data-dir', '/tmp/data'])
-    assert 'takes no zoo.cfg' in refused(['/etc/zoo.cfg'])
+    assert 'cannot be used with --ephemeral' in refused(
+        ['--data-dir', '/tmp/data'])
+    assert 'does not accept a configuration file' in refused(['/etc/zoo.cfg'])
 
 
 if __name__ == '__main__':

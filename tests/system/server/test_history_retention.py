@@ -95,7 +95,8 @@ def test_foreign_files_survive_every_kind_of_cleanup() -> None:
         equal(sorted(os.path.relpath(os.path.join(top, name), history)
                      for top, _, files in os.walk(history) for name in files),
               sorted(names))
-        assert 'reason="historyBytes is 0"' in server.log_text()
+        assert 'reason="the history is disabled (historyBytes=0)"' in \
+            server.log_text()
 
 
 def test_a_file_named_history_survives() -> None:
@@ -148,7 +149,7 @@ def test_the_history_gives_way_when_another_program_fills_the_disk() -> None:
         wait_for(lambda: server.fill_disk(MB // 4), 'the disk to be full')
         overwrite(wire, '/a', 4)
         equal(wire.page(h.STATE, '/a', zxid=zxid)['outcome'], h.ANSWERED)
-        assert re.search('history_dropped.*too little free space',
+        assert re.search('history_dropped.*not enough free disk space',
                          server.log_text())
         assert 'history_gap' not in server.log_text()
 
@@ -187,7 +188,7 @@ def test_a_history_directory_that_cannot_have_links_is_reported() -> None:
         os.symlink(elsewhere, log_dir + '/history')
         server.config = 'dataLogDir=%s\n' % log_dir
         server.start()
-        reason = 'the file system of dataLogDir has no hard links'
+        reason = 'the file system of dataLogDir does not support hard links'
         server.wait_log('history_paused reason="%s"' % reason, 5)
         wait_for(lambda: reason in Cli(server.hosts)('status'), 'the status')
 

@@ -148,11 +148,11 @@ def test_places() -> None:
         # The newest snapshot is torn, and nothing has what it had.
         said = corrald('--import', place.data, '--import-log', place.data,
                        place.config, status=1)
-        assert 'has no logs' in said, said
+        assert 'no ZooKeeper transaction logs found' in said, said
         said = corrald('--import', place.data, '--import-log', 'none',
                        place.config, status=1)
-        assert 'left out a damaged snapshot' in said, said
-        assert 'the logs end at 0x639, before it' in said, said
+        assert 'skipped a corrupt snapshot' in said, said
+        assert 'the logs end before it, at zxid 0x639' in said, said
         os.mkdir(os.path.join(place.data, 'importing'))
         said = corrald(place.config, status=1)
         assert 'was interrupted' in said, said
@@ -161,7 +161,7 @@ def test_places() -> None:
         assert 'zxid 0x83f' in said, said
         assert not os.path.exists(os.path.join(place.data, 'importing'))
         said = corrald('--import', place.data, place.config, status=1)
-        assert 'an import never replaces' in said, said
+        assert 'an import never overwrites' in said, said
         with CorralServer(directory=place.dir,
                           config='dataLogDir=%s\n' % logs) as server:
             assert len(tree_of(server.address)) > 2000
@@ -212,7 +212,7 @@ def test_zookeeper_has_run_since() -> None:
         soon = time.time() + 60
         os.utime(log, (soon, soon))
         said = corrald('--import-first', place.config, status=1)
-        assert 'ZooKeeper has run here since' in said, said
+        assert 'ZooKeeper has run here more recently' in said, said
         for name in set(os.listdir(place.data)) - {'version-2'}:
             subprocess.run(['rm', '-r', os.path.join(place.data, name)],
                            check=True, timeout=60)
@@ -273,7 +273,7 @@ def test_two_at_once() -> None:
             corrald('--import', sample, place.config)
             os.close(writers[0])
             said = late.communicate(timeout=60)[1]
-        assert late.returncode == 1 and 'stay as they are' in said, said
+        assert late.returncode == 1 and 'data was not changed' in said, said
         assert not os.path.exists(os.path.join(place.data, 'importing'))
         with place.serve() as server:
             assert len(tree_of(server.address)) > 2000
@@ -341,7 +341,7 @@ def test_there_and_back() -> None:
             old.kill()
             wrote = os.path.join(old.dir, 'data')
             said = corrald('--import', wrote, place.config)
-            assert 'digest of the whole tree is the same' in said, said
+            assert "The data matches ZooKeeper's digest" in said, said
             damage(wrote)
             three(wrote, before, resume(call))
         finally:
@@ -364,8 +364,8 @@ def back(place: Place, there: Tree, session: Dict[str, Any]) -> None:
     try:
         data = os.path.join(new.dir, 'data')
         said = corrald('--export', data, place.config)
-        assert 'sessions began with Corral' not in said, said
-        assert '1 znodes have a time to live' in said, said
+        assert 'sessions were created by Corral' not in said, said
+        assert '1 znodes have a TTL' in said, said
         corrald('--export', data, place.config, status=1)
         new.start()
         same(there, tree_of(new.address, **session))
@@ -376,7 +376,7 @@ def back(place: Place, there: Tree, session: Dict[str, Any]) -> None:
                 os.remove(path)
         said = corrald('--import', data, '--import-log', 'none', '--check',
                        place.config)
-        assert '.snappy, ' in said and 'damaged' not in said, said
+        assert '.snappy, ' in said and 'corrupt' not in said, said
     finally:
         new.close()
 
@@ -434,13 +434,13 @@ def three(wrote: str, before: Tree, session: Dict[str, Any]) -> None:
         out = os.path.join(servers.directory, 'back')
         os.makedirs(os.path.join(out, '2', 'version-2'))
         said = corrald('--export', out, member.config_path, status=1)
-        assert 'replaces no data' in said, said
+        assert 'an export never overwrites data' in said, said
         assert os.listdir(out) == ['2'], 'a failure leaves something'
         assert os.listdir(os.path.join(out, '2')) == ['version-2']
         os.rmdir(os.path.join(out, '2', 'version-2'))
         kill_export(out, member.config_path)
         said = corrald('--export', out, member.config_path)
-        assert '1 sessions began with Corral' in said, said
+        assert '1 sessions were created by Corral' in said, said
         assert sorted(os.listdir(out)) == ['1', '2', '3']
         assert Path(out, '2', 'myid').read_text() == '2\n'
         with Place() as place:
@@ -569,12 +569,14 @@ def no_logs(directory: str) -> Optional[str]:
 
 
 CASES: List[Tuple[Callable[[str], Optional[str]], str]] = [
-    (cut_log, 'left out what was being written'),
-    (torn_snapshot, r'left out a damaged snapshot: .*: offset \d+: the gzip'),
-    (flipped_snapshot, r'left out a damaged snapshot: .*: offset \d+: '),
-    (flipped_log, r'corrald: .*: offset \d+: a transaction is damaged'),
-    (missing_log, r'corrald: .*: offset 16: transactions are missing'),
-    (no_logs, 'corrald: .* has no logs .*--import-log'),
+    (cut_log, 'skipped incomplete writes'),
+    (torn_snapshot,
+     r'skipped a corrupt snapshot: .*: offset \d+: corrupt gzip'),
+    (flipped_snapshot, r'skipped a corrupt snapshot: .*: offset \d+: '),
+    (flipped_log, r'corrald: .*: offset \d+: corrupt transaction'),
+    (missing_log,
+     r'corrald: .*: offset 16: preceding transactions are missing'),
+    (no_logs, 'corrald: .*no ZooKeeper transaction logs .*--import-log'),
 ]
 
 

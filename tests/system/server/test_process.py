@@ -99,7 +99,8 @@ def test_a_start_that_fails_says_where_it_says_why() -> None:
     server.args = ['--log-file', LOG, '--data-dir', '/dev/null/data']
     server.start(wait=False)
     assert server.wait_exit() == 1
-    assert server.log_text() == 'corrald: the end of %s says why\n' % LOG
+    assert server.log_text() == \
+        'corrald: see the end of %s for details\n' % LOG
     assert 'event=start_failed' in log_of().splitlines()[-1]
 
 

@@ -149,7 +149,7 @@ Test(server_admin_json, connections_are_shed_only_for_who_may)
 
     fake.conns = 10;
     fake.may_administer = ZK_NO_AUTH;
-    expect_refused(&request, 405, "use POST");
+    expect_refused(&request, 405, "requires POST");
     request.post = true;
     expect_refused(&request, 401, "Auth info is missing for the command");
     request.authorization = "foo bar";

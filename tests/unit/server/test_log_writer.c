@@ -194,8 +194,9 @@ Test(log_writer, the_last_words_come_out_behind_the_lines_before)
         {fail_check, "level=error event=check_failed expr=\"1 + 1 == 3\"",
          SIGABRT, 0},
         {read_cut_file,
-         "level=error event=disk_failed reason=\"read /tmp/corral-mapped.", 0,
-         EXIT_FAILURE},
+         "level=error event=disk_failed reason=\"cannot read "
+         "/tmp/corral-mapped.",
+         0, EXIT_FAILURE},
     };
 
     for (size_t i = 0; i < 2; i++) {

@@ -60,14 +60,14 @@ Test(migrate_login, what_is_wrong_with_the_file_is_named)
     refused(password, "No such file or directory");
     refused(dir, "Is a directory");
     write_text(password, "");
-    refused(password, "it is empty");
+    refused(password, "file is empty");
     write_text(password, "\nname:password\n");
-    refused(password, "its first line is not NAME:PASSWORD");
+    refused(password, "the first line must be NAME:PASSWORD");
     memset(line, 'x', sizeof(line));
     line[4] = ':';
     line[sizeof(line) - 1] = '\0';
     write_text(password, line);
-    refused(password, "it is too long");
+    refused(password, "file is too large");
 }
 
 /* GNU SASL would crash on each of these. */
@@ -88,7 +88,7 @@ Test(migrate_login, tokens_that_do_not_parse_end_it)
         cr_assert_eq(write(fds[1], packet.data, packet.len),
                      (ssize_t)packet.len);
         cr_expect_eq(link_login(&link, password), ERR_IO);
-        cr_expect_str_eq(link.why, "SASL: its answer is malformed");
+        cr_expect_str_eq(link.why, "SASL: malformed reply");
         buf_deinit(&packet);
         link_close(&link);
         (void)close(fds[1]);

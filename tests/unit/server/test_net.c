@@ -109,9 +109,10 @@ Test(server_net, names_who_speaks_another_protocol)
     static const struct {
         const char *bytes, *reason;
     } strangers[] = {
-        {"\x16\x03\x01\x02\x00\x01", "speaks TLS"}, /* 1.0 to 1.3 */
-        {"\x16\x03\x03\x00\xa5\x01", "speaks TLS"},
-        {"GET /metrics HTTP/1.1\r\n", "speaks HTTP"},
+        {"\x16\x03\x01\x02\x00\x01",
+         "TLS on a plaintext port"}, /* 1.0 to 1.3 */
+        {"\x16\x03\x03\x00\xa5\x01", "TLS on a plaintext port"},
+        {"GET /metrics HTTP/1.1\r\n", "sent an HTTP request"},
         {"PROXY TCP4 10.0.0.1 10.0.0.2 5000 2181\r\n", "PROXY protocol"},
         {"\r\n\r\n\0\r\nQUIT\n", "PROXY protocol"}, /* version 2 */
         {"\x16\x04\x01\x02\x00\x01", "frame length"},

@@ -166,7 +166,7 @@ Test(net_peer, no_second_link_replaces_a_first_that_works)
         raw_say(&rig, fd, &hello);
         cr_assert(raw_hear(&rig, fd, &hello, text));
         cr_assert_str_eq(text,
-                         "another server with this id is already connected");
+                         "another server with this ID is already connected");
         hello = raw_hello(HELLO_ELECTION, 2, 1);
         (void)close(fd);
     }

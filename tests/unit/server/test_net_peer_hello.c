@@ -88,12 +88,13 @@ Test(net_peer_hello, a_release_that_cannot_read_our_data_is_refused)
 
     two->version_least = HELLO_VERSION;
     hello.version_max = HELLO_VERSION - 1;
-    is_refused(hello, "its release is too old for this ensemble's data");
+    is_refused(hello, "the peer's version is too old for this ensemble's data");
 }
 
 Test(net_peer_hello, a_stranger_is_refused)
 {
-    is_refused(raw_hello(HELLO_QUORUM, 4, 2), "it is not a member");
+    is_refused(raw_hello(HELLO_QUORUM, 4, 2),
+               "the connecting server is not a member of the ensemble");
 }
 
 Test(net_peer_hello, one_that_is_refused_again_and_again_has_one_line)
@@ -102,24 +103,26 @@ Test(net_peer_hello, one_that_is_refused_again_and_again_has_one_line)
 
     later.version_min = later.version_max = HELLO_VERSION + 1;
     for (int i = 0; i < 3; i++) {
-        is_refused(raw_hello(HELLO_QUORUM, 4, 2), "it is not a member");
+        is_refused(raw_hello(HELLO_QUORUM, 4, 2),
+                   "the connecting server is not a member of the ensemble");
     }
     lines = 0; /* another server, and another reason */
     is_refused(raw_hello(HELLO_QUORUM, 3, 1),
-               "its hello is for another server");
+               "the handshake is addressed to a different server ID");
     lines = 0;
     is_refused(later, "no common protocol version");
 }
 
 Test(net_peer_hello, our_own_id_is_refused)
 {
-    is_refused(raw_hello(HELLO_QUORUM, 2, 2), "it has our own id");
+    is_refused(raw_hello(HELLO_QUORUM, 2, 2),
+               "both servers have the same server ID");
 }
 
 Test(net_peer_hello, one_that_means_another_is_refused)
 {
     is_refused(raw_hello(HELLO_ELECTION, 3, 1),
-               "its hello is for another server");
+               "the handshake is addressed to a different server ID");
 }
 
 Test(net_peer_hello, one_of_another_cluster_is_refused)
@@ -128,7 +131,7 @@ Test(net_peer_hello, one_of_another_cluster_is_refused)
 
     hello.has_cluster = true;
     memset(hello.cluster_id, 8, sizeof(hello.cluster_id));
-    is_refused(hello, "it is of another cluster");
+    is_refused(hello, "the servers belong to different ensembles");
 }
 
 /* Of an ensemble that was made of what was left of ours: so many times. */
@@ -147,13 +150,15 @@ static struct hello relative(int times)
 
 Test(net_peer_hello, one_whose_ensemble_took_our_place_ends_us)
 {
-    is_refused(relative(2), "its ensemble has taken the place of ours");
+    is_refused(relative(2),
+               "the peer's ensemble has replaced this server's ensemble");
     cr_assert(two->replaced);
 }
 
 Test(net_peer_hello, one_whose_place_we_took_does_not)
 {
-    is_refused(relative(-1), "our ensemble has taken the place of its");
+    is_refused(relative(-1),
+               "this server's ensemble has replaced the peer's ensemble");
     cr_assert(!two->replaced);
 }
 
@@ -174,7 +179,8 @@ Test(net_peer_hello, a_link_that_we_dial_is_refused_without_a_line)
 Test(net_peer_hello, the_wrong_port_is_refused)
 {
     is_refused_on(rig.election_ports[1], raw_hello(HELLO_QUORUM, 3, 2),
-                  "the port is for the other kind of link");
+                  "connection to the wrong port (check the order of the quorum "
+                  "and election ports)");
 }
 
 Test(net_peer_hello, one_without_history_is_of_every_cluster)

@@ -108,7 +108,7 @@ static void never_meet(const char *of_one, const char *of_two, const char *why)
     struct loop *one = serve(1, of_one, true), *two = serve(2, of_two, true);
 
     RIG_UNTIL(&rig, was_said(why));
-    RIG_UNTIL(&rig, was_said("it refused us"));
+    RIG_UNTIL(&rig, was_said("the peer refused the connection"));
     rig_run(&rig, 300);
     cr_assert_eq(one->told_count, 0);
     cr_assert_eq(two->told_count, 0);
@@ -116,12 +116,16 @@ static void never_meet(const char *of_one, const char *of_two, const char *why)
 
 Test(peer_secret, who_has_another_gets_none)
 {
-    never_meet(FIRST, SECOND, "it has another shared secret");
+    never_meet(
+        FIRST, SECOND,
+        "the peer uses a different shared secret (check quorumSecretFile)");
 }
 
 Test(peer_secret, who_has_none_gets_none)
 {
-    never_meet(FIRST, NULL, "it proves no shared secret");
+    never_meet(FIRST, NULL,
+               "the peer did not authenticate with a shared secret (check its "
+               "quorumSecretFile)");
 }
 
 Test(peer_secret, who_is_asked_and_has_none_gets_none)
@@ -129,7 +133,8 @@ Test(peer_secret, who_is_asked_and_has_none_gets_none)
     struct loop *two = serve(2, FIRST, true);
 
     (void)serve(1, NULL, true);
-    RIG_UNTIL(&rig, was_said("it proves no shared secret"));
+    RIG_UNTIL(&rig, was_said("the peer did not authenticate with a shared "
+                             "secret (check its quorumSecretFile)"));
     rig_run(&rig, 300);
     cr_assert_eq(ups(two, PEER_LINK_ELECTION, 1), 0);
 }
@@ -173,7 +178,7 @@ Test(peer_secret, the_next_one_comes_while_links_come_and_go)
     }
     cr_assert_not(was_said("peer_refused"));
     write_secrets(1, "short\n");
-    RIG_UNTIL(&rig, was_said("a secret has at least 16 characters"));
+    RIG_UNTIL(&rig, was_said("a secret must have at least 16 characters"));
     net_peer_drop(one->net, PEER_LINK_ELECTION, 1 << 1, "test");
     RIG_UNTIL(&rig, ups(one, PEER_LINK_ELECTION, 2) == links + 1);
 }
@@ -246,16 +251,22 @@ Test(peer_secret, a_recorded_proof_is_worth_nothing)
     cr_assert_str_eq(text, "");
     RIG_UNTIL(&rig, ups(two, PEER_LINK_LEARNER, 3) == 1);
     finish(begin(nonces), proof, text);
-    cr_assert_str_eq(text, "it has another shared secret");
+    cr_assert_str_eq(
+        text,
+        "the peer uses a different shared secret (check quorumSecretFile)");
     /* Nor one for the other kind of link, or another server. */
     fd = begin(nonces);
     prove(FIRST, true, HELLO_ELECTION, 3, 2, nonces, proof);
     finish(fd, proof, text);
-    cr_assert_str_eq(text, "it has another shared secret");
+    cr_assert_str_eq(
+        text,
+        "the peer uses a different shared secret (check quorumSecretFile)");
     fd = begin(nonces);
     prove(FIRST, true, HELLO_QUORUM, 3, 1, nonces, proof);
     finish(fd, proof, text);
-    cr_assert_str_eq(text, "it has another shared secret");
+    cr_assert_str_eq(
+        text,
+        "the peer uses a different shared secret (check quorumSecretFile)");
     cr_assert_eq(ups(two, PEER_LINK_LEARNER, 3), 1);
 }
 
@@ -272,7 +283,9 @@ Test(peer_secret, one_who_changes_its_name_is_refused)
     hello.proofs = slice_make(proof, sizeof(proof));
     raw_say(&rig, fd, &hello);
     cr_assert(raw_hear(&rig, fd, &hello, text));
-    cr_assert_str_eq(text, "its second hello is another server's");
+    cr_assert_str_eq(
+        text,
+        "the connecting server changed its server ID during the handshake");
     (void)close(fd);
 }
 
@@ -301,7 +314,8 @@ Test(peer_secret, our_own_proof_is_nobody_elses)
     }
     cr_assert_eq(ours.proofs.len, HELLO_PROOF_SIZE);
     RIG_UNTIL(&rig, rig_told(two, REPLICA_PEER_DOWN, PEER_LINK_LEADER, 3) == 1);
-    cr_assert(was_said("it has another shared secret"));
+    cr_assert(was_said(
+        "the peer uses a different shared secret (check quorumSecretFile)"));
     cr_assert_eq(two->told_count, 1);
     arena_destroy(arena);
     (void)close(fd);

@@ -339,7 +339,8 @@ static void no_end_accepts(const char *san)
     RIG_UNTIL(&rig, was_said("event=peer_refused id=1"));
     one->config.peer_tls.check_server_name = false;
     net_peer_connect(one->net, 1 << 1, NULL); /* 1 dials 2 */
-    RIG_UNTIL(&rig, was_said("its certificate is not for that member's host"));
+    RIG_UNTIL(&rig, was_said("the connecting server's certificate does not "
+                             "match its configured host"));
     cr_assert_eq(ups(one, PEER_LINK_LEADER, 2), 0);
     cr_assert_eq(two->told_count, 0);
     (void)unlink(other.file);
@@ -365,7 +366,7 @@ Test(peer_secure, plain_bytes_are_refused_at_the_first)
 
     raw_say(&rig, fd, &hello);
     cr_assert(raw_at_end(&rig, fd)); /* not a word */
-    cr_assert(was_said("it does not use TLS"));
+    cr_assert(was_said("the peer does not use TLS"));
     cr_assert_eq(two->told_count, 0);
     (void)close(fd);
 }
@@ -377,7 +378,8 @@ Test(peer_secure, tls_where_it_is_off_is_named)
     (void)serve(2, PLAIN);
     stranger = come("127.0.0.1", &own);
     RIG_UNTIL(&rig, is_turned_away(&stranger));
-    cr_assert(was_said("it uses TLS, which is off here"));
+    cr_assert(was_said(
+        "the peer uses TLS, but sslQuorum is disabled on this server"));
     leave(&stranger);
 }
 

@@ -151,7 +151,8 @@ Test(peer_table, a_guest_is_let_in_only_with_our_clusters_data)
     hello.has_cluster = false;
     raw_say(&rig, fd, &hello);
     cr_assert(raw_hear(&rig, fd, &hello, why));
-    cr_expect_str_eq(why, "it is not a member");
+    cr_expect_str_eq(why,
+                     "the connecting server is not a member of the ensemble");
     hello = raw_hello(HELLO_QUORUM, 77, 1);
     hello.has_cluster = true;
     memset(hello.cluster_id, 7, sizeof(hello.cluster_id));

@@ -136,7 +136,7 @@ Test(server_sasl, a_password_proves_who_somebody_is)
     expect((struct person){"bob", "Secret", NULL},
            "failed: wrong password (bob)");
     expect((struct person){"bobby", "secret", NULL},
-           "failed: no such user in the jaas.conf (bobby)");
+           "failed: user not found in the JAAS file (bobby)");
 }
 
 Test(server_sasl, names_are_hashed_in_the_ways_that_clients_have)
@@ -229,7 +229,7 @@ Test(server_sasl, answers_to_the_challenge_that_do_not_parse_fail)
         sasl_answer_deinit(&answer);
         sasl_exchange_step(exchange, buf_bytes(&token), &answer);
         cr_expect_eq(answer.outcome, REPLICA_SASL_FAILED);
-        cr_expect_str_eq(answer.why, "a malformed token");
+        cr_expect_str_eq(answer.why, "malformed SASL token");
         buf_deinit(&token);
         sasl_answer_deinit(&answer);
         sasl_exchange_destroy(exchange);
