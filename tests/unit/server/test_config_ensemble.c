@@ -102,8 +102,8 @@ Test(server_config_ensemble, one_voter_is_one_only_when_told_so)
         {"peerType=observer",
          "E z:5: peerType=observer requires server.N lines\n"},
         {"peerType=Participant", ""},
-        {"peerType=king",
-         "E z:5: peerType: \"king\" is not participant or observer\n"},
+        {"peerType=king", "E z:5: peerType: invalid value \"king\": expected "
+                          "participant or observer\n"},
     };
     struct config config = {0};
 
@@ -158,9 +158,11 @@ Test(server_config_ensemble, settings_that_break_one_are_refused)
          TWO "E z:7: leaderTimeoutMs (150) must be at least twice "
              "leaderHeartbeatMs (100)\n"},
         {PAIR "linearizableReads=some",
-         "E z:7: linearizableReads: \"some\" is not off or all\n" TWO},
+         "E z:7: linearizableReads: invalid value \"some\": expected off or "
+         "all\n" TWO},
         {PAIR "sessionPasswords=plain",
-         "E z:7: sessionPasswords: \"plain\" is not random or zookeeper\n" TWO},
+         "E z:7: sessionPasswords: invalid value \"plain\": expected random or "
+         "zookeeper\n" TWO},
         {PAIR "peerProtocolVersion=6",
          "E z:7: peerProtocolVersion: 6 is not between 1 and 5\n" TWO},
         {PAIR "group.1=1:2\nweight.2=3", TWO},

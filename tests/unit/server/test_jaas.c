@@ -209,7 +209,7 @@ Test(server_jaas, kerberos_has_a_principal_and_a_keytab)
               "zookeeper/HOST@REALM\n");
     take_once("Server{" KERBEROS "useKeyTab=true keyTab=\"/none/k\" "
               "principal=\"zookeeper/h@R\";};",
-              "E z:1: keyTab /none/k: No such file or directory\n");
+              "E z:1: cannot read keyTab /none/k: No such file or directory\n");
     config.sasl.remove_realm = true; /* of krb5.conf's default realm */
     take(&config,
          "Server{" KERBEROS "useKeyTab=true principal=\"zookeeper/h\";};", "");
