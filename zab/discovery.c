@@ -1,7 +1,7 @@
 /* Implements the leader's discovery phase, in which a quorum promises a new
  * epoch. Discovery runs after an election, during an in-place epoch change
- * (docs/internals/zab.md#epoch-in-place), and after a restored backup has
- * replaced the data tree. */
+ * (docs/internals/zab.md#in-place-epoch-change), and after a restored backup
+ * has replaced the data tree. */
 #include "base/check.h"
 #include "zab/zab_internal.h"
 

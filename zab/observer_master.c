@@ -1,8 +1,8 @@
 /* Implements the observer master, through which a follower replicates to
- * observers (docs/internals/zab.md#observers-behind-followers). The observer
- * master is a second struct zab that is always LEADING and forms a quorum by
- * itself. Its proposals are the transactions that the follower has delivered.
- * It reads the follower's log and checkpoint, but never writes to disk. */
+ * observers (docs/internals/zab.md#observer-masters). The observer master is a
+ * second struct zab that is always LEADING and forms a quorum by itself. Its
+ * proposals are the transactions that the follower has delivered. It reads the
+ * follower's log and checkpoint, but never writes to disk. */
 #include "base/check.h"
 #include "zab/zab_internal.h"
 

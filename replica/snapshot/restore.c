@@ -1,5 +1,5 @@
 /* Restores a backup. A client sends the leader a new tree, which atomically
- * replaces the current one (docs/internals/zab.md#another-tree).
+ * replaces the current one (docs/internals/zab.md#restoring-a-backup).
  *
  * The records are written to a staged checkpoint on disk and also loaded into a
  * separate tree. That tree detects invalid records before anything is changed,
