@@ -39,8 +39,18 @@ ELEMENT = re.compile(r'''
 HIDDEN = re.compile(r'^#(ifndef CORRAL_NO_INLINE|ifdef __cplusplus)\n'
                     r'.*?^#endif\n', re.S | re.M)
 WORD = re.compile(r'`[^`]*`|"[^"]*"|docs/[\w/-]+\.md|(?:struct|enum) corral\w*'
+                  r'|X\([^)]*\)'
                   r'|(?:\.\.\.|\*)?\w+(?:(?:\.|->)\w+)*(?:\(\))?')
 ACRONYMS = {'ACL', 'API', 'TLS', 'TTL'}
+# A parameter or field such as "path" is also an ordinary word. It is taken to
+# be a name at the start of a sentence or next to one of the following words.
+BEFORE_NAME = re.compile(
+    r'(^|[.,:] |\b([Ii]f|[Uu]nless|Only|Applies|and|as|at|contains|destroy|'
+    r'has|in|of|on|or|owns|plus|replaces|to|with) )$')
+AFTER_NAME = re.compile(r' (is called|callback|members|set to|at two)\b')
+PAGE_TITLES = {'docs/develop/c-library.md': 'The C library',
+               'docs/develop/recipes.md': 'Recipes',
+               'docs/operate/history.md': 'History'}
 COPY = re.compile(r'^(<!-- copy of (\S+) -->\n```c\n).*?^```$', re.S | re.M)
 
 
@@ -100,6 +110,15 @@ def variant_comment(title: str, earlier: Set[str]) -> str:
     return ''
 
 
+def own_paragraphs(title: str, comment: str) -> str:
+    """Returns the paragraphs of a shared comment that start with title, or the
+    whole comment if it does not describe its functions one by one."""
+    paragraphs = comment.split('\n\n')
+    if not all(re.match(r'corral_\w+\(\) ', text) for text in paragraphs):
+        return comment
+    return '\n\n'.join(p for p in paragraphs if p.startswith(title)) or comment
+
+
 def parse(source: str) -> List[Entry]:
     """Returns a header's entries. The first entry is its opening comment."""
     entries: List[Entry] = []
@@ -125,12 +144,18 @@ def parse(source: str) -> List[Entry]:
                     text = comment  # The comment describes several functions.
             elif code == title + ';' and len(codes) > 1:
                 text = 'An opaque handle.'  # The comment is for the functions.
-            entries.append(Entry(title, text, code))
+            entries.append(Entry(title, own_paragraphs(title, text), code))
     return entries
 
 
 def anchor(title: str) -> str:
     return re.sub(r'[^\w\- ]', '', title.lower()).replace(' ', '-')
+
+
+def declared_names(code: str) -> Set[str]:
+    """Returns the names of the parameters or fields in a declaration."""
+    code = re.sub(r'/\*.*?\*/', '', code, flags=re.S)
+    return set(re.findall(r'(\w+)[,);]', code))
 
 
 class Renderer:
@@ -141,23 +166,30 @@ class Renderer:
         # Comments often omit the prefix of a constant.
         names = re.findall(r'\bCORRAL_\w+', ' '.join(e.code for e in entries))
         self.constants = {name.rsplit('_', 1)[1] for name in names} - ACRONYMS
+        self.result_fields = declared_names(next(
+            e.code for e in entries if e.title == 'struct corral_result'))
 
     def inline(self, text: str, entry: Entry) -> str:
-        parameters = set(re.findall(r'(\w+)[,);]', entry.code))
+        names = declared_names(entry.code)
+        if not entry.code and entry.title:  # the introduction of a section
+            names = {'done', 'watch', 'result', 'size'}
+        elif re.search(r'result\b', entry.comment):
+            names |= self.result_fields
 
         def mark_up(match: 're.Match[str]') -> str:
-            word, before = match[0], text[:match.start()]
+            word = match[0]
+            before, after = text[:match.start()], text[match.end():]
             if word[0] in '`"':
                 return word
             if word.startswith('docs/'):
-                return '[%s](../%s)' % (word, word[len('docs/'):])
+                return '[%s](../%s)' % (PAGE_TITLES.get(word, word),
+                                        word[len('docs/'):])
             if word in self.titles and word != entry.title:
                 return '[`%s`](#%s)' % (word, anchor(word))
-            # A parameter such as "path" is also an ordinary word, except when
-            # it starts a sentence in lower case.
             if (word in self.constants or word in ('NULL', 'fn', 'arg')
                     or re.search(r'[_*(]|[a-z](\.|->)[a-z]', word)
-                    or word in parameters and before[-2:] in ('', '. ')):
+                    or word in names and (BEFORE_NAME.search(before)
+                                          or AFTER_NAME.match(after))):
                 return '`%s`' % word
             return word
 
@@ -223,15 +255,23 @@ def map_table(entry: Entry) -> str:
     return '\n'.join('| %s |' % ' | '.join(row) for row in rows)
 
 
+def contents(headers: Dict[str, List[Entry]]) -> Iterator[str]:
+    """Lists the headers and those of their sections that have unique names."""
+    titles = [e.title for entries in headers.values() for e in entries]
+    for name, entries in headers.items():
+        yield '- [`corral/%s`](#%s)' % (name, anchor('corral/' + name))
+        for entry in entries:
+            if not entry.code and titles.count(entry.title) == 1:
+                yield '  - [%s](#%s)' % (entry.title, anchor(entry.title))
+
+
 def reference(root: Path) -> str:
     others = {path.name for path in (root / HEADERS).glob('*.h')}
     names = READING_ORDER + sorted(others - set(READING_ORDER))
     headers = {name: parse((root / HEADERS / name).read_text('utf-8'))
                for name in names}
     renderer = Renderer(sum(headers.values(), []))
-    blocks = [INTRODUCTION, '\n'.join(
-        '- [`corral/%s`](#%s)' % (name, anchor('corral/' + name))
-        for name in names)]
+    blocks = [INTRODUCTION, '\n'.join(contents(headers))]
     for name, (opening, *entries) in headers.items():
         blocks += ['## `corral/%s`' % name, *renderer.prose(opening)]
         if entries[0].code:
