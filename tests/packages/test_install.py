@@ -195,22 +195,15 @@ def test_all_examples_compile_as_their_comments_say():
                  *(['-levent_core'] if line.group(3) else []))
 
 
-# What the code in docs/develop/recipes.md leaves out.
+# The declarations that the fragments in docs/develop/recipes.md omit.
 AROUND = """#include <corral/recipes.h>
 #include <stddef.h>
 corral_%s_fn changed;
-corral_code_fn elected, ours, failed;
-corral_member_fn seen;
-corral_cache_fn changed_node;
+corral_cache_fn on_cache_event;
 int use(struct corral *client, void *arg);
 int use(struct corral *client, void *arg)
 {
     struct corral_claim *claim, *other;
-    struct corral_queue *queue;
-    struct corral_item *item;
-    struct corral_double_barrier *barrier;
-    struct corral_member *member;
-    struct corral_group *group;
     struct corral_partition *partition;
     struct corral_cache *cache;
     struct corral_result *result;
@@ -222,20 +215,42 @@ int use(struct corral *client, void *arg)
 """
 
 
-def test_each_recipe_has_code_that_compiles() -> None:
-    flags = pkg_config('--cflags', 'libcorral')
+def recipe_blocks() -> typing.Dict[str, typing.List[str]]:
+    """Returns the C code blocks of each recipe in docs/develop/recipes.md."""
     with open(os.path.join(SOURCE, 'docs', 'develop/recipes.md')) as f:
         sections = f.read().split('\n## ')[1:]
-    for number, section in enumerate(sections):
-        blocks = re.findall(r'^```c\n(.*?)^```', section, re.M | re.S)
-        assert blocks, section[:60]
-        for block in blocks:
-            code = re.sub(r'^\.\.\..*$', '', block, flags=re.M)
-            source = os.path.join(PLACE, 'recipe%d.c' % number)
+    return {section.split('\n')[0]:
+            re.findall(r'^```c\n(.*?)^```', section, re.M | re.S)
+            for section in sections
+            if not section.startswith('Common behavior\n')}
+
+
+def test_each_recipe_has_code_that_compiles() -> None:
+    flags = pkg_config('--cflags', 'libcorral')
+    source = os.path.join(PLACE, 'recipe.c')
+    for title, blocks in recipe_blocks().items():
+        assert blocks, title
+        for code in blocks:
+            if 'int main(' in code:
+                standard = []  # The programs use POSIX functions.
+            else:
+                standard = ['-std=c11']
+                code = AROUND % (
+                    'share' if 'partition' in code else 'code', code)
             with open(source, 'w') as f:
-                f.write(AROUND % (
-                    'share' if 'partition' in code else 'code', code))
-            run(['cc', '-std=c11', *flags, '-fsyntax-only', source])
+                f.write(code)
+            run(['cc', *standard, *flags, '-fsyntax-only', source])
+
+
+def test_the_main_recipes_show_a_complete_example() -> None:
+    """tests/system/client/test_examples.py runs these programs."""
+    blocks = recipe_blocks()
+    for title, name in (('Locks', 'lock'), ('Leader election', 'election'),
+                        ('Queues', 'queue'), ('Barriers', 'barrier'),
+                        ('Group membership', 'membership')):
+        with open(example(name)) as f:
+            assert f.read() in blocks[title], \
+                '%s lacks a current copy of examples/%s.c' % (title, name)
 
 
 def headers():
