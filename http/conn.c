@@ -209,7 +209,7 @@ static void reject_request(struct http_conn *conn, int status, const char *why)
 static bool parse_request_head(struct http_conn *conn)
 {
     size_t len = http_head_length(buf_bytes(&conn->in));
-    const char *why = "the URL and headers exceed 16 KiB: split the request";
+    const char *why = "the URL and headers exceed 16 KiB; split the request";
     struct http_request *request;
     int status = 431;
 
@@ -241,7 +241,7 @@ static bool parse_request_head(struct http_conn *conn)
 static bool read_request_body(struct http_conn *conn)
 {
     struct http_request *request = conn->request;
-    const char *why = "the body's chunks do not parse";
+    const char *why = "malformed chunked encoding in the request body";
     ssize_t used = http_request_append_body(request, buf_bytes(&conn->in));
     int status = used < 0 ? 400 : 0;
 

@@ -27,7 +27,7 @@ static void on_request(void *arg, struct http_request *request)
 
     (void)arg;
     if (file == NULL) {
-        http_error(request, 404, "NOT_FOUND", "nothing is at this path");
+        http_error(request, 404, "NOT_FOUND", "page not found");
         return;
     }
     if (http_method(request) != HTTP_GET && http_method(request) != HTTP_HEAD) {

@@ -49,7 +49,9 @@ static void log_memory_eviction(const struct http_conn *conn)
     struct log_line line;
 
     log_begin(&line, LOG_WARN, "http_memory");
-    log_text(&line, "reason", "holds most of what HTTP clients may hold");
+    log_text(&line, "reason",
+             "HTTP memory limit exceeded; closing the connection that uses the "
+             "most memory");
     log_text(&line, "address", conn->client);
     log_int(&line, "bytes", (int64_t)conn_memory_usage(conn));
     log_int(&line, "limit", (int64_t)conn->http->settings.memory_max);

@@ -68,7 +68,7 @@ static const char *parse_query(char *text, struct http_query *query)
     char *rest = text, *pair;
 
     if (strlen(text) > UINT16_MAX) {
-        return "the query is too long";
+        return "the query string is too long";
     }
     query->text = text;
     while ((pair = strsep(&rest, "&")) != NULL) {
@@ -81,11 +81,12 @@ static const char *parse_query(char *text, struct http_query *query)
             *value++ = '\0';
         }
         if (query->count == HTTP_QUERY_MAX) {
-            return "the query has more than 1000 parameters: split the request";
+            return "the query string has more than 1000 parameters; split the "
+                   "request";
         }
         if (!http_percent_decode(pair, true) ||
             !http_percent_decode(value, true)) {
-            return "the query does not parse";
+            return "invalid percent-encoding in the query string";
         }
         query->offsets[query->count].name = (uint16_t)(pair - text);
         query->offsets[query->count++].value = (uint16_t)(value - text);
@@ -104,7 +105,7 @@ static int parse_target(char *target, struct http_head *head, const char **why)
         target = strchr(strstr(target, "//") + 2, '/');
     }
     if (target == NULL || (*target != '/' && strcmp(target, "*") != 0)) {
-        *why = "the path does not begin with /";
+        *why = "invalid URL: the path must begin with /";
         return 400;
     }
     query = strchr(target, '?');
@@ -118,7 +119,7 @@ static int parse_target(char *target, struct http_head *head, const char **why)
         }
     }
     if (!http_percent_decode(target, false)) {
-        *why = "the path does not parse";
+        *why = "invalid percent-encoding in the URL path";
         return 400;
     }
     head->path = target;
@@ -151,18 +152,18 @@ static int parse_request_line(char *line, struct http_head *head,
     /* Reject the PROXY protocol with a specific message. Version 1 begins with
      * "PROXY ", and version 2 begins with empty lines. */
     if (*line == '\0' || strncmp(line, "PROXY ", 6) == 0) {
-        *why = "not an HTTP request: a proxy that begins with the PROXY "
-               "protocol must leave it out";
+        *why = "invalid HTTP request: the PROXY protocol is not supported; "
+               "disable it in the proxy";
         return 400;
     }
     if (version == NULL || has_control_chars(line)) {
-        *why = "not an HTTP request";
+        *why = "malformed HTTP request line";
         return 400;
     }
     *target++ = '\0';
     *version++ = '\0';
     if (strcmp(version, "HTTP/1.1") != 0 && strcmp(version, "HTTP/1.0") != 0) {
-        *why = "only HTTP/1.0 and HTTP/1.1";
+        *why = "unsupported HTTP version: expected HTTP/1.0 or HTTP/1.1";
         return 505;
     }
     head->old = version[7] == '0';
@@ -170,7 +171,7 @@ static int parse_request_line(char *line, struct http_head *head,
         i++;
     }
     if (i == ARRAY_SIZE(methods)) {
-        *why = "this method is not known";
+        *why = "unsupported HTTP method";
         return 501;
     }
     head->method = (enum http_method)i;
@@ -208,7 +209,7 @@ static int parse_headers(char *at, struct http_head *head, const char **why)
             return 431;
         }
         if (value == NULL) {
-            *why = "a header without a colon";
+            *why = "malformed header: missing colon after the name";
             return 400;
         }
         *value++ = '\0';
@@ -219,7 +220,7 @@ static int parse_headers(char *at, struct http_head *head, const char **why)
         }
         *end = '\0';
         if (!is_token(name) || has_control_chars(value)) {
-            *why = "a header does not parse";
+            *why = "malformed header: invalid character in the name or value";
             return 400;
         }
         headers->items[headers->count++] = (struct http_field){name, value};
@@ -266,18 +267,19 @@ static int parse_framing_headers(struct http_head *head, const char **why)
 
     if (count_headers(headers, "Host") != 1 &&
         !(head->old && count_headers(headers, "Host") == 0)) {
-        *why = "one Host header is needed";
+        *why = "the request must have exactly one Host header";
         return 400;
     }
     if ((length != NULL && coding != NULL) || (coding != NULL && head->old) ||
         count_headers(headers, "Content-Length") > 1 ||
         count_headers(headers, "Transfer-Encoding") > 1 ||
         (length != NULL && !parse_length(length, &head->length))) {
-        *why = "the body's length is not clear";
+        *why = "cannot determine the body length: invalid or conflicting "
+               "Content-Length and Transfer-Encoding headers";
         return 400;
     }
     if (coding != NULL && strcasecmp(coding, "chunked") != 0) {
-        *why = "of the transfer encodings only chunked is known";
+        *why = "unsupported Transfer-Encoding: only chunked is supported";
         return 501;
     }
     head->chunked = coding != NULL;
@@ -295,7 +297,7 @@ int http_head_parse(char *text, size_t len, struct http_head *head,
 
     memset(head, 0, sizeof(*head));
     if (memchr(text, '\0', len) != NULL) {
-        *why = "a NUL in the head";
+        *why = "the request line or a header contains a NUL byte";
         return 400;
     }
     text[len - 2] = '\0'; /* Cut off the final empty line. */

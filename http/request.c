@@ -48,7 +48,7 @@ static int check_body_length(const struct http_request *request, uint64_t size,
     if (size <= request->http->settings.body_max) {
         return 0;
     }
-    *why = "the request's body is too long";
+    *why = "the request body is too large";
     return 413;
 }
 
@@ -80,7 +80,7 @@ int http_request_reserve_body(struct http_request *request, uint64_t size,
         return status;
     }
     if (http->bodies + (size - request->counted) > http->settings.bodies_max) {
-        *why = "too many long requests at once";
+        *why = "too many large requests are in progress; try again later";
         return 503;
     }
     http->bodies += (size_t)size - request->counted;
@@ -149,14 +149,15 @@ void http_request_handle(struct http_request *request)
 
     request->route = find_route(request->http, request->head.path);
     if (request->route == NULL) {
-        http_error(request, 404, "NOT_FOUND", "nothing is at this path");
+        http_error(request, 404, "NOT_FOUND", "page not found");
         return;
     }
     if ((request->route->flags & HTTP_ANY_NAME) == 0 &&
         !csrf_host_is_allowed(csrf, http_find_header(headers, "Host"))) {
         http_error(request, 421, "HOST",
-                   "this listener is not known by the name in the Host header: "
-                   "use an address, or configure the name");
+                   "the host name in the Host header is not allowed; use an IP "
+                   "address, or add the name to admin.serverNames (corrald) or "
+                   "--names (corral web)");
         return;
     }
     if (request->head.method != HTTP_GET && request->head.method != HTTP_HEAD &&
@@ -166,16 +167,18 @@ void http_request_handle(struct http_request *request)
     if (wrong != NULL) {
         http_error(request, 403, wrong,
                    strcmp(wrong, "TOKEN") == 0
-                       ? "a browser's request needs a valid " CSRF_TOKEN_HEADER
-                         " header"
-                       : "a page of another site is behind this request, or a "
-                         "proxy under a name that is not configured");
+                       ? "missing or invalid CSRF token: send the token from "
+                         "GET /v1 in the " CSRF_TOKEN_HEADER " header"
+                       : "cross-site request rejected; if you use a proxy, add "
+                         "its host name to admin.serverNames (corrald) or "
+                         "--names (corral web)");
         return;
     }
     if ((request->route->flags & HTTP_ANY_NAME) == 0) {
         if (!can_admit_request(request->http)) {
             http_add_header(request, "Retry-After", "1");
-            http_error(request, 503, "BUSY", "too many requests at once");
+            http_error(request, 503, "BUSY",
+                       "too many concurrent requests; try again later");
             return;
         }
         request->in_handler = true;

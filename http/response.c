@@ -211,7 +211,8 @@ void http_refuse_method(struct http_request *request, const char *allowed,
     if (request->head.method == HTTP_OPTIONS) {
         http_answer(request, 204, NULL, (struct slice){0});
     } else {
-        http_error(request, 405, name, "only by %s", allowed);
+        http_error(request, 405, name,
+                   "method not allowed (allowed methods: %s)", allowed);
     }
 }
 

@@ -82,8 +82,9 @@ static struct quota_call *quota_call_create(struct call *call)
     if (strcmp(call->path, "/") == 0 || strchr(hosts, '/') != NULL) {
         call_refuse(call, 400, "BAD_ARGUMENTS",
                     strcmp(call->path, "/") == 0
-                        ? "/ has no quota"
-                        : "quotas cannot be seen below a chroot");
+                        ? "quotas are not supported on the root znode"
+                        : "quotas are not available when the connection string "
+                          "has a chroot");
         return NULL;
     }
     quota = MEM_NEW(struct quota_call);
@@ -332,7 +333,9 @@ static bool validate_quota_body(const struct call *call, cJSON *json,
     }
     path = input_text(json, "path");
     if (path != NULL && strcmp(path, call->path) != 0) {
-        buf_append_text(why, "\"path\" is not the one in the URL");
+        buf_append_text(
+            why,
+            "\"path\" in the request body does not match the path in the URL");
         return false;
     }
     return true;

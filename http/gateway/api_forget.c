@@ -17,7 +17,8 @@ static void reply_with_redaction_result(struct call *call,
     redaction_write_json(reports, json);
     if (!whole) {
         json_text(json, "error", "INCOMPLETE");
-        json_text(json, "message", "not all servers have forgotten");
+        json_text(json, "message",
+                  "the redaction did not complete on all servers");
     }
     call_reply(call, whole ? 200 : 503);
 }

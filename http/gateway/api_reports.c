@@ -212,6 +212,6 @@ void api_reports_cancel_all(struct gateway *gateway)
         } else {
             free_report_job(job);
         }
-        call_refuse(call, 503, "BUSY", "the API is ending");
+        call_refuse(call, 503, "BUSY", "the server is shutting down");
     }
 }

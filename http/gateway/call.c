@@ -152,9 +152,11 @@ bool call_require_dedicated_session(struct call *call, const char *what)
     bool own = call->session->token[0] != '\0';
 
     if (!own) {
-        http_error(call->request, 400, "BAD_ARGUMENTS",
-                   "%s needs a session of its own: the header Corral-Session",
-                   what);
+        http_error(
+            call->request, 400, "BAD_ARGUMENTS",
+            "%s requires a dedicated session; create one with POST /v1/session "
+            "and send its token in the Corral-Session header",
+            what);
         call_free(call);
     }
     return own;
@@ -177,7 +179,8 @@ void call_reply_stat(struct call *call, int status, const char *path,
 void call_reply_busy(struct call *call)
 {
     http_add_header(call->request, "Retry-After", "1");
-    call_refuse(call, 503, "BUSY", "too many streams and waiting calls");
+    call_refuse(call, 503, "BUSY",
+                "too many open streams and waiting requests; try again later");
 }
 
 bool request_parse_number(struct http_request *request, const char *name,
@@ -189,8 +192,10 @@ bool request_parse_number(struct http_request *request, const char *name,
         parse_int(slice_from_text(text), 0, least, most, value)) {
         return true;
     }
-    http_error(request, 400, "BAD_ARGUMENTS", "%s is a number of %lld to %lld",
-               name, (long long)least, (long long)most);
+    http_error(
+        request, 400, "BAD_ARGUMENTS",
+        "invalid value for parameter %s: expected an integer from %lld to %lld",
+        name, (long long)least, (long long)most);
     return false;
 }
 

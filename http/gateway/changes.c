@@ -143,9 +143,9 @@ static void on_keepalive_timer(evutil_socket_t fd, short what, void *arg)
     (void)fd;
     (void)what;
     if (!stream->begun) {
-        reject_stream(
-            stream, CORRAL_OPERATION_TIMEOUT,
-            "no server has answered, or its history's index is behind");
+        reject_stream(stream, CORRAL_OPERATION_TIMEOUT,
+                      "timed out starting the change feed: no server "
+                      "responded, or the server is still indexing its history");
     } else if (!stream->paused) {
         http_write(stream->call->request, SLICE_LITERAL(":\n\n"));
     }
@@ -166,8 +166,8 @@ static const char *parse_feed_options(struct http_request *request,
     stream->with_state =
         !stream->resumes && http_query(request, "state") != NULL;
     if (wrong != NULL) {
-        return "from is the id of an event, a zxid (0x...), a time, now or "
-               "start";
+        return "invalid value for parameter from: expected an event ID, a zxid "
+               "(0x...), a time, \"now\" or \"start\"";
     }
     if (stream->resumes) {
         *options = (struct corral_follow_options){.id = id};
@@ -177,7 +177,8 @@ static const char *parse_feed_options(struct http_request *request,
     options->arg = stream;
     return stream->resumes && (!feed_is_cursor(id) ||
                                http_header_at(request, "Last-Event-ID", 1))
-               ? "Last-Event-ID is not the id of one event"
+               ? "invalid Last-Event-ID header: expected a single event ID "
+                 "from the change feed"
                : NULL;
 }
 

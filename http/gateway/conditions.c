@@ -161,8 +161,8 @@ static bool validate_condition_headers(struct call *call)
              i++) {
             if (!is_valid_etag_list(list)) {
                 http_error(call->request, 400, "BAD_ARGUMENTS",
-                           "%s has versions or entity tags in quotes, as "
-                           "\"3\", or *",
+                           "invalid %s header: expected * or a list of quoted "
+                           "versions or entity tags, such as \"3\"",
                            headers[h]);
                 call_free(call);
                 return false;
@@ -238,7 +238,8 @@ static bool parse_version_parameter(struct call *call, struct etag *tag)
     parse_etag_numbers(text, text + strlen(text), tag);
     if (tag->count == 0 || tag->numbers[0] > INT32_MAX) {
         call_refuse(call, 400, "BAD_ARGUMENTS",
-                    "version is a number of -1 to 2147483647");
+                    "invalid value for parameter version: expected an integer "
+                    "from -1 to 2147483647");
         return false;
     }
     return true;

@@ -83,7 +83,8 @@ static void reply_to_waiters(struct status_poll *status_poll, bool heard)
         if (heard) {
             reply_with_status(waiter->call, status_poll);
         } else {
-            call_refuse(waiter->call, 503, "BUSY", "the API is ending");
+            call_refuse(waiter->call, 503, "BUSY",
+                        "the server is shutting down");
         }
         mem_free(waiter);
     }

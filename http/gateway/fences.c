@@ -14,7 +14,8 @@
 static bool validate_fence_request(struct call *call, const char *problem)
 {
     if (strchr(call->session->ensemble->options.hosts, '/') != NULL) {
-        problem = "fences cannot be seen below a chroot";
+        problem = "subtree ACLs (fences) are not available when the connection "
+                  "string has a chroot";
     }
     if (problem != NULL) {
         call_refuse(call, 400, "BAD_ARGUMENTS", problem);
@@ -70,7 +71,7 @@ void api_fences_get(struct call *call)
 {
     if (validate_fence_request(call, path_is_valid(slice_from_text(call->path))
                                          ? NULL
-                                         : "not a path")) {
+                                         : "invalid path")) {
         call->fences = MEM_NEW(struct fence_list);
         call_fail_on_error(call,
                            fence_list_read(call->client, call->path,

@@ -174,7 +174,8 @@ static bool check_parameter(const struct route *route,
         return false;
     }
     if (is_repeated_parameter(request, i) && !text_has_word(lists, name)) {
-        http_error(request, 400, "BAD_ARGUMENTS", "%s is there twice", name);
+        http_error(request, 400, "BAD_ARGUMENTS", "duplicate parameter: %s",
+                   name);
         return false;
     }
     if (text_has_word(flags, name) && *value != '\0' &&
@@ -197,7 +198,7 @@ static bool check_identity_headers(struct http_request *request)
 
     for (size_t i = 0; i < ARRAY_SIZE(headers); i++) {
         if (http_header_at(request, headers[i], 1) != NULL) {
-            http_error(request, 400, "BAD_ARGUMENTS", "%s is there twice",
+            http_error(request, 400, "BAD_ARGUMENTS", "duplicate header: %s",
                        headers[i]);
             return false;
         }
@@ -227,17 +228,19 @@ static bool check_request(const struct route *route,
         }
     }
     if ((route->inputs & REQUIRED_PATH) != 0 && *rest == '\0') {
-        wrong = "a node's path is missing behind the call's name";
+        wrong = "missing znode path after the endpoint name in the URL";
     } else if ((route->inputs & (PATH | REQUIRED_PATH)) == 0 && *rest != '\0' &&
                strcmp(rest, "/") != 0) {
-        wrong = "nothing may stand behind this call's name";
+        wrong = "this endpoint does not accept a path after its name";
     } else if ((route->inputs & BODY) == 0 &&
                !is_empty_body(http_body(request))) {
-        wrong = "this call takes no body: its parameters stand in the URL";
+        wrong = "this endpoint does not accept a request body; pass parameters "
+                "in the query string";
     } else if ((route->inputs & CONDITIONS) == 0 && route->method != HTTP_GET &&
                (http_header(request, "If-Match") != NULL ||
                 http_header(request, "If-None-Match") != NULL)) {
-        wrong = "this call does not know If-Match and If-None-Match";
+        wrong = "this endpoint does not support the If-Match and If-None-Match "
+                "headers";
     }
     if (wrong != NULL) {
         http_error(request, 400, "BAD_ARGUMENTS", "%s", wrong);
@@ -292,7 +295,7 @@ static const struct route *find_route(struct http_request *request,
         refuse_method(request, name, len);
     } else {
         http_error(request, 404, "NOT_FOUND",
-                   "no such call: see docs/reference/http-api.md");
+                   "unknown API endpoint; see docs/reference/http-api.md");
     }
     return NULL;
 }

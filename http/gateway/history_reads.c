@@ -142,7 +142,8 @@ static void start_historical_read(struct call *call,
     if (http_header(call->request, "If-Match") != NULL ||
         http_header(call->request, "If-None-Match") != NULL) {
         call_refuse(call, 400, "BAD_ARGUMENTS",
-                    "a read with at does not know If-Match and If-None-Match");
+                    "the parameter \"at\" cannot be combined with If-Match or "
+                    "If-None-Match");
         return;
     }
     if (!call_parse_point_in_time(call, "at", &at) ||
@@ -171,11 +172,11 @@ static void start_historical_read(struct call *call,
 static const char *explain_missing_data(const struct corral_entry *node)
 {
     return (node->flags & CORRAL_ENTRY_FORGOTTEN) != 0
-               ? "its data of that moment were forgotten"
+               ? "the data for that point in time was redacted from the history"
            : (node->flags & CORRAL_ENTRY_NOT_RECORDED) != 0
                ? "the history does not record quota usage"
            : (node->flags & CORRAL_ENTRY_DATA_LOST) != 0
-               ? "the file with its data of that moment is damaged"
+               ? "the data for that point in time is in a corrupt history file"
                : NULL;
 }
 
@@ -373,12 +374,14 @@ static bool write_export_node(struct historical_read *reader,
     const struct export_node line = export_node_from_entry(node);
 
     if ((node->flags & CORRAL_ENTRY_NAME_ONLY) != 0) {
-        fail_read_of_node(reader, CORRAL_NO_AUTH, node, "you may not read it");
+        fail_read_of_node(reader, CORRAL_NO_AUTH, node,
+                          "permission denied to read this znode");
         return false;
     }
     if ((node->flags & CORRAL_ENTRY_ACL_MASKED) != 0 && !line.ephemeral) {
         fail_read_of_node(reader, CORRAL_NO_AUTH, node,
-                          "passwords in its ACL are hidden from you");
+                          "cannot export the ACL without permission to see its "
+                          "password hashes");
         return false;
     }
     if (explain_missing_data(node) != NULL) {

@@ -88,18 +88,19 @@ cJSON *input_parse_text(struct slice text, const char **why)
     cJSON *json;
 
     if (text.len > 0 && contains_nul(text)) {
-        *why = "\\u0000 in a text: write such data as data_base64";
+        *why = "JSON strings must not contain NUL (\\u0000); use data_base64 "
+               "for binary data";
         return NULL;
     }
     json = text.len == 0
                ? NULL
                : cJSON_ParseWithLengthOpts(start, text.len, &end, false);
     if (json == NULL) {
-        *why = "this is not JSON";
+        *why = "malformed JSON";
     } else if (!is_blank(end, start + text.len)) {
         cJSON_Delete(json);
         json = NULL;
-        *why = "something follows the JSON";
+        *why = "unexpected text after the JSON value";
     }
     return json;
 }
@@ -111,7 +112,7 @@ cJSON *input_parse_body(struct call *call)
     struct buf why = {0};
 
     if (json == NULL) {
-        buf_printf(&why, "the body: %s", reason);
+        buf_printf(&why, "invalid request body: %s", reason);
         call_refuse_input(call, "BAD_ARGUMENTS", &why);
     }
     return json;
@@ -192,7 +193,7 @@ static const char *check_type(cJSON *item, const struct key *key, bool base64)
         }
         return key->type == TYPE_ID &&
                        strlen(item->valuestring) != (size_t)item->valuedouble
-                   ? "without zero bytes"
+                   ? "free of NUL bytes"
                    : NULL;
     }
     switch (key->type) {
@@ -204,14 +205,14 @@ static const char *check_type(cJSON *item, const struct key *key, bool base64)
         case TYPE_TEXT:
         case TYPE_ID:
             if (!cJSON_IsString(item)) {
-                return "a text";
+                return "a string";
             }
             item->valuedouble = (double)strlen(item->valuestring);
             return NULL;
         case TYPE_NUMBER:
             return is_integer_in_range(item, key->max)
                        ? NULL
-                       : "a whole number in range";
+                       : "an integer within the allowed range";
         case TYPE_BOOL:
             return cJSON_IsBool(item) ? NULL : "true or false";
         case TYPE_ANY:
@@ -229,11 +230,11 @@ static bool validate_field(const cJSON *object, cJSON *item, const char *needs,
 
     if (key == NULL ||
         (!text_has_word(needs, key->name) && !text_has_word(may, key->name))) {
-        buf_printf(why, "unknown key here: \"%.200s\"", item->string);
+        buf_printf(why, "unknown key \"%.200s\"", item->string);
         return false;
     }
     if (find_field(object, key->name) != item) {
-        buf_printf(why, "\"%s\" is there twice", key->name);
+        buf_printf(why, "duplicate key \"%s\"", key->name);
         return false;
     }
     type = check_type(item, key, base64);
@@ -249,7 +250,7 @@ bool input_validate_object(cJSON *object, const char *needs, const char *may,
     cJSON *item;
 
     if (!cJSON_IsObject(object)) {
-        buf_printf(why, "an object with the keys %s%s%s is wanted", needs,
+        buf_printf(why, "expected a JSON object (allowed keys: %s%s%s)", needs,
                    *needs == '\0' || *may == '\0' ? "" : " ", may);
         return false;
     }
@@ -262,7 +263,7 @@ bool input_validate_object(cJSON *object, const char *needs, const char *may,
     for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
         if (text_has_word(needs, keys[i].name) &&
             find_field(object, keys[i].name) == NULL) {
-            buf_printf(why, "\"%s\" is missing", keys[i].name);
+            buf_printf(why, "missing required key \"%s\"", keys[i].name);
             return false;
         }
     }
@@ -307,7 +308,8 @@ static bool parse_acl_entry(cJSON *json, struct corral_acl *acl,
     acl->id = input_text(json, "id");
     acl->perms = acl_perms_parse(input_text(json, "perms"));
     if (acl->perms < 0) {
-        buf_append_text(why, "\"perms\" must be of the letters cdrwa, or -");
+        buf_append_text(why, "\"perms\" must be a combination of the letters "
+                             "cdrwa, or \"-\" for no permissions");
     }
     return acl->perms >= 0;
 }
@@ -324,8 +326,10 @@ bool input_parse_acl(cJSON *json, struct corral_acl_list *list, struct buf *why)
         return true;
     }
     if (!cJSON_IsArray(json) || count == 0) {
-        buf_append_text(why, "an ACL is a list of {\"scheme\", \"id\", "
-                             "\"perms\"}, or open, read or creator");
+        buf_append_text(
+            why,
+            "invalid ACL: expected a non-empty array of {\"scheme\", \"id\", "
+            "\"perms\"} objects, or \"open\", \"read\" or \"creator\"");
         return false;
     }
     items = MEM_ARRAY(struct corral_acl, (size_t)count);

@@ -70,7 +70,7 @@ static void on_acquired(void *arg, int code)
         lock_free(lock);
     }
     if (code == CORRAL_OPERATION_TIMEOUT) {
-        call_refuse(call, 409, "LOCKED", "somebody else holds the lock");
+        call_refuse(call, 409, "LOCKED", "the lock is held by another client");
     } else {
         call_fail(call, code, call->path);
     }
@@ -127,14 +127,13 @@ void api_lock_post(struct call *call)
     struct lock *lock;
     int code;
 
-    if (!call_require_dedicated_session(call, "a lock") ||
+    if (!call_require_dedicated_session(call, "acquiring a lock") ||
         !call_parse_number(call, "wait", 0, WAIT_MAX_MS, &wait_ms)) {
         return;
     }
     if (find_lock(call) != NULL) {
         call_refuse(call, 409, "LOCKED",
-                    "this session has asked for it before: DELETE gives it "
-                    "up");
+                    "this session already holds or is waiting for the lock");
         return;
     }
     if (wait_ms > 0 && !http_try_mark_long_lived(call->request)) {
@@ -179,12 +178,13 @@ void api_lock_delete(struct call *call)
     struct lock *lock;
     int code;
 
-    if (!call_require_dedicated_session(call, "a lock")) {
+    if (!call_require_dedicated_session(call, "releasing a lock")) {
         return;
     }
     lock = find_lock(call);
     if (lock == NULL || lock->call != NULL) {
-        call_refuse(call, 404, "NOT_LOCKED", "this session does not hold it");
+        call_refuse(call, 404, "NOT_LOCKED",
+                    "cannot release the lock: this session does not hold it");
         return;
     }
     code = corral_claim_release(lock->claim, on_released, lock);

@@ -32,7 +32,7 @@ bool call_parse_point_in_time(struct call *call, const char *name,
     struct buf why = {0};
 
     if (wrong != NULL) {
-        buf_printf(&why, "%s is a time or a zxid: %s", name, wrong);
+        buf_printf(&why, "invalid value for parameter %s: %s", name, wrong);
         call_refuse_input(call, "BAD_ARGUMENTS", &why);
     }
     return wrong == NULL;
@@ -130,9 +130,11 @@ static bool parse_log_parameters(struct call *call,
     options->user = http_query(call->request, "user");
     options->next = http_query(call->request, "next");
     if (options->user != NULL && options->user[0] == '\0') {
-        wrong = "user is empty: leave it out for any";
+        wrong = "the parameter user must not be empty; omit it to list changes "
+                "by all users";
     } else if (options->next != NULL && options->next[0] == '\0') {
-        wrong = "next is empty: leave it out for the first page";
+        wrong = "the parameter next must not be empty; omit it to get the "
+                "first page";
     }
     if (wrong != NULL) {
         call_refuse(call, 400, "BAD_ARGUMENTS", wrong);

@@ -77,17 +77,19 @@ static const char *parse_create_mode(const struct call *call, const cJSON *json,
         return "\"kind\" must be persistent, ephemeral, container or ttl";
     }
     if (kinds[i].kind == CORRAL_CONTAINER && sequential) {
-        return "a container is not sequential";
+        return "a container znode cannot be sequential";
     }
     if (kinds[i].kind == CORRAL_EPHEMERAL && call->session->token[0] == '\0') {
-        return "an ephemeral node needs a session of its own: the header "
-               "Corral-Session";
+        return "creating an ephemeral znode requires a dedicated session; "
+               "create one with POST /v1/session and send its token in the "
+               "Corral-Session header";
     }
     op->create.kind = sequential ? kinds[i].sequential : kinds[i].kind;
     op->create.ttl_ms = input_number(json, "ttl_ms", 0);
     return (kinds[i].kind == CORRAL_TTL) == (op->create.ttl_ms > 0)
                ? NULL
-               : "\"ttl_ms\" is of the kind ttl, and more than 0";
+               : "\"ttl_ms\" must be positive if \"kind\" is \"ttl\", and "
+                 "omitted otherwise";
 }
 
 /* Parses one operation into the next slot of ops. On failure, appends a message
@@ -121,7 +123,7 @@ static bool parse_op(const struct call *call, cJSON *json, struct ops *ops,
         op->create.acl = &ops->acls[i];
     }
     if (op->type == CORRAL_OP_SET && data.ptr == NULL) {
-        wrong = "\"data\" must be a text: \"\" empties the node";
+        wrong = "\"data\" must be a string; use \"\" to set empty data";
     } else if (op->type == CORRAL_OP_CREATE) {
         wrong = parse_create_mode(call, json, op);
         if (cJSON_GetObjectItemCaseSensitive(json, "data") == NULL &&
@@ -314,8 +316,9 @@ void api_multi_post(struct call *call)
     }
     if (!cJSON_IsArray(json) || count == 0 || count > OPS_MAX) {
         cJSON_Delete(json);
-        call_refuse(call, 400, "BAD_ARGUMENTS",
-                    "the body is a list of 1 to 10,000 operations");
+        call_refuse(
+            call, 400, "BAD_ARGUMENTS",
+            "the request body must be a JSON array of 1 to 10,000 operations");
         return;
     }
     ops.items = MEM_ARRAY(struct corral_op, (size_t)count);

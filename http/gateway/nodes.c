@@ -64,14 +64,13 @@ static bool parse_create_mode(struct call *call,
     bool ttl = http_query(request, "ttl") != NULL;
 
     if (ephemeral + container + ttl > 1 || (container && sequential)) {
-        call_refuse(
-            call, 400, "BAD_ARGUMENTS",
-            "a node is ephemeral, a container or has a ttl; a container "
-            "is not sequential");
+        call_refuse(call, 400, "BAD_ARGUMENTS",
+                    "conflicting parameters: ephemeral, container and ttl are "
+                    "mutually exclusive, and a container cannot be sequential");
         return false;
     }
     if (ephemeral &&
-        !call_require_dedicated_session(call, "an ephemeral node")) {
+        !call_require_dedicated_session(call, "creating an ephemeral znode")) {
         return false;
     }
     options->kind =
@@ -96,7 +95,9 @@ static void create_node(struct call *call)
     }
     options.acl = acl_by_name(acl == NULL ? "open" : acl);
     if (options.acl == NULL) {
-        call_refuse(call, 400, "BAD_ARGUMENTS", "acl is open, read or creator");
+        call_refuse(
+            call, 400, "BAD_ARGUMENTS",
+            "invalid value for parameter acl: expected open, read or creator");
         return;
     }
     call_fail_on_error(
@@ -137,7 +138,9 @@ static void on_created(void *arg, const struct corral_result *result)
     }
     if (result->code == CORRAL_NODE_EXISTS &&
         http_header(call->request, "If-None-Match") != NULL) {
-        call_refuse(call, 412, "NODE_EXISTS", "If-None-Match: there is a node");
+        call_refuse(
+            call, 412, "NODE_EXISTS",
+            "If-None-Match precondition failed: the znode already exists");
         return;
     }
     if (call_check_result(call, result->code)) {
@@ -178,7 +181,8 @@ void api_node_set(struct call *call)
 {
     if (http_header(call->request, "Content-Range") != NULL) {
         call_refuse(call, 400, "BAD_ARGUMENTS",
-                    "Content-Range: data are only written whole");
+                    "the Content-Range header is not supported; send the "
+                    "complete data");
     } else {
         call_conditional_write(call, ETAG_OF_DATA, set_node_data);
     }

@@ -20,8 +20,9 @@ static bool reserve_compare_slot(struct call *call)
 
     if (gateway->comparing_count >= COMPARING_MAX) {
         http_add_header(call->request, "Retry-After", "1");
-        call_refuse(call, 503, "BUSY",
-                    "too many differences and plans at once");
+        call_refuse(
+            call, 503, "BUSY",
+            "too many concurrent diff and restore requests; try again later");
         return false;
     }
     gateway->comparing_count++;
@@ -63,7 +64,7 @@ static bool parse_required_time(struct call *call, const char *name,
     if (http_query(call->request, name) != NULL) {
         return call_parse_point_in_time(call, name, moment);
     }
-    buf_printf(&why, "the parameter %s is missing", name);
+    buf_printf(&why, "missing required parameter: %s", name);
     call_refuse_input(call, "BAD_ARGUMENTS", &why);
     return false;
 }
@@ -81,7 +82,10 @@ static bool parse_required_zxid(struct call *call, const char *name,
         moment->kind == CORRAL_AT_ZXID) {
         return true;
     }
-    buf_printf(&why, "%s must be %s, as 0x...", name, what);
+    buf_printf(
+        &why,
+        "missing or invalid parameter %s: expected %s, in hexadecimal (0x...)",
+        name, what);
     call_refuse_input(call, "BAD_ARGUMENTS", &why);
     return false;
 }
@@ -193,13 +197,16 @@ static void make_plan(struct call *call, enum corral_plan_kind kind,
 
     if (is_apply_request(call)) {
         if (!parse_required_zxid(
-                call, "base", "the base of the plan that GET shows", &base)) {
+                call, "base",
+                "the \"base\" field of the plan that GET returned", &base)) {
             return;
         }
         /* Reject a base zxid of 0, because the client library would interpret 0
          * as the current state. */
         if (base.at == 0) {
-            call_refuse(call, 400, "BAD_ARGUMENTS", "no plan has the base 0x0");
+            call_refuse(call, 400, "BAD_ARGUMENTS",
+                        "invalid value for parameter base: 0x0 is not the base "
+                        "zxid of any plan");
             return;
         }
     }
@@ -215,15 +222,15 @@ static void make_plan(struct call *call, enum corral_plan_kind kind,
  * was shown. */
 static bool parse_plan_zxid(struct call *call, struct moment *at)
 {
-    return parse_required_zxid(call, "at",
-                               "the zxid of the plan that GET shows", at);
+    return parse_required_zxid(
+        call, "at", "the \"zxid\" field of the plan that GET returned", at);
 }
 
 void api_undo(struct call *call)
 {
     struct moment zxid;
 
-    if (parse_required_zxid(call, "zxid", "the transaction to take back",
+    if (parse_required_zxid(call, "zxid", "the zxid of the transaction to undo",
                             &zxid)) {
         make_plan(call, CORRAL_PLAN_UNDO, zxid, 0);
     }

@@ -143,8 +143,9 @@ static struct api_session *open_client(struct gateway *gateway,
     }
     if (gateway->sessions_count >= gateway->sessions_max || gateway->closing) {
         http_error(request, 503, "BUSY",
-                   gateway->closing ? "the API is ending"
-                                    : "too many sessions");
+                   gateway->closing
+                       ? "the server is shutting down"
+                       : "too many open sessions; try again later");
         return NULL;
     }
     session = MEM_NEW(struct api_session);
@@ -164,7 +165,8 @@ static struct api_session *open_client(struct gateway *gateway,
         options.tls_ca = options.tls_cert = options.tls_password = NULL;
     }
     if (corral_open(&options, &session->client) != CORRAL_OK) {
-        http_error(request, 503, "SYSTEM_ERROR", "no client: %s",
+        http_error(request, 503, "SYSTEM_ERROR",
+                   "cannot create a client for the ensemble: %s",
                    corral_reason());
         mem_free(session);
         return NULL;
@@ -203,7 +205,8 @@ static bool parse_credentials(struct http_request *request,
     char *colon = NULL;
 
     if (login != NULL && !sasl && strcmp(login, "digest") != 0) {
-        http_error(request, 400, "BAD_ARGUMENTS", LOGIN ": digest or sasl");
+        http_error(request, 400, "BAD_ARGUMENTS",
+                   "the " LOGIN " header must be \"digest\" or \"sasl\"");
         return false;
     }
     if (authorization == NULL) {
@@ -215,7 +218,8 @@ static bool parse_credentials(struct http_request *request,
     }
     if (colon == NULL) {
         http_error(request, 401, "AUTH_FAILED",
-                   "only Basic authorization is known: name:password");
+                   "invalid Authorization header: expected Basic "
+                   "authentication with USER:PASSWORD");
         return false;
     }
     if (sasl) {
@@ -280,20 +284,23 @@ struct api_session *api_session_find(struct gateway *gateway,
     char *key;
 
     if (ensemble == NULL) {
-        http_error(request, 404, "NO_ENSEMBLE", "no ensemble of this name");
+        http_error(request, 404, "NO_ENSEMBLE",
+                   "unknown ensemble name; GET /v1 lists the ensembles");
         return NULL;
     }
     if (token != NULL) {
         session = find_session_by_token(gateway, token);
         if (session == NULL) {
             http_error(request, 410, "SESSION_EXPIRED",
-                       "the session has ended: make a new one");
+                       "the session token is unknown or has expired; create a "
+                       "new session with POST /v1/session");
             return NULL;
         }
         if (http_query(request, "ensemble") != NULL &&
             session->ensemble != ensemble) {
             http_error(request, 400, "BAD_ARGUMENTS",
-                       "ensemble: the session is one of %s",
+                       "the parameter ensemble does not match the session, "
+                       "which belongs to ensemble %s",
                        session->ensemble->name);
             return NULL;
         }
@@ -339,11 +346,13 @@ struct api_session *api_session_create(struct gateway *gateway,
         return NULL;
     }
     if (find_ensemble(gateway, request) == NULL) {
-        http_error(request, 404, "NO_ENSEMBLE", "no ensemble of this name");
+        http_error(request, 404, "NO_ENSEMBLE",
+                   "unknown ensemble name; GET /v1 lists the ensembles");
         return NULL;
     }
     if (!can_add_dedicated_session(gateway)) {
-        http_error(request, 503, "BUSY", "too many sessions");
+        http_error(request, 503, "BUSY",
+                   "too many open sessions; try again later");
         return NULL;
     }
     session = open_session(gateway, request, (int)timeout_ms, false);

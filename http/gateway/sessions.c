@@ -68,7 +68,9 @@ void api_sessions_delete(struct call *call)
     int code;
 
     if (!session_id_parse(call->path + 1, &id)) {
-        call_refuse(call, 400, "BAD_ARGUMENTS", "not a session's id (0x...)");
+        call_refuse(
+            call, 400, "BAD_ARGUMENTS",
+            "invalid session ID: expected a hexadecimal number (0x...)");
         return;
     }
     code = client_end_session(call->client, id, on_session_terminated, call);

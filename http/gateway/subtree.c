@@ -211,8 +211,9 @@ static bool export_node(struct subtree *job, const struct walk_node *node)
     const struct export_node line = export_node_from_walk(node);
 
     if (export_node_has_masked_acl(&line)) {
-        char *about = text_printf(
-            "%s (passwords in its ACL are hidden from you)", node->path);
+        char *about = text_printf("%s (cannot export the ACL without "
+                                  "permission to see its password hashes)",
+                                  node->path);
 
         fail_job(job, CORRAL_NO_AUTH, about);
         mem_free(about);
@@ -421,7 +422,7 @@ void api_export_get(struct call *call)
 void api_tree_delete(struct call *call)
 {
     if (strcmp(call->path, "/") == 0) {
-        call_refuse(call, 400, "BAD_ARGUMENTS", "/ cannot be deleted");
+        call_refuse(call, 400, "BAD_ARGUMENTS", "cannot delete the root znode");
     } else {
         start_job(call, DELETE, INT64_MAX, NULL);
     }

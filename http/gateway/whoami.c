@@ -78,14 +78,14 @@ void api_session_post(struct call *call)
 
 void api_session_get(struct call *call)
 {
-    if (call_require_dedicated_session(call, "this call")) {
+    if (call_require_dedicated_session(call, "this endpoint")) {
         reply_with_session(call, 200);
     }
 }
 
 void api_session_delete(struct call *call)
 {
-    if (call_require_dedicated_session(call, "this call")) {
+    if (call_require_dedicated_session(call, "this endpoint")) {
         call->session->close_call = call->request;
         api_session_end(call->session);
         call_free(call);

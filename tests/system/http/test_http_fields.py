@@ -291,9 +291,9 @@ def requests(name: str, row: Row) -> Generator[
         if isinstance(body, bytes):
             continue
         text = dump(body).encode()
-        yield 'not json', url, b''
-        yield 'not json', url, text[:-1]
-        yield 'follows', url, text + b'\n' + text
+        yield 'malformed json', url, b''
+        yield 'malformed json', url, text[:-1]
+        yield 'after the json', url, text + b'\n' + text
         yield 'u0000', url, text.replace(b'"x"', b'"x\\u0000"') + b'\0'
         for key, wrong in slips(body):
             yield key, url, dump(wrong).encode()

@@ -212,7 +212,7 @@ def test_differences() -> None:
     equal((diff['from'], diff['to'], len(diff['differences'])),
           (first, second, 1))
     assert 'data' not in diff['differences'][0]['to']
-    assert 'at is missing' in get('diff/diff', 400)['message']
+    assert 'required parameter: at' in get('diff/diff', 400)['message']
 
 
 def test_a_plan_is_carried_out_only_as_it_was_seen() -> None:
