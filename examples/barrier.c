@@ -14,18 +14,18 @@ static int enter_and_leave(struct corral *client, const char *path, int count)
     int code = corral_double_barrier_create(client, path, count, &barrier);
     if (code)
         return code;
-    printf("waiting for %d\n", count);
+    printf("waiting for %d participants\n", count);
     /* If this call times out, the process has not entered the barrier, and the
      * other processes do not count it. */
     code = corral_double_barrier_enter_wait(barrier, 60000);
     if (code == CORRAL_OK) {
-        printf("all are in\n");
+        printf("all participants have entered\n");
         /* Do the work here. If a process crashes now, its znode is deleted with
          * its session, so the other processes stop waiting for it. */
         code = corral_double_barrier_leave_wait(barrier, 60000);
     }
     if (code == CORRAL_OK)
-        printf("all are out\n");
+        printf("all participants have left\n");
     corral_double_barrier_destroy(barrier);
     return code;
 }

@@ -19,8 +19,8 @@ static const char *const change_names[] = {
     [CORRAL_CACHE_ADDED] = "added",
     [CORRAL_CACHE_CHANGED] = "changed",
     [CORRAL_CACHE_REMOVED] = "removed",
-    [CORRAL_CACHE_KNOWN] = "all of it is in memory",
-    [CORRAL_CACHE_STALE] = "no connection: what is in memory may be old",
+    [CORRAL_CACHE_KNOWN] = "the cache is up to date",
+    [CORRAL_CACHE_STALE] = "disconnected: the cache may be stale",
 };
 
 static void on_cache_change(void *arg, enum corral_cache_change change,
@@ -51,7 +51,7 @@ static void poll_flag(const struct corral_cache *cache, const char *path,
     while (sigtimedwait(signals, NULL, &piece) < 0) {
         int on = flag_is_on(cache, path);
         if (on != before)
-            printf("from now on with %s %s\n", path, on ? "on" : "off");
+            printf("feature flag %s is %s\n", path, on ? "on" : "off");
         before = on;
     }
 }

@@ -42,7 +42,7 @@ static void on_exists(void *arg, const struct corral_result *result)
 {
     (void)arg;
     if (result->code == CORRAL_NO_NODE)
-        printf("nothing there yet\n"); /* the watch is still set */
+        printf("the znode does not exist yet\n"); /* the watch is still set */
     else if (result->code == CORRAL_OK)
         read_config(); /* the znode was created in the meantime */
     else

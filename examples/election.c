@@ -41,7 +41,7 @@ static void on_leadership_change(void *arg, int code)
     (void)arg;
     if (code != CORRAL_LOST)
         return;
-    printf("not leading any more\n");
+    printf("no longer the leader\n");
     campaign();
 }
 

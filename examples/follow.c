@@ -53,7 +53,7 @@ int main(int argc, char **argv)
     if (code == CORRAL_OK)
         code = catch_up(client, argv[2], id);
     if (code == CORRAL_HISTORY_UNKNOWN) {
-        puts("too old: all nodes follow");
+        puts("the cursor is too old: reloading all znodes");
         id[0] = '\0';
         code = catch_up(client, argv[2], id);
     }

@@ -21,7 +21,7 @@ static int do_locked_work(const struct corral_claim *lock, int steps)
 {
     for (int step = 1; step <= steps; step++) {
         if (!corral_claim_held(lock)) { /* a cheap, local check */
-            printf("lost before step %d: stopped\n", step);
+            printf("lock lost before step %d: stopping\n", step);
             return CORRAL_LOST;
         }
         printf("step %d with token 0x%" PRIx64 "\n", step,
@@ -37,7 +37,7 @@ static int do_locked_work(const struct corral_claim *lock, int steps)
 static void on_lock_change(void *arg, int code)
 {
     (void)arg;
-    fprintf(stderr, "the lock: %s\n", corral_code_text(code));
+    fprintf(stderr, "lock state changed: %s\n", corral_code_text(code));
 }
 
 static int run_with_lock(struct corral *client, const char *path, int steps)

@@ -41,7 +41,8 @@ static void on_write_done(void *arg, const struct corral_result *result)
     /* BAD_VERSION means that another client updated the znode first. The next
      * tick tries again. */
     if (result->code)
-        printf("not added: %s\n", corral_code_text(result->code));
+        printf("cannot increment the counter: %s\n",
+               corral_code_text(result->code));
     else
         printf("added\n");
     if (++p->rounds == 4)

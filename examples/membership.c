@@ -20,7 +20,7 @@ static void on_group_change(void *arg, enum corral_member_change change,
     static const char *const words[] = {"joined", "left", "changed", "all"};
     (void)arg;
     if (change == CORRAL_MEMBERS_KNOWN)
-        printf("that is everybody\n");
+        printf("end of the member list\n");
     else
         printf("%s: %s: %.*s\n", words[change], name, (int)len,
                len ? (const char *)data : "");
@@ -31,7 +31,8 @@ static void on_group_change(void *arg, enum corral_member_change change,
 static void on_membership_change(void *arg, int code)
 {
     (void)arg;
-    printf("we are %s\n", code == CORRAL_OK ? "in" : corral_code_text(code));
+    printf("membership: %s\n",
+           code == CORRAL_OK ? "joined" : corral_code_text(code));
 }
 
 /* The list of members is no longer updated, so the program exits. */

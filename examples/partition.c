@@ -21,10 +21,11 @@ static atomic_bool asked[SHARES];
 static void on_partition_change(void *arg, enum corral_share_change change,
                                 int share)
 {
-    static const char *const words[] = {"ours", "asked for", "lost"};
+    static const char *const words[] = {"acquired", "release requested",
+                                        "lost"};
     (void)arg;
     asked[share] = change == CORRAL_SHARE_ASKED;
-    printf("share %d: %s\n", share, words[change]);
+    printf("partition %d: %s\n", share, words[change]);
 }
 
 /* Exits after a permanent error, such as an expired session. A supervisor is
@@ -48,7 +49,7 @@ static void process_partitions(struct corral_partition *partition,
             if (atomic_exchange(&asked[share], false))
                 corral_partition_give(partition, share, NULL, NULL);
             else if (corral_partition_held(partition, share))
-                printf("working on %d with token 0x%llx\n", share,
+                printf("working on partition %d with token 0x%llx\n", share,
                        (long long)corral_partition_token(partition, share));
         }
     } while (sigtimedwait(signals, NULL, &pause) < 0);

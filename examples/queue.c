@@ -19,7 +19,7 @@ static int put_all(struct corral_queue *queue, char **texts, int count)
         if (code)
             return code;
     }
-    printf("%d put\n", count);
+    printf("enqueued %d\n", count);
     return CORRAL_OK;
 }
 
@@ -41,7 +41,8 @@ static int consume_items(struct corral_queue *queue)
          * the work should be atomic or safe to repeat. */
         code = corral_item_finish_wait(item);
         if (code == CORRAL_LOST)
-            fprintf(stderr, "no longer ours: what was done does not count\n");
+            fprintf(stderr,
+                    "lost the item: another worker may process it again\n");
         else if (code)
             return code;
         else

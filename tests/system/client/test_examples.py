@@ -24,6 +24,26 @@ RELEASED = built_test('released')
 # Each release, and the scenarios whose programs it did not have yet.
 RELEASES = {'0.1.0': {'shares_go_to_the_members'}, '0.2.0': set(),
             '0.3.0': set()}
+# The released examples word some lines differently. These substitutions
+# convert their output to the current wording, which the scenarios expect.
+RELEASED_WORDING = {
+    r'^(waiting for \d+)$': r'\1 participants',
+    '^all are in$': 'all participants have entered',
+    '^all are out$': 'all participants have left',
+    '^all of it is in memory$': 'the cache is up to date',
+    '^no connection: what is in memory may be old$':
+        'disconnected: the cache may be stale',
+    r'^from now on with (\S+)': r'feature flag \1 is',
+    '^nothing there yet$': 'the znode does not exist yet',
+    '^not leading any more$': 'no longer the leader',
+    '^lost before': 'lock lost before',
+    '^the lock:': 'lock state changed:',
+    '^that is everybody$': 'end of the member list',
+    '^we are in$': 'membership: joined',
+    r'^share (\d+): ours$': r'partition \1: acquired',
+    r'^share (\d+): asked for$': r'partition \1: release requested',
+    r'^working on (\d+) with': r'working on partition \1 with',
+    r'^(\d+) put$': r'enqueued \1'}
 # Sessions end soon after their owner was killed.
 SHORT = 'tickTime=500\nmaxSessionTimeout=4000\n'
 
@@ -38,6 +58,7 @@ class Program:
             [os.path.join(self.folder, name)] + [str(a) for a in arguments],
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
             stderr=subprocess.PIPE)
+        self.wording = {} if self.folder == EXAMPLES else RELEASED_WORDING
         self.lines, self.errors = [], []
         self.readers = [
             threading.Thread(target=self._read, args=pair, daemon=True)
@@ -46,10 +67,12 @@ class Program:
         for reader in self.readers:
             reader.start()
 
-    @staticmethod
-    def _read(stream, lines):
+    def _read(self, stream, lines):
         for line in stream:
-            lines.append((time.monotonic(), line.decode().rstrip('\n')))
+            at, text = time.monotonic(), line.decode().rstrip('\n')
+            for old, new in self.wording.items():
+                text = re.sub(old, new, text)
+            lines.append((at, text))
 
     def texts(self):
         return [text for _, text in list(self.lines)]
@@ -123,24 +146,24 @@ def loss_is_noticed(hosts, server):
         os.kill(server.pid, signal.SIGSTOP)
         stopped = time.monotonic()
         try:
-            lost = a.when('^lost before step')
+            lost = a.when('^lock lost before step')
             status = a.end()  # nothing hangs because nobody answers
         finally:
             os.kill(server.pid, signal.SIGCONT)
         # Two thirds of 4 s from the last ping, and a step of work.
         assert lost - stopped < 4.0, lost - stopped
         assert status == 1, str(a)
-        assert any(text.startswith('the lock: lost')
+        assert any(text.startswith('lock state changed: lost')
                    for _, text in a.errors), str(a)
 
 
 def members_come_and_go(hosts, _):
     with Program('membership', hosts, '/workers', 'alpha', 'on 1') as a:
-        a.when('^we are in$')
+        a.when('^membership: joined$')
         a.when('^joined: alpha: on 1$')
-        a.when('^that is everybody$')
+        a.when('^end of the member list$')
         with Program('membership', hosts, '/workers', 'beta', 'on 2') as b:
-            b.when('^that is everybody$')
+            b.when('^end of the member list$')
             assert sorted(t for t in b.texts() if t.startswith('joined')) == \
                 ['joined: alpha: on 1', 'joined: beta: on 2'], str(b)
             a.when('^joined: beta: on 2$')
@@ -155,7 +178,7 @@ def members_come_and_go(hosts, _):
 
 def items_are_worked_on_once(hosts, _):
     with Program('queue', hosts, '/jobs', 'put', 'one', 'two', 'three') as p:
-        assert p.end() == 0 and p.texts() == ['3 put'], str(p)
+        assert p.end() == 0 and p.texts() == ['enqueued 3'], str(p)
     with Program('queue', hosts, '/jobs', 'work') as w:
         assert w.end() == 0, str(w)
         assert w.texts() == ['working on one', 'finished', 'working on two',
@@ -178,13 +201,14 @@ def all_in_all_out(hosts, _):
         with Kazoo(hosts) as kz:  # both stand there
             wait_for(lambda: kz.exists('/steps/1') and
                      len(kz.get_children('/steps/1')) == 2, 'two to wait')
-        assert 'all are in' not in a.texts() + b.texts()
+        assert 'all participants have entered' not in a.texts() + b.texts()
         started = time.monotonic()
         with Program('barrier', hosts, '/steps/1', 3) as c:
             for p in a, b, c:
                 assert p.end() == 0, str(p)
-                assert p.texts()[1:] == ['all are in', 'all are out'], str(p)
-                assert p.when('all are in') > started
+                assert p.texts()[1:] == ['all participants have entered',
+                                         'all participants have left'], str(p)
+                assert p.when('all participants have entered') > started
 
 
 def another_leads(hosts, server):
@@ -201,7 +225,7 @@ def another_leads(hosts, server):
             # session is over.
             os.kill(server.pid, signal.SIGSTOP)
             try:
-                b.when('^not leading any more$')
+                b.when('^no longer the leader$')
             finally:
                 os.kill(server.pid, signal.SIGCONT)
             wait_for(lambda: b.texts().count('leading') == 2 or
@@ -214,13 +238,14 @@ def another_leads(hosts, server):
 
 def every_change_is_shown(hosts, _):
     with Program('config', hosts, '/config/web') as c, Kazoo(hosts) as kz:
-        c.when('^nothing there yet$')
+        c.when('^the znode does not exist yet$')
         kz.create('/config/web', b'port=1', makepath=True)
         c.when('^version 0: port=1$')
         kz.set('/config/web', b'port=2')
         c.when('^version 1: port=2$')
         kz.delete('/config/web')
-        wait_for(lambda: c.texts().count('nothing there yet') == 2, str(c))
+        wait_for(lambda: c.texts().count('the znode does not exist yet') == 2,
+                 str(c))
         kz.create('/config/web', b'port=3')
         c.when('^version 0: port=3$')
         assert c.end(signal.SIGINT) == 0 and not c.errors, str(c)
@@ -230,16 +255,16 @@ def a_switch_is_in_memory(hosts, server):
     with Kazoo(hosts) as kz:
         kz.create('/switches/new', b'off', makepath=True)
         with Program('cache', hosts, '/switches', 'new') as c:
-            c.when('^all of it is in memory$')
-            c.when('^from now on with /switches/new off$')
+            c.when('^the cache is up to date$')
+            c.when('^feature flag /switches/new is off$')
             kz.set('/switches/new', b'on')
-            c.when('^from now on with /switches/new on$')
+            c.when('^feature flag /switches/new is on$')
             os.kill(server.pid, signal.SIGSTOP)
             try:
-                c.when('^no connection: what is in memory may be old$')
+                c.when('^disconnected: the cache may be stale$')
             finally:
                 os.kill(server.pid, signal.SIGCONT)
-            wait_for(lambda: c.texts().count('all of it is in memory') == 2,
+            wait_for(lambda: c.texts().count('the cache is up to date') == 2,
                      'the server again')
             assert c.end(signal.SIGTERM) == 0, str(c)
 
@@ -255,15 +280,15 @@ def one_loop_for_all(hosts, _):
 
 def shares_go_to_the_members(hosts, _):
     with Program('partition', hosts, '/jobs') as a:
-        a.when('^share 7: ours$')
+        a.when('^partition 7: acquired$')
         with Program('partition', hosts, '/jobs') as b:
-            wait_for(lambda: sum(text.endswith('ours')
+            wait_for(lambda: sum(text.endswith('acquired')
                                  for text in b.texts()) == 4, str(b))
-            assert sum(text.endswith('asked for')
+            assert sum(text.endswith('release requested')
                        for text in a.texts()) == 4, str(a)
-            b.when('^working on 7 with token')
+            b.when('^working on partition 7 with token')
             b.end(signal.SIGKILL)
-        wait_for(lambda: sum(text.endswith('ours')
+        wait_for(lambda: sum(text.endswith('acquired')
                              for text in a.texts()) == 12, str(a))
         assert a.end(signal.SIGTERM) == 0 and not a.errors, str(a)
 
