@@ -52,7 +52,8 @@ int acl_copy_init(struct acl_copy *copy, const struct corral *client,
     }
     if (list->count > client->options.request_size_max ||
         (list->count > 0 && list->items == NULL)) {
-        return reason_bad_arguments("not an ACL");
+        return reason_bad_arguments(
+            "invalid ACL: too many entries, or items is NULL");
     }
     if (list->count > ARRAY_SIZE(copy->small)) {
         copy->owned = MEM_ARRAY(struct zk_acl, list->count);
@@ -64,7 +65,7 @@ int acl_copy_init(struct acl_copy *copy, const struct corral *client,
         if (from->scheme == NULL || from->id == NULL) {
             acl_copy_deinit(copy);
             return reason_bad_arguments(
-                "an ACL entry without a scheme or an id");
+                "invalid ACL: the scheme and id of an entry must not be NULL");
         }
         items[i] = (struct zk_acl){
             .perms = from->perms,
@@ -100,7 +101,7 @@ int api_build_create_request(const struct corral *client,
             request->create.ttl = options->ttl_ms;
             break;
         default: /* the application passed an invalid value */
-            return reason_bad_arguments("no kind of node: %d",
+            return reason_bad_arguments("invalid znode kind %d",
                                         (int)options->kind);
     }
     request->create.flags = (int32_t)options->kind;
@@ -218,7 +219,7 @@ int corral_set_acl(struct corral *client, const char *path,
     int code;
 
     if (acl == NULL) {
-        return reason_bad_arguments("no ACL");
+        return reason_bad_arguments("the ACL must not be NULL");
     }
     code = acl_copy_init(&copy, client, acl, &request.set_acl.acl,
                          &request.set_acl.acl_count);
@@ -362,7 +363,8 @@ int corral_add_auth(struct corral *client, const char *scheme, const void *cert,
     int code;
 
     if (scheme == NULL) {
-        return reason_bad_arguments("no scheme");
+        return reason_bad_arguments(
+            "the authentication scheme must not be NULL");
     }
     code = check_size(client, len);
     if (code == CORRAL_OK) {
@@ -388,7 +390,7 @@ static int submit_read_request(struct corral *client, enum zk_op op,
     struct watch_args watching = {WATCH_ACTION_SET, (int)table, watch};
 
     if (watch != NULL && watch->fn == NULL) {
-        return reason_bad_arguments("a watch without a function");
+        return reason_bad_arguments("the watch's callback must not be NULL");
     }
     return submit_path_request(client, &request, &request.path_watch.path, path,
                                &watching, done, arg);
@@ -432,7 +434,8 @@ int corral_add_watch(struct corral *client, const char *path,
 
     if (watch == NULL || watch->fn == NULL ||
         (mode != CORRAL_WATCH_PERSISTENT && mode != CORRAL_WATCH_RECURSIVE)) {
-        return reason_bad_arguments("no watch, or an unknown mode");
+        return reason_bad_arguments(
+            "the watch is NULL or the watch mode is invalid");
     }
     return submit_path_request(client, &request, &request.path_type.path, path,
                                &watching, done, arg);
@@ -449,7 +452,7 @@ int corral_remove_watches(struct corral *client, const char *path, int kind,
 
     if (kind_there < CORRAL_WATCHES_CHILD ||
         kind_there > CORRAL_WATCHES_RECURSIVE) {
-        return reason_bad_arguments("no kind of watches: %d", kind);
+        return reason_bad_arguments("invalid watch kind %d", kind);
     }
     return submit_path_request(client, &request, &request.path_type.path, path,
                                &watching, done, arg);

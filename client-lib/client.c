@@ -128,7 +128,7 @@ int client_create(const struct corral_options *options, enum driver driver,
     struct secure *secure = NULL;
     struct sasl_user *user = NULL;
     struct hosts *hosts = NULL;
-    const char *reason = "no hosts";
+    const char *reason = "no servers specified";
     int code;
 
     *client = NULL;
@@ -148,7 +148,8 @@ int client_create(const struct corral_options *options, enum driver driver,
     if (options->hosts == NULL ||
         hosts_create(options->hosts, options->keep_order, random_seed(), &hosts,
                      &reason) != 0) {
-        client_log(made, CORRAL_LOG_ERROR, "bad hosts: %s", reason);
+        client_log(made, CORRAL_LOG_ERROR, "invalid connection string: %s",
+                   reason);
         mem_free(made);
         return reason_bad_arguments("%s", reason);
     }
@@ -414,7 +415,7 @@ int corral_time_left_ms(const struct corral *client)
 static int set_hosts(struct corral *client, const char *text)
 {
     struct hosts *hosts, *old;
-    const char *reason = "no hosts";
+    const char *reason = "no servers specified";
 
     if (text == NULL || hosts_create(text, client->options.keep_order,
                                      random_seed(), &hosts, &reason) != 0) {
@@ -422,7 +423,8 @@ static int set_hosts(struct corral *client, const char *text)
     }
     if (!slice_equal_text(hosts_chroot(hosts), client->chroot)) {
         hosts_destroy(hosts);
-        return reason_bad_arguments("another chroot than before");
+        return reason_bad_arguments(
+            "the chroot of an open client cannot be changed");
     }
     helper_send(client->guarded.helper, HELPER_HOSTS, slice_from_text(text));
     (void)pthread_mutex_lock(&client->lock);

@@ -14,7 +14,7 @@ const char *corral_code_text(int code)
         CORRAL_CODE_MAP(X)
 #undef X
         default:
-            return "unknown code";
+            return "unknown error code";
     }
 }
 

@@ -47,7 +47,7 @@ void conn_init(struct conn *conn, struct hosts *hosts, uint64_t entropy)
         .phase = CONN_IDLE,
         .search = {.hosts = hosts,
                    .names = names_create(hosts),
-                   .reason = "no address"},
+                   .reason = "no server address is available"},
         .outbox = {.window = WINDOW_FIRST},
         .link = {.stream.fd = -1},
         .arena = arena_create(ARENA_SIZE),
@@ -147,7 +147,7 @@ static void read_from_socket(struct corral *client)
             return;
         }
         if (got <= 0) {
-            conn_disconnect(client, got == 0 ? "closed by the server"
+            conn_disconnect(client, got == 0 ? "connection closed by the server"
                                              : conn_error_text(conn));
             return;
         }
@@ -488,7 +488,7 @@ void conn_disconnect(struct corral *client, const char *reason)
     client_set_failure(
         client,
         conn->phase == CONN_HANDSHAKE
-            ? "the server gave no session (it may have no quorum)"
+            ? "the server did not establish a session (it may have no quorum)"
             : "cannot connect",
         reason);
     if (conn->phase == CONN_HANDSHAKE && reason != search->reason_text) {

@@ -35,12 +35,13 @@
  * servers that refuse sessions. */
 static void warn_about_failed_round(struct corral *client)
 {
-    static const char unreachable[] = "no server can be reached";
-    static const char refused[] = "servers accept connections but give no "
-                                  "session, as they do without a quorum";
-    static const char plain[] = "servers accept connections but give no "
-                                "session, as they do without a quorum or "
-                                "where they want TLS";
+    static const char unreachable[] = "cannot reach any server";
+    static const char refused[] =
+        "servers accept connections but do not establish a session: they may "
+        "have no quorum";
+    static const char plain[] =
+        "servers accept connections but do not establish a session: they may "
+        "have no quorum or require TLS";
     struct conn *conn = &client->conn;
     struct search *search = &conn->search;
     const char *what = search->refused == NULL ? unreachable
@@ -50,7 +51,7 @@ static void warn_about_failed_round(struct corral *client)
     if (search->warned == NULL ||
         (search->warned == unreachable && what != unreachable)) {
         search->warned = what;
-        client_log(client, CORRAL_LOG_WARN, "%s (%s); still trying", what,
+        client_log(client, CORRAL_LOG_WARN, "%s (%s); retrying", what,
                    search->refused != NULL ? search->refused : search->reason);
     }
 }
@@ -106,7 +107,8 @@ static void begin_connect_round(struct corral *client)
     if (search->addresses_count == 0 &&
         names_last_error(search->names) != NULL) {
         search->reason = names_last_error(search->names);
-        client_set_failure(client, "cannot resolve the hosts", search->reason);
+        client_set_failure(client, "cannot resolve the servers' host names",
+                           search->reason);
     }
     hosts_begin_round(search->hosts, search->addresses,
                       search->addresses_count);
@@ -127,7 +129,8 @@ static void apply_resolved_addresses(struct corral *client)
     }
     begin_connect_round(client);
     if (conn->phase != CONN_IDLE && !hosts_contains_last_tried(search->hosts)) {
-        conn_disconnect(client, "its name leads elsewhere");
+        conn_disconnect(client,
+                        "the host name now resolves to a different address");
     }
 }
 
@@ -149,7 +152,8 @@ static void verify_server_still_listed(struct corral *client)
         getpeername(conn->link.stream.fd, (struct sockaddr *)&there, &len) ==
             0 &&
         !hosts_contains(search->hosts, (struct sockaddr *)&there, len)) {
-        conn_disconnect(client, "its server is not among the hosts any more");
+        conn_disconnect(client,
+                        "the server was removed from the connection string");
     }
 }
 
@@ -222,7 +226,7 @@ void dial_on_connect_done(struct corral *client)
     if (err != 0) {
         conn_disconnect(client, errno_text(err));
     } else if (is_self_connection(link->stream.fd)) {
-        conn_disconnect(client, "nobody listens");
+        conn_disconnect(client, "no server is listening at this address");
     } else if (conn->secure == NULL) {
         handshake_begin(client, clock_boot_ms());
     } else {
@@ -230,7 +234,9 @@ void dial_on_connect_done(struct corral *client)
 
         if (secure_reload_if_changed(&conn->secure) != CORRAL_OK) {
             client_log(client, CORRAL_LOG_WARN,
-                       "the TLS files of before are used: %s", corral_reason());
+                       "cannot reload the TLS files, so the previous ones "
+                       "remain in use: %s",
+                       corral_reason());
         }
         link->stream.tls = secure_create_stream(
             conn->secure, link->stream.fd,
@@ -259,7 +265,7 @@ static void connect_to_address(struct corral *client,
     if (client->hooks.connect != NULL) {
         link->stream.fd = client->hooks.connect(client->hooks.connect_arg);
         if (link->stream.fd < 0) {
-            conn_disconnect(client, "nobody listens");
+            conn_disconnect(client, "no server is listening at this address");
         } else {
             handshake_begin(client, now_ms);
         }
@@ -332,11 +338,12 @@ static void check_session_lost(struct corral *client, int64_t now_ms)
      * application still receives those replies, and a ping reply among them may
      * show that the session is alive. */
     if (state == CORRAL_STATE_CONNECTED && !has_unread_input(&client->conn)) {
-        conn_disconnect(client, "no answer for two thirds of the time-out");
+        conn_disconnect(client,
+                        "no response for two thirds of the session timeout");
     }
     client_log(client, CORRAL_LOG_WARN,
-               "the session counts as lost: "
-               "no answer for two thirds of the time-out");
+               "the session is presumed lost: no response for two thirds of "
+               "the session timeout");
     client_change_state(client, CORRAL_STATE_LOST);
     /* After reporting LOST, return to READ_ONLY, because a read-only connection
      * can still serve reads. */
@@ -433,7 +440,9 @@ static void poll_writable_server_search(struct corral *client, int64_t now_ms)
     probe->job = NULL;
     if (count > 0) {
         hosts_begin_round(search->hosts, &writable, 1);
-        conn_disconnect(client, "a server that takes writes was found");
+        conn_disconnect(
+            client,
+            "switching from a read-only server to one that accepts writes");
         return;
     }
     probe->pause_ms *= 2;
@@ -453,7 +462,7 @@ static void check_connection_timers(struct corral *client, int64_t now_ms)
 
     if (reply_deadline_ms(client) != 0 && now_ms >= reply_deadline_ms(client)) {
         if (!has_unread_input(conn)) {
-            conn_disconnect(client, "the server is silent");
+            conn_disconnect(client, "the server stopped responding");
             return;
         }
         /* The server has sent data that a slow callback kept the client from
@@ -510,7 +519,7 @@ void conn_tick(struct corral *client, int64_t now_ms)
         case CONN_HANDSHAKE:
         case CONN_LOGIN:
             if (now_ms >= conn->link.attempt_until_ms) {
-                conn_disconnect(client, "no answer in time");
+                conn_disconnect(client, "timed out waiting for the server");
             } else if (conn->phase == CONN_LOGIN) {
                 login_tick(client);
             }
@@ -552,7 +561,7 @@ void conn_set_hosts(struct corral *client, struct hosts *hosts)
         case CONN_TLS:
         case CONN_HANDSHAKE:
         case CONN_LOGIN:
-            conn_disconnect(client, "other hosts were given");
+            conn_disconnect(client, "the connection string was changed");
             return;
         case CONN_IDLE:
         case CONN_RESOLVING:

@@ -25,7 +25,7 @@ static const char *error_text(const struct stream *stream, ssize_t err)
     static _Thread_local char text[200];
 
     if (err == ERR_BUSY) {
-        return "no answer in time";
+        return "no answer within the timeout";
     }
     if (stream->tls == NULL) {
         return errno_text(errno);
@@ -46,13 +46,13 @@ static const char *send_and_read_response(struct stream *stream,
     ssize_t result = blocking_send(stream, request, limit);
 
     if (result != 0) {
-        return result == ERR_IO ? "closed by the server"
+        return result == ERR_IO ? "connection closed by the server"
                                 : error_text(stream, result);
     }
     while ((result = blocking_recv(stream, bytes, sizeof(bytes), limit)) > 0) {
         buf_append(answer, slice_make(bytes, (size_t)result));
         if (answer->len > ANSWER_MAX) {
-            return "its answer is too long";
+            return "the response is too long";
         }
     }
     return result == 0 ? NULL : error_text(stream, result);

@@ -89,11 +89,11 @@ void handshake_on_stale_close_reply(struct corral *client, struct slice frame)
     struct zk_reply_header header;
 
     if (client_reply_header_decode(frame, &header) != 0) {
-        conn_disconnect(client, "a frame shorter than a header");
+        conn_disconnect(client, "malformed reply: shorter than a reply header");
     } else if (header.xid == STALE_CLOSE_XID || header.err != ZK_OK) {
         client_log(client,
                    header.err == ZK_OK ? CORRAL_LOG_INFO : CORRAL_LOG_WARN,
-                   "the end of the last run's session 0x%" PRIx64 ": %s",
+                   "closing the previous run's session 0x%" PRIx64 ": %s",
                    client->conn.link.stale_id, corral_code_text(header.err));
         stop_tracking_stale_session(client);
     }
@@ -109,7 +109,8 @@ void handshake_publish_session(struct corral *client)
         !guarded_record_session(&client->guarded, &client->session,
                                 corral_timeout_ms(client))) {
         client_log(client, CORRAL_LOG_WARN,
-                   "state_file: %s; the next start will not know this session",
+                   "state_file: %s; this session is not recorded, so it cannot "
+                   "be closed after a restart",
                    errno_text(errno));
     }
     if (client->guarded.helper == NULL) {
@@ -235,7 +236,7 @@ void handshake_handle_reply(struct corral *client, struct slice frame)
     bool read_only;
 
     if (client_connect_decode_reply(frame, &response, &read_only) != 0) {
-        conn_disconnect(client, "a handshake that does not parse");
+        conn_disconnect(client, "malformed handshake reply");
         return;
     }
     if (conn->link.stale_id != 0) {
@@ -246,7 +247,8 @@ void handshake_handle_reply(struct corral *client, struct slice frame)
         /* The session expired before SASL completed, so the application has
          * never seen it. Start over with a new session. */
         session->seen_writable = false;
-        conn_disconnect(client, "the new session has expired already");
+        conn_disconnect(client,
+                        "the newly created session has already expired");
         return;
     }
     if (response.timeout <= 0) {
@@ -256,7 +258,8 @@ void handshake_handle_reply(struct corral *client, struct slice frame)
         return;
     }
     if (response.password.len != PASSWORD_SIZE || response.session_id == 0) {
-        conn_disconnect(client, "a handshake without a session");
+        conn_disconnect(
+            client, "invalid session ID or password in the handshake reply");
         return;
     }
     if (read_only && !client->options.read_only) {

@@ -69,7 +69,7 @@ static int split_host(struct slice text, struct slice *name, struct slice *port,
         size_t end = parse_until(text, ']').len;
 
         if (end == text.len) {
-            *reason = "a [ without its ]";
+            *reason = "missing ] after the IPv6 address";
             return ERR_MALFORMED;
         }
         *name = slice_make(text.ptr + 1, end - 1);
@@ -84,12 +84,13 @@ static int split_host(struct slice text, struct slice *name, struct slice *port,
         return 0;
     }
     if (rest.ptr[0] != ':') {
-        *reason = "only a :port may follow a ]";
+        *reason = "expected :PORT after ]";
         return ERR_MALFORMED;
     }
     *port = slice_after(rest, 1);
     if (parse_until(*port, ':').len < port->len) {
-        *reason = "an IPv6 address goes in brackets, as in [::1]:2181";
+        *reason =
+            "an IPv6 address must be enclosed in brackets, as in [::1]:2181";
         return ERR_MALFORMED;
     }
     return 0;
@@ -126,7 +127,7 @@ static int parse_chroot(struct hosts *hosts, struct slice text,
                         const char **reason)
 {
     if (text.len > 0 && !path_is_valid(text)) {
-        *reason = "the chroot is no path";
+        *reason = "the chroot is not a valid znode path";
         return ERR_MALFORMED;
     }
     hosts->chroot = text_copy(text.len == 1 ? SLICE_LITERAL("") : text);
@@ -171,25 +172,25 @@ static int parse_host(struct hosts *hosts, struct slice text,
         return err;
     }
     if (!slice_is_absent(port) && !parse_port(port, &host.port)) {
-        *reason = "a port is a number from 1 to 65535";
+        *reason = "the port must be a number from 1 to 65535";
         return ERR_MALFORMED;
     }
     if (name.len == 0) {
-        *reason = "a port without a host";
+        *reason = "missing host name before the port";
         return ERR_MALFORMED;
     }
     if (name.len > NAME_MAX_LEN) {
-        *reason = "a host's name is too long";
+        *reason = "the host name is too long";
         return ERR_MALFORMED;
     }
     if (!is_valid_host_name(name)) {
-        *reason = "a host's name has a blank or a control character";
+        *reason = "the host name contains a space or a control character";
         return ERR_MALFORMED;
     }
     host.name = text_copy(name);
     host.is_address = bracketed || inet_pton(AF_INET, host.name, &four) == 1;
     if (bracketed && !is_ipv6_address(host.name)) {
-        *reason = "no IPv6 address in the brackets";
+        *reason = "invalid IPv6 address in brackets";
         mem_free(host.name);
         return ERR_MALFORMED;
     }
@@ -223,7 +224,7 @@ static int parse_connect_string(struct hosts *hosts, struct slice text,
         }
         if (parse_until(part, ';').len < slash ||
             chroot_contains_another_host(path)) {
-            *reason = "hosts are separated by commas";
+            *reason = "hosts must be separated by commas";
             return ERR_MALFORMED;
         }
         if (slash > 0) {
@@ -232,8 +233,8 @@ static int parse_connect_string(struct hosts *hosts, struct slice text,
         }
         if (err == 0 && chroots > 0 &&
             (bare > 0 || !slice_equal(path, chroot))) {
-            *reason = "the chroot belongs behind the last host, or the same "
-                      "one behind each";
+            *reason = "the chroot must follow the last host, or be the same "
+                      "after every host";
             err = ERR_MALFORMED;
         }
         chroot = path;
@@ -244,7 +245,7 @@ static int parse_connect_string(struct hosts *hosts, struct slice text,
         err = parse_chroot(hosts, chroot, reason);
     }
     if (err == 0 && hosts->names_count == 0) {
-        *reason = "no host";
+        *reason = "no servers specified";
         err = ERR_MALFORMED;
     }
     return err;

@@ -56,7 +56,7 @@ static void on_event(struct corral *client, struct slice frame)
     if (client_reply_header_decode(frame, &header) != 0 ||
         client_event_decode(slice_after(frame, ZK_REPLY_HEADER_SIZE),
                             &wire_event) != 0) {
-        conn_disconnect(client, "a notification that does not parse");
+        conn_disconnect(client, "malformed watch notification");
         return;
     }
     if (wire_event.type == ZK_EVENT_CHANGES &&
@@ -67,7 +67,8 @@ static void on_event(struct corral *client, struct slice frame)
     if (wire_event.type < CORRAL_EVENT_CREATED ||
         wire_event.type > CORRAL_EVENT_CHILDREN ||
         slice_is_absent(wire_event.path)) {
-        client_log(client, CORRAL_LOG_WARN, "a notification of unknown type %d",
+        client_log(client, CORRAL_LOG_WARN,
+                   "ignoring a watch notification of unknown type %d",
                    (int)wire_event.type);
         return;
     }
@@ -140,15 +141,16 @@ static void on_auth_reply(struct corral *client, int32_t code)
     }
     pop_auth_requests(client);
     if (auth == NULL) {
-        conn_disconnect(client, "an answer to credentials that were not sent");
+        conn_disconnect(client, "unexpected authentication reply");
         return;
     }
     auth->awaiting = false;
     handshake_complete_auth(auth, code);
     if (code != ZK_OK) {
-        client_log(client, CORRAL_LOG_WARN, "credentials were refused: %s",
+        client_log(client, CORRAL_LOG_WARN,
+                   "the server rejected the credentials: %s",
                    corral_code_text(code));
-        client_set_failure(client, "the server refused the credentials",
+        client_set_failure(client, "the server rejected the credentials",
                            corral_code_text(code));
         conn_terminate(client, CORRAL_STATE_AUTH_FAILED, CORRAL_AUTH_FAILED);
         return;
@@ -172,7 +174,7 @@ static void set_reason(const struct pending *pending, struct slice frame,
         (body == 4 || body == MULTI_ERROR_SIZE + 4)) {
         (void)reason_too_big(pending->size - 4,
                              bytes_load32(frame.ptr + frame.len - 4),
-                             "jute.maxbuffer of the server");
+                             "the server's jute.maxbuffer");
     } else if (code == CORRAL_QUOTA_EXCEEDED) {
         reason_set(REASON_NO_SPACE);
     } else if (code == CORRAL_MARSHALLING_ERROR &&
@@ -187,8 +189,8 @@ static void set_reason(const struct pending *pending, struct slice frame,
         /* Attribute the marshalling error to a size limit on the server,
          * because this library never sends malformed requests. */
         reason_set(op != NULL && op->kind == ZK_OP_READ
-                       ? "too long an answer for the server's replySizeMax?"
-                       : "too big a change for the server's jute.maxbuffer?");
+                       ? "the reply may exceed the server's replySizeMax"
+                       : "the change may exceed the server's jute.maxbuffer");
     } else {
         reason_set("");
     }
@@ -208,7 +210,7 @@ static void on_reply(struct corral *client, struct slice frame,
     if (request_queue_in_flight(&outbox->sent) == 0 ||
         request_queue_at(&outbox->sent, outbox->sent.head)->xid !=
             header->xid) {
-        conn_disconnect(client, "an answer out of order");
+        conn_disconnect(client, "received a reply out of order");
         return;
     }
     pending = request_queue_pop(&outbox->sent);
@@ -227,8 +229,8 @@ static void on_reply(struct corral *client, struct slice frame,
                             &reply) == 0) {
         result_from_reply(&reply, client->chroot_len, conn->arena, &result);
     } else {
-        client_log(client, CORRAL_LOG_WARN,
-                   "an answer that does not parse (op %d)", (int)pending.op);
+        client_log(client, CORRAL_LOG_WARN, "malformed reply (opcode %d)",
+                   (int)pending.op);
     }
     if (pending.op == ZK_OP_CLOSE_SESSION) {
         guarded_remove_session(&client->guarded);
@@ -260,7 +262,7 @@ static void on_frame(struct corral *client, struct slice frame)
         return;
     }
     if (client_reply_header_decode(frame, &header) != 0) {
-        conn_disconnect(client, "a frame shorter than a header");
+        conn_disconnect(client, "malformed reply: shorter than a reply header");
         return;
     }
     switch (header.xid) {
@@ -276,7 +278,7 @@ static void on_frame(struct corral *client, struct slice frame)
         case ZK_XID_SET_WATCHES:
             if (header.err != ZK_OK) {
                 client_log(client, CORRAL_LOG_WARN,
-                           "watches were not set again: %s",
+                           "cannot restore the watches after reconnecting: %s",
                            corral_code_text(header.err));
             }
             if (link->set_watches.sent_ms != 0) {
@@ -342,7 +344,8 @@ void input_process_frames(struct corral *client)
             case FRAME_MORE:
                 break;
             case FRAME_TOO_BIG:
-                conn_disconnect(client, "a frame over the limit, or negative");
+                conn_disconnect(client, "the reply length is negative or "
+                                        "exceeds the client's limit");
                 break;
         }
         break;

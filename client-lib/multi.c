@@ -37,8 +37,9 @@ static int validate_ops(const struct corral *client,
     *reads = false;
     if (given->count > ZK_MULTI_REPLY_PARTS_MAX) {
         /* The client could not decode a reply with this many results. */
-        return reason_bad_arguments("too many: %zu operations, at most %d",
-                                    given->count, ZK_MULTI_REPLY_PARTS_MAX);
+        return reason_bad_arguments(
+            "too many operations in one multi: %zu, but the limit is %d",
+            given->count, ZK_MULTI_REPLY_PARTS_MAX);
     }
     for (size_t i = 0; i < given->count; i++) {
         struct corral_op op;
@@ -49,7 +50,8 @@ static int validate_ops(const struct corral *client,
             return code;
         }
         if (i > 0 && read != *reads) {
-            return reason_bad_arguments("reads and writes in one multi");
+            return reason_bad_arguments(
+                "a multi cannot contain both reads and writes");
         }
         *reads = read;
         if (op.len > max) {
@@ -83,7 +85,7 @@ static int build_check_stat_request(const struct corral_op *op,
 
     if (stat == NULL || op->len != sizeof(*stat)) {
         return reason_bad_arguments(
-            "the data of CHECK_STAT are no struct corral_stat");
+            "the data of a CHECK_STAT operation must be a struct corral_stat");
     }
     request->op = ZK_OP_CHECK_STAT;
     request->check_stat = (struct zk_check_stat_request){
@@ -127,7 +129,7 @@ static int build_op_request(struct corral *client, const struct corral_op *op,
             request->path_watch.path = part->whole.path;
             return CORRAL_OK;
     }
-    return reason_bad_arguments("no operation: %d", (int)op->type);
+    return reason_bad_arguments("invalid operation type %d", (int)op->type);
 }
 
 static void part_deinit(struct part *part)

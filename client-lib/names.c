@@ -196,7 +196,7 @@ static void start_queued_lookups(struct names *names)
                 names->client, lookup->host, lookup->family);
             if (lookup->job == NULL) {
                 store_lookup_result(names, lookup, NULL, 0, EAI_AGAIN);
-                names->reason = "no thread to resolve names";
+                names->reason = "cannot start a thread to resolve host names";
             } else {
                 names->jobs++;
             }

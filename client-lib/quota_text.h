@@ -11,12 +11,12 @@
 #define QUOTA_LIMITS "/zookeeper_limits"
 #define QUOTA_STATS "/zookeeper_stats"
 /* Error messages for rejected quota changes. */
-#define QUOTA_NESTED                                                       \
-    "this server (Apache's, or of release 0.2.0) checks only the nearest " \
-    "quota, and another quota stands above or below"
-#define QUOTA_CLOSED                                                          \
-    "quotas are changed by administrators, and behind a fence only by those " \
-    "whom it lets pass"
+#define QUOTA_NESTED                                                  \
+    "an ancestor or descendant already has a quota, and this server " \
+    "(Apache ZooKeeper or Corral 0.2.0) does not support nested quotas"
+#define QUOTA_CLOSED                                                       \
+    "changing a quota requires an administrator who is also permitted by " \
+    "any subtree ACL (fence) on the path"
 
 /* A quota's limits or usage. A field is -1 if it is not set. */
 struct quota {

@@ -6,8 +6,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#define TOO_BIG "too big: " /* prefix of reason_too_big() messages */
-#define MAYBE_TOO_BIG "too big for the server's jute.maxbuffer? "
+/* The prefix of reason_too_big() messages. */
+#define TOO_BIG "request too large: "
+#define MAYBE_TOO_BIG "the request may exceed the server's jute.maxbuffer: "
 
 static _Thread_local char reason[REASON_SIZE];
 
@@ -28,8 +29,8 @@ int reason_bad_arguments(const char *format, ...)
 
 int reason_too_big(size_t size, size_t max, const char *by)
 {
-    return reason_bad_arguments(TOO_BIG "%zu bytes, at most %zu (%s)", size,
-                                max, by);
+    return reason_bad_arguments(TOO_BIG "%zu bytes, but the limit is %zu (%s)",
+                                size, max, by);
 }
 
 int reason_null_argument(const char *argument)

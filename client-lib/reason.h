@@ -9,11 +9,11 @@
 
 #define REASON_SIZE 160
 #define REASON_NO_SERVER \
-    "no server answered for two thirds of the session timeout"
+    "no server responded for two thirds of the session timeout"
 /* The message for a write that was rejected for lack of space. It names two
  * causes, because servers return the same error code for an exceeded quota and
  * for a full disk. */
-#define REASON_NO_SPACE "over a quota, or a server's disk is full"
+#define REASON_NO_SPACE "a quota is exceeded or a server's disk is full"
 /* The default jute.maxbuffer of servers. */
 #define CLIENT_REQUEST_SIZE 1048575
 

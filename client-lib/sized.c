@@ -19,7 +19,7 @@ int sized_copy(void *ours, size_t ours_size, const void *given, size_t size)
     for (size_t i = ours_size; i < size; i++) {
         if (bytes[i] != 0) {
             return reason_bad_arguments(
-                "a field is set that release %s does not know",
+                "the struct sets a field that libcorral %s does not support",
                 corral_version());
         }
     }

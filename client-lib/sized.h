@@ -14,10 +14,10 @@
 
 /* Asserts that a struct has no padding after its last field, because padding
  * could be mistaken for a field added in a later release. */
-#define SIZED_ASSERT_NO_PADDING(type, last)                     \
-    _Static_assert(sizeof(void *) != 8 ||                       \
-                       SIZED_UNTIL(type, last) == sizeof(type), \
-                   "the last field is another, or there is padding behind it")
+#define SIZED_ASSERT_NO_PADDING(type, last)                             \
+    _Static_assert(                                                     \
+        sizeof(void *) != 8 || SIZED_UNTIL(type, last) == sizeof(type), \
+        "the named field must be the last one, with no padding after it")
 
 /* Copies the caller's struct into the library's version of the struct, and
  * zeroes the fields that the caller's version lacks. Returns BAD_ARGUMENTS if

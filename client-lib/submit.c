@@ -159,7 +159,7 @@ int full_path_init(struct full_path *whole, const struct corral *client,
     }
     if (!(sequential ? path_is_valid_sequential(given)
                      : path_is_valid(given))) {
-        return reason_bad_arguments("not a path");
+        return reason_bad_arguments("invalid path");
     }
     if (client->chroot_len == 0) {
         whole->path = given;

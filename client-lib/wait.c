@@ -56,7 +56,7 @@ int corral_connect_wait(struct corral *client, int timeout_ms)
         client_copy_failure_to_reason(client);
     }
     if (code == CORRAL_OPERATION_TIMEOUT && corral_reason()[0] == '\0') {
-        reason_set("no server answered within the timeout");
+        reason_set("no server responded within the timeout");
     }
     return code;
 }

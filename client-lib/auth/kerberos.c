@@ -94,8 +94,10 @@ static const char *format_credentials_error(struct kerberos *kerberos,
 {
     return kerberos->keytab == NULL
                ? format_gss_error(kerberos, major, minor, "", "")
-               : format_gss_error(kerberos, major, minor, "no tickets by ",
-                                  kerberos->keytab);
+               : format_gss_error(
+                     kerberos, major, minor,
+                     "cannot get Kerberos credentials from keytab ",
+                     kerberos->keytab);
 }
 
 /* Acquires credentials into cache, or checks the default cache if cache is
@@ -188,7 +190,8 @@ const char *kerberos_diagnose_ticket_error(struct kerberos *kerberos,
     }
     if (GSS_ERROR(major)) {
         buf_append(&service_name, slice_make("", 1));
-        reason = format_gss_error(kerberos, major, minor, "no ticket for ",
+        reason = format_gss_error(kerberos, major, minor,
+                                  "cannot get a Kerberos ticket for ",
                                   (const char *)service_name.data);
     }
     (void)library.gss_delete_sec_context(&ignored, &context, GSS_C_NO_BUFFER);

@@ -15,7 +15,8 @@ static void start_sasl_step(struct corral *client)
     login->sasl = NULL;
     login->step_job = blocking_job_start(client, &work);
     if (login->step_job == NULL) {
-        conn_disconnect(client, "no thread for SASL");
+        conn_disconnect(client,
+                        "cannot start a thread for SASL authentication");
     }
 }
 
@@ -70,7 +71,8 @@ void login_tick(struct corral *client)
 
 static void fail_authentication(struct corral *client, const char *reason)
 {
-    client_log(client, CORRAL_LOG_WARN, "SASL was refused: %s", reason);
+    client_log(client, CORRAL_LOG_WARN, "SASL authentication failed: %s",
+               reason);
     client_set_failure(client, "SASL authentication failed", reason);
     conn_terminate(client, CORRAL_STATE_AUTH_FAILED, CORRAL_AUTH_FAILED);
 }
@@ -82,7 +84,7 @@ void login_handle_reply(struct corral *client, struct slice frame)
 
     if (client_reply_header_decode(frame, &header) != 0 ||
         login->step_job != NULL || header.xid != login->xid) {
-        conn_disconnect(client, "an answer that SASL did not ask for");
+        conn_disconnect(client, "unexpected reply during SASL authentication");
         return;
     }
     switch (sasl_handle_reply(login->sasl, frame)) {
@@ -97,7 +99,7 @@ void login_handle_reply(struct corral *client, struct slice frame)
             fail_authentication(client, sasl_error_message(login->sasl));
             break;
         case SASL_MALFORMED:
-            conn_disconnect(client, "an answer of SASL that does not parse");
+            conn_disconnect(client, "malformed SASL reply");
             break;
     }
 }

@@ -70,21 +70,21 @@ static int validate_sasl_options(const struct corral_options *options,
                        options->sasl_keytab == NULL
                    ? CORRAL_OK
                    : reason_bad_arguments(
-                         "SASL: sasl_... options without sasl");
+                         "SASL: the sasl_* options require the sasl option");
     }
     if (strcasecmp(given, "DIGEST-MD5") == 0) {
         *mechanism = "DIGEST-MD5";
         return options->sasl_user != NULL && options->sasl_password != NULL
                    ? CORRAL_OK
-                   : reason_bad_arguments(
-                         "SASL: DIGEST-MD5 needs a user and a password");
+                   : reason_bad_arguments("SASL: DIGEST-MD5 requires a user "
+                                          "name and a password");
     }
     if (strcasecmp(given, "GSSAPI") == 0) {
         *mechanism = "GSSAPI";
         if (options->sasl_password != NULL) {
             return reason_bad_arguments(
-                "SASL: GSSAPI takes tickets or sasl_keytab, and no "
-                "sasl_password");
+                "SASL: GSSAPI does not accept sasl_password (use a Kerberos "
+                "ticket or sasl_keytab)");
         }
         if (options->sasl_keytab != NULL &&
             !kerberos_keytab_readable(options->sasl_keytab)) {
@@ -94,9 +94,11 @@ static int validate_sasl_options(const struct corral_options *options,
         return options->sasl_user == NULL || options->sasl_keytab != NULL
                    ? CORRAL_OK
                    : reason_bad_arguments(
-                         "SASL: GSSAPI with sasl_user without sasl_keytab");
+                         "SASL: sasl_user requires sasl_keytab when the "
+                         "mechanism is GSSAPI");
     }
-    return reason_bad_arguments("SASL: sasl is neither DIGEST-MD5 nor GSSAPI");
+    return reason_bad_arguments(
+        "SASL: unsupported mechanism: expected DIGEST-MD5 or GSSAPI");
 }
 
 static void load_gsasl(void)
@@ -127,8 +129,8 @@ int sasl_user_create(const struct corral_options *options,
     }
     CHECK(pthread_once(&library.once, load_gsasl) == 0);
     if (library.context == NULL) {
-        (void)reason_bad_arguments("SASL: it needs " LIBRARY
-                                   ", which cannot be loaded");
+        (void)reason_bad_arguments("SASL: the required library " LIBRARY
+                                   " cannot be loaded");
         return CORRAL_SYSTEM_ERROR;
     }
     made = MEM_NEW(struct sasl_user);
@@ -294,7 +296,8 @@ enum sasl_status sasl_handle_reply(struct sasl *sasl, struct slice frame)
     } else if (sasl->last) {
         status = SASL_DONE;
     } else if (reply.token.token.len == 0) {
-        sasl->reason = "the server has no SASL, or not this mechanism";
+        sasl->reason =
+            "the server does not support SASL or this SASL mechanism";
     } else {
         buf_wipe(&sasl->token);
         buf_append(&sasl->token, reply.token.token);

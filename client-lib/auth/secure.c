@@ -36,7 +36,7 @@ static int validate_tls_options(const struct corral_options *options)
             if (options->tls_ca != NULL || options->tls_cert != NULL ||
                 options->tls_key != NULL || options->tls_password != NULL) {
                 return reason_bad_arguments(
-                    "TLS: tls_... options, but tls is off");
+                    "TLS: the tls_* options are set, but TLS is disabled");
             }
             return CORRAL_OK;
         case CORRAL_TLS_ON:
@@ -45,11 +45,12 @@ static int validate_tls_options(const struct corral_options *options)
             if (options->tls_cert == NULL &&
                 (options->tls_key != NULL || options->tls_password != NULL)) {
                 return reason_bad_arguments(
-                    "TLS: tls_key or tls_password without tls_cert");
+                    "TLS: tls_key and tls_password require tls_cert");
             }
             return CORRAL_OK;
     }
-    return reason_bad_arguments("TLS: tls is none of enum corral_tls");
+    return reason_bad_arguments(
+        "TLS: the tls option is not a value of enum corral_tls");
 }
 
 static struct stamp get_file_stamp(const char *file)

@@ -91,43 +91,48 @@ struct event_base; /* a libevent event loop */
 /* Lists each code as X(name, number, description). The numbers match
  * ZooKeeper's protocol and C client, except that numbers below -1000 are
  * specific to Corral. */
-#define CORRAL_CODE_MAP(X)                                                   \
-    X(CORRAL_OK, 0, "ok")                                                    \
-    X(CORRAL_SYSTEM_ERROR, -1, "system error")                               \
-    X(CORRAL_RUNTIME_INCONSISTENCY, -2, "runtime inconsistency")             \
-    X(CORRAL_DATA_INCONSISTENCY, -3, "data inconsistency")                   \
-    X(CORRAL_CONNECTION_LOSS, -4, "connection loss")                         \
-    X(CORRAL_MARSHALLING_ERROR, -5, "marshalling error")                     \
-    X(CORRAL_UNIMPLEMENTED, -6, "not known to the server")                   \
-    X(CORRAL_OPERATION_TIMEOUT, -7, "operation timeout")                     \
-    X(CORRAL_BAD_ARGUMENTS, -8, "bad arguments")                             \
-    X(CORRAL_INVALID_STATE, -9, "invalid state")                             \
-    X(CORRAL_NEW_CONFIG_NO_QUORUM, -13, "no quorum of the new config")       \
-    X(CORRAL_RECONFIG_IN_PROGRESS, -14, "reconfig in progress")              \
-    X(CORRAL_NO_NODE, -101, "no node")                                       \
-    X(CORRAL_NO_AUTH, -102, "not authorised")                                \
-    X(CORRAL_BAD_VERSION, -103, "bad version")                               \
-    X(CORRAL_NO_CHILDREN_FOR_EPHEMERALS, -108, "no children for ephemerals") \
-    X(CORRAL_NODE_EXISTS, -110, "node exists")                               \
-    X(CORRAL_NOT_EMPTY, -111, "not empty")                                   \
-    X(CORRAL_SESSION_EXPIRED, -112, "session expired")                       \
-    X(CORRAL_INVALID_ACL, -114, "invalid acl")                               \
-    X(CORRAL_AUTH_FAILED, -115, "authentication failed")                     \
-    X(CORRAL_CLOSING, -116, "client is closing")                             \
-    X(CORRAL_SESSION_MOVED, -118, "session moved")                           \
-    X(CORRAL_NOT_READ_ONLY, -119, "server is read-only")                     \
-    X(CORRAL_EPHEMERAL_ON_LOCAL_SESSION, -120, "ephemeral on local session") \
-    X(CORRAL_NO_WATCHER, -121, "no such watcher")                            \
-    X(CORRAL_RECONFIG_DISABLED, -123, "reconfig disabled")                   \
-    X(CORRAL_SESSION_CLOSED_REQUIRE_SASL, -124, "session requires sasl")     \
-    X(CORRAL_QUOTA_EXCEEDED, -125, "quota exceeded")                         \
-    X(CORRAL_THROTTLED, -127, "throttled")                                   \
-    X(CORRAL_BUSY, -1001, "too much is outstanding")                         \
-    X(CORRAL_WOULD_DEADLOCK, -1002, "a wait on the client's own thread")     \
-    X(CORRAL_LOST, -1003, "lost ownership")                                  \
-    X(CORRAL_REVOKED, -1004, "given up for somebody who asked")              \
-    X(CORRAL_HISTORY_UNKNOWN, -1005, "not in the history")                   \
-    X(CORRAL_HISTORY_OFF, -1006, "the history is off")
+#define CORRAL_CODE_MAP(X)                                                     \
+    X(CORRAL_OK, 0, "ok")                                                      \
+    X(CORRAL_SYSTEM_ERROR, -1, "system error")                                 \
+    X(CORRAL_RUNTIME_INCONSISTENCY, -2, "runtime inconsistency")               \
+    X(CORRAL_DATA_INCONSISTENCY, -3, "data inconsistency")                     \
+    X(CORRAL_CONNECTION_LOSS, -4, "connection loss")                           \
+    X(CORRAL_MARSHALLING_ERROR, -5, "marshalling error")                       \
+    X(CORRAL_UNIMPLEMENTED, -6, "operation not supported by the server")       \
+    X(CORRAL_OPERATION_TIMEOUT, -7, "operation timeout")                       \
+    X(CORRAL_BAD_ARGUMENTS, -8, "bad arguments")                               \
+    X(CORRAL_INVALID_STATE, -9, "invalid state")                               \
+    X(CORRAL_NEW_CONFIG_NO_QUORUM, -13, "the new configuration has no quorum") \
+    X(CORRAL_RECONFIG_IN_PROGRESS, -14,                                        \
+      "another reconfiguration is in progress")                                \
+    X(CORRAL_NO_NODE, -101, "no node")                                         \
+    X(CORRAL_NO_AUTH, -102, "permission denied")                               \
+    X(CORRAL_BAD_VERSION, -103, "bad version")                                 \
+    X(CORRAL_NO_CHILDREN_FOR_EPHEMERALS, -108,                                 \
+      "ephemeral znodes cannot have children")                                 \
+    X(CORRAL_NODE_EXISTS, -110, "node exists")                                 \
+    X(CORRAL_NOT_EMPTY, -111, "not empty")                                     \
+    X(CORRAL_SESSION_EXPIRED, -112, "session expired")                         \
+    X(CORRAL_INVALID_ACL, -114, "invalid ACL")                                 \
+    X(CORRAL_AUTH_FAILED, -115, "authentication failed")                       \
+    X(CORRAL_CLOSING, -116, "client is closing")                               \
+    X(CORRAL_SESSION_MOVED, -118, "session moved")                             \
+    X(CORRAL_NOT_READ_ONLY, -119, "server is read-only")                       \
+    X(CORRAL_EPHEMERAL_ON_LOCAL_SESSION, -120,                                 \
+      "a local session cannot create ephemeral znodes")                        \
+    X(CORRAL_NO_WATCHER, -121, "no such watcher")                              \
+    X(CORRAL_RECONFIG_DISABLED, -123, "reconfiguration is disabled")           \
+    X(CORRAL_SESSION_CLOSED_REQUIRE_SASL, -124,                                \
+      "the server requires SASL authentication")                               \
+    X(CORRAL_QUOTA_EXCEEDED, -125, "quota exceeded")                           \
+    X(CORRAL_THROTTLED, -127, "throttled")                                     \
+    X(CORRAL_BUSY, -1001, "too many outstanding requests")                     \
+    X(CORRAL_WOULD_DEADLOCK, -1002,                                            \
+      "a blocking call on the client's own thread would deadlock")             \
+    X(CORRAL_LOST, -1003, "lost ownership")                                    \
+    X(CORRAL_REVOKED, -1004, "released at another client's request")           \
+    X(CORRAL_HISTORY_UNKNOWN, -1005, "not covered by the retained history")    \
+    X(CORRAL_HISTORY_OFF, -1006, "history is disabled on the server")
 
 enum corral_code {
 #define X(name, number, text) name = (number),
@@ -144,9 +149,10 @@ CORRAL_API const char *corral_code_name(int code);
 CORRAL_API const char *corral_version(void);
 
 /* Returns details about the last failed call on this thread or, inside a
- * callback, about the callback's result. An example is "too big: 2000060 bytes,
- * at most 1048575 (request_size_max)". Returns "" if there are no details. The
- * string is valid until this thread next calls the library. */
+ * callback, about the callback's result. An example is "request too large:
+ * 2000060 bytes, but the limit is 1048575 (request_size_max)". Returns "" if
+ * there are no details. The string is valid until this thread next calls the
+ * library. */
 CORRAL_API const char *corral_reason(void);
 
 struct corral_stat {
@@ -415,7 +421,8 @@ CORRAL_API void corral_leave(struct corral *client);
 /* Returns the client's current state. Thread-safe. */
 CORRAL_API enum corral_state corral_state(const struct corral *client);
 
-/* The returned ID is 0 if no session has been established yet. Thread-safe. */
+/* Returns the session's ID and password. The ID is 0 if no session has been
+ * established yet. Thread-safe. */
 CORRAL_API struct corral_session corral_session(const struct corral *client);
 
 /* Returns the negotiated session timeout in milliseconds. Thread-safe. */

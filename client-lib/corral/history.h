@@ -7,7 +7,7 @@
  * later requests may complete before the query.
  *
  * The client does not send queries to servers that have no history (Apache
- * ZooKeeper, and Corral up to 0.2.0). Such a query fails with
+ * ZooKeeper, and older Corral releases). Such a query fails with
  * CORRAL_UNIMPLEMENTED, and the connection stays open. */
 #ifndef CORRAL_HISTORY_H
 #define CORRAL_HISTORY_H

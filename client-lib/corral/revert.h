@@ -137,25 +137,31 @@ CORRAL_API const char *corral_action_text(enum corral_action action);
 
 /* Lists the explanations for a step as X(name, keyword, description). The last
  * two are remarks about a CREATE step. */
-#define CORRAL_WHY_MAP(X)                                                      \
-    X(CORRAL_WHY_NONE, "", "")                                                 \
-    X(CORRAL_WHY_CHANGED, "changed", "it has changed since")                   \
-    X(CORRAL_WHY_EPHEMERAL, "ephemeral",                                       \
-      "it was ephemeral, and belonged to its session")                         \
-    X(CORRAL_WHY_HELD, "held", "it is ephemeral, and belongs to its session")  \
-    X(CORRAL_WHY_FORGOTTEN, "forgotten", "its value was forgotten")            \
-    X(CORRAL_WHY_DATA_LOST, "data-lost", "the file with its value is damaged") \
-    X(CORRAL_WHY_ACL_MASKED, "acl-masked",                                     \
-      "passwords in its ACL are hidden from you")                              \
-    X(CORRAL_WHY_UNREADABLE, "unreadable", "you may not read it")              \
-    X(CORRAL_WHY_NO_PARENT, "no-parent", "its parent does not come back")      \
-    X(CORRAL_WHY_CHILDREN, "children", "it has children that stay")            \
-    X(CORRAL_WHY_KIND, "kind",                                                 \
-      "it was created again as another kind of node, which it remains")        \
-    X(CORRAL_WHY_SYSTEM, "system", "/zookeeper belongs to the servers")        \
-    X(CORRAL_WHY_PARENT, "parent", "a missing parent, as it was then")         \
-    X(CORRAL_WHY_COUNTER, "counter",                                           \
-      "its counter begins again: new sequential children may get old numbers")
+#define CORRAL_WHY_MAP(X)                                                     \
+    X(CORRAL_WHY_NONE, "", "")                                                \
+    X(CORRAL_WHY_CHANGED, "changed", "the znode has changed since then")      \
+    X(CORRAL_WHY_EPHEMERAL, "ephemeral",                                      \
+      "ephemeral znodes cannot be restored")                                  \
+    X(CORRAL_WHY_HELD, "held",                                                \
+      "the znode is ephemeral and belongs to a session")                      \
+    X(CORRAL_WHY_FORGOTTEN, "forgotten", "the old value was redacted")        \
+    X(CORRAL_WHY_DATA_LOST, "data-lost",                                      \
+      "the old value is in a corrupt history file")                           \
+    X(CORRAL_WHY_ACL_MASKED, "acl-masked",                                    \
+      "no permission to see the password hashes in the ACL")                  \
+    X(CORRAL_WHY_UNREADABLE, "unreadable", "no permission to read the znode") \
+    X(CORRAL_WHY_NO_PARENT, "no-parent",                                      \
+      "the parent znode will not be restored")                                \
+    X(CORRAL_WHY_CHILDREN, "children",                                        \
+      "the znode has children that will not be deleted")                      \
+    X(CORRAL_WHY_KIND, "kind",                                                \
+      "the znode was re-created as a different kind, and keeps that kind")    \
+    X(CORRAL_WHY_SYSTEM, "system", "/zookeeper is managed by the servers")    \
+    X(CORRAL_WHY_PARENT, "parent",                                            \
+      "missing parent, restored to its earlier state")                        \
+    X(CORRAL_WHY_COUNTER, "counter",                                          \
+      "the sequence counter restarts, so new sequential children may reuse "  \
+      "old numbers")
 
 enum corral_why {
 #define X(name, word, text) name,

@@ -64,7 +64,8 @@ static int start_helper(struct guarded *guarded,
         return code;
     }
     buf_printf(warning,
-               "%s%s; nobody ends the session at once when this program dies",
+               "%s%s; if this program crashes, its session will remain open "
+               "until it times out",
                warning->len > 0 ? "; " : "", corral_reason());
     return CORRAL_OK;
 }
@@ -89,7 +90,9 @@ int guarded_init(struct guarded *guarded, const struct corral_options *options,
      * start. A process left over from the program's previous run may hold the
      * lock indefinitely. */
     if (code == CORRAL_BUSY) {
-        buf_printf(warning, "%s; the next start will not know this session",
+        buf_printf(warning,
+                   "%s; this session is not recorded, so it cannot be closed "
+                   "after a restart",
                    corral_reason());
         code = CORRAL_OK;
     }

@@ -214,7 +214,8 @@ void helper_stop(struct helper *helper)
 
 static int report_start_failure(const char *program, const char *why)
 {
-    (void)reason_bad_arguments("helper: %s: %s", why, program);
+    (void)reason_bad_arguments("cannot start the helper process: %s: %s", why,
+                               program);
     return CORRAL_SYSTEM_ERROR;
 }
 
@@ -242,7 +243,7 @@ int helper_start(const char *program, enum helper_kind kind,
         if (!wait_until_detached(made)) {
             helper_stop(made);
             return report_start_failure(
-                program, "it is no corral of release 0.3 or later");
+                program, "the program is not corral 0.3 or later");
         }
         reap_child(child);
         made->child = 0;

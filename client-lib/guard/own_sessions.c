@@ -109,7 +109,7 @@ static int acquire_state_file(struct own_sessions *own, const char *path)
         return CORRAL_OK;
     }
     if (!state_lock_wait(&own->state)) {
-        (void)reason_bad_arguments("state_file: another process has it: %s",
+        (void)reason_bad_arguments("state_file: locked by another process: %s",
                                    path);
         return CORRAL_BUSY;
     }

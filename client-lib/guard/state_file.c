@@ -75,7 +75,7 @@ static int read_and_parse(struct state *state, const char **why)
     state->written = 0;
     session_file_deinit(&state->file);
     err = n < 0 ? ERR_IO : session_file_parse(buf_bytes(&text), &state->file);
-    *why = n < 0 ? errno_text(errno) : "another kind of file";
+    *why = n < 0 ? errno_text(errno) : "not a Corral state file";
     buf_wipe(&text);
     return err;
 }
@@ -91,7 +91,7 @@ static int read_file(struct state *state, const char **why)
         return ERR_IO;
     }
     if (!S_ISREG(status.st_mode)) {
-        *why = "not a file";
+        *why = "not a regular file";
         return ERR_MALFORMED;
     }
     err = read_and_parse(state, why);
@@ -101,7 +101,8 @@ static int read_file(struct state *state, const char **why)
     /* Make the file private, because its passwords allow anyone to take over
      * the sessions. */
     if ((status.st_mode & 077) != 0 && fchmod(state->fd, 0600) != 0) {
-        *why = "others may read it, and it is not ours to change that";
+        *why =
+            "accessible to other users, and its mode cannot be changed to 0600";
         return ERR_IO;
     }
     discard_foreign_records(state, &status);
@@ -111,13 +112,13 @@ static int read_file(struct state *state, const char **why)
 void state_append_warnings(const struct state *state, struct buf *text)
 {
     if (state->copied) {
-        buf_append_text(text,
-                        "it is a copy of another file, whose sessions are "
-                        "left alone");
+        buf_append_text(text, "the file is a copy of another state file, so "
+                              "the sessions listed in it will not be closed");
     } else if (state->file.bad_line != 0) {
         buf_printf(text,
-                   "line %zu is not \"session 0xID PASSWORD TIMEOUT\" and a "
-                   "newline: that session is left to its time-out",
+                   "line %zu is malformed (expected \"session 0xID PASSWORD "
+                   "TIMEOUT\" and a newline), so that session will remain open "
+                   "until it times out",
                    state->file.bad_line);
     }
 }

@@ -158,7 +158,7 @@ static bool compare_next_path(struct comparison *job)
     path = order <= 0 ? from->path : to->path;
     if (path_text_compare(buf_text(&job->last), path) >= 0) {
         finish_comparison(job, CORRAL_DATA_INCONSISTENCY,
-                          "the server's nodes are out of order");
+                          "the server returned znodes out of order");
         return false;
     }
     buf_clear(&job->last);
@@ -168,9 +168,9 @@ static bool compare_next_path(struct comparison *job)
     job->from.used += order <= 0;
     job->to.used += order >= 0;
     if (arena_used(job->arena) > job->options.bytes_max) {
-        finish_comparison(
-            job, CORRAL_MARSHALLING_ERROR,
-            "the differences are too large to keep: take a smaller subtree");
+        finish_comparison(job, CORRAL_MARSHALLING_ERROR,
+                          "the differences exceed the memory limit; compare a "
+                          "smaller subtree");
         return false;
     }
     return true;
@@ -242,14 +242,15 @@ int corral_compare_sized(struct corral *client, const char *path,
     int code;
 
     if (given == NULL || done == NULL) {
-        return reason_bad_arguments("no options, or no callback");
+        return reason_bad_arguments(
+            "the options and the callback must not be NULL");
     }
     code = sized_copy(&options, sizeof(options), given, size);
     if (code != CORRAL_OK) {
         return code;
     }
     if ((options.flags & ~CORRAL_HISTORY_EXACT_ACLS) != 0) {
-        return reason_bad_arguments("a comparison does not have the flags %d",
+        return reason_bad_arguments("unsupported flags for a comparison: %d",
                                     options.flags);
     }
     if (options.bytes_max == 0) {

@@ -55,13 +55,13 @@ static void complete_query(struct history_query *question,
 
 static void fail_query(struct history_query *question, int code)
 {
-    complete_query(question,
-                   history_page_create_error(
-                       code, code == CORRAL_UNIMPLEMENTED
-                                 ? "this server has no history: it is "
-                                   "Apache's, or of release 0.2.0 or "
-                                   "older"
-                                 : corral_reason()));
+    complete_query(
+        question,
+        history_page_create_error(
+            code, code == CORRAL_UNIMPLEMENTED
+                      ? "the server does not support history queries (it runs "
+                        "Apache ZooKeeper, or Corral 0.2.0 or older)"
+                      : corral_reason()));
 }
 
 static void submit_request(struct history_query *question,
@@ -235,15 +235,17 @@ int client_history_validate_time(enum corral_moment moment, int64_t at)
         case CORRAL_AT_START:
             return at == 0 ? CORRAL_OK
                            : reason_bad_arguments(
-                                 "`at` needs the moment CORRAL_AT_ZXID or "
-                                 "CORRAL_AT_TIME");
+                                 "`at` requires `moment` to be CORRAL_AT_ZXID "
+                                 "or CORRAL_AT_TIME");
         case CORRAL_AT_ZXID:
-            return at >= 0 ? CORRAL_OK
-                           : reason_bad_arguments("a negative zxid");
+            return at >= 0
+                       ? CORRAL_OK
+                       : reason_bad_arguments("the zxid must not be negative");
         case CORRAL_AT_TIME:
             return CORRAL_OK;
         default: /* the application passed an invalid value */
-            return reason_bad_arguments("no kind of moment: %d", (int)moment);
+            return reason_bad_arguments(
+                "invalid value %d for enum corral_moment", (int)moment);
     }
 }
 
@@ -252,7 +254,7 @@ int client_history_check_reply_limit(const struct corral *client)
     return client->options.reply_size_max >= REPLY_SIZE_MIN
                ? CORRAL_OK
                : reason_bad_arguments(
-                     "the feed needs a reply_size_max of %d at least",
+                     "the change feed requires a reply_size_max of at least %d",
                      REPLY_SIZE_MIN);
 }
 
@@ -282,27 +284,31 @@ static int make_request(const struct corral_history_options *options,
     };
     if (options->question < CORRAL_HISTORY_LOG ||
         options->question > CORRAL_HISTORY_FORGET) {
-        return reason_bad_arguments("no question: %d", (int)options->question);
+        return reason_bad_arguments("invalid history query type %d",
+                                    (int)options->question);
     }
     if (options->depth < CORRAL_ALL_DEPTHS ||
         (options->depth > 0 && options->question != CORRAL_HISTORY_STATE)) {
-        return reason_bad_arguments("this question has no depth %d",
-                                    options->depth);
+        return reason_bad_arguments(
+            "invalid depth %d for this type of history query", options->depth);
     }
     if (options->since_zxid < 0 || options->limit < 0 || options->wait_ms < 0) {
-        return reason_bad_arguments("since_zxid, limit or wait_ms is negative");
+        return reason_bad_arguments(
+            "since_zxid, limit and wait_ms must not be negative");
     }
     if (options->user != NULL) {
         request->user = arena_copy(arena, slice_from_text(options->user));
     }
     if (options->cluster != NULL &&
         !history_parse_cluster(options->cluster, arena, request)) {
-        return reason_bad_arguments("not the cluster of a page");
+        return reason_bad_arguments("invalid `cluster` option: expected the "
+                                    "value from a previous page");
     }
     set_point_in_time(options, request);
     if (options->next != NULL &&
         !history_parse_page_token(options->next, arena, request)) {
-        return reason_bad_arguments("not the `next` of a page");
+        return reason_bad_arguments(
+            "invalid `next` option: expected the value from a previous page");
     }
     return client_history_validate_time(options->moment, options->at);
 }
@@ -353,7 +359,7 @@ int corral_history_sized(struct corral *client, const char *path,
     int code;
 
     if (given == NULL) {
-        return reason_bad_arguments("no options");
+        return reason_bad_arguments("the options must not be NULL");
     }
     code = sized_copy(&options, sizeof(options), given, size);
     if (code != CORRAL_OK) {

@@ -15,7 +15,8 @@
 #define DAY_MS INT64_C(86400000)
 #define DIGITS "0123456789"
 
-static const char not_a_moment[] = "not a moment (" MOMENT_EXAMPLES ")";
+static const char not_a_moment[] =
+    "expected a point in time (" MOMENT_EXAMPLES ")";
 
 /* Advances *text past word and returns true if *text starts with word, ignoring
  * case. word must be in lowercase. */
@@ -242,10 +243,11 @@ static const char *resolve_civil_time(const struct civil_time *civil,
 
     if (!civil_to_unix_ms(civil, 0, ms)) {
         *ms = summer_ms;
-        return in_summer ? NULL : "there is no such date or time";
+        return in_summer ? NULL : "the date or time does not exist";
     }
     return in_summer && summer_ms != *ms
-               ? "local clocks showed this time twice: add a zone, as +01:00"
+               ? "ambiguous local time because of a daylight saving change; "
+                 "add a UTC offset, such as +01:00"
                : NULL;
 }
 
@@ -286,10 +288,11 @@ static const char *parse_date_time(const char *text, int64_t now_ms,
         return not_a_moment;
     }
     if (!parse_zone(text, &civil)) {
-        return "not a time zone (Z, UTC, or an offset such as +01:00)";
+        return "invalid time zone: expected Z, UTC or an offset such as +01:00";
     }
     if (!civil.has_zone && !local_zone_is_known()) {
-        return "TZ names no installed time zone: add a zone, as +01:00";
+        return "the time zone in TZ is not installed; add a UTC offset, such "
+               "as +01:00";
     }
     if (!civil.has_date) {
         set_relative_date(&civil, now_ms);
@@ -318,7 +321,10 @@ const char *parse_point_in_time(const char *text, int64_t now_ms,
     }
     if (skip_word(&rest, "0x")) {
         moment->kind = CORRAL_AT_ZXID;
-        return parse_zxid(rest, &moment->at) ? NULL : "not a zxid";
+        return parse_zxid(rest, &moment->at)
+                   ? NULL
+                   : "invalid zxid: expected 0x followed by a hexadecimal "
+                     "number";
     }
     if (skip_word(&rest, "@")) {
         moment->at = parse_digits(&rest, 1, 11) * 1000;
@@ -327,8 +333,8 @@ const char *parse_point_in_time(const char *text, int64_t now_ms,
                                                            : not_a_moment;
     }
     if (*text != '\0' && only_blanks_remain(text + strspn(text, DIGITS))) {
-        return "a number alone is ambiguous: add a unit (90s, 10m), or write a "
-               "zxid as 0x...";
+        return "a number without a unit is ambiguous; add a unit (90s, 10m), "
+               "or write a zxid as 0x...";
     }
     if (parse_age(text, &age_ms)) {
         moment->at = age_ms < now_ms ? now_ms - age_ms : 0;

@@ -10,8 +10,9 @@ struct moment {
     int64_t at;
 };
 
-#define MOMENT_EXAMPLES \
-    "10m, 14:30, '2026-01-31 14:30', 2026-01-31T14:30:00Z, or a zxid: 0x..."
+#define MOMENT_EXAMPLES                                                        \
+    "10m, 14:30, '2026-01-31 14:30', 2026-01-31T14:30:00Z, or a zxid such as " \
+    "0x1a"
 
 /* Parses a point in time in one of these formats:
  *

@@ -13,8 +13,9 @@
 #include "client-lib/result.h"
 #include "proto/txn.h"
 
-#define SAME(ours, theirs) \
-    _Static_assert((int)(ours) == (int)(theirs), "numbers of the protocol")
+#define SAME(ours, theirs)                       \
+    _Static_assert((int)(ours) == (int)(theirs), \
+                   "the value must match the wire protocol")
 SAME(CORRAL_HISTORY_FORGET, ZK_HISTORY_FORGET);
 SAME(CORRAL_HISTORY_ONLY_DELETED, ZK_HISTORY_ONLY_DELETED);
 SAME(CORRAL_ENTRY_GAP, ZK_HISTORY_GAP);

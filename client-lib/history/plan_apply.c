@@ -53,15 +53,16 @@ static void fail_too_large(struct plan *plan, const char *how)
     }
     if (deletions < plan->out.changes) {
         (void)snprintf(by_copy, sizeof(by_copy),
-                       "; or copy old nodes one by one: " EXPORT_IMPORT_HINT,
+                       ", or restore the old znodes individually "
+                       "with: " EXPORT_IMPORT_HINT,
                        (uint64_t)plan->out.zxid);
     }
     plan_complete(
         plan, CORRAL_MARSHALLING_ERROR,
-        "%zu changes do not fit into one transaction (%s). Take smaller "
+        "%zu changes do not fit in one transaction (%s). Restore smaller "
         "subtrees%s%s",
         plan->out.changes, how,
-        deletions > 0 ? "; or delete new nodes with corral deleteall" : "",
+        deletions > 0 ? ", or delete the new znodes with corral deleteall" : "",
         by_copy);
 }
 
@@ -75,14 +76,14 @@ static void fail_permission_denied(struct plan *plan,
         parent->states[PLAN_NOW] == NULL) {
         plan_complete(
             plan, CORRAL_NO_AUTH,
-            "the ACL that %.512s gets back, or a fence, does not let you "
-            "create its children, and a transaction cannot set the ACL "
-            "after them. The superuser may do it. An import sets such ACLs "
-            "last: " EXPORT_IMPORT_HINT,
+            "cannot restore the children of %.512s: its restored ACL or a "
+            "subtree ACL (fence) does not allow you to create them, and a "
+            "transaction cannot set the ACL afterward. Retry as the superuser, "
+            "or use an import, which sets such ACLs last: " EXPORT_IMPORT_HINT,
             parent->path, (uint64_t)plan->out.zxid);
         return;
     }
-    plan_complete(plan, CORRAL_NO_AUTH, "you may not %s %.512s",
+    plan_complete(plan, CORRAL_NO_AUTH, "no permission to %s %.512s",
                   op->type == CORRAL_OP_CREATE   ? "create"
                   : op->type == CORRAL_OP_DELETE ? "delete"
                   : op->type == CORRAL_OP_SET    ? "set"
@@ -101,10 +102,9 @@ static void report_op_failure(struct plan *plan, const struct corral_op *op,
     }
     if (code == CORRAL_NO_NODE && op->type == CORRAL_OP_CREATE &&
         strcmp(op->path, "/") == 0) {
-        plan_complete(
-            plan, code,
-            "the parent of the chroot is missing: connect without the "
-            "chroot, and name the whole path");
+        plan_complete(plan, code,
+                      "the parent of the chroot does not exist; connect "
+                      "without the chroot and specify the full path");
         return;
     }
     switch (code) {
@@ -115,7 +115,7 @@ static void report_op_failure(struct plan *plan, const struct corral_op *op,
             plan_complete(
                 plan, CORRAL_BAD_VERSION,
                 "%.512s has changed since the plan was made (%s)", op->path,
-                code == CORRAL_BAD_VERSION     ? "written, or created again"
+                code == CORRAL_BAD_VERSION     ? "modified or re-created"
                 : code == CORRAL_NODE_EXISTS   ? "created"
                 : code == CORRAL_NOT_EMPTY     ? "it has new children"
                 : op->type == CORRAL_OP_CREATE ? "its parent is missing"
@@ -127,7 +127,7 @@ static void report_op_failure(struct plan *plan, const struct corral_op *op,
         default:
             plan_complete(plan, code, "%s: %.512s",
                           code == CORRAL_UNIMPLEMENTED
-                              ? "the servers have TTL nodes turned off"
+                              ? "TTL znodes are disabled on the servers"
                               : corral_code_text(code),
                           op->path);
     }
@@ -140,19 +140,17 @@ static void report_multi_failure(struct plan *plan, int code)
     if (code == CORRAL_BAD_ARGUMENTS && reason_is_too_big()) {
         fail_too_large(plan, corral_reason());
     } else if (code == CORRAL_MARSHALLING_ERROR) {
-        fail_too_large(plan, "the leader's limit is jute.maxbuffer");
+        fail_too_large(plan, "the request exceeds the leader's jute.maxbuffer");
     } else if (code == CORRAL_UNIMPLEMENTED) {
-        plan_complete(
-            plan, code,
-            "the leader cannot check nodes by czxid: its release is older, "
-            "or peerProtocolVersion is below 5");
+        plan_complete(plan, code,
+                      "the leader does not support czxid checks: it runs an "
+                      "older release, or peerProtocolVersion is below 5");
     } else if (plan->sent && (code == CORRAL_CONNECTION_LOSS ||
                               code == CORRAL_OPERATION_TIMEOUT)) {
-        plan_complete(
-            plan, code,
-            "%s: all of the transaction or none of it was done; a new plan "
-            "shows which",
-            corral_code_text(code));
+        plan_complete(plan, code,
+                      "%s: the transaction was applied either completely or "
+                      "not at all; create a new plan to see the current state",
+                      corral_code_text(code));
     } else {
         plan_complete(plan, code, "%s",
                       code == CORRAL_BAD_ARGUMENTS ? corral_reason() : "");
@@ -213,7 +211,7 @@ void plan_dry_run(struct plan *plan)
         char how[80];
 
         (void)snprintf(how, sizeof(how),
-                       "%zu operations with the checks, at most %d",
+                       "%zu operations including checks, but the limit is %d",
                        plan->ops_count, ZK_MULTI_PARTS_MAX - 1);
         fail_too_large(plan, how);
         return;
@@ -241,9 +239,10 @@ static void record_acl_failure(struct plan *plan, struct corral_step *step,
 
     step->code = code;
     if (plan->out.code == CORRAL_OK) {
-        (void)snprintf(reason, sizeof(reason),
-                       "the transaction is done, but the ACL of %.512s %s (%s)",
-                       step->path, what, corral_code_text(code));
+        (void)snprintf(
+            reason, sizeof(reason),
+            "the transaction was committed, but the ACL of %.512s %s (%s)",
+            step->path, what, corral_code_text(code));
         set_plan_result(plan, code, reason);
     }
 }
@@ -278,7 +277,7 @@ static void on_acl_set(void *arg, const struct corral_result *result)
     if (!step->done) {
         record_acl_failure(plan, step, result->code,
                            result->code == CORRAL_CONNECTION_LOSS
-                               ? "may not be set"
+                               ? "may not have been set"
                                : "was not set");
     } else if (result->stat->czxid != step->now->stat.czxid) {
         /* Report a failure if the ACL was set on a different znode. setACL
@@ -286,7 +285,7 @@ static void on_acl_set(void *arg, const struct corral_result *result)
          * deleted and re-created. */
         record_acl_failure(
             plan, step, CORRAL_BAD_VERSION,
-            "was set on a node that had just been created again");
+            "was set on a znode that another client had just re-created");
     }
     set_next_acl(plan);
 }
@@ -314,10 +313,12 @@ int corral_plan_apply(struct corral *client, struct corral_plan *out,
     int code;
 
     if (plan == NULL || done == NULL) {
-        return reason_bad_arguments("no plan, or no callback");
+        return reason_bad_arguments(
+            "the plan and the callback must not be NULL");
     }
     if (out->code != CORRAL_OK || out->changes == 0 || plan->sent) {
-        reason_set("the plan is refused, has no changes, or was applied");
+        reason_set("cannot apply the plan: it has an error, contains no "
+                   "changes, or was already applied");
         return CORRAL_INVALID_STATE;
     }
     plan->client = client;

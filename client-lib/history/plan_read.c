@@ -50,8 +50,9 @@ static void on_page(void *arg, const struct corral_page *page)
         plan->out.chapters_count = page->chapters_count;
         fail_plan(job, page->code, page->reason);
     } else if (arena_used(plan->arena) > job->options.bytes_max) {
-        fail_plan(job, CORRAL_MARSHALLING_ERROR,
-                  "the plan is too large to keep: take a smaller subtree");
+        fail_plan(
+            job, CORRAL_MARSHALLING_ERROR,
+            "the plan exceeds the memory limit; restore a smaller subtree");
     } else {
         job->handle_page(job, page);
     }
@@ -195,9 +196,10 @@ static void handle_transaction_page(struct plan_reader *job,
         const struct corral_entry *entry = &page->entries[i];
 
         if (entry->kind == CORRAL_ENTRY_GAP && entry->zxid >= job->options.at) {
-            plan_complete(plan, CORRAL_HISTORY_UNKNOWN,
-                          "this server's history does not have 0x%" PRIx64,
-                          zxid);
+            plan_complete(
+                plan, CORRAL_HISTORY_UNKNOWN,
+                "this server's history does not contain transaction 0x%" PRIx64,
+                zxid);
             return;
         }
         if (entry->kind != CORRAL_ENTRY_GAP && entry->zxid == job->options.at &&
@@ -209,9 +211,9 @@ static void handle_transaction_page(struct plan_reader *job,
         send_query(job, job->path, page->next);
     } else if (plan->out.cause == NULL) {
         plan_complete(plan, CORRAL_NO_NODE,
-                      "no transaction 0x%" PRIx64
-                      " has changed a node that you may "
-                      "read, at or below this path",
+                      "transaction 0x%" PRIx64
+                      " does not exist, or changed no znode that you can read "
+                      "at or below this path",
                       zxid);
     } else {
         start_fetching_states(job);
@@ -245,17 +247,17 @@ static void on_compared(void *arg, struct corral_diff *diff)
     plan->out.chapters = diff->chapters;
     plan->out.chapters_count = diff->chapters_count;
     if (diff->code != CORRAL_OK) {
-        fail_plan(
-            job, diff->code,
-            diff->code == CORRAL_NO_NODE
-                ? "the node was not there at that moment, and is not there now"
-                : diff->reason);
+        fail_plan(job, diff->code,
+                  diff->code == CORRAL_NO_NODE
+                      ? "the znode did not exist at that point in time and "
+                        "does not exist now"
+                      : diff->reason);
         return;
     }
     if ((diff->notes & CORRAL_PAGE_NO_SUCH_ZXID) != 0) {
         plan_complete(plan, CORRAL_NO_NODE,
-                      "there was no transaction 0x%" PRIx64
-                      ": is a digit missing?",
+                      "transaction 0x%" PRIx64
+                      " does not exist; check the zxid for a missing digit",
                       (uint64_t)diff->from_zxid);
         return;
     }
@@ -270,10 +272,11 @@ static void on_compared(void *arg, struct corral_diff *diff)
          * in time would delete everything that the user wanted to restore. */
         if (job->options.kind == CORRAL_PLAN_REVERT && item->from == NULL &&
             strcmp(item->path, job->path) == 0) {
-            plan_complete(plan, CORRAL_NO_NODE,
-                          "the node was not there at 0x%" PRIx64
-                          ": name a later moment, or delete it yourself",
-                          (uint64_t)diff->from_zxid);
+            plan_complete(
+                plan, CORRAL_NO_NODE,
+                "the znode did not exist at zxid 0x%" PRIx64
+                "; specify a later point in time, or delete the znode instead",
+                (uint64_t)diff->from_zxid);
             return;
         }
         if ((may_lack || job->options.kind == CORRAL_PLAN_REVERT) &&
@@ -381,9 +384,9 @@ static void handle_deletions_page(struct plan_reader *job,
     } else if (cause != NULL) {
         begin_revert(job, CORRAL_AT_ZXID, cause->zxid - 1);
     } else {
-        fail_plan(
-            job, job->saw_gap ? CORRAL_HISTORY_UNKNOWN : CORRAL_NO_NODE,
-            "this server's history has no deletion there that you may read");
+        fail_plan(job, job->saw_gap ? CORRAL_HISTORY_UNKNOWN : CORRAL_NO_NODE,
+                  "no deletion that you can read was found for this path in "
+                  "the server's history");
     }
 }
 
@@ -400,17 +403,18 @@ static void handle_base_zxid_page(struct plan_reader *job,
     job->cluster = entries_copy_text(plan->arena, page->cluster);
     if (job->options.base > page->zxid) {
         plan_complete(plan, CORRAL_BAD_ARGUMENTS,
-                      "no plan has the base 0x%" PRIx64
-                      ": the last transaction is 0x%" PRIx64,
+                      "invalid base zxid 0x%" PRIx64
+                      ": the latest transaction is 0x%" PRIx64,
                       (uint64_t)job->options.base, (uint64_t)page->zxid);
     } else if (job->options.moment == CORRAL_AT_ZXID &&
                job->options.at > page->zxid) {
-        plan_complete(
-            plan,
-            job->options.kind == CORRAL_PLAN_UNDO ? CORRAL_NO_NODE
-                                                  : CORRAL_BAD_ARGUMENTS,
-            "there is no transaction 0x%" PRIx64 ": the last is 0x%" PRIx64,
-            (uint64_t)job->options.at, (uint64_t)page->zxid);
+        plan_complete(plan,
+                      job->options.kind == CORRAL_PLAN_UNDO
+                          ? CORRAL_NO_NODE
+                          : CORRAL_BAD_ARGUMENTS,
+                      "transaction 0x%" PRIx64
+                      " does not exist: the latest transaction is 0x%" PRIx64,
+                      (uint64_t)job->options.at, (uint64_t)page->zxid);
     } else if (job->options.kind == CORRAL_PLAN_UNDO) {
         begin_undo(job);
     } else if (job->options.kind == CORRAL_PLAN_UNDELETE &&
@@ -444,18 +448,21 @@ static int check_options(const struct corral_plan_options *options)
 {
     if (options->kind < CORRAL_PLAN_UNDO ||
         options->kind > CORRAL_PLAN_UNDELETE) {
-        return reason_bad_arguments("no kind of plan: %d", (int)options->kind);
+        return reason_bad_arguments("invalid plan kind %d", (int)options->kind);
     }
     if (options->kind == CORRAL_PLAN_UNDO &&
         (options->moment != CORRAL_AT_ZXID || options->at <= 0)) {
-        return reason_bad_arguments("an undo needs the zxid of a transaction");
+        return reason_bad_arguments(
+            "an undo requires the zxid of a transaction");
     }
     if (options->kind == CORRAL_PLAN_REVERT &&
         options->moment == CORRAL_AT_NOW) {
-        return reason_bad_arguments("a revert needs an earlier moment");
+        return reason_bad_arguments(
+            "a revert requires a point in time in the past");
     }
     return options->base < 0 || options->unused != 0
-               ? reason_bad_arguments("base is negative, or unused is set")
+               ? reason_bad_arguments(
+                     "`base` must not be negative, and `unused` must be 0")
                : CORRAL_OK;
 }
 
@@ -469,7 +476,8 @@ int corral_plan_make_sized(struct corral *client, const char *path,
     int code;
 
     if (given == NULL || done == NULL) {
-        return reason_bad_arguments("no options, or no callback");
+        return reason_bad_arguments(
+            "the options and the callback must not be NULL");
     }
     code = sized_copy(&options, sizeof(options), given, size);
     code = code == CORRAL_OK ? client_check_usable(client) : code;

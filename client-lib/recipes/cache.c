@@ -348,7 +348,7 @@ int corral_cache_get(const struct corral_cache *cache, const char *path,
     node = cache_find(cache, path);
     if (!cache->ever_known) {
         code = recipe_set_invalid_state_error(
-            "the cache has not been loaded: see corral_cache_wait()");
+            "the cache is not loaded yet; call corral_cache_wait() first");
     } else if (cache->denied) {
         code = CORRAL_NO_AUTH;
     } else if (node == NULL) {

@@ -34,19 +34,20 @@ SIZED_ASSERT_NO_PADDING(struct corral_claim_options, changed_arg);
 static int check_options(const struct corral_claim_options *options)
 {
     if ((unsigned)options->kind > CORRAL_LEADER) {
-        return reason_bad_arguments("no kind of claim: %d", (int)options->kind);
+        return reason_bad_arguments("invalid lock kind %d", (int)options->kind);
     }
     if (options->kind == CORRAL_SEMAPHORE && options->leases < 1) {
-        return reason_bad_arguments("a semaphore with %d leases",
-                                    options->leases);
+        return reason_bad_arguments(
+            "invalid number of leases %d: a semaphore requires at least 1",
+            options->leases);
     }
     if (options->layout != CORRAL_LAYOUT_KAZOO &&
         options->layout != CORRAL_LAYOUT_CURATOR) {
-        return reason_bad_arguments("no layout: %d", (int)options->layout);
+        return reason_bad_arguments("invalid layout %d", (int)options->layout);
     }
     return options->data != NULL || options->data_len == 0
                ? CORRAL_OK
-               : reason_bad_arguments("data without bytes");
+               : reason_bad_arguments("data is NULL, but data_len is not 0");
 }
 
 /* Returns the data and ACL for the lock's znodes. If the caller supplied no
@@ -157,7 +158,7 @@ int corral_claim_acquire(struct corral_claim *claim, int wait_ms,
         code = CORRAL_CLOSING;
     } else if (claim->shared.phase != CLAIM_FREE) {
         code = recipe_set_invalid_state_error(
-            "the claim is already held or waiting");
+            "the lock is already held or being acquired");
     } else {
         claim->shared.loss = CORRAL_OK;
         claim->shared.phase = CLAIM_REQUESTED;
@@ -182,7 +183,7 @@ int corral_claim_release(struct corral_claim *claim, corral_code_fn *done,
         code = CORRAL_CLOSING;
     } else if (claim->shared.phase == CLAIM_FREE) {
         code = recipe_set_invalid_state_error(
-            "the claim is neither held nor waiting");
+            "the lock is neither held nor being acquired");
     } else {
         claim->shared.phase = CLAIM_FREE;
         claim->shared.token = 0;

@@ -99,7 +99,7 @@ bool recipe_path_ok(const char *path)
 {
     bool ok = path != NULL && path_is_valid(slice_from_text(path));
 
-    reason_set(ok ? "" : "not a path");
+    reason_set(ok ? "" : "invalid path");
     return ok;
 }
 
@@ -139,15 +139,15 @@ int recipe_set_lost_error(int cause)
 {
     switch (cause) {
         case CORRAL_NO_NODE:
-            reason_set("its znode was deleted, by a client or because the "
+            reason_set("its znode was deleted by a client or because the "
                        "session expired");
             break;
         case CORRAL_LOST:
             reason_set(REASON_NO_SERVER);
             break;
         case CORRAL_NO_AUTH:
-            reason_set("not authorised to read its znode any more: an ACL or a "
-                       "subtree ACL (fence) has changed");
+            reason_set("permission to read its znode was revoked by a change "
+                       "to an ACL or a subtree ACL (fence)");
             break;
         default:
             reason_set(corral_code_text(cause));

@@ -111,7 +111,8 @@ static int encode_sum(struct counter *counter)
         return CORRAL_OK;
     }
     if (counter->width == 4 && (number > INT32_MAX || number < INT32_MIN)) {
-        return reason_bad_arguments("the sum is over the counter's 32 bits");
+        return reason_bad_arguments(
+            "the result would overflow the 32-bit counter");
     }
     bytes->len = counter->width;
     for (size_t i = 0; i < bytes->len; i++) {
@@ -181,7 +182,8 @@ static void write_new_counter_value(struct counter *counter)
     int code = CORRAL_OK;
 
     if (__builtin_add_overflow(counter->number, counter->add, &counter->sum)) {
-        code = reason_bad_arguments("the sum is over 64 bits");
+        code = reason_bad_arguments(
+            "the result would overflow the 64-bit counter");
     } else if (counter->add != 0) {
         code = encode_sum(counter);
     }

@@ -31,18 +31,20 @@ static int init_partitions(struct corral_partition *partition,
         char number[24];
 
         if (names != NULL && names[i] == NULL) {
-            return reason_bad_arguments("share %zu: no name", i);
+            return reason_bad_arguments("the name of partition %zu is NULL", i);
         }
         (void)snprintf(number, sizeof(number), "%zu", i);
         share->partition = partition;
         share->name = mem_copy_text(names == NULL ? number : names[i]);
         share->path = recipe_join_path(partition->shares_path, share->name);
         if (strchr(share->name, '/') != NULL || !recipe_path_ok(share->path)) {
-            return reason_bad_arguments("share %zu: not a name", i);
+            return reason_bad_arguments("invalid name for partition %zu: "
+                                        "expected a znode name without a slash",
+                                        i);
         }
         if (map_find_bytes(&partition->names, slice_from_text(share->name)) !=
             NULL) {
-            return reason_bad_arguments("two shares have one name");
+            return reason_bad_arguments("partition names must be unique");
         }
         map_add_bytes(&partition->names, &share->link,
                       slice_from_text(share->name));
@@ -353,11 +355,12 @@ int corral_partition_join_sized(struct corral *client, const char *path,
         return code;
     }
     if (options.count < 1 || options.count > SHARES_MAX) {
-        return reason_bad_arguments("%d shares: 1 to %d may be", options.count,
-                                    SHARES_MAX);
+        return reason_bad_arguments(
+            "invalid number of partitions %d: expected 1 to %d", options.count,
+            SHARES_MAX);
     }
     if (options.changed == NULL) {
-        return reason_bad_arguments("options.changed is missing");
+        return reason_bad_arguments("options.changed must not be NULL");
     }
     made = MEM_NEW(struct corral_partition);
     made->members_path = recipe_join_path(path, "members");
@@ -420,7 +423,7 @@ int corral_partition_give(struct corral_partition *partition, int number,
         return code;
     }
     if (number < 0 || (size_t)number >= partition->count) {
-        return reason_bad_arguments("no share: %d", number);
+        return reason_bad_arguments("invalid partition number %d", number);
     }
     share = &partition->shares[number];
     recipe_lock(&partition->recipe);
@@ -428,7 +431,7 @@ int corral_partition_give(struct corral_partition *partition, int number,
         code = CORRAL_CLOSING;
     } else if (!share->asked) {
         code = recipe_set_invalid_state_error(
-            "the share was not asked for, or is lost");
+            "the partition was lost, or its release was not requested");
     } else {
         share->asked = false;
         share->token = 0;

@@ -295,7 +295,8 @@ int corral_queue_put(struct corral_queue *queue, const void *data, size_t len,
     struct queue_put *put;
 
     if (priority < 0 || priority > 999) {
-        return reason_bad_arguments("a priority is 0 to 999: %d", priority);
+        return reason_bad_arguments("invalid priority %d: expected 0 to 999",
+                                    priority);
     }
     if (code == CORRAL_OK) {
         code = reason_check_data_not_null(data, len);

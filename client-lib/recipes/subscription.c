@@ -32,7 +32,8 @@ enum {
     POLL_MS = 250,
     CREDENTIALS_MAX = 32,
 };
-_Static_assert(BOOKMARK_MAX_MS < ZK_HISTORY_WATCH_MS, "the watch must not end");
+_Static_assert(BOOKMARK_MAX_MS < ZK_HISTORY_WATCH_MS,
+               "bookmarks must be more frequent than the watch timeout");
 
 struct corral_follower {
     struct recipe recipe;
@@ -179,10 +180,9 @@ static void handle_page(struct corral_follower *subscriber,
 
     if (page->code == CORRAL_OK &&
         !feed_try_set_credentials(subscriber->feed, tags, count)) {
-        end_subscription(
-            subscriber, CORRAL_HISTORY_UNKNOWN,
-            "the cursor was issued for other credentials, and changes could "
-            "be missed without them");
+        end_subscription(subscriber, CORRAL_HISTORY_UNKNOWN,
+                         "the cursor was issued for different credentials, so "
+                         "resuming from it could skip changes");
         return;
     }
     switch (feed_handle_page(subscriber->feed, page)) {
@@ -196,7 +196,8 @@ static void handle_page(struct corral_follower *subscriber,
         case FEED_AHEAD:
             if (subscriber->synced) {
                 end_subscription(subscriber, CORRAL_HISTORY_UNKNOWN,
-                                 "the ensemble has not come to this zxid");
+                                 "the starting zxid is later than the "
+                                 "ensemble's latest transaction");
             } else {
                 handle_send_result(subscriber,
                                    corral_sync(subscriber->recipe.client, "/",
@@ -419,16 +420,18 @@ static void create_subscriber(struct corral *client, const char *path,
 static int check_options(const struct corral_follow_options *options)
 {
     if (options->id != NULL && !feed_is_cursor(options->id)) {
-        return reason_bad_arguments("not the id of an event");
+        return reason_bad_arguments(
+            "invalid cursor: expected the ID of a change feed event");
     }
     if (options->id != NULL && options->moment != CORRAL_AT_NOW) {
         return reason_bad_arguments(
-            "an id and a moment: only one can be the beginning");
+            "the options `id` and `moment` are mutually exclusive");
     }
     if (options->mark_ms < 0 || options->mark_ms > BOOKMARK_MAX_MS ||
         options->wait_ms < 0) {
         return reason_bad_arguments(
-            "mark_ms is 0 to %d, and wait_ms not negative", BOOKMARK_MAX_MS);
+            "mark_ms must be from 0 to %d, and wait_ms must not be negative",
+            BOOKMARK_MAX_MS);
     }
     return client_history_validate_time(options->moment, options->at);
 }
@@ -546,7 +549,8 @@ int corral_follow_next(struct corral_follower *subscriber, int wait_ms,
         return code;
     }
     if (subscriber->options.fn != NULL) {
-        return reason_bad_arguments("this follower has a callback");
+        return reason_bad_arguments(
+            "cannot wait for events on a subscription that has a callback");
     }
     reason_set("");
     recipe_lock(&subscriber->recipe);

@@ -382,7 +382,7 @@ static void a_lie_costs_the_connection(enum fake_does lie, const char *reason)
 static void wrong_order_and_wrong_lengths_cost_the_connection(void)
 {
     a_lie_costs_the_connection(FAKE_MIXES_XIDS, "out of order");
-    a_lie_costs_the_connection(FAKE_TOO_LONG, "over the limit");
+    a_lie_costs_the_connection(FAKE_TOO_LONG, "exceeds the client's limit");
 }
 
 static void a_body_that_does_not_parse_is_one_requests_matter(void)

@@ -238,11 +238,11 @@ def test_what_is_too_much_is_told() -> None:
         big = b'x' * 1100000
         cli('create', '/s', '3')
         for args, stdin, wanted in (
-                ('create /big -', big, rb'too big: 11000\d\d .* 1048575'),
-                ('set /s -', big, rb'too big: 11000\d\d .* 1048575'),
-                ('queue put /q -', big, rb'too big: 11\d+ .* 1048575'),
+                ('create /big -', big, rb'too large: 11000\d\d .* 1048575'),
+                ('set /s -', big, rb'too large: 11000\d\d .* 1048575'),
+                ('queue put /q -', big, rb'too large: 11\d+ .* 1048575'),
                 ('import --to /i', b'{"path":"/i","data":"%s"}' % big,
-                 rb'too big: 11000\d\d .* 1048575'),
+                 rb'too large: 11000\d\d .* 1048575'),
                 ('multi', b'check /\n' * 10001, rb'too many.* 10001, .*10000'),
                 ('semaphore -n 2 /s -- true', b'', rb'3 leases, not 2')):
             code, out, err = cli.result(*args.split(), stdin=stdin)

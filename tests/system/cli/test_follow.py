@@ -155,7 +155,8 @@ def test_too_old_after_a_restore() -> None:
         until(follower, event='too-old')
         equal(follower.process.wait(20), UNKNOWN)
         assert is_too_old(cli, old)
-        equal(example(), ['too old: all nodes follow', 'node /app then'])
+        equal(example(), ['the cursor is too old: reloading all znodes',
+                          'node /app then'])
 
 
 def test_too_old_for_a_small_history() -> None:
@@ -244,7 +245,7 @@ def test_a_cursor_needs_the_credentials_that_it_was_issued_for() -> None:
             status, _, error = other.result('follow', '--once', '--from',
                                             cursor, '/s')
             equal(status, UNKNOWN)
-            assert b'other credentials' in error, error
+            assert b'different credentials' in error, error
         both = ('-a', 'digest:shop:new', '-a', 'digest:' + SHOP)
         for events in (once(old, '--from', cursor, '/s'),
                        once(old, '--from', anonymous, '/s'),
@@ -324,7 +325,7 @@ def test_servers_without_a_feed_say_so() -> None:
     apache_server.require()
     with apache_server.ApacheServer() as theirs:
         status, _, error = Cli('127.0.0.1:%d' % theirs.port).result('follow')
-        assert status == 1 and b'has no history' in error, error
+        assert status == 1 and b'not support history' in error, error
 
 
 # ---- HTTP

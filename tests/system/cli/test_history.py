@@ -208,11 +208,12 @@ def test_text_of_users_stays_text() -> None:
 def test_wrong_words_are_explained() -> None:
     with world() as (_, _, cli, _):
         for line, wanted in (
-                ('get / --at 17', 'ambiguous'), ('ls --at soon', 'a moment'),
+                ('get / --at 17', 'ambiguous'),
+                ('ls --at soon', 'point in time'),
                 ('stat / -w --at 1h', '-w cannot be used with --at'),
                 ('diff /', 'missing --at'),
                 ('diff / --at 1h --to 12:00CET', 'zone'),
-                ('log --since 2026-02-30', 'no such date'),
+                ('log --since 2026-02-30', 'date or time does not exist'),
                 ('log --user=', 'empty'), ('log app', 'not a path'),
                 ('log --forget', 'requires a valid absolute path'),
                 ('log --forget app', 'absolute'),
@@ -221,12 +222,13 @@ def test_wrong_words_are_explained() -> None:
                 ('revert /a --at 1h --at 2h', 'given twice'),
                 ('log --since 1h --since 2h', 'given twice'),
                 ('follow --once --from 1h --from 2h', 'given twice'),
-                ('revert / --at 0x900000000', 'the last is'),
-                ('revert / --deleted --at 0x900000000', 'the last is'),
+                ('revert / --at 0x900000000', 'latest transaction'),
+                ('revert / --deleted --at 0x900000000', 'latest transaction'),
                 ('revert / --at 2100-01-01', 'in the future'),
                 ('revert /a', '--deleted')):
             assert wanted in said(cli, *line.split(), status=2), line
-        assert 'the last is' in said(cli, 'undo', '0x900000000', status=3)
+        assert 'latest transaction' in said(cli, 'undo', '0x900000000',
+                                            status=3)
         assert 'follow: starting point is too old or unknown' in said(
             cli, 'follow', '--once', '--from', '0x900000000', status=UNKNOWN)
         assert 'no deletion' in said(cli, 'revert', '--deleted', '/', status=3)
@@ -261,7 +263,7 @@ def test_the_commands_of_the_docs_bring_a_subtree_back() -> None:
         shell = Terminal(cli, *operator, *commands[1].split(),
                          home=server.directory)
         plan = shell.see('Type yes to go on: ')
-        assert '/app/held  (it was ephemeral' in plan
+        assert '/app/held  (ephemeral znodes cannot' in plan
         assert 'by digest:bob' in plan and not zk.exists('/app')
         shell.type('yes\n')
         equal(shell.end(), 0)
@@ -277,10 +279,10 @@ def test_the_commands_of_the_docs_bring_a_subtree_back() -> None:
 def test_a_revert_to_before_its_path_deletes_nothing() -> None:
     with world() as (_, zk, cli, _):
         zk.create('/app/a', makepath=True)
-        assert 'was not there at 0x' in said(
+        assert 'did not exist at zxid 0x' in said(
             cli, 'revert', '-R', '/app', '--at', '1d', '--yes', status=3)
         for path in ('/app', '/'):
-            assert 'there was no transaction' in said(
+            assert 'check the zxid for a missing digit' in said(
                 cli, 'revert', '-R', path, '--at',
                 last(zk).replace('00', '0', 1), '--yes', status=3)
         assert zk.exists('/app/a')
@@ -296,8 +298,8 @@ def test_a_long_plan_ends_with_what_stays() -> None:
         zk.delete('/p', recursive=True)
         code, out, err = cli.result('revert', '--deleted', '/p')
         equal((code, out.decode().splitlines()[-2:]), (2, [
-            '1 skipped: it was ephemeral, and belonged to its session',
-            '1 skipped: you may not read it']))
+            '1 skipped: ephemeral znodes cannot be restored',
+            '1 skipped: no permission to read the znode']))
         assert b'operator.auth' in err and b'nothing was changed' in err, err
         zk.create('/q')
         zk.create('/q/hidden', acl=[BOB_ALL])
@@ -378,7 +380,7 @@ def test_revert_with_a_chroot_and_acls() -> None:
               ['create /gone', 'create /gone/deep'])
         assert 'after the transaction (not atomic): 1.' in cli(*words, '-R')
         words = ['revert', '/', '--at', zxid, '--yes', '-R']
-        assert 'the transaction is done, but the ACL of /acl' in said(
+        assert 'transaction was committed, but the ACL of /acl' in said(
             cli, *words, status=6)
         equal(steps(cli, *BOB, *words), ['set-acl /acl'])
         equal(nodes(zk, '/root'), before)
@@ -402,8 +404,8 @@ def test_what_is_not_known_is_named() -> None:
             'stays /k/masked acl-masked', 'stays /k/masked/below no-parent',
             'create /k/queue counter', 'create /k/queue/n-0000000001',
             'stays /k/shut unreadable'])
-        assert 'forgotten' in said(cli, 'get', '/k/erased', '--at', zxid,
-                                   status=UNKNOWN)
+        assert 'redacted' in said(cli, 'get', '/k/erased', '--at', zxid,
+                                  status=UNKNOWN)
         code, out, err = cli.result(*BOB, 'export', '/k', '--at', zxid)
         assert code == 0 and b'erased' in err and b'erased' not in out
         zxid = last(zk)
@@ -426,8 +428,8 @@ def test_a_refusal_names_a_way_that_works() -> None:
         zk.set_acls('/closed', [make_acl('world', 'anyone', read=True,
                                          delete=True, admin=True)])
         for path, status, wanted in (
-                ('/large', 1, 'do not fit into one transaction'),
-                ('/closed', 6, 'does not let you create its children')):
+                ('/large', 1, 'do not fit in one transaction'),
+                ('/closed', 6, 'does not allow you to create them')):
             before = nodes(zk, path)
             cli('deleteall', path)
             error = said(cli, 'revert', '--deleted', path, '-y', status=status)
@@ -567,8 +569,8 @@ def test_a_follower_of_an_older_leader_refuses_the_plan() -> None:
     with Ensemble(config='peerProtocolVersion=4\n').running() as ensemble:
         cli = Cli(ensemble.followers()[0].hosts)
         zxid = hex(cli.json('create', '/a')[0]['stat']['czxid'])
-        assert 'cannot check nodes by czxid' in said(cli, 'undo', zxid, '-y',
-                                                     status=1)
+        assert 'not support czxid checks' in said(cli, 'undo', zxid, '-y',
+                                                  status=1)
         cli('exists', '/a')
 
 

@@ -206,7 +206,7 @@ RECIPES = {
                       'counter PATH 1', True),
     'cache': Recipe('cache', cache, '', False)}
 WAITING = {name: row for name, row in RECIPES.items() if row.block}
-STATUS = {NO_AUTH: (6, 'not authorised'), QUOTA: (9, 'quota|disk'),
+STATUS = {NO_AUTH: (6, 'permission denied'), QUOTA: (9, 'quota|disk'),
           EXPIRED: (7, 'session')}
 
 

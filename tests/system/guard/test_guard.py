@@ -576,7 +576,7 @@ def test_refusals() -> None:
                 (state, ('--user', 'root', '--user', 'nobody'), 'twice'),
                 (state, ('--user', 'root, nobody'), "' nobody'"),
                 (state, ('--release-delay', 'soon'), 'soon'),
-                (other, (), 'another kind of file')):
+                (other, (), 'not a Corral state file')):
             with Guard('127.0.0.1:1', path, 'echo', 'started',
                        options=options) as guard:
                 assert guard.wait() in (1, 2)

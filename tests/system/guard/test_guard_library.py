@@ -139,7 +139,7 @@ def test_children_count() -> None:
         with Client(s.hosts, path, state_file=state) as second:
             equal(second.line(), 'exists')
             second.kill()
-            assert 'another process has it' in second.errors()
+            assert 'locked by another process' in second.errors()
         os.kill(child, signal.SIGKILL)
         wait_gone(s, path, 'after its child')
 
@@ -203,11 +203,12 @@ def test_refusals() -> None:
         other = state + '-other'
         Path(other).write_text('precious\n')
         for options, wanted in (
-                ({'state_file': other}, 'BAD_ARGUMENTS: state_file: another'),
+                ({'state_file': other}, 'BAD_ARGUMENTS: state_file: not a'),
                 ({'state_file': '/no/such'}, 'No such file'),
                 ({'state_file': ''}, 'No such file'),
-                ({'helper': '/no/such'}, 'SYSTEM_ERROR: helper: No such'),
-                ({'helper': 'true'}, 'it is no corral')):
+                ({'helper': '/no/such'},
+                 'SYSTEM_ERROR: cannot start the helper process: No such'),
+                ({'helper': 'true'}, 'is not corral 0.3')):
             with Client(s.hosts, '/refused', **options) as client:
                 line = client.line()
                 assert wanted in line, line

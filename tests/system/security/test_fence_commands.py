@@ -291,7 +291,7 @@ def test_who_changes_quotas() -> None:
                 says(cli, 6, 'for administrators.*operator.auth',
                      'quota', *words.split())
         answer = web('DELETE', '/v1/quota/shop', **basic(SHOP))
-        assert 'by administrators' in answer.json['message'], answer
+        assert 'an administrator' in answer.json['message'], answer
         equal(len(people.shop.json('quota', 'list')), 2)
         equal(people.stranger('quota', 'list', status=6),
               '/open  hard-nodes=1/9\n')
@@ -329,7 +329,7 @@ def test_copies_say_that_fences_stay_behind() -> None:
         for words in (['export'], ['backup', 'export', after]):
             says(root, 0, 'the subtree ACL at /shop is not exported',
                  *words, '/shop/cart', file)
-        says(people.stranger, 1, 'not authorised', 'import', file)
+        says(people.stranger, 1, 'permission denied', 'import', file)
         people.shop('import', '--to', '/shop/copy', file)
 
         says(root, 2, 'Subtree ACLs will also be replaced', 'restore', before)
@@ -382,9 +382,9 @@ def test_apache_before_and_after() -> None:
             theirs.root('create', '-p', '/up/down')
             for path in ('/shop', '/up/down'):
                 theirs.root('quota', 'set', path, '-n', '5')
-            says(theirs.root, 1, 'only the nearest',
+            says(theirs.root, 1, 'not support nested quotas',
                  'quota', 'set', '/shop/cart', '-n', '5')
-            says(theirs.root, 1, 'only the nearest',
+            says(theirs.root, 1, 'not support nested quotas',
                  'quota', 'set', '/up', '-n', '5')
             with Web('--servers', theirs.hosts) as web:
                 equal(web('PUT', '/v1/quota/shop/cart', '{}').status, 409)

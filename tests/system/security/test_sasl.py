@@ -224,8 +224,8 @@ def corral(*options: str, status: int = 0, port: int = 0,
 def test_corral_with_a_password() -> None:
     assert 'sasl:bob\n' in corral('--sasl', 'DIGEST-MD5:bob',
                                   CORRAL_SASL_PASSWORD='bobs')
-    assert 'SASL was refused' in corral('--sasl', 'DIGEST-MD5:bob', status=6,
-                                        CORRAL_SASL_PASSWORD='guess')
+    assert 'SASL authentication failed' in corral(
+        '--sasl', 'DIGEST-MD5:bob', status=6, CORRAL_SASL_PASSWORD='guess')
 
 
 def test_http_with_a_password() -> None:

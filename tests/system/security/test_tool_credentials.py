@@ -137,15 +137,15 @@ def test_corral_by_the_environment() -> None:
     assert status == 0 and 'sasl:bob\n' in out, (out, err)
     env['CORRAL_SASL_PASSWORD'] = 'wrong'
     status, out, err = here.corral('-s', here.hosts, 'whoami', **env)
-    assert status == 6 and 'SASL was refused' in err, (status, err)
+    assert status == 6 and 'SASL authentication failed' in err, err
 
 
 def test_corral_names_what_is_wrong() -> None:
     here = place()
     for words, wanted in (
             (['--tls-ca', '/none'], 'TLS: /none: '),
-            (['--sasl', 'PLAIN:bob'], 'neither DIGEST-MD5 nor GSSAPI'),
-            (['--sasl', 'DIGEST-MD5:bob'], 'a user and a password'),
+            (['--sasl', 'PLAIN:bob'], 'expected DIGEST-MD5 or GSSAPI'),
+            (['--sasl', 'DIGEST-MD5:bob'], 'user name and a password'),
             (['--sasl-password-file', '/none'], '/none: No such file')):
         status, _, err = here.corral(*words, '-s', here.hosts, 'whoami')
         assert status == 2 and wanted in err, (status, err)

@@ -16,8 +16,8 @@ Test(code, every_code_has_its_name_and_text)
 
 Test(code, other_numbers_are_unknown)
 {
-    cr_assert_str_eq(corral_code_text(1), "unknown code");
-    cr_assert_str_eq(corral_code_text(INT32_MIN), "unknown code");
+    cr_assert_str_eq(corral_code_text(1), "unknown error code");
+    cr_assert_str_eq(corral_code_text(INT32_MIN), "unknown error code");
     cr_assert_str_eq(corral_code_name(-117), "unknown");
 }
 

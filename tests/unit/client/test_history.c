@@ -70,7 +70,7 @@ Test(history, a_server_without_it_is_not_asked)
     fake_start(&fake, FAKE_TIMEOUT_MS);
     ask(&fake, &log_of_node, &asked);
     answer_probe(&fake, ZK_NO_NODE);
-    ends_with(&fake, &asked, CORRAL_UNIMPLEMENTED, "has no history");
+    ends_with(&fake, &asked, CORRAL_UNIMPLEMENTED, "does not support history");
     cr_assert_not(fake_hears(&fake, 10));
     fake_finish(&fake);
 }

@@ -41,9 +41,9 @@ static void name_is(struct hosts *hosts, size_t at, const char *name,
 }
 
 #define CHROOTS \
-    "the chroot belongs behind the last host, or the same one behind each"
+    "the chroot must follow the last host, or be the same after every host"
 
-#define COMMAS "hosts are separated by commas"
+#define COMMAS "hosts must be separated by commas"
 
 static void chroot_is(const char *text, const char *chroot)
 {
@@ -109,28 +109,30 @@ Test(hosts, chroots)
 
 Test(hosts, mistakes_are_named)
 {
-    refused("", "no host");
-    refused(" , ,", "no host");
-    refused("/app", "no host");
-    refused("a:", "a port is a number from 1 to 65535");
-    refused("a:0", "a port is a number from 1 to 65535");
-    refused("a:65536", "a port is a number from 1 to 65535");
-    refused("a:4294967297", "a port is a number from 1 to 65535");
-    refused("a:21b", "a port is a number from 1 to 65535");
-    refused("a:-1", "a port is a number from 1 to 65535");
-    refused("a:1,b: 2", "a port is a number from 1 to 65535");
-    refused(":2181", "a port without a host");
-    refused("[]:2181", "a port without a host");
-    refused("[::1", "a [ without its ]");
-    refused("[::1]2181", "only a :port may follow a ]");
-    refused("[::1]x:2181", "only a :port may follow a ]");
-    refused("[localhost]:2181", "no IPv6 address in the brackets");
-    refused("[127.0.0.1]:2181", "no IPv6 address in the brackets");
-    refused("[fe80::1%]:2181", "no IPv6 address in the brackets");
-    refused("::1", "an IPv6 address goes in brackets, as in [::1]:2181");
-    refused("a:1:2", "an IPv6 address goes in brackets, as in [::1]:2181");
-    refused("a b:1", "a host's name has a blank or a control character");
-    refused("a\n:1", "a host's name has a blank or a control character");
+    refused("", "no servers specified");
+    refused(" , ,", "no servers specified");
+    refused("/app", "no servers specified");
+    refused("a:", "the port must be a number from 1 to 65535");
+    refused("a:0", "the port must be a number from 1 to 65535");
+    refused("a:65536", "the port must be a number from 1 to 65535");
+    refused("a:4294967297", "the port must be a number from 1 to 65535");
+    refused("a:21b", "the port must be a number from 1 to 65535");
+    refused("a:-1", "the port must be a number from 1 to 65535");
+    refused("a:1,b: 2", "the port must be a number from 1 to 65535");
+    refused(":2181", "missing host name before the port");
+    refused("[]:2181", "missing host name before the port");
+    refused("[::1", "missing ] after the IPv6 address");
+    refused("[::1]2181", "expected :PORT after ]");
+    refused("[::1]x:2181", "expected :PORT after ]");
+    refused("[localhost]:2181", "invalid IPv6 address in brackets");
+    refused("[127.0.0.1]:2181", "invalid IPv6 address in brackets");
+    refused("[fe80::1%]:2181", "invalid IPv6 address in brackets");
+    refused("::1",
+            "an IPv6 address must be enclosed in brackets, as in [::1]:2181");
+    refused("a:1:2",
+            "an IPv6 address must be enclosed in brackets, as in [::1]:2181");
+    refused("a b:1", "the host name contains a space or a control character");
+    refused("a\n:1", "the host name contains a space or a control character");
     refused("a:1/app,b:2", CHROOTS);
     refused("a/app,b", CHROOTS);
     refused("a:1/app,b:2/other", CHROOTS);
@@ -147,10 +149,10 @@ Test(hosts, mistakes_are_named)
     refused("a:1/app [::1]:2", COMMAS);
     refused("a/my app b/my app", COMMAS);
     refused("a/app b/app,c/app", COMMAS);
-    refused("a:1/app/", "the chroot is no path");
-    refused("a:1//", "the chroot is no path");
-    refused("a:1/./b", "the chroot is no path");
-    refused("a:1/\x01", "the chroot is no path");
+    refused("a:1/app/", "the chroot is not a valid znode path");
+    refused("a:1//", "the chroot is not a valid znode path");
+    refused("a:1/./b", "the chroot is not a valid znode path");
+    refused("a:1/\x01", "the chroot is not a valid znode path");
 }
 
 Test(hosts, a_name_has_at_most_255_bytes)
@@ -162,7 +164,7 @@ Test(hosts, a_name_has_at_most_255_bytes)
     hosts_destroy(parsed(text));
     text[255] = 'n';
     text[256] = '\0';
-    refused(text, "a host's name is too long");
+    refused(text, "the host name is too long");
 }
 
 Test(hosts, numeric_addresses_resolve_to_themselves)

@@ -438,8 +438,8 @@ Test(greet, who_is_there_without_a_quorum_is_not_called_unreachable)
     (void)snprintf(hosts, sizeof(hosts), "%s,%s", fake.hosts, absent.hosts);
     fake_finish(&absent);
     fake_open(&fake, (struct corral_options){.hosts = absent.hosts});
-    until_warned(&fake, "no server can be reached (Connection refused)");
+    until_warned(&fake, "cannot reach any server (Connection refused)");
     cr_assert_eq(corral_set_hosts(fake.client, hosts), CORRAL_OK);
-    until_warned(&fake, "as they do without a quorum or where they want TLS (");
+    until_warned(&fake, "they may have no quorum or require TLS (");
     fake_finish(&fake);
 }

@@ -167,7 +167,8 @@ Test(session_sasl, a_server_without_sasl_ends_the_client)
     start(&fake, "secret");
     send_token(&fake, fake_expect(&fake, ZK_OP_SASL).xid, slice_make(NULL, 0));
     fake_until(&fake, CORRAL_STATE_AUTH_FAILED);
-    cr_assert_not_null(strstr(fake.warning, "no SASL"), "%s", fake.warning);
+    cr_assert_not_null(strstr(fake.warning, "does not support SASL"), "%s",
+                       fake.warning);
     fake_finish(&fake);
 }
 
@@ -237,12 +238,13 @@ static void refuses(struct corral_options options, const char *reason)
 
 Test(session_sasl, bad_options_are_named)
 {
-    refuses((struct corral_options){.sasl = "PLAIN"}, "neither DIGEST-MD5");
-    refuses((struct corral_options){.sasl_user = "bob"}, "without sasl");
+    refuses((struct corral_options){.sasl = "PLAIN"}, "unsupported mechanism");
+    refuses((struct corral_options){.sasl_user = "bob"},
+            "require the sasl option");
     refuses((struct corral_options){.sasl = "DIGEST-MD5", .sasl_user = "bob"},
-            "a user and a password");
+            "a user name and a password");
     refuses((struct corral_options){.sasl = "GSSAPI", .sasl_user = "bob"},
-            "without sasl_keytab");
+            "requires sasl_keytab");
     refuses((struct corral_options){.sasl = "GSSAPI", .sasl_keytab = "/none"},
             "/none: No such file");
 }

@@ -640,15 +640,15 @@ Test(time, requests_over_the_servers_limit_are_refused_here)
     cr_assert_eq(
         corral_set(fake.client, "/n", data, sizeof(data), -1, call_done, &call),
         CORRAL_BAD_ARGUMENTS);
-    cr_assert_str_eq(corral_reason(),
-                     "too big: 2000 bytes, at most 1000 (request_size_max)");
+    cr_assert_str_eq(corral_reason(), "request too large: 2000 bytes, but the "
+                                      "limit is 1000 (request_size_max)");
     cr_assert_eq(corral_set(fake.client, "/n", data, 990, -1, call_done, &call),
                  CORRAL_BAD_ARGUMENTS);
-    cr_assert_str_eq(corral_reason(),
-                     "too big: 1012 bytes, at most 1000 (request_size_max)");
+    cr_assert_str_eq(corral_reason(), "request too large: 1012 bytes, but the "
+                                      "limit is 1000 (request_size_max)");
     cr_assert_eq(corral_get(fake.client, "n", NULL, call_done, &call),
                  CORRAL_BAD_ARGUMENTS);
-    cr_assert_str_eq(corral_reason(), "not a path");
+    cr_assert_str_eq(corral_reason(), "invalid path");
     fake_finish(&fake);
     cr_assert_eq(call.count, 0);
 }
@@ -680,8 +680,9 @@ Test(time, a_request_over_the_servers_limit_has_a_reason)
     while (reason[0] == '\0') {
         fake_turn(&fake, 10);
     }
-    cr_assert_str_eq(reason, "-8 too big: 1012 bytes, at most 1000 "
-                             "(jute.maxbuffer of the server)");
+    cr_assert_str_eq(reason,
+                     "-8 request too large: 1012 bytes, but the limit is 1000 "
+                     "(the server's jute.maxbuffer)");
     reason[0] = '\0';
     cr_assert_eq(corral_children(fake.client, "/n", NULL, keep_reason, reason),
                  0);
@@ -691,7 +692,7 @@ Test(time, a_request_over_the_servers_limit_has_a_reason)
         fake_turn(&fake, 10);
     }
     cr_assert_str_eq(reason,
-                     "-5 too long an answer for the server's replySizeMax?");
+                     "-5 the reply may exceed the server's replySizeMax");
     reason[0] = '\0';
     cr_assert_eq(corral_set(fake.client, "/n", data, sizeof(data), -1,
                             keep_reason, reason),
@@ -701,8 +702,9 @@ Test(time, a_request_over_the_servers_limit_has_a_reason)
     while (reason[0] == '\0') {
         fake_turn(&fake, 10);
     }
-    cr_assert_str_eq(reason, "-4 too big for the server's jute.maxbuffer? "
-                             "1100022 bytes");
+    cr_assert_str_eq(reason,
+                     "-4 the request may exceed the server's jute.maxbuffer: "
+                     "1100022 bytes");
     fake_finish(&fake);
 }
 

@@ -312,9 +312,10 @@ static void refuses(struct corral_options options, const char *reason)
 
 Test(session_tls, bad_options_are_named)
 {
-    refuses((struct corral_options){.tls_ca = authority.file}, "tls is off");
+    refuses((struct corral_options){.tls_ca = authority.file},
+            "TLS is disabled");
     refuses((struct corral_options){.tls = CORRAL_TLS_ON, .tls_key = "k"},
-            "without tls_cert");
+            "require tls_cert");
     refuses((struct corral_options){.tls = CORRAL_TLS_ON, .tls_ca = "/none"},
             "/none");
     refuses((struct corral_options){.tls = (enum corral_tls)9}, "corral_tls");

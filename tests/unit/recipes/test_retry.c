@@ -169,7 +169,7 @@ static void expect_too_long(struct fake *fake, const struct verdict *verdict)
     }
     cr_assert_eq(verdict->code, CORRAL_CONNECTION_LOSS);
     cr_assert_not_null(
-        strstr(verdict->reason, "too big for the server's jute.maxbuffer? 11"));
+        strstr(verdict->reason, "may exceed the server's jute.maxbuffer: 11"));
 }
 
 Test(retry, what_is_too_long_for_the_servers_is_given_up)
