@@ -56,7 +56,8 @@ def calls_of_the_page(of: Api, has_history: bool) -> List[str]:
     with open(path, encoding='utf-8') as page:
         text = page.read().replace('at=10m', 'at=0s')  # the server is younger
     if not has_history:
-        text = re.sub(r'(?s)\n## (History|The feed)\n.*?(?=\n## )', '', text)
+        text = re.sub(r'(?s)\n## (History|Change feed)\n.*?(?=\n## )', '',
+                      text)
     found = re.finditer(
         r'`(curl [^`]*)`|(?:^|\n\n)((?:    (?:curl|session=|tag=).*)'
         r'(?:\n    .*)*)', text)
@@ -67,7 +68,7 @@ def calls_of_the_page(of: Api, has_history: bool) -> List[str]:
 
 def make_every_call_of_the_page(of: Api, has_history: bool = True) -> None:
     calls = calls_of_the_page(of, has_history)
-    assert len(calls) >= 30, calls
+    assert sum(call.count('curl ') for call in calls) >= 40, calls
     for call in calls:
         done = subprocess.run(['bash', '-c', CURL + call],
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
