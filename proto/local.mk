@@ -31,6 +31,7 @@ proto_libproto_a_SOURCES = \
 	proto/stored_value.c proto/stored_value.h \
 	proto/text.c proto/text.h \
 	proto/txn.c proto/txn.h \
+	proto/wait_reason.c proto/wait_reason.h \
 	proto/zxid.h
 
 # The code that protoc-c generates is built as a separate library, so that the

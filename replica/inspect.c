@@ -146,13 +146,13 @@ bool inspect_learner(const struct replica *replica, size_t index,
     return true;
 }
 
-void inspect_not_serving_reason(const struct replica *replica, char *text,
-                                size_t size)
+void inspect_not_serving_reason(const struct replica *replica,
+                                struct wait_reason *reason)
 {
-    CHECK(size > 0);
-    text[0] = '\0';
-    if (!replica->service.serving) {
-        zab_describe_wait_reason(replica->zab, text, size);
+    if (replica->service.serving) {
+        *reason = (struct wait_reason){0};
+    } else {
+        zab_get_wait_reason(replica->zab, reason);
     }
 }
 

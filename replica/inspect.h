@@ -11,6 +11,7 @@
 #include "base/histogram.h"
 #include "proto/client_op.h"
 #include "proto/redaction.h"
+#include "proto/wait_reason.h"
 #include "replica/replica.h"
 
 /* Summary statistics of durations, in milliseconds. */
@@ -127,10 +128,10 @@ struct inspect_credentials {
 enum zk_code inspect_may_administer(const struct replica *replica,
                                     const struct inspect_credentials *who);
 
-/* Writes a sentence to text that explains why this server is not serving. The
- * text is empty if the server is serving or is about to. */
-void inspect_not_serving_reason(const struct replica *replica, char *text,
-                                size_t size);
+/* Reports why this server is not serving. The code is WAIT_CODE_NONE if the
+ * server is serving or is about to. */
+void inspect_not_serving_reason(const struct replica *replica,
+                                struct wait_reason *reason);
 /* Returns true if no leader is known and some voter is not connected to this
  * server. */
 bool inspect_voters_are_missing(const struct replica *replica);

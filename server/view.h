@@ -68,8 +68,7 @@ struct loop_view {
     /* How long the server has been without a leader while some voter is
      * unreachable. */
     int64_t voters_missing_ms;
-    /* why the server is not serving, or "" if it is */
-    char waiting[WAITING_SIZE];
+    struct wait_reason wait_reason; /* why the server is not serving */
     bool uses_tls;
     /* With TLS, the days until the first certificate expires, or -1 if one has
      * expired. */

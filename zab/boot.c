@@ -102,7 +102,7 @@ static void on_tree_chunk(struct zab *zab, const struct store_result *read,
 
     CHECK(zab->tree == ZAB_TREE_LOADING);
     if (read->err != 0 && !none) {
-        zab_fatal(zab, "the checkpoint cannot be read", effects);
+        zab_fatal(zab, "cannot read the checkpoint", effects);
         return;
     }
     if (read->payload != NULL && blob_bytes(read->payload).len > 0) {
@@ -121,7 +121,7 @@ static void on_tree_chunk(struct zab *zab, const struct store_result *read,
         return;
     }
     if (!none && read->zxid != zab->log.checkpoint) {
-        zab_fatal_corruption(zab, "the checkpoint changed since the start",
+        zab_fatal_corruption(zab, "the checkpoint has changed since startup",
                              effects);
         return;
     }
@@ -161,7 +161,7 @@ static const char *deliver_records(struct zab *zab,
         /* Check for gaps only after `delivered`. Earlier records were delivered
          * from the cache while this read was pending. */
         if (zxid > zab->delivered && !zxid_directly_follows(before, zxid)) {
-            return "the log has a gap";
+            return "the transaction log has a gap";
         }
         before = zxid;
         if (zxid > zab->delivered && zxid <= last) {
@@ -169,10 +169,10 @@ static const char *deliver_records(struct zab *zab,
         }
     }
     if (err != ERR_NOT_FOUND) {
-        return "the log has a record that does not parse";
+        return "the transaction log contains a malformed record";
     }
     if (before != 0 && before != read->zxid) {
-        return "the log's last record is not the one expected";
+        return "the transaction log ends with an unexpected zxid";
     }
     return NULL;
 }
@@ -184,7 +184,7 @@ static void on_log_chunk(struct zab *zab, const struct store_result *read,
     const char *damage;
 
     if (read->err != 0) {
-        zab_fatal(zab, "the log cannot be read", effects);
+        zab_fatal(zab, "cannot read the transaction log", effects);
         return;
     }
     zab->disk.read_seq = 0;
@@ -196,10 +196,11 @@ static void on_log_chunk(struct zab *zab, const struct store_result *read,
     damage = deliver_records(zab, read, effects);
     if (damage == NULL && zab->delivered < until) {
         if (read->zxid > until) {
-            damage = "the log lacks committed records";
+            damage = "committed records are missing from the transaction log";
         } else if (read->last || read->payload == NULL ||
                    blob_bytes(read->payload).len == 0) {
-            damage = "the log ends before the last committed record";
+            damage =
+                "the transaction log ends before the last committed record";
         }
     }
     if (damage != NULL) {

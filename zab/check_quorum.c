@@ -92,17 +92,17 @@ const char *leader_step_down_reason(struct zab *zab)
     if (zab->role == ZAB_LEADING ? quorum_follows_later_epoch(zab)
                                  : other_leader_is_established(zab)) {
         ZAB_MARK(zab, OUTVOTED);
-        return "a later epoch is established";
+        return "another leader has established a newer epoch";
     }
     if ((leads || since > zab->config.ticks_leader_timeout) &&
         !has_quorum_contact(zab)) {
         ZAB_MARK(zab, CHECK_QUORUM);
-        return "no messages from a quorum";
+        return "lost contact with a quorum";
     }
     /* Step down, because a leader with a stuck disk would keep its followers
      * but never commit anything (ZOOKEEPER-2247). */
     if (zab_disk_is_stuck(zab)) {
-        return "our disk does not respond";
+        return "the local disk is not responding";
     }
     if (leads || waits_only_for_own_disk(zab)) {
         return NULL;
@@ -111,7 +111,7 @@ const char *leader_step_down_reason(struct zab *zab)
      * election, because clients are waiting. */
     if (since > (zab->role == ZAB_LEADING ? zab->config.ticks_leader_timeout
                                           : zab->config.ticks_init_max)) {
-        return "no quorum makes the epoch current";
+        return "timed out waiting for a quorum to acknowledge the new epoch";
     }
     return NULL;
 }

@@ -55,7 +55,7 @@ static void update_learner_role(struct zab *zab, struct zab_effects *effects)
         } else {
             ZAB_MARK(zab, MEMBERS_REMOVED);
         }
-        zab_set_role(zab, role, "the members have changed", effects);
+        zab_set_role(zab, role, "the ensemble membership has changed", effects);
     }
 }
 
@@ -91,8 +91,10 @@ static void apply_membership_record(struct zab *zab, zxid_t zxid,
 
         if (zab->peers_count == MEMBERS_MAX &&
             zab->peers[i].id != zab->leader_id) {
-            zab_drop_peer(zab, PEER_LINK_ELECTION, i, "no room", effects);
-            zab_drop_peer(zab, PEER_LINK_LEARNER, i, "no room", effects);
+            zab_drop_peer(zab, PEER_LINK_ELECTION, i, "the peer table is full",
+                          effects);
+            zab_drop_peer(zab, PEER_LINK_LEARNER, i, "the peer table is full",
+                          effects);
         }
     }
     members_free_unused_slots(zab, effects);

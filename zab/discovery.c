@@ -27,7 +27,9 @@ static void keep_only_synced_learners(struct zab *zab,
             learner->sync.read_seq = 0;
         } else if (learner->sync.stage > LEARNER_INFO_RECEIVED) {
             zab_drop_peer(zab, PEER_LINK_LEARNER, i,
-                          "the epoch changes in place", effects);
+                          "the leader is starting a new epoch, so the learner "
+                          "must reconnect",
+                          effects);
         }
     }
 }
@@ -127,7 +129,10 @@ static void choose_epoch(struct zab *zab, struct zab_effects *effects)
         return;
     }
     if (highest == UINT32_MAX) {
-        zab_fatal(zab, "no epoch is left", effects);
+        zab_fatal(zab,
+                  "cannot start a new epoch: the maximum epoch number has been "
+                  "reached",
+                  effects);
         return;
     }
     zab->epoch = highest + 1;
@@ -274,7 +279,7 @@ static void answer_follower_info(struct zab *zab, size_t peer,
         if (zab->phase == ZAB_PHASE_SYNC &&
             !quorum_reached(&zab->quorum, voters_sent_new_epoch(zab))) {
             ZAB_MARK(zab, EPOCH_RACE);
-            zab_return_to_election(zab, "a voter has promised a later epoch",
+            zab_return_to_election(zab, "a voter has accepted a newer epoch",
                                    effects);
         } else {
             leader_advance(zab, effects);
@@ -301,7 +306,8 @@ void discovery_on_follower_info(struct zab *zab, size_t peer,
     }
     if (msg->epoch == UINT32_MAX) {
         zab_drop_peer(zab, PEER_LINK_LEARNER, peer,
-                      "it promised the highest possible epoch", effects);
+                      "the learner has accepted the maximum epoch number",
+                      effects);
         return;
     }
     members_set_data_id(zab, peer, msg->follower_info.data, effects);
@@ -423,21 +429,21 @@ static const char *validate_ack_epoch(const struct zab *zab, size_t peer,
         return "ACK_EPOCH without NEW_EPOCH";
     }
     if (msg->epoch != zab->epoch) {
-        return "ACK_EPOCH of another epoch";
+        return "ACK_EPOCH has the wrong epoch";
     }
     for (uint32_t i = 0; i < msg->ack_epoch.epoch_ends_count; i++) {
         zxid_t end = msg->ack_epoch.epoch_ends[i];
 
         if (zxid_epoch(end) <= zxid_epoch(before) || end > msg->zxid) {
-            return "its history has epochs out of order";
+            return "the epochs in the learner's log are out of order";
         }
         before = end;
     }
     if (msg->ack_epoch.checkpoint > msg->zxid) {
-        return "its history ends before its checkpoint";
+        return "the learner's log ends before its checkpoint";
     }
     if (learner->sync.in_place && msg->zxid != learner->sync.sent) {
-        return "its history differs from what was sent";
+        return "the learner's last zxid differs from the last zxid sent to it";
     }
     return NULL;
 }
@@ -471,7 +477,8 @@ void discovery_on_ack_epoch(struct zab *zab, size_t peer,
     if (zab->phase == ZAB_PHASE_DISCOVERY && learner->sync.voting &&
         learner_history_is_newer(zab, msg)) {
         ZAB_MARK(zab, LEADER_BEHIND);
-        zab_return_to_election(zab, "a voter has a later history", effects);
+        zab_return_to_election(zab, "a voter has a more recent transaction log",
+                               effects);
         return;
     }
     learner->sync.promised = true;
@@ -574,7 +581,7 @@ void replace_tree_on_installed(struct zab *zab, struct zab_effects *effects)
     zab->leader.replacing = false;
     ring_clear(&zab->barriers);
     zab->rounds.done = zab->rounds.sent;
-    zab_set_role(zab, ZAB_LOOKING, "another tree replaces ours", effects);
+    zab_set_role(zab, ZAB_LOOKING, "the data tree is being replaced", effects);
     zab_set_phase(zab, ZAB_PHASE_REPLACING);
     ask_learners_to_reconnect(zab, effects);
 }
@@ -594,7 +601,8 @@ void replace_tree_try_discovery(struct zab *zab, struct zab_effects *effects)
     }
     for (size_t i = 0; i < zab->peers_count; i++) {
         if (zab->peers[i].sync.stage > LEARNER_INFO_RECEIVED) {
-            zab_drop_peer(zab, PEER_LINK_LEARNER, i, "it did not connect again",
+            zab_drop_peer(zab, PEER_LINK_LEARNER, i,
+                          "the learner did not reconnect for the new epoch",
                           effects);
         }
     }

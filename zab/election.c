@@ -331,8 +331,8 @@ static void on_leader_elected(struct zab *zab, uint64_t id,
     /* Disconnect the learners that chose us, so that they look for the new
      * leader immediately. */
     for (size_t i = 0; i < zab->peers_count; i++) {
-        zab_drop_peer(zab, PEER_LINK_LEARNER, i, "we follow another leader",
-                      effects);
+        zab_drop_peer(zab, PEER_LINK_LEARNER, i,
+                      "this server is following another leader", effects);
     }
     learner_begin(zab, id, effects);
 }

@@ -30,7 +30,7 @@ const char *follower_on_commit(struct zab *zab, zxid_t zxid,
     /* A leader always sends a proposal before its COMMIT. A zxid that is not in
      * our history could never be delivered. */
     if (zxid > zab->committed && !zab_history_contains(zab, zxid)) {
-        return "COMMIT of records that it has not sent";
+        return "COMMIT refers to records that the leader has not sent";
     }
     if (zxid > zab->stored) {
         ZAB_MARK(zab, COMMITTED_AHEAD);
@@ -58,10 +58,10 @@ static const char *accept_proposal(struct zab *zab, zxid_t zxid,
 
     if (zxid_epoch(zxid) > zab->link.epoch ||
         !zxid_directly_follows(last, zxid)) {
-        return "a proposal does not follow the one before";
+        return "received a proposal out of order";
     }
     if (!members_payload_is_valid(zab, payload)) {
-        return "a record of members does not parse";
+        return "malformed membership record";
     }
     if (!ending) {
         zab_append(zab, zxid, blob_ref(payload), effects);
@@ -70,7 +70,7 @@ static const char *accept_proposal(struct zab *zab, zxid_t zxid,
     if (zab->snap.held.count > SYNC_WINDOW_BYTES + PEER_PAYLOADS_MAX ||
         proposal_cache_range_bytes(&zab->snap.held, zab->snap.zxid, last) >
             2 * (size_t)PEER_FRAME_SIZE_MAX) {
-        return "too many records during a snapshot";
+        return "received too many records during a snapshot transfer";
     }
     proposal_cache_append(&zab->snap.held, zxid, blob_ref(payload));
     return NULL;

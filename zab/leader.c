@@ -212,7 +212,7 @@ void leader_establish(struct zab *zab, struct zab_effects *effects)
             }
         }
     }
-    zab_set_role(zab, ZAB_LEADING, "a quorum has made the epoch current",
+    zab_set_role(zab, ZAB_LEADING, "a quorum has acknowledged the new epoch",
                  effects);
     sync_send_up_to_date(zab, acked, effects);
     for (size_t i = 0; i < zab->peers_count; i++) {
@@ -352,7 +352,7 @@ static const char *validate_ack(const struct zab_peer *learner,
         return "unexpected ACK";
     }
     if (msg->zxid > learner->sync.sent) {
-        return "ACK of records that it was not sent";
+        return "ACK refers to records that were not sent to the learner";
     }
     return NULL;
 }
@@ -414,11 +414,11 @@ static const char *learner_timeout_reason(const struct zab *zab,
         learner->sync.read_seq != 0;
 
     if (zab->ticks - learner->received_tick > zab->config.ticks_sync_max) {
-        return "silent";
+        return "the learner is not responding";
     }
     if (!waits &&
         zab->ticks - learner->sync.progressed > zab->config.ticks_init_max) {
-        return "its synchronization does not progress";
+        return "timed out synchronizing the learner";
     }
     return NULL;
 }

@@ -77,7 +77,8 @@ static void send_follower_info(struct zab *zab, struct zab_effects *effects)
 void learner_on_link(struct zab *zab, bool up, struct zab_effects *effects)
 {
     if (!up) {
-        zab_return_to_election(zab, "the link to the leader is down", effects);
+        zab_return_to_election(zab, "lost the connection to the leader",
+                               effects);
         return;
     }
     zab->link.received_tick = zab->ticks;
@@ -109,7 +110,7 @@ static const char *on_new_leader(struct zab *zab, const struct peer_msg *msg,
         return "unexpected NEW_LEADER";
     }
     if (msg->zxid != (ending ? zab->snap.held.last : zab->logged)) {
-        return "NEW_LEADER's zxid is not our last one";
+        return "the zxid in NEW_LEADER does not match the last local zxid";
     }
     zab->snap.new_leader = ending;
     if (!ending) {
@@ -161,7 +162,7 @@ static const char *on_replication_message(struct zab *zab,
         case PEER_UP_TO_DATE:
             return on_up_to_date(zab, msg, effects);
         default:
-            return "not a leader's message";
+            return "unexpected message type from the leader";
     }
 }
 
@@ -252,7 +253,8 @@ static const char *on_new_epoch(struct zab *zab, const struct peer_msg *msg,
         return "unexpected NEW_EPOCH";
     }
     if (msg->epoch < floor) {
-        return "its epoch is below the one we promised";
+        return "the leader's epoch is older than the epoch that this server "
+               "has accepted";
     }
     /* Accept a different cluster ID if we have no data. The ensemble's first
      * leader may have stored its cluster ID on some servers and then failed
@@ -260,7 +262,7 @@ static const char *on_new_epoch(struct zab *zab, const struct peer_msg *msg,
     if (!zab_is_recovering(zab) && zab->logged != 0 &&
         memcmp(msg->new_epoch.cluster_id, zab->cluster_id,
                sizeof(zab->cluster_id)) != 0) {
-        return "it is of another cluster";
+        return "the leader belongs to a different ensemble";
     }
     zab->link.progressed = zab->ticks;
     new_id = adopt_cluster_id(zab, msg);
@@ -344,11 +346,11 @@ static const char *on_message(struct zab *zab, const struct peer_msg *msg,
             break;
     }
     if (zab->link.epoch == 0 || msg->epoch != zab->link.epoch) {
-        return "message of another epoch";
+        return "received a message with the wrong epoch";
     }
     /* The leader cannot start synchronizing before it has our ACK_EPOCH. */
     if (zab->link.ack_epoch_due) {
-        return "message before our ACK_EPOCH";
+        return "received a message before ACK_EPOCH was sent";
     }
     return on_replication_message(zab, msg, effects);
 }
@@ -400,14 +402,16 @@ void learner_on_tick(struct zab *zab, struct zab_effects *effects)
 {
     if (zab->ticks - zab->link.received_tick > zab->link.timeout) {
         ZAB_MARK(zab, LEADER_SILENT);
-        zab_return_to_election(zab, "the leader is silent", effects);
+        zab_return_to_election(zab, "the leader is not responding", effects);
     } else if (zab->link.via_observer_master &&
                !zab_uses_observer_master(zab)) {
-        zab_return_to_election(zab, "it has a vote now, and follows the leader",
+        zab_return_to_election(zab,
+                               "this server became a voter and must connect "
+                               "directly to the leader",
                                effects);
     } else if (zab->phase != ZAB_PHASE_FOLLOWING &&
                zab->ticks - zab->link.progressed > zab->config.ticks_init_max) {
-        zab_return_to_election(zab, "the synchronization does not progress",
+        zab_return_to_election(zab, "timed out synchronizing with the leader",
                                effects);
     }
 }
@@ -422,7 +426,8 @@ void learner_on_diverged(struct zab *zab, struct zab_effects *effects)
     }
     ZAB_MARK(zab, DIVERGED);
     zab_store_epochs(zab, zab->requested.accepted, 0, effects);
-    zab_return_to_election(zab, "our tree differs from the leader's", effects);
+    zab_return_to_election(
+        zab, "the local data tree has diverged from the leader's", effects);
 }
 
 void learner_ack_and_try_serving(struct zab *zab, struct zab_effects *effects)
@@ -431,6 +436,7 @@ void learner_ack_and_try_serving(struct zab *zab, struct zab_effects *effects)
     if (zab->phase == ZAB_PHASE_FOLLOWING && zab->link.up_to_date &&
         zab->role == ZAB_LOOKING && zab->tree == ZAB_TREE_LOADED &&
         zab->delivered >= zab->link.serve_from) {
-        zab_set_role(zab, members_role(zab), "up to date", effects);
+        zab_set_role(zab, members_role(zab), "synchronized with the leader",
+                     effects);
     }
 }

@@ -6,15 +6,15 @@
 #define CORRAL_ZAB_MARKS_H
 
 #define ZAB_MARK_MAP(X)                                                        \
-    X(ELECTION_ALL_AGREE, "election: all connected servers voted the same")    \
-    X(ELECTION_WAITED, "election: a quorum, and 100 ms without a better vote") \
-    X(ELECTION_JOIN, "election: joined a leader that is there")                \
-    X(ELECTION_ROUND_BEHIND, "election: our round was behind")                 \
-    X(ELECTION_FIRST, "election: the first of an empty ensemble")              \
-    X(ELECTION_NO_VOTE, "election: recovering, no vote")                       \
-    X(EPOCH_RACE, "discovery: an epoch that was promised before")              \
-    X(LEADER_BEHIND, "discovery: a follower has more: step down")              \
-    X(SYNC_DIFF_EMPTY, "sync: nothing is missing")                             \
+    X(ELECTION_ALL_AGREE, "election: all connected servers agreed")            \
+    X(ELECTION_WAITED, "election: quorum, no better vote for 100 ms")          \
+    X(ELECTION_JOIN, "election: joined an existing leader")                    \
+    X(ELECTION_ROUND_BEHIND, "election: adopted a newer round")                \
+    X(ELECTION_FIRST, "election: first election of a new ensemble")            \
+    X(ELECTION_NO_VOTE, "election: abstained while recovering")                \
+    X(EPOCH_RACE, "discovery: epoch was already accepted")                     \
+    X(LEADER_BEHIND, "discovery: follower is ahead, stepped down")             \
+    X(SYNC_DIFF_EMPTY, "sync: learner was already up to date")                 \
     X(SYNC_DIFF_MEMORY, "sync: DIFF from memory")                              \
     X(SYNC_DIFF_LOG, "sync: DIFF from the log")                                \
     X(SYNC_TRUNC, "sync: TRUNC")                                               \
@@ -23,52 +23,53 @@
       "sync: a commit between NEW_LEADER and UP_TO_DATE")                      \
     X(SYNC_PROPOSE_BEFORE_UP_TO_DATE,                                          \
       "sync: a proposal between NEW_LEADER and UP_TO_DATE")                    \
-    X(SNAP_DURING_COMMITS, "snap: proposals went on while it was sent")        \
-    X(SNAP_INTERRUPTED, "snap: the link broke in the middle")                  \
-    X(SNAP_SHORTER, "sync: SNAP although the log would do, it is shorter")     \
-    X(TREE_RELOADED, "snap: received whole, the tree loaded from disk")        \
-    X(TREE_RECEIVED, "snap: received whole, the tree built meanwhile")         \
+    X(SNAP_DURING_COMMITS, "snap: proposals continued during the transfer")    \
+    X(SNAP_INTERRUPTED, "snap: connection lost during the transfer")           \
+    X(SNAP_SHORTER, "sync: SNAP because it is smaller than the DIFF")          \
+    X(TREE_RELOADED, "snap: complete, tree loaded from disk")                  \
+    X(TREE_RECEIVED, "snap: complete, tree built during the transfer")         \
     X(LEARNER_SLOW, "broadcast: a learner fell out of the window")             \
-    X(LEARNER_SILENT, "broadcast: a learner was dropped for its silence")      \
-    X(COMMIT_HELD, "commit: held back for a learner where nobody waits")       \
-    X(COMMIT_WITH_PROPOSE, "commit: held back until the next proposal")        \
-    X(COMMIT_ALONE, "commit: held back for as long as it may be")              \
-    X(COMMIT_HURRIED, "commit: held back when a client began to wait")         \
-    X(CHECK_QUORUM, "leader: no quorum heard, stepped down")                   \
-    X(OUTVOTED, "leader: a later epoch is established, stepped down")          \
-    X(LEADER_SILENT, "follower: nothing heard from the leader")                \
+    X(LEARNER_SILENT, "broadcast: dropped an unresponsive learner")            \
+    X(COMMIT_HELD, "commit: delayed, no waiting client on the learner")        \
+    X(COMMIT_WITH_PROPOSE, "commit: delayed until the next proposal")          \
+    X(COMMIT_ALONE, "commit: delayed for the maximum time")                    \
+    X(COMMIT_HURRIED, "commit: delayed until a client started waiting")        \
+    X(CHECK_QUORUM, "leader: lost the quorum, stepped down")                   \
+    X(OUTVOTED, "leader: saw a newer epoch, stepped down")                     \
+    X(LEADER_SILENT, "follower: leader timed out")                             \
     X(BARRIER_BY_PING, "barrier: confirmed by a round")                        \
     X(BARRIER_BY_ACK, "barrier: confirmed by a later proposal's acks")         \
-    X(BARRIER_VOID, "barrier: void, leadership ended")                         \
-    X(EPOCH_IN_PLACE_COUNTER, "epoch changed in place: the counter's end")     \
+    X(BARRIER_VOID, "barrier: canceled, leadership lost")                      \
+    X(EPOCH_IN_PLACE_COUNTER,                                                  \
+      "epoch changed in place: zxid counter exhausted")                        \
     X(EPOCH_IN_PLACE_VOTER, "epoch changed in place: for a voter")             \
     X(OBSERVER_INFORMED, "observer: informed")                                 \
-    X(RESIGNED, "leader: handed over")                                         \
+    X(RESIGNED, "leader: transferred leadership")                              \
     X(SUCCESSOR, "follower: was named successor")                              \
-    X(TREE_REPLACED, "leader: another tree took the place of its own")         \
-    X(DIVERGED, "learner: its tree was not the leader's")                      \
-    X(COMMITTED_AHEAD, "learner: committed before it was on our disk")         \
-    X(UNCOMMITTED_TAIL_KEPT, "leader: its log's tail became committed")        \
+    X(TREE_REPLACED, "leader: data tree was replaced")                         \
+    X(DIVERGED, "learner: tree diverged from the leader's")                    \
+    X(COMMITTED_AHEAD, "learner: committed before the local write")            \
+    X(UNCOMMITTED_TAIL_KEPT, "leader: committed the tail of its log")          \
     X(MEMBERS_JOINT, "members: a change began")                                \
     X(MEMBERS_FINAL, "members: a change ended")                                \
-    X(MEMBERS_RESUMED, "members: a new leader ended its predecessor's change") \
-    X(MEMBERS_BY_WEIGHT, "members: votes of other weights, or in groups")      \
+    X(MEMBERS_RESUMED, "members: new leader completed a pending change")       \
+    X(MEMBERS_BY_WEIGHT, "members: weighted or hierarchical quorum")           \
     X(MEMBERS_NEW_DATA, "members: a voter's disk or machine was replaced")     \
-    X(MEMBERS_GUEST, "members: a server that no record names came")            \
-    X(MEMBERS_PROMOTED, "members: an observer that serves got a vote")         \
-    X(MEMBERS_DEMOTED, "members: a follower lost its vote, and serves on")     \
-    X(MEMBERS_REMOVED, "members: a server that served was removed")            \
-    X(MEMBERS_LEADER_LEFT, "members: the leader was left out, handed over")    \
-    X(MEMBERS_PILED, "members: several changes in a log, not yet delivered")   \
+    X(MEMBERS_GUEST, "members: an unlisted server connected")                  \
+    X(MEMBERS_PROMOTED, "members: a serving observer was promoted")            \
+    X(MEMBERS_DEMOTED, "members: a serving follower was demoted")              \
+    X(MEMBERS_REMOVED, "members: a serving server was removed")                \
+    X(MEMBERS_LEADER_LEFT, "members: removed leader transferred leadership")   \
+    X(MEMBERS_PILED, "members: several undelivered changes in the log")        \
     X(MEMBERS_CUT_OFF, "members: a record was truncated")                      \
-    X(MEMBERS_TAKEN_BACK, "members: a leader that fails took its change back") \
+    X(MEMBERS_TAKEN_BACK, "members: a failing leader rolled back its change")  \
     X(MEMBERS_BY_SNAP, "members: a record came with a snapshot")               \
-    X(MEMBERS_AT_START, "members: a start found them in the checkpoint")       \
-    X(MEMBERS_STRANGER, "members: another machine has a voter's number")       \
-    X(MEMBERS_ASKED, "members: no voter by its own record, and promised")      \
-    X(MEMBERS_HEEDED, "members: the later promise of a server without vote")   \
+    X(MEMBERS_AT_START, "members: loaded from the checkpoint at startup")      \
+    X(MEMBERS_STRANGER, "members: another host uses a voter's ID")             \
+    X(MEMBERS_ASKED, "members: non-voter (by its log) accepted an epoch")      \
+    X(MEMBERS_HEEDED, "members: a non-voter had accepted a newer epoch")       \
     X(MEMBERS_BLANK_WAITED, "members: an emptied observer waited for a round") \
-    X(MEMBERS_NO_FOUNDER, "members: without data, and founds no ensemble")
+    X(MEMBERS_NO_FOUNDER, "members: empty server did not create an ensemble")
 
 enum zab_mark {
 #define X(name, text) ZAB_MARK_##name,

@@ -235,7 +235,7 @@ const char *members_init(struct zab *zab, const struct zab_config *config,
         const struct store_members *found = &durable->members[i];
 
         if (!members_payload_is_valid(zab, found->payload)) {
-            refusal = "a record of members does not parse";
+            refusal = "malformed membership record";
             continue;
         }
         append_record(zab, found->zxid, blob_ref(found->payload));

@@ -506,11 +506,12 @@ static const char *send_records(struct zab *zab, size_t peer,
     if (err != 0) {
         return err == ERR_NOT_FOUND
                    ? NULL
-                   : "the log has a record that does not parse";
+                   : "the transaction log contains a malformed record";
     }
     /* If nothing could be sent, the next record has been purged, which is not
      * corruption. */
-    return zxid > end || before == sent ? NULL : "the log has a gap";
+    return zxid > end || before == sent ? NULL
+                                        : "the transaction log has a gap";
 }
 
 /* Disconnects a learner that needs records that were purged from the log, so
@@ -526,7 +527,8 @@ static void drop_learner_behind_log(struct zab *zab, size_t peer,
     if (zab->log.base < next) {
         zab->log.base = next;
     }
-    zab_drop_peer(zab, PEER_LINK_LEARNER, peer, "it needs purged records",
+    zab_drop_peer(zab, PEER_LINK_LEARNER, peer,
+                  "the learner needs log records that have been purged",
                   effects);
 }
 
@@ -544,7 +546,7 @@ static void on_log_read(struct zab *zab, size_t peer,
         return;
     }
     if (read->err != 0) {
-        zab_fatal(zab, "the log cannot be read", effects);
+        zab_fatal(zab, "cannot read the transaction log", effects);
         return;
     }
     if (read->payload != NULL) {
@@ -630,11 +632,11 @@ static const char *validate_ack_new_leader(const struct zab *zab, size_t peer,
         return "ACK_NEW_LEADER without NEW_LEADER";
     }
     if (msg->zxid > learner->sync.sent || msg->zxid < learner->sync.acked) {
-        return "ACK of records that it was not sent";
+        return "ACK refers to records that were not sent to the learner";
     }
     if (zab->phase == ZAB_PHASE_SYNC && learner->voter &&
         msg->zxid < zab->leader.initial) {
-        return "ACK_NEW_LEADER without the whole history";
+        return "ACK_NEW_LEADER does not cover the leader's entire log";
     }
     return NULL;
 }

@@ -22,7 +22,7 @@ static void enter_syncing_phase(struct zab *zab, zxid_t common)
 static const char *on_diff(struct zab *zab, zxid_t zxid)
 {
     if (zxid != zab->logged) {
-        return "the sync's start zxid is not our last one";
+        return "the zxid in DIFF does not match the last local zxid";
     }
     enter_syncing_phase(zab, zxid);
     return NULL;
@@ -35,7 +35,8 @@ static const char *on_trunc(struct zab *zab, zxid_t zxid,
      * them. */
     if (zxid >= zab->logged || zxid < zab->committed ||
         !zab_history_contains(zab, zxid)) {
-        return "the sync's start zxid is not in our log";
+        return "the zxid in TRUNC is not a valid truncation point in the local "
+               "log";
     }
     zab_truncate(zab, zxid, effects);
     enter_syncing_phase(zab, zxid);
@@ -52,10 +53,10 @@ static const char *on_snap(struct zab *zab, zxid_t zxid,
      * that was never committed. */
     if (!zab_is_recovering(zab) && zxid < zab->committed &&
         zab->logged != zab->log.checkpoint) {
-        return "its snapshot is older than our tree";
+        return "the leader's snapshot is older than the local committed data";
     }
     if (zxid_epoch(zxid) > zab->link.epoch) {
-        return "its snapshot is of a later epoch";
+        return "the leader's snapshot is from a future epoch";
     }
     enter_syncing_phase(zab, zxid);
     op = zab_emit_store_op(zab, STORE_SNAP_BEGIN, effects);
@@ -110,7 +111,7 @@ const char *sync_learner_on_message(struct zab *zab, const struct peer_msg *msg,
         return on_snap_chunk(zab, msg, effects);
     }
     if (zab->phase != ZAB_PHASE_PROMISING) {
-        return "unexpected synchronization";
+        return "unexpected synchronization message";
     }
     switch (msg->type) {
         case PEER_SYNC_DIFF:

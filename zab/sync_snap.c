@@ -33,7 +33,7 @@ void sync_on_snap_ack(struct zab *zab, size_t peer, const struct peer_msg *msg,
         msg->snap.number <= learner->snap.acked ||
         msg->snap.number > learner->snap.sent) {
         zab_drop_peer(zab, PEER_LINK_LEARNER, peer,
-                      "SNAP_ACK of a chunk that was not sent", effects);
+                      "SNAP_ACK refers to a chunk that was not sent", effects);
         return;
     }
     learner->snap.acked = msg->snap.number;
@@ -82,7 +82,7 @@ void snap_on_read(struct zab *zab, size_t peer, const struct store_result *read,
     struct peer_msg *msg;
 
     if (read->err != 0 && !none) {
-        zab_fatal(zab, "the checkpoint cannot be read", effects);
+        zab_fatal(zab, "cannot read the checkpoint", effects);
         return;
     }
     if (learner->snap.sent == 0) {
@@ -98,7 +98,8 @@ void snap_on_read(struct zab *zab, size_t peer, const struct store_result *read,
     } else if (zxid != learner->snap.zxid) {
         learner->snap.last = none || read->last;
         zab_drop_peer(zab, PEER_LINK_LEARNER, peer,
-                      "the checkpoint changed during the copy", effects);
+                      "the checkpoint changed during the snapshot transfer",
+                      effects);
         return;
     }
     learner->snap.last = none || read->last;

@@ -2,9 +2,9 @@
  * of learners, the statistics, and the reason why a server is not serving. */
 #include <inttypes.h>
 
-#include "base/check.h"
 #include "base/line.h"
 #include "proto/server_id.h"
+#include "proto/wait_reason.h"
 #include "zab/zab_internal.h"
 
 /* Returns true if the peer is an observer connected to one of our followers.
@@ -116,18 +116,14 @@ bool zab_may_be_missing_voters(const struct zab *zab)
            (voters_with_property(zab, NO_LINK) != 0 || may_be_more);
 }
 
-/* Appends the label `what` and the numbers of the given servers to the line.
- * Appends nothing if the set is empty. */
-static void append_server_ids(const struct zab *zab, const char *what,
-                              uint64_t members, struct line *line)
+/* Adds the servers in the bitmask to one of the reason's lists. */
+static void list_servers(const struct zab *zab, uint64_t members,
+                         enum wait_list list, struct wait_reason *reason)
 {
-    const char *before = what;
-
     for (size_t i = 0; i < zab->peers_count; i++) {
         if ((members & zab_bit(i)) != 0) {
-            line_printf(line, "%s%" PRIu64, before,
-                        server_number(zab->peers[i].id));
-            before = ", ";
+            wait_reason_add_server(reason, list,
+                                   server_number(zab->peers[i].id));
         }
     }
 }
@@ -155,114 +151,108 @@ static uint64_t dataless_voters_blocking_quorum(const struct zab *zab)
 
 /* Explains why a joining server is waiting even though it has a copy of the
  * data. */
-static void explain_joining(const struct zab *zab, struct line *line)
+static enum wait_code explain_joining(const struct zab *zab)
 {
-    uint64_t no_link = voters_with_property(zab, NO_LINK);
-
-    line_printf(
-        line, "no member yet: waiting for a leader%s",
-        no_link == 0 && voters_with_property(zab, HAS_VOTE) == 0
-            ? ", but the others wait, too: take joinEnsemble out of the "
-              "zoo.cfg of those that were members, and name all members "
-              "there"
-            : "");
-    append_server_ids(zab, "; no link to: ", no_link, line);
+    return voters_with_property(zab, NO_LINK) == 0 &&
+                   voters_with_property(zab, HAS_VOTE) == 0
+               ? WAIT_CODE_JOIN_PEERS_WAITING
+               : WAIT_CODE_JOIN_NO_LEADER;
 }
 
 /* Explains why this server cannot vote even though it is configured as a
  * voter. */
-static void explain_no_vote(const struct zab *zab, struct line *line)
+static enum wait_code explain_no_vote(const struct zab *zab,
+                                      struct wait_reason *reason)
 {
-    uint64_t no_link = voters_with_property(zab, NO_LINK);
+    uint64_t no_vote = voters_with_property(zab, NO_VOTE);
+    uint64_t has_data = voters_with_property(zab, HAS_DATA);
 
     if (zab->data_lost || zab->logged != 0) {
-        line_printf(line, "data lost, waiting for a leader to copy from");
-        append_server_ids(zab, "; also without a vote: ",
-                          voters_with_property(zab, NO_VOTE), line);
-    } else if (voters_with_property(zab, HAS_DATA) != 0) {
-        line_printf(line, "empty, waiting for a leader to copy from");
-        append_server_ids(
-            zab, "; not empty: ", voters_with_property(zab, HAS_DATA), line);
-    } else if (!zab->config.members_of_record) {
-        line_printf(line, "empty, waiting for all voters or for a leader");
-    } else if (!zab->config.joins) {
-        line_printf(line, "empty, and the dynamicConfigFile is of an ensemble "
-                          "that has data: waiting for it (--bootstrap begins a "
-                          "new one)");
-    } else if (zab->peers_count == 1) {
-        line_printf(line,
-                    "no member yet, and the zoo.cfg names no other server: "
-                    "name all members there");
-    } else {
-        line_printf(line, "no member yet: waiting to be added%s",
-                    no_link == 0 && voters_with_property(zab, NO_VOTE) != 0
-                        ? ", but all others are empty, too"
-                        : "");
+        list_servers(zab, no_vote, WAIT_LIST_ALSO_NOT_VOTING, reason);
+        return WAIT_CODE_DATA_LOST;
     }
-    append_server_ids(zab, "; no link to: ", no_link, line);
+    if (has_data != 0) {
+        list_servers(zab, has_data, WAIT_LIST_WITH_DATA, reason);
+        return WAIT_CODE_EMPTY_NO_LEADER;
+    }
+    if (!zab->config.members_of_record) {
+        return WAIT_CODE_EMPTY_BOOTSTRAP;
+    }
+    if (!zab->config.joins) {
+        return WAIT_CODE_EMPTY_EXISTING_ENSEMBLE;
+    }
+    if (zab->peers_count == 1) {
+        return WAIT_CODE_JOIN_NO_PEERS;
+    }
+    return voters_with_property(zab, NO_LINK) == 0 && no_vote != 0
+               ? WAIT_CODE_JOIN_PEERS_EMPTY
+               : WAIT_CODE_JOIN_NOT_ADDED;
 }
 
-static void explain_no_leader(const struct zab *zab, struct line *line)
+static enum wait_code explain_no_quorum(const struct zab *zab,
+                                        struct wait_reason *reason)
 {
     uint64_t no_link = voters_with_property(zab, NO_LINK);
     uint64_t no_vote = voters_with_property(zab, NO_VOTE);
 
+    list_servers(zab, no_vote, WAIT_LIST_NOT_VOTING, reason);
     if (zab_may_vote(zab) && zab_is_recovering(zab) && no_vote != 0 &&
         voters_with_property(zab, HAS_DATA) == 0) {
-        line_printf(line, "empty, as all others, but some wait to be added");
-    } else if (!quorum_reached(&zab->quorum, ~no_link)) {
-        line_printf(line, "no quorum of the voters is connected");
-    } else if (!quorum_reached(&zab->quorum, ~no_link & ~no_vote)) {
-        line_printf(line, "no quorum of the voters with data is connected");
-    } else {
-        line_printf(line, "no leader is elected yet");
+        return WAIT_CODE_EMPTY_PEERS_JOINING;
     }
-    append_server_ids(zab, "; without a vote: ", no_vote, line);
-    append_server_ids(zab, "; no link to: ", no_link, line);
+    if (!quorum_reached(&zab->quorum, ~no_link)) {
+        return WAIT_CODE_NO_QUORUM;
+    }
+    return quorum_reached(&zab->quorum, ~no_link & ~no_vote)
+               ? WAIT_CODE_ELECTING
+               : WAIT_CODE_NO_QUORUM_WITH_DATA;
 }
 
-void zab_describe_wait_reason(const struct zab *zab, char *text, size_t size)
+static enum wait_code explain_no_leader(const struct zab *zab,
+                                        struct wait_reason *reason)
 {
-    bool is_voter = zab->peers[zab->self].voter;
-    struct line line = {.size = size};
+    uint64_t dataless = dataless_voters_blocking_quorum(zab);
 
-    CHECK(size > 0);
-    text[0] = '\0';
-    line.text = text;
+    list_servers(zab, voters_with_property(zab, NO_LINK), WAIT_LIST_UNREACHABLE,
+                 reason);
+    if (members_is_joining(zab) && zab->logged != 0) {
+        return explain_joining(zab);
+    }
+    if (dataless != 0) {
+        list_servers(zab, dataless, WAIT_LIST_WITHOUT_DATA, reason);
+        return zab->alone ? WAIT_CODE_ONLY_COPY : WAIT_CODE_QUORUM_DATA_LOST;
+    }
+    if (zab->peers[zab->self].voter && !zab_may_vote(zab)) {
+        return explain_no_vote(zab, reason);
+    }
+    return explain_no_quorum(zab, reason);
+}
+
+void zab_get_wait_reason(const struct zab *zab, struct wait_reason *reason)
+{
+    struct line leader = {.text = reason->leader,
+                          .size = sizeof(reason->leader)};
+    struct line phase = {.text = reason->phase, .size = sizeof(reason->phase)};
+
+    *reason = (struct wait_reason){0};
     if (zab->role != ZAB_LOOKING) {
         return;
     }
     if (zab->phase == ZAB_PHASE_DAMAGED) {
-        line_printf(&line, "the data are damaged");
+        reason->code = WAIT_CODE_CORRUPT;
     } else if (!zab->peers[zab->self].named && !zab_uses_observer_master(zab)) {
-        line_printf(&line, "no member: it was removed");
+        reason->code = WAIT_CODE_REMOVED;
     } else if (zab->leader_id == zab->config.self_id) {
-        line_printf(&line, "elected, waiting for a quorum to follow (%s)",
-                    zab_phase_name(zab));
+        reason->code = WAIT_CODE_ELECTED;
+        line_printf(&phase, "%s", zab_phase_name(zab));
     } else if (members_is_joining(zab) && zab->phase == ZAB_PHASE_FOLLOWING) {
-        line_printf(&line,
-                    "no member yet: it has its copy of server %" PRIu64
-                    ", which waits to name it: corral member replace says why",
-                    server_number(zab->leader_id));
+        reason->code = WAIT_CODE_JOIN_SYNCED;
+        line_printf(&leader, "%" PRIu64, server_number(zab->leader_id));
     } else if (zab->leader_id != 0) {
-        line_printf(&line, "copying from server %" PRIu64 " (%s)",
-                    server_number(zab->leader_id), zab_phase_name(zab));
-    } else if (members_is_joining(zab) && zab->logged != 0) {
-        explain_joining(zab, &line);
-    } else if (dataless_voters_blocking_quorum(zab) != 0) {
-        line_printf(&line, "%s",
-                    zab->alone
-                        ? "only this server has data: corrald --new-ensemble "
-                          "begins the ensemble with them"
-                        : "too many voters have lost their data: corrald "
-                          "--new-ensemble goes on with what one of them has");
-        append_server_ids(zab, "; without data: ",
-                          dataless_voters_blocking_quorum(zab), &line);
-        append_server_ids(
-            zab, "; no link to: ", voters_with_property(zab, NO_LINK), &line);
-    } else if (is_voter && !zab_may_vote(zab)) {
-        explain_no_vote(zab, &line);
+        reason->code = WAIT_CODE_SYNCING;
+        line_printf(&leader, "%" PRIu64, server_number(zab->leader_id));
+        line_printf(&phase, "%s", zab_phase_name(zab));
     } else {
-        explain_no_leader(zab, &line);
+        reason->code = explain_no_leader(zab, reason);
     }
 }

@@ -69,9 +69,11 @@ static void restore_durable_state(struct zab *zab,
         zxid_epoch(zab->logged) > zab->epochs.accepted) {
         /* Refuse to start instead of quarantining the log, because it is
          * unknown which epochs this server has promised. */
-        zab->refusal = "the log is of a later epoch than the state files";
+        zab->refusal =
+            "the transaction log has a newer epoch than the state files";
     } else if (durable->recovering && voter && members_has_single_voter(zab)) {
-        zab->refusal = "the data are incomplete and nobody has a copy";
+        zab->refusal = "the data is incomplete, and there is no other voter to "
+                       "resynchronize from";
     }
 }
 
@@ -211,13 +213,14 @@ static const char *on_learner_message(struct zab *zab, size_t peer,
 {
     if (msg->type == PEER_FOLLOWER_INFO) {
         if (zab_is_learner(zab)) {
-            return "we do not lead";
+            return "this server is not the leader";
         }
         discovery_on_follower_info(zab, peer, msg, effects);
         return NULL;
     }
     if (!zab_is_leader(zab)) {
-        return "message for a leader, but we do not lead";
+        return "received a message for the leader, but this server is not the "
+               "leader";
     }
     if (zab->phase == ZAB_PHASE_REPLACING) {
         /* Ignore the message, because the learner is about to close this link
@@ -241,7 +244,7 @@ static const char *on_learner_message(struct zab *zab, size_t peer,
             leader_on_pong(zab, peer, msg, effects);
             return NULL;
         default:
-            return "not a learner's message";
+            return "unexpected message type from a learner";
     }
 }
 
@@ -261,7 +264,8 @@ static void on_message(struct zab *zab, const struct zab_input *input,
             if (msg->type == PEER_VOTE) {
                 election_on_vote(zab, peer, msg, effects);
             } else {
-                why = "not a VOTE";
+                why = "unexpected message type on the election connection: "
+                      "expected VOTE";
             }
             break;
         case PEER_LINK_LEADER:
@@ -392,7 +396,8 @@ static void on_resign(struct zab *zab, struct zab_effects *effects)
     if (zab->role == ZAB_LEADING) {
         leader_advance(zab, effects);
     } else if (zab_is_leader(zab)) {
-        zab_return_to_election(zab, "asked to resign", effects);
+        zab_return_to_election(zab, "a leadership transfer was requested",
+                               effects);
     } else if (zab->phase == ZAB_PHASE_ELECTION) {
         election_begin(zab, effects);
     }

@@ -19,6 +19,7 @@
 #include "proto/members.h"
 #include "proto/peer.h"
 #include "proto/store_op.h"
+#include "proto/wait_reason.h"
 #include "proto/zxid.h"
 #include "zab/marks.h"
 
@@ -298,9 +299,9 @@ bool zab_tree_is_committed(const struct zab *zab);
 /* Returns the name of the protocol phase for display. Unlike the role, the
  * phase is also informative while the server is LOOKING. */
 const char *zab_phase_name(const struct zab *zab);
-/* Writes a human-readable explanation of why this server is still LOOKING.
- * Writes an empty string if the server has another role. */
-void zab_describe_wait_reason(const struct zab *zab, char *text, size_t size);
+/* Reports why this server is still LOOKING. The code is WAIT_CODE_NONE if the
+ * server has another role. */
+void zab_get_wait_reason(const struct zab *zab, struct wait_reason *reason);
 /* Returns true if this server knows no leader and might not be in contact with
  * all voters, either because a link is down or because it has no data that
  * lists the voters. */

@@ -416,7 +416,7 @@ struct zab {
     struct zab_epochs requested;
     uint8_t cluster_id[PEER_CLUSTER_ID_SIZE];
     /* True if the data was written by a standalone server. Used only by
-     * zab_describe_wait_reason(). */
+     * zab_get_wait_reason(). */
     bool alone;
     /* The last zxid delivered to replica/, and the last zxid known to be
      * committed. `delivered` never exceeds `committed` or `stored`. */

@@ -6,8 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/array_size.h"
-
 /* A server that lags the leader by more transactions than this is reported as
  * serving stale data. */
 #define LAG_MAX 10000
@@ -92,6 +90,28 @@ static void parse_history_fields(struct server_history *history,
     }
 }
 
+/* A server of release 0.3.0 reports only the legacy sentence, which is
+ * translated here. A sentence that is not recognized is shown unchanged. */
+static void parse_wait_reason(struct server_state *state, const char *hlth)
+{
+    const char *code = find_value(hlth, "wait_code\t");
+    struct wait_reason reason;
+    char name[64];
+
+    copy_token(find_value(hlth, code != NULL ? "wait_message\t" : "waits\t"),
+               "\r\n", state->wait_message, sizeof(state->wait_message));
+    if (code != NULL) {
+        copy_token(code, "\r\n", name, sizeof(name));
+        state->wait_code = wait_code_from_name(name);
+        state->has_foreign_peers =
+            find_value(hlth, "wait_foreign_servers\t") != NULL;
+    } else if (wait_reason_parse_legacy(state->wait_message, &reason)) {
+        state->wait_code = reason.code;
+        state->has_foreign_peers = reason.lists[WAIT_LIST_FOREIGN][0] != '\0';
+        wait_reason_format(&reason, state->wait_message);
+    }
+}
+
 static void parse_health_fields(struct server_state *state, const char *hlth)
 {
     int64_t free_bytes = parse_number_field(hlth, "disk_free_bytes\t");
@@ -112,8 +132,7 @@ static void parse_health_fields(struct server_state *state, const char *hlth)
     state->certificate_days = parse_number_field(hlth, "certificate_days\t");
     state->certificate_ended =
         parse_number_field(hlth, "certificate_ended\t") == 1;
-    copy_token(find_value(hlth, "waits\t"), "\r\n", state->waits,
-               sizeof(state->waits));
+    parse_wait_reason(state, hlth);
 }
 
 void diagnose_parse_replies(struct server_state *state, const char *srvr,
@@ -224,47 +243,54 @@ static int64_t compute_lag(uint64_t zxid, uint64_t leader)
                                                 : leader & UINT32_MAX);
 }
 
-/* Returns the recommended action for a server that is not serving clients.
- * waits is a message from zab_describe_wait_reason(), and is matched by its
- * prefix. Returns NULL if the condition resolves without intervention. */
-static const char *advice_for_wait(const char *waits)
+/* Returns the recommended action for a server that is not serving clients, or
+ * NULL if the condition resolves without intervention. */
+static const char *advice_for_wait(const struct server_state *state)
 {
-    static const struct {
-        const char *begins, *advice;
-    } rows[] = {
-        {"no quorum",
-         "start the missing servers, or mend the network between "
-         "them; if their disks are lost: docs/operate/membership.md, \"When "
-         "most are lost\""},
-        {"only this server has data",
-         "there: systemctl stop corral; corrald --new-ensemble "
-         "/etc/corral/zoo.cfg; systemctl start corral"},
-        {"too many voters have lost their data",
-         "start those that have data, or see docs/operate/membership.md, "
-         "\"When most are "
-         "lost\""},
-        {"data lost", "start the others: they have to be a quorum without it"},
-        {"empty, waiting for all voters",
-         "start all voters: a new ensemble begins when all are there"},
-        {"empty, waiting for a leader", "start the servers that have data"},
-        {"empty, and", "start the servers that have data"},
-        {"empty, as all others", "remove joinEnsemble from each zoo.cfg"},
-        {"no member yet: waiting to be added", "corral member add"},
-        {"no member yet",
-         "see docs/operate/troubleshooting.md, \"A server waits\""},
-        {"no member: it was removed", "stop it, or corral member add"},
-    };
-
-    if (strstr(waits, "with data of another ensemble") != NULL) {
-        return "where the data are not wanted: corrald --set-aside ZOO.CFG; "
-               "docs/operate/ensembles.md, \"From packages to an ensemble\"";
+    if (state->has_foreign_peers) {
+        return "on each server whose data you want to discard, run 'corrald "
+               "--set-aside ZOO.CFG'; see docs/operate/ensembles.md, \"Setting "
+               "up an ensemble\"";
     }
-    for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
-        if (strncmp(waits, rows[i].begins, strlen(rows[i].begins)) == 0) {
-            return rows[i].advice;
-        }
+    switch (state->wait_code) {
+        case WAIT_CODE_NO_QUORUM:
+        case WAIT_CODE_NO_QUORUM_WITH_DATA:
+            return "start the missing servers, or repair the network between "
+                   "them; if their disks are lost, see "
+                   "docs/operate/membership.md, \"Recovering from the loss of "
+                   "a majority\"";
+        case WAIT_CODE_ONLY_COPY:
+            return "on this server, run: systemctl stop corral; corrald "
+                   "--new-ensemble /etc/corral/zoo.cfg; systemctl start corral";
+        case WAIT_CODE_QUORUM_DATA_LOST:
+            return "start the servers that still have data, or see "
+                   "docs/operate/membership.md, \"Recovering from the loss of "
+                   "a majority\"";
+        case WAIT_CODE_DATA_LOST:
+            return "start the other servers, which must form a quorum without "
+                   "this server";
+        case WAIT_CODE_EMPTY_BOOTSTRAP:
+            return "start all voters; a new ensemble forms only when every "
+                   "voter is running";
+        case WAIT_CODE_EMPTY_NO_LEADER:
+        case WAIT_CODE_EMPTY_EXISTING_ENSEMBLE:
+            return "start the servers that have data";
+        case WAIT_CODE_EMPTY_PEERS_JOINING:
+            return "remove joinEnsemble from each zoo.cfg";
+        case WAIT_CODE_JOIN_NOT_ADDED:
+        case WAIT_CODE_JOIN_PEERS_EMPTY:
+            return "add the server with 'corral server add'";
+        case WAIT_CODE_JOIN_NO_PEERS:
+        case WAIT_CODE_JOIN_NO_LEADER:
+        case WAIT_CODE_JOIN_PEERS_WAITING:
+        case WAIT_CODE_JOIN_SYNCED:
+            return "see docs/operate/troubleshooting.md, \"A server does not "
+                   "join the ensemble\"";
+        case WAIT_CODE_REMOVED:
+            return "stop the server, or add it again with 'corral server add'";
+        default:
+            return NULL;
     }
-    return NULL;
 }
 
 static void set_problem(struct server_state *state, const char *problem,
@@ -284,29 +310,33 @@ static void diagnose_problem(struct server_state *state,
     }
     if (state->role[0] == '\0' || strcmp(state->role, "looking") == 0) {
         set_problem(state,
-                    state->waits[0] != '\0' ? state->waits : "does not serve",
-                    state->waits[0] != '\0' ? advice_for_wait(state->waits)
-                                            : "its log says what it waits for");
+                    state->wait_message[0] != '\0' ? state->wait_message
+                                                   : "not serving clients",
+                    state->wait_message[0] != '\0'
+                        ? advice_for_wait(state)
+                        : "check the server's log for the reason");
         /* Report an expired certificate as the cause, because the other servers
          * refuse connections from a server whose certificate has expired. */
         if (state->certificate_ended) {
             (void)snprintf(state->problem, sizeof(state->problem),
-                           "its certificate has expired; %s", state->waits);
+                           "TLS certificate has expired; %s",
+                           state->wait_message);
         }
     } else if (strcmp(state->role, "read-only") == 0) {
-        set_problem(state, "read-only: it has no leader",
-                    advice_for_wait(state->waits));
+        set_problem(state, "read-only: not connected to a leader",
+                    advice_for_wait(state));
     } else if (leader != NULL && state != leader && is_leader(state)) {
-        set_problem(state, "a leader of the past", NULL);
+        set_problem(state, "stale leader: another leader has a newer zxid",
+                    NULL);
     } else if (state->disk_low > 0) {
-        set_problem(state,
-                    refuses_writes ? "disk full: writes are refused"
-                                   : "disk full",
-                    "free space on its disk: docs/operate/server.md, \"Disk "
-                    "full\"");
+        set_problem(
+            state,
+            refuses_writes ? "disk full: writes are rejected" : "disk full",
+            "free up disk space; see docs/operate/server.md, \"Full disk\"");
     } else if (state->lag > LAG_MAX) {
-        set_problem(state, "behind the leader: it shows old data",
-                    "if that stays: its disk or its network is too slow");
+        set_problem(state, "lagging behind the leader: reads return stale data",
+                    "if the lag persists, check the server's disk and network "
+                    "performance");
     }
 }
 
@@ -364,7 +394,8 @@ void diagnose_absent_members(struct server_state *states, size_t count)
                            "%lld other member%s down or not connected",
                            (long long)state->members_absent,
                            state->members_absent == 1 ? " is" : "s are");
-            state->advice = "list all servers in --servers to see which";
+            state->advice =
+                "list all servers in --servers to find out which are affected";
             return;
         }
     }
@@ -375,10 +406,10 @@ static void warn_certificate_expiry(struct server_state *state)
     long long days = state->certificate_days;
 
     (void)snprintf(state->warning, sizeof(state->warning),
-                   state->certificate_ended ? "its certificate has expired"
-                   : days == 0              ? "its certificate ends today"
-                   : days == 1              ? "its certificate ends in a day"
-                               : "its certificate ends in %lld days",
+                   state->certificate_ended ? "TLS certificate has expired"
+                   : days == 0 ? "TLS certificate expires in less than a day"
+                   : days == 1 ? "TLS certificate expires in 1 day"
+                               : "TLS certificate expires in %lld days",
                    days);
 }
 
@@ -391,33 +422,35 @@ static void diagnose_warning(struct server_state *state)
     if (state->certificate_days != STATE_UNKNOWN &&
         state->certificate_days < CERTIFICATE_DAYS) {
         warn_certificate_expiry(state);
-        advice = "renew the certificate, which it then reads by itself: "
-                 "docs/operate/security.md, \"Renew a certificate\"";
+        advice = "renew the certificate (the server reloads it automatically); "
+                 "see docs/operate/security.md, \"TLS for clients\"";
     } else if (state->damaged > 0) {
         (void)snprintf(state->warning, sizeof(state->warning),
-                       "damaged data were set aside, in damaged.%lld",
+                       "corrupt data was quarantined in damaged.%lld",
                        (long long)state->damaged);
-        advice = "unless its log says event=replaced, look whether its disk "
-                 "fails (smartctl, dmesg); then delete that directory in its "
+        advice = "unless the log contains event=replaced, check the disk for "
+                 "errors (smartctl, dmesg); then delete that directory from "
                  "dataDir and dataLogDir";
     } else if (state->sync_ms > SYNC_MS_MAX) {
         (void)snprintf(state->warning, sizeof(state->warning),
-                       "its disk is slow: %lld ms for a write",
+                       "slow disk: write latency is %lld ms",
                        (long long)state->sync_ms);
-        advice = "see what else uses its disk (iostat -x, smartctl), or give "
-                 "dataLogDir a disk of its own";
+        advice = "check the disk's load and health (iostat -x, smartctl), or "
+                 "move dataLogDir to a dedicated disk";
     } else if (state->rejoins > ELECTIONS_MAX) {
         (void)snprintf(state->warning, sizeof(state->warning),
-                       "it lost contact with a running leader %lld times in "
-                       "ten minutes",
+                       "lost contact with a running leader %lld times in the "
+                       "last 10 minutes",
                        (long long)state->rejoins);
-        advice = "its machine or its network pauses: event=role in its log "
-                 "says when, and peer_down in the leader's why";
+        advice = "check the host and its network for pauses; event=role in "
+                 "this server's log shows when they occurred, and "
+                 "event=peer_down in the leader's log shows why";
     } else if (state->rejoins == STATE_UNKNOWN &&
                state->looks > ELECTIONS_MAX) {
-        (void)snprintf(state->warning, sizeof(state->warning),
-                       "it looked for a leader %lld times in ten minutes",
-                       (long long)state->looks);
+        (void)snprintf(
+            state->warning, sizeof(state->warning),
+            "entered leader election %lld times in the last 10 minutes",
+            (long long)state->looks);
         advice = "either the leaders failed or this server lost contact with "
                  "them: compare event=role in the logs of all servers";
     }
@@ -434,14 +467,15 @@ static void warn_of_leader_changes(struct server_state *state, int64_t changes,
     if (state->warning[0] != '\0') {
         return;
     }
-    (void)snprintf(state->warning, sizeof(state->warning),
-                   "%sthe ensemble's leader changed %lld times in ten minutes",
-                   restarted ? "it was restarted recently, and " : "",
-                   (long long)changes);
+    (void)snprintf(
+        state->warning, sizeof(state->warning),
+        "%sthe ensemble's leader changed %lld times in the last 10 minutes",
+        restarted ? "this server restarted recently, and " : "",
+        (long long)changes);
     if (state->advice == NULL) {
         state->advice =
-            restarted ? "check its log and the system log for crashes or "
-                        "out-of-memory kills"
+            restarted ? "check the server's log and the system log for crashes "
+                        "or out-of-memory kills"
                       : "the cause may be on any server: event=role in the "
                         "logs shows which leaders failed or paused";
     }
@@ -485,16 +519,16 @@ static void check_leader_changes(struct server_state *states, size_t count)
 static void correct_data_loss_diagnosis(struct server_state *states,
                                         size_t count)
 {
-    static const char one[] = "only this server has data";
-    static const char others[] = "too many voters have lost their data";
     bool found = false;
 
     for (size_t i = 0; i < count; i++) {
-        found |= strncmp(states[i].waits, one, strlen(one)) == 0;
+        found |= states[i].wait_code == WAIT_CODE_ONLY_COPY;
     }
     for (size_t i = 0; i < count && found; i++) {
-        if (strncmp(states[i].waits, others, strlen(others)) == 0) {
-            set_problem(&states[i], "empty, waiting for the server with data",
+        if (states[i].wait_code == WAIT_CODE_QUORUM_DATA_LOST) {
+            set_problem(&states[i],
+                        "this server has no data and is waiting for the server "
+                        "that has data",
                         NULL);
         }
     }
@@ -505,9 +539,17 @@ static void correct_data_loss_diagnosis(struct server_state *states,
  * be joining a standalone server. */
 static bool is_ensemble_member(const struct server_state *state)
 {
-    return is_leader(state) || strcmp(state->role, "follower") == 0 ||
-           strncmp(state->waits, "no quorum", 9) == 0 ||
-           strncmp(state->waits, "empty", 5) == 0;
+    switch (state->wait_code) {
+        case WAIT_CODE_NO_QUORUM:
+        case WAIT_CODE_NO_QUORUM_WITH_DATA:
+        case WAIT_CODE_EMPTY_NO_LEADER:
+        case WAIT_CODE_EMPTY_BOOTSTRAP:
+        case WAIT_CODE_EMPTY_EXISTING_ENSEMBLE:
+        case WAIT_CODE_EMPTY_PEERS_JOINING:
+            return true;
+        default:
+            return is_leader(state) || strcmp(state->role, "follower") == 0;
+    }
 }
 
 /* Returns true if the server runs standalone although other servers form an
@@ -534,10 +576,11 @@ bool diagnose_ensemble(struct server_state *states, size_t count)
 
         if (is_stray_standalone(state, states, count)) {
             set_problem(
-                state, "it runs alone, with data of its own",
-                "give it the server.N lines of the others and its "
-                "myid, and restart it: docs/operate/ensembles.md, \"From "
-                "packages to an ensemble\"");
+                state,
+                "running standalone, with data separate from the ensemble's",
+                "add the ensemble's server.N lines to zoo.cfg, create the myid "
+                "file and restart the server; see docs/operate/ensembles.md, "
+                "\"Setting up an ensemble\"");
             continue;
         }
         if (leader != NULL && state->answered && state->role[0] != '\0') {

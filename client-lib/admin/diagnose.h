@@ -9,6 +9,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "proto/wait_reason.h"
+
 #define STATE_UNKNOWN (-1)
 
 #define STATE_GAPS_MAX 15
@@ -50,8 +52,11 @@ struct server_state {
      * Corral supports. */
     uint64_t number; /* the server ID (N in "server.N"), or 0 if unknown */
     /* Why the server is not serving clients. Empty if it is serving or is about
-     * to. */
-    char waits[400];
+     * to. wait_message is for display only. */
+    enum wait_code wait_code;
+    char wait_message[WAIT_TEXT_SIZE];
+    /* True if the server found peers whose data belongs to another ensemble. */
+    bool has_foreign_peers;
     /* The number in the name of the directory, such as 1 for "damaged.1", in
      * which the server has quarantined corrupt data. 0 if there is no such
      * directory. */
@@ -74,7 +79,8 @@ struct server_state {
     /* the number of transactions by which the server lags the leader, or
      * STATE_UNKNOWN */
     int64_t lag;
-    char problem[400]; /* the current problem; empty if there is none */
+    /* the current problem; empty if there is none */
+    char problem[WAIT_TEXT_SIZE + 40];
     /* a condition that may become a problem; empty if there is none */
     char warning[160];
     const char *advice; /* the recommended action, or NULL */

@@ -33,8 +33,8 @@ struct fence_update {
 };
 
 static const char without_fences[] =
-    "a server has no fences: it is Apache's, or of release 0.2.0 or older "
-    "(corral status shows the versions)";
+    "a server does not support subtree ACLs because it runs ZooKeeper, or "
+    "Corral 0.2.0 or older ('corral status' shows the versions)";
 
 const char *fence_validate_path(const char *path)
 {
@@ -44,23 +44,25 @@ const char *fence_validate_path(const char *path)
         return NULL;
     }
     if (!path_is_valid(text)) {
-        return "not a path";
+        return "invalid path";
     }
     return text.len > FENCE_PATH_MAX
-               ? "a fenced path has at most 1024 bytes: fence a node above it"
-               : "/zookeeper is the servers' own, and cannot have a fence";
+               ? "the path of a subtree ACL must be at most 1024 bytes (use an "
+                 "ancestor znode)"
+               : "/zookeeper is reserved and cannot have a subtree ACL";
 }
 
 const char *fence_list_explain_error(int code)
 {
     switch (code) {
         case CORRAL_NO_AUTH:
-            return "only the superuser sees and changes fences: the file "
-                   "operator.auth in a server's dataDir has its login";
+            return "only a superuser can list or change subtree ACLs "
+                   "(authenticate with the credentials in operator.auth in a "
+                   "server's dataDir)";
         case CORRAL_UNIMPLEMENTED:
-            return "the tree has fences, but this server does not enforce "
-                   "them: it is Apache's, or of release 0.2.0 or older (see "
-                   "corral status)";
+            return "subtree ACLs exist, but this server does not enforce them "
+                   "because it runs ZooKeeper, or Corral 0.2.0 or older (see "
+                   "'corral status')";
         default:
             return NULL;
     }
@@ -87,16 +89,15 @@ static void complete_update(struct fence_update *update, int code,
  * the server does not report which entry it rejected. */
 static const char *explain_invalid_acl(const struct corral_acl_list *acl)
 {
-    const char *problem = "the ACL has a scheme or an id that the servers do "
-                          "not know: write world:anyone, digest:USER:PASSWORD, "
-                          "sasl:NAME, x509:NAME, or ip:ADDRESS[/BITS] without "
-                          "a host's name";
+    const char *problem = "invalid ACL scheme or ID: expected world:anyone, "
+                          "digest:USER:PASSWORD, sasl:NAME, x509:NAME or "
+                          "ip:ADDRESS[/BITS] (host names are not allowed)";
 
     for (size_t i = 0; i < acl->count; i++) {
         if (strcmp(acl->items[i].scheme, "x509") == 0 ||
             strcmp(acl->items[i].scheme, "sasl") == 0) {
-            problem = "the ACL has a scheme or an id that the servers do not "
-                      "know (x509 needs TLS in zoo.cfg, sasl needs SASL)";
+            problem = "invalid ACL scheme or ID (x509 requires TLS and sasl "
+                      "requires SASL to be configured in zoo.cfg)";
         }
     }
     return problem;
@@ -114,14 +115,16 @@ static const char *explain_multi_error(const struct fence_update *update,
                        ? without_fences
                        : explain_invalid_acl(&update->change->acl);
         case CORRAL_UNIMPLEMENTED:
-            return "a member of the ensemble runs a release without fences: "
-                   "upgrade it (corral status shows the versions)";
+            return "a server in the ensemble runs a release that does not "
+                   "support subtree ACLs; upgrade it first ('corral status' "
+                   "shows the versions)";
         case CORRAL_QUOTA_EXCEEDED:
-            return "there are 4096 fences and trials already, or a server's "
-                   "disk is full (see corral status)";
+            return "the limit of 4096 subtree ACLs (including dry runs) has "
+                   "been reached, or a server's disk is full (see 'corral "
+                   "status')";
         case CORRAL_CONNECTION_LOSS:
-            return "the connection was lost, and the change may have been "
-                   "made: list the fences";
+            return "connection lost; the change may or may not have been "
+                   "applied (check with 'corral fence list')";
         default:
             return fence_list_explain_error(result->code);
     }
@@ -146,9 +149,9 @@ static void on_fences_written(void *arg, const struct corral_result *result)
         code != CORRAL_NOT_EMPTY) {
         complete_update(update, code, explain_multi_error(update, result));
     } else if (update->tries == TRIES) {
-        complete_update(
-            update, CORRAL_BAD_VERSION,
-            "somebody else changes fences at this moment: try again");
+        complete_update(update, CORRAL_BAD_VERSION,
+                        "another client is changing subtree ACLs at the same "
+                        "time; try again");
     } else if ((code = read_fences(update)) != CORRAL_OK) {
         complete_update(update, code, NULL);
     }
@@ -214,13 +217,13 @@ static const char *check_fence_exists(const struct fence_change *change)
     }
     switch (change->action) {
         case FENCE_ENFORCE:
-            return "there is no trial that could become the fence: give an ACL";
+            return "no dry-run subtree ACL to enforce at this path (specify an "
+                   "ACL)";
         case FENCE_REMOVE_TRIAL:
-            return "there is no trial at this path";
+            return "no dry-run subtree ACL at this path";
         case FENCE_REMOVE:
-            return change->had[FENCE_ENFORCED]
-                       ? NULL
-                       : "there is no fence at this path";
+            return change->had[FENCE_ENFORCED] ? NULL
+                                               : "no subtree ACL at this path";
         default:
             return NULL;
     }
@@ -243,10 +246,11 @@ static void on_fences_read(void *arg, const struct corral_result *result)
         return;
     }
     if (update->list.parent == FENCES_PARENT_FOREIGN) {
-        complete_update(update, CORRAL_NODE_EXISTS,
-                        "somebody has made a node " FENCES_PATH
-                        " for another purpose: "
-                        "save what it has, then corral deleteall " FENCES_PATH);
+        complete_update(
+            update, CORRAL_NODE_EXISTS,
+            "the znode " FENCES_PATH
+            " already exists and is used for another purpose; save its "
+            "contents, then run: corral deleteall " FENCES_PATH);
         return;
     }
     if (check_fence_exists(change) != NULL) {
@@ -274,8 +278,8 @@ int fence_change(struct corral *client, struct fence_change *change,
         /* An empty password usually comes from an unset variable in a
          * script. */
         if (password_is_empty(&change->acl.items[i])) {
-            change->why = "a digest's password is empty, so anybody could "
-                          "pass the fence";
+            change->why = "the digest password must not be empty, because any "
+                          "client could then access the subtree";
             return CORRAL_INVALID_ACL;
         }
     }

@@ -41,7 +41,9 @@ const char *find_condition_set(const struct find_condition *condition,
                 return "is too long";
             }
             *(struct slice *)field = slice_from_text(text);
-            return text[0] == '\0' ? "is empty: leave it out for any" : NULL;
+            return text[0] == '\0'
+                       ? "must not be empty (omit it to match any value)"
+                       : NULL;
         case FIND_KINDS:
             return found_kinds_parse(text, field)
                        ? NULL

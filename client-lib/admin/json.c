@@ -127,7 +127,7 @@ void json_error(struct json *json, int code, const char *about)
 
     buf_append_text(&message, *reason != '\0' ? reason
                               : code == CORRAL_QUOTA_EXCEEDED
-                                  ? "over a quota, or a server's disk is full"
+                                  ? "quota exceeded, or a server's disk is full"
                                   : corral_code_text(code));
     if (about != NULL) {
         buf_printf(&message, ": %s", about);

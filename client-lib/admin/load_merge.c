@@ -218,15 +218,17 @@ static bool describe_missing_servers(const struct merge *merge, struct buf *out)
         const struct report *report = &merge->reports->items[i];
 
         if (merge->read[i] == NULL) {
-            buf_printf(out, "%s%s", missing++ == 0 ? "No figures from " : ", ",
+            buf_printf(out, "%s%s",
+                       missing++ == 0 ? "No statistics from " : ", ",
                        report->server);
             unable += report->code == CORRAL_UNIMPLEMENTED;
         }
     }
     if (missing > unable) {
-        buf_append_text(out, ": corral status says how the servers are.");
+        buf_append_text(out, ". Run 'corral status' to check the servers.");
     } else if (missing > 0) {
-        buf_append_text(out, ", older or Apache's: corral word mntr has some.");
+        buf_append_text(out, " (ZooKeeper or an older Corral release). Run "
+                             "'corral word mntr' for basic metrics.");
     }
     return missing > 0;
 }
@@ -257,13 +259,14 @@ static const char *explain_write_latency(const cJSON *steps)
     static const struct {
         const char *key, *reason;
     } reasons[] = {
-        {"disk_ms", ", most of it for its disk: see what else uses it, or give "
-                    "dataLogDir a disk of its own"},
-        {"quorum_ms", ", most of it for the disks of others or the network "
-                      "between them: corral status shows who lags"},
-        {"queue_ms", ", most of it behind other requests: the leader's disk or "
-                     "the network to it is too slow for them"},
-        {"apply_ms", ", most of it behind long requests"},
+        {"disk_ms", ", mostly waiting for the local disk. Check the disk's "
+                    "load, or move dataLogDir to a dedicated disk"},
+        {"quorum_ms",
+         ", mostly waiting for the other servers' disks or the network. Run "
+         "'corral status' to see which server is lagging"},
+        {"queue_ms", ", mostly queued behind other requests. The leader's disk "
+                     "or the network to the leader cannot keep up"},
+        {"apply_ms", ", mostly waiting for long-running requests"},
     };
     const char *reason = "";
     double most_ms = 0;
@@ -285,7 +288,7 @@ static bool describe_slow_writes(const struct merge *merge, struct buf *out)
     if (p99_ms < SLOW_MS) {
         return false;
     }
-    buf_printf(out, "Writes at %s take up to %.0f ms%s.",
+    buf_printf(out, "Write latency (p99) on %s is %.0f ms%s.",
                merge->reports->items[at].server, p99_ms,
                explain_write_latency(json_get(merge->read[at], "writes")));
     return true;
@@ -311,7 +314,7 @@ static bool describe_slowest_request(const struct merge *merge, struct buf *out)
         }
     }
     if (slowest != NULL) {
-        buf_printf(out, "One request at %s took %.1f s%s.",
+        buf_printf(out, "One request on %s took %.1f s%s.",
                    merge->reports->items[at].server,
                    get_number(slowest, "ms") / 1000,
                    explain_write_latency(slowest));
@@ -327,10 +330,11 @@ static bool describe_slow_reads(const struct merge *merge, struct buf *out)
     if (p99_ms < SLOW_MS) {
         return false;
     }
-    buf_printf(out,
-               "Reads at %s take up to %.0f ms: they wait for writes that the "
-               "same client has sent before, or are long lists.",
-               merge->reports->items[at].server, p99_ms);
+    buf_printf(
+        out,
+        "Read latency (p99) on %s is %.0f ms. Reads are waiting for earlier "
+        "writes from the same client, or are returning long lists.",
+        merge->reports->items[at].server, p99_ms);
     return true;
 }
 
@@ -373,24 +377,26 @@ static bool describe_dominant_client(const struct merge *merge, struct buf *out)
         find_dominant_by_requests(merge, &merge->subtrees);
 
     if (address != NULL) {
-        buf_printf(
-            out,
-            "%s makes %.0f %% of all requests: corral sessions --address "
-            "%s",
-            address->name,
-            fraction_of_all_requests(merge, &merge->addresses, address) * 100,
-            address->name);
+        buf_printf(out,
+                   "%s sends %.0f%% of all requests. To list its sessions, "
+                   "run: corral sessions --address %s",
+                   address->name,
+                   fraction_of_all_requests(merge, &merge->addresses, address) *
+                       100,
+                   address->name);
     } else if (identity != NULL) {
         /* Keep the identity out of the suggested command, because the client
          * chooses the name and an operator may paste the command into a
          * shell. */
         buf_printf(
-            out, "%s makes %.0f %% of all requests: corral sessions --by who",
+            out,
+            "%s sends %.0f%% of all requests. To count sessions by identity, "
+            "run: corral sessions --by who",
             identity->name,
             fraction_of_all_requests(merge, &merge->identities, identity) *
                 100);
     } else if (subtree != NULL) {
-        buf_printf(out, "%.0f %% of all requests are for %s.",
+        buf_printf(out, "%.0f%% of all requests are for %s.",
                    fraction_of_all_requests(merge, &merge->subtrees, subtree) *
                        100,
                    subtree->name);
@@ -422,11 +428,13 @@ static void describe_load_source(const struct merge *merge, struct buf *out)
     const struct rate *subtree = find_dominant_by_weight(&merge->subtrees);
 
     if (subtree != NULL) {
-        buf_printf(out, " Most of the load is for %s.", subtree->name);
+        buf_printf(out, " Most of the load is on %s.", subtree->name);
     }
     if (address != NULL) {
-        buf_printf(out, " Most %s comes from %s: corral sessions --address %s",
-                   subtree != NULL ? "of it" : "load", address->name,
+        buf_printf(out,
+                   " Most of %s comes from %s. To list its sessions, run: "
+                   "corral sessions --address %s",
+                   subtree != NULL ? "that load" : "the load", address->name,
                    address->name);
     }
 }
@@ -444,10 +452,11 @@ static void build_summary(const struct merge *merge, struct buf *out)
         describe_slowest_request(merge, out)) {
         return;
     }
-    buf_append_text(out, "Nothing stands out.");
+    buf_append_text(out, "No unusual load detected.");
     if (!merge->has_clients) {
-        buf_append_text(out, " Who asks is shown to administrators only: "
-                             "corral --auth-file DATADIR/operator.auth top");
+        buf_append_text(out,
+                        " Only administrators can see per-client statistics: "
+                        "corral --auth-file DATADIR/operator.auth top");
     }
 }
 
@@ -574,7 +583,7 @@ static void write_server_report(const struct report *report, const cJSON *read,
     json_text(json, "server", report->server);
     json_text(json, "problem",
               report->code != CORRAL_OK ? report->why
-              : read == NULL            ? "its answer is not JSON"
+              : read == NULL            ? "the server's reply is not valid JSON"
                                         : NULL);
     copy_unmerged_fields(json, read);
     json_close(json, '}');

@@ -47,10 +47,11 @@ const char *password_hash_login(const char *login, struct buf *id)
     uint8_t hash[SHA1_SIZE];
 
     if (colon == NULL) {
-        return "an id of digest is USER:PASSWORD, or USER: and its hash";
+        return "invalid digest ID: expected USER:PASSWORD or USER:HASH";
     }
     if (EVP_Digest(login, strlen(login), hash, NULL, EVP_sha1(), NULL) != 1) {
-        return "OpenSSL has no SHA-1 on this machine, which hashes passwords";
+        return "cannot hash the password: SHA-1 is not available in OpenSSL on "
+               "this host";
     }
     buf_append(id, slice_make(login, (size_t)(colon + 1 - login)));
     base64_encode(id, slice_make(hash, sizeof(hash)));
@@ -65,8 +66,9 @@ const char *password_hash(const struct corral_acl *entry, struct buf *id)
         return NULL;
     }
     if (strcmp(strchrnul(entry->id, ':'), ":x") == 0) {
-        return "servers show x for passwords that they hide: write the "
-               "password there, or auth::cdrwa for that of --auth";
+        return "\"x\" is the server's placeholder for a hidden password hash "
+               "(specify the password, or use auth::cdrwa for the --auth "
+               "credentials)";
     }
     return password_hash_login(entry->id, id);
 }

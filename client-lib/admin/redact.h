@@ -31,7 +31,7 @@ bool redaction_is_replicated(const struct reports *reports);
 void redaction_write_json(const struct reports *reports, struct json *json);
 
 #define FORGET_BACKUPS                                                   \
-    "backups, exports and data that servers have set aside (damaged.N, " \
-    "left.N) keep the values that they have: delete them yourself"
+    "backups, exports and quarantined data (damaged.N, left.N) are not " \
+    "redacted; delete them manually"
 
 #endif

@@ -61,11 +61,11 @@ static void set_failure_reason(struct report *report, const char *warning)
             why = "";
             break;
         case CORRAL_UNIMPLEMENTED:
-            why = "it cannot answer that: it is Apache's, or of an older "
-                  "release";
+            why = "request not supported: the server runs ZooKeeper or an "
+                  "older Corral release";
             break;
         case CORRAL_NO_AUTH:
-            why = "not authorised: it answers only administrators";
+            why = "permission denied: administrator credentials are required";
             break;
         default:
             if (warning[0] == '\0') {

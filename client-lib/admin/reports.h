@@ -12,7 +12,7 @@
 struct report {
     char server[300]; /* "host:port" */
     int code;         /* CORRAL_OK if the report is complete */
-    char why[400];    /* a human-readable error message if code is an error */
+    char why[600];    /* a human-readable error message if code is an error */
     int64_t session; /* the ID of the session that requested the report, or 0 */
     int notes;       /* request-specific flags, set by the report_fn callback */
     /* one JSON object per line; use buf_text() to add a terminating NUL */

@@ -22,7 +22,7 @@ void server_access_copy_init(struct owned_access *own,
     };
 
     _Static_assert(ARRAY_SIZE(texts) == ARRAY_SIZE(own->texts),
-                   "one place for each");
+                   "every string option needs a slot for its copy");
     *own = (struct owned_access){
         .access = {.client = *options, .timeout_ms = timeout_ms}};
     for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {

@@ -46,15 +46,15 @@ static bool send_four_letter_command(const struct status_query *query,
 static const char *advice_for_no_reply(const char *why)
 {
     if (strncmp(why, "TLS: ", 5) != 0) {
-        return "see whether it runs (systemctl status corral) and how its log "
-               "ends; if its machine is lost: corral member replace";
+        return "check that the server is running (systemctl status corral) and "
+               "read the end of its log; if the host is permanently lost, use "
+               "'corral server replace'";
     }
     return strstr(why, "expired") != NULL
-               ? "renew the certificate: docs/operate/security.md, \"Renew a "
-                 "certificate\""
-               : "compare the certificates: docs/operate/security.md, \"TLS "
-                 "for "
-                 "clients\"";
+               ? "renew the certificate; see docs/operate/security.md, "
+                 "\"TLS for clients\""
+               : "check the client and server certificates; see "
+                 "docs/operate/security.md, \"TLS for clients\"";
 }
 
 /* Returns a copy of the membership lines in a reply to hlth, which have the
@@ -270,10 +270,11 @@ static size_t append_non_members(struct servers *named, struct servers *servers)
             continue;
         }
         if (state->role[0] != '\0') {
-            (void)snprintf(state->problem, sizeof(state->problem),
-                           "no member has this address");
-            state->advice = "if it is a new machine: corral member replace, or "
-                            "corral member add";
+            (void)snprintf(
+                state->problem, sizeof(state->problem),
+                "this address is not in the ensemble's configuration");
+            state->advice = "if this is a new host, use 'corral server "
+                            "replace' or 'corral server add'";
         }
         all[servers->count++] = *server;
         server->members = NULL;

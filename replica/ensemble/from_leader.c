@@ -23,7 +23,8 @@ void from_leader_handle_message(struct replica *r, const struct peer_msg *msg)
             if (msg->observer == 0 &&
                 r->ordered_replies.count >
                     r->waits.entries.count + r->config.outstanding_max) {
-                drop_leader_link(r, "more answers than requests");
+                drop_leader_link(
+                    r, "the leader sent more replies than there are requests");
                 break;
             }
             ordered = ring_push(&r->ordered_replies);
@@ -44,7 +45,8 @@ void from_leader_handle_message(struct replica *r, const struct peer_msg *msg)
             digest_on_message(r, msg);
             break;
         default:
-            drop_leader_link(r, "the leader sent a message of learners");
+            drop_leader_link(
+                r, "the leader sent a message that only learners may send");
             break;
     }
 }
@@ -147,12 +149,14 @@ static void handle_refused_msg(struct replica *r, const struct peer_msg *msg)
         wait->kind == WAIT_RESUME || wait->kind == WAIT_DISK ||
         msg->refused.code > 0 ||
         (msg->refused.code == 0 && wait->op != ZK_OP_END_SESSION)) {
-        drop_leader_link(r, "a refusal of a request that cannot be refused");
+        drop_leader_link(r,
+                         "the leader sent an invalid rejection of a request");
     } else if (barrier.parts_count > 0 &&
                (wait->op != ZK_OP_MULTI ||
                 barrier.parts_count > ZK_MULTI_PARTS_MAX ||
                 barrier.part_failed >= barrier.parts_count)) {
-        drop_leader_link(r, "a refused multi with a wrong count of parts");
+        drop_leader_link(
+            r, "the leader rejected a multi with an invalid operation count");
     } else {
         complete_barrier_request(r, &barrier);
     }
@@ -168,7 +172,8 @@ static void handle_sync_reply(struct replica *r, const struct peer_msg *msg)
     }
     if (wait->kind != WAIT_SYNC && wait->kind != WAIT_READS &&
         wait->kind != WAIT_RESUME) {
-        drop_leader_link(r, "a sync reply to another request");
+        drop_leader_link(
+            r, "the leader sent a sync reply to a request of another type");
         return;
     }
     complete_barrier_request(r, &(struct barrier){.kind = BARRIER_SYNC,
@@ -187,7 +192,8 @@ void from_leader_process_reply(struct replica *r)
     ring_pop(&r->ordered_replies);
     budget_charge(&r->budget, COST_FRAME);
     if (ordered.zxid < r->zxid_delivered) {
-        drop_leader_link(r, "the answer arrived after its zxid was applied");
+        drop_leader_link(
+            r, "the leader's reply arrived after its zxid was applied");
     } else if (ordered.msg.observer != 0) {
         observer_master_forward_reply(r, &ordered.msg);
     } else if (ordered.msg.type == PEER_REFUSED) {

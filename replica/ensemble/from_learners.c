@@ -65,8 +65,8 @@ static void queue_learner_request(struct replica *r, uint64_t server_id,
 {
     if (r->learners.counts[server_id] > r->config.outstanding_max ||
         r->learners.bytes[server_id] > REMOTE_BYTES_MAX) {
-        drop_learner_link(r, via,
-                          "more requests than a server may have in flight");
+        drop_learner_link(
+            r, via, "the learner exceeded the limit on outstanding requests");
         return;
     }
     owner_touch_sessions(r, server_id, msg);
@@ -173,7 +173,7 @@ static void handle_write_request(struct replica *r, uint64_t server_id,
 
     if (!decode_forwarded_write(r, msg, &request)) {
         drop_learner_link(r, r->learners.paths[server_id],
-                          "a request that its server should have refused");
+                          "the learner forwarded an invalid request");
         return;
     }
     origin.cxid = request.xid;
@@ -209,7 +209,9 @@ static void dispatch_learner_request(struct replica *r, uint64_t server_id,
         case PEER_OPEN_SESSION:
             if (session_find(r->sessions, msg->open_session.session_id) !=
                 NULL) {
-                drop_learner_link(r, via, "a session to open that is known");
+                drop_learner_link(r, via,
+                                  "the learner tried to create a session that "
+                                  "already exists");
             } else {
                 owner_on_open_session(r, server_id, msg);
             }
@@ -234,9 +236,11 @@ void from_learner_handle_message(struct replica *r, uint64_t via,
     if (msg->type == PEER_STATUS) {
         status_on_message(r, server_id, msg);
     } else if (!is_request_message(msg->type)) {
-        drop_learner_link(r, via, "a learner sent a message of leaders");
+        drop_learner_link(
+            r, via, "the learner sent a message that only the leader may send");
     } else if (msg->observer != 0 && is_voter(r, msg->observer)) {
-        drop_learner_link(r, via, "it passes on what a voter sent");
+        drop_learner_link(
+            r, via, "the learner forwarded a message on behalf of a voter");
     } else if (is_stale_request(r, server_id, msg)) {
         return;
     } else if (r->learners.requests.count == 0 && can_process_requests(r) &&

@@ -28,8 +28,7 @@ static bool server_list_is_too_long(struct replica *r, struct slice list)
         return false;
     }
     replica_log(r, REPLICA_INFO, "members_refused",
-                "reason=\"a list of servers has more than %zu items or %zu "
-                "bytes\"",
+                "reason=\"the server list exceeds %zu entries or %zu bytes\"",
                 LIST_ITEMS_MAX, LIST_BYTES_MAX);
     return true;
 }
@@ -54,8 +53,8 @@ static bool has_unreachable_address(struct replica *r,
 
     if (member != NULL) {
         replica_log(r, REPLICA_WARN, "members_refused",
-                    "reason=\"others cannot reach server %" PRIu64
-                    " at the address in its line\" line=%.*s",
+                    "reason=\"the address of server %" PRIu64
+                    " cannot be reached from other servers\" line=%.*s",
                     server_number(member->id), (int)member->address.len,
                     (const char *)member->address.ptr);
     }

@@ -125,8 +125,9 @@ static void on_observer_link_up(struct replica *r,
 
     replica_step_zab(r, &in);
     if (!can_serve_observers(r)) {
-        peer_drop_link(r, PEER_LINK_LEARNER, input->peer_id,
-                       "we cannot feed it: we do not follow");
+        peer_drop_link(
+            r, PEER_LINK_LEARNER, input->peer_id,
+            "cannot act as an observer master while not following a leader");
         return;
     }
     if (r->observer_master->zab == NULL) {
@@ -254,8 +255,9 @@ static void handle_observer_message(struct replica *r,
                                                  .message = msg});
     } else if (!zab_peer_synced(r->observer_master->zab, input->peer_id) ||
                msg->observer != 0) {
-        peer_drop_link(r, PEER_LINK_LEARNER, input->peer_id,
-                       "a request before the observer was synced");
+        peer_drop_link(
+            r, PEER_LINK_LEARNER, input->peer_id,
+            "the observer sent a request before it was synchronized");
     } else if (zab_peer_synced(r->zab, zab_leader_id(r->zab))) {
         /* Forward the message only while the leader is reachable. If the leader
          * has been lost, the observer's link is about to be closed anyway. */

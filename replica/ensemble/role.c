@@ -8,7 +8,7 @@
 /* The number of ticks between checks of the waiting connections. */
 #define CHECK_INTERVAL_TICKS 5
 #define HANDSHAKE_HELD_MS 1000
-#define REMOVED "this server is no member of the ensemble"
+#define REMOVED "this server is not a member of the ensemble"
 
 /* Returns true if zab has a new role that this server can start. The scheduler
  * additionally waits until all queued transactions are applied, because
@@ -51,7 +51,8 @@ static void close_clients(struct replica *r)
 {
     CONNS_EACH (r, conn, after) {
         if (conn->state != CONN_NEW && !conn->internal) {
-            conn_close(r, conn, "a leader that takes no clients");
+            conn_close(r, conn,
+                       "the leader does not accept clients (leaderServes=no)");
         }
     }
 }
@@ -163,7 +164,8 @@ static void close_conns_with_requests(struct replica *r)
             conn = conn_find(r, wait->conn_id);
         }
         if (conn != NULL) {
-            conn_close(r, conn, "the leader was lost with a request in flight");
+            conn_close(r, conn,
+                       "lost the leader while a request was in flight");
         }
     }
     forwarded_drop_all(r);
@@ -182,7 +184,7 @@ void role_end(struct replica *r)
     if (led) {
         stop_leading(r);
     }
-    observer_master_stop(r, "the feeder has lost its leader");
+    observer_master_stop(r, "the observer master has lost its leader");
     close_conns_with_requests(r);
     local_sessions_stop_serving(r);
     linear_abandon_round(r);
@@ -206,8 +208,9 @@ static void close_stalled_handshakes_in(struct replica *r, struct list *waiting)
             (r->members.removed ||
              r->now_ms - held->frame.received_ms > HANDSHAKE_HELD_MS)) {
             conn_close(r, conn,
-                       r->members.removed ? REMOVED
-                                          : "no leader to open a session");
+                       r->members.removed
+                           ? REMOVED
+                           : "cannot create a session without a leader");
         }
     }
 }
@@ -235,8 +238,11 @@ static void close_leaderless_conns(struct replica *r)
         if (conn->state == CONN_OPEN &&
             (r->members.removed ||
              held_ms > session_timeout_ms(conn->session) / 2)) {
-            conn_close(r, conn,
-                       r->members.removed ? REMOVED : "no leader for too long");
+            conn_close(
+                r, conn,
+                r->members.removed
+                    ? REMOVED
+                    : "no leader for more than half of the session timeout");
         }
     }
 }

@@ -33,10 +33,13 @@ static void check_quorum(const struct admin_job *job,
                          const struct inspect_server *server,
                          struct health_check *check)
 {
-    if (!server->serving && !voter_wait_has_expired(&job->view)) {
-        (void)snprintf(check->problem, sizeof(check->problem), "%s",
-                       job->view.waiting[0] != '\0' ? job->view.waiting
-                                                    : "starting");
+    if (server->serving || voter_wait_has_expired(&job->view)) {
+        return;
+    }
+    if (job->view.wait_reason.code == WAIT_CODE_NONE) {
+        (void)snprintf(check->problem, sizeof(check->problem), "starting");
+    } else {
+        wait_reason_format(&job->view.wait_reason, check->problem);
     }
 }
 
@@ -62,7 +65,8 @@ static void check_disk(const struct admin_job *job,
 {
     if (server->disk_low) {
         (void)snprintf(check->problem, sizeof(check->problem),
-                       "writes are refused: %" PRIu64 " MB free",
+                       "low disk space, writes are rejected: %" PRIu64
+                       " MB free",
                        job->view.disk_free_bytes >> 20);
     }
 }
@@ -91,7 +95,8 @@ static void print_checks(struct admin_job *job, const char *page,
 
     if (excluded != NULL && !exclude_check(excluded, checks, &count)) {
         buf_printf(out,
-                   "exclude names no check of /%s: /%s?verbose lists them\n",
+                   "invalid exclude parameter: /%s has no such check (see "
+                   "/%s?verbose)\n",
                    page, page);
         job->status = 400;
         return;
@@ -193,20 +198,40 @@ static uint64_t count_absent_members(const struct admin_job *job,
     return absent > unsynced ? absent : unsynced;
 }
 
+/* Prints empty text as null in JSON, and omits it otherwise. */
+static void print_optional_text(struct admin_job *job, struct buf *out,
+                                const char *key, const char *text)
+{
+    if (job->as_json) {
+        json_text(&job->json, key, text[0] != '\0' ? text : NULL);
+    } else if (text[0] != '\0') {
+        buf_printf(out, "%s\t%s\n", key, text);
+    }
+}
+
+static void print_wait_reason(struct admin_job *job, struct buf *out)
+{
+    const struct wait_reason *reason = &job->view.wait_reason;
+    char text[WAIT_TEXT_SIZE];
+
+    wait_reason_format_legacy(reason, text);
+    print_optional_text(job, out, "waits", text);
+    print_optional_text(job, out, "wait_code", wait_code_name(reason->code));
+    wait_reason_format(reason, text);
+    print_optional_text(job, out, "wait_message", text);
+    print_optional_text(job, out, "wait_foreign_servers",
+                        reason->lists[WAIT_LIST_FOREIGN]);
+}
+
 bool admin_health(struct admin_job *job, struct buf *out)
 {
     const struct config *config = job->view.config;
     struct inspect_server server;
-    const char *waits = job->view.waiting;
 
     admin_inspect_server(job, &server);
     print_number_field(job, out, "server",
                        config->ensemble ? server_number(config->my_id) : 0);
-    if (job->as_json) {
-        json_text(&job->json, "waits", waits[0] != '\0' ? waits : NULL);
-    } else if (waits[0] != '\0') {
-        buf_printf(out, "waits\t%s\n", waits);
-    }
+    print_wait_reason(job, out);
     print_number_field(job, out, "disk_free_bytes", job->view.disk_free_bytes);
     print_number_field(job, out, "disk_low", server.disk_low ? 1 : 0);
     print_number_field(job, out, "limits_open", server.limits_open ? 1 : 0);

@@ -9,10 +9,10 @@
 
 #include "base/check.h"
 #include "base/clock.h"
-#include "base/line.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "proto/server_id.h"
+#include "proto/wait_reason.h"
 #include "server/config/config.h"
 #include "server/peers/peers_internal.h"
 
@@ -617,20 +617,16 @@ static const struct peer_member *find_member_by_slot(const struct net_peer *net,
     return NULL;
 }
 
-void net_peer_describe_foreign(const struct net_peer *net, struct line *line)
+void net_peer_list_foreign(const struct net_peer *net,
+                           struct wait_reason *reason)
 {
-    const char *before = "; with data of another ensemble: ";
-
     for (size_t i = 0; net != NULL && i < net->members_count; i++) {
         const struct peer_member *member = &net->members[i];
 
         if (member->id != 0 && member->foreign) {
-            line_printf(line, "%s%" PRIu64, before, server_number(member->id));
-            before = ", ";
+            wait_reason_add_server(reason, WAIT_LIST_FOREIGN,
+                                   server_number(member->id));
         }
-    }
-    if (strcmp(before, ", ") == 0) {
-        line_printf(line, " (see corrald --set-aside)");
     }
 }
 

@@ -18,11 +18,11 @@
 #include "server/view.h"
 
 struct net_peer;
-struct line;
 struct loop;
 struct event_base;
 struct config;
 struct server_line;
+struct wait_reason;
 
 /* Listens on the quorum and election ports of this server's server.N line. If
  * the host name does not resolve to a local address yet, listening starts
@@ -91,9 +91,10 @@ void net_peer_work(struct net_peer *net);
  * member. */
 bool net_peer_info(const struct net_peer *net, size_t member_index,
                    struct net_peer_info *info);
-/* Appends to line the ids of any members whose data belongs to a different
- * ensemble. */
-void net_peer_describe_foreign(const struct net_peer *net, struct line *line);
+/* Adds the members whose data belongs to a different ensemble to the reason's
+ * WAIT_LIST_FOREIGN. */
+void net_peer_list_foreign(const struct net_peer *net,
+                           struct wait_reason *reason);
 /* Returns the number of days until the quorum certificate expires, or INT_MAX
  * if TLS is not used. */
 int net_peer_certificate_days(const struct net_peer *net);

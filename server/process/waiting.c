@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/line.h"
 #include "base/log.h"
 #include "replica/inspect.h"
 #include "server/peers/peers.h"
@@ -18,16 +17,22 @@
 #define REPEAT_MS 10000
 #define CHANGED_MS 3000 /* delay before a changed reason is logged */
 
+static void get_reason(const struct replica *replica,
+                       const struct net_peer *peers, struct wait_reason *reason)
+{
+    inspect_not_serving_reason(replica, reason);
+    if (reason->code != WAIT_CODE_NONE) {
+        net_peer_list_foreign(peers, reason);
+    }
+}
+
 void waiting_format_reason(const struct replica *replica,
                            const struct net_peer *peers, char why[WAITING_SIZE])
 {
-    struct line line = {.text = why, .size = WAITING_SIZE};
+    struct wait_reason reason;
 
-    inspect_not_serving_reason(replica, why, WAITING_SIZE);
-    line.len = strlen(why);
-    if (line.len > 0) {
-        net_peer_describe_foreign(peers, &line);
-    }
+    get_reason(replica, peers, &reason);
+    wait_reason_format(&reason, why);
 }
 
 /* Includes the last zxid in the transaction log, so that an operator can tell
@@ -113,7 +118,7 @@ void waiting_fill_view(const struct waiting *waiting,
 {
     const struct elections *elections = &waiting->elections;
 
-    waiting_format_reason(view->replica, peers, view->waiting);
+    get_reason(view->replica, peers, &view->wait_reason);
     view->looks = recent_count_get(&elections->looks,
                                    inspect_election_count(view->replica));
     view->rejoins =

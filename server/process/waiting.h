@@ -5,9 +5,10 @@
 
 #include <stdint.h>
 
+#include "proto/wait_reason.h"
 #include "server/recent_stats.h"
 
-enum { WAITING_SIZE = 400 };
+enum { WAITING_SIZE = WAIT_TEXT_SIZE };
 
 struct loop_view;
 struct net_peer;

@@ -187,7 +187,7 @@ def test_empty_pods_never_create_a_second_ensemble() -> None:
         corral.delete_volumes(0, 1, 2)
         corral.kubectl('apply', '-f', MANIFEST)
         for ordinal in range(3):
-            wait_for_log(corral, ordinal, 'all others are empty, too')
+            wait_for_log(corral, ordinal, 'other servers have no data either')
         assert_unavailable(corral)
         assert 'has no data' in refused(
             lambda: corral.exec(0, 'corral-pod', 'new-ensemble'))

@@ -176,7 +176,7 @@ class Campaign:
         running = self.running()
         for address in running.values():
             response = readiness(address) if address else ''
-            unlinked = re.search(r'no link to: ([\d, ]+)', response)
+            unlinked = re.search(r'unreachable servers: ([\d, ]+)', response)
             if 'quorum failed' not in response or unlinked and any(
                     int(id) - 1 in running for id in unlinked[1].split(',')):
                 return False

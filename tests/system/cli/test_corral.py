@@ -394,7 +394,7 @@ def test_credentials():
         code, _, err = cli.result('--auth', 'digest:u:pw', 'get', '/hashed')
         equal((code, b'does not name u, or with another password' in err),
               (6, True))
-        for acl, wanted in (('digest:u:x:r', b'servers show x'),
+        for acl, wanted in (('digest:u:x:r', b'hidden password hash'),
                             ('digest:u:r', b'USER:PASSWORD')):
             code, _, err = cli.result('create', '/not', 'x', acl)
             equal((acl, code, wanted in err), (acl, 2, True))

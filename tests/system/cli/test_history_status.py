@@ -62,7 +62,8 @@ def test_a_gap_is_shown_also_without_a_quorum() -> None:
         status, out, _ = root.result('status')
         equal(status, 7)
         assert re.search(
-            r'\nHistory of 1: .* back, .* of 100.0M; a gap until .* ago '
+            r'\nHistory of server 1: covers the last .*, uses .* of 100.0M; '
+            r'gap ending .* ago '
             r'\(%s to %s\)\n' % (before['last'], after['first']),
             out.decode()), out
 
@@ -80,10 +81,10 @@ def test_paused_and_off_are_notes_of_healthy_servers() -> None:
         equal((metrics_of(bare)['paused'], metrics_of(bare)['max_bytes']),
               (0, 0))
         out = cli('status')  # with the exit status 0
-        assert ('History of 1: paused: a snapshot of the tree needs more '
-                'than') in out, out
-        assert ('History of 2: off: the history is disabled on this server '
-                '(historyBytes=0)') in out, out
+        assert ('History of server 1: paused: a snapshot of the tree needs '
+                'more than') in out, out
+        assert ('History of server 2: off: the history is disabled on this '
+                'server (historyBytes=0)') in out, out
         state, = cli.json('status')
         equal([(one['problem'], one['warning'], one['history']['state'])
                for one in state['servers']],

@@ -92,7 +92,7 @@ def test_without_a_connection() -> None:
 
     line = wait_for(left, 'the lost connection')
     assert line['server'] is None and 0 < line['ends_ms'] <= 12000, line
-    assert 'not connected, ends in' in operator(ENSEMBLE.hosts)('sessions')
+    assert 'not connected, expires in' in operator(ENSEMBLE.hosts)('sessions')
     wait_for(lambda: not operator(ENSEMBLE.hosts).json('sessions', session),
              'its end')
 

@@ -73,6 +73,22 @@ def test_the_table_shows_the_zxid() -> None:
         equal(lines[ensemble.leader().id][column:].split()[0], zxid)
 
 
+def test_the_summary_states_the_fault_tolerance() -> None:
+    with NamedPorts(5, config=SMALL).running() as ensemble:
+        leader = ensemble.leader()
+        report(leader)
+        for summary in (
+                'Healthy: the ensemble is available and can tolerate 2 '
+                'failures (5 of 5 voters are up).',
+                'Degraded: the ensemble is available and can tolerate 1 more '
+                'failure (4 of 5 voters are up).',
+                'Degraded: the ensemble is available but cannot tolerate '
+                'another failure (3 of 5 voters are up).'):
+            lines = Cli(leader.hosts).result('status')[1].decode().splitlines()
+            assert summary in lines, lines
+            ensemble.followers()[0].kill()
+
+
 def test_crashed_leaders_are_named_instead_of_the_survivor() -> None:
     with NamedPorts(config=SMALL +
                     'leaderTimeoutMs=2500\n').running() as ensemble:
@@ -102,7 +118,7 @@ def test_apache_without_a_quorum_logs_no_length_error() -> None:
     with Ensemble(kind='apache', config=SMALL) as ensemble:
         alone = ensemble.servers[0]
         alone.start()
-        wait_for(lambda: b'does not serve' in
+        wait_for(lambda: b'not serving clients' in
                  Cli(alone.hosts).result('status')[1], 'a reply', 60)
         alone.stop()
         assert 'Processing srvr' in alone.log_text(), 'the log is incomplete'

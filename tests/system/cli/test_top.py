@@ -64,7 +64,7 @@ def test_the_loud_client_is_named() -> None:
     equal(first['address'], LOUD)
     assert 0.8 < first['share'] < 0.95, first
     equal(load['loudest']['subtrees'][0]['path'], '/app/jobs')
-    assert load['summary'].startswith('%s makes ' % LOUD), load['summary']
+    assert load['summary'].startswith('%s sends ' % LOUD), load['summary']
     assert load['operations_per_second']['getData'] > 50, load
 
 

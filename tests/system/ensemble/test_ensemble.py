@@ -491,25 +491,27 @@ def test_who_waits_says_why():
     with Ensemble(servers=3) as e:
         one, two, three = e.servers
         one.start()
-        await_reason(one, 'empty, waiting for all voters or for a leader; '
-                     'no link to: 2, 3')
+        await_reason(one, 'this server has no data and is waiting for all '
+                     'voters to start, or for an existing leader; '
+                     'unreachable servers: 2, 3')
         two.start()
-        await_reason(one, 'empty, waiting for all voters or for a leader; '
-                     'no link to: 3')
+        await_reason(one, 'this server has no data and is waiting for all '
+                     'voters to start, or for an existing leader; '
+                     'unreachable servers: 3')
         three.start()
         e.wait_serving()
         two.stop()
         three.stop()
-        await_reason(one, 'no quorum of the voters is connected; '
-                     'no link to: 2, 3')
+        await_reason(one, 'no quorum: too few voters are reachable; '
+                     'unreachable servers: 2, 3')
         two.wipe()
         three.wipe()
         two.start()
         three.start()
         for each in one, two, three:
-            await_reason(each, 'too many voters have lost their data: corrald '
-                         '--new-ensemble goes on with what one of them has; '
-                         'without data: 2, 3')
+            await_reason(each, 'no quorum: too many voters have lost their '
+                         'data (corrald --new-ensemble recovers the ensemble '
+                         "from one voter's data); servers without data: 2, 3")
 
 
 def test_new_servers_that_all_wait_to_be_added_say_so():
@@ -518,10 +520,11 @@ def test_new_servers_that_all_wait_to_be_added_say_so():
         one, two, three = e.servers
         two.config = three.config = 'joinEnsemble=true\n'
         e.start()
-        await_reason(one, 'empty, as all others, but some wait to be added; '
-                     'without a vote: 2, 3')
-        await_reason(two, 'no member yet: waiting to be added, but all others '
-                     'are empty, too')
+        await_reason(one, 'cannot create a new ensemble: no server has data, '
+                     'but some servers are waiting to join an existing '
+                     'ensemble; servers that cannot vote: 2, 3')
+        await_reason(two, 'not a member yet: waiting to be added to the '
+                     'ensemble, but the other servers have no data either')
         assert ': remove joinEnsemble from each zoo.cfg' in one.corral(
             'status', status=7)
         two.config = three.config = ''
@@ -571,8 +574,8 @@ def test_new_machines_that_know_few_members_are_no_quorum():
         for member in new:
             member.start()
         for member in new:
-            await_reason(member, 'no quorum of the voters is connected; '
-                         'no link to: 3, 4, 5')
+            await_reason(member, 'no quorum: too few voters are reachable; '
+                         'unreachable servers: 3, 4, 5')
             assert not member.mode()
 
 
@@ -585,18 +588,18 @@ def test_servers_that_all_wait_to_join_say_so():
         for member in e.servers:
             member.start()
         for member in e.servers:
-            await_reason(member, 'no member yet: waiting for a leader, but '
-                         'the others wait, too: take joinEnsemble out of the '
-                         'zoo.cfg of those that were members, and name all '
-                         'members there')
+            await_reason(member, 'not a member yet: waiting for a leader, but '
+                         'no other server can vote either (on the servers '
+                         'that were already members, remove joinEnsemble from '
+                         'zoo.cfg and list all members there)')
 
 
 def test_a_joining_server_that_knows_nobody_says_so():
     corral_only('joinEnsemble is ours')
     with Ensemble(servers=1, config='joinEnsemble=true\n') as e:
         e.start()
-        await_reason(e.servers[0], 'no member yet, and the zoo.cfg names no '
-                     'other server: name all members there')
+        await_reason(e.servers[0], 'not a member yet, and zoo.cfg lists no '
+                     'other servers (list all members in zoo.cfg)')
 
 
 def test_a_joining_server_votes_for_the_others():

@@ -60,7 +60,7 @@ def test_znodes_stay_until_somebody_says_whose_count() -> None:
         e.start()
         for member in e.servers:
             others = ', '.join(str(m.id) for m in e.servers if m != member)
-            member.wait_log('data of another ensemble: %s (see corrald '
+            member.wait_log('data from a different ensemble: %s (see corrald '
                             '--set-aside)' % others)
         for member in two, three:
             member.stop()

@@ -68,7 +68,7 @@ def one_to_three_and_back(e: Growing) -> None:
         'member', 'add', e.line(two), status=1)
     two.start()
     three.start()
-    two.wait_log('no member yet')
+    two.wait_log('not a member yet')
     one.corral('member', 'add', e.line(one), e.line(two), e.line(three))
     assert sorted(map(str, modes(e)[:3])) == ['follower', 'follower', 'leader']
     writer.wait_progress()
@@ -86,7 +86,7 @@ def one_to_three_and_back(e: Growing) -> None:
     wait_for(lambda: 'leader' in modes(e)[1:3], 'another leader')
     writer.wait_progress()
     assert one.mode() is None, one.mode()
-    one.wait_log('no member: it was removed')
+    one.wait_log('this server was removed from the ensemble')
     one.stop()
     links = one.log_text().count('event=peer_up')
     one.start()  # it is no member, and still starts
@@ -119,10 +119,10 @@ def one_to_three_and_back(e: Growing) -> None:
 
     # An observer, promoted and demoted.
     four.start()
-    four.wait_log('no member yet')
+    four.wait_log('not a member yet')
     told = four.corral('status', status=1)  # of all, and of itself
-    assert 'no member yet: waiting to be added' in told, told
-    assert 'leader' in told and ': corral member add' in told, told
+    assert 'not a member yet: waiting to be added' in told, told
+    assert 'leader' in told and "with 'corral server add'" in told, told
     one.corral('member', 'add', e.line(four, ':observer'))
     wait_for(lambda: four.mode() == 'observer', 'an observer')
     assert 'no vote' in one.corral('leader', 'move', '4', status=1)
@@ -338,10 +338,10 @@ def slips(e: Ensemble, whole: str) -> None:
             ('--members', whole + ',group.1=7', 'an unknown server'),
             ('--members', whole + ',sever.7=h:1:2', 'invalid line'),
             ('--members', many, 'has 62 at most'),
-            ('--add', 'server.7=a:1:2;3,7=b:1:2;3', 'have one number'),
-            ('--members', ' ', 'no server is named'),
-            ('--add', '', 'no server is named'),
-            ('--remove', ',', 'no server is named')):
+            ('--add', 'server.7=a:1:2;3,7=b:1:2;3', 'duplicate server ID'),
+            ('--members', ' ', 'the server list is empty'),
+            ('--add', '', 'the server list is empty'),
+            ('--remove', ',', 'the server list is empty')):
         done = capture([CORRAL, '-s', e.hosts, '--auth', 'digest:super:test',
                         'reconfig', option, value])
         assert done.returncode != 0 and named in done.stderr, (value, done)

@@ -118,7 +118,7 @@ def test_a_removed_server_can_start_a_new_ensemble() -> None:
         one, two, three = e.servers
         one.corral('create', '/kept', 'value')
         one.corral('member', 'remove', '3')
-        three.wait_log('it was removed')
+        three.wait_log('this server was removed')
         for server in e.servers:
             server.kill()
         recover(three)

@@ -58,7 +58,7 @@ def says(cli: Cli, status: int, pattern: str, *words: str) -> None:
 def test_from_a_trial_to_a_fence_and_back() -> None:
     with alone() as (_, people):
         root = people.root
-        says(root, 0, 'there are no fences', 'fence', 'list')
+        says(root, 0, 'no subtree ACLs found', 'fence', 'list')
         root('fence', 'try', '/shop', SHOP_ACL, 'world:anyone:r')
         people.stranger('set', '/shop/cart', 'pears')
         people.shop('set', '/shop/cart', 'plums')
@@ -74,12 +74,13 @@ def test_from_a_trial_to_a_fence_and_back() -> None:
         equal(people.stranger('get', '/shop/cart'), 'plums')
         equal(root('fence', 'list', '/shop/cart').splitlines(), [
             '/shop  fence  digest:%s:cdrwa world:anyone:r' % hashed(SHOP),
-            '    has refused 1 request:',
+            '    denied 1 request:',
             '           1  digest:bob'])
 
         root('fence', 'try', '/shop', SHOP_ACL)
         equal(people.fences(), [('/shop', False), ('/shop', True)])
-        says(root, 0, 'the fence stays', 'fence', 'remove', '--trial', '/shop')
+        says(root, 0, 'is still enforced',
+             'fence', 'remove', '--trial', '/shop')
         root('fence', 'try', '/shop', 'read')
         root('fence', 'set', '/shop', SHOP_ACL)
         equal(people.fences(), [('/shop', False)])
@@ -110,24 +111,24 @@ def test_each_refusal_names_its_cause() -> None:
     with alone('administrators=digest:%s\n' % hashed(SHOP)) as (_, people):
         root = people.root
         for status, pattern, words in (
-                (2, 'not a path', 'set shop read'),
-                (2, 'not a path', 'list /a//b'),
-                (2, "servers' own", 'set /zookeeper/quota read'),
+                (2, 'invalid path', 'set shop read'),
+                (2, 'invalid path', 'list /a//b'),
+                (2, '/zookeeper is reserved', 'set /zookeeper/quota read'),
                 (2, '1024 bytes', 'set /%s read' % ('x' * 1024)),
                 (2, 'scheme:id:perms: shop$', 'set /shop shop ip:10.0.0.1:r'),
                 (2, 'letters cdrwa', 'set /shop digest:shop:secret'),
                 (2, 'too few', 'try /shop'),
-                (1, 'a scheme or an id', 'set /shop digets:a:b:r'),
-                (3, 'no trial.*give an ACL', 'set /shop'),
-                (3, 'no fence at', 'remove /shop'),
-                (3, 'no fence above, at or below', 'list /shop'),
-                (0, 'no such node yet', 'set /shpo read'),
-                (0, 'no such node yet', 'try /shpo read'),
-                (0, 'no such node yet', 'set /shpo'),
-                (1, "without a host's name", 'set /shpo ip:nowhere:r'),
-                (1, 'needs SASL', 'set /shpo sasl:shop:r'),
-                (1, 'password is empty', 'set /shpo read digest:shop::r'),
-                (3, 'no trial at', 'remove --trial /shpo')):
+                (1, 'invalid ACL scheme or ID', 'set /shop digets:a:b:r'),
+                (3, 'no dry-run.*specify an ACL', 'set /shop'),
+                (3, 'no subtree ACL at', 'remove /shop'),
+                (3, 'no subtree ACL found above, at or below', 'list /shop'),
+                (0, 'does not exist yet', 'set /shpo read'),
+                (0, 'does not exist yet', 'try /shpo read'),
+                (0, 'does not exist yet', 'set /shpo'),
+                (1, 'host names are not allowed', 'set /shpo ip:nowhere:r'),
+                (1, 'requires SASL', 'set /shpo sasl:shop:r'),
+                (1, 'must not be empty', 'set /shpo read digest:shop::r'),
+                (3, 'no dry-run subtree ACL at', 'remove --trial /shpo')):
             says(root, status, pattern, 'fence', *words.split())
         for words in ('list', 'set /shop read', 'remove /shpo'):
             for cli in (people.anybody, people.shop):
@@ -185,7 +186,7 @@ def test_refusals_are_summed_over_the_servers() -> None:
         gone.kill()
         text = first.corral('fence', 'list', status=1)
         assert '5  digest:bob' in text and \
-            'not counted: ' + gone.hosts in text, text
+            'cannot count denied requests: ' + gone.hosts in text, text
         equal(api('GET', '/v1/fences?refused', **login).json['whole'], False)
 
 
@@ -216,15 +217,15 @@ def test_by_http() -> None:
               people.root.json('fence', 'list'))
         equal(call('GET', '/other')[1], {'fences': []})
         for path, acl, word in (
-                ('/zookeeper', 'read', "servers' own"),
+                ('/zookeeper', 'read', '/zookeeper is reserved'),
                 ('/shop', [dict(SHOP_ENTRY, id='shop')], 'USER:PASSWORD'),
-                ('/shop', [dict(SHOP_ENTRY, scheme='odd')], 'a scheme')):
+                ('/shop', [dict(SHOP_ENTRY, scheme='odd')], 'ACL scheme')):
             status, answer = call('PUT', path, acl)
             assert status == 400 and word in answer['message'], answer
         for method in ('GET', 'POST', 'DELETE'):
             answer = web(method, '/v1/fences/shop', **basic(SHOP))
             equal(answer.status, 403)
-            assert 'only the superuser' in answer.json['message']
+            assert 'only a superuser' in answer.json['message']
         equal(call('DELETE', '/shop?trial')[0], 404)
         equal(call('DELETE', '/shop')[0], 204)
         equal(people.fences(), [])
@@ -262,7 +263,8 @@ def test_quotas_above_one_another() -> None:
         equal(web('PUT', '/v1/quota/shop/cart/a', '{"count":9}').status, 204)
         cli('create', '/shop/cart/a/b')
         says(cli, 9, 'corral quota list', 'create', '/shop/cart/a/c')
-        says(cli, 0, 'above it, at /shop\n', 'quota', 'list', '/shop/cart/a')
+        says(cli, 0, 'the ancestor /shop also applies\n',
+             'quota', 'list', '/shop/cart/a')
         equal([(quota['path'], quota['used_count'])
                for quota in cli.json('quota', 'list', '/')],
               [('/shop', 4), ('/shop/cart', 3), ('/shop/cart/a', 2)])
@@ -377,7 +379,7 @@ def test_apache_before_and_after() -> None:
                 says(theirs.root, 1, 'does not enforce',
                      'fence', *words.split())
             theirs.root('deleteall', '/zookeeper/fences')
-            says(theirs.root, 1, "no fences: it is Apache's",
+            says(theirs.root, 1, 'does not support subtree ACLs because',
                  'fence', 'set', '/shop', 'read')
             theirs.root('create', '-p', '/up/down')
             for path in ('/shop', '/up/down'):

@@ -377,7 +377,7 @@ def test_whose_certificate_has_expired() -> None:
         scene.server.wait_log('event=certificate_expired')
         said = status_by(scene.alice)
         assert "the other end's certificate has expired" in said, said
-        assert 'Renew a certificate' in said, said
+        assert 'renew the certificate' in said, said
         assert 'certificate_ended\t1\n' in scene.server.word('hlth')
     finally:
         Path(scene.certificate).write_text(good)

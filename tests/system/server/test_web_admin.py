@@ -338,7 +338,7 @@ def test_pages_and_status_of_an_ensemble() -> None:
         wide = subprocess.run([CORRAL, '-s', hosts.replace(
             '127.0.0.1', 'a-long-name.of-this-machine.localhost'), 'status'],
                               stdout=subprocess.PIPE, text=True, check=False,
-                              timeout=60).stdout.partition('\nN')[0]
+                              timeout=60).stdout.partition('\nU')[0]
         assert len(wide.splitlines()) > 4, wide
         assert max(len(line) for line in wide.splitlines()) <= 120, wide
         # Without a quorum it says what helps; the API does, too.

@@ -67,10 +67,11 @@ Test(server_state, problems_are_told)
     cr_expect_eq(states[1].lag, 2);
     cr_expect_str_eq(states[1].problem, "disk full");
     cr_expect_eq(states[2].lag, 16);
-    cr_expect_str_eq(states[2].problem, "a leader of the past");
+    cr_expect_str_eq(states[2].problem,
+                     "stale leader: another leader has a newer zxid");
     cr_expect_eq(states[3].lag, STATE_UNKNOWN);
-    cr_expect_str_eq(states[3].problem, "does not serve");
-    cr_expect_str_eq(states[4].problem, "read-only: it has no leader");
+    cr_expect_str_eq(states[3].problem, "not serving clients");
+    cr_expect_str_eq(states[4].problem, "read-only: not connected to a leader");
     cr_expect_str_eq(states[5].problem, "");
     cr_expect_not(diagnose_ensemble(&states[3], 2));
 }
@@ -109,7 +110,8 @@ Test(server_state, old_data_are_a_problem)
     diagnose_parse_replies(&states[1], "Zxid: 0x200000010\nMode: follower\n",
                            NULL, NULL);
     cr_expect(diagnose_ensemble(states, 2));
-    cr_expect_str_eq(states[1].problem, "behind the leader: it shows old data");
+    cr_expect_str_eq(states[1].problem,
+                     "lagging behind the leader: reads return stale data");
 }
 
 Test(server_state, a_server_that_waits_says_why_and_what_helps)
@@ -130,13 +132,14 @@ Test(server_state, a_server_that_waits_says_why_and_what_helps)
     cr_expect(diagnose_ensemble(states, 3));
     cr_expect_eq(states[0].number, 2);
     cr_expect_eq(states[0].disk_free_bytes, 500);
-    cr_expect_str_eq(states[0].problem,
-                     "no quorum of the voters is connected; no link to: 1, 3");
+    cr_expect_str_eq(
+        states[0].problem,
+        "no quorum: too few voters are reachable; unreachable servers: 1, 3");
     cr_expect_not_null(strstr(states[0].advice, "start the missing servers"));
     cr_expect_str_eq(states[1].problem, "");
     cr_expect_str_eq(states[1].warning,
-                     "damaged data were set aside, in damaged.2");
-    cr_expect_str_eq(states[2].warning, "its certificate ends in 13 days");
+                     "corrupt data was quarantined in damaged.2");
+    cr_expect_str_eq(states[2].warning, "TLS certificate expires in 13 days");
     cr_expect_not_null(states[2].advice);
 }
 
@@ -144,13 +147,13 @@ Test(server_state, certificates_that_end_are_told_in_time)
 {
     static const char *const cases[][2] = {
         {"certificate_days\t9\ncertificate_ended\t0\n",
-         "its certificate ends in 9 days"},
+         "TLS certificate expires in 9 days"},
         {"certificate_days\t1\ncertificate_ended\t0\n",
-         "its certificate ends in a day"},
+         "TLS certificate expires in 1 day"},
         {"certificate_days\t0\ncertificate_ended\t0\n",
-         "its certificate ends today"},
+         "TLS certificate expires in less than a day"},
         {"certificate_days\t0\ncertificate_ended\t1\n",
-         "its certificate has expired"},
+         "TLS certificate has expired"},
     };
 
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
@@ -173,8 +176,9 @@ Test(server_state, an_expired_certificate_is_why_a_server_waits)
         "server\t1\nwaits\tno quorum of the voters is connected\n"
         "certificate_days\t0\ncertificate_ended\t1\n");
     cr_expect_not(diagnose_ensemble(&state, 1));
-    cr_expect_str_eq(state.problem, "its certificate has expired; no quorum of "
-                                    "the voters is connected");
+    cr_expect_str_eq(
+        state.problem,
+        "TLS certificate has expired; no quorum: too few voters are reachable");
     cr_expect_not_null(strstr(state.advice, "renew the certificate"));
 }
 
@@ -182,14 +186,14 @@ Test(server_state, a_slow_or_restless_server_is_told)
 {
     static const char *const cases[][2] = {
         {"sync_ms\t250\nlooks\t4\n", ""},
-        {"sync_ms\t600\nlooks\t0\n", "its disk is slow: 600 ms for a write"},
+        {"sync_ms\t600\nlooks\t0\n", "slow disk: write latency is 600 ms"},
         {"looks\t7\nrejoins\t7\nleader_changes\t0\n",
-         "it lost contact with a running leader 7 times in ten minutes"},
+         "lost contact with a running leader 7 times in the last 10 minutes"},
         {"looks\t7\nrejoins\t0\nleader_changes\t7\n",
-         "the ensemble's leader changed 7 times in ten minutes"},
+         "the ensemble's leader changed 7 times in the last 10 minutes"},
         {"looks\t7\nrejoins\t3\nleader_changes\t4\n", ""},
         {"sync_ms\t0\nlooks\t7\n",
-         "it looked for a leader 7 times in ten minutes"},
+         "entered leader election 7 times in the last 10 minutes"},
     };
 
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
@@ -206,23 +210,27 @@ Test(server_state, a_slow_or_restless_server_is_told)
 /* From packages to an ensemble: one machine has been in use. */
 Test(server_state, the_one_server_with_data_has_to_act)
 {
-    static const char lost[] = "waits\ttoo many voters have lost their data: "
-                               "corrald --new-ensemble goes on\n";
+    static const char lost[] =
+        "waits\ttoo many voters have lost their data: "
+        "corrald --new-ensemble goes on with what one of them has\n";
     struct server_state states[3];
 
     diagnose_parse_replies(&states[0], "", NULL,
-                           "waits\tonly this server has data\n");
+                           "waits\tonly this server has data: corrald "
+                           "--new-ensemble begins the ensemble with them\n");
     diagnose_parse_replies(&states[1], "", NULL, lost);
     diagnose_parse_replies(&states[2], "", NULL, lost);
     cr_expect_not(diagnose_ensemble(states, 3));
     cr_expect_not_null(strstr(states[0].advice, "--new-ensemble"));
-    cr_expect_str_eq(states[1].problem,
-                     "empty, waiting for the server with data");
+    cr_expect_str_eq(
+        states[1].problem,
+        "this server has no data and is waiting for the server that has data");
     cr_expect_null(states[1].advice);
     cr_expect_not(diagnose_ensemble(&states[1], 2));
     diagnose_parse_replies(&states[1], "", NULL, lost);
     cr_expect_not(diagnose_ensemble(&states[1], 1));
-    cr_expect_not_null(strstr(states[1].advice, "When most are lost"));
+    cr_expect_not_null(
+        strstr(states[1].advice, "Recovering from the loss of a majority"));
 }
 
 /* From packages to an ensemble: one machine is not restarted yet. */
@@ -231,19 +239,50 @@ Test(server_state, a_standalone_server_does_not_serve_for_an_ensemble)
     struct server_state states[2];
 
     diagnose_parse_replies(&states[0], "", NULL,
-                           "waits\tno quorum of the voters\n");
+                           "waits\tno quorum of the voters is connected\n");
     diagnose_parse_replies(&states[1], "Mode: standalone\n", NULL, NULL);
     cr_expect_not(diagnose_ensemble(states, 2));
-    cr_expect_str_eq(states[1].problem, "it runs alone, with data of its own");
+    cr_expect_str_eq(
+        states[1].problem,
+        "running standalone, with data separate from the ensemble's");
 
     diagnose_parse_replies(&states[0], "Mode: leader\n", NULL, NULL);
     diagnose_parse_replies(&states[1], "Mode: standalone\n", NULL, NULL);
     cr_expect(diagnose_ensemble(states, 2));
-    cr_expect_str_eq(states[1].problem, "it runs alone, with data of its own");
+    cr_expect_str_eq(
+        states[1].problem,
+        "running standalone, with data separate from the ensemble's");
 
     diagnose_parse_replies(&states[0], "", NULL,
-                           "waits\tno member yet: waiting\n");
+                           "waits\tno member yet: waiting to be added\n");
     diagnose_parse_replies(&states[1], "Mode: standalone\n", NULL, NULL);
     cr_expect(diagnose_ensemble(states, 2));
     cr_expect_str_empty(states[1].problem);
+}
+
+Test(server_state, the_wait_code_decides_and_the_message_is_only_shown)
+{
+    struct server_state state;
+
+    diagnose_parse_replies(&state, "", NULL,
+                           "waits\tno member: it was removed\n"
+                           "wait_code\tno_quorum\nwait_message\tany text\n");
+    cr_expect_not(diagnose_ensemble(&state, 1));
+    cr_expect_str_eq(state.problem, "any text");
+    cr_expect_not_null(strstr(state.advice, "start the missing servers"));
+}
+
+Test(server_state, an_unknown_wait_reason_is_shown_without_advice)
+{
+    static const char *const replies[] = {
+        "waits\tany text\n", "wait_code\tfuture\nwait_message\tany text\n"};
+
+    for (size_t i = 0; i < sizeof(replies) / sizeof(replies[0]); i++) {
+        struct server_state state;
+
+        diagnose_parse_replies(&state, "", NULL, replies[i]);
+        cr_expect_not(diagnose_ensemble(&state, 1));
+        cr_expect_str_eq(state.problem, "any text");
+        cr_expect_null(state.advice);
+    }
 }

@@ -55,10 +55,11 @@ Test(load_merge, rates_are_added_up_and_the_loudest_is_named)
     const char *const answers[] = {loud, quiet};
     const char *json = merged(answers, 2);
 
-    HAS(json, "{\"whole\":true,\"summary\":\"10.0.0.7 makes 80 % of all "
-              "requests: corral sessions --address 10.0.0.7\","
-              "\"requests_per_second\":1000,"
-              "\"operations_per_second\":{\"getData\":850,\"setData\":150},");
+    HAS(json,
+        "{\"whole\":true,\"summary\":\"10.0.0.7 sends 80% of all requests. To "
+        "list its sessions, run: corral sessions --address 10.0.0.7\","
+        "\"requests_per_second\":1000,"
+        "\"operations_per_second\":{\"getData\":850,\"setData\":150},");
     HAS(json, "\"addresses\":[{\"address\":\"10.0.0.7\",\"share\":0.799,"
               "\"requests_per_second\":799,\"bytes_per_second\":10240},");
     HAS(json, "\"slowest\":[{\"server\":\"b:1\",\"ms\":9,"
@@ -82,17 +83,20 @@ Test(load_merge, a_server_without_figures_is_named)
     const char *const answers[] = {quiet, NULL, "no JSON"};
     const char *json = merged(answers, 3);
 
-    HAS(json, "{\"whole\":false,\"summary\":\"No figures from b:1, c:1: ");
+    HAS(json, "{\"whole\":false,\"summary\":\"No statistics from b:1, c:1. ");
     HAS(json, "{\"server\":\"b:1\",\"problem\":\"refused\"}");
-    HAS(json, "{\"server\":\"c:1\",\"problem\":\"its answer is not JSON\"}");
+    HAS(json, "{\"server\":\"c:1\",\"problem\":\"the server's reply is not "
+              "valid JSON\"}");
 }
 
 Test(load_merge, an_older_server_is_not_called_ill)
 {
     const char *const both[] = {quiet, cannot, NULL};
 
-    HAS(merged(both, 2), "\"summary\":\"No figures from b:1, older or ");
-    HAS(merged(both, 3), "\"summary\":\"No figures from b:1, c:1: corral ");
+    HAS(merged(both, 2),
+        "\"summary\":\"No statistics from b:1 (ZooKeeper or an older ");
+    HAS(merged(both, 3),
+        "\"summary\":\"No statistics from b:1, c:1. Run 'corral ");
 }
 
 Test(load_merge, slow_writes_have_a_cause)
@@ -104,10 +108,10 @@ Test(load_merge, slow_writes_have_a_cause)
         "{\"period_ms\":60000,\"slowest\":[{\"ms\":2500,\"quorum_ms\":2400},"
         "{\"ms\":1500,\"disk_ms\":1500}]}\n"};
 
-    HAS(merged(disk, 2), "\"summary\":\"Writes at b:1 take up to 150 ms, most "
-                         "of it for its disk: ");
-    HAS(merged(once, 1), "\"summary\":\"One request at a:1 took 2.5 s, most of "
-                         "it for the disks of others ");
+    HAS(merged(disk, 2), "\"summary\":\"Write latency (p99) on b:1 is 150 ms, "
+                         "mostly waiting for the local disk. ");
+    HAS(merged(once, 1), "\"summary\":\"One request on a:1 took 2.5 s, mostly "
+                         "waiting for the other servers' disks ");
 }
 
 Test(load_merge, where_writes_are_slow_the_heaviest_is_named)
@@ -121,8 +125,9 @@ Test(load_merge, where_writes_are_slow_the_heaviest_is_named)
                "\"requests\":3,\"bytes\":0}]}}\n"};
 
     HAS(merged(answers, 2),
-        " for them. Most of the load is for /a. Most of it comes from "
-        "10.0.0.9: corral sessions --address 10.0.0.9\",");
+        " cannot keep up. Most of the load is on /a. Most of that load comes "
+        "from 10.0.0.9. To list its sessions, run: corral sessions --address "
+        "10.0.0.9\",");
 }
 
 Test(load_merge, only_administrators_see_who_asks)
@@ -132,5 +137,6 @@ Test(load_merge, only_administrators_see_who_asks)
     const char *json = merged(answers, 1);
 
     HAS(json, "\"loudest\":null");
-    HAS(json, "Nothing stands out. Who asks is shown to administrators only");
+    HAS(json, "No unusual load detected. Only administrators can see "
+              "per-client statistics");
 }

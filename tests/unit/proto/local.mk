@@ -28,7 +28,8 @@ tests_unit_proto_SOURCES = \
 	tests/unit/proto/test_fence.c \
 	tests/unit/proto/test_session_file.c \
 	tests/unit/proto/test_text.c \
-	tests/unit/proto/test_txn.c
+	tests/unit/proto/test_txn.c \
+	tests/unit/proto/test_wait_reason.c
 tests_unit_proto_CFLAGS = $(test_cflags)
 tests_unit_proto_LDADD = $(text_libs) $(proto_libs) $(unit_libs)
 endif

@@ -299,7 +299,7 @@ Test(replica_budget, a_long_list_of_servers_is_rejected_before_it_is_parsed)
     request.reconfig.config_id = -1;
     request.reconfig.joining = buf_bytes(&list);
     expect_code(ask(request), ZK_BAD_ARGUMENTS);
-    rig_expect_log(rig, "a list of servers has more than");
+    rig_expect_log(rig, "the server list exceeds");
     buf_deinit(&list);
 }
 

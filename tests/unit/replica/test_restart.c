@@ -259,7 +259,7 @@ Test(replica_restart, a_gap_in_the_log_is_damage)
     rig_settle(&rig);
     cr_assert(rig.fatal);
     cr_assert(rig.damaged);
-    rig_expect_log(&rig, "fatal reason=\"the log has a gap\"");
+    rig_expect_log(&rig, "fatal reason=\"the transaction log has a gap\"");
 }
 
 Test(replica_restart, a_forged_record_is_found)

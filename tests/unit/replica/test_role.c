@@ -191,7 +191,8 @@ Test(replica_role, held_connections_go_when_half_of_their_time_is_gone)
     cr_assert_eq(client->answers, 48);
     peers_pass(&peers, 400);
     cr_assert(client->closed);
-    cr_assert_str_eq(client->why, "no leader for too long");
+    cr_assert_str_eq(client->why,
+                     "no leader for more than half of the session timeout");
 }
 
 /* A server that stood still comes to itself: the tick is not the first. */

@@ -19,8 +19,8 @@ void loop_view(struct loop *loop, struct loop_view *view)
         .store = {.data_bytes = 11, .log_bytes = 22},
         .disk_free_bytes = 5,
     };
-    (void)snprintf(view->waiting, sizeof(view->waiting),
-                   fake.server.serving ? "" : "no quorum");
+    view->wait_reason.code =
+        fake.server.serving ? WAIT_CODE_NONE : WAIT_CODE_NO_QUORUM;
 }
 void loop_client_address(const struct loop *loop, uint64_t conn_id, char *text,
                          size_t size)

@@ -182,14 +182,14 @@ Test(server_admin_json, ready_says_what_is_missing)
     fake.server.disk_low = true;
     fake.server.zxid_committed = zxid_make(5, 20002);
     expect(&ready, 503,
-           "[-]quorum failed: no quorum\n"
+           "[-]quorum failed: no quorum: too few voters are reachable\n"
            "[-]caught_up failed: 20001 transactions behind\n"
-           "[-]disk failed: writes are refused: 0 MB free\n"
+           "[-]disk failed: low disk space, writes are rejected: 0 MB free\n"
            "readyz check failed\n");
     ready.exclude = "caught_up";
     expect(&ready, 503,
-           "[-]quorum failed: no quorum\n"
-           "[-]disk failed: writes are refused: 0 MB free\n"
+           "[-]quorum failed: no quorum: too few voters are reachable\n"
+           "[-]disk failed: low disk space, writes are rejected: 0 MB free\n"
            "readyz check failed\n");
     fake.server.serving = true;
     fake.server.zxid_committed = fake.server.zxid;
@@ -197,7 +197,8 @@ Test(server_admin_json, ready_says_what_is_missing)
     expect(&ready, 200, "ok");
     ready.exclude = "disc";
     expect(&ready, 400,
-           "exclude names no check of /readyz: /readyz?verbose lists them\n");
+           "invalid exclude parameter: /readyz has no such check (see "
+           "/readyz?verbose)\n");
     expect(&(struct admin_request){.path = "/livez"}, 200, "ok");
 }
 

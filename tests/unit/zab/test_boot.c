@@ -172,9 +172,9 @@ Test(zab_boot, a_gap_in_the_log_is_damage)
     struct fixture f;
 
     fill_disk_with(&f, gap_at_new_epoch, 6, 5);
-    boot_to_damage(&f, "the log has a gap");
+    boot_to_damage(&f, "the transaction log has a gap");
     fill_disk_with(&f, gap_after_checkpoint, 2, 5);
-    boot_to_damage(&f, "the log has a gap");
+    boot_to_damage(&f, "the transaction log has a gap");
 }
 
 Test(zab_boot, a_log_that_misses_what_is_committed_is_damage)
@@ -183,7 +183,8 @@ Test(zab_boot, a_log_that_misses_what_is_committed_is_damage)
 
     fill_disk(&f);
     f.durable.zxid_committed = zxid_make(1, 9);
-    boot_to_damage(&f, "the log lacks committed records");
+    boot_to_damage(&f,
+                   "committed records are missing from the transaction log");
 }
 
 /* What it promised is not known: as one that recovers it would be asked for
@@ -194,8 +195,8 @@ Test(zab_boot, a_log_later_than_the_state_files_is_the_end)
 
     fill_disk(&f);
     change_epochs(&f, 1, 1);
-    cr_assert_not(
-        boot_to_end(&f, "the log is of a later epoch than the state files"));
+    cr_assert_not(boot_to_end(
+        &f, "the transaction log has a newer epoch than the state files"));
 }
 
 Test(zab_boot, the_last_epoch_is_the_end)
@@ -204,7 +205,9 @@ Test(zab_boot, the_last_epoch_is_the_end)
 
     fill_disk(&f);
     change_epochs(&f, UINT32_MAX, 2);
-    cr_assert_not(boot_to_end(&f, "no epoch is left"));
+    cr_assert_not(boot_to_end(
+        &f,
+        "cannot start a new epoch: the maximum epoch number has been reached"));
 }
 
 /* What the disk says in answer to the first read. */
@@ -245,20 +248,21 @@ Test(zab_boot, answers_of_the_disk_that_cannot_be)
     struct store_result log = {.type = STORE_READ_LOG, .last = true};
 
     snap.zxid = zxid_make(1, 5);
-    boot_with_answer(snap, "the checkpoint changed since the start", true);
+    boot_with_answer(snap, "the checkpoint has changed since startup", true);
     snap.err = ERR_CORRUPT;
-    boot_with_answer(snap, "the checkpoint cannot be read", false);
+    boot_with_answer(snap, "cannot read the checkpoint", false);
     snap.err = ERR_NOT_FOUND; /* there is one */
-    boot_with_answer(snap, "the checkpoint cannot be read", false);
+    boot_with_answer(snap, "cannot read the checkpoint", false);
 
-    boot_with_answer(log, "the log ends before the last committed record",
-                     true);
+    boot_with_answer(
+        log, "the transaction log ends before the last committed record", true);
     log.last = false;
-    boot_with_answer(log, "the log ends before the last committed record",
-                     true);
+    boot_with_answer(
+        log, "the transaction log ends before the last committed record", true);
     log.payload = blob_copy(SLICE_LITERAL("123"));
-    boot_with_answer(log, "the log has a record that does not parse", true);
+    boot_with_answer(log, "the transaction log contains a malformed record",
+                     true);
     log.payload = NULL;
     log.err = ERR_CORRUPT;
-    boot_with_answer(log, "the log cannot be read", false);
+    boot_with_answer(log, "cannot read the transaction log", false);
 }

@@ -64,7 +64,7 @@ Test(zab_follower, a_hole_breaks_the_link)
         leader_sends_records(f, PEER_PROPOSE, 5, Z(5, 1), 2);
         fixture_clear(f);
         leader_sends_records(f, PEER_PROPOSE, 5, wrong[i], 1);
-        fixture_expect_dropped(f, "a proposal does not follow the one before");
+        fixture_expect_dropped(f, "received a proposal out of order");
         cr_assert_eq(fixture_op_count(f, STORE_APPEND), 0);
         fixture_finish(f);
     }
@@ -121,7 +121,8 @@ Test(zab_follower, a_commit_of_what_was_not_sent_breaks_the_link)
         leader_sends_type(f, PEER_UP_TO_DATE, 6, Z(5, 1));
         cr_assert_eq(f->delivered, Z(5, 1));
         leader_sends_type(f, PEER_COMMIT, 6, wrong[i]);
-        fixture_expect_dropped(f, "COMMIT of records that it has not sent");
+        fixture_expect_dropped(
+            f, "COMMIT refers to records that the leader has not sent");
         cr_assert_eq(f->delivered, Z(5, 1));
         cr_assert_eq(zab_committed(f->zab), Z(5, 1));
         fixture_finish(f);

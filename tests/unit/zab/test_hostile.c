@@ -78,7 +78,9 @@ static void keep(struct zab_effect *effect)
             break;
         case ZAB_FATAL:
             /* Somebody has promised the last one that there is. */
-            cr_assert_str_eq(effect->why, "no epoch is left");
+            cr_assert_str_eq(effect->why,
+                             "cannot start a new epoch: the maximum epoch "
+                             "number has been reached");
             c->damaged = true;
             break;
         default:

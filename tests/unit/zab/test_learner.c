@@ -124,7 +124,8 @@ Test(zab_learner, an_epoch_below_the_promise_is_refused)
     run_to_follower_info(f);
     fixture_clear(f);
     leader_sends_new_epoch(f, 4);
-    fixture_expect_dropped(f, "its epoch is below the one we promised");
+    fixture_expect_dropped(f, "the leader's epoch is older than the epoch that "
+                              "this server has accepted");
     cr_assert_null(fixture_message(f, PEER_ACK_EPOCH));
     fixture_finish(f);
 }
@@ -180,7 +181,7 @@ Test(zab_learner, another_cluster_is_refused)
     leader_sends(f, &(struct peer_msg){.type = PEER_NEW_EPOCH,
                                        .epoch = 5,
                                        .new_epoch = {.cluster_id = "other"}});
-    fixture_expect_dropped(f, "it is of another cluster");
+    fixture_expect_dropped(f, "the leader belongs to a different ensemble");
     fixture_finish(f);
 }
 
@@ -220,7 +221,8 @@ Test(zab_learner, a_history_that_ends_elsewhere_is_not_taken_up)
     fixture_init_follower(f, 3);
     run_to_sync(f, 5);
     leader_sends_type(f, PEER_NEW_LEADER, 5, Z(2, 4));
-    fixture_expect_dropped(f, "NEW_LEADER's zxid is not our last one");
+    fixture_expect_dropped(
+        f, "the zxid in NEW_LEADER does not match the last local zxid");
     fixture_settle(f);
     cr_assert_eq(disk_model_durable(f->disk)->epoch_current, 2);
     fixture_finish(f);
@@ -494,7 +496,7 @@ Test(zab_learner, a_message_of_another_epoch_breaks_the_link)
         fixture_init_follower(f, 3);
         run_to_following(f, 5);
         leader_sends_type(f, types[i], 4, Z(2, 3));
-        fixture_expect_dropped(f, "message of another epoch");
+        fixture_expect_dropped(f, "received a message with the wrong epoch");
         fixture_finish(f);
     }
 }
@@ -509,7 +511,7 @@ Test(zab_learner, what_only_learners_say_breaks_the_link)
         fixture_init_follower(f, 3);
         run_to_following(f, 5);
         leader_sends_type(f, types[i], 5, Z(2, 3));
-        fixture_expect_dropped(f, "not a leader's message");
+        fixture_expect_dropped(f, "unexpected message type from the leader");
         fixture_finish(f);
     }
 }

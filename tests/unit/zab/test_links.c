@@ -91,11 +91,12 @@ Test(zab_links, who_asks_a_follower_is_let_go)
     cr_assert_null(fixture_last(&f, ZAB_DROP_PEER));
     run_to_connect(&f);
     cr_assert_str_eq(fixture_last(&f, ZAB_DROP_PEER)->why,
-                     "we follow another leader");
+                     "this server is following another leader");
     fixture_clear(&f);
     fixture_link(&f, PEER_LINK_LEARNER, 2, true);
     learner_says(2, PEER_FOLLOWER_INFO);
-    cr_assert_str_eq(fixture_last(&f, ZAB_DROP_PEER)->why, "we do not lead");
+    cr_assert_str_eq(fixture_last(&f, ZAB_DROP_PEER)->why,
+                     "this server is not the leader");
     cr_assert(fixture_in_phase(&f, "connecting"));
     fixture_finish(&f);
 }

@@ -70,7 +70,8 @@ Test(zab_sync_learner, a_diff_from_elsewhere_breaks_the_link)
 {
     begin_with_log();
     leader_sends_type(f, PEER_SYNC_DIFF, 5, Z(3, 2));
-    fixture_expect_dropped(f, "the sync's start zxid is not our last one");
+    fixture_expect_dropped(
+        f, "the zxid in DIFF does not match the last local zxid");
     fixture_finish(f);
 }
 
@@ -118,7 +119,9 @@ Test(zab_sync_learner, trunc_below_what_is_committed_breaks_the_link)
 {
     begin_with_log();
     leader_sends_type(f, PEER_SYNC_TRUNC, 5, Z(2, 5));
-    fixture_expect_dropped(f, "the sync's start zxid is not in our log");
+    fixture_expect_dropped(
+        f,
+        "the zxid in TRUNC is not a valid truncation point in the local log");
     cr_assert_eq(fixture_op_count(f, STORE_TRUNCATE), 0);
     fixture_finish(f);
 }
@@ -130,7 +133,8 @@ Test(zab_sync_learner, trunc_to_what_it_does_not_have_breaks_the_link)
     for (size_t i = 0; i < 4; i++) {
         begin_with_log();
         leader_sends_type(f, PEER_SYNC_TRUNC, 5, wrong[i]);
-        fixture_expect_dropped(f, "the sync's start zxid is not in our log");
+        fixture_expect_dropped(f, "the zxid in TRUNC is not a valid truncation "
+                                  "point in the local log");
         fixture_finish(f);
     }
 }
@@ -141,7 +145,7 @@ Test(zab_sync_learner, synchronization_waits_for_the_promise)
     run_to_follower_info(f);
     leader_sends_new_epoch(f, 5);
     leader_sends_type(f, PEER_SYNC_DIFF, 5, Z(2, 3));
-    fixture_expect_dropped(f, "message before our ACK_EPOCH");
+    fixture_expect_dropped(f, "received a message before ACK_EPOCH was sent");
     fixture_finish(f);
 }
 
@@ -150,7 +154,7 @@ Test(zab_sync_learner, synchronization_begins_once)
     fixture_init_follower(f, 3);
     run_to_sync(f, 5);
     leader_sends_type(f, PEER_SYNC_DIFF, 5, Z(2, 3));
-    fixture_expect_dropped(f, "unexpected synchronization");
+    fixture_expect_dropped(f, "unexpected synchronization message");
     fixture_finish(f);
 }
 
@@ -218,7 +222,8 @@ Test(zab_sync_learner, new_leader_behind_a_snapshot_must_end_what_follows_it)
     receive_snapshot(Z(4, 7), 1);
     leader_sends_records(f, PEER_PROPOSE, 5, Z(4, 8), 1);
     leader_sends_type(f, PEER_NEW_LEADER, 5, Z(4, 7));
-    fixture_expect_dropped(f, "NEW_LEADER's zxid is not our last one");
+    fixture_expect_dropped(
+        f, "the zxid in NEW_LEADER does not match the last local zxid");
     fixture_finish(f);
 }
 
@@ -227,7 +232,7 @@ Test(zab_sync_learner, a_hole_behind_a_snapshot_breaks_the_link)
     begin_with_log();
     receive_snapshot(Z(4, 7), 1);
     leader_sends_records(f, PEER_PROPOSE, 5, Z(4, 9), 1);
-    fixture_expect_dropped(f, "a proposal does not follow the one before");
+    fixture_expect_dropped(f, "received a proposal out of order");
     fixture_finish(f);
 }
 
@@ -326,7 +331,8 @@ Test(zab_sync_learner, a_snapshot_older_than_its_tree_breaks_the_link)
 {
     begin_with_log();
     leader_sends_type(f, PEER_SYNC_SNAP, 5, Z(2, 5));
-    fixture_expect_dropped(f, "its snapshot is older than our tree");
+    fixture_expect_dropped(
+        f, "the leader's snapshot is older than the local committed data");
     fixture_finish(f);
 }
 
@@ -335,7 +341,7 @@ Test(zab_sync_learner, a_snapshot_of_a_later_epoch_breaks_the_link)
 {
     begin_with_log();
     leader_sends_type(f, PEER_SYNC_SNAP, 5, Z(6, 1));
-    fixture_expect_dropped(f, "its snapshot is of a later epoch");
+    fixture_expect_dropped(f, "the leader's snapshot is from a future epoch");
     fixture_finish(f);
 }
 

@@ -23,7 +23,7 @@ Test(zab_zab, golden_trace_of_a_first_start)
                              "> stored 4\n"
                              "store epochs seq=5 accepted=1 current=1\n"
                              "> stored 5\n"
-                             "role: a quorum has made the epoch current\n"
+                             "role: a quorum has acknowledged the new epoch\n"
                              "> read-snap seq=2 reader=1 "
                              "err=\"not found\"\n");
     fixture_propose(&f, 1);
@@ -224,7 +224,7 @@ Test(zab_zab, the_epoch_changes_in_place_near_the_counters_end)
                              "> stored 9\n"
                              "store epochs seq=10 accepted=2 current=2\n"
                              "> stored 10\n"
-                             "role: a quorum has made the epoch current\n");
+                             "role: a quorum has acknowledged the new epoch\n");
     cr_assert(zab_can_propose(f.zab));
     cr_assert_eq(fixture_propose(&f, 1), zxid_make(2, 1));
     fixture_settle(&f);

@@ -17,7 +17,7 @@
 enum { OPTION_TRIAL = CLI_OPTION_LAST };
 
 static const struct cli_option remove_options[] = {
-    {OPTION_TRIAL, "trial", .help = "only the trial"}, {0}};
+    {OPTION_TRIAL, "trial", .help = "Remove only the dry-run ACL"}, {0}};
 
 /* Returns path prefixed with the client's chroot. The caller must free the
  * result. */
@@ -110,25 +110,25 @@ static const char *describe_fence_change(const struct fence_change *change)
 {
     switch (change->action) {
         case FENCE_SET:
-            return change->had[FENCE_ENFORCED] ? "the fence is replaced"
-                                               : "the fence is in force";
+            return change->had[FENCE_ENFORCED] ? "subtree ACL replaced"
+                                               : "subtree ACL is now enforced";
         case FENCE_ENFORCE:
-            return "the trial is the fence now";
+            return "dry-run ACL is now enforced";
         case FENCE_TRY:
-            return "the trial has begun: 'corral fence list' shows whom it "
-                   "would refuse, 'corral fence set' without an ACL makes it "
-                   "the fence";
+            return "dry run started ('corral fence list' shows the requests "
+                   "that would be denied; 'corral fence set' without an ACL "
+                   "enforces it)";
         case FENCE_REMOVE:
         case FENCE_REMOVE_TRIAL:
             break;
     }
     if (!change->had[FENCE_ENFORCED]) {
-        return "the trial is removed";
+        return "dry-run ACL removed";
     }
     return change->action == FENCE_REMOVE_TRIAL
-               ? "the trial is removed, and the fence stays"
-           : change->had[FENCE_TRIAL] ? "the fence and the trial are removed"
-                                      : "the fence is removed";
+               ? "dry-run ACL removed; the subtree ACL is still enforced"
+           : change->had[FENCE_TRIAL] ? "subtree ACL and dry-run ACL removed"
+                                      : "subtree ACL removed";
 }
 
 static void print_fence_change(struct cli *cli, struct corral *client,
@@ -149,7 +149,7 @@ static void print_fence_change(struct cli *cli, struct corral *client,
     if ((change->acl.count > 0 || change->action == FENCE_ENFORCE) &&
         corral_exists_wait(client, change->path, NULL, NULL) ==
             CORRAL_NO_NODE) {
-        cli_notice(cli, "%.512s: there is no such node yet", path);
+        cli_notice(cli, "%.512s: warning: the znode does not exist yet", path);
     }
 }
 
@@ -209,11 +209,11 @@ static void print_denied_requests(const struct cli *cli,
                                   const struct listed_fence *fence)
 {
     const char *verb =
-        fence->kind == FENCE_TRIAL ? "would have refused" : "has refused";
+        fence->kind == FENCE_TRIAL ? "would have denied" : "denied";
     int64_t others = fence->refused;
 
     if (fence->refused == 0) {
-        (void)printf("    %s nobody\n", verb);
+        (void)printf("    %s no requests\n", verb);
         return;
     }
     (void)printf("    %s %" PRId64 " request%s:\n", verb, fence->refused,
@@ -248,10 +248,9 @@ static void print_fence(const struct cli *cli, const char *path,
     (void)fputs(fence->kind == FENCE_TRIAL ? "  trial " : "  fence ", stdout);
     cli_println(cli, CLI_PLAIN, buf_text(&words));
     if (listed_fence_denies_all(fence)) {
-        cli_println(
-            cli, CLI_RED,
-            "    closed to all but the superuser, as a newer release has "
-            "made it: set it again");
+        cli_println(cli, CLI_RED,
+                    "    only superusers have access, because a newer release "
+                    "created this subtree ACL; set it again");
     }
     print_denied_requests(cli, fence);
     buf_deinit(&words);
@@ -267,8 +266,9 @@ static void print_fences(const struct cli *cli, const struct fence_list *list)
 
         if (!cli_path_is_within(fence->path, root)) {
             (void)fflush(stdout);
-            cli_notice(cli, "above the chroot, %.512s has a %s", fence->path,
-                       fence->kind == FENCE_TRIAL ? "trial" : "fence");
+            cli_notice(cli, "%.512s, above the chroot, has a %s", fence->path,
+                       fence->kind == FENCE_TRIAL ? "dry-run subtree ACL"
+                                                  : "subtree ACL");
             continue;
         }
         path = cli_path_rebase(fence->path, root, "/");
@@ -293,7 +293,8 @@ static int print_fences_with_counts(struct cli *cli, struct fence_list *list)
     if (status == CLI_OK) {
         fence_list_add_denials(list, &reports);
         print_fences(cli, list);
-        status = cli_check_reports(cli, "fence list: not counted", &reports);
+        status = cli_check_reports(
+            cli, "fence list: cannot count denied requests", &reports);
         reports_deinit(&reports);
     }
     return status;
@@ -306,7 +307,7 @@ static int run_list(struct cli *cli, const struct cli_args *args)
     int status = CLI_OK, code;
 
     if (!path_is_valid(slice_from_text(path))) {
-        return cli_error_about(cli, CLI_USAGE, "not a path", path);
+        return cli_error_about(cli, CLI_USAGE, "invalid path", path);
     }
     if (cli_get_root_client(cli, &status) == NULL) {
         return status;
@@ -319,34 +320,39 @@ static int run_list(struct cli *cli, const struct cli_args *args)
         status = print_fences_with_counts(cli, &list);
     } else if (strcmp(path, "/") != 0) {
         status = cli_fail_with_text(
-            cli, CORRAL_NO_NODE, "there is no fence above, at or below", path);
+            cli, CORRAL_NO_NODE,
+            "no subtree ACL found above, at or below this path", path);
     } else if (!cli->json) {
-        cli_notice(cli, "there are no fences");
+        cli_notice(cli, "no subtree ACLs found");
     }
     fence_list_deinit(&list);
     return status;
 }
 
-#define ACL_NOTES                                    \
-    "ACL: scheme:id:perms of the letters cdrwa, as " \
-    "digest:USER:PASSWORD:cdrwa,\n"                  \
-    "sasl:USER:cdrwa, x509:CN=NAME:cdrwa, ip:10.0.1.0/24:r, world:anyone:r\n"
+#define ACL_NOTES                                                     \
+    "Each ACL entry is SCHEME:ID:PERMISSIONS. The permissions are c " \
+    "(create),\nd (delete), r (read), w (write) and a (admin). For "  \
+    "example:\n  digest:USER:PASSWORD:cdrwa  sasl:USER:cdrwa  "       \
+    "x509:CN=NAME:cdrwa\n  ip:10.0.1.0/24:r  world:anyone:r\n"
 
 const struct cli_command cli_fence_commands[] = {
     {"fence set", "PATH [ACL...]",
-     "Closes a subtree to all whom the ACL does not name.", NULL, 1, -1,
+     "Restrict access to a subtree with a subtree ACL (a fence).", NULL, 1, -1,
      run_set,
      .example = CLI_OPERATOR_AUTH "fence set /shop digest:shop:secret:cdrwa",
-     .notes = ACL_NOTES "Without an ACL the path's trial becomes its fence.\n"},
+     .notes = ACL_NOTES
+     "If you omit the ACL, the path's dry-run ACL is enforced.\n"},
     {"fence try", "PATH ACL...",
-     "Counts whom such a fence would refuse, and refuses nobody.", NULL, 2, -1,
-     run_fence_dry_run,
+     "Test a subtree ACL in dry-run mode, without denying requests.", NULL, 2,
+     -1, run_fence_dry_run,
      .example = CLI_OPERATOR_AUTH "fence try /shop ip:10.0.1.0/24:cdrwa",
      .notes = ACL_NOTES},
-    {"fence list", "[PATH]", "Lists fences and trials, and whom they refuse.",
-     NULL, 0, 1, run_list, .example = CLI_OPERATOR_AUTH "fence list",
-     .notes = "With a path: those above, at and below it.\n"},
-    {"fence remove", "[--trial] PATH", "Takes a path's fence and trial away.",
-     remove_options, 1, 1, run_remove,
-     .example = CLI_OPERATOR_AUTH "fence remove /shop"},
+    {"fence list", "[PATH]",
+     "List subtree ACLs and the requests that they deny.", NULL, 0, 1, run_list,
+     .example = CLI_OPERATOR_AUTH "fence list",
+     .notes = "With PATH, only the subtree ACLs above, at and below PATH are "
+              "listed.\n"},
+    {"fence remove", "[--trial] PATH",
+     "Remove a path's subtree ACL and dry-run ACL.", remove_options, 1, 1,
+     run_remove, .example = CLI_OPERATOR_AUTH "fence remove /shop"},
     {0}};

@@ -15,19 +15,21 @@
     CLI_ROW(id, name, value, type, .min = -1, .max = INT64_MAX, .help = (text))
 
 const struct cli_option cli_quota_options[] = {
-    LIMIT('n', "count", "COUNT", CLI_INT,
-          "more nodes cause a warning in the log"),
+    LIMIT('n', "count", "COUNT", CLI_INT, "Soft limit on the number of znodes"),
     LIMIT('b', "bytes", "BYTES", CLI_SIZE_LIMIT,
-          "more bytes of data do the same"),
-    LIMIT('N', "hard-count", "COUNT", CLI_INT, "more nodes are refused"),
-    LIMIT('B', "hard-bytes", "BYTES", CLI_SIZE_LIMIT, "more bytes are refused"),
+          "Soft limit on the data size, in bytes"),
+    LIMIT('N', "hard-count", "COUNT", CLI_INT,
+          "Hard limit on the number of znodes"),
+    LIMIT('B', "hard-bytes", "BYTES", CLI_SIZE_LIMIT,
+          "Hard limit on the data size, in bytes"),
     {0}};
 
 const struct cli_option cli_quota_delete_options[] = {
     {'n', "count", .help = ""},
     {'b', "bytes", .help = ""},
     {'N', "hard-count", .help = ""},
-    {'B', "hard-bytes", .help = "only these limits; without any, all"},
+    {'B', "hard-bytes",
+     .help = "Remove only the specified limits (default: all)"},
     {0}};
 
 /* Returns the path of the znode that holds the quota for path, including the
@@ -38,13 +40,14 @@ static char *quota_node_path(struct cli *cli, const char *path)
     char *node;
 
     if (path[0] != '/') {
-        (void)cli_error_about(cli, CLI_USAGE, "not a path", path);
+        (void)cli_error_about(cli, CLI_USAGE, "invalid path", path);
         return NULL;
     }
     node = text_printf(QUOTA_ROOT "%s%s", cli_get_chroot(cli),
                        strcmp(path, "/") == 0 ? "" : path);
     if (strcmp(node, QUOTA_ROOT) == 0) {
-        (void)cli_error(cli, CLI_USAGE, "quota: not of /");
+        (void)cli_error(cli, CLI_USAGE,
+                        "quota: the root znode cannot have a quota");
         mem_free(node);
         return NULL;
     }
@@ -228,7 +231,8 @@ int cli_quota_set(struct cli *cli, const struct cli_args *args)
 
     if (status == CLI_OK && !has_limit_option(args)) {
         status = cli_error(cli, CLI_USAGE,
-                           "quota set: one of -n, -b, -N and -B (-1: none)");
+                           "quota set: missing limit: specify -n, -b, -N or -B "
+                           "(-1 removes a limit)");
     }
     if (status == CLI_OK) {
         client = cli_get_root_client(cli, &status);
@@ -266,7 +270,7 @@ static bool has_limit(const struct quota *quota)
 static int report_quota_error(const struct cli *cli, int code, const char *path)
 {
     return code == CORRAL_NO_NODE
-               ? cli_fail_with_text(cli, code, "there is no quota", path)
+               ? cli_fail_with_text(cli, code, "quota not found", path)
                : cli_fail(cli, code, "quota", path);
 }
 
@@ -317,7 +321,7 @@ static void print_ancestor_quotas(struct cli *cli, struct corral *client,
         *slash = '\0';
         if (read_quota(cli, client, node, QUOTA_LIMITS, &limit) == CORRAL_OK &&
             has_limit(&limit)) {
-            cli_notice(cli, "there is a quota above it, at %.512s",
+            cli_notice(cli, "the quota on the ancestor %.512s also applies",
                        node[top] == '\0' ? "/" : node + top);
         }
     }

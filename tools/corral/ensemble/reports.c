@@ -118,9 +118,9 @@ int cli_check_reports(const struct cli *cli, const char *what,
     }
     if (reports->missing > 0) {
         status = cli_error(cli, answers > 0 ? CLI_FAILED : CLI_UNREACHABLE,
-                           "%s: %zu more servers were not asked: name all in "
-                           "--servers, as /zookeeper/config does not say where "
-                           "clients connect",
+                           "%s: %zu of the servers could not be queried "
+                           "because /zookeeper/config does not list their "
+                           "client addresses (list all servers in --servers)",
                            what, reports->missing);
     }
     return status;

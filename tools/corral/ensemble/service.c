@@ -48,8 +48,8 @@ static int run_whoami(struct cli *cli, const struct cli_args *args)
     }
     if (digest) {
         (void)fflush(stdout);
-        cli_notice(cli, "nobody has checked the password of a digest yet: an "
-                        "ACL does that, when it names the user");
+        cli_notice(cli, "digest passwords are not verified at authentication; "
+                        "they are checked only when an ACL names the user");
     }
     return CLI_OK;
 }
@@ -64,18 +64,20 @@ static int run_version(struct cli *cli, const struct cli_args *args)
 /* ---- config, reconfig ---------------------------------------------------- */
 
 static const struct cli_option config_options[] = {
-    {'c', .help = "only where clients connect"},
+    {'c', .help = "Print only the client connect string"},
     CLI_STAT_OPTION,
     CLI_WATCH_OPTION,
     {0}};
 static const struct cli_option reconfig_options[] = {
     {CLI_OPTION_ADD, "add", "SERVERS", CLI_LIST,
-     .help = "adds them, or changes their addresses"},
-    {CLI_OPTION_REMOVE, "remove", "IDS", CLI_LIST, .help = "takes these out"},
-    {CLI_OPTION_MEMBERS, "members", "SERVERS", .help = "the whole new list"},
-    {'f', "file", "FILE", .help = "has the whole new list"},
+     .help = "Add these servers, or change their addresses"},
+    {CLI_OPTION_REMOVE, "remove", "IDS", CLI_LIST,
+     .help = "Remove the servers with these IDs"},
+    {CLI_OPTION_MEMBERS, "members", "SERVERS",
+     .help = "Replace the membership with these servers"},
+    {'f', "file", "FILE", .help = "Read the new membership from FILE"},
     {'v', "version", "N", CLI_INT, .min = -1, .max = INT64_MAX,
-     .help = "only if the members still have this version"},
+     .help = "Fail unless the configuration version is N"},
     {0}};
 
 /* Prints the lines "server.1=..." and "version=...". */
@@ -129,7 +131,9 @@ static int print_connect_string(const struct cli *cli,
         buf_text(&text), cli->hosts,
         security_client_options(&cli->access).tls != CORRAL_TLS_OFF, &clients);
     if (members == 0) {
-        status = cli_error(cli, CLI_FAILED, "config: a server without others");
+        status = cli_error(cli, CLI_FAILED,
+                           "config: no ensemble members are configured (the "
+                           "server is standalone)");
     } else if (cli->json) {
         struct json json = cli_json_begin("clients", buf_text(&clients));
 
@@ -212,7 +216,8 @@ static int run_reconfig(struct cli *cli, const struct cli_args *args)
 
     if (all == some || (file != NULL && change.members != NULL)) {
         return cli_error(cli, CLI_USAGE,
-                         "reconfig: --add and --remove, or --members, or -f");
+                         "reconfig: specify exactly one of --add/--remove, "
+                         "--members and --file");
     }
     if (file != NULL) {
         status = cli_read_text(cli, file, &text);
@@ -221,24 +226,25 @@ static int run_reconfig(struct cli *cli, const struct cli_args *args)
         }
         wrong = members_text_to_list(text);
         if (wrong != NULL) {
-            status = cli_error_about(
-                cli, CLI_USAGE,
-                "reconfig: neither server.N=, group.N= nor weight.N=", wrong);
+            status = cli_error_about(cli, CLI_USAGE,
+                                     "reconfig: invalid line (expected "
+                                     "server.N=, group.N= or weight.N=)",
+                                     wrong);
             mem_free(text);
             return status;
         }
         change.members = text;
     }
     if (cli_reconfig_has_duplicate_id(change.joining)) {
-        return cli_error_about(cli, CLI_USAGE,
-                               "reconfig: two servers have one number",
+        return cli_error_about(cli, CLI_USAGE, "reconfig: duplicate server ID",
                                change.joining);
     }
-    status = is_empty_server_list(change.joining) &&
-                     is_empty_server_list(change.leaving) &&
-                     is_empty_server_list(change.members)
-                 ? cli_error(cli, CLI_USAGE, "reconfig: no server is named")
-                 : reconfigure(cli, &change);
+    status =
+        is_empty_server_list(change.joining) &&
+                is_empty_server_list(change.leaving) &&
+                is_empty_server_list(change.members)
+            ? cli_error(cli, CLI_USAGE, "reconfig: the server list is empty")
+            : reconfigure(cli, &change);
     mem_free(text);
     return status;
 }
@@ -268,9 +274,10 @@ static const char *find_rejection_reason(struct slice answer)
         const char *text, *reason;
     } refusals[] = {
         {"is not executed because it is not in the whitelist",
-         "refused (the server's 4lw.commands.whitelist)"},
+         "command not allowed (add it to 4lw.commands.whitelist on the "
+         "server)"},
         {"This ZooKeeper instance is not currently serving requests",
-         "the server does not serve (has it a quorum?)"},
+         "the server is not serving clients (run 'corral status' to see why)"},
     };
 
     /* A server that is not serving replies "null" to isro. */
@@ -312,8 +319,10 @@ static int send_4lw_to_all_hosts(struct cli *cli, const struct hosts *hosts,
         } else if (answer.len == 0) {
             /* Servers close the connection without a reply if the command is
              * unknown. */
-            status =
-                cli_error(cli, CLI_FAILED, "%s: %s: no answer", word, server);
+            status = cli_error(cli, CLI_FAILED,
+                               "%s: %s: connection closed without a reply (the "
+                               "command may be unknown)",
+                               word, server);
         } else {
             print_4lw_reply(cli, server, word, buf_bytes(&answer));
             failure = find_rejection_reason(buf_bytes(&answer));
@@ -337,7 +346,10 @@ static int run_four_letter_command(struct cli *cli, const struct cli_args *args)
     int status;
 
     if (strlen(word) != 4 || strspn(word, "abcdefghijklmnopqrstuvwxyz") != 4) {
-        return cli_error_about(cli, CLI_USAGE, "not a four-letter word", word);
+        return cli_error_about(
+            cli, CLI_USAGE,
+            "invalid four-letter command (expected four lowercase letters)",
+            word);
     }
     if (hosts_create(cli->hosts, true, 0, &hosts, &reason) != 0) {
         return cli_error_about(cli, CLI_USAGE, reason, cli->hosts);
@@ -359,9 +371,11 @@ static int run_status(struct cli *cli, const struct cli_args *args)
 }
 
 static const struct cli_option web_options[] = {
-    {'l', "listen", "ADDRESS:PORT", .help = "where (127.0.0.1:8080)"},
+    {'l', "listen", "ADDRESS:PORT",
+     .help = "Listen address (default: 127.0.0.1:8080)"},
     {'N', "names", "NAMES",
-     .help = "browsers may reach it by these names, too: a.example,b.example"},
+     .help =
+         "Additional host names that browsers may use,\nseparated by commas"},
     {0}};
 
 static int run_web(struct cli *cli, const struct cli_args *args)
@@ -372,38 +386,38 @@ static int run_web(struct cli *cli, const struct cli_args *args)
 
 const struct cli_command cli_admin_commands[] = {
     {"quota set", "PATH [-n COUNT] [-b BYTES] [-N COUNT] [-B BYTES]",
-     "Limits a subtree: -n nodes and -b bytes warn, -N and -B refuse.",
-     cli_quota_options, 1, 1, cli_quota_set,
-     .example = "quota set /app -N 10000",
-     .notes = "BYTES: 1000, 100k, 50M. -1 takes a limit away.\n",
+     "Set a quota on a subtree's znode count or data size.", cli_quota_options,
+     1, 1, cli_quota_set, .example = "quota set /app -N 10000",
+     .notes = "Exceeding a soft limit logs a warning. A write that would "
+              "exceed a hard limit\nis rejected. BYTES accepts suffixes, as in "
+              "100k or 50M. The value -1 removes\na limit.\n",
      .help_column = 26},
-    {"quota list", "[PATH]", "Lists limits and what is used.", NULL, 0, 1,
+    {"quota list", "[PATH]", "List quotas and their current usage.", NULL, 0, 1,
      cli_quota_list, .example = "quota list /app"},
     {"quota delete", "PATH [-n] [-b] [-N] [-B]",
-     "Takes a subtree's limits away, all or some.", cli_quota_delete_options, 1,
-     1, cli_quota_delete, .example = "quota delete /app"},
+     "Remove some or all limits of a subtree's quota.",
+     cli_quota_delete_options, 1, 1, cli_quota_delete,
+     .example = "quota delete /app"},
     {"status", "",
-     "Prints how the servers of the ensemble are: roles, lag, disks, health.",
-     NULL, 0, 0, run_status, .example = "status -s alpha:2181"},
-    {"whoami", "", "Prints who this connection is.", NULL, 0, 0, run_whoami,
-     CLI_CLIENT, .example = "--auth digest:bob:secret whoami"},
+     "Show the role, lag, free disk space and health of each server.", NULL, 0,
+     0, run_status, .example = "status -s alpha:2181"},
+    {"whoami", "", "Show the identities of this connection.", NULL, 0, 0,
+     run_whoami, CLI_CLIENT, .example = "--auth digest:bob:secret whoami"},
     {"config", "[-c] [-s] [-w]",
-     "Prints the ensemble's members; -c what clients connect to.",
-     config_options, 0, 0, run_config, .example = "config"},
-    {"version", "", "Prints the version of corral.", NULL, 0, 0, run_version,
+     "Show the ensemble's membership configuration.", config_options, 0, 0,
+     run_config, .example = "config"},
+    {"version", "", "Show the version of corral.", NULL, 0, 0, run_version,
      .example = "version"},
     {"reconfig",
      "[--add SERVERS] [--remove IDS] | --members SERVERS | -f FILE\n"
      "       [-v CONFIG-VERSION]; SERVERS: "
      "server.5=host:2888:3888:participant;2181,...",
-     "Changes the ensemble's members.", reconfig_options, 0, 0, run_reconfig,
-     .example = "reconfig --remove 3"},
+     "Change the ensemble's membership (low-level command).", reconfig_options,
+     0, 0, run_reconfig, .example = "reconfig --remove 3"},
     {"word", "WORD",
-     "Asks each server a four-letter word (srvr, mntr, ruok, ...).", NULL, 1, 1,
+     "Send a four-letter command, such as mntr, to each server.", NULL, 1, 1,
      run_four_letter_command, .example = "word mntr"},
     {"web", "[--listen ADDRESS:PORT] [--names NAMES] [NAME=HOSTS]...",
-     "Serves the console and the HTTP API, for --servers or the named. "
-     "Browsers may reach it by --names, too: a.example,b.example.",
-     web_options, 0, -1, run_web,
+     "Serve the web console and the HTTP API.", web_options, 0, -1, run_web,
      .example = "web test=alpha:2181 live=beta:2181,gamma:2181"},
     {0}};

@@ -115,10 +115,10 @@ static void format_session_server(const struct listed_session *session,
     if (session->server != NULL) {
         (void)snprintf(text, 320, "%s", session->server);
     } else if (session->maybe_connected) {
-        (void)snprintf(text, 320, "at a server without answer");
+        (void)snprintf(text, 320, "unknown (a server did not reply)");
     } else {
         cli_age_format(session->ends_ms, left);
-        (void)snprintf(text, 320, "not connected, ends in %s", left);
+        (void)snprintf(text, 320, "not connected, expires in %s", left);
     }
 }
 
@@ -159,7 +159,7 @@ static void print_sessions(const struct cli *cli,
 {
     if (!cli->json && count > 0) {
         cli_println(cli, CLI_DIM,
-                    "SESSION            EPHEMERALS WATCHES     AGE  SILENT  "
+                    "SESSION            EPHEMERALS WATCHES     AGE    IDLE  "
                     "ADDRESS               SERVER, IDENTITIES");
     }
     for (size_t i = 0; i < count && i < shown; i++) {
@@ -303,15 +303,16 @@ static void print_summary(const struct cli *cli,
     (void)fflush(stdout);
     if (asked && chosen == 1 && list->items[0].port > 0) {
         cli_notice(cli,
-                   "to see its program: on %s, sudo ss -tnp sport = :%" PRId64,
+                   "to find the client process, run on %s: sudo ss -tnp sport "
+                   "= :%" PRId64,
                    list->items[0].address, list->items[0].port);
     }
     cli_notice(cli, "%zu session%s, %zu not connected%s", chosen,
                chosen == 1 ? "" : "s", away,
                lines > shown
-                   ? "; -n 0 shows all, --by address counts them, --address, "
-                     "--who and --ephemerals choose some"
-               : chosen > 0 ? "; 'session end ID' ends one"
+                   ? "; use -n 0 to show all, --by address to group them, or "
+                     "--address, --who or --ephemerals to filter them"
+               : chosen > 0 ? "; use 'session end ID' to close a session"
                             : "");
 }
 
@@ -324,7 +325,9 @@ static int parse_session_ids(struct cli *cli, const struct cli_args *args,
     for (int i = 0; i < args->count; i++) {
         if (!session_id_parse(args->words[i], &(*ids)[i])) {
             mem_free(*ids);
-            return cli_error_about(cli, CLI_USAGE, "not a session's id (0x...)",
+            return cli_error_about(cli, CLI_USAGE,
+                                   "invalid session ID (expected a hexadecimal "
+                                   "number such as 0x100000000000001)",
                                    args->words[i]);
         }
     }
@@ -435,18 +438,17 @@ static int close_session(struct cli *cli, const char *id, int64_t number)
     }
     switch (code) {
         case CORRAL_OK:
-            cli_notice(cli, "session 0x%" PRIx64 " has ended",
-                       (uint64_t)number);
+            cli_notice(cli, "session 0x%" PRIx64 " closed", (uint64_t)number);
             return CLI_OK;
         case CORRAL_NO_AUTH:
             return cli_fail_needs_admin(cli, "session end");
         case CORRAL_NO_NODE:
             return cli_error_about(cli, CLI_NO_NODE,
-                                   "session end: there is no such session", id);
+                                   "session end: session not found", id);
         case CORRAL_UNIMPLEMENTED:
             return cli_error(cli, CLI_FAILED,
-                             "session end: the servers cannot do it: they are "
-                             "Apache's, or some are of an older release");
+                             "session end: not supported: at least one server "
+                             "runs ZooKeeper or an older Corral release");
         default:
             return cli_fail(cli, code, "session end", NULL);
     }
@@ -468,16 +470,20 @@ static int run_session_end(struct cli *cli, const struct cli_args *args)
 }
 
 static const struct cli_option sessions_options[] = {
-    {'n', "lines", "COUNT", CLI_INT, .help = "at most as many (20); 0: all"},
+    {'n', "lines", "COUNT", CLI_INT,
+     .help = "Maximum number of rows, or 0 for all\n(default: 20, or all with "
+             "--json)"},
     {OPTION_ADDRESS, "address", "ADDRESS", CLI_FILTER,
-     .help = "those from there"},
-    {OPTION_WHO, "who", "NAME", CLI_FILTER, .help = "of this user"},
+     .help = "Show only clients whose address starts with ADDRESS"},
+    {OPTION_WHO, "who", "NAME", CLI_FILTER,
+     .help = "Show only clients whose identities contain NAME"},
     {OPTION_EPHEMERALS, "ephemerals", "COUNT", CLI_INT,
-     .help = "with at least as many"},
+     .help = "Show only sessions with at least COUNT ephemeral znodes"},
     {OPTION_SORT, "sort", "COLUMN", CLI_CHOICE, .choices = columns,
-     .help = "by ephemerals (as it is), watches, age or idle"},
+     .help = "Sort by ephemerals, watches, age or idle, in\ndescending order "
+             "(default: ephemerals)"},
     {OPTION_BY, "by", "WHAT", CLI_CHOICE, .choices = groups_by,
-     .help = "counts them by address, who or server"},
+     .help = "Group sessions by address, who (identity) or server"},
     {0}};
 
 const struct cli_command cli_session_commands[] = {
@@ -485,9 +491,9 @@ const struct cli_command cli_session_commands[] = {
      "[-n COUNT] [--address ADDRESS] [--who NAME] [--ephemerals COUNT]\n"
      "       [--sort ephemerals|watches|age|idle] [--by address|who|server] "
      "[ID]...",
-     "Lists the clients of all servers: those with most ephemerals first.",
-     sessions_options, 0, -1, run_sessions,
-     .example = "sessions --address 10.0.0.7"},
-    {"session end", "ID...", "Ends sessions, and deletes their ephemerals.",
-     NULL, 1, -1, run_session_end, .example = "session end 0x100000000000001"},
+     "List the client sessions on all servers.", sessions_options, 0, -1,
+     run_sessions, .example = "sessions --address 10.0.0.7"},
+    {"session end", "ID...",
+     "Close sessions and delete their ephemeral znodes.", NULL, 1, -1,
+     run_session_end, .example = "session end 0x100000000000001"},
     {0}};

@@ -143,6 +143,30 @@ static size_t count_responding_servers(const struct servers *servers)
     return count;
 }
 
+/* Describes how many voter failures an available ensemble can tolerate. */
+static void describe_fault_tolerance(const struct servers *servers, char *text,
+                                     size_t size)
+{
+    size_t quorum = servers->voters / 2 + 1, up = servers->voters_up;
+    const char *state =
+        servers->healthy && up == servers->voters ? "Healthy" : "Degraded";
+    const char *more = up < servers->voters ? " more" : "";
+
+    if (up <= quorum) {
+        (void)snprintf(text, size,
+                       "%s: the ensemble is available but cannot tolerate %s "
+                       "failure (%zu of %zu voters are up).",
+                       state, up < servers->voters ? "another" : "a", up,
+                       servers->voters);
+    } else {
+        (void)snprintf(text, size,
+                       "%s: the ensemble is available and can tolerate %zu%s "
+                       "failure%s (%zu of %zu voters are up).",
+                       state, up - quorum, more, up - quorum == 1 ? "" : "s",
+                       up, servers->voters);
+    }
+}
+
 /* Prints whether the ensemble is available and how many more voter failures it
  * can tolerate. */
 static void print_quorum_summary(const struct cli *cli,
@@ -153,45 +177,37 @@ static void print_quorum_summary(const struct cli *cli,
     char line[200];
 
     if (servers->refuses_writes) {
-        cli_println(cli, CLI_RED,
-                    "Writes that add data are refused: disks are full.");
+        cli_println(
+            cli, CLI_RED,
+            "Writes that add data are rejected because disks are full.");
     }
     if (servers->voters == 1 && servers->count > 1 && servers->serves) {
         cli_println(cli, CLI_YELLOW,
-                    "Only one server votes: without it the ensemble stops. "
-                    "'corral member promote N' gives another one a vote.");
+                    "The ensemble has only one voter and cannot tolerate its "
+                    "failure. Run 'corral server promote N' to add a voter.");
         return;
     }
     if (servers->voters < 2 || servers->missing > 0) {
         if (!servers->serves) {
-            cli_println(
-                cli, CLI_RED,
-                answers > 0
-                    ? "Nobody serves clients."
-                    : "No server has answered. If there are others, name "
-                      "one: -s HOST:PORT");
+            cli_println(cli, CLI_RED,
+                        answers > 0
+                            ? "Unavailable: no server is serving clients."
+                            : "No server replied. If the ensemble has other "
+                              "servers, specify one with -s HOST:PORT.");
         }
         return;
     }
     if (!servers->serves && answers == servers->count) {
         (void)snprintf(line, sizeof(line),
-                       "Nobody serves clients: each server says what it waits "
-                       "for.");
+                       "Unavailable: no server is serving clients. The HEALTH "
+                       "column shows the reason for each server.");
     } else if (!servers->serves) {
         (void)snprintf(line, sizeof(line),
-                       "Nobody serves clients: %zu of the %zu voters have to "
-                       "be up and to reach one another.",
+                       "Unavailable: a quorum requires %zu of the %zu voters "
+                       "to be running and connected to each other.",
                        quorum, servers->voters);
-    } else if (up <= quorum) {
-        (void)snprintf(line, sizeof(line),
-                       "The ensemble serves with %zu of %zu voters: the next "
-                       "failure stops it.",
-                       up, servers->voters);
     } else {
-        (void)snprintf(line, sizeof(line),
-                       "The ensemble serves with %zu of %zu voters: %zu more "
-                       "may fail.",
-                       up, servers->voters, up - quorum);
+        describe_fault_tolerance(servers, line, sizeof(line));
     }
     cli_println(cli,
                 !servers->serves       ? CLI_RED
@@ -245,14 +261,14 @@ static void describe_history(const struct server_history *history,
     cli_age_format(now_ms > history->since ? now_ms - history->since : 0, age);
     cli_size_format(history->bytes, bytes);
     cli_size_format(history->bytes_max, bytes_max);
-    buf_printf(line, "%s back, %s of %s", age, bytes, bytes_max);
+    buf_printf(line, "covers the last %s, uses %s of %s", age, bytes,
+               bytes_max);
     for (size_t i = 0; i < history->gaps_count; i++) {
         const struct server_gap *gap = &history->gaps[i];
 
         cli_age_format(now_ms > gap->ended ? now_ms - gap->ended : 0, age);
-        buf_printf(line,
-                   "; a gap until %s ago (0x%" PRIx64 " to 0x%" PRIx64 ")", age,
-                   gap->from, gap->to);
+        buf_printf(line, "; gap ending %s ago (0x%" PRIx64 " to 0x%" PRIx64 ")",
+                   age, gap->from, gap->to);
     }
 }
 
@@ -271,7 +287,7 @@ static void print_history_states(const struct cli *cli,
         }
         buf_append_text(&line, "History");
         if (server->state.number != 0) {
-            buf_printf(&line, " of %" PRIu64, server->state.number);
+            buf_printf(&line, " of server %" PRIu64, server->state.number);
         } else if (servers->count > 1) {
             buf_printf(&line, " of %s", server->address);
         }
@@ -290,16 +306,16 @@ static void warn_about_missing_info(const struct cli *cli,
     (void)fflush(stdout);
     if (servers->serves && servers->missing > 0) {
         cli_notice(cli,
-                   "there are more (%zu at least), and how they are is not "
-                   "known: name all servers in --servers, as /zookeeper/config "
-                   "does not say where clients connect",
+                   "at least %zu of the servers could not be queried because "
+                   "/zookeeper/config does not list their client addresses "
+                   "(list all servers in --servers)",
                    servers->missing);
     }
     for (size_t i = 0; i < servers->count; i++) {
         if (servers->items[i].mntr_refused) {
             cli_notice(cli,
-                       "free disk space and synced followers are shown when "
-                       "4lw.commands.whitelist has mntr (%s: not)",
+                       "to show free disk space and synced followers, add mntr "
+                       "to 4lw.commands.whitelist on %s",
                        servers->items[i].address);
             return;
         }

@@ -19,7 +19,8 @@ enum { OPTION_ONCE = CLI_OPTION_LAST };
 
 static const struct cli_option top_options[] = {
     {OPTION_ONCE, "once",
-     .help = "prints it once: a terminal shows it until Ctrl-C"},
+     .help = "Print one report and exit (default on a terminal:\nrefresh every "
+             "5 seconds until Ctrl-C)"},
     {0}};
 
 /* Redraws the screen. The terminal size is read each time because it may have
@@ -90,6 +91,6 @@ static int run_top(struct cli *cli, const struct cli_args *args)
 
 const struct cli_command cli_top_commands[] = {
     {"top", "[--once]",
-     "Shows what the servers did in the last minute, and who asked most.",
-     top_options, 0, 0, run_top, .example = CLI_OPERATOR_AUTH "top"},
+     "Show load, latency and top clients for the last minute.", top_options, 0,
+     0, run_top, .example = CLI_OPERATOR_AUTH "top"},
     {0}};

@@ -60,7 +60,7 @@ static void print_operation_rates(const struct cli *cli, const cJSON *load,
     const cJSON *item;
 
     append_rate(line, 0, json_get_number(load, "requests_per_second", 0));
-    buf_append_text(line, " requests a second");
+    buf_append_text(line, " requests/s");
     cJSON_ArrayForEach(item, json_get(load, "operations_per_second"))
     {
         size_t before = line->len;
@@ -125,11 +125,11 @@ static void print_top_clients(const struct cli *cli, const cJSON *load,
     static const struct {
         const char *list, *key, *kind, *none;
     } kinds[] = {{"addresses", "address", "address", "(none)"},
-                 {"identities", "identity", "identity", "(not logged in)"},
+                 {"identities", "identity", "identity", "(unauthenticated)"},
                  {"subtrees", "path", "path", "(no path)"}};
 
     buf_printf(line, "%8s %8s %8s  %s", "REQ/S", "SHARE", "KB/S",
-               "LOUDEST CLIENTS AND SUBTREES");
+               "TOP CLIENTS AND SUBTREES");
     flush_line(cli, CLI_DIM, line);
     for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
         const cJSON *item;
@@ -213,7 +213,7 @@ static void print_slowest_requests(const struct cli *cli, const cJSON *load,
     int count = 0;
 
     buf_printf(line, "%8s %6s  %-13s %-12s%s", "MS", "AGO", "SLOWEST",
-               "MOST FOR", " CLIENT, PATH");
+               "BOTTLENECK", " CLIENT, PATH");
     flush_line(cli, CLI_DIM, line);
     cJSON_ArrayForEach(request, json_get(load, "slowest"))
     {

@@ -116,8 +116,8 @@ static int collect_server_reports(struct usage *usage, struct reports *reports)
             usage_add_report(&usage->sums, report);
         } else if (report->code == CORRAL_BAD_ARGUMENTS) {
             (void)snprintf(report->why, sizeof(report->why),
-                           "it is of an older release, or the path is too "
-                           "long");
+                           "request rejected: the server runs an older "
+                           "release, or the path is too long");
         }
     }
     mem_free(query);
@@ -350,13 +350,13 @@ static int print_usage_tables(const struct usage *usage)
     }
     (void)fflush(stdout);
     if (!cli->json) {
-        cli_notice(cli, "usage: reads and writes are estimated from samples of "
-                        "the last minute");
+        cli_notice(cli, "usage: read and write rates are estimated from "
+                        "samples taken in the last minute");
     }
     if (max_size(children->count, identities->count) > usage->shown) {
         cli_notice(cli,
-                   "usage: there are %zu subtrees and %zu identities (-n 0: "
-                   "all)",
+                   "usage: output truncated; there are %zu subtrees and %zu "
+                   "identities (use -n 0 to show all)",
                    children->count, identities->count);
     }
     return CLI_OK;
@@ -429,16 +429,17 @@ static int run_usage(struct cli *cli, const struct cli_args *args)
 
 static const struct cli_option usage_options[] = {
     {'n', "lines", "COUNT", CLI_INT,
-     .help = "at most as many subtrees and identities (20); 0: all"},
+     .help = "Maximum number of rows in each table, or 0 for all\n(default: "
+             "20, or all with --json)"},
     {OPTION_SORT, "sort", "COLUMN", CLI_CHOICE, .choices = sort_names,
-     .help =
-         "by nodes (as it is), data, reads, writes, connections or\nwatches"},
+     .help = "Sort by nodes, data, reads, writes, connections or\nwatches "
+             "(default: nodes)"},
     {0}};
 
 const struct cli_command cli_usage_commands[] = {
     {"usage",
      "[-n COUNT] [--sort nodes|data|reads|writes|connections|watches] [PATH]",
-     "Shows what each subtree and each identity uses and does.", usage_options,
-     0, 1, run_usage,
+     "Show space usage and request rates by subtree and identity.",
+     usage_options, 0, 1, run_usage,
      .example = CLI_OPERATOR_AUTH "usage --sort writes /teams"},
     {0}};

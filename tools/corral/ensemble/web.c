@@ -85,12 +85,14 @@ static int add_ensemble(struct cli *cli, struct ensembles *ensembles,
     for (size_t other = 0; other < i; other++) {
         if (strcmp(ensembles->names[other], name) == 0) {
             return cli_error_about(cli, CLI_USAGE,
-                                   "web: two ensembles have this name", name);
+                                   "web: duplicate ensemble name", name);
         }
     }
-    return *name != '\0' ? CLI_OK
-                         : cli_error_about(cli, CLI_USAGE,
-                                           "web: NAME=HOSTS has no name", word);
+    return *name != '\0'
+               ? CLI_OK
+               : cli_error_about(cli, CLI_USAGE,
+                                 "web: missing ensemble name in NAME=HOSTS",
+                                 word);
 }
 
 static void ensembles_deinit(struct ensembles *ensembles)
@@ -168,7 +170,9 @@ int cli_serve_web(struct cli *cli, const char *listen, const char *names,
     }
     listen = listen == NULL ? DEFAULT_LISTEN : listen;
     if (status == CLI_OK && !parse_listen(listen, address, &settings)) {
-        status = cli_error_about(cli, CLI_USAGE, "not ADDRESS:PORT", listen);
+        status = cli_error_about(
+            cli, CLI_USAGE, "invalid listen address (expected ADDRESS:PORT)",
+            listen);
     }
     if (status == CLI_OK) {
         status = serve_http(cli, &settings, &ensembles);

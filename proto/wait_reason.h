@@ -1,0 +1,77 @@
+/* Describes why a server is not serving clients. A reason has three external
+ * forms, all of which the hlth command reports: a stable code for programs, a
+ * message for people, and a legacy sentence. Release 0.3.0 has only the
+ * sentence, and its tools identify the state by matching that text. */
+#ifndef CORRAL_PROTO_WAIT_REASON_H
+#define CORRAL_PROTO_WAIT_REASON_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* The buffer size for a message or a legacy sentence. */
+#define WAIT_TEXT_SIZE 512
+
+/* Only the names from wait_code_name() are sent, never these values. */
+enum wait_code {
+    /* The server is serving, or it reported a reason that is unknown here. */
+    WAIT_CODE_NONE,
+    WAIT_CODE_ELECTING,
+    WAIT_CODE_ELECTED,
+    WAIT_CODE_SYNCING,
+    WAIT_CODE_NO_QUORUM,
+    WAIT_CODE_NO_QUORUM_WITH_DATA,
+    WAIT_CODE_CORRUPT,
+    WAIT_CODE_DATA_LOST,
+    WAIT_CODE_QUORUM_DATA_LOST,
+    WAIT_CODE_ONLY_COPY,
+    WAIT_CODE_EMPTY_NO_LEADER,
+    WAIT_CODE_EMPTY_BOOTSTRAP,
+    WAIT_CODE_EMPTY_EXISTING_ENSEMBLE,
+    WAIT_CODE_EMPTY_PEERS_JOINING,
+    WAIT_CODE_JOIN_NOT_ADDED,
+    WAIT_CODE_JOIN_PEERS_EMPTY,
+    WAIT_CODE_JOIN_NO_PEERS,
+    WAIT_CODE_JOIN_NO_LEADER,
+    WAIT_CODE_JOIN_PEERS_WAITING,
+    WAIT_CODE_JOIN_SYNCED,
+    WAIT_CODE_REMOVED,
+    WAIT_CODES_COUNT
+};
+
+/* The lists of servers that can accompany a code, in the order of output. */
+enum wait_list {
+    WAIT_LIST_NOT_VOTING,
+    WAIT_LIST_ALSO_NOT_VOTING,
+    WAIT_LIST_WITH_DATA,
+    WAIT_LIST_WITHOUT_DATA,
+    WAIT_LIST_UNREACHABLE,
+    WAIT_LIST_FOREIGN, /* servers whose data belongs to another ensemble */
+    WAIT_LISTS_COUNT
+};
+
+/* Initialize this struct to zero. An empty string is omitted from the text. */
+struct wait_reason {
+    enum wait_code code;
+    char leader[24]; /* the leader's server number */
+    char phase[16];  /* the name of the protocol phase */
+    /* Server numbers, such as "1, 3". Each list holds 64 three-digit ones. */
+    char lists[WAIT_LISTS_COUNT][320];
+};
+
+/* Returns the stable name of a code, such as "no_quorum". */
+const char *wait_code_name(enum wait_code code);
+/* Returns the code with that name, or WAIT_CODE_NONE if there is none. */
+enum wait_code wait_code_from_name(const char *name);
+
+void wait_reason_add_server(struct wait_reason *reason, enum wait_list list,
+                            uint64_t number);
+/* Writes the message for people, which is empty for WAIT_CODE_NONE. */
+void wait_reason_format(const struct wait_reason *reason,
+                        char text[WAIT_TEXT_SIZE]);
+/* Writes the legacy sentence, which is empty for WAIT_CODE_NONE. */
+void wait_reason_format_legacy(const struct wait_reason *reason,
+                               char text[WAIT_TEXT_SIZE]);
+/* Parses a legacy sentence. Returns false if it is not recognized. */
+bool wait_reason_parse_legacy(const char *text, struct wait_reason *reason);
+
+#endif

@@ -1,0 +1,218 @@
+#!/usr/bin/python3
+"""Checks how servers report why they are not serving, and how corral status
+diagnoses each state.
+
+    [CORRALD_RELEASED=PATH] test_wait_reasons.py
+
+CORRALD_RELEASED is the corrald of release 0.3.0, with its corral in the same
+directory. If it is set, each case also runs with those servers, and both
+versions of corral status diagnose both versions of the server."""
+
+import json
+import os
+from typing import Any, Dict, Iterator, Type
+
+from harness import named_tests
+from harness.checks import equal, wait_for
+from harness.ensemble import Ensemble, Member, NamedPorts
+from harness.processes import capture
+from harness.programs import CORRAL
+
+RELEASED = os.environ.get('CORRALD_RELEASED')
+CONFIG = 'diskReserve=0\npreAllocSize=1024\nreconfigEnabled=true\n'
+JOIN = 'joinEnsemble=true\n'
+
+# For each code: the start of the problem and a part of the advice that corral
+# status reports, followed by a part of the advice of release 0.3.0.
+STATES = {
+    'empty_bootstrap': (
+        'this server has no data and is waiting for all voters',
+        'start all voters', 'start all voters'),
+    'empty_no_leader': (
+        'this server has no data and is waiting to synchronize',
+        'start the servers that have data', 'start the servers that have'),
+    'empty_peers_joining': (
+        'cannot create a new ensemble',
+        'remove joinEnsemble', 'remove joinEnsemble'),
+    'no_quorum': (
+        'no quorum: too few voters are reachable',
+        'start the missing servers', 'start the missing servers'),
+    'no_quorum_with_data': (
+        'no quorum: too few voters with data',
+        'start the missing servers', 'start the missing servers'),
+    'quorum_data_lost': (
+        'no quorum: too many voters have lost their data',
+        'start the servers that still have data', 'start those that have'),
+    'only_copy': (
+        'only this server has data', '--new-ensemble', '--new-ensemble'),
+    'join_not_added': (
+        'not a member yet: waiting to be added',
+        'corral server add', 'corral member add'),
+    'join_peers_empty': (
+        'not a member yet: waiting to be added to the ensemble, but',
+        'corral server add', 'corral member add'),
+    'join_no_peers': (
+        'not a member yet, and zoo.cfg lists no other servers',
+        'troubleshooting.md', 'troubleshooting.md'),
+    'join_no_leader': (
+        'not a member yet: waiting for a leader',
+        'troubleshooting.md', 'troubleshooting.md'),
+    'join_peers_waiting': (
+        'not a member yet: waiting for a leader, but',
+        'troubleshooting.md', 'troubleshooting.md'),
+    'removed': ('this server was removed', 'stop the server', 'stop it'),
+}
+
+
+def ensembles(servers: int,
+              kind: Type[Ensemble] = NamedPorts) -> Iterator[Ensemble]:
+    """Yields a stopped ensemble for each version of the server."""
+    for binary in [None, os.path.abspath(RELEASED)] if RELEASED else [None]:
+        with kind(servers, config=CONFIG) as ensemble:
+            for member in ensemble.servers:
+                member.binary = binary
+            yield ensemble
+
+
+def health(member: Member) -> Dict[str, str]:
+    try:
+        lines = (member.word('hlth') or '').splitlines()
+    except OSError:
+        return {}
+    return dict(line.split('\t', 1) for line in lines if '\t' in line)
+
+
+def diagnosis(program: str, member: Member, hosts: str) -> Any:
+    out = capture([program, '-s', hosts, '--json', 'status']).stdout
+    server, = (server for server in json.loads(out)['servers']
+               if server['number'] == member.id)
+    return server
+
+
+def check(member: Member, code: str, sentence: str, advice: str = '') -> None:
+    """Waits until the server reports the legacy sentence, and then checks the
+    diagnosis. advice overrides the advice that is expected for the code."""
+    problem, current_advice, released_advice = STATES[code]
+    wait_for(lambda: health(member).get('waits') == sentence, sentence, 30)
+    equal(health(member).get('wait_code'), None if member.binary else code)
+    # Other servers in the same report would change the diagnosis of this one.
+    found = diagnosis(CORRAL, member, member.hosts)
+    assert found['problem'].startswith(problem), found
+    assert (advice or current_advice) in found['advice'], found
+    if RELEASED:
+        found = diagnosis(os.path.join(os.path.dirname(RELEASED), 'corral'),
+                          member, member.hosts)
+        equal(found['problem'], sentence)
+        assert (advice or released_advice) in found['advice'], found
+
+
+def test_from_the_first_start_to_the_loss_of_a_majority() -> None:
+    for ensemble in ensembles(3):
+        one, two, three = ensemble.servers
+        one.start()
+        check(one, 'empty_bootstrap', 'empty, waiting for all voters or for a '
+              'leader; no link to: 2, 3')
+        two.start()
+        three.start()
+        ensemble.wait_serving()
+        one.corral('create', '/a')
+        assert not [key for key in health(one) if key.startswith('wait')]
+        for member in two, three:
+            member.kill()
+            member.wipe()
+        check(one, 'no_quorum',
+              'no quorum of the voters is connected; no link to: 2, 3')
+        two.start()
+        check(one, 'no_quorum_with_data', 'no quorum of the voters with data '
+              'is connected; without a vote: 2; no link to: 3')
+        check(two, 'empty_no_leader', 'empty, waiting for a leader to copy '
+              'from; not empty: 1; no link to: 3')
+        three.start()
+        check(one, 'quorum_data_lost', 'too many voters have lost their data: '
+              'corrald --new-ensemble goes on with what one of them has; '
+              'without data: 2, 3')
+
+
+def test_new_servers_that_wait_to_join() -> None:
+    for ensemble in ensembles(2):
+        one, two = ensemble.servers
+        two.config += JOIN
+        two.start()
+        check(two, 'join_not_added',
+              'no member yet: waiting to be added; no link to: 1')
+        one.start()
+        check(one, 'empty_peers_joining', 'empty, as all others, but some '
+              'wait to be added; without a vote: 2')
+        one.kill()
+        one.wipe()
+        one.config += JOIN
+        one.start()
+        check(two, 'join_peers_empty', 'no member yet: waiting to be added, '
+              'but all others are empty, too')
+    for ensemble in ensembles(1):
+        one, = ensemble.servers
+        one.config += JOIN
+        one.start()
+        check(one, 'join_no_peers', 'no member yet, and the zoo.cfg names no '
+              'other server: name all members there')
+
+
+def test_former_members_that_wait_to_join() -> None:
+    for ensemble in ensembles(2):
+        one, two = ensemble.start().wait_serving().servers
+        one.corral('create', '/a')
+        for member in one, two:
+            member.stop()
+            member.config += JOIN
+        one.start()
+        check(one, 'join_no_leader',
+              'no member yet: waiting for a leader; no link to: 2')
+        two.start()
+        check(one, 'join_peers_waiting', 'no member yet: waiting for a '
+              'leader, but the others wait, too: take joinEnsemble out of the '
+              'zoo.cfg of those that were members, and name all members there')
+
+
+def test_a_removed_server() -> None:
+    for ensemble in ensembles(3):
+        ensemble.start().wait_serving()
+        removed = ensemble.followers()[0]
+        ensemble.leader().corral('member', 'remove', str(removed.id))
+        check(removed, 'removed', 'no member: it was removed')
+
+
+class StandaloneFirst(Ensemble):
+    """Runs its servers standalone until joined is set."""
+
+    joined = False
+
+    def server_lines(self) -> str:
+        return str(super().server_lines()) if self.joined else ''
+
+
+def test_formerly_standalone_servers() -> None:
+    for ensemble in ensembles(2, StandaloneFirst):
+        one, two = ensemble.start().wait_serving().servers
+        for member in one, two:
+            member.corral('create', '/a')
+        setattr(ensemble, 'joined', True)
+        one.stop()
+        one.start()
+        check(one, 'no_quorum',
+              'no quorum of the voters is connected; no link to: 2')
+        report = capture([CORRAL, '-s', ensemble.hosts, '--json', 'status'])
+        assert 'running standalone' in report.stdout, report
+        two.stop()
+        two.start()
+        check(one, 'no_quorum', 'no quorum of the voters is connected; no '
+              'link to: 2; with data of another ensemble: 2 (see corrald '
+              '--set-aside)', advice='corrald --set-aside')
+        two.stop()
+        two.wipe()
+        two.start()
+        check(one, 'only_copy', 'only this server has data: corrald '
+              '--new-ensemble begins the ensemble with them; without data: 2')
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())
