@@ -1,4 +1,4 @@
-/* The Access tab of a znode, and the ACL editor that it shares with
+/* The ACL tab of a znode, and the ACL editor that it shares with
  * fences.js. */
 import { api, apiPath } from "./api.js";
 import { messageOf, runAndReportErrors, showToast } from "./dialogs.js";
@@ -9,12 +9,13 @@ import { unsaved } from "./unsaved.js";
 /** @typedef {import("./api.js").Permission} Permission */
 
 /** @type {Record<string, string>} */
-const PERMISSIONS = { r: "read", w: "write", c: "create children",
-    d: "delete children", a: "change ACLs" };
-const HINT = "An ACL is for this node alone: its children have their own. “world” "
-    + "with “anyone” means everybody, “digest” a user by name and hashed password, "
-    + "“ip” an address or network, “x509” and “sasl” who a certificate or Kerberos "
-    + "names.";
+const PERMISSIONS = { r: "Read", w: "Write", c: "Create", d: "Delete", a: "Admin" };
+export const ACL_HELP = "Schemes: “world” with the ID “anyone” matches all clients, "
+    + "“ip” matches an address or a network, “digest” matches a user name and password, "
+    + "and “sasl” and “x509” match an authenticated principal. Create and Delete apply "
+    + "to children. Admin allows changing the ACL.";
+const HINT = "This ACL applies only to this znode and is not inherited by its "
+    + `children. ${ACL_HELP} A digest ID has the form USER:HASH.`;
 
 /**
  * Loads the ACL of a znode and returns a panel for editing it.
@@ -31,7 +32,7 @@ export async function accessPanel(path) {
             const save = async () => {
                 await api.call(apiPath("acl", path), { method: "PUT", tag,
                     body: JSON.stringify(acl) });
-                showToast("Access changed.");
+                showToast("ACL saved.");
                 await load();
             };
 
@@ -62,7 +63,7 @@ export function aclEditor(acl, note = () => { }, buttons = [], element = h("div"
         note();
         aclEditor(acl, note, buttons, element);
     };
-    const titles = ["Scheme", "Identity", ...Object.values(PERMISSIONS), ""];
+    const titles = ["Scheme", "ID", ...Object.values(PERMISSIONS), ""];
     const body = h("tbody", { oninput: note }, acl.map((entry, i) =>
         labelCells(titles, h("tr", {},
             h("td", {}, entryInput(entry, "scheme", "world")),
@@ -84,7 +85,7 @@ export function aclEditor(acl, note = () => { }, buttons = [], element = h("div"
     setChildren(element, h("table", {}, h("thead", {}, h("tr", {},
         titles.map((title) => h("th", {}, title)))), body),
     h("div", { class: "bar" },
-        button("plus", "Add", () => {
+        button("plus", "Add entry", () => {
             acl.push({ scheme: "digest", id: "", perms: "r" });
             redraw();
         }), buttons));
@@ -109,8 +110,9 @@ function entryInput(entry, key, example) {
     const fixed = key === "id" && entry.id === undefined;
     const input = h("input", { value: key === "id" ? idOf(entry) : entry[key],
         placeholder: example, disabled: fixed, title: fixed
-            ? "This identity is not UTF-8: it stays as it is." : null,
-        spellcheck: "false", "aria-label": key, oninput: () => {
+            ? "This ID cannot be edited because it is not valid UTF-8." : null,
+        spellcheck: "false", name: key,
+        "aria-label": key === "id" ? "ID" : "Scheme", oninput: () => {
             entry[key] = input.value;
         } });
 

@@ -6,7 +6,7 @@ import { createNodes, exportSiblings, moveSubtree, parseExport, readSubtree }
 import { field, formValue, selectField, showDialog, showProgress, showToast }
     from "./dialogs.js";
 import { download, h } from "./dom.js";
-import { escapeInvisible, formatCount, pluralize } from "./text.js";
+import { escapeInvisible, pluralize } from "./text.js";
 
 /**
  * Shows the dialog that creates a child of parent.
@@ -14,14 +14,14 @@ import { escapeInvisible, formatCount, pluralize } from "./text.js";
  * @returns {Promise<string | null>} the new path, or null if cancelled
  */
 export function createNode(parent) {
-    return showDialog(`New node below ${escapeInvisible(parent)}`, [
+    return showDialog(`New znode under ${escapeInvisible(parent)}`, [
         field("Name", "name", { required: true, pattern: "[^\\/]+",
-            title: "a name without /" }),
-        selectField("Kind", "kind", { "": "persistent: stays until it is deleted",
-            container: "container: is deleted after its last child",
-            ttl: "TTL: is deleted an hour after its last change" }),
+            title: "The name must not contain a slash." }),
+        selectField("Type", "kind", { "": "Persistent (exists until you delete it)",
+            container: "Container (deleted when its last child is deleted)",
+            ttl: "TTL (deleted after one hour without changes or children)" }),
         h("label", { class: "check" }, h("input", { type: "checkbox",
-            name: "sequential" }), "sequential: a number is added to the name"),
+            name: "sequential" }), "Sequential (append a sequence number to the name)"),
         h("label", {}, h("span", {}, "Data"), h("textarea", { name: "data",
             rows: 4, spellcheck: "false" })),
     ], "Create", async (form) => {
@@ -44,11 +44,12 @@ export function explainBackup() {
     const corral = "corral --auth-file /var/lib/corral/operator.auth";
 
     return showDialog("Backup and restore", [
-        ["On the machine of a server, this copies all data as of one moment:",
+        ["To create a consistent backup of all data, run this command on a server:",
             `${corral} backup FILE`],
-        ["This brings back a deleted subtree, while clients go on:",
+        ["To recover one subtree from a backup without interrupting clients, run:",
             "corral backup export FILE PATH | corral import"],
-        ["This replaces all data, and ends all sessions. It asks first:",
+        ["To replace all data with a backup, run the following command. It closes "
+            + "all sessions, and asks for confirmation first.",
             `${corral} restore FILE`],
     ].flatMap(([text, command]) => [h("p", {}, text), h("pre", {}, command)]),
     "Close", async () => true, "note");
@@ -56,8 +57,8 @@ export function explainBackup() {
 
 /* ---- Copying and moving ---- */
 
-const COPY_LIMITS_HINT = "Containers and nodes with a TTL become persistent, as servers do not "
-    + "tell them apart. Quotas and fences stay where they are.";
+const COPY_LIMITS_HINT = "Container and TTL znodes become persistent znodes. "
+    + "Quotas and subtree ACLs are not included.";
 
 /**
  * Notifies the user that ephemeral znodes were skipped, if there are any.
@@ -65,7 +66,8 @@ const COPY_LIMITS_HINT = "Containers and nodes with a TTL become persistent, as 
  */
 function reportSkippedEphemerals(ephemerals) {
     if (ephemerals.length > 0) {
-        showToast(`Left out: ${formatCount(ephemerals.length)} ephemeral, as ${
+        showToast(`Skipped ${pluralize(ephemerals.length, "ephemeral znode")}${
+            ephemerals.length === 1 ? ":" : ", including"} ${
             escapeInvisible(ephemerals[0].path)}.`);
     }
 }
@@ -76,7 +78,7 @@ function reportSkippedEphemerals(ephemerals) {
  */
 function describePaths(paths) {
     return paths.length === 1 ? escapeInvisible(paths[0])
-        : pluralize(paths.length, "node");
+        : pluralize(paths.length, "znode");
 }
 
 /**
@@ -89,10 +91,11 @@ function describePaths(paths) {
  */
 function promptForTarget(verb, paths, hint, act) {
     const [first] = paths, parent = parentOf(first);
-    const place = paths.length === 1 ? field("To", "target", { required: true,
-        value: first, pattern: "/.*[^\\/]", title: "a whole path, as /app/new" })
-        : field("Below", "target", { required: true, value: parent,
-            pattern: "/|/.*[^\\/]", title: "the path of a node, as /app" });
+    const place = paths.length === 1 ? field("Destination path", "target", {
+        required: true, value: first, pattern: "/.*[^\\/]",
+        title: "Enter an absolute path, such as /app/new." })
+        : field("Destination parent", "target", { required: true, value: parent,
+            pattern: "/|/.*[^\\/]", title: "Enter an absolute path, such as /app." });
 
     return showDialog(`${verb} ${describePaths(paths)}`, [
         place, h("p", { class: "hint" }, `${hint} ${COPY_LIMITS_HINT}`),
@@ -102,12 +105,12 @@ function promptForTarget(verb, paths, hint, act) {
         const all = { root: parent, nodes: [], ephemerals: [] };
 
         if (paths.some((path) => target === path || target.startsWith(`${path}/`))) {
-            throw new Error("That is the node itself, or a place below it.");
+            throw new Error("The destination must be outside the source subtree.");
         }
         for (const path of paths) {
             const before = all.nodes.length;
             const { nodes, ephemerals } = await readSubtree(path, (found) =>
-                showProgress(status, `${formatCount(before + found)} read`, NaN),
+                showProgress(status, `Read ${pluralize(before + found, "znode")}`, NaN),
                     signal);
 
             all.nodes = all.nodes.concat(nodes);
@@ -127,7 +130,7 @@ function promptForTarget(verb, paths, hint, act) {
  */
 export function copyNodes(paths) {
     return promptForTarget("Copy", paths,
-        "All nodes below are copied, too, except ephemeral ones.",
+        "The copy includes all descendants, except for ephemeral znodes.",
         async ({ nodes, ephemerals }, rename, status, signal) => {
             await createNodes(nodes, rename, status, signal);
             reportSkippedEphemerals(ephemerals);
@@ -141,12 +144,12 @@ export function copyNodes(paths) {
  */
 export function moveNodes(paths) {
     return promptForTarget("Move", paths,
-        "Up to 200 nodes move at once: nobody sees half of it. More are copied, "
-        + "then deleted.",
+        "A small subtree (up to 200 znodes and about 400 kB) is moved atomically. "
+        + "A larger subtree is copied and then deleted.",
         async ({ nodes, ephemerals }, rename, status, signal) => {
             if (ephemerals.length > 0) {
-                throw new Error("Ephemeral nodes belong to their sessions and cannot "
-                    + `move: ${escapeInvisible(ephemerals[0].path)}.`);
+                throw new Error(`Cannot move ${escapeInvisible(ephemerals[0].path)}: `
+                    + "ephemeral znodes belong to their sessions.");
             }
             await moveSubtree(nodes, rename, status, signal);
         });
@@ -162,8 +165,10 @@ export async function exportNodes(paths) {
     const top = paths.length === 1 ? paths[0] : parentOf(paths[0]);
 
     await showDialog(`Export ${describePaths(paths)}`, [
-        h("p", {}, "All nodes as lines of JSON, for “Import” here or “corral import”",
-            paths.length > 1 && `, with ${escapeInvisible(top)} above them`, "."),
+        h("p", {}, "Download the selected znodes and their descendants as a JSON Lines "
+            + "file. You can load the file with Import or with “corral import”.",
+            paths.length > 1 && ` The file also contains the parent, ${
+                escapeInvisible(top)}.`),
         h("p", { class: "hint" }, COPY_LIMITS_HINT),
     ], "Export", async (_form, status, signal) => {
         const file = paths.length > 1 ? await exportSiblings(paths, signal)
@@ -183,11 +188,12 @@ export async function exportNodes(paths) {
  * @returns {Promise<string | null>} the imported root, or null if cancelled
  */
 export function importNodes(parent) {
-    return showDialog(`Import below ${escapeInvisible(parent)}`, [
+    return showDialog(`Import under ${escapeInvisible(parent)}`, [
         field("File", "file", { type: "file", required: true,
             accept: ".jsonl,.ndjson,application/x-ndjson" }),
-        h("p", { class: "hint" }, "A file of “Export” or “corral export”. Nodes "
-            + "that exist already stop it; nothing is overwritten."),
+        h("p", { class: "hint" }, "Select a file that was created by Export or by "
+            + "“corral export”. The import stops if a znode already exists, and never "
+            + "overwrites data."),
     ], "Import", async (form, status, signal) => {
         const file = /** @type {File} */ (new FormData(form).get("file"));
         const { root, nodes, ephemerals } = parseExport(
@@ -201,7 +207,7 @@ export function importNodes(parent) {
         await createNodes(made, rename, status, signal);
         reportSkippedEphemerals(ephemerals);
         if (top?.data || top?.data_base64 || top?.acl) {
-            showToast("Left out: data and access of /, as it is there already.");
+            showToast("Skipped the data and ACL of /, because the root already exists.");
         }
         return made.length > 0 ? rename(made[0].path) : parent;
     });

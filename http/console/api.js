@@ -139,7 +139,7 @@ class Api {
                 throw error;
             }
             throw new ApiError(0, "NO_ANSWER",
-                "no answer from the server that this page came from");
+                "cannot reach the server that hosts this console");
         }
         if (response.ok) {
             return response;
@@ -162,7 +162,7 @@ class Api {
     async explainQuotaError() {
         try {
             return (await this.json("/ensemble")).refuses_writes
-                ? "the disks of the servers are full" : "that is over a quota";
+                ? "the servers are out of disk space" : "a quota would be exceeded";
         } catch {
             return null;
         }
@@ -220,7 +220,8 @@ async function parseApiError(response) {
 
         return new ApiError(response.status, error, message);
     } catch {
-        return new ApiError(response.status, "HTTP", `status ${response.status}`);
+        return new ApiError(response.status, "HTTP",
+            `the request failed with HTTP status ${response.status}`);
     }
 }
 

@@ -24,7 +24,7 @@ const FILTER_FROM = 12;
 
 /** @type {[Column, string][]} */
 const COLUMNS = [["name", "Name"], ["children", "Children"], ["bytes", "Size"],
-    ["mtime", "Changed"], ["owner", "Owner"]];
+    ["mtime", "Modified"], ["owner", "Owner session"]];
 
 /**
  * @param {ChildNode} child
@@ -80,7 +80,7 @@ export class Children {
         this.bar = h("div", { class: "bar chosen-bar" });
         this.filter = h("input", { type: "search", placeholder: "Filter by name",
             "aria-label": "Filter by name", oninput: () => this.draw() });
-        this.note = h("p", { class: "hint" }, "Reading…");
+        this.note = h("p", { class: "hint" }, "Loading…");
         this.line = new LockQueue(path);
         this.list = h("div", { class: "child-list" }, this.bar, this.head,
             this.rows.element, this.note);
@@ -133,7 +133,7 @@ export class Children {
                 return one === other ? 0 : one < other ? -sign : sign;
             });
         }
-        setChildren(this.head, h("input", { type: "checkbox", "aria-label": "All",
+        setChildren(this.head, h("input", { type: "checkbox", "aria-label": "Select all",
             checked: this.chosen.size > 0 && this.chosen.size === this.shown.length,
             onchange: () => this.toggleSelectAll() }),
         COLUMNS.map(([column, title]) => h("button", { type: "button",
@@ -142,9 +142,9 @@ export class Children {
             onclick: () => this.sort(column) }, title)));
         this.drawBar();
         setChildren(this.note,
-            this.left > 0 ? `${formatCount(this.left)} more are not shown: `
-            + "these are the first by name." : this.shown.length === 0
-            ? "None has this in its name." : "");
+            this.left > 0 ? `Showing the first ${formatCount(this.all.length)} of ${
+                formatCount(this.all.length + this.left)} children, in order of name.`
+            : this.shown.length === 0 ? "No children match the filter." : "");
         this.list.classList.toggle("owned", this.all.some(({ stat }) =>
             stat?.owner));
         this.list.classList.toggle("leaves", this.all.every(({ stat }) =>
@@ -170,19 +170,19 @@ export class Children {
             this.bar.lastChild?.remove();
         }
         if (paths.length > 0) {
-            this.bar.append(h("b", {}, `${formatCount(paths.length)} chosen`),
+            this.bar.append(h("b", {}, `${formatCount(paths.length)} selected`),
                 button("copy", "Copy paths", () => copyText(paths.join("\n"))),
                 button("trash", "Delete", () => runAndReportErrors(async () => {
                     await deleteNodes(paths);
                 }), { class: "danger" }),
-                menu("More", [
+                menu("More actions", [
                     { icon: "copy", text: "Copy…",
                         act: () => this.runOnSelection(copyNodes) },
                     { icon: "move", text: "Move…",
                         act: () => this.runOnSelection(moveNodes) },
                     { icon: "down", text: "Export…", act: () => exportNodes(paths) },
                 ]),
-                button(null, "None", () => {
+                button(null, "Clear selection", () => {
                     this.chosen.clear();
                     this.draw();
                 }));
@@ -232,7 +232,7 @@ export class Children {
                 }
             } },
         h("input", { type: "checkbox", checked: this.chosen.has(name),
-            "aria-label": `Choose ${escapeInvisible(name)}`, onchange: () => {
+            "aria-label": `Select ${escapeInvisible(name)}`, onchange: () => {
                 if (!this.chosen.delete(name)) {
                     this.chosen.add(name);
                 }

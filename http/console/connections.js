@@ -2,13 +2,13 @@
  * the AdminServer commands, which do not require an administrator. */
 import { h, labelCells, setChildren } from "./dom.js";
 import { pathLinks as links } from "./paths.js";
-import { filterByText, formatCount } from "./text.js";
+import { filterByText, formatCount, pluralize } from "./text.js";
 
 /** @typedef {{session_id: string, remote_socket_address: string, session_timeout?: number, outstanding_requests?: number, packets_received?: number, avg_latency?: number}} Connection */
 
 const SHOWN = 500;
-const TITLES = ["Client", "Session", "Time-out", "Requests", "Waiting",
-    "Ephemeral nodes"];
+const TITLES = ["Client", "Session", "Timeout", "Requests", "Outstanding",
+    "Ephemeral znodes"];
 
 /**
  * Runs an AdminServer command and returns its result, or null if the command is
@@ -67,14 +67,15 @@ function connectionTable(all, ephemerals, wanted) {
         setChildren(body, found.slice(0, SHOWN).map((one) =>
             connectionRow(one, ephemerals[one.session_id] ?? [])));
         setChildren(left, found.length > SHOWN
-            ? `${formatCount(found.length - SHOWN)} more: filter to see them.`
-            : found.length === 0 && filter.value !== "" ? "None of them has this."
-            : "");
+            ? `${formatCount(found.length - SHOWN)} more not shown. Use the filter to `
+                + "narrow the list."
+            : found.length === 0 && filter.value !== ""
+                ? "No connections match the filter." : "");
     };
 
     draw();
     return h("div", {}, h("h2", {},
-        `${formatCount(all.length)} connected to this server`),
+        `${pluralize(all.length, "connection")} to this server`),
         filter, h("div", { class: "wide" }, h("table", {}, h("thead", {}, h("tr", {},
             TITLES.map((title) => h("th", {}, title)))), body)), left);
 }

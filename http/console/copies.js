@@ -48,7 +48,7 @@ export async function readSubtree(path, tell, signal = undefined) {
         }
     }
     if (!whole) {
-        throw new Error("The connection ended before all nodes were read.");
+        throw new Error("The connection was closed before all znodes were read.");
     }
     return copy;
 }
@@ -95,7 +95,7 @@ function decode(bytes) {
     try {
         return new TextDecoder(coding, { fatal: true }).decode(bytes);
     } catch {
-        throw new Error(`The file is no text in ${coding.toUpperCase()}.`);
+        throw new Error(`The file is not valid ${coding.toUpperCase()} text.`);
     }
 }
 
@@ -144,7 +144,7 @@ function hasDuplicateKey(text, value) {
 function checkKeys(object, known) {
     const key = Object.keys(object ?? {}).find((name) => !known.includes(name));
 
-    return key === undefined ? null : `“${key}” is not known here`;
+    return key === undefined ? null : `unknown field “${key}”`;
 }
 
 /**
@@ -157,7 +157,7 @@ function validateAcl(acl) {
         return null;
     }
     if (!Array.isArray(acl) || acl.length === 0) {
-        return "“acl” is no list";
+        return "“acl” must be a non-empty array";
     }
     for (const entry of acl) {
         const why = checkKeys(entry, ["scheme", "id", "id_base64", "perms"]);
@@ -167,7 +167,8 @@ function validateAcl(acl) {
         }
         if (typeof entry?.scheme !== "string" || !/^(-|[cdrwa]+)$/u.test(entry.perms) ||
             typeof (entry.id ?? entry.id_base64) !== "string") {
-            return "an entry of “acl” has scheme, id and perms (cdrwa)";
+            return "each “acl” entry must have “scheme”, “id” and “perms” "
+                + "(letters from cdrwa)";
         }
     }
     return null;
@@ -183,27 +184,27 @@ const KEYS = ["path", "data", "data_base64", "acl", "kind", "sequence", "stat"];
 function validateExportLine(line) {
     if (typeof line?.path !== "string" || !line.path.startsWith("/")) {
         return line?.path_base64 !== undefined || line?.root_base64 !== undefined
-            ? "a name that is not UTF-8, which no client can make"
-            : "no node of an export";
+            ? "cannot import a path that is not valid UTF-8"
+            : "expected a “path” field with an absolute path";
     }
     if (line.path !== "/" && line.path.slice(1).split("/").some(
         (/** @type {string} */ name) => ["", ".", ".."].includes(name))) {
-        return `no path: ${escapeInvisible(line.path)}`;
+        return `invalid path ${escapeInvisible(line.path)}`;
     }
     if (typeof line.data !== "string" && line.data !== null &&
         typeof line.data_base64 !== "string") {
-        return "no data";
+        return "missing “data” or “data_base64” field";
     }
     if (line.data !== undefined && line.data_base64 !== undefined) {
-        return "data are there twice";
+        return "“data” and “data_base64” cannot be used together";
     }
     if (line.sequence !== undefined && !(Number.isInteger(line.sequence) &&
         line.sequence >= 0)) {
-        return "“sequence” is no number";
+        return "“sequence” must be a non-negative integer";
     }
     return checkKeys(line, KEYS) ?? validateAcl(line.acl) ??
         (line.kind === undefined || line.kind === "ephemeral" ? null
-            : "a kind that is not known here");
+            : "“kind” must be “ephemeral” or be omitted");
 }
 
 /**
@@ -229,21 +230,22 @@ export function parseExport(bytes) {
         try {
             line = JSON.parse(text);
         } catch {
-            refuse("this is no JSON");
+            refuse("invalid JSON");
         }
         if (hasDuplicateKey(text, line)) {
-            refuse("a key is there twice");
+            refuse("duplicate field name");
         }
         if (ended) {
-            refuse("something follows the last line of an export");
+            refuse("unexpected content after the end of the export");
         }
         if (line?.error !== undefined) {
-            refuse(`the export had ended with an error: ${line.message}`);
+            refuse(`the file is incomplete because the export failed: ${line.message}`);
         }
         if (line?.corral_export !== undefined && found === 0 && !headed) {
             if (line.corral_export !== 1 || typeof line.root !== "string") {
                 refuse(line.root_base64 === undefined
-                    ? "an export of a newer release" : validateExportLine(line) ?? "");
+                    ? "unsupported export format; the file may be from a newer release"
+                    : validateExportLine(line) ?? "");
             }
             const odd = checkKeys(line, ["corral_export", "root"]);
 
@@ -256,7 +258,7 @@ export function parseExport(bytes) {
         }
         if (line?.nodes !== undefined && line.path === undefined) {
             if (line.nodes !== found) {
-                refuse(`${line.nodes} nodes are wanted here, and ${found} are there`);
+                refuse(`expected ${line.nodes} znodes, but the file contains ${found}`);
             }
             ended = true;
             return;
@@ -269,7 +271,8 @@ export function parseExport(bytes) {
         copy.root = copy.root || line.path;
         if (copy.root !== "/" && line.path !== copy.root &&
             !line.path.startsWith(`${copy.root}/`)) {
-            refuse(`not below ${escapeInvisible(copy.root)}`);
+            refuse(`the path is outside the exported subtree ${
+                escapeInvisible(copy.root)}`);
         }
         found++;
         if (line.kind === "ephemeral") {
@@ -279,7 +282,7 @@ export function parseExport(bytes) {
         }
     });
     if (found === 0 && !ended) {
-        throw new Error("No nodes are in this file.");
+        throw new Error("The file contains no znodes.");
     }
     if (headed && !ended) {
         throw new Error("The file is incomplete: its last line is missing.");
@@ -359,9 +362,9 @@ function missingCreates(nodes) {
     const far = missing.find(([, creates]) => creates > DUMMY_CREATES_MAX);
 
     if (far !== undefined) {
-        throw new Error(`The next sequential node below ${escapeInvisible(far[0])} is to `
-            + `have a number over ${formatCount(far[1])}, which takes too long here: see `
-            + "“corral import --keep-numbers”.");
+        throw new Error(`Cannot restore the sequence counter of ${
+            escapeInvisible(far[0])}: advancing it by ${formatCount(far[1])} would take `
+            + "too long in the console. Use “corral import --keep-numbers” instead.");
     }
     return missing;
 }
@@ -389,7 +392,7 @@ async function multi(operations) {
 /** @param {AbortSignal} [signal] */
 function throwIfAborted(signal) {
     if (signal?.aborted) {
-        throw new Error("Stopped");
+        throw new Error("The operation was canceled");
     }
 }
 
@@ -423,12 +426,14 @@ export async function createNodes(nodes, rename, status, signal = undefined) {
             await multi(batch);
             done += batch.length;
             throwIfAborted(signal);
-            showProgress(status, `${formatCount(done)} of ${formatCount(nodes.length)}`,
+            showProgress(status,
+                `Created ${formatCount(done)} of ${formatCount(nodes.length)} znodes`,
                 done / nodes.length);
         }
         for (const [path, creates] of missing) {
             for (let left = creates; left > 0; left -= BATCH_NODES) {
-                showProgress(status, `sequence numbers below ${escapeInvisible(path)}`,
+                showProgress(status,
+                    `Restoring the sequence counter of ${escapeInvisible(path)}`,
                     1 - left / creates);
                 await multi(advanceCounterOps(rename(path),
                     Math.min(left, BATCH_NODES)));
@@ -437,8 +442,8 @@ export async function createNodes(nodes, rename, status, signal = undefined) {
         }
     } catch (error) {
         throw done === 0 ? error : new Error(`${/** @type {Error} */ (error)
-            .message}. ${formatCount(done)} of ${formatCount(nodes.length)} nodes are made${
-            done === nodes.length ? ", without their sequence numbers" : ""}.`);
+            .message}. ${formatCount(done)} of ${formatCount(nodes.length)} znodes were created${
+            done === nodes.length ? ", but their sequence counters were not restored" : ""}.`);
     }
 }
 
@@ -507,13 +512,13 @@ export async function moveSubtree(nodes, rename, status, signal) {
             await multi(deleteOperations(nodes.slice(Math.max(0, left - BATCH_NODES),
                 left)));
             showProgress(status,
-                `${formatCount(nodes.length - left)} old nodes deleted`,
+                `Deleted ${formatCount(nodes.length - left)} source znodes`,
                 1 - left / nodes.length);
         }
     } catch (error) {
-        throw !isConflict(error) ? error : new Error("Somebody has changed these nodes "
-            + `meanwhile. ${nodes.length <= BATCH_NODES && bytes <= BATCH_BYTES
-                ? "Nothing was moved." : `All are copied, and ${formatCount(left)} old `
-                + "ones are still there."}`);
+        throw !isConflict(error) ? error : new Error("Another client modified these "
+            + `znodes during the move. ${nodes.length <= BATCH_NODES && bytes <= BATCH_BYTES
+                ? "Nothing was moved." : "All znodes were copied, but the source still "
+                + `contains ${formatCount(left)} of them.`}`);
     }
 }

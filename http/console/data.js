@@ -11,7 +11,7 @@ import { Rows } from "./rows.js";
 import { bytesOf, save } from "./saving.js";
 import { plainMapping, prettyJsonMapping } from "./shown.js";
 import { asText, bytesEqual, describeLineEndings, escapeInvisible, explainBinary,
-    formatCount, fromHex, hexLine, hexText } from "./text.js";
+    formatCount, fromHex, hexLine, hexText, pluralize } from "./text.js";
 import { unsaved } from "./unsaved.js";
 
 /** @typedef {import("./api.js").Content} Content */
@@ -24,6 +24,9 @@ import { unsaved } from "./unsaved.js";
 
 const LINE = 20; // The height of a hex dump line, in pixels.
 const EDIT_MAX = 1 << 20; // The largest data size that can be edited, in bytes.
+
+const INVALID_HEX = "Invalid hexadecimal data: each byte must have two digits (0-9, a-f).";
+const INVALID_JSON = "Cannot format the text because it is not valid JSON.";
 
 export class Data {
     /** @param {() => Promise<void>} reread */
@@ -63,8 +66,8 @@ export class Data {
         } else if (!this.changed) {
             this.edit();
         } else if (content.stat.mzxid !== this.draft.replaces.stat.mzxid) {
-            this.showNotice("Somebody has changed these data since you began.",
-                button(null, "Show", () => showDialog("Changed by somebody else", [
+            this.showNotice("Another client modified the data after you started editing.",
+                button(null, "Compare", () => showDialog("Changes by another client", [
                     renderDiff(/** @type {Draft} */ (this.draft).before,
                         this.bytes)], "Close", async () => true, "note")));
         }
@@ -104,12 +107,12 @@ export class Data {
             }),
             button("pencil", "Edit", () => this.edit(), { id: "edit", class: "primary",
                 disabled: this.bytes.length > EDIT_MAX,
-                title: this.bytes.length > EDIT_MAX ? "Too long to edit here: save "
-                    + "it as a file, and load that" : "Edit (E)" }),
-            menu("Files", [{ icon: "down", text: "Save as file", act: () =>
+                title: this.bytes.length > EDIT_MAX ? "The data is too large to edit "
+                    + "here. Download it, edit the file and upload it." : "Edit (E)" }),
+            menu("File actions", [{ icon: "down", text: "Download data", act: () =>
                 download(new Blob([new Uint8Array(this.bytes)]),
                     nameOf(this.content?.path ?? "")) },
-            { icon: "up", text: "Load from file…", act: () => this.loadFromFile() }])),
+            { icon: "up", text: "Upload data…", act: () => this.loadFromFile() }])),
         this.renderContent());
     }
 
@@ -122,12 +125,12 @@ export class Data {
     viewModeButtons(form, bytes, choose) {
         const text = asText(bytes);
         /** @type {[Form, string, boolean, string][]} */
-        const forms = [["text", "Text", text !== null, "As it is stored"],
+        const forms = [["text", "Text", text !== null, "Show the text as it is stored"],
             ["spread", "Formatted", text !== null && isJson(text),
-                "A line for each value of JSON. It stays stored as it is"],
-            ["hex", "Hex", true, "Each byte"]];
+                "Show indented JSON without changing the stored data"],
+            ["hex", "Hex", true, "Show the bytes in hexadecimal"]];
 
-        return h("div", { class: "choice", role: "group", "aria-label": "Shown as" },
+        return h("div", { class: "choice", role: "group", "aria-label": "View mode" },
             forms.map(([value, name, fits, title]) => h("button", { type: "button",
                 disabled: !fits, "aria-pressed": String(form === value), title,
                 onclick: () => choose(value) }, name)));
@@ -139,11 +142,11 @@ export class Data {
 
         if (bytes.length === 0) {
             return h("p", { class: "empty" }, this.content?.data === null
-                ? "This node has no data." : "This node's data are empty.");
+                ? "This znode has no data (null)." : "This znode’s data is empty.");
         }
         if (text === null || form === "hex") {
             return [text === null && h("p", { class: "hint" },
-                `Shown as bytes: ${explainBinary(bytes)}`), hexView(bytes)];
+                `Shown in hexadecimal because ${explainBinary(bytes)}`), hexView(bytes)];
         }
         return [textView(form === "spread" ? prettyPrint(text) : text, isJson(text)),
             h("p", { class: "hint" }, describeLineEndings(text))];
@@ -191,7 +194,7 @@ export class Data {
             button(null, "Cancel", () => this.cancelEdit()),
             button(null, "Show changes", () => this.showChanges()),
             text !== null && isJson(text) && button(null, "Format…", () =>
-                this.format(), { title: "Store JSON with a line for each value" })),
+                this.format(), { title: "Reformat the JSON with indentation" })),
         this.notice, editor.element);
         editor.area.focus({ preventScroll: true });
         editor.area.setSelectionRange(0, 0);
@@ -236,9 +239,9 @@ export class Data {
         const { edited, draft } = this;
 
         if (edited === null) {
-            showToast("These are not pairs of hexadecimal digits.", "error");
+            showToast(INVALID_HEX, "error");
         } else if (form === "spread" && !isJson(asText(edited) ?? "")) {
-            showToast("The text is no JSON as it is now.", "error");
+            showToast(INVALID_JSON, "error");
         } else if (draft !== null) {
             this.openEditor(form, edited, draft.replaces);
         }
@@ -248,7 +251,7 @@ export class Data {
         const { draft, edited } = this;
 
         if (draft !== null && edited !== null) {
-            showDialog("Changes that are not saved", [
+            showDialog("Unsaved changes", [
                 renderDiff(draft.before, edited)], "Close",
             async () => true, "note");
         }
@@ -259,14 +262,14 @@ export class Data {
         const text = edited && asText(edited);
 
         if (draft === null || edited === null || !text || !isJson(text)) {
-            showToast("The text is no JSON as it is now.", "error");
+            showToast(INVALID_JSON, "error");
             return;
         }
         const formatted = new TextEncoder().encode(prettyPrint(text));
 
-        if (await showDialog("Store it with a line for each value?", [
-            h("p", { class: "hint" }, "Only blanks between the values change. "
-                + "Nothing is saved yet."), renderDiff(edited, formatted),
+        if (await showDialog("Reformat the JSON?", [
+            h("p", { class: "hint" }, "Only whitespace changes. The znode is not "
+                + "modified until you save."), renderDiff(edited, formatted),
         ], "Format", async () => true)) {
             this.openEditor("text", formatted, draft.replaces);
             this.trackUnsaved();
@@ -274,9 +277,9 @@ export class Data {
     }
 
     async cancelEdit() {
-        if (!this.changed || await showDialog("Give up what you have typed?", [
+        if (!this.changed || await showDialog("Discard your changes?", [
             renderDiff(/** @type {Draft} */ (this.draft).before,
-                this.edited ?? new Uint8Array())], "Give up", async () => true,
+                this.edited ?? new Uint8Array())], "Discard", async () => true,
         "danger")) {
             this.closeEditor();
         }
@@ -297,12 +300,12 @@ export class Data {
             return;
         }
         if (edited === null) {
-            showToast("These are not pairs of hexadecimal digits.", "error");
+            showToast(INVALID_HEX, "error");
         } else if (!this.changed) {
             this.closeEditor();
         } else if (draft.editor.fault === null ||
-            await showDialog("This is no JSON any more", [
-                h("p", {}, `${draft.editor.state.textContent} Save it all the same?`),
+            await showDialog("The data is no longer valid JSON", [
+                h("p", {}, `${draft.editor.state.textContent} Save it anyway?`),
             ], "Save", async () => true)) {
             await runAndReportErrors(() => this.write(edited, draft.replaces));
         }
@@ -342,8 +345,9 @@ export class Data {
             const bytes = new Uint8Array(await file.arrayBuffer());
 
             if (await showDialog(`Replace the data of ${escapeInvisible(content.path)}?`, [
-                h("p", {}, `${escapeInvisible(file.name)} has ${formatCount(bytes.length)} bytes, `
-                    + `the node ${formatCount(this.bytes.length)}.`),
+                h("p", {}, `${escapeInvisible(file.name)} contains ${
+                    pluralize(bytes.length, "byte")}. The znode currently contains ${
+                    pluralize(this.bytes.length, "byte")}.`),
                 renderDiff(this.bytes, bytes)], "Replace", async () => true,
             "danger")) {
                 await runAndReportErrors(() => this.write(bytes, content));

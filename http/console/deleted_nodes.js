@@ -1,4 +1,4 @@
-/* The "Deleted nodes" page. It lists znodes that were deleted and not
+/* The "Deleted znodes" page. It lists znodes that were deleted and not
  * recreated, shows who deleted them, and offers to restore them. A recursive
  * deletion appears as a single row. */
 import { linkTo, parentOf } from "./api.js";
@@ -17,7 +17,7 @@ import { escapeInvisible, formatDate, pluralize } from "./text.js";
  * @typedef {{top: Change, first: Change, below: number}} Deletion
  */
 
-const TITLES = ["Node", "Deleted", "By", ""];
+const TITLES = ["Znode", "Time", "Deleted by", ""];
 // Each load stops after this many rows or log pages, whichever comes first.
 const ROWS = 50, PAGES = 20;
 // The longest interval between two deletions of the same recursive delete.
@@ -43,15 +43,15 @@ export class DeletedNodes {
                 event.preventDefault();
                 this.reload();
             } },
-        field("Below", "path", { value: "/", required: true, pattern: "/|/.*[^\\/]",
-            title: "the path of a node, as /app" }),
-        field("By user", "user"),
+        field("Subtree", "path", { value: "/", required: true, pattern: "/|/.*[^\\/]",
+            title: "Enter an absolute path, such as /app." }),
+        field("Deleted by user", "user"),
         h("label", { class: "check" }, h("input", { type: "checkbox", name: "ephemeral",
-            onchange: () => this.reload() }), "ephemeral nodes, too"),
-        h("button", {}, "Show"));
+            onchange: () => this.reload() }), "Include ephemeral znodes"),
+        h("button", {}, "Search"));
         this.body = h("div");
-        this.element = h("section", { class: "page", "aria-label": "Deleted nodes" },
-            h("h1", {}, "Deleted nodes"), this.form, this.body);
+        this.element = h("section", { class: "page", "aria-label": "Deleted znodes" },
+            h("h1", {}, "Deleted znodes"), this.form, this.body);
         this.log = new Log("/", {});
         /**
          * The table rows, newest first, including gaps in the history.
@@ -83,7 +83,7 @@ export class DeletedNodes {
             user: formValue(this.form, "user").trim() || false });
         this.rows = [];
         this.byPath.clear();
-        setChildren(this.body, h("p", { class: "empty" }, "Reading the history…"));
+        setChildren(this.body, h("p", { class: "empty" }, "Loading the history…"));
         return this.loadMore();
     }
 
@@ -149,16 +149,16 @@ export class DeletedNodes {
         const { rows, log } = this, tops = rows.map(({ top }) => top);
 
         setChildren(this.body, tops.every(({ type }) => type === "gap") && log.ended &&
-            h("p", { class: "empty" }, "The history has no deleted nodes here."),
+            h("p", { class: "empty" }, "No deleted znodes were found in the history."),
         rows.length > 0 && h("table", { class: "deletions" },
             h("thead", {}, h("tr", {}, TITLES.map((title) => h("th", {}, title)))),
             h("tbody", {}, rows.map((row) => this.renderRow(row)))),
-        !log.ended && h("p", {}, button(null, "Older deletions", (event) => {
+        !log.ended && h("p", {}, button(null, "Load older deletions", (event) => {
             /** @type {HTMLButtonElement} */ (event.currentTarget).disabled = true;
             this.loadMore();
         }), this.reached > 0 && h("span", { class: "hint" },
-            ` The list reaches back to ${formatDate(this.reached)}.`)),
-        hidesAuthors(tops) && adminOnlyHint("who deleted each node"));
+            ` Searched back to ${formatDate(this.reached)}.`)),
+        hidesAuthors(tops) && adminOnlyHint("see who deleted each znode"));
     }
 
     /** @param {Deletion} deletion */
@@ -172,11 +172,11 @@ export class DeletedNodes {
                 h("a", { class: "path", href: linkTo(top.path) },
                     escapeInvisible(top.path)),
                 below > 0 && h("div", { class: "quiet" },
-                    `with ${pluralize(below, "node")} below`))),
+                    `and ${pluralize(below, "descendant")}`))),
             h("td", {}, renderTime(top)), h("td", {}, renderAuthor(top)),
             h("td", {}, top.stat.owner !== null
                 ? h("span", { class: "quiet" }, "ephemeral")
-                : button("undo", "Bring back…", () => runAndReportErrors(async () => {
+                : button("undo", "Restore…", () => runAndReportErrors(async () => {
                     if (await undelete(top.path)) {
                         this.go(top.path);
                     }

@@ -32,7 +32,7 @@ async function inspectSubtree(path) {
     try {
         const copy = await readSubtree(path, (nodes, bytes) => {
             if (nodes > KEPT_NODES || bytes > KEPT_BYTES) {
-                throw new Error("it is too much for this page to keep");
+                throw new Error("the subtree is too large to keep in the browser");
             }
         });
 
@@ -46,11 +46,6 @@ async function inspectSubtree(path) {
     }
 }
 
-/** @param {number} number */
-function formatNodeCount(number) {
-    return pluralize(number, "node");
-}
-
 /**
  * Returns a warning that lists the ephemeral znodes to be deleted and their
  * sessions, or false if there are none.
@@ -60,10 +55,9 @@ function ephemeralWarning(ephemerals) {
     const sessions = [...new Set(ephemerals.map(({ stat }) => stat?.owner))];
 
     return ephemerals.length > 0 && h("div", { class: "notice" },
-        h("p", {}, `${ephemerals.length === 1 ? "One is" : `${
-            formatCount(ephemerals.length)} are`} ephemeral, of ${sessions.length === 1
-            ? "a session that is" : `${formatCount(sessions.length)} sessions that are`
-        } alive. Their programs may lose a lock, or be taken for dead:`),
+        h("p", {}, `This deletes ${pluralize(ephemerals.length, "ephemeral znode")} `
+            + `owned by ${pluralize(sessions.length, "active session")}. The owning `
+            + "clients may lose a lock or appear to have failed."),
         ephemerals.slice(0, SESSIONS_SHOWN).map(({ path, stat }) =>
             h("div", { class: "mono" }, `${escapeInvisible(path)} (${stat?.owner})`)),
         ephemerals.length > SESSIONS_SHOWN &&
@@ -82,21 +76,20 @@ function describeDeletion(all) {
         : [...copy.nodes, ...copy.ephemerals]);
     const bytes = known.reduce((sum, { stat }) => sum + (stat?.bytes ?? 0), 0);
 
-    const it = all.length === 1 ? "it" : "them";
-
     return [
-        h("p", {}, below === 0 ? `No nodes are below ${it}` : h("b", {},
-            Number.isNaN(below) ? `All nodes below ${it} go, too`
-                : `${formatNodeCount(below)} below ${it} go${below === 1 ? "es" : ""}, too`),
-        lost === undefined ? `. ${formatSize(bytes)} of data.` : "."),
+        h("p", {}, below === 0 ? "There are no descendants." : h("b", {},
+            `This also deletes ${Number.isNaN(below) ? "all descendants"
+                : pluralize(below, "descendant")}.`),
+        lost === undefined && ` The total data size is ${formatSize(bytes)}.`),
         ephemeralWarning(copies.flatMap((copy) => copy?.ephemerals ?? [])),
         h("p", { class: lost === undefined ? "hint" : "error" },
-            lost !== undefined ? `This page cannot take it back: ${lost.why}.`
+            lost !== undefined ? `Undo will not be available: ${lost.why}.`
                 : copies.every((copy) => copy?.nodes.length === 0)
-                    ? "Only its own program can create an ephemeral node again."
-                    : `You can take it back as long as this page is open${
+                    ? "Undo will not be available: only the owning client can "
+                        + "recreate an ephemeral znode."
+                    : `You can undo the deletion while this page is open${
                         copies.some((copy) => copy?.ephemerals.length)
-                            ? ", but not what is ephemeral." : "."}`),
+                            ? ", except for ephemeral znodes." : "."}`),
     ];
 }
 
@@ -116,8 +109,8 @@ async function deleteSubtree({ path, copy, nodes: number }, status, signal) {
         }
         seen = await readSubtree(path, () => { }, signal);
         if (seen.nodes.length + seen.ephemerals.length !== number) {
-            throw new Error("Somebody has created or deleted nodes below it "
-                + "meanwhile. Nothing is deleted: look again.");
+            throw new Error("The subtree was not deleted because another client added or "
+                + "removed znodes in it. Close this dialog and try again.");
         }
     }
     let done = 0;
@@ -126,7 +119,8 @@ async function deleteSubtree({ path, copy, nodes: number }, status, signal) {
         for await (const line of api.streamJson(apiPath("tree", path),
             { method: "DELETE", signal })) {
             done = line.deleted;
-            showProgress(status, `${formatCount(done)} of ${formatCount(line.found)}`,
+            showProgress(status,
+                `Deleted ${formatCount(done)} of ${formatCount(line.found)} znodes`,
                 done / Math.max(1, line.found));
         }
     } catch (error) {
@@ -146,7 +140,7 @@ async function deleteSubtree({ path, copy, nodes: number }, status, signal) {
  */
 export async function deleteNodes(paths) {
     const [first] = paths;
-    const what = h("div", {}, h("p", {}, "Looking at what is below…"));
+    const what = h("div", {}, h("p", {}, "Counting descendants…"));
     /** @type {Found[]} */
     let all = [];
     const sure = h("div");
@@ -156,20 +150,20 @@ export async function deleteNodes(paths) {
         all = found;
         setChildren(what, describeDeletion(all));
         if (!(all.reduce((sum, one) => sum + one.nodes, 0) <= CONFIRM_THRESHOLD)) {
-            setChildren(sure, field(`Type “${word}” to go on`, "name",
+            setChildren(sure, field(`Type “${word}” to confirm`, "name",
                 { required: true }));
             sure.querySelector("input")?.focus();
         }
     });
 
     return await showDialog(paths.length === 1 ? `Delete ${escapeInvisible(first)}?`
-        : `Delete ${formatNodeCount(paths.length)}?`, [
+        : `Delete ${pluralize(paths.length, "znode")}?`, [
         paths.length > 1 && h("div", { class: "chosen" }, paths.map((path) =>
             h("div", { class: "mono" }, escapeInvisible(path)))),
         what, sure,
     ], "Delete", async (form, status, signal) => {
         if (sure.hasChildNodes() && formValue(form, "name").trim() !== word) {
-            throw new Error(`That is not “${word}”.`);
+            throw new Error(`The confirmation does not match. Type “${word}”.`);
         }
         while (all.length > 0) {
             const copy = await deleteSubtree(all[0], status, signal);
@@ -211,10 +205,10 @@ class Deleted {
     add(path, copy, all) {
         const status = h("span");
         /** @type {HTMLElement} */
-        const line = h("div", {}, h("span", {}, `Deleted ${all ? "" : "a part of "}${escapeInvisible(path)}${
+        const line = h("div", {}, h("span", {}, `Deleted ${all ? "" : "part of "}${escapeInvisible(path)}${
             copy !== null && copy.nodes.length > 1
-                ? ` with ${formatNodeCount(copy.nodes.length - 1)}` : ""}.`),
-        copy !== null && copy.nodes.length > 0 && button("undo", "Take back", () =>
+                ? ` and ${pluralize(copy.nodes.length - 1, "descendant")}` : ""}.`),
+        copy !== null && copy.nodes.length > 0 && button("undo", "Undo", () =>
             runAndReportErrors(async () => {
                 const there = all ? new Set() : await pathsBelow(path);
 
@@ -223,7 +217,7 @@ class Deleted {
                 line.remove();
                 this.onback(path);
             })), status,
-        button("close", "", () => line.remove(), { title: "Forget it" }));
+        button("close", "", () => line.remove(), { title: "Dismiss" }));
 
         this.element.prepend(line);
     }

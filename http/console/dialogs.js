@@ -63,7 +63,7 @@ export function showDialog(title, fields, action, act, kind = "", ready = undefi
                 dialog.close("sent");
             } catch (error) {
                 setChildren(status, h("p", { class: "error" }, error instanceof Error &&
-                    error.name === "AbortError" ? "Stopped." : messageOf(error)));
+                    error.name === "AbortError" ? "Canceled." : messageOf(error)));
             }
             running = null;
             dialog.classList.remove("busy");
@@ -164,7 +164,8 @@ export async function copyText(text) {
     const done = document.execCommand("copy");
 
     area.remove();
-    showToast(done ? "Copied." : "The browser does not let this page copy.",
+    showToast(done ? "Copied to the clipboard."
+        : "Cannot copy: the browser denied access to the clipboard.",
         done ? "" : "error");
 }
 

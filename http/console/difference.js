@@ -217,6 +217,6 @@ export function renderDiff(before, after) {
         : diffLines(splitHex(before), splitHex(after));
 
     return lines.every(({ sign }) => sign === " ")
-        ? h("p", { class: "hint" }, "Nothing differs.")
+        ? h("p", { class: "hint" }, "No differences.")
         : h("div", { class: "difference", tabindex: 0 }, renderDiffLines(lines));
 }

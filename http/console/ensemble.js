@@ -8,8 +8,8 @@ import { escapeInvisible, formatCount, formatSize, pluralize } from "./text.js";
 /** @typedef {import("./health.js").Server} Server */
 
 const SAMPLES = 150;
-const TITLES = ["Server", "Role", "Behind", "zxid", "Connections", "Waiting",
-    "Mean latency", "Disk free", "Version"];
+const TITLES = ["Server", "Role", "Lag", "Last zxid", "Connections", "Outstanding",
+    "Avg. latency", "Free disk", "Version"];
 
 /** The metrics of one server, sampled while this page is open. */
 class History {
@@ -86,8 +86,8 @@ export class Ensemble {
                     h("th", {}, title)))),
                 h("tbody", {}, servers.map(serverRow)))),
         servers.length === 1 && servers[0].role === "standalone" &&
-            h("p", { class: "hint" }, "Three servers survive the loss of one: "
-                + "docs/operate/ensembles.md, “From packages to an ensemble”."));
+            h("p", { class: "hint" }, "To tolerate a server failure, run three servers. "
+                + "See “Setting up an ensemble” in docs/operate/ensembles.md."));
         if (!this.load.known && health.verdict.state === "bad") {
             /* No metrics are available, and the summary already reports the
              * outage. */
@@ -110,10 +110,10 @@ export class Ensemble {
         const whole = (/** @type {number} */ value) => formatCount(Math.round(value));
 
         return h("div", { class: "charts" },
-            chart("Requests a second", whole, lines("rate"), seconds),
+            chart("Requests per second", whole, lines("rate"), seconds),
             chart("Average latency", formatMs, lines("latency"), seconds),
             chart("Connections", whole, lines("connections"), seconds),
-            chart("Requests waiting", whole, lines("outstanding"), seconds));
+            chart("Outstanding requests", whole, lines("outstanding"), seconds));
     }
 }
 
@@ -131,7 +131,7 @@ export function healthSummary() {
     return h("div", { class: `summary ${state}` }, h("p", {}, text),
         help.length > 0 && h("ul", {}, help.map((line) => h("li", {}, line))),
         one !== undefined && h("p", { class: "facts" }, [
-            one.nodes !== null && pluralize(one.nodes, "node"),
+            one.nodes !== null && pluralize(one.nodes, "znode"),
             one.data_bytes !== null && formatSize(one.data_bytes),
             one.ephemerals !== null && `${formatCount(one.ephemerals)} ephemeral`,
             one.watches !== null && pluralize(watches, "watch", "watches"),
@@ -155,7 +155,7 @@ function serverRow(server) {
             h("span", { class: "number" }, server.number),
                 escapeInvisible(server.server)),
         h("td", {}, h("span", { class: `role ${server.role ?? "down"}` },
-            server.role ?? (isDown(server) ? "down" : "waits")),
+            server.role ?? (isDown(server) ? "down" : "not serving")),
         server.role !== null && server.problem !== null &&
             h("small", { class: "error" }, ` ${server.problem}`),
         server.problem === null && server.warning !== null &&

@@ -1,6 +1,6 @@
-/* The Fences page, which lists and edits subtree ACLs (fences) and shows the
- * requests that each has denied. A trial is a subtree ACL in dry-run mode. */
-import { aclEditor, idOf } from "./access.js";
+/* The "Subtree ACLs" page, which lists and edits subtree ACLs (fences) and shows
+ * the requests that each has denied. A trial is a subtree ACL in dry-run mode. */
+import { ACL_HELP, aclEditor, idOf } from "./access.js";
 import { api, ApiError, apiPath, isForbidden, linkTo, linkToSessions }
     from "./api.js";
 import { field, formValue, messageOf, runAndReportErrors, showDialog, showToast }
@@ -22,10 +22,15 @@ import { escapeInvisible, formatAge, formatCount, pluralize } from "./text.js";
  */
 /** @typedef {{missing: number, servers: {server: string, problem: string | null}[], fences: Fence[]}} Report */
 
-const TITLES = ["Subtree", "Kind", "Lets pass", "Refused requests", ""];
-const NO_PERMISSION = "You have no permission: only the superuser sees and changes "
-    + "fences. The file operator.auth in a server’s data directory has its login: "
-    + "digest:USER:PASSWORD.";
+const TITLES = ["Subtree", "Mode", "Allowed clients", "Denied requests", ""];
+const NO_PERMISSION = "Only a superuser can view and change subtree ACLs. To log in as "
+    + "a superuser, paste the contents of the operator.auth file from a server’s data "
+    + "directory into the login dialog.";
+
+/** @param {boolean} trial */
+function kindOf(trial) {
+    return trial ? "dry-run subtree ACL" : "subtree ACL";
+}
 
 /**
  * Returns a badge for each subtree ACL that covers a path. The list is empty
@@ -41,7 +46,7 @@ export async function fenceBadges(path) {
     return (report?.fences ?? []).filter((fence) => fence.path === "/" ||
         `${path}/`.startsWith(`${fence.path}/`)).map((fence) =>
         h("a", { class: "badge", href: "#fences" }, icon("fence"),
-            `${fence.trial ? "trial" : "fence"} at ${escapeInvisible(fence.path)}`));
+            `${kindOf(fence.trial)} on ${escapeInvisible(fence.path)}`));
 }
 
 /**
@@ -51,13 +56,13 @@ export async function fenceBadges(path) {
 function renderDenials({ refused: all, clients, trial }) {
     const others = clients.reduce((rest, { requests }) => rest - requests, all);
 
-    return all === 0 ? h("span", { class: "quiet" }, "none") : [
-        h("div", {}, h("b", {}, formatCount(all)), trial && " would have been"),
+    return all === 0 ? h("span", { class: "quiet" }, "None") : [
+        h("div", {}, h("b", {}, formatCount(all)), trial && " would be denied"),
         ...clients.map(({ client, requests }) =>
             h("div", {}, `${formatCount(requests)} from `,
             h("a", { href: linkToSessions(client.replace(/^ip:/u, "")) },
                 escapeInvisible(client)))),
-        others > 0 && h("div", {}, `${formatCount(others)} from others`),
+        others > 0 && h("div", {}, `${formatCount(others)} from other clients`),
     ];
 }
 
@@ -71,7 +76,8 @@ async function setFence(path, options) {
     await api.call(apiPath("fences", path), options);
     await api.call(apiPath("acl", path)).catch((error) => {
         if (error instanceof ApiError && error.name === "NO_NODE") {
-            showToast(`There is no node “${escapeInvisible(path)}” yet. Is the path right?`, "error");
+            showToast(`The subtree ACL was saved, but ${escapeInvisible(path)} does not `
+                + "exist. Check that the path is correct.", "error");
         }
     });
 }
@@ -79,11 +85,12 @@ async function setFence(path, options) {
 export class Fences {
     constructor() {
         this.body = h("div");
-        this.element = h("section", { class: "page", "aria-label": "Fences" },
-            h("h1", {}, "Fences"),
-            h("p", { class: "hint" }, "A fence is one ACL for a subtree: a request "
-                + "there needs its permission, and that of the node’s own ACL. A "
-                + "trial refuses nobody, but counts whom it would refuse."),
+        this.element = h("section", { class: "page", "aria-label": "Subtree ACLs" },
+            h("h1", {}, "Subtree ACLs"),
+            h("p", { class: "hint" }, "A subtree ACL (a “fence” in the CLI) protects a "
+                + "znode and all of its descendants. A request must be allowed by both the "
+                + "subtree ACL and the znode’s own ACL. In dry-run mode, requests are "
+                + "counted instead of denied."),
             this.body);
     }
 
@@ -103,16 +110,16 @@ export class Fences {
     draw({ fences, servers, missing }) {
         setChildren(this.body,
             !api.superuser ? logInHint(NO_PERMISSION) : h("div", { class: "bar" },
-                button("plus", "New fence…", () => this.edit(null),
+                button("plus", "New subtree ACL…", () => this.edit(null),
                     { class: "primary" }),
-                button("refresh", "Count again", () => this.show())),
+                button("refresh", "Refresh", () => this.show())),
             servers.filter(({ problem }) => problem !== null).map((one) =>
                 h("p", { class: "notice" },
-                    `Not counted: ${escapeInvisible(one.server)}: ${one.problem}.`)),
+                    `The counts exclude ${escapeInvisible(one.server)}: ${one.problem}.`)),
             missing > 0 && h("p", { class: "notice" },
-                `Not counted: ${pluralize(missing,
-                "server")}, as it is not known where clients reach them.`),
-            fences.length === 0 ? h("p", { class: "empty" }, "There are no fences.")
+                `The counts exclude ${pluralize(missing, "server")} with no known client `
+                + "address."),
+            fences.length === 0 ? h("p", { class: "empty" }, "No subtree ACLs are set.")
                 : h("div", { class: "wide" }, h("table", { class: "fences" },
                     h("thead", {}, h("tr", {}, TITLES.map((title) =>
                         h("th", {}, title)))),
@@ -124,16 +131,17 @@ export class Fences {
         return labelCells(TITLES, h("tr", {},
             h("th", { scope: "row" }, h("a", { class: "path",
                 href: linkTo(fence.path) }, escapeInvisible(fence.path))),
-            h("td", {}, h("div", {}, h("b", {}, fence.trial ? "trial" : "fence"),
+            h("td", {}, h("div", {}, h("b", {}, fence.trial ? "Dry run" : "Enforced"),
                 h("div", { class: "quiet" }, `set ${formatAge(fence.time)}`))),
             h("td", {}, fence.closed ? h("span", { class: "error" },
-                "Only the superuser, as a newer release has made it: set it again.")
+                "Superusers only. A newer release wrote this subtree ACL in an "
+                + "unsupported format. Edit it to restore access.")
                 : h("div", {}, fence.acl.map((entry) => h("div", { class: "mono" },
                     escapeInvisible(`${entry.scheme}:${idOf(entry)}:${entry.perms}`))))),
             h("td", {}, h("div", {}, renderDenials(fence))),
             h("td", {}, h("div", { class: "bar" },
                 fence.trial && button(null, "Enforce…", () => this.enforce(fence)),
-                button(null, "Change…", () => this.edit(fence)),
+                button(null, "Edit…", () => this.edit(fence)),
                 button(null, "Remove…", () => this.remove(fence),
                     { class: "danger" })))));
     }
@@ -159,18 +167,16 @@ export class Fences {
         const acl = fence?.acl.map((entry) => ({ ...entry })) ??
             [{ scheme: "digest", id: "", perms: "cdrwa" }];
 
-        return this.finishDialog(showDialog(fence === null ? "New fence"
-            : `Change the ${fence.trial ? "trial" : "fence"}`, [
+        return this.finishDialog(showDialog(fence === null ? "New subtree ACL"
+            : `Edit ${kindOf(fence.trial)}`, [
             field("Subtree", "path", { required: true, value: fence?.path,
                 readonly: fence !== null, placeholder: "/shop",
-                pattern: "/|/.*[^\\/]", title: "a whole path, as /shop" }),
+                pattern: "/|/.*[^\\/]", title: "Enter an absolute path, such as /shop." }),
             h("div", { class: "access" }, aclEditor(acl)),
-            h("p", { class: "hint" }, "“digest” is a user as NAME:PASSWORD, “sasl” "
-                + "and “x509” who a login or a certificate names, “ip” an address "
-                + "or network, “world” with “anyone” everybody."),
+            h("p", { class: "hint" }, `${ACL_HELP} Enter a digest ID as USER:PASSWORD.`),
             h("label", { class: "check" }, h("input", { type: "checkbox",
                 name: "trial", checked: fence?.trial ?? true }),
-            "only a trial: refuse nobody, but count"),
+            "Dry run (count the requests that would be denied, but allow them)"),
         ], "Save", (form) => setFence(formValue(form, "path"), {
             method: "PUT", query: { trial: formValue(form, "trial") !== "" },
             body: JSON.stringify(acl) })), "Saved.");
@@ -178,20 +184,23 @@ export class Fences {
 
     /** @param {Fence} trial */
     enforce({ path, refused: requests }) {
-        return this.finishDialog(showDialog(`Enforce the trial at ${escapeInvisible(path)}?`, [
-            h("p", {}, "It becomes the fence of this subtree. It would have refused "
+        return this.finishDialog(showDialog(`Enforce the subtree ACL on ${
+            escapeInvisible(path)}?`, [
+            h("p", {}, "The servers will start denying requests that this subtree ACL "
+                + "does not allow. The dry run would have denied "
                 + `${pluralize(requests, "request")} so far.`),
         ], "Enforce", () => setFence(path, { method: "POST" })),
-        "The fence is in force.");
+        "The subtree ACL is now enforced.");
     }
 
     /** @param {Fence} fence */
     remove({ path, trial }) {
-        return this.finishDialog(showDialog(`Remove the ${trial ? "trial" : "fence"} at ${
+        return this.finishDialog(showDialog(`Remove the ${kindOf(trial)} on ${
             escapeInvisible(path)}?`, [
-            h("p", {}, trial ? "Its counts are lost. A fence at this path stays."
-                : "The subtree is then open to all whom the ACLs of its nodes, and "
-                + "other fences, allow. A trial at this path goes, too."),
+            h("p", {}, trial ? "The dry run’s counts will be discarded. An enforced "
+                + "subtree ACL on the same path is not affected."
+                : "Only the znodes’ own ACLs and any other subtree ACLs will protect this "
+                + "subtree. A dry run on the same path is also removed."),
         ], "Remove", () => api.call(apiPath("fences", path),
             { method: "DELETE", query: { trial } }), "danger"), "Removed.");
     }

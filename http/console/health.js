@@ -2,7 +2,7 @@
  * is queried directly, so this also works without a quorum. */
 import { api, ApiError } from "./api.js";
 import { messageOf } from "./dialogs.js";
-import { escapeInvisible, formatCount } from "./text.js";
+import { escapeInvisible, formatCount, pluralize } from "./text.js";
 
 /**
  * The status of one server. Unknown values are null.
@@ -71,7 +71,7 @@ function describeProblems(servers) {
 
         if (wrong !== null) {
             const line = `${wrong}${server.advice === null ? ""
-                : `.\nWhat helps: ${server.advice}`}.`;
+                : `.\nSuggested action: ${server.advice}`}.`;
 
             lines.set(line, [...lines.get(line) ?? [], nameOfServer(server)]);
         }
@@ -94,44 +94,46 @@ export function assessHealth(report) {
     const has = (/** @type {string} */ name) => servers.some(({ role }) => role === name);
 
     if (!serves) {
-        return verdict("bad", `Nobody serves clients${voters < 2 ? "."
-            : !servers.some(isDown) ? ": each server says what it waits for."
-            : `: ${Math.floor(voters / 2) + 1} of the ${formatCount(voters)} voters have `
-            + "to be up and to reach one another."}`);
+        return verdict("bad", `Unavailable: ${voters < 2
+            ? "no server is accepting client requests."
+            : !servers.some(isDown) ? "all servers are running, but there is no quorum."
+            : `there is no quorum. At least ${Math.floor(voters / 2) + 1} of the ${
+                formatCount(voters)} voters must be running and able to reach each other.`}`);
     }
     if (report.refuses_writes) {
-        return verdict("bad", "Disks are full: nothing more can be "
-            + "stored. Reading and deleting go on.");
+        return verdict("bad", "Out of disk space: the servers reject writes that add "
+            + "data. Reads and deletions still work.");
     }
     if (has("standalone") && !has("leader")) {
         return verdict(whole && !warned ? "good" : "warn",
-            whole && !warned ? "One server, which is up."
-                : "One server, which is up, but not all is well.");
+            whole && !warned ? "Healthy: the standalone server is available."
+                : "Degraded: the standalone server is available but needs attention.");
     }
     if (missing > 0 || voters === 0) {
-        return verdict("warn", missing === 0 ? "It serves."
-            : `It serves. Servers not shown: ${formatCount(missing)}. Where clients reach `
-            + "them is not known.");
+        return verdict("warn", missing === 0 ? "The ensemble is available."
+            : `The ensemble is available. The status of ${pluralize(missing, "server")} `
+            + "cannot be checked because no client address is known.");
     }
     if (voters === 1 && servers.length > 1) {
-        return verdict("warn", "Only one server votes: without it the ensemble stops. "
-            + "“corral member promote N” gives another one a vote.");
+        return verdict("warn", "At risk: the ensemble has only one voter and cannot "
+            + "tolerate its failure. To add a voter, run “corral server promote ID”.");
     }
     if (spare <= 0) {
-        return verdict("warn", `It serves with ${up} of ${voters} voters: the next `
-            + "failure stops it.");
+        return verdict("warn", `At risk: the ensemble is available with ${up} of ${voters} `
+            + "voters and cannot tolerate another failure.");
     }
 
-    const lose = `can lose ${spare} server${spare === 1 ? "" : "s"}`;
-
-    return whole && !warned ? verdict("good", `All well: it ${lose}.`)
-        : verdict("warn", `It serves, and ${lose}, but not all are well.`);
+    return whole && !warned
+        ? verdict("good", "Healthy: the ensemble is available and can tolerate "
+            + `${pluralize(spare, "server failure")}.`)
+        : verdict("warn", "Degraded: the ensemble is available and can tolerate "
+            + `${pluralize(spare, "more failure")}.`);
 }
 
 class Health {
     constructor() {
         /** @type {Verdict} */
-        this.verdict = { state: "unknown", text: "Not known yet.", help: [] };
+        this.verdict = { state: "unknown", text: "Checking the servers…", help: [] };
         /** @type {Report | null} */
         this.report = null;
         /**
@@ -189,9 +191,10 @@ class Health {
         } catch (error) {
             this.report = null;
             this.publish(error instanceof ApiError && error.status === 0
-                ? { state: "bad", text: "The server that this page came from does not "
-                    + "answer.", help: ["Each other server has this console, too."] }
-                : { state: "unknown", text: `${messageOf(error)}.`, help: [] });
+                ? { state: "bad", text: "Cannot reach the server that hosts this console.",
+                    help: ["If other servers are running, open the console on one of them."] }
+                : { state: "unknown", text: `Cannot check the servers: ${messageOf(error)}.`,
+                    help: [] });
         }
     }
 }

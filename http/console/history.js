@@ -88,16 +88,16 @@ export function renderAuthor({ type, by_server: byServer, users, address, sessio
         h("a", { href: linkToSessions(session), class: "mono" }, session);
 
     if (byServer) {
-        return h("span", {}, "the servers: an empty container, or its TTL was over");
+        return h("span", {}, "the server (empty container or expired TTL)");
     }
     if (type === "expired") {
-        return h("span", {}, "the end of its session ", link);
+        return h("span", {}, "the end of session ", link);
     }
     if (address === null) {
         return link && h("span", {}, "session ", link);
     }
     return h("span", {},
-        Boolean(users) && [h("b", {}, escapeInvisible(users ?? "")), " at "],
+        Boolean(users) && [h("b", {}, escapeInvisible(users ?? "")), " from "],
         escapeInvisible(address), link && [", session ", link]);
 }
 
@@ -113,8 +113,8 @@ export function hidesAuthors(changes) {
 
 /** @param {Change} gap */
 export function gapText({ time, zxid }) {
-    return `A gap: this server’s history lacks changes up to ${formatDate(time)} (zxid ${
-        zxid}). Another server may have them.`;
+    return `Gap in the history: this server did not record some changes up to ${
+        formatDate(time)} (zxid ${zxid}). Another server may have recorded them.`;
 }
 
 /**
@@ -127,8 +127,8 @@ export function missingNotice({ data_missing: why }, which) {
         return h("p", { class: "notice" }, "The history does not record quota usage.");
     }
     return h("p", { class: "notice" }, why === "forgotten"
-        ? `${which} were forgotten: an administrator has erased them from the history.`
-        : `${which} are lost: the file that had them is damaged on this server.`);
+        ? `${which} was redacted from the history by an administrator.`
+        : `${which} is unavailable because a history file on this server is corrupt.`);
 }
 
 /**
@@ -137,12 +137,12 @@ export function missingNotice({ data_missing: why }, which) {
  */
 export function historyErrorNotice(error) {
     if (isForbidden(error)) {
-        return logInHint("You have no permission to read the history of this path.");
+        return logInHint("You do not have permission to read the history of this path.");
     }
     const none = error instanceof ApiError &&
         ["HISTORY_OFF", "UNIMPLEMENTED"].includes(error.name);
 
     return h("p", { class: "empty" },
-        none ? [h("b", {}, "This server keeps no history."),
+        none ? [h("b", {}, "History is not available on this server."),
         h("br"), error.message] : messageOf(error));
 }

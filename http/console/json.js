@@ -39,8 +39,8 @@ export function tokenize(text) {
 }
 
 /** The parser states. Each describes the expected token, for error messages. */
-const VALUE = "a value", ITEM = "a value or ]", KEY = "a key in quotes",
-    FIRST_KEY = "a key in quotes or }", COLON = "a colon", END = "the end";
+const VALUE = "a value", ITEM = "a value or ]", KEY = "a quoted key",
+    FIRST_KEY = "a quoted key or }", COLON = "a colon", END = "the end";
 
 /**
  * Returns an error message if a token is invalid in itself, and otherwise null.
@@ -49,12 +49,12 @@ const VALUE = "a value", ITEM = "a value or ]", KEY = "a key in quotes",
  */
 function tokenError({ kind, text }) {
     if (kind === "odd") {
-        return text.startsWith('"') ? "This text has no closing quote."
-            : /^'/u.test(text) ? "JSON has double quotes only."
-                : `“${text.slice(0, 20)}” is no value of JSON.`;
+        return text.startsWith('"') ? "Unterminated string."
+            : /^'/u.test(text) ? "Strings must use double quotes."
+                : `“${text.slice(0, 20)}” is not a valid JSON value.`;
     }
     return (kind === "string" || kind === "key") && ESCAPES.test(text)
-        ? "JSON does not know this escape." : null;
+        ? "Invalid escape sequence." : null;
 }
 
 /**
@@ -94,12 +94,12 @@ export function findSyntaxError(text, parts = tokenize(text)) {
             open.pop();
             wanted = next();
         } else {
-            return { at, why: wanted === END ? "Something follows the end."
-                : `Here ${wanted} is missing.` };
+            return { at, why: wanted === END ? "Unexpected text after the value."
+                : `Expected ${wanted}.` };
         }
     }
     return wanted === END ? null : { at: text.trimEnd().length,
-        why: `Here ${wanted} is missing.` };
+        why: `Expected ${wanted}.` };
 }
 
 /**

@@ -46,11 +46,12 @@ const SERVERS_SHOWN = 8, RANKS_SHOWN = 6;
 // The smallest y-axis range of latency charts, so that noise does not look like
 // a spike.
 const MIN_SCALE_MS = 10;
-const TITLES = ["Took", "When", "Operation", "Most for", "Path", "Client", "Server"];
+const TITLES = ["Latency", "Time", "Operation", "Slowest stage", "Path", "Client",
+    "Server"];
 
 /** @type {Record<Step, string>} */
-const STEPS = { queue_ms: "the queue", disk_ms: "its disk",
-    quorum_ms: "other servers", apply_ms: "the answer" };
+const STEPS = { queue_ms: "Queue", disk_ms: "Disk", quorum_ms: "Quorum",
+    apply_ms: "Apply" };
 
 /**
  * Returns one value for each ten seconds of the last hour, according to the
@@ -84,13 +85,13 @@ function loadCharts(servers) {
     const whole = (/** @type {number} */ value) => formatCount(Math.round(value));
 
     return h("div", { class: "charts" },
-        draw("Requests a second", whole, ({ requests, period_ms: ms }) =>
+        draw("Requests per second", whole, ({ requests, period_ms: ms }) =>
             requests / ms * 1000),
         draw("Connections", whole, ({ connections }) => connections),
-        draw("Reads: half took at most", formatMs, ({ reads }) => reads.p50_ms),
-        draw("Reads: 99 % took at most", formatMs, ({ reads }) => reads.p99_ms),
-        draw("Writes: half took at most", formatMs, ({ writes }) => writes.p50_ms),
-        draw("Writes: 99 % took at most", formatMs, ({ writes }) => writes.p99_ms));
+        draw("Read latency (p50)", formatMs, ({ reads }) => reads.p50_ms),
+        draw("Read latency (p99)", formatMs, ({ reads }) => reads.p99_ms),
+        draw("Write latency (p50)", formatMs, ({ writes }) => writes.p50_ms),
+        draw("Write latency (p99)", formatMs, ({ writes }) => writes.p99_ms));
 }
 
 /** @param {number} value */
@@ -104,20 +105,17 @@ function formatRate(value) {
 }
 
 /**
- * Renders the report's summary, with links instead of shell commands.
+ * Renders the report's summary, with links to the busiest client and znode.
  * @param {Report} report
  */
 function renderSummary({ summary, loudest: all }) {
-    const text = summary.replace(/ Who asks is shown to .*$/su, "")
-        .replace(/: corral sessions .*$/su, ".")
-        .replace(/corral status (says|shows)/u, "see above");
     /** @type {Map<string | null | undefined, (name: string) => Node>} */
     const links = new Map([[all?.addresses[0]?.address, clientLink],
         [all?.identities[0]?.identity, clientLink],
         [all?.subtrees[0]?.path, nodeLink]]);
 
-    return text.split(" ").flatMap((word) => {
-        const name = word.replace(/\.$/u, "");
+    return summary.split(" ").flatMap((word) => {
+        const name = word.replace(/[.,:;)]+$/u, "");
         const link = name === "" ? undefined : links.get(name);
 
         return link === undefined ? `${escapeInvisible(word)} `
@@ -149,7 +147,7 @@ function renderRanking(title, items) {
     const shown = items.slice(0, RANKS_SHOWN).sort((a, b) => b.share - a.share);
 
     return h("section", {}, h("h3", {}, title), items.length === 0
-        ? h("p", { class: "hint" }, "None in the last minute.")
+        ? h("p", { class: "hint" }, "No requests in the last minute.")
         : h("ol", {}, shown.map(({ name, share, text, more }) =>
             h("li", { title: more }, h("span", {}, name), h("b", {}, text),
                 percentBar(share)))));
@@ -164,7 +162,7 @@ function renderTopUsage({ loudest: all, operations_per_second: operations }) {
     /** @type {(title: string, list: Loud[], nameOf: (one: Loud) => Node | string) => HTMLElement} */
     const clients = (title, list, nameOf) => renderRanking(title, list.map((one) => ({
         name: nameOf(one), share: one.share,
-        text: `${Math.round(one.share * 100)} %`,
+        text: `${Math.round(one.share * 100)}%`,
         more: `${formatRate(one.requests_per_second)}, ${formatSize(one.bytes_per_second)}/s` })));
 
     return h("div", { class: "ranks" },
@@ -172,9 +170,9 @@ function renderTopUsage({ loudest: all, operations_per_second: operations }) {
             clients("Addresses", all.addresses, ({ address }) => address
                 ? clientLink(address) : "unknown"),
             clients("Identities", all.identities, ({ identity }) => identity
-                ? clientLink(identity) : "not logged in"),
+                ? clientLink(identity) : "unauthenticated"),
             clients("Paths", all.subtrees, ({ path }) => path
-                ? nodeLink(path) : "requests without one")],
+                ? nodeLink(path) : "no path")],
         renderRanking("Operations", Object.entries(operations)
             .sort(([, a], [, b]) => b - a).map(([name, much]) => ({ name,
                 share: much / sum, text: formatRate(much) }))));
@@ -233,7 +231,7 @@ export class Load {
                 this.known = false;
                 setChildren(this.element,
                     !isUnavailable(error) && h("p", { class: "hint" },
-                    `The load of the last hour is not known: ${messageOf(error)}.`));
+                    `Cannot load the metrics of the last hour: ${messageOf(error)}.`));
             }
         }
         if (shown === this.shown) {
@@ -251,27 +249,29 @@ export class Load {
         const silent = report.servers.filter(({ problem }) => problem !== null);
         const problems = silent.map(({ server, problem }) => h("li", {},
             `${escapeInvisible(server)}: ${escapeInvisible(problem ?? "")}.`));
+        const hasFinding = !/^(?:Nothing|No unusual)/u.test(report.summary);
 
         this.known = silent.length < report.servers.length;
         if (!this.known) {
             setChildren(this.element,
-                h("div", { class: "hint" }, "No server has figures of "
-                + "the last hour, so these begin now:", h("ul", {}, problems)));
+                h("div", { class: "hint" }, "No server provides past metrics, so the "
+                + "charts start when you open this page.", h("ul", {}, problems)));
             return;
         }
         patchChildren(this.element, h("h2", {}, "Load"),
-            h("div", { class: `summary ${
-                report.summary.startsWith("Nothing") ? "good" : "warn"}` },
-            h("p", {}, renderSummary(report)),
+            h("div", { class: `summary ${hasFinding ? "warn" : "good"}` },
+            h("p", {}, hasFinding ? renderSummary(report)
+                : "No load problems detected."),
                 silent.length > 0 && h("ul", {}, problems),
             h("p", { class: "facts" }, `${formatCount(Math.round(
-                report.requests_per_second))} requests a second in the last minute`)),
+                report.requests_per_second))} requests per second in the last minute`)),
             loadCharts(report.servers),
-            h("h2", {}, "Who asks most, in the last minute"),
+            h("h2", {}, "Top request sources in the last minute"),
             report.loudest === null && adminOnlyHint(
-                "addresses, identities and paths"),
+                "see the top addresses, identities and paths"),
             renderTopUsage(report),
-                h("h2", {}, "The slowest requests of the last hour"),
-            slowRequestTable(report.slowest) || h("p", { class: "hint" }, "None."));
+                h("h2", {}, "Slowest requests in the last hour"),
+            slowRequestTable(report.slowest) ||
+                h("p", { class: "hint" }, "No slow requests were recorded."));
     }
 }

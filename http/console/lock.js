@@ -10,7 +10,7 @@ import { asText, escapeInvisible, formatAge, fromBase64 } from "./text.js";
 const SHOWN = 20;
 // The pause after a reload, as a multiple of the time that the reload took.
 const PAUSE_FACTOR = 5;
-const TITLES = ["", "Who", "Asked", "Session", "Address"];
+const TITLES = ["Lock state", "Owner", "Requested", "Session", "Address"];
 /* Matches the names of the lock znodes that kazoo, Curator and Corral
  * create. A kazoo lease is named by a bare ID. */
 const LOCK_NODE_NAME = /(?:__r?lock__|lock-|latch-|lease-|__READ__|__WRIT__)-?\d{9,}$|^[\da-f]{32}$/u;
@@ -69,11 +69,12 @@ export class LockQueue {
                 h("th", {}, title)))),
                     h("tbody", {}, line.slice(0, SHOWN).map(contenderRow)))),
         line.length > SHOWN && h("p", { class: "hint" },
-            `${line.length - SHOWN} more wait.`),
+            `${line.length - SHOWN} more waiting.`),
         line.some(({ holds, session }) => holds && session !== null) &&
-            h("p", { class: "hint" }, `If a holder hangs, choose its session to end it.${
+            h("p", { class: "hint" }, "To release the lock of an unresponsive holder, "
+                + `select its session and close it.${
                 line.some(({ address }) => address !== null) ? ""
-                    : " Administrators see addresses, too."}`));
+                    : " Client addresses are visible only to administrators."}`));
     }
 }
 
@@ -90,12 +91,12 @@ function contenderName({ data, data_base64: base64 }) {
 /** @param {Place} place */
 function contenderRow(place) {
     return labelCells(TITLES, h("tr", { class: place.holds && "holds" },
-        h("th", { scope: "row" }, place.holds ? "holds" : "waits"),
+        h("th", { scope: "row" }, place.holds ? "Holding" : "Waiting"),
         h("td", {}, contenderName(place)),
         h("td", {}, place.age_ms === null ? "" : formatAge(Date.now() - place.age_ms)),
-        h("td", {}, place.session === null ? "none: its node stays"
+        h("td", {}, place.session === null ? "None (persistent znode)"
             : h("a", { class: "mono", href: linkToSessions(place.session) },
                 place.session)),
-        h("td", {}, place.connected === false ? "not connected"
+        h("td", {}, place.connected === false ? "Disconnected"
             : escapeInvisible(place.address ?? "–"))));
 }

@@ -14,8 +14,9 @@ export function renderIdentity(ids) {
 
     return h("span", {}, [...names].join(", ") || "Log in",
         own.length > 0 && own.every(({ scheme }) => scheme === "digest") &&
-            h("small", { class: "quiet", title: "The servers take any password. "
-                + "An ACL checks it when it names this user." }, " (unchecked)"));
+            h("small", { class: "quiet", title: "The servers accept any digest password. "
+                + "The password is verified only when an ACL names this user." },
+            " (unverified)"));
 }
 
 /**
@@ -45,9 +46,9 @@ export function logInHint(text) {
 
     return h("div", { class: "login-hint" },
         login !== null && h("p", { class: "notice" },
-            `${escapeInvisible(login.user)} may not `
-            + "see this, or the password is wrong. The one in operator.auth changes "
-            + "at each start of its server."),
+            `The user ${escapeInvisible(login.user)} does not have permission, or the `
+            + "password is incorrect. The password in operator.auth changes each time "
+            + "the server starts."),
         h("p", { class: "hint" }, text),
         button("person", login === null ? "Log in" : "Log in again",
             () => document.dispatchEvent(new Event("login"))));
@@ -55,9 +56,10 @@ export function logInHint(text) {
 
 /**
  * Returns a hint that some information requires an administrator login.
- * @param {string} what
+ * @param {string} what the restricted action, such as "see client addresses"
  */
 export function adminOnlyHint(what) {
-    return logInHint(`Administrators see ${what} here. To log in as one, paste the `
-        + "line of the file operator.auth in a server's data directory.");
+    return logInHint(`Only administrators can ${what}. To log in as an administrator, `
+        + "paste the contents of the operator.auth file from a server’s data directory "
+        + "into the login dialog.");
 }

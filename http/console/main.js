@@ -52,7 +52,7 @@ const alarm = h("div", { class: "alarm", role: "alert", hidden: true });
 const names = h("span", { class: "ensembles" });
 const who = button("person", "Log in", logInOrOut, { id: "login" });
 const left = button("pencil", "", openUnsaved, { class: "unsaved", hidden: true,
-    title: "Not saved yet: show it" });
+    title: "Go to unsaved changes" });
 const live = new Live(onChange, onWatchesStarted, onEventsLost, (up) => {
     connected = up;
     showHealth();
@@ -201,7 +201,7 @@ function showHealth() {
     const { state, text, help } = health.verdict;
 
     dot.className = `dot ${state}`;
-    dot.title = `${text}${connected ? "" : " What you see may be old."}`;
+    dot.title = `${text}${connected ? "" : " Live updates are disconnected."}`;
     dot.setAttribute("aria-label", dot.title);
     alarm.hidden = state !== "bad";
     if (state === "bad") {
@@ -246,7 +246,7 @@ async function logInOrOut() {
         return logIn();
     }
     if (unsaved.all.length > 0 && !await showDialog("Log out?", [
-        h("p", {}, "What you have typed and not saved is lost:"),
+        h("p", {}, "Your unsaved changes to these znodes will be lost:"),
         ...unsaved.all.map(({ path }) =>
             h("p", { class: "mono" }, escapeInvisible(path))),
     ], "Log out", async () => true, "danger")) {
@@ -263,20 +263,22 @@ async function logInOrOut() {
  * @param {boolean} [required] the servers reject anonymous clients
  */
 async function logIn(required = false) {
-    const digest = { digest: "digest: as “addauth digest”" };
-    const sasl = { sasl: "SASL: a user whom the servers know" };
+    const digest = { digest: "Digest" };
+    const sasl = { sasl: "SASL (DIGEST-MD5)" };
 
     await showDialog("Log in", [
-        required && h("p", {}, "These servers answer only who has logged in."),
+        required && h("p", {}, "These servers require authentication."),
         field("User", "user", { required: true, autocomplete: "username",
-            pattern: "[^:]+", title: "a name without a colon", onpaste: pasteLogin }),
+            pattern: "[^:]+", title: "The user name must not contain a colon.",
+            onpaste: pasteLogin }),
         field("Password", "password", { type: "password", required: true,
             autocomplete: "current-password", onpaste: pasteLogin }),
-        selectField("Kind", "kind", required ? { ...sasl, ...digest }
+        selectField("Authentication method", "kind", required ? { ...sasl, ...digest }
             : { ...digest, ...sasl }),
-        h("p", { class: "hint" }, "You can paste the line of a server's "
-            + "operator.auth here. The servers take a wrong digest password for "
-            + "another user. A certificate in your browser needs no login."),
+        h("p", { class: "hint" }, "To log in as an administrator, paste the contents of a "
+            + "server’s operator.auth file into the User field. An incorrect digest "
+            + "password is not rejected, but grants no permissions. If your browser "
+            + "presents a client certificate, you do not need to log in."),
     ], "Log in", async (form) => {
         api.setLogin({ user: formValue(form, "user"),
             password: formValue(form, "password"),
@@ -323,11 +325,11 @@ function toggleTheme() {
 const KEYS = { n: "#new", e: "#edit", Delete: ".actions" };
 
 function showShortcuts() {
-    showDialog("Keys", [h("dl", {}, [["/", "search, or go to a path"],
-        ["↑ ↓ ← →", "move in the tree, open and close"], ["N", "new node"],
-        ["E", "edit the data"], ["Ctrl+S", "save the data"],
-        ["Del", "delete the node that is chosen in the tree"],
-        ["?", "this list"]].map(([key, text]) => h("div", {}, h("dt", {},
+    showDialog("Keyboard shortcuts", [h("dl", {}, [["/", "Search or go to a path"],
+        ["↑ ↓ ← →", "Navigate, expand and collapse the tree"], ["N", "Create a znode"],
+        ["E", "Edit the data"], ["Ctrl+S", "Save the data"],
+        ["Del", "Delete the znode that is selected in the tree"],
+        ["?", "Show this list"]].map(([key, text]) => h("div", {}, h("dt", {},
         h("kbd", {}, key)), h("dd", {}, text))))], "Close", async () => true, "note");
 }
 
@@ -402,8 +404,8 @@ async function loadOrPromptLogin() {
         await reloadAll();
     } catch (error) {
         if (!(error instanceof ApiError) || error.status !== 401) {
-            node.showError(`The nodes cannot be read now${isUnavailable(error)
-                ? ", but appear here as soon as they can" : `: ${messageOf(error)}`}.`);
+            node.showError(`Cannot load the znodes${isUnavailable(error)
+                ? ". They will appear when the ensemble is available" : `: ${messageOf(error)}`}.`);
             return;
         }
         api.setLogin(null);
@@ -428,7 +430,7 @@ async function start() {
             h("a", { href: "#/", class: "brand" }, "Corral"), dot, names,
             searchBox(navigate),
             h("nav", { class: "pages", "aria-label": "Pages" },
-                h("a", { href: "#/" }, icon("tree"), h("span", {}, "Nodes")),
+                h("a", { href: "#/" }, icon("tree"), h("span", {}, "Znodes")),
                 h("a", { href: "#deleted" }, icon("trash"),
                     h("span", {}, "Deleted")),
                 h("a", { href: "#ensemble" }, icon("servers"),
@@ -436,10 +438,11 @@ async function start() {
                 h("a", { href: "#sessions" }, icon("plug"),
                     h("span", {}, "Sessions")),
                 h("a", { href: "#fences" }, icon("fence"),
-                    h("span", {}, "Fences"))),
+                    h("span", {}, "Subtree ACLs"))),
             left, who, button("moon", "", toggleTheme,
-                { title: "Light or dark", class: "theme" }),
-            button(null, "?", showShortcuts, { title: "Keys", class: "help" })),
+                { title: "Switch between light and dark theme", class: "theme" }),
+            button(null, "?", showShortcuts, { title: "Keyboard shortcuts",
+                class: "help" })),
         alarm, h("main", {}, tree.element, node.element, ensemble.element,
             deletedNodes.element, fences.element, sessions.element),
         deleted.element, h("div", { id: "toasts" }));
@@ -448,7 +451,7 @@ async function start() {
     showPage();
     showHealth();
     health.poll();
-    node.showError("Asking the servers…");
+    node.showError("Connecting…");
     await loadOrPromptLogin();
     tree.element.focus();
 }

@@ -25,7 +25,7 @@ import { unsaved } from "./unsaved.js";
 
 /** @type {Record<string, string>} */
 const TABS = { children: "Children", data: "Data", sizes: "Sizes",
-    history: "History", access: "Access", quota: "Quota", details: "Details" };
+    history: "History", access: "ACL", quota: "Quota", details: "Details" };
 const OF_PARENTS = ["children", "sizes"];
 
 export class Node {
@@ -58,7 +58,7 @@ export class Node {
         this.body = h("div", { class: "side" });
         // The tab and path for which the body was last rendered.
         this.drawn = "";
-        this.element = h("section", { class: "node", "aria-label": "Node" },
+        this.element = h("section", { class: "node", "aria-label": "Znode" },
             this.head, this.body);
     }
 
@@ -115,15 +115,15 @@ export class Node {
             }
             this.forbidden = isForbidden(error);
             if (this.forbidden) {
-                this.showError("You have no permission to read this path.",
-                    logInHint("A fence, or the node’s ACL, does not name you. A "
-                        + "wrong password has the same effect."));
+                this.showError("You do not have permission to read this path.",
+                    logInHint("The znode’s ACL or a subtree ACL denies access. Log in as "
+                        + "a user who has the Read permission."));
             } else if (!(known && isUnavailable(error))) {
                 /* Show the error. During an outage, this branch is skipped
                  * so that content that is already loaded stays visible. */
                 const gone = error instanceof ApiError && error.name === "NO_NODE";
 
-                this.showError(gone ? "There is no node at this path."
+                this.showError(gone ? "This znode does not exist."
                     : messageOf(error),
                     gone && new Timeline(path, () => this.read(),
                         restoreHint(path)).element);
@@ -171,7 +171,7 @@ export class Node {
                 linkTo(`/${names.slice(0, i + 1).join("/")}`) },
                 escapeInvisible(name))]).flat(),
             !root && button("copy", "", () => copyText(this.path),
-                { title: "Copy the path", class: "copy" }));
+                { title: "Copy path", class: "copy" }));
     }
 
     renderActions() {
@@ -181,8 +181,8 @@ export class Node {
 
         return h("div", { class: "actions" },
             button("plus", "New", async () => then(await createNode(path)),
-                { title: "New node below this one (N)", id: "new" }),
-            menu("More", [
+                { title: "Create a child znode (N)", id: "new" }),
+            menu("More actions", [
                 !this.isSystemNode && { icon: "copy", text: "Copy…", act: async () =>
                     then(await copyNodes([path])) },
                 !this.isSystemNode && { icon: "move", text: "Move or rename…",
@@ -243,10 +243,10 @@ export class Node {
     /** @param {Content} content */
     drawFacts({ path, stat }) {
         setChildren(this.facts, stat.owner !== null && h("span", { class: "badge" },
-            icon("clock"), "ephemeral, of session ",
+            icon("clock"), "ephemeral, owned by session ",
             h("a", { href: linkToSessions(stat.owner) }, stat.owner)),
         path !== "/" && ` version ${formatCount(stat.version)}`,
-        stat.mtime > 0 && `, changed ${formatAge(stat.mtime)}`);
+        stat.mtime > 0 && `, modified ${formatAge(stat.mtime)}`);
     }
 
     /** @param {Content} content */
@@ -357,8 +357,8 @@ export class Node {
 function restoreHint(path) {
     const word = /^[\w./-]+$/u.test(path) ? path : "PATH";
 
-    return h("div", { class: "hint" }, h("p", {}, "Was it deleted by mistake? This "
-        + "brings it back from a backup, with all that was below it:"),
+    return h("div", { class: "hint" }, h("p", {}, "To recover a deleted znode and its "
+        + "descendants from a backup, run:"),
     h("pre", {}, `corral backup export BACKUP ${word} | corral import`));
 }
 
@@ -367,16 +367,16 @@ function statTable(stat) {
     const hex = (/** @type {number} */ zxid) => `0x${zxid.toString(16)}`;
     /** @type {[string, string, string][]} */
     const rows = [
-        ["Created", stat.ctime > 0 ? formatDate(stat.ctime) : "with the ensemble",
+        ["Created", stat.ctime > 0 ? formatDate(stat.ctime) : "With the ensemble",
             `zxid ${hex(stat.czxid)}`],
-        ["Data changed", stat.mtime > 0 ? formatDate(stat.mtime) : "never",
-            `zxid ${hex(stat.mzxid)}, ${pluralize(stat.version, "time")}`],
-        ["Children changed", pluralize(stat.cversion, "time"),
-            `zxid ${hex(stat.pzxid)}`],
-        ["ACL changed", pluralize(stat.aversion, "time"), ""],
+        ["Modified", stat.mtime > 0 ? formatDate(stat.mtime) : "Never",
+            `zxid ${hex(stat.mzxid)}`],
+        ["Data version", formatCount(stat.version), ""],
+        ["Child version", formatCount(stat.cversion), `zxid ${hex(stat.pzxid)}`],
+        ["ACL version", formatCount(stat.aversion), ""],
         ["Size", pluralize(stat.bytes, "byte"), ""],
         ["Children", formatCount(stat.children), ""],
-        ["Owner", stat.owner ?? "none: it stays until it is deleted", ""],
+        ["Owner session", stat.owner ?? "None (not ephemeral)", ""],
     ];
 
     return h("table", { class: "details" }, h("tbody", {}, rows.map((row) =>

@@ -30,7 +30,7 @@ export function collapsedList(number, look) {
         if (details.open && details.childNodes.length === 1) {
             details.append(...await look());
         }
-    } }, h("summary", {}, pluralize(number, "node")));
+    } }, h("summary", {}, pluralize(number, "znode")));
 
     return details;
 }

@@ -36,7 +36,7 @@ import { escapeInvisible, formatCount, pluralize } from "./text.js";
 const SHOWN = 200, OPENED = 3;
 
 /** @type {Record<string, string>} */
-const VERBS = { create: "create", set: "write", "set-acl": "change the access of",
+const VERBS = { create: "create", set: "update", "set-acl": "change the ACL of",
     delete: "delete" };
 
 /**
@@ -50,7 +50,7 @@ export function dataDifference(old, changed) {
         return missingNotice(changed, "The data");
     }
     if (old?.data_missing) {
-        return h("div", {}, missingNotice(old, "The data before"),
+        return h("div", {}, missingNotice(old, "The previous data"),
             changed !== null && renderDiff(new Uint8Array(), bytesOf(changed)));
     }
     return renderDiff(bytesOf(old ?? {}), bytesOf(changed ?? {}));
@@ -80,7 +80,7 @@ function drawStep({ action, path, because, then, now }, open) {
         if (details.childNodes.length === 1) {
             details.append(action === "set-acl" ? aclDifference(old, changed)
                 : old?.stat.bytes || changed?.stat.bytes ? dataDifference(old, changed)
-                    : h("p", { class: "hint" }, "It has no data."));
+                    : h("p", { class: "hint" }, "This znode has no data."));
         }
     } }, h("summary", {},
         h("b", { class: action === "delete" ? "error" : null }, VERBS[action]), " ",
@@ -107,25 +107,26 @@ function drawPlan({ zxid, clock_went_back: wentBack, cause, refused, steps: all 
     const numbers = Object.entries(VERBS).flatMap(([action, verb]) => {
         const { length } = steps.filter((step) => step.action === action);
 
-        return length === 0 ? [] : [`${verb} ${pluralize(length, "node")}`];
+        return length === 0 ? [] : [`${verb} ${pluralize(length, "znode")}`];
     });
     const author = cause !== null && renderAuthor(cause);
 
     return [
-        wentBack && h("p", { class: "notice" }, "The leader’s clock went back, and "
-            + `passed this time more than once. This is the first time: zxid ${zxid}.`),
-        cause !== null && h("p", { class: "hint" }, "This takes back what was done at ",
+        wentBack && h("p", { class: "notice" }, "This time occurred more than once "
+            + "because the leader’s clock was set back. The plan uses the first "
+            + `occurrence, at zxid ${zxid}.`),
+        cause !== null && h("p", { class: "hint" }, "This reverts the change made at ",
             renderTime(cause), author && [", by ", author], "."),
-        h("p", {}, steps.length === 0 ? "There is nothing to do."
-            : `The plan: ${numbers.join(", ")}.`),
+        h("p", {}, steps.length === 0 ? "No changes are needed."
+            : `Planned changes: ${numbers.join(", ")}.`),
         h("div", { class: "steps" }, drawFirstSteps(steps, (step) =>
             drawStep(step, steps.length <= OPENED))),
         staying.length > 0 && h("div", { class: "notice chosen" },
-            h("p", {}, "These stay as they are:"),
+            h("p", {}, "These znodes will not be changed:"),
             drawFirstSteps(staying, ({ path, because }) => h("div", {},
                 h("span", { class: "mono" }, escapeInvisible(path)), `: ${because}`))),
         refused !== null && h("p", { class: "error" },
-            `It cannot be done: ${refused}.`),
+            `Cannot apply these changes: ${refused}.`),
     ];
 }
 
@@ -138,7 +139,7 @@ class ShownPlan {
         this.query = {};
         /** @type {Plan | null} */
         this.plan = null;
-        this.element = h("div", { class: "plan" }, h("p", {}, "Making the plan…"));
+        this.element = h("div", { class: "plan" }, h("p", {}, "Preparing a preview…"));
     }
 
     /** @param {Record<string, string | boolean>} query */
@@ -164,14 +165,14 @@ class ShownPlan {
         this.query = {};
         this.plan = null;
         setChildren(this.element,
-            h("p", { class: "hint" }, "Press Enter for its plan."));
+            h("p", { class: "hint" }, "Press Enter to preview the changes."));
     }
 
     async execute() {
         const { plan, query } = this;
 
         if (plan === null || plan.changes === 0 || plan.refused !== null) {
-            throw new Error("There is no plan to carry out.");
+            throw new Error("There are no changes that can be applied.");
         }
         try {
             await api.call(this.call, { method: "POST", query: { ...query,
@@ -181,10 +182,10 @@ class ShownPlan {
                 throw error;
             }
             await this.load(query);
-            throw new Error("Somebody has changed these nodes meanwhile, so nothing "
-                + "was done. Above is the new plan: look again.");
+            throw new Error("No changes were applied because another client modified these "
+                + "znodes. Review the updated preview and try again.");
         }
-        showToast(`Done: ${pluralize(plan.changes, "change")}.`);
+        showToast(`Applied ${pluralize(plan.changes, "change")}.`);
         return true;
     }
 }
@@ -199,8 +200,8 @@ class ShownPlan {
  */
 async function showRestoreDialog(title, call, first) {
     const shown = new ShownPlan(call);
-    const moment = field("As it was at: a zxid, an age as 10m, or a time as "
-        + "2026-01-31T14:30:00Z", "at",
+    const moment = field("Point in time (a zxid, an age such as 10m, or a timestamp such "
+        + "as 2026-01-31T14:30:00Z)", "at",
         { value: first, oninput: () => shown.discard() });
     const input = /** @type {HTMLInputElement} */ (moment.querySelector("input"));
     const loaded = shown.load({ at: first }).then(() => {
@@ -215,7 +216,7 @@ async function showRestoreDialog(title, call, first) {
             shown.load({ at: input.value.trim() });
         }
     });
-    return await showDialog(title, [moment, shown.element], "Bring back",
+    return await showDialog(title, [moment, shown.element], "Restore",
         () => shown.execute(), "", loaded) ?? false;
 }
 
@@ -225,7 +226,7 @@ async function showRestoreDialog(title, call, first) {
  * @param {string} zxid
  */
 export function revert(path, zxid) {
-    return showRestoreDialog(`Bring back ${escapeInvisible(path)}?`,
+    return showRestoreDialog(`Restore ${escapeInvisible(path)}?`,
         apiPath("revert", path), zxid);
 }
 
@@ -235,7 +236,7 @@ export function revert(path, zxid) {
  * @param {string} path
  */
 export function undelete(path) {
-    return showRestoreDialog(`Bring back ${escapeInvisible(path)}, with all below?`,
+    return showRestoreDialog(`Restore ${escapeInvisible(path)} and its descendants?`,
         apiPath("undelete", path), false);
 }
 

@@ -7,9 +7,9 @@ import { formatCount, formatSize } from "./text.js";
 import { unsaved } from "./unsaved.js";
 
 /** @type {[string, string][]} */
-const LIMITS = [["hard_count", "Nodes at most"], ["hard_bytes",
-    "Bytes at most"], ["count", "Warn above this many nodes"],
-["bytes", "Warn above this many bytes"]];
+const LIMITS = [["hard_count", "Hard limit (znodes)"],
+    ["hard_bytes", "Hard limit (bytes)"], ["count", "Soft limit (znodes)"],
+    ["bytes", "Soft limit (bytes)"]];
 
 /**
  * @param {string} path
@@ -28,7 +28,8 @@ export async function quotaPanel(path) {
     };
 
     if (path === "/") {
-        setChildren(element, h("p", { class: "empty" }, "The root has no quota."));
+        setChildren(element, h("p", { class: "empty" },
+            "A quota cannot be set on the root znode."));
         return element;
     }
     element.addEventListener("input", () => unsaved.add(path, "quota", panel));
@@ -70,11 +71,11 @@ function drawQuotaForm(element, path, limits, load) {
 
             await api.call(apiPath("quota", path), { method: "PUT",
                 body: JSON.stringify(Object.fromEntries(body)) });
-            showToast("Quota changed.");
+            showToast("Quota saved.");
             await load();
         });
     } }, LIMITS.map(([key, label]) => field(label, key, { type: "number", min: 0,
-        placeholder: "no limit", value: limits[key] })),
+        placeholder: "No limit", value: limits[key] })),
     h("div", { class: "bar" }, h("button", { class: "primary" }, "Save"),
         button(null, "Cancel", () => runAndReportErrors(load)),
         limited && button("trash", "Remove", () => runAndReportErrors(async () => {
@@ -83,11 +84,12 @@ function drawQuotaForm(element, path, limits, load) {
         }), { class: "danger" })));
 
     setChildren(element, limited && h("div", { class: "use" },
-        usageMeter("Nodes", limits.used_count, limits.hard_count ?? limits.count,
+        usageMeter("Znodes", limits.used_count, limits.hard_count ?? limits.count,
             formatCount),
         usageMeter("Data", limits.used_bytes, limits.hard_bytes ?? limits.bytes,
             formatSize)),
-    form, h("p", { class: "hint" }, "A quota counts this node and all below it."));
+    form, h("p", { class: "hint" }, "A quota applies to this znode and all of its "
+        + "descendants. Exceeding a soft limit only logs a warning."));
 }
 
 /**

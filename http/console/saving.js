@@ -34,7 +34,7 @@ async function writeIfMatch(path, tag, bytes) {
         if (error.name === "BAD_VERSION" || error.name === "NO_NODE") {
             return error.name;
         }
-        throw new Error(`Not saved: ${error.message}. Your text is still here.`);
+        throw new Error(`Cannot save: ${error.message}. Your changes have been kept.`);
     }
 }
 
@@ -60,11 +60,11 @@ async function fetchNode(path) {
  * @param {Uint8Array} bytes
  */
 function offerToRecreate(path, bytes) {
-    return showDialog("Deleted by somebody else", [
+    return showDialog("Deleted by another client", [
         h("p", {}, `${escapeInvisible(path)} was deleted while you were editing.`),
-        h("p", { class: "hint" }, "The new node is persistent and open to all, as "
-            + "each new node."),
-    ], "Create it with my text", async () => {
+        h("p", { class: "hint" }, "You can recreate it with your data, as a persistent "
+            + "znode with an ACL that allows all clients."),
+    ], "Recreate", async () => {
         await api.call(apiPath("node", path), { method: "POST",
             query: { parents: true }, body: new Uint8Array(bytes) });
         return true;
@@ -96,11 +96,11 @@ export async function save(seen, bytes) {
              * attempt succeeded but its response was lost. */
             return null;
         }
-        const ours = await showDialog("Changed by somebody else", [
-            h("p", {}, "While you were editing, somebody else wrote. Yours would "
-                + "change that so:"),
+        const ours = await showDialog("Modified by another client", [
+            h("p", {}, "Another client modified this znode while you were editing. "
+                + "Overwriting it will make these changes:"),
             renderDiff(bytesOf(theirs), bytes),
-        ], "Replace with mine", async () => true, "danger");
+        ], "Overwrite", async () => true, "danger");
 
         if (!ours) {
             return theirs;

@@ -27,7 +27,7 @@ export function searchBox(go) {
         go(path);
     };
     const input = h("input", { type: "search", id: "search", placeholder:
-        "Path, or text in names and data", "aria-label": "Search", spellcheck:
+        "Search or enter a path", "aria-label": "Search", spellcheck:
         "false", autocomplete: "off", oninput: () => {
         clearTimeout(timer);
         close();
@@ -100,7 +100,7 @@ export function searchBox(go) {
  * @param {AbortSignal} signal
  */
 async function runSearch(looks, text, found, choose, signal) {
-    const state = h("p", {}, "Looking…");
+    const state = h("p", {}, "Searching…");
 
     setChildren(found, state);
     try {
@@ -136,7 +136,7 @@ async function completePath(path, add, _begin, signal) {
     for (const child of children) {
         add(join(parent, child.name), child.stat?.children);
     }
-    return itself === null && children.length === 0 ? "There is no such node." : "";
+    return itself === null && children.length === 0 ? "No matching znodes." : "";
 }
 
 /**
@@ -158,12 +158,12 @@ async function searchNamesAndData(given, add, begin, signal) {
         query: { text, limit: IN_DATA_MAX } })) {
         if (line.path !== undefined) {
             if (data++ === 0) {
-                begin("In the data");
+                begin("Matches in data");
             }
             add(line.path);
         }
     }
-    return names + data === 0 ? "No node has this in its name or data."
+    return names + data === 0 ? "No znode names or data match."
         : names >= FOUND_MAX || data >= IN_DATA_MAX
-            ? "These are the first ones: “corral find” has all." : "";
+            ? "Showing the first matches. Use “corral find” to list all of them." : "";
 }

@@ -33,11 +33,12 @@ const SHOWN = 500, NODES_SHOWN = 2000;
  * @type {[string, ((one: Session) => number | string)][]}
  */
 const COLUMNS = [["Client", (one) => one.address ?? ""],
-    ["Who", (one) => formatIdentities(one)], ["Session", (one) => one.session],
+    ["Identity", (one) => formatIdentities(one)],
+    ["Session", (one) => one.session],
     ["Server", (one) => one.server ?? ""],
-    ["Ephemeral nodes", (one) => -one.ephemerals],
+    ["Ephemeral znodes", (one) => -one.ephemerals],
     ["Watches", (one) => -(one.watches ?? 0)],
-    ["Since", (one) => -(one.connected_ms ?? 0)]];
+    ["Connected", (one) => -(one.connected_ms ?? 0)]];
 const TITLES = [...COLUMNS.map(([title]) => title), ""];
 
 /**
@@ -89,9 +90,9 @@ export class Sessions {
             }
             this.report = null;
             setChildren(this.body, error.status === 403
-                ? adminOnlyHint("and end the sessions of all servers")
-                : h("p", { class: "hint" }, "The sessions of all servers are not "
-                    + `known: ${messageOf(error)}.`),
+                ? adminOnlyHint("list and close the sessions of all servers")
+                : h("p", { class: "hint" }, "Cannot list the sessions of all "
+                    + `servers: ${messageOf(error)}.`),
             await loadConnectionList(this.filter.value));
         }
     }
@@ -115,11 +116,11 @@ export class Sessions {
             setChildren(this.body, h("p", { class: "hint" }), this.filter, h("div"));
         }
         setChildren(/** @type {Element} */ (this.body.firstElementChild),
-            `${formatCount(report.sessions.length)} on ${report.whole
-                ? "all servers" : "the servers that say who is there"}.`,
+            `${pluralize(report.sessions.length, "session")} on ${report.whole
+                ? "all servers" : "the servers that responded"}.`,
             silent.map((one) => ` ${escapeInvisible(one.server)}: ${one.problem}.`),
-            report.missing > 0 && ` Not asked: ${pluralize(report.missing, "server")}, `
-                + "as it is not known where clients reach them.");
+            report.missing > 0 && ` The list excludes ${
+                pluralize(report.missing, "server")} with no known client address.`);
         setChildren(/** @type {Element} */ (this.body.lastElementChild),
             h("div", { class: "wide" }, h("table", { class: "sessions" },
                 h("thead", {}, h("tr", {}, TITLES.map((title, i) => h("th", {},
@@ -130,15 +131,18 @@ export class Sessions {
                     } }, title))))),
                 h("tbody", {}, found.slice(0, SHOWN).map((one) =>
                     this.renderRow(one))))),
-            found.length === 0 && h("p", { class: "hint" }, "None of them has this. ",
+            found.length === 0 && h("p", { class: "hint" },
+                "No sessions match the filter. ",
                 button(null, "Show all", () => this.show(""))),
             found.length > SHOWN && h("p", { class: "hint" },
-                `${formatCount(found.length - SHOWN)} more: filter to see them.`),
-            found.length > 0 && h("p", { class: "hint" }, "On a client's machine, ",
+                `${formatCount(found.length - SHOWN)} more not shown. Use the filter to `
+                + "narrow the list."),
+            found.length > 0 && h("p", { class: "hint" },
+                "To find the process behind a session, run ",
                 h("code", {}, `sudo ss -tnp sport = :${
                     found.length === 1 && found[0].port || "PORT"}`),
-                " names its program. Stop the program before you end its session, "
-                + "or it comes back with a new one."));
+                " on the client’s host. Stop the process before you close its session, "
+                + "because most clients reconnect with a new session."));
     }
 
     /** @param {Session} one */
@@ -154,8 +158,8 @@ export class Sessions {
             h("td", {}, one.connected_ms !== null
                 ? formatAge(Date.now() - one.connected_ms)
                 : one.ends_ms !== null ? h("span", { class: "warning" },
-                    `not connected, ends in ${formatSeconds(one.ends_ms)}`) : ""),
-            h("td", {}, button(null, "End…", () => this.closeSession(one),
+                    `Disconnected, expires in ${formatSeconds(one.ends_ms)}`) : ""),
+            h("td", {}, button(null, "Close…", () => this.closeSession(one),
                 { class: "danger" }))));
     }
 
@@ -167,19 +171,19 @@ export class Sessions {
 
         lost.open = one.ephemerals <= UNFOLDED;
 
-        if (await showDialog(`End the session of ${escapeInvisible(name)}?`, [
-            h("p", {}, one.ephemerals === 0 ? "It has no ephemeral nodes."
-                : h("b", {}, `Its ${pluralize(one.ephemerals, "ephemeral node goes",
-                    "ephemeral nodes go")}, too.`),
-            " Its program is told that the session has expired; most programs begin "
-                + "a new one."),
+        if (await showDialog(`Close the session of ${escapeInvisible(name)}?`, [
+            h("p", {}, one.ephemerals === 0 ? "The session owns no ephemeral znodes."
+                : h("b", {}, `Closing the session deletes its ${
+                    pluralize(one.ephemerals, "ephemeral znode")}.`),
+            " The client will be notified that its session has expired. Most clients "
+                + "then open a new session."),
             h("p", {}, [one.session, formatIdentities(one)].filter(Boolean).join(", ")),
             one.ephemerals > 0 && lost,
-        ], "End it", async () => {
+        ], "Close session", async () => {
             await api.call(`/sessions/${one.session}`, { method: "DELETE" });
             return true;
         }, "danger")) {
-            showToast("The session has ended.");
+            showToast("Session closed.");
             await this.show(this.filter.value === one.session ? "" : undefined);
         }
     }

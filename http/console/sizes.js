@@ -4,7 +4,7 @@ import { api, apiPath, linkTo, nameOf } from "./api.js";
 import { percentBar } from "./chart.js";
 import { messageOf } from "./dialogs.js";
 import { button, h, icon, setChildren } from "./dom.js";
-import { escapeInvisible, formatAge, formatCount, formatDate, formatSize }
+import { escapeInvisible, formatAge, formatCount, formatDate, formatSize, pluralize }
     from "./text.js";
 
 /** @typedef {{path: string, nodes: number, data_bytes: number, memory_bytes: number}} Sum */
@@ -18,10 +18,10 @@ const HOUR = 3600000, DAY = 24 * HOUR;
  * @type {[string, string][]}
  */
 const SUM_TITLES = [["Child", ""], ["", ""], ["Memory", "number"],
-    ["Data", "number less"], ["Nodes", "number less"]];
+    ["Data", "number less"], ["Znodes", "number less"]];
 /** @type {[string, string][]} */
 const FOUND_TITLES = [["Path", ""], ["Size", "number"], ["Children", "number less"],
-    ["Kind", "less"], ["Changed", "less"]];
+    ["Type", "less"], ["Modified", "less"]];
 
 /**
  * The options of each filter, mapping a query parameter to its label.
@@ -32,14 +32,14 @@ const CHOICES = {
         "larger=10000": "10 kB or more", "larger=100000": "100 kB or more",
         "larger=1000000": "1 MB or more", "smaller=0": "Empty",
         "children=1000": "1,000 children or more" },
-    age: { "": "Any age", [`changed_within=${HOUR}`]: "Changed in the last hour",
-        [`changed_within=${DAY}`]: "Changed in the last day",
-        [`unchanged=${DAY}`]: "Not changed for a day",
-        [`unchanged=${30 * DAY}`]: "Not changed for 30 days",
-        [`unchanged=${365 * DAY}`]: "Not changed for a year" },
-    kind: { "": "Any kind", "kind=persistent": "Persistent",
-        "kind=ephemeral": "Ephemeral", "kind=sequential": "Numbered",
-        "kind=container": "Containers", "kind=ttl": "With a TTL" },
+    age: { "": "Any age", [`changed_within=${HOUR}`]: "Modified in the last hour",
+        [`changed_within=${DAY}`]: "Modified in the last day",
+        [`unchanged=${DAY}`]: "Not modified for a day",
+        [`unchanged=${30 * DAY}`]: "Not modified for 30 days",
+        [`unchanged=${365 * DAY}`]: "Not modified for a year" },
+    kind: { "": "Any type", "kind=persistent": "Persistent",
+        "kind=ephemeral": "Ephemeral", "kind=sequential": "Sequential",
+        "kind=container": "Container", "kind=ttl": "TTL" },
 };
 
 /**
@@ -86,8 +86,8 @@ function row(titles, cells) {
  * @param {number} unreadable
  */
 function unreadableNote(unreadable) {
-    return unreadable === 0 ? "" : ` You may not read ${formatCount(unreadable)} node${
-        unreadable === 1 ? "" : "s"}: what is below is not counted.`;
+    return unreadable === 0 ? "" : " You do not have permission to read "
+        + `${pluralize(unreadable, "znode")}, whose descendants are excluded.`;
 }
 
 /**
@@ -100,15 +100,15 @@ export function sizesPanel(path) {
     const everything = button("close", "Clear", () => {
         form.reset();
         refresh();
-    }, { hidden: true, title: "Show the sizes of all children again" });
+    }, { hidden: true, title: "Clear the filters" });
     const form = h("form", { class: "bar", onsubmit: (/** @type {Event} */ event) => {
         event.preventDefault();
         refresh();
     } },
-    h("input", { type: "search", name: "name", placeholder: "Name, as job-*",
+    h("input", { type: "search", name: "name", placeholder: "Name, such as job-*",
         "aria-label": "Name", maxlength: 1000 }),
-    h("input", { type: "search", name: "text", placeholder: "Text in the data",
-        "aria-label": "Text in the data" }),
+    h("input", { type: "search", name: "text", placeholder: "Data contains",
+        "aria-label": "Data contains" }),
     Object.entries(CHOICES).map(([name, choices]) => h("select", { name,
         "aria-label": choices[""] }, Object.entries(choices).map(([value, text]) =>
         h("option", { value }, text)))),
@@ -181,17 +181,18 @@ function drawUsage(body, children, whole, note) {
     const own = (whole?.data_bytes ?? 0) - sum("data_bytes");
 
     setChildren(body, h("p", { class: "hint" }, whole === null
-        ? `Counting… ${formatCount(sum("nodes"))} nodes so far.`
-        : `${formatCount(whole.nodes)} nodes with ${formatSize(whole.data_bytes)} of data take `
-            + `about ${formatSize(whole.memory_bytes)} of each server's memory.${
-                own > 0 ? ` The data of this node itself: ${formatSize(own)}.` : ""}${note}`),
+        ? `Counting… ${formatCount(sum("nodes"))} znodes so far.`
+        : `This subtree contains ${pluralize(whole.nodes, "znode")} with ${
+            formatSize(whole.data_bytes)} of data, and uses about ${
+            formatSize(whole.memory_bytes)} of memory on each server.${
+            own > 0 ? ` This znode itself holds ${formatSize(own)}.` : ""}${note}`),
     children.length > 0 && table(SUM_TITLES, h("tbody", {},
         sorted.slice(0, SUMS_SHOWN).map((one) => row(SUM_TITLES, [
             h("a", { href: linkTo(one.path) }, escapeInvisible(nameOf(one.path))),
             percentBar(one.memory_bytes / all), formatSize(one.memory_bytes),
             formatSize(one.data_bytes), formatCount(one.nodes)])))),
     sorted.length > SUMS_SHOWN && h("p", { class: "hint" }, `${
-        formatCount(sorted.length - SUMS_SHOWN)} more, none of which takes more than ${
+        formatCount(sorted.length - SUMS_SHOWN)} more not shown, each using at most ${
         formatSize(sorted[SUMS_SHOWN].memory_bytes)}.`));
 }
 
@@ -202,7 +203,7 @@ function drawUsage(body, children, whole, note) {
  * @param {AbortSignal} signal
  */
 async function showMatches(path, query, body, signal) {
-    const state = h("p", { class: "hint", role: "status" }, "Looking…");
+    const state = h("p", { class: "hint", role: "status" }, "Searching…");
     const rows = h("tbody");
 
     setChildren(body, state, table(FOUND_TITLES, rows));
@@ -212,9 +213,10 @@ async function showMatches(path, query, body, signal) {
             rows.append(foundRow(line, path));
         } else {
             setChildren(state, line.limited
-                ? `The first ${formatCount(line.nodes)}: “corral find” `
-                + "has all." : `${formatCount(line.nodes)} found among ${
-                formatCount(line.visited)} nodes.`, unreadableNote(line.unreadable));
+                ? `Showing the first ${formatCount(line.nodes)} matches. Use “corral find” `
+                + "to list all of them."
+                : `Found ${pluralize(line.nodes, "match", "matches")} in ${
+                    pluralize(line.visited, "znode")}.`, unreadableNote(line.unreadable));
         }
     }
 }

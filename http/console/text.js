@@ -68,7 +68,7 @@ export function explainBinary(bytes) {
             return `${byte} is a control character.`;
         }
         if (!bytesEqual(bytes.subarray(at, at + 3), encoder.encode(odd))) {
-            return `${byte} is no UTF-8.`;
+            return `${byte} is not valid UTF-8.`;
         }
     }
     return "";
@@ -82,13 +82,13 @@ export function explainBinary(bytes) {
 export function describeLineEndings(text) {
     const ends = new Set(text.match(/\r\n|\r|\n/gu));
     const name = (/** @type {string} */ end) => end === "\n" ? "LF"
-        : end === "\r" ? "CR" : "CR LF";
+        : end === "\r" ? "CR" : "CRLF";
 
-    return [text.startsWith("\ufeff") && "It begins with a byte-order mark.",
-        ends.size > 1 ? `Its line ends are mixed: ${
+    return [text.startsWith("\ufeff") && "The text starts with a byte order mark.",
+        ends.size > 1 ? `The line endings are mixed: ${
             [...ends].map(name).join(" and ")}.`
             : ends.size === 1 && !ends.has("\n") &&
-                `Its lines end with ${[...ends].map(name).join("")}.`,
+                `Lines end with ${[...ends].map(name).join("")}.`,
     ].filter((line) => line !== false).join(" ");
 }
 
@@ -174,7 +174,7 @@ export function formatCount(number) {
 /**
  * Formats a number followed by a singular or plural noun.
  * @param {number} number
- * @param {string} one the singular, such as "node"
+ * @param {string} one the singular, such as "znode"
  * @param {string} [more] the plural
  */
 export function pluralize(number, one, more = `${one}s`) {

@@ -15,7 +15,7 @@ const PAGE = 20;
 
 /** @type {Record<string, string>} */
 const TITLES = { created: "Created", set: "Data changed",
-    "acl-set": "Access changed", deleted: "Deleted", expired: "Deleted" };
+    "acl-set": "ACL changed", deleted: "Deleted", expired: "Deleted" };
 
 /**
  * Returns the state of a znode just before a change to its data or ACL.
@@ -48,8 +48,8 @@ async function renderChangeDiff(change, older) {
     try {
         return compare(await stateBefore(change, older), change);
     } catch (error) {
-        return [h("p", { class: "hint" }, `What it was before is not known: ${
-            messageOf(error)}. It became:`), compare(null, change)];
+        return [h("p", { class: "hint" }, `Cannot load the previous version: ${
+            messageOf(error)}. The new version is:`), compare(null, change)];
     }
 }
 
@@ -66,13 +66,13 @@ export class Timeline {
         this.otherwise = otherwise;
         this.below = h("input", { type: "checkbox", onchange: () => this.reload() });
         this.newer = h("p", { class: "notice", hidden: true },
-            "There are newer changes. ", button(null, "Show", () => this.reload()));
+            "There are newer changes. ", button(null, "Refresh", () => this.reload()));
         this.list = h("ol");
         this.end = h("div");
         this.element = h("div", { class: "timeline" },
             otherwise === null && h("div", { class: "bar" },
-                h("label", {}, this.below, " with all nodes below"),
-                h("a", { href: linkToDeleted(path) }, "Deleted nodes below")),
+                h("label", {}, this.below, " Include descendants"),
+                h("a", { href: linkToDeleted(path) }, "Deleted znodes in this subtree")),
             this.newer, this.list, this.end);
         this.log = new Log(path, {});
         /** @type {Change[]} */
@@ -108,7 +108,7 @@ export class Timeline {
         /** @type {Change[]} */
         let page = [];
 
-        setChildren(this.end, h("p", { class: "empty" }, "Reading the history…"));
+        setChildren(this.end, h("p", { class: "empty" }, "Loading the history…"));
         try {
             while (page.length === 0 && !log.ended && log === this.log) {
                 page = await log.nextPage();
@@ -131,12 +131,12 @@ export class Timeline {
         const last = this.changes.find(({ type }) => type !== "gap");
 
         setChildren(this.end,
-            !this.log.ended && button(null, "Older changes", () => this.loadMore()),
+            !this.log.ended && button(null, "Load older changes", () => this.loadMore()),
             last === undefined &&
-                h("p", { class: "empty" }, "The history has no changes "
-                + `of this ${this.otherwise === null ? "node" : "path"}.`),
+                h("p", { class: "empty" }, "No changes are recorded "
+                + `for this ${this.otherwise === null ? "znode" : "path"}.`),
             !(last !== undefined && isDeletion(last)) && this.otherwise,
-            hidesAuthors(this.changes) && adminOnlyHint("who made each change"));
+            hidesAuthors(this.changes) && adminOnlyHint("see who made each change"));
     }
 
     /**
@@ -181,7 +181,7 @@ export class Timeline {
                 h("div", { class: "facts" }, author && ["by ", author, " · "],
                     `zxid ${zxid}`, stat.owner !== null && " · ephemeral")),
             h("div", { class: "bar" },
-                comesBack && this.restoreButton("Bring this back…", bringBack),
+                comesBack && this.restoreButton("Restore…", bringBack),
                 !isDeletion(change) && this.restoreButton("Undo…", () => undo(zxid)))),
             what);
     }

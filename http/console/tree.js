@@ -53,7 +53,7 @@ export class Tree {
         this.onshown = () => { };
         this.rows = new Rows(isNarrow() ? ROW_NARROW : ROW,
             (index) => this.renderRow(index),
-            { class: "tree", role: "tree", tabindex: 0, "aria-label": "Nodes",
+            { class: "tree", role: "tree", tabindex: 0, "aria-label": "Znodes",
                 "aria-activedescendant": "selected",
                 onkeydown: (/** @type {KeyboardEvent} */ event) =>
                     this.handleKey(event) });

@@ -132,7 +132,7 @@ def keep_what_is_typed(desk: Desk) -> None:
     page = desk.browser
     page.go('/app/first')
     page.see('first', '.node h1')
-    page.click('.tabs button', 'Access')
+    page.click('.tabs button', 'ACL')
     page.type('.access td:nth-child(2) input', 'someone')
     desk.other('POST', '/node/app/first/child')
     page.see('Children 1', '.tabs')
@@ -172,7 +172,7 @@ def delete_many(desk: Desk) -> None:
         'return document.querySelectorAll(".tree .row").length')
     assert shown < 200, shown
     page.choose('Delete')
-    page.see('10,000 nodes below it', 'dialog')
+    page.see('also deletes 10,000 descendants', 'dialog')
     page.type('dialog input', 'many')
     page.driver.execute_script(RECORD)
     page.click('dialog button.primary')
@@ -199,20 +199,20 @@ def log_in(desk: Desk) -> None:
     page.see('for his eyes', 'pre')
     page.click('#login')
     page.see('Log in', '#login')
-    page.see('You have no permission', '.node')
+    page.see('You do not have permission', '.node')
 
 
 def kill_a_server(desk: Desk) -> None:
     page = desk.browser
     page.go('ensemble')
-    page.see('All well: it can lose 1 server', '.summary')
+    page.see('Healthy: .* tolerate 1 server failure', '.summary')
     victim = desk.ensemble.servers[2]
     victim.kill()
     page.see('down', '.servers')
-    page.see('2 of 3 voters: the next failure stops it', '.summary')
+    page.see('2 of 3 voters and cannot tolerate another', '.summary')
     assert page.driver.execute_async_script(SELECT, '.page .summary li')
     victim.start()
-    page.see('All well: it can lose 1 server', '.summary')
+    page.see('Healthy: .* tolerate 1 server failure', '.summary')
 
 
 def know_one_server(desk: Desk) -> None:
@@ -220,7 +220,8 @@ def know_one_server(desk: Desk) -> None:
     with Web('--servers', desk.ensemble.leader().hosts) as web:
         desk.browser.driver.get(web.url)
         desk.browser.go('ensemble')
-        desk.browser.see('It serves. Servers not shown: 2', '.summary')
+        desk.browser.see('is available. The status of 2 servers cannot',
+                         '.summary')
 
 
 def use(kind: str) -> None:
@@ -252,12 +253,12 @@ def test_without_a_quorum() -> None:
         with Web('--servers', ensemble.hosts) as web:
             page = Browser(web.url)
             try:
-                page.see('Nobody serves clients: 2 of the 3 voters', '.alarm')
-                page.see('no answer.*\nWhat helps: see whether it runs',
-                         '.alarm')
+                page.see('no quorum. At least 2 of the 3 voters', '.alarm')
+                page.see(r'%s\)?: .+\nSuggested action: \w+' %
+                         ensemble.servers[2].hosts, '.alarm')
                 assert page.driver.execute_async_script(SELECT, '.alarm li')
                 page.find('.dot.bad')
-                page.see('cannot be read now', '.node')
+                page.see('Cannot load the znodes', '.node')
                 ensemble.servers[1].start()
                 page.find('.tree .row', 'zookeeper')
                 page.find('.dot.warn')
@@ -267,9 +268,9 @@ def test_without_a_quorum() -> None:
                 page.click('#edit')
                 page.type('.data textarea', 'typed')
                 ensemble.servers[1].kill()
-                page.see('Nobody serves clients', '.alarm')
+                page.see('Unavailable: there is no quorum', '.alarm')
                 page.click('#save')
-                page.see('Your text is still here', '.toast')
+                page.see('Your changes have been kept', '.toast')
                 ensemble.servers[1].start()
                 page.find('.dot.warn')
                 page.click('#save')
@@ -294,10 +295,10 @@ def test_full_disks_are_said_on_each_page() -> None:
                 page.click('#edit')
                 page.type('.data textarea', 'typed')
                 disk.free_bytes(0)
-                page.see('Disks are full(?s:.*)free space on its disk',
+                page.see('Out of disk space(?s:.*)Suggested action: .*space',
                          '.alarm')
                 page.click('#save')
-                page.see('Not saved: the disks of the servers are full',
+                page.see('Cannot save: the servers are out of disk space',
                          '.toast')
                 disk.heal()
                 page.find('.dot.good')
@@ -312,7 +313,7 @@ def test_servers_that_want_a_login() -> None:
             Web('--servers', server.hosts) as web:
         page = Browser(web.url)
         try:
-            page.see('only who has logged in', 'dialog')
+            page.see('servers require authentication', 'dialog')
             page.type('dialog input[name=user]', 'bob')
             page.type('dialog input[name=password]', 'guess')
             page.press(Keys.ENTER)
@@ -321,7 +322,7 @@ def test_servers_that_want_a_login() -> None:
             page.press(Keys.ENTER)
             page.see('zookeeper', '.tree')
             page.click('#login', 'bob')
-            page.see('only who has logged in', 'dialog')
+            page.see('servers require authentication', 'dialog')
             assert 'zookeeper' not in page.text(page.find('.tree'))
             assert page.complaints() == []
         finally:

@@ -47,10 +47,10 @@ def test_an_id_that_is_not_utf8() -> None:
     equal(web('POST', '/v1/node/latin').status, 201)
     equal(web('PUT', '/v1/acl/latin', json.dumps(ACL)).status, 200)
     page.open_node('/latin')
-    page.click('.tabs button', 'Access')
+    page.click('.tabs button', 'ACL')
     page.click('.access tbody tr:first-child input[type=checkbox]')  # read
     page.click('.access button', 'Save')
-    page.see('Access changed')
+    page.see('ACL saved')
     equal(web('GET', '/v1/acl/latin').json['acl'],
           [dict(ACL[0], perms='-'), ACL[1]])
     page.click('.tabs button', 'Data')
@@ -118,11 +118,11 @@ def test_ephemeral_nodes_are_spoken_of() -> None:
     events = web.events('/v1/watch?path=/live', Corral_Session=session)
     next(events)
     act('Move', '/live', '/dead')
-    page.see('cannot move: /live/me', 'dialog .error')
+    page.see('Cannot move /live/me', 'dialog .error')
     page.click('dialog button', 'Cancel')
     equal(web('GET', '/v1/node/dead').status, 404)
     act('Copy', '/live', '/dead')
-    page.see('Left out: 1 ephemeral, as /live/me')
+    page.see('Skipped 1 ephemeral znode: /live/me')
     equal(web('GET', '/v1/children/dead').json['children'], [])
     events.close()
 
@@ -147,7 +147,7 @@ def test_what_cannot_be_read_is_named() -> None:
     page.see('/closed/queue/secret', 'dialog .error')
     page.click('dialog button', 'Cancel')
     page.choose('Delete')
-    page.see('cannot take it back: .*/closed/queue/secret', 'dialog .error')
+    page.see('not be available: .*/closed/queue/secret', 'dialog .error')
     page.click('dialog button', 'Cancel')
 
 
@@ -160,14 +160,14 @@ def test_a_deletion_is_taken_back() -> None:
         before = nodes(root)
         page.open_node(root)
         page.choose('Delete')
-        page.see('%d nodes below it' % (len(before) - 1), 'dialog')
-        page.see('You can take it back', 'dialog')
+        page.see('deletes %d descendants' % (len(before) - 1), 'dialog')
+        page.see('You can undo the deletion', 'dialog')
         if many > 0:
             page.type('dialog input', root[1:])
         page.click('dialog button.primary')
-        page.find('.deleted button', 'Take back')
+        page.find('.deleted button', 'Undo')
         equal(web('GET', '/v1/node' + root).status, 404)
-        page.click('.deleted button', 'Take back')
+        page.click('.deleted button', 'Undo')
         page.see('^' + root[1:], '.node h1')
         equal(nodes(root), before)
 
@@ -182,10 +182,10 @@ def test_whose_ephemerals_go() -> None:
     next(events)
     page.open_node('/locks')
     page.choose('Delete')
-    page.see('One is ephemeral', 'dialog')
+    page.see('1 ephemeral znode owned by 1 active session', 'dialog')
     page.see(r'/locks/held \(%s\)' % session['id'], 'dialog')
     page.click('dialog button.primary')
-    page.click('.deleted button', 'Take back')
+    page.click('.deleted button', 'Undo')
     page.see('^locks', '.node h1')
     equal(web('GET', '/v1/children/locks').json['children'], [])
     events.close()
@@ -204,29 +204,33 @@ TAKEN = (FILE.encode(), FILE.replace('\n', '\r\n').encode() + b'\r\n',
 REFUSED = (
     (FILE.encode('latin-1'), 'UTF-8'),
     (FILE[:-12].encode(), 'last line is missing'),
-    (FILE.replace(':2}', ':3}').encode(), 'Line 4: 3 nodes are wanted'),
-    ((FILE + FILE).encode(), 'Line 5: something follows'),
+    (FILE.replace(':2}', ':3}').encode(), 'Line 4: expected 3 znodes'),
+    ((FILE + FILE).encode(), 'Line 5: unexpected content'),
     (FILE.replace('"path":"/a/b"', '"path_base64":"/w=="').encode(),
-     'Line 3: a name that is not UTF-8'),
-    (FILE.replace('"data":"é"', '"dat":"é"').encode(), 'Line 2: no data'),
-    (FILE.replace('null', 'null,"alc":[]').encode(), 'Line 3: “alc” is not'),
+     'Line 3: cannot import a path that is not valid UTF-8'),
+    (FILE.replace('"data":"é"', '"dat":"é"').encode(),
+     'Line 2: missing “data”'),
+    (FILE.replace('null', 'null,"alc":[]').encode(),
+     'Line 3: unknown field “alc”'),
     (FILE.replace('null', 'null,"acl":[{"scheme":"ip","id":"::1","perm":"r"}]'
-                  ).encode(), 'Line 3: “perm” is not'),
+                  ).encode(), 'Line 3: unknown field “perm”'),
     (FILE.replace('null', 'null,"acl":[{"scheme":"ip","id":"::1"}]').encode(),
-     'Line 3: an entry of “acl”'),
-    (FILE.replace('null', 'null,"acl":null').encode(), 'Line 3: “acl” is no'),
+     'Line 3: each “acl” entry must have'),
+    (FILE.replace('null', 'null,"acl":null').encode(), 'Line 3: “acl” must'),
     (FILE.replace('null', '"x","data" : "\\\\\\":"').encode(),
-     'Line 3: a key is there twice'),
+     'Line 3: duplicate field name'),
     (FILE.replace('null', 'null,"sequence":"1"').encode(), 'Line 3: “sequ'),
-    (FILE.replace('"/a"}', '"/a","no":1}', 1).encode(), 'Line 1: “no” is not'),
-    (FILE.replace(':1', ':2', 1).encode(), 'Line 1: an export of a newer'),
-    (FILE.replace('/a/b', '/ab').encode(), 'Line 3: not below /a'),
-    (FILE.replace('/a/b', '/a//b').encode(), 'Line 3: no path: /a//b'),
-    (FILE.replace('/a/b', '/a/').encode(), 'Line 3: no path: /a/'),
+    (FILE.replace('"/a"}', '"/a","no":1}', 1).encode(),
+     'Line 1: unknown field “no”'),
+    (FILE.replace(':1', ':2', 1).encode(), 'Line 1: unsupported export'),
+    (FILE.replace('/a/b', '/ab').encode(),
+     'Line 3: the path is outside the exported subtree /a'),
+    (FILE.replace('/a/b', '/a//b').encode(), 'Line 3: invalid path /a//b'),
+    (FILE.replace('/a/b', '/a/').encode(), 'Line 3: invalid path /a/'),
     (FILE.replace('"nodes":2', '"error":"NO_AUTH","message":"why"').encode(),
-     'Line 4: the export had ended with an error: why'),
-    (b'{"path":', 'Line 1: this is no JSON'),
-    (b'', 'No nodes'),
+     'Line 4: the file is incomplete because the export failed: why'),
+    (b'{"path":', 'Line 1: invalid JSON'),
+    (b'', 'contains no znodes'),
 )
 
 

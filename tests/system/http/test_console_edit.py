@@ -202,11 +202,11 @@ def test_the_place_of_an_error() -> None:
     make('/error', b'{\n  "a": 1,\n  "b": [1, 2]\n}\n')
     edit('/error')
     page.driver.execute_script(TYPE, 10, ' ')  # the comma behind 1
-    page.see('Line 3, column 3: Here a comma or } is missing', '.place')
+    page.see('Line 3, column 3: Expected a comma or }', '.place')
     equal(page.driver.execute_script(
         'return document.querySelector(".data .wrong").dataset.line'), '3')
     page.click('#save')
-    page.see('no JSON any more', 'dialog')
+    page.see('no longer valid JSON', 'dialog')
     page.click('dialog button', 'Cancel')
     equal(data('/error')[10:11], b',')
     page.driver.execute_script(TYPE, 10, ',')
@@ -248,13 +248,13 @@ def test_unsaved_text_stays() -> None:
     equal(typed(), 'typed')
     # Others write, delete it, and the servers are away for a while.
     equal(web('PUT', '/v1/node/left', 'theirs').status, 200)
-    page.see('Somebody has changed', '.data .notice')
+    page.see('Another client modified', '.data .notice')
     equal(typed(), 'typed')
     equal(web('DELETE', '/v1/node/left').status, 204)
-    page.see(r'no node(?s:.*)Deleted(?s:.*)- theirs', '.node')
+    page.see(r'does not exist(?s:.*)Deleted(?s:.*)- theirs', '.node')
     equal(typed(), 'typed')
     page.click('#save')
-    page.click('dialog button', 'Create it with my text')
+    page.click('dialog button', 'Recreate')
     page.find('#edit')
     equal(data('/left'), b'typed')
     assert not asks_before_it_leaves()
@@ -269,7 +269,7 @@ def test_giving_up_asks() -> None:
     page.click('dialog button', 'Cancel')
     equal(typed(), 'typed')
     page.click('.data button', 'Cancel')
-    page.click('dialog button', 'Give up')
+    page.click('dialog button', 'Discard')
     page.see('before', '.data pre')
     assert not asks_before_it_leaves()
 
@@ -278,7 +278,7 @@ def test_access_that_is_not_saved_stays() -> None:
     make('/acl', b'')
     make('/elsewhere', b'')
     page.open_node('/acl')
-    page.click('.tabs button', 'Access')
+    page.click('.tabs button', 'ACL')
     page.click('.access button', 'Add')
     page.type('.access tr:nth-child(2) td:nth-child(2) input', 'ann:x')
     page.open_node('/elsewhere')
@@ -302,7 +302,7 @@ def test_a_file_is_shown_before_it_is_written() -> None:
         with tempfile.NamedTemporaryFile() as file:
             file.write(b'one\n2\nthree\n')
             file.flush()
-            page.choose('Load from file', '.data')
+            page.choose('Upload data', '.data')
             page.find('#file').send_keys(file.name)
             page.see('two', 'dialog .old')
             page.click('dialog button', answer)
@@ -342,7 +342,7 @@ def test_somebody_made_the_node_anew() -> None:
     equal(data('/anew'), b'theirs')
     page.click('dialog button', 'Cancel')
     page.click('.data button', 'Cancel')
-    page.click('dialog button', 'Give up')
+    page.click('dialog button', 'Discard')
 
 
 def test_no_complaints() -> None:

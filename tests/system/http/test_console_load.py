@@ -35,7 +35,8 @@ def make(path: str, size: int = 0) -> None:
 def test_others_see_totals() -> None:
     page.go('ensemble')
     page.see('60 min ago', '.load')
-    page.see('Administrators see addresses.*operator.auth', '.load')
+    page.see('Only administrators can see the top.*operator.auth', '.load')
+    page.see('No load problems detected', '.load .summary.good')
     page.see(r'Operations\s+\w+', '.ranks')
     assert 'Addresses' not in page.text(page.find('.ranks'))
 
@@ -46,8 +47,8 @@ def test_a_wrong_password_is_no_login() -> None:
     page.type('dialog input[name=user]', 'super')
     page.type('dialog input[name=password]', 'of before the restart')
     page.press(Keys.ENTER)
-    page.see(r'super \(unchecked\)', '#login')
-    page.see('super may not see this, or the password is wrong', '.page')
+    page.see(r'super \(unverified\)', '#login')
+    page.see('super does not have permission, or the password is', '.page')
     page.click('.page button', 'Log in again')
     page.type('dialog input[name=user]', 'digest:super:test')
     page.press(Keys.CONTROL, 'a', 'x', 'v')  # as the line of operator.auth
@@ -84,11 +85,11 @@ def show_sizes() -> None:
 
 def test_sizes_lead_to_the_largest() -> None:
     show_sizes()
-    page.see('5 nodes with 59.0 kB', '.sizes')
-    page.see(r'Nodes\s+large\s+\S+ kB\s+59.0 kB\s+3\s+small', '.sizes table')
+    page.see('5 znodes with 59.0 kB', '.sizes')
+    page.see(r'Znodes\s+large\s+\S+ kB\s+59.0 kB\s+3\s+small', '.sizes table')
     page.click('.sizes a', 'large')
     page.see('^large$', '.node h1')
-    page.see(r'Nodes\s+b\s+\S+ kB\s+50.0 kB\s+1\s+a\s', '.sizes table')
+    page.see(r'Znodes\s+b\s+\S+ kB\s+50.0 kB\s+1\s+a\s', '.sizes table')
     page.click('.sizes a', 'b')  # which has no children, but data
     page.see('xxx', 'pre')
 
@@ -98,12 +99,12 @@ def test_a_form_finds_nodes() -> None:
     page.click('.sizes select[name=size]')
     page.click('.sizes option', '10 kB or more')
     page.click('.sizes button', 'Find')
-    page.see('1 found among 5 nodes', '.sizes')
+    page.see('Found 1 match in 5 znodes', '.sizes')
     page.find('.sizes a', 'large/b')
     page.click('.sizes button', 'Clear')
     page.type('.sizes [name=name]', 'mal')
     page.click('.sizes button', 'Find')
-    page.see('1 found among 5 nodes', '.sizes')
+    page.see('Found 1 match in 5 znodes', '.sizes')
     page.find('.sizes a', 'small')
 
 
@@ -112,11 +113,11 @@ def test_servers_without_figures_are_named() -> None:
     with apache_server.ApacheServer() as apache:
         with Web('--servers', apache.hosts) as other:
             page.driver.get(other.url + '/#ensemble')
-            page.see('No server has figures(?s:.*)Apache', '.load')
-            page.find('.chart', 'Requests a second')
+            page.see('No server provides past metrics(?s:.*)Apache', '.load')
+            page.find('.chart', 'Requests per second')
             page.go('/')
             page.click('#side-sizes')
-            page.see('nodes with', '.sizes')
+            page.see('znodes with', '.sizes')
 
 
 def test_no_complaints() -> None:

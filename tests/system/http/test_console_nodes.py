@@ -42,11 +42,11 @@ def names() -> List[str]:
 
 def choose(*children: str) -> None:
     for name in children:
-        page.click('[aria-label="Choose %s"]' % name)
+        page.click('[aria-label="Select %s"]' % name)
 
 
 def test_the_root_shows_health_and_children() -> None:
-    page.see('One server, which is up', '.node .summary')
+    page.see('Healthy: the standalone server is available', '.node .summary')
     page.find(ROWS, 'zookeeper')
 
 
@@ -70,14 +70,14 @@ def test_children_are_sorted_filtered_and_chosen() -> None:
     page.until(lambda: names()[0] == 'n10', 'a filter')
     choose('n10', 'n12')
     page.click('.child-list .bar button', 'Delete')
-    page.see(r'(?s)Delete 2 nodes\?.*/list/n10.*/list/n12', 'dialog')
+    page.see(r'(?s)Delete 2 znodes\?.*/list/n10.*/list/n12', 'dialog')
     page.click('dialog button.primary')
     page.until(lambda: 'n10' not in names() and 'n12' not in names(),
                'their end')
     equal(web('GET', '/v1/node/list').json['stat']['children'], 13)
-    page.click('.deleted button', 'Take back')
+    page.click('.deleted button', 'Undo')
     page.see('^n1[02]$', '.node h1')
-    page.click('.deleted button', 'Take back')
+    page.click('.deleted button', 'Undo')
     page.until(lambda: web('GET', '/v1/node/list').json['stat']['children']
                == 15, 'all again')
 
@@ -123,7 +123,7 @@ def test_search_looks_into_data() -> None:
     make('/search', '/search/needle')
     equal(web('PUT', '/v1/node/search', 'a Needle, a needle').status, 200)
     page.type('#search', 'needle')
-    page.see('/search/needle\\s+In the data\\s+/search', '.found')
+    page.see('/search/needle\\s+Matches in data\\s+/search', '.found')
     page.press(Keys.ESCAPE)
 
 
@@ -138,12 +138,12 @@ def test_a_session_unfolds_and_ends() -> None:
     next(events)
     page.go('sessions')
     page.type('.page input[type=search]', name)
-    page.click('.sessions summary', '1,000 nodes')
+    page.click('.sessions summary', '1,000 znodes')
     page.see('/held/100', '.sessions')
-    page.click('.sessions button', 'End')
-    page.see('Its 1,000 ephemeral nodes go, too', 'dialog')
+    page.click('.sessions button', 'Close…')
+    page.see('deletes its 1,000 ephemeral znodes', 'dialog')
     page.click('dialog button.primary')
-    page.see('The session has ended')
+    page.see('Session closed')
     equal(page.find('.page input[type=search]').get_attribute('value'), '')
     page.type('.page input[type=search]', 'nobody')
     page.click('.page button', 'Show all')
@@ -161,7 +161,7 @@ def test_who_holds_a_lock() -> None:
     session = cli.json('line', '/deploy')[0]['session']
     bob = Follower(cli, 'lock', '/deploy', '--data', 'bob')
     page.open_node('/deploy')
-    page.see(r'holds\s+anna\s.*\s%s\s+127.0.0.1\s+waits\s+bob' % session,
+    page.see(r'Holding\s+anna\s.*\s%s\s+127.0.0.1\s+Waiting\s+bob' % session,
              '.line')
     # A narrow column cuts a name in front of its number.
     page.see('^0000000000$', ROWS + ':has([title$="000"]) .end')
@@ -175,7 +175,7 @@ def test_who_holds_a_lock() -> None:
           1)
     page.open_node('/deploy')
     anna.end()
-    page.see(r'holds\s+bob\s', '.line')
+    page.see(r'Holding\s+bob\s', '.line')
     bob.end()
     page.go('/')
 
