@@ -1,7 +1,7 @@
 #!/bin/sh
 # Checks that the documentation covers every configuration key (in the right
 # section of docs/reference/configuration.md), operation (docs/reference/compatibility.md), four-letter
-# command (docs/operate/server.md) and alert (docs/operate/troubleshooting.md). Also checks
+# command (docs/reference/admin-commands.md) and alert (docs/operate/troubleshooting.md). Also checks
 # that the files and functions named in the developer documentation exist.
 # Usage: docs.sh SOURCE_DIR
 # shellcheck disable=SC2016 # the backquotes are Markdown
@@ -57,8 +57,8 @@ words=$(sed -n '/commands\[\]/,/};/p' server/admin/commands.c |
     sed -n 's/^    {"\([a-z]*\)".*/\1/p')
 [ "$(echo "$words" | wc -l)" -ge 18 ] || complain 'commands.c: not read'
 for word in $words; do
-    grep -q "^| \`$word\` | " docs/operate/server.md ||
-        complain "docs/operate/server.md: no row of $word"
+    grep -q "^| \`$word\` | " docs/reference/admin-commands.md ||
+        complain "docs/reference/admin-commands.md: no row of $word"
 done
 
 alerts=$(sed -n 's/.*alert: //p' contrib/prometheus/alerts.yml)
