@@ -20,7 +20,7 @@ session/%.$(OBJEXT) replica/%.$(OBJEXT): AM_CFLAGS += $(CORRAL_LTO_OBJECTS)
 BUILT_SOURCES =
 CLEANFILES =
 MOSTLYCLEANFILES =
-EXTRA_DIST = LICENSE README.md CONTRIBUTING.md quickstart runtests \
+EXTRA_DIST = LICENSE README.md CONTRIBUTING.md SECURITY.md quickstart runtests \
 	contrib/grafana/corral.json contrib/kubernetes/corral-pod \
 	contrib/kubernetes/corral.yaml contrib/kubernetes/chart \
 	contrib/prometheus/alerts.yml contrib/prometheus/alerts-test.yml \
