@@ -240,7 +240,7 @@ def test_wrong_words_are_explained() -> None:
 def test_the_commands_of_the_docs_bring_a_subtree_back() -> None:
     with open(os.path.join(SOURCE, 'docs', 'operate/history.md')) as file:
         section = file.read().split('## Recovering a deleted subtree')[1]
-    commands = re.findall(r'^    \$ corral (.*)', section.split('\n## ')[0],
+    commands = re.findall(r'^ +\$ corral (.*)', section.split('\n## ')[0],
                           re.M)
     with world() as (server, zk, cli, operator):
         zk.create('/app/old', makepath=True)
