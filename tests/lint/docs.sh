@@ -13,8 +13,9 @@ complain() {
 }
 
 # Extract "CLASS NAME" from each row of the key table. A TLS row defines both
-# ssl.X and ssl.quorum.X.
+# ssl.X and ssl.quorum.X. A row can wrap after its opening parenthesis.
 keys=$(sed -n \
+    -e '/^    [A-Z_]*($/{N;s/\n *//;}' \
     -e 's/^    \(WORKS\|RANGE\|SECRET\|YES_NO\)("\([^"]*\)"[,)].*/works \2/p' \
     -e 's/^    {\.name = "\([^"]*\)"[,)].*/works \1/p' \
     -e 's/^    TLS_IGNORED("\([^"]*\)"[,)].*/ignored ssl.\1/p' \
@@ -29,9 +30,9 @@ keys=$(sed -n \
 # column of the table under the heading for their class.
 documented=$(awk -F'|' '
     /^## /  { class = "works" }
-    /^### / { class = $0 == "### Ignored" ? "ignored" : \
-              $0 == "### No effect yet" ? "no-effect-yet" : \
-              $0 == "### Refused" ? "refused" : "works" }
+    /^### / { class = $0 == "### Ignored keys" ? "ignored" : \
+              $0 == "### Unimplemented keys" ? "no-effect-yet" : \
+              $0 == "### Rejected keys" ? "refused" : "works" }
     /^\| `/ {
         count = split($2, parts, "`")
         for (i = 2; i < count; i += 2) print class, parts[i]
