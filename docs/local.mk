@@ -1,6 +1,9 @@
 EXTRA_DIST += \
 	docs/README.md \
+	docs/concepts.md \
+	docs/getting-started.md \
 	docs/glossary.md \
+	docs/guarantees.md \
 	docs/install.md \
 	docs/develop \
 	docs/images \
