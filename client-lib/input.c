@@ -241,6 +241,14 @@ static void on_reply(struct corral *client, struct slice frame,
         set_reason(&pending, frame, result.code);
     }
     client_complete_request(client, &pending, &result);
+    /* Apache ZooKeeper closes the connection after it rejects an unknown
+     * operation, but it may answer a few more requests first. Close the
+     * connection now, so that it cannot break during the traversal that
+     * replaces a rejected search. */
+    if (pending.op == ZK_OP_FIND && result.code == CORRAL_UNIMPLEMENTED &&
+        conn->phase == CONN_UP) {
+        conn_disconnect(client, "the server does not support searches");
+    }
 }
 
 static void on_frame(struct corral *client, struct slice frame)

@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 
 #include "base/clock.h"
+#include "client-lib/find_nodes.h"
 #include "tests/unit/client/fake.h"
 
 #define CALLS 8
@@ -31,6 +32,21 @@ Test(reply, answers_come_in_order_and_once)
         cr_assert_eq(calls[i].result->zxid, 7);
         call_was(&calls[i], CORRAL_OK);
     }
+    fake_finish(&fake);
+}
+
+Test(reply, a_rejected_search_closes_the_connection)
+{
+    struct fake fake;
+    struct call call = {.count = 0};
+
+    fake_start(&fake, FAKE_TIMEOUT_MS);
+    cr_assert_eq(client_find(fake.client, "/", &(struct zk_find_request){0},
+                             call_done, &call),
+                 CORRAL_OK);
+    fake_code(&fake, fake_expect(&fake, ZK_OP_FIND).xid, ZK_UNIMPLEMENTED);
+    fake_until_gone(&fake);
+    call_was(&call, CORRAL_UNIMPLEMENTED);
     fake_finish(&fake);
 }
 
