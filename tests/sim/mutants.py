@@ -30,8 +30,9 @@ from harness.seeds import SEED  # noqa: E402
 SCENARIOS = ('unit-scenarios', 'members/*')
 BY_TESTS = {
     8: ('unit-scenarios', 'scenario_*/*'),
-    45: SCENARIOS, 47: SCENARIOS, 50: SCENARIOS, 52: SCENARIOS,
+    45: SCENARIOS, 47: SCENARIOS, 52: SCENARIOS,
     55: SCENARIOS, 56: SCENARIOS, 57: SCENARIOS,
+    50: ('unit-zab', 'zab_election_members/*'),
     53: ('unit-replica', 'replica_members_change/*'),
     54: ('unit-server-peer', 'net_peer_hello/*'),
     63: ('unit-replica', 'replica_lazy/*'),

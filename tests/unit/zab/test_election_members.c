@@ -10,6 +10,7 @@
 
 static struct zab *zab;
 static struct peer_msg vote; /* our latest */
+static zxid_t checkpoint;    /* The zxid that the fake store reports. */
 
 static void step(const struct zab_input *input)
 {
@@ -22,7 +23,7 @@ static void step(const struct zab_input *input)
                                       .seq = effect->store.seq,
                                       .reader_id = effect->store.reader_id,
                                       .last = true,
-                                      .zxid = zxid_make(2, 9)};
+                                      .zxid = checkpoint};
 
         if (effect->type == ZAB_SEND && effect->message.type == PEER_VOTE) {
             vote = effect->message;
@@ -65,6 +66,7 @@ static void begin(bool votes, bool of_record)
         durable.members_count = 1;
         buf_deinit(&bytes);
     }
+    checkpoint = durable.zxid_checkpoint;
     zab = zab_create(&config, &durable);
     blob_unref(record.payload);
     step(&(struct zab_input){.type = ZAB_IN_TICK});
@@ -121,4 +123,49 @@ Test(zab_election_members, the_vote_of_other_data_elects_nobody)
                          data == 1 ? "discovery" : "election");
         zab_destroy(zab);
     }
+}
+
+/* Starts three voters without data, and returns the candidate that this server
+ * votes for. peer_record is the membership record that the others report. */
+static uint64_t first_vote(bool files_of_record, zxid_t peer_record)
+{
+    struct member members[] = {{.id = 1, .weight = 1},
+                               {.id = 2, .weight = 1},
+                               {.id = SELF, .weight = 1}};
+    struct zab_config config = {.self_id = SELF,
+                                .members = members,
+                                .members_count = 3,
+                                .members_of_record = files_of_record,
+                                .ticks_init_max = 1000,
+                                .ticks_sync_max = 500,
+                                .ticks_heartbeat = 5,
+                                .ticks_leader_timeout = 35,
+                                .proposals_inflight_max = 16,
+                                .members_change = true};
+
+    zab = zab_create(&config, &(struct durable_state){0});
+    step(&(struct zab_input){.type = ZAB_IN_TICK});
+    for (uint64_t id = 1; id <= 2; id++) {
+        struct peer_msg msg = {.type = PEER_VOTE};
+
+        link_to(id, true);
+        msg.vote.round = vote.vote.round;
+        msg.vote.state = PEER_LOOKING;
+        msg.vote.members = peer_record;
+        msg.vote.no_log = msg.vote.recovering = true;
+        step(&(struct zab_input){
+            .type = ZAB_IN_MESSAGE, .peer_id = id, .message = &msg});
+    }
+    cr_assert_str_eq(zab_phase_name(zab), "election");
+    zab_destroy(zab);
+    return vote.vote.candidate;
+}
+
+/* Checks the rule Founders. A membership record proves that the ensemble has
+ * existed, so its empty voters must not start a new one. */
+Test(zab_election_members, a_known_record_prevents_a_first_election)
+{
+    cr_assert_eq(first_vote(false, 0), SELF);
+    cr_assert_eq(first_vote(true, 0), 0);
+    cr_assert_eq(first_vote(false, zxid_make(2, 8)), 0);
 }
