@@ -58,9 +58,7 @@ def abilities(args, network):
         able.add('network')
     if args.kind == 'corral':
         able.add('repair')  # Apache takes an emptied server for a new one
-        able.add('members')
-        if os.path.exists(SHIM):
-            able |= {'disk', 'clock'}
+        able |= {'members', 'disk', 'clock'}
     return able - set(args.without)
 
 
@@ -174,6 +172,9 @@ def main():
             faults, wait = nemeses.draw_round(args.seed, number, ids, able)
             print('\n'.join(map(str, faults)), '\nthen', wait)
         return 0
+    if abilities(args, None) & {'disk', 'clock'} and not os.path.exists(SHIM):
+        parser.error('disk and clock faults need %s (run ./runtests build)'
+                     % SHIM)
     if 'network' not in args.without:
         netns.enter()
     command = 'chaos.py --servers %d --observers %d --seconds %d --seed %d' % (

@@ -367,11 +367,11 @@ def candidates(build: Build, source: str) -> Dict[str, Iterable[str]]:
         'event': {name for call in re.findall(
             r'\b(?:LOG|REPLICA)_(?:ERROR|WARN|INFO|DEBUG),([^,;]*)', code)
             for name in literals(call, r'\w+')} | set(re.findall(
-                r'event=(\w+)', read(source, 'docs/*.md'))),
+                r'event=(\w+)', read(source, 'docs/**/*.md'))),
         'constant': literals(code, r'corral_\w+') | set(re.findall(
             r'\b(?:cli_)?json_\w+\((?:[^,;"]*,\s*)?"(\w+)"', code)) | (
                 literals(code, r'[a-z]+_\w+') &
-                set(re.findall(r'`(\w+)`', read(source, 'docs/*.md'))))}
+                set(re.findall(r'`(\w+)`', read(source, 'docs/**/*.md'))))}
 
 
 def record(source: str) -> None:

@@ -223,8 +223,7 @@ def test_forms():
 
 def test_forms_are_apaches():
     if not apache_server.available():
-        print('skipped: Apache ZooKeeper is not installed')
-        return
+        raise named_tests.Skip('Apache ZooKeeper is not installed')
     with apache_server.ApacheServer() as server:
         hosts = '127.0.0.1:%d' % server.port
         with Scene(hosts) as scene:
