@@ -21,5 +21,6 @@ client_lib_admin_libadmin_a_SOURCES = \
 	client-lib/admin/walk.c client-lib/admin/walk.h
 client_lib_admin_libadmin_a_CFLAGS = $(AM_CFLAGS) $(EVENT_CFLAGS) \
 	$(CJSON_CFLAGS)
-admin_libs = client-lib/admin/libadmin.a $(client_libs) $(CJSON_LIBS)
+admin_libs = client-lib/admin/libadmin.a $(client_libs) proto/libproto.a \
+	$(base_libs) $(CJSON_LIBS)
 EXTRA_DIST += client-lib/admin/README

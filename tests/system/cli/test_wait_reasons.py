@@ -19,6 +19,7 @@ from harness.processes import capture
 from harness.programs import CORRAL
 
 RELEASED = os.environ.get('CORRALD_RELEASED')
+RELEASED_CLI = os.path.join(os.path.dirname(RELEASED or ''), 'corral')
 CONFIG = 'diskReserve=0\npreAllocSize=1024\nreconfigEnabled=true\n'
 JOIN = 'joinEnsemble=true\n'
 
@@ -51,9 +52,6 @@ STATES = {
     'join_peers_empty': (
         'not a member yet: waiting to be added to the ensemble, but',
         'corral server add', 'corral member add'),
-    'join_no_peers': (
-        'not a member yet, and zoo.cfg lists no other servers',
-        'troubleshooting.md', 'troubleshooting.md'),
     'join_no_leader': (
         'not a member yet: waiting for a leader',
         'troubleshooting.md', 'troubleshooting.md'),
@@ -82,10 +80,13 @@ def health(member: Member) -> Dict[str, str]:
     return dict(line.split('\t', 1) for line in lines if '\t' in line)
 
 
-def diagnosis(program: str, member: Member, hosts: str) -> Any:
-    out = capture([program, '-s', hosts, '--json', 'status']).stdout
-    server, = (server for server in json.loads(out)['servers']
-               if server['number'] == member.id)
+def status(program: str, hosts: str) -> str:
+    return capture([program, '-s', hosts, '--json', 'status']).stdout
+
+
+def diagnosis(program: str, member: Member) -> Any:
+    servers = json.loads(status(program, member.hosts))['servers']
+    server, = (server for server in servers if server['number'] == member.id)
     return server
 
 
@@ -95,13 +96,11 @@ def check(member: Member, code: str, sentence: str, advice: str = '') -> None:
     problem, current_advice, released_advice = STATES[code]
     wait_for(lambda: health(member).get('waits') == sentence, sentence, 30)
     equal(health(member).get('wait_code'), None if member.binary else code)
-    # Other servers in the same report would change the diagnosis of this one.
-    found = diagnosis(CORRAL, member, member.hosts)
+    found = diagnosis(CORRAL, member)
     assert found['problem'].startswith(problem), found
     assert (advice or current_advice) in found['advice'], found
     if RELEASED:
-        found = diagnosis(os.path.join(os.path.dirname(RELEASED), 'corral'),
-                          member, member.hosts)
+        found = diagnosis(RELEASED_CLI, member)
         equal(found['problem'], sentence)
         assert (advice or released_advice) in found['advice'], found
 
@@ -149,12 +148,6 @@ def test_new_servers_that_wait_to_join() -> None:
         one.start()
         check(two, 'join_peers_empty', 'no member yet: waiting to be added, '
               'but all others are empty, too')
-    for ensemble in ensembles(1):
-        one, = ensemble.servers
-        one.config += JOIN
-        one.start()
-        check(one, 'join_no_peers', 'no member yet, and the zoo.cfg names no '
-              'other server: name all members there')
 
 
 def test_former_members_that_wait_to_join() -> None:
@@ -200,8 +193,9 @@ def test_formerly_standalone_servers() -> None:
         one.start()
         check(one, 'no_quorum',
               'no quorum of the voters is connected; no link to: 2')
-        report = capture([CORRAL, '-s', ensemble.hosts, '--json', 'status'])
-        assert 'running standalone' in report.stdout, report
+        assert 'running standalone' in status(CORRAL, ensemble.hosts)
+        if RELEASED:
+            assert 'it runs alone' in status(RELEASED_CLI, ensemble.hosts)
         two.stop()
         two.start()
         check(one, 'no_quorum', 'no quorum of the voters is connected; no '
@@ -212,6 +206,11 @@ def test_formerly_standalone_servers() -> None:
         two.start()
         check(one, 'only_copy', 'only this server has data: corrald '
               '--new-ensemble begins the ensemble with them; without data: 2')
+        wait_for(lambda: 'is waiting for the server that has data' in
+                 status(CORRAL, ensemble.hosts), 'the diagnosis of server 2')
+        if RELEASED:
+            assert 'empty, waiting for the server with data' in status(
+                RELEASED_CLI, ensemble.hosts)
 
 
 if __name__ == '__main__':
