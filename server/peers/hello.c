@@ -63,6 +63,16 @@ void peer_hello_send(struct peer_conn *conn)
     (void)peer_link_write(conn);
 }
 
+/* Describes which ensemble has replaced the other. Both servers log the reason
+ * for a refusal, so it must not say "this server" or "the peer". */
+static const char *replacement_reason(bool connecting_is_newer)
+{
+    return connecting_is_newer ? "the connecting server's ensemble has "
+                                 "replaced the accepting server's"
+                               : "the accepting server's ensemble has replaced "
+                                 "the connecting server's";
+}
+
 /* Checks whether the ensemble of one of the two servers has replaced that of
  * the other (corrald --new-ensemble). Returns the reason for refusing the link,
  * or NULL. Call this only after authentication, because it notifies the loop if
@@ -80,10 +90,10 @@ static const char *check_ensemble_replaced(const struct peer_conn *conn,
                   "replaced by a new ensemble\"",
                   server_number(hello->sender));
         loop_stop_as_replaced(conn->net->loop);
-        return "the peer's ensemble has replaced this server's ensemble";
+        return replacement_reason(conn->accepted);
     }
     return cluster_id_is_successor(ours->cluster_id, hello->cluster_id)
-               ? "this server's ensemble has replaced the peer's ensemble"
+               ? replacement_reason(!conn->accepted)
                : NULL;
 }
 
@@ -109,7 +119,8 @@ static const char *version_mismatch_reason(const struct hello *ours,
                                            const struct hello *hello)
 {
     return hello->version_max < ours->version_min
-               ? "the peer's version is too old for this ensemble's data"
+               ? "the older of the two servers does not support this "
+                 "ensemble's data"
                : "no common protocol version";
 }
 

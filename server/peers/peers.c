@@ -71,7 +71,7 @@ static void expire_connections(struct list *conns, int64_t now_ms,
         conn->since_ms = peer_postpone_time(conn->since_ms, late_ms, now_ms);
         if (now_ms - conn->since_ms >= max_ms) {
             if (conn->stage == PEER_HANDSHAKE) {
-                peer_log_refused(conn, 0, "no hello in time",
+                peer_log_refused(conn, 0, "timed out waiting for the handshake",
                                  slice_make(NULL, 0));
             }
             peer_link_free(conn);
@@ -307,7 +307,8 @@ static uint64_t drop_peers_over_frame_limit(struct net_peer *net,
         if (peer_is_in_mask(&net->members[i], peers) && conn != NULL &&
             size > peer_frame_max(conn->version)) {
             peers &= ~(UINT64_C(1) << net->members[i].slot);
-            peer_link_fail(conn, "a record is too long for its release");
+            peer_link_fail(conn,
+                           "a record is too large for the peer's version");
         }
     }
     return peers;
@@ -373,8 +374,7 @@ void net_peer_send(struct net_peer *net, enum peer_link link, uint64_t peers,
     for (size_t i = 0; up != 0 && i < net->members_count; i++) {
         if (peer_is_in_mask(&net->members[i], up) &&
             peer_link_unsent(writable_link(net, i, link)) > max) {
-            peer_link_fail(writable_link(net, i, link),
-                           "too many unsent bytes");
+            peer_link_fail(writable_link(net, i, link), "send queue is full");
         }
     }
     peer_msg_release_payloads(msg);
@@ -416,7 +416,7 @@ void net_peer_connect(struct net_peer *net, uint64_t peers, const char *why)
     net->leader_failed = false;
     for (size_t i = 0; i < net->members_count; i++) {
         close_link(net, i, PEER_LINK_LEADER,
-                   why != NULL ? why : "another leader");
+                   why != NULL ? why : "the leader changed");
     }
     for (size_t i = 0; i < net->members_count; i++) {
         if (peer_is_in_mask(&net->members[i], peers)) {
@@ -510,7 +510,7 @@ static void report_link_up(struct peer_conn *conn)
     struct peer_member *member = &net->members[conn->member];
     enum peer_link link = conn->link;
 
-    close_link(net, conn->member, link, "replaced by a newer link");
+    close_link(net, conn->member, link, "replaced by a newer connection");
     if (conn->dial != NULL) {
         peer_dial_mark_succeeded(conn->dial);
         conn->dial = NULL;
@@ -536,7 +536,7 @@ static void report_link_up(struct peer_conn *conn)
     if (member->slot == PEER_NO_SLOT) {
         loop_run_effects(net->loop);
         if (member->slot == PEER_NO_SLOT && member->links[link] == conn) {
-            peer_link_fail(conn, "no room for one more server");
+            peer_link_fail(conn, "too many peers");
         }
     }
 }

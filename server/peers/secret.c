@@ -189,8 +189,8 @@ const char *peer_secret_check(struct peer_conn *conn, struct slice proofs)
         !conn->net->config->quorum_secret_required) {
         return NULL;
     }
-    return conn->proof.begun ? "the peer uses a different shared secret (check "
-                               "quorumSecretFile)"
-                             : "the peer did not authenticate with a shared "
-                               "secret (check its quorumSecretFile)";
+    return conn->proof.begun ? "the servers use different shared secrets "
+                               "(check quorumSecretFile)"
+                             : "only one of the two servers uses a shared "
+                               "secret (check quorumSecretFile)";
 }

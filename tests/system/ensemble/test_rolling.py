@@ -217,7 +217,7 @@ def finish(e: Ensemble, clients: List[Client]) -> None:
     last.start()
     wait_for(lambda: its.refusals(leader), 'it to be told', 30)
     wait_for(lambda: ours.refusals(last), 'the leader to refuse it', 30)
-    assert "the peer's version is too old" in ours.refusals(last)[0]
+    assert 'the older of the two servers' in ours.refusals(last)[0]
     all_work(clients)
     assert last.mode() is None and e.leader() is leader
     restart(last, newer)

@@ -88,7 +88,9 @@ Test(net_peer_hello, a_release_that_cannot_read_our_data_is_refused)
 
     two->version_least = HELLO_VERSION;
     hello.version_max = HELLO_VERSION - 1;
-    is_refused(hello, "the peer's version is too old for this ensemble's data");
+    is_refused(
+        hello,
+        "the older of the two servers does not support this ensemble's data");
 }
 
 Test(net_peer_hello, a_stranger_is_refused)
@@ -150,15 +152,17 @@ static struct hello relative(int times)
 
 Test(net_peer_hello, one_whose_ensemble_took_our_place_ends_us)
 {
-    is_refused(relative(2),
-               "the peer's ensemble has replaced this server's ensemble");
+    is_refused(
+        relative(2),
+        "the connecting server's ensemble has replaced the accepting server's");
     cr_assert(two->replaced);
 }
 
 Test(net_peer_hello, one_whose_place_we_took_does_not)
 {
-    is_refused(relative(-1),
-               "this server's ensemble has replaced the peer's ensemble");
+    is_refused(
+        relative(-1),
+        "the accepting server's ensemble has replaced the connecting server's");
     cr_assert(!two->replaced);
 }
 

@@ -118,13 +118,13 @@ Test(peer_secret, who_has_another_gets_none)
 {
     never_meet(
         FIRST, SECOND,
-        "the peer uses a different shared secret (check quorumSecretFile)");
+        "the servers use different shared secrets (check quorumSecretFile)");
 }
 
 Test(peer_secret, who_has_none_gets_none)
 {
     never_meet(FIRST, NULL,
-               "the peer did not authenticate with a shared secret (check its "
+               "only one of the two servers uses a shared secret (check "
                "quorumSecretFile)");
 }
 
@@ -133,8 +133,8 @@ Test(peer_secret, who_is_asked_and_has_none_gets_none)
     struct loop *two = serve(2, FIRST, true);
 
     (void)serve(1, NULL, true);
-    RIG_UNTIL(&rig, was_said("the peer did not authenticate with a shared "
-                             "secret (check its quorumSecretFile)"));
+    RIG_UNTIL(&rig, was_said("only one of the two servers uses a shared secret "
+                             "(check quorumSecretFile)"));
     rig_run(&rig, 300);
     cr_assert_eq(ups(two, PEER_LINK_ELECTION, 1), 0);
 }
@@ -253,20 +253,20 @@ Test(peer_secret, a_recorded_proof_is_worth_nothing)
     finish(begin(nonces), proof, text);
     cr_assert_str_eq(
         text,
-        "the peer uses a different shared secret (check quorumSecretFile)");
+        "the servers use different shared secrets (check quorumSecretFile)");
     /* Nor one for the other kind of link, or another server. */
     fd = begin(nonces);
     prove(FIRST, true, HELLO_ELECTION, 3, 2, nonces, proof);
     finish(fd, proof, text);
     cr_assert_str_eq(
         text,
-        "the peer uses a different shared secret (check quorumSecretFile)");
+        "the servers use different shared secrets (check quorumSecretFile)");
     fd = begin(nonces);
     prove(FIRST, true, HELLO_QUORUM, 3, 1, nonces, proof);
     finish(fd, proof, text);
     cr_assert_str_eq(
         text,
-        "the peer uses a different shared secret (check quorumSecretFile)");
+        "the servers use different shared secrets (check quorumSecretFile)");
     cr_assert_eq(ups(two, PEER_LINK_LEARNER, 3), 1);
 }
 
@@ -315,7 +315,7 @@ Test(peer_secret, our_own_proof_is_nobody_elses)
     cr_assert_eq(ours.proofs.len, HELLO_PROOF_SIZE);
     RIG_UNTIL(&rig, rig_told(two, REPLICA_PEER_DOWN, PEER_LINK_LEADER, 3) == 1);
     cr_assert(was_said(
-        "the peer uses a different shared secret (check quorumSecretFile)"));
+        "the servers use different shared secrets (check quorumSecretFile)"));
     cr_assert_eq(two->told_count, 1);
     arena_destroy(arena);
     (void)close(fd);
