@@ -68,8 +68,8 @@ static void print_histograms(const struct admin_job *job,
          .unit_s = 1e-3},
         {.name = "corral_write_step_seconds",
          .labels = "step=\"proposed\"",
-         .help = "Time from the arrival of a client write to each processing "
-                 "stage in seconds, measured with millisecond resolution",
+         .help = "Time in seconds from the arrival of a client write to each "
+                 "processing stage, measured with millisecond resolution",
          .values = &server->steps[INSPECT_PROPOSED],
          .unit_s = 1e-3},
         {.name = "corral_write_step_seconds",
@@ -86,8 +86,8 @@ static void print_histograms(const struct admin_job *job,
          .unit_s = 1e-3},
         {.name = "corral_commit_duration_seconds",
          .labels = "",
-         .help = "Time from the leader proposing a write to this server "
-                 "applying it in seconds, measured with millisecond resolution",
+         .help = "Time in seconds from the proposal of a write until this "
+                 "server applies it, measured with millisecond resolution",
          .values = server->commits,
          .unit_s = 1e-3},
         {.name = "corral_fsync_duration_seconds",

@@ -76,8 +76,8 @@ static const struct series table[] = {
          "Number of times this server has started looking for a leader"),
     SAME("election_time", SUMMARY, "Leader election time in milliseconds"),
     SAME("unavailable_time", SUMMARY,
-         "Time during which this server was not serving clients in "
-         "milliseconds"),
+         "Time in milliseconds during which this server was not serving "
+         "clients"),
     SAME("proposal_count", UNTYPED,
          "Number of proposed transactions (leader only)"),
     SAME("commit_count", UNTYPED,
@@ -91,7 +91,7 @@ static const struct series table[] = {
     SAME("snap_count", UNTYPED,
          "Number of learner synchronizations from a snapshot"),
     SAME("leader_uptime", GAUGE,
-         "Time since this server began serving as the leader in milliseconds "
+         "Time in milliseconds since this server began serving as the leader "
          "(leader only)"),
     SAME("last_proposal_size", GAUGE,
          "Size of the last proposal in bytes, or -1 if there was none (leader "
@@ -107,8 +107,8 @@ static const struct series table[] = {
     SAME("readlatency", SUMMARY, "Read latency in milliseconds"),
     SAME("updatelatency", SUMMARY, "Write latency in milliseconds"),
     SAME("propagation_latency", SUMMARY,
-         "Time from the leader proposing a write to this server applying it in "
-         "milliseconds"),
+         "Time in milliseconds from the proposal of a write until this server "
+         "applies it"),
     SAME("op_count_total", COUNTER, "Number of completed requests"),
     OURS("corral_requests", "corral_requests_total", COUNTER,
          "Number of completed requests by operation"),

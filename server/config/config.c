@@ -482,10 +482,11 @@ static void check_files(struct config_parser *parser)
         char shown[CONFIG_SANITIZED_SIZE];
 
         if (!is_directory(dirs[i])) {
-            config_error(
-                parser, config_key_line_number(parser, "datadir.autocreate"),
-                "directory %s does not exist and datadir.autocreate is false",
-                config_sanitize(dirs[i], shown));
+            config_error(parser,
+                         config_key_line_number(parser, "datadir.autocreate"),
+                         "%s is not an existing directory, and "
+                         "datadir.autocreate is false",
+                         config_sanitize(dirs[i], shown));
             return;
         }
     }

@@ -323,7 +323,7 @@ static bool set_yes_no_value(struct config_parser *parser,
         if (strcmp(word, key->harmless) != 0 &&
             strcmp(word, entry->value) != 0) {
             config_error(parser, entry->line,
-                         "%s: ZooKeeper accepts only yes or no for this key "
+                         "%s: ZooKeeper recognizes only yes or no for this key "
                          "and would treat \"%s\" as %s; use %s instead",
                          entry->key, config_sanitize(entry->value, shown),
                          key->harmless, word);

@@ -98,10 +98,10 @@ Test(server_config_found, zookeepers_keys_are_known)
         "W setting has no effect: letAnySaslUserDoX (z:5)\n");
 }
 
-#define OPPOSITE(key, given, means, word)                                \
-    config_rig_expect(                                                   \
-        CONFIG_BASE key "=" given "\n",                                  \
-        "E z:3: " key ": ZooKeeper accepts only yes or no for this key " \
+#define OPPOSITE(key, given, means, word)                                   \
+    config_rig_expect(                                                      \
+        CONFIG_BASE key "=" given "\n",                                     \
+        "E z:3: " key ": ZooKeeper recognizes only yes or no for this key " \
         "and would treat \"" given "\" as " means "; use " word " instead\n")
 
 /* In ZooKeeper forceSync=false syncs, and skipACL=true checks every ACL. */

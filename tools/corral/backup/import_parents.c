@@ -244,7 +244,7 @@ static int read_parent_counters(struct import *import)
     struct cli_pipeline pipe;
 
     cli_pipeline_init(&pipe, import->cli,
-                      "import: cannot restore the sequence counter");
+                      "import: restoring sequence counters");
     while ((parent = import_parents_next(&import->parents, parent)) != NULL) {
         struct counter_query *query;
         int code;
@@ -349,7 +349,7 @@ static int advance_counter(struct import *import, struct import_parent *parent)
             .type = CORRAL_OP_DELETE, .path = buf_text(&name), .version = -1};
     }
     cli_pipeline_init(&pipe, import->cli,
-                      "import: cannot restore the sequence counter");
+                      "import: restoring sequence counters");
     pipe.total = ((uint64_t)missing + most - 1) / most;
     while (missing > 0 && cli_pipeline_reserve(&pipe, REQUEST_COST)) {
         size_t count = (uint64_t)missing < most ? (size_t)missing : most;

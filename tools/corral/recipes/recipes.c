@@ -167,7 +167,7 @@ static int create_item_data_file(struct cli *cli,
     if (fd < 0 || lseek(fd, 0, SEEK_SET) != 0) {
         (void)cli_error(
             cli, CLI_FAILED,
-            "queue take: cannot create a temporary file for the item's data");
+            "queue take: cannot write the item's data to a temporary file");
     }
     return fd;
 }
