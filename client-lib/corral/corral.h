@@ -103,8 +103,7 @@ struct event_base; /* a libevent event loop */
     X(CORRAL_BAD_ARGUMENTS, -8, "bad arguments")                               \
     X(CORRAL_INVALID_STATE, -9, "invalid state")                               \
     X(CORRAL_NEW_CONFIG_NO_QUORUM, -13, "the new configuration has no quorum") \
-    X(CORRAL_RECONFIG_IN_PROGRESS, -14,                                        \
-      "another reconfiguration is in progress")                                \
+    X(CORRAL_RECONFIG_IN_PROGRESS, -14, "reconfiguration in progress")         \
     X(CORRAL_NO_NODE, -101, "no node")                                         \
     X(CORRAL_NO_AUTH, -102, "permission denied")                               \
     X(CORRAL_BAD_VERSION, -103, "bad version")                                 \
@@ -127,8 +126,7 @@ struct event_base; /* a libevent event loop */
     X(CORRAL_QUOTA_EXCEEDED, -125, "quota exceeded")                           \
     X(CORRAL_THROTTLED, -127, "throttled")                                     \
     X(CORRAL_BUSY, -1001, "too many outstanding requests")                     \
-    X(CORRAL_WOULD_DEADLOCK, -1002,                                            \
-      "a blocking call on the client's own thread would deadlock")             \
+    X(CORRAL_WOULD_DEADLOCK, -1002, "blocking call would deadlock")            \
     X(CORRAL_LOST, -1003, "lost ownership")                                    \
     X(CORRAL_REVOKED, -1004, "released at another client's request")           \
     X(CORRAL_HISTORY_UNKNOWN, -1005, "not covered by the retained history")    \
