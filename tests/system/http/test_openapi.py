@@ -260,7 +260,7 @@ def test_every_operation_matches_its_schemas() -> None:
 
 def test_mismatches_are_detected() -> None:
     schema = {'$ref': '#/components/schemas/Session'}
-    valid = {'session': 'token', 'id': '0x1', 'timeout': 1}
+    valid: Any = {'session': 'token', 'id': '0x1', 'timeout': 1}
     equal(mismatch(schema, valid), None)
     for value in ({}, [], {**valid, 'timeout': True}, {**valid, 'id': '1'},
                   {**valid, 'session': None}, {**valid, 'extra': 1}):
