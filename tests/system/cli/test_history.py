@@ -111,7 +111,8 @@ def test_the_log_says_what_and_who() -> None:
             cli(*operator, 'log', '/app/x', '--at', middle))
         assert 'bob' not in cli('log')
         assert 'administrators can see who' in said(cli, 'log', status=0)
-        assert 'administrators' in said(cli, 'log', '--user', 'bob', status=6)
+        assert '--user requires an administrator' in said(
+            cli, 'log', '--user', 'bob', status=6)
         equal([line for line in cli('log', '-p', '-n', '3').splitlines()
                if line[0] == ' '],
               ['    - (ACL) world:anyone:cdrwa',
@@ -214,7 +215,7 @@ def test_wrong_words_are_explained() -> None:
                 ('diff /', 'missing --at'),
                 ('diff / --at 1h --to 12:00CET', 'zone'),
                 ('log --since 2026-02-30', 'date or time does not exist'),
-                ('log --user=', 'empty'), ('log app', 'not a path'),
+                ('log --user=', 'empty'), ('log app', 'invalid path'),
                 ('log --forget', 'requires a valid absolute path'),
                 ('log --forget app', 'absolute'),
                 ('log --forget / --since 1h', 'used with --since'),

@@ -234,12 +234,13 @@ def test_by_http() -> None:
 def test_the_commands_of_the_docs() -> None:
     with alone() as (server, people), Web('--servers', people.hosts) as web:
         people.root('deleteall', '/shop')
-        for name, title, least in (('http', 'Fences', 6),
-                                   ('tenants', 'Fences', 8)):
+        for name, least in (('reference/http-api', 6),
+                            ('operate/multi-tenancy', 8)):
             with open(os.path.join(SOURCE, 'docs', name + '.md')) as page:
-                text = page.read().partition('\n## %s\n' % title)[2]
-            lines = re.findall(r'^    ((?:curl|corral|export|op=).*)',
-                               text.partition('\n## ')[0], re.M)
+                text = page.read().partition('\n## Subtree ACLs\n')[2]
+            text = text.partition('\n## ')[0].replace('\\\n', '')
+            lines = re.findall(
+                r'^ {4,}(?:\$ )?((?:curl|corral|export|op=).*)', text, re.M)
             assert len(lines) >= least, lines
             script = '\n'.join(lines).replace('curl', 'curl -sSf').replace(
                 '/var/lib/corral', server.data_dir).replace(
