@@ -87,7 +87,7 @@ static void warn_about_ignored_edits(const struct member_addresses *table,
         log_text(&line, "lines", buf_text(&names));
         log_text(&line, "reason",
                  "these lines differ from the stored membership, which takes "
-                 "precedence; use 'corral member' to change it");
+                 "precedence; use 'corral server' to change it");
         log_end(&line);
     }
     buf_deinit(&names);

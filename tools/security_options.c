@@ -61,10 +61,10 @@ static bool read_password(struct security_options *access, const char *path,
         replace_password(password, (const char *)line.data);
     } else if (err == ERR_NOT_FOUND) {
         (void)snprintf(access->why, sizeof(access->why),
-                       "%.128s has no password", path);
+                       "password file %.128s is empty", path);
     } else {
-        (void)snprintf(access->why, sizeof(access->why), "%.128s: %s", path,
-                       why);
+        (void)snprintf(access->why, sizeof(access->why),
+                       "cannot read password file %.128s: %s", path, why);
     }
     buf_wipe(&line);
     return err == 0;
@@ -164,7 +164,7 @@ void security_prompt_for_password(struct security_options *access)
         return;
     }
     (void)snprintf(prompt, sizeof(prompt),
-                   "Password of %.64s: ", options.sasl_user);
+                   "Password for %.64s: ", options.sasl_user);
     typed = getpass(prompt);
     if (typed != NULL) {
         replace_password(&access->sasl_password, typed);
@@ -175,7 +175,8 @@ void security_prompt_for_password(struct security_options *access)
 
 /* ---- environment variables ---- */
 
-static bool parse_tls_mode(struct security_options *access, const char *text)
+bool security_set_tls_mode(struct security_options *access, const char *name,
+                           const char *text)
 {
     static const char *const modes[] = {
         [CORRAL_TLS_OFF] = "off",
@@ -191,8 +192,9 @@ static bool parse_tls_mode(struct security_options *access, const char *text)
         }
     }
     (void)snprintf(access->why, sizeof(access->why),
-                   "CORRAL_TLS is on, off, any-name or insecure, not %.64s",
-                   text);
+                   "invalid %s value \"%.64s\": expected on, off, "
+                   "any-name or insecure",
+                   name, text);
     return false;
 }
 
@@ -226,9 +228,10 @@ bool security_read_environment(struct security_options *access)
         access->variables[option] = value;
         if (value != NULL && value[0] != '\0' &&
             option != ACCESS_TLS_PASSWORD && option != ACCESS_SASL_PASSWORD) {
-            known = option == ACCESS_TLS
-                        ? parse_tls_mode(access, value)
-                        : security_set_option(access, option, value);
+            known =
+                option == ACCESS_TLS
+                    ? security_set_tls_mode(access, variables[i].name, value)
+                    : security_set_option(access, option, value);
         }
     }
     return known;

@@ -5,40 +5,56 @@
 
 #include <corral/corral.h>
 
-/* Lists each option as X(ID, long name, name of its value or NULL for a
- * flag). */
-#define ACCESS_MAP(X)                                     \
-    X(ACCESS_TLS, "tls", NULL)                            \
-    X(ACCESS_TLS_CA, "tls-ca", "FILE")                    \
-    X(ACCESS_TLS_CERT, "tls-cert", "FILE")                \
-    X(ACCESS_TLS_KEY, "tls-key", "FILE")                  \
-    X(ACCESS_TLS_PASSWORD, "tls-password-file", "FILE")   \
-    X(ACCESS_TLS_ANY_NAME, "tls-any-name", NULL)          \
-    X(ACCESS_TLS_INSECURE, "tls-insecure", NULL)          \
-    X(ACCESS_SASL, "sasl", "MECHANISM[:USER]")            \
-    X(ACCESS_SASL_PASSWORD, "sasl-password-file", "FILE") \
-    X(ACCESS_SASL_KEYTAB, "sasl-keytab", "FILE")          \
-    X(ACCESS_SASL_SERVICE, "sasl-service", "NAME[/HOST]")
+/* Lists each option as X(ID, long name, name of its value or NULL for a flag,
+ * description). */
+#define ACCESS_MAP(X)                                                        \
+    X(ACCESS_TLS, "tls", NULL, "connect with TLS")                           \
+    X(ACCESS_TLS_CA, "tls-ca", "FILE",                                       \
+      "trust the CA certificates in FILE, in PEM, PKCS7 or DER format "      \
+      "(default: the system's CAs)")                                         \
+    X(ACCESS_TLS_CERT, "tls-cert", "FILE",                                   \
+      "present the client certificate and chain in FILE")                    \
+    X(ACCESS_TLS_KEY, "tls-key", "FILE",                                     \
+      "read the private key from FILE (default: the certificate file)")      \
+    X(ACCESS_TLS_PASSWORD, "tls-password-file", "FILE",                      \
+      "read the password of the private key from the first line of FILE")    \
+    X(ACCESS_TLS_ANY_NAME, "tls-any-name", NULL,                             \
+      "do not verify the server's name; anyone with a certificate from a "   \
+      "trusted CA can then impersonate a server")                            \
+    X(ACCESS_TLS_INSECURE, "tls-insecure", NULL,                             \
+      "do not verify the server's certificate; an attacker on the network "  \
+      "can then read and modify all traffic")                                \
+    X(ACCESS_SASL, "sasl", "MECHANISM[:USER]",                               \
+      "authenticate with DIGEST-MD5:USER or GSSAPI")                         \
+    X(ACCESS_SASL_PASSWORD, "sasl-password-file", "FILE",                    \
+      "read the DIGEST-MD5 password from the first line of FILE")            \
+    X(ACCESS_SASL_KEYTAB, "sasl-keytab", "FILE",                             \
+      "obtain Kerberos tickets with this keytab")                            \
+    X(ACCESS_SASL_SERVICE, "sasl-service", "NAME[/HOST]",                    \
+      "expect this Kerberos principal for the servers (default: zookeeper, " \
+      "with each server's host name)")
 
 enum security_option {
-#define X(id, name, value) id,
+#define X(id, name, value, help) id,
     ACCESS_MAP(X) ACCESS_OPTIONS
 #undef X
 };
 
-/* The part of the --help text that describes these options. */
-#define ACCESS_USAGE                                                           \
-    "TLS, by any of these, or by the environment's CORRAL_TLS_CA and so on:\n" \
-    "      --tls               servers need a certificate for their name\n"    \
-    "      --tls-ca FILE       of this authority, not of the system's\n"       \
-    "      --tls-cert FILE     our certificate; --tls-key FILE and\n"          \
-    "                          --tls-password-file FILE: its key\n"            \
-    "      --tls-any-name      a certificate for another name will do\n"       \
-    "      --tls-insecure      any certificate will do\n"                      \
-    "Who we are, also by CORRAL_SASL, CORRAL_SASL_PASSWORD and so on:\n"       \
-    "      --sasl DIGEST-MD5:USER, with --sasl-password-file FILE\n"           \
-    "      --sasl GSSAPI       Kerberos, with kinit or --sasl-keytab FILE;\n"  \
-    "                          --sasl-service NAME[/HOST]: the servers\n"
+/* A summary of these options for tools that have no help topics. */
+#define ACCESS_USAGE                                                          \
+    "TLS options (or set CORRAL_TLS_CA and so on; see corral(1)):\n"          \
+    "      --tls                connect with TLS\n"                           \
+    "      --tls-ca FILE        trusted CAs (default: the system's CAs)\n"    \
+    "      --tls-cert FILE      client certificate\n"                         \
+    "      --tls-key FILE       private key of the client certificate\n"      \
+    "      --tls-password-file FILE   password of the private key\n"          \
+    "      --tls-any-name       do not verify the server's name\n"            \
+    "      --tls-insecure       do not verify the server's certificate\n"     \
+    "SASL options (or set CORRAL_SASL and so on):\n"                          \
+    "      --sasl MECHANISM[:USER]    DIGEST-MD5:USER or GSSAPI (Kerberos)\n" \
+    "      --sasl-password-file FILE  password for DIGEST-MD5\n"              \
+    "      --sasl-keytab FILE         keytab (default: tickets from kinit)\n" \
+    "      --sasl-service NAME[/HOST] server principal (default: zookeeper)\n"
 
 struct security_options {
     struct corral_options
@@ -54,6 +70,11 @@ struct security_options {
  * outlive access. On failure, returns false with the reason in access->why. */
 bool security_set_option(struct security_options *access,
                          enum security_option option, const char *value);
+/* Sets the TLS mode to "on", "off", "any-name" or "insecure". On failure,
+ * returns false with the reason in access->why, which refers to the setting as
+ * name. */
+bool security_set_tls_mode(struct security_options *access, const char *name,
+                           const char *text);
 /* Applies the CORRAL_TLS* and CORRAL_SASL* environment variables. Returns false
  * if one is invalid. */
 bool security_read_environment(struct security_options *access);

@@ -299,7 +299,7 @@ static void print_promote_commands(const struct recovery_run *recovery,
         const struct member *member = &recovery->members.items[i];
 
         if (member->id != recovery->config->my_id && member->weight > 0) {
-            (void)printf("%s    corral --auth-file %s/operator.auth member "
+            (void)printf("%s    corral --auth-file %s/operator.auth server "
                          "promote %" PRIu64 "\n",
                          any ? "" : head, recovery->config->data_dir,
                          server_number(member->id));

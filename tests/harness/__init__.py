@@ -2,3 +2,6 @@
 import os
 
 SOURCE = os.path.abspath(os.path.join(os.path.dirname(__file__), '..', '..'))
+
+# The tests must not use the developer's configuration file for corral.
+os.environ['CORRAL_CONFIG'] = os.devnull

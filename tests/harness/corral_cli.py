@@ -36,8 +36,8 @@ class Cli:
     def __init__(self, hosts, **env):
         self.env = {key: value for key, value in os.environ.items()
                     if not key.startswith('CORRAL_')}
-        self.env.update(dict({'CORRAL_SERVERS': hosts, 'NO_COLOR': ''},
-                              **env))
+        self.env.update(dict({'CORRAL_SERVERS': hosts, 'NO_COLOR': '',
+                              'CORRAL_CONFIG': os.devnull}, **env))
 
     def start(self, *args, **kwargs):
         process = subprocess.Popen([CORRAL, *args], env=self.env, **kwargs)

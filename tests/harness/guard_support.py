@@ -29,7 +29,7 @@ class Program:
     def __init__(self, *words: str, env: Optional[Dict[str, str]] = None,
                  **more: Any) -> None:
         ours = {key: value for key, value in os.environ.items()
-                if not key.startswith('CORRAL_')}
+                if key == 'CORRAL_CONFIG' or not key.startswith('CORRAL_')}
         self.process = subprocess.Popen(
             words, env={**ours, **(env or {})}, stdin=subprocess.PIPE,
             stdout=subprocess.PIPE, stderr=subprocess.PIPE, **more)

@@ -341,10 +341,13 @@ def candidates(build: Build, source: str) -> Dict[str, Iterable[str]]:
     code = read(source, '**/*.c')
     commands = build.command(literals(read(source, 'tools/**/*.c'),
                                       r'[a-z]\w+(?: [a-z]+)?'))
+    topics = ''.join(build.output('corral', 'help', topic)
+                     for topic in ('options', 'tls', 'sasl'))
     options = [
         '%s %s' % (owner, option)
         for owner in [*PROGRAMS, *('corral ' + name for name in commands)]
-        for text in [build.output(*owner.split(), '--help')]
+        for text in [build.output(*owner.split(), '--help') + (
+            topics if owner == 'corral' else '')]
         if text.startswith('0 ')
         for option in {*re.findall(r'--[a-z][\w-]+', text),
                        *('-' + letter for letter in string.ascii_letters)}]

@@ -101,7 +101,7 @@ class Case:
         self.worker = (sys.executable, '-SI', WORKER, directory + '/socket')
         self.env: Dict[str, str] = {
             key: value for key, value in os.environ.items()
-            if not key.startswith('CORRAL_')}
+            if key == 'CORRAL_CONFIG' or not key.startswith('CORRAL_')}
         self.env.update(CORRAL_SERVERS=site.server.hosts, HOME=directory,
                         TERM='dumb', PS1='$ ')
         self.processes: List['subprocess.Popen[bytes]'] = []

@@ -252,7 +252,7 @@ static void parse_options(struct bench_options *options,
 {
     char letters[2 * PARAMETERS + 1] = "";
     struct option list[PARAMETERS + ACCESS_OPTIONS + 1] = {
-#define X(id, name, value)                                                    \
+#define X(id, name, value, help)                                              \
     [PARAMETERS + (id)] = {name,                                              \
                            (value) == NULL ? no_argument : required_argument, \
                            NULL, CODE_ACCESS + (id)},

@@ -62,11 +62,11 @@ static bool parse_value(const struct cli_option *option, const char *text,
                        max);
             return cli_parse_int(text, min, max, number);
         case CLI_TIME:
-            buf_printf(
-                expected,
-                "a duration such as 500ms, 10s, 5m, 2h or 1d, from %" PRId64
-                "ms to %" PRId64 "d",
-                min, max / 86400000);
+            buf_append_text(expected, "a duration such as 500ms, 10s or 1h30m");
+            if (max < INT64_MAX) {
+                buf_printf(expected, ", from %" PRId64 "ms to %" PRId64 "d",
+                           min, max / 86400000);
+            }
             return cli_parse_duration(text, max, number) && *number >= min;
         case CLI_SIZE:
         case CLI_SIZE_LIMIT:
@@ -88,6 +88,29 @@ static bool parse_value(const struct cli_option *option, const char *text,
     }
 }
 
+/* Rewrites a point in time that is a decimal zxid in hexadecimal, which is the
+ * form that the client library parses. */
+static int convert_decimal_zxid(struct cli *cli, struct cli_args *args,
+                                size_t index)
+{
+    int64_t zxid;
+    enum cli_decimal kind = cli_parse_decimal_zxid(args->values[index], &zxid);
+
+    if (kind == CLI_ZXID_OR_TIME) {
+        return cli_error(cli, CLI_USAGE,
+                         "%s: --%s %" PRId64 " is ambiguous (use 0x%" PRIx64
+                         " for a zxid, or @%" PRId64 ".%03d for a Unix time)",
+                         args->name, args->options[index].name, zxid,
+                         (uint64_t)zxid, zxid / 1000, (int)(zxid % 1000));
+    }
+    if (kind == CLI_DECIMAL_ZXID) {
+        (void)snprintf(args->zxids[index], sizeof(args->zxids[index]),
+                       "0x%" PRIx64, (uint64_t)zxid);
+        args->values[index] = args->zxids[index];
+    }
+    return CLI_OK;
+}
+
 /* Validates the value of a given option and stores its parsed form. */
 static int validate_option_value(struct cli *cli, struct cli_args *args,
                                  size_t index)
@@ -100,8 +123,12 @@ static int validate_option_value(struct cli *cli, struct cli_args *args,
     if (option->type == CLI_TEXT) {
         return CLI_OK;
     }
+    if (option->type == CLI_MOMENT) {
+        return convert_decimal_zxid(cli, args, index);
+    }
     if (option->type == CLI_FILTER && text[0] == '\0') {
-        return cli_error(cli, CLI_USAGE, "--%s is empty: leave it out for any",
+        return cli_error(cli, CLI_USAGE,
+                         "--%s must not be empty (omit it to match everything)",
                          option->name);
     }
     buf_printf(&message, "%s: --%s expects ", args->name, option->name);
@@ -115,6 +142,8 @@ static int validate_option_value(struct cli *cli, struct cli_args *args,
 /* Validates the last value of each option, and rejects conflicting options. */
 static int check_options(struct cli *cli, struct cli_args *args)
 {
+    int64_t wait_ms;
+
     for (size_t i = 0; i < CLI_OPTIONS_MAX; i++) {
         const struct cli_option *option;
 
@@ -135,9 +164,23 @@ static int check_options(struct cli *cli, struct cli_args *args)
             }
         }
     }
-    args->wait_ms = (int)cli_opt_number(args, CLI_OPTION_WAIT, -1);
+    wait_ms = cli_opt_number(args, CLI_OPTION_WAIT, -1);
+    if (wait_ms > INT_MAX) {
+        /* The client library takes its timeouts as an int. */
+        cli_notice(cli, "--wait exceeds 24 days; waiting without a limit");
+        wait_ms = -1;
+    }
+    args->wait_ms = (int)wait_ms;
     args->delay_ms = (int)cli_opt_number(args, CLI_OPTION_DELAY, 0);
     return CLI_OK;
+}
+
+/* Returns true if the command can run a program but "--" has not been seen. */
+static bool may_lack_separator(const struct parser *parser)
+{
+    return parser->command != NULL &&
+           (parser->command->flags & CLI_RUNS) != 0 &&
+           parser->args->command == NULL;
 }
 
 static int usage_error(struct parser *parser, const char *text,
@@ -155,11 +198,21 @@ static int usage_error(struct parser *parser, const char *text,
         (void)cli_error(parser->cli, CLI_USAGE, "%s", line);
     }
     if (command != NULL && !cli_wants_json(parser->cli)) {
-        (void)fprintf(stderr, "Usage: %s%s%s%s\n",
-                      parser->cli->shell ? "" : "corral ", command->name,
-                      command->usage[0] == '\0' ? "" : " ", command->usage);
+        cli_print_usage(parser->cli, command, stderr);
     }
     return CLI_USAGE;
+}
+
+/* Reports an unknown option. In "lock /a ls -l", the option belongs to the
+ * program, and the actual mistake is the missing "--". */
+static int report_unknown_option(struct parser *parser, const char *word)
+{
+    if (may_lack_separator(parser) &&
+        parser->args->count > parser->command->words_max) {
+        return usage_error(parser, "missing -- before the command to run",
+                           parser->args->words[parser->command->words_max]);
+    }
+    return usage_error(parser, "unknown option", word);
 }
 
 static int store_option(struct parser *parser, const struct cli_option *option,
@@ -183,12 +236,16 @@ static int store_option(struct parser *parser, const struct cli_option *option,
      * for other options, would silently drop the first list or the start of an
      * intended time range. */
     if (*given != NULL && option->type == CLI_LIST) {
-        return usage_error(parser, "given twice, make it one list with commas",
-                           option->name);
+        return usage_error(
+            parser,
+            "option given more than once (use one comma-separated list)",
+            option->name);
     }
     if (*given != NULL && option->type == CLI_MOMENT) {
-        return usage_error(parser, "given twice, name one moment",
-                           option->name);
+        return usage_error(
+            parser,
+            "option given more than once (specify only one point in time)",
+            option->name);
     }
     *given = value == NULL ? "" : value;
     /* Validate --wait and --release-delay immediately, so that an invalid value
@@ -227,14 +284,14 @@ static int parse_long_option(struct parser *parser, const char *word,
         option = find_long_option(cli_global_options, name, len);
     }
     if (option == NULL) {
-        return usage_error(parser, "no such option", word);
+        return report_unknown_option(parser, word);
     }
     if (option->value == NULL && value != NULL) {
-        return usage_error(parser, "the option takes no value", word);
+        return usage_error(parser, "option does not accept a value", word);
     }
     if (option->value != NULL && value == NULL) {
         if (parser->at == parser->count) {
-            return usage_error(parser, "the option wants a value", word);
+            return usage_error(parser, "option requires a value", word);
         }
         value = parser->words[parser->at++];
     }
@@ -268,7 +325,7 @@ static int parse_short_options(struct parser *parser, char *word)
             option = find_short_option(cli_global_options, *letter);
         }
         if (option == NULL) {
-            return usage_error(parser, "no such option", word - 1);
+            return report_unknown_option(parser, word - 1);
         }
         if (option->value != NULL) {
             if (letter[1] != '\0') {
@@ -276,8 +333,7 @@ static int parse_short_options(struct parser *parser, char *word)
             } else if (parser->at < parser->count) {
                 value = parser->words[parser->at++];
             } else {
-                return usage_error(parser, "the option wants a value",
-                                   word - 1);
+                return usage_error(parser, "option requires a value", word - 1);
             }
         }
         status = store_option(parser, option, value);
@@ -344,23 +400,30 @@ static int check_argument_count(struct parser *parser)
 {
     const struct cli_command *command = parser->command;
     struct cli_args *args = parser->args;
+    bool has_extra_arguments =
+        command->words_max >= 0 && args->count > command->words_max;
 
     if (args->count < command->words_min) {
         return usage_error(parser, "too few arguments", NULL);
     }
-    if (command->words_max >= 0 && args->count > command->words_max) {
+    if (has_extra_arguments && may_lack_separator(parser)) {
+        return usage_error(parser, "missing -- before the command to run",
+                           args->words[command->words_max]);
+    }
+    if (has_extra_arguments) {
         return usage_error(parser,
                            command_has_own_dash_s(parser)
-                               ? "too many arguments (here -s is an option of "
-                                 "the command: --servers names the servers)"
+                               ? "too many arguments (-s is an option of this "
+                                 "command; use --servers to select servers)"
                                : "too many arguments",
                            args->words[command->words_max]);
     }
     if (args->command != NULL && args->command[0] == NULL) {
-        return usage_error(parser, "no command behind --", NULL);
+        return usage_error(parser, "missing command after --", NULL);
     }
     if (args->command == NULL && (command->flags & CLI_MUST_RUN) != 0) {
-        return usage_error(parser, "-- and a command are wanted", NULL);
+        return usage_error(parser, "missing command to run (add -- COMMAND)",
+                           NULL);
     }
     return CLI_OK;
 }

@@ -23,23 +23,23 @@
 /* Exit statuses and their descriptions. Commands that run another program use
  * statuses of 120 and above, to avoid colliding with that program's
  * statuses. */
-#define CLI_EXIT_MAP(X)                                                   \
-    X(CLI_OK, 0, "done")                                                  \
-    X(CLI_FAILED, 1, "failed for another reason than those below")        \
-    X(CLI_USAGE, 2, "wrong usage, or input that does not parse")          \
-    X(CLI_NO_NODE, 3, "no such node")                                     \
-    X(CLI_EXISTS, 4, "the node is there already")                         \
-    X(CLI_BAD_VERSION, 5, "the version is another one")                   \
-    X(CLI_NO_AUTH, 6, "not authorised, or credentials refused")           \
-    X(CLI_UNREACHABLE, 7, "no server answered, or the session has ended") \
-    X(CLI_NOT_EMPTY, 8, "the node has children")                          \
-    X(CLI_QUOTA, 9, "over a quota, or a full disk")                       \
-    X(CLI_READ_ONLY, 10, "the server is read-only")                       \
-    X(CLI_UNKNOWN, 11, "the history does not reach there")                \
-    X(CLI_LOST, 120, "lost what was held; the command was killed")        \
-    X(CLI_TIMED_OUT, 121, "not within --wait")                            \
-    X(CLI_NOT_EXECUTABLE, 126, "the command cannot be executed")          \
-    X(CLI_NOT_FOUND, 127, "the command was not found")
+#define CLI_EXIT_MAP(X)                                                       \
+    X(CLI_OK, 0, "success")                                                   \
+    X(CLI_FAILED, 1, "failure for a reason that is not listed below")         \
+    X(CLI_USAGE, 2, "invalid usage or input")                                 \
+    X(CLI_NO_NODE, 3, "the znode does not exist")                             \
+    X(CLI_EXISTS, 4, "the znode already exists")                              \
+    X(CLI_BAD_VERSION, 5, "version mismatch")                                 \
+    X(CLI_NO_AUTH, 6, "not authorized, or authentication failed")             \
+    X(CLI_UNREACHABLE, 7, "no server is reachable, or the session has ended") \
+    X(CLI_NOT_EMPTY, 8, "the znode has children")                             \
+    X(CLI_QUOTA, 9, "a quota was exceeded, or a server's disk is full")       \
+    X(CLI_READ_ONLY, 10, "the server is read-only")                           \
+    X(CLI_UNKNOWN, 11, "the history does not cover the point in time")        \
+    X(CLI_LOST, 120, "the lock was lost, and COMMAND was terminated")         \
+    X(CLI_TIMED_OUT, 121, "the --wait timeout expired")                       \
+    X(CLI_NOT_EXECUTABLE, 126, "COMMAND cannot be executed")                  \
+    X(CLI_NOT_FOUND, 127, "COMMAND was not found")
 
 enum cli_exit {
 #define X(name, number, text) name = (number),
@@ -57,11 +57,16 @@ enum { CLI_HANDLED = -1 };
  * are rejected by the server, whose error states the actual limit. */
 #define CLI_REQUEST_SIZE_MAX ((uint32_t)64 << 20)
 
+#define CLI_DEFAULT_HOSTS "127.0.0.1:2181"
+#define CLI_INVALID_TIMEOUT \
+    "invalid timeout: expected a duration from 1ms to 24d, such as 10s"
+
 struct cli_auth {
     char *scheme, *cert;
 };
 
 struct cli_barrier; /* A barrier that the shell has entered but not yet left. */
+struct cli_settings; /* The contents of the configuration file. */
 
 struct cli {
     /* NULL-terminated list of command tables. */
@@ -69,7 +74,16 @@ struct cli {
     const char *hosts;
     char *hosts_variable; /* Owned copy of CORRAL_SERVERS. */
     int timeout_ms;
-    bool timeout_given;
+    /* True if the command line or the environment specifies the setting. */
+    bool hosts_given, timeout_given, auth_given;
+    struct cli_settings *settings; /* NULL until the file has been read. */
+    /* If credentials or TLS settings from the configuration file are in effect,
+     * the only servers that --servers may select. Otherwise NULL. */
+    const char *permitted_hosts;
+    /* Path of the configuration file if its credentials or TLS settings were
+     * ignored because they are for other servers. Otherwise NULL. */
+    const char *unused_config;
+    char *error_prefix; /* Owned "FILE:LINE: " for error messages, or NULL. */
     bool read_only, json, quiet;
     /* --json is on the command line but may not have been parsed yet. */
     bool json_ahead;
@@ -174,8 +188,8 @@ struct cli_option {
     int64_t min, max;           /* a max of 0 means INT_MAX */
     const char *const *choices; /* ends with NULL */
     int excludes[6]; /* ids of the options that conflict with this one */
-    /* The description, which may span lines. NULL hides the option, and ""
-     * lists the option together with the next one. */
+    /* The description, which is wrapped automatically. NULL hides the option,
+     * and "" lists the option together with the next one. */
     const char *help;
 };
 
@@ -214,7 +228,9 @@ struct cli_args {
     /* Option values; "" for a flag, NULL if not given. */
     const char *values[CLI_OPTIONS_MAX];
     int64_t numbers[CLI_OPTIONS_MAX]; /* parsed values; see cli_opt_number() */
-    const char *name;                 /* Name of the command. */
+    /* Storage for the values that are decimal zxids, in hexadecimal. */
+    char zxids[CLI_OPTIONS_MAX][20];
+    const char *name; /* Name of the command. */
     char **words;
     int count;
     char **command; /* Program and arguments after "--", or NULL. */
@@ -232,37 +248,45 @@ struct cli_args {
     {                \
         __VA_ARGS__  \
     }
-#define CLI_STAT_OPTION CLI_ROW('s', "stat", .help = "prints the stat, too")
+#define CLI_STAT_OPTION \
+    CLI_ROW('s', "stat", .help = "also print the metadata (stat)")
 #define CLI_WATCH_OPTION \
-    CLI_ROW('w', "watch", .help = "then waits for a change")
+    CLI_ROW('w', "watch", .help = "then wait for the next change and print it")
 #define CLI_VERSION_OPTION(what)                     \
     CLI_ROW('v', "version", "N", CLI_INT, .min = -1, \
-            .help = "only if the " what " still has this version")
-#define CLI_WAIT_OPTION(more)                          \
-    CLI_ROW(CLI_OPTION_WAIT, "wait", "TIME", CLI_TIME, \
-            .help = "gives up after this time" more)
-#define CLI_DELAY_OPTION                                         \
-    CLI_ROW(CLI_OPTION_DELAY, "release-delay", "TIME", CLI_TIME, \
-            .help = "if corral is killed, its session ends so much later")
+            .help = "fail unless the " what          \
+                    " has version N (default: any version)")
+#define CLI_WAIT_OPTION(more)                                                \
+    CLI_ROW(CLI_OPTION_WAIT, "wait", "DURATION", CLI_TIME, .max = INT64_MAX, \
+            .help = "give up after this time" more)
+#define CLI_DELAY_OPTION                                                      \
+    CLI_ROW(CLI_OPTION_DELAY, "release-delay", "DURATION", CLI_TIME,          \
+            .help = "if corral is killed, wait this long before closing its " \
+                    "session (default: 0s)")
 #define CLI_AT_OPTION_WITH(text) \
     CLI_ROW(CLI_OPTION_AT, "at", "TIME|ZXID", CLI_MOMENT, .help = (text))
-#define CLI_AT_OPTION \
-    CLI_AT_OPTION_WITH("as it was then: 10m, 14:30, 2026-01-31T14:30Z, 0x...")
-#define CLI_DATA_OPTIONS                                            \
-    CLI_ROW('f', "file", "FILE",                                    \
-            .help = "the data are the file's (-: standard input)"), \
-        CLI_ROW(CLI_OPTION_HEX, "hex", .help = ""),                 \
-        CLI_ROW(CLI_OPTION_BASE64, "base64",                        \
-                .help = "the data are written so")
-#define CLI_CREATE_OPTIONS                                                     \
-    CLI_ROW('e', "ephemeral", .excludes = {'c', 't'},                          \
-            .help = "deleted when the session ends: here at once, in the "     \
-                    "shell\nwith the shell"),                                  \
-        CLI_ROW('s', "sequential", .help = "adds a number to the name"),       \
-        CLI_ROW('c', "container", .excludes = {'s', 't'},                      \
-                .help = "deleted when its last child is gone"),                \
-        CLI_ROW('t', "ttl", "TIME", CLI_TIME, .min = 1, .max = CLI_TTL_MAX_MS, \
-                .help = "deleted after this time without a change")
+#define CLI_AT_OPTION                                                         \
+    CLI_AT_OPTION_WITH("read the state at an earlier point in time, such as " \
+                       "10m, 14:30 or a zxid (default: now)")
+#define CLI_DATA_OPTIONS                                               \
+    CLI_ROW('f', "file", "FILE",                                       \
+            .help = "read the data from FILE (- for standard input)"), \
+        CLI_ROW(CLI_OPTION_HEX, "hex",                                 \
+                .help = "decode the data from hexadecimal"),           \
+        CLI_ROW(CLI_OPTION_BASE64, "base64",                           \
+                .help = "decode the data from base64")
+#define CLI_CREATE_OPTIONS                                                   \
+    CLI_ROW('e', "ephemeral", .excludes = {'c', 't'},                        \
+            .help = "delete the znode when the session ends, that is, when " \
+                    "this command or the corral shell exits"),               \
+        CLI_ROW('s', "sequential",                                           \
+                .help = "append a sequence number to the name"),             \
+        CLI_ROW('c', "container", .excludes = {'s', 't'},                    \
+                .help = "delete the znode after its last child is deleted"), \
+        CLI_ROW('t', "ttl", "DURATION", CLI_TIME, .min = 1,                  \
+                .max = CLI_TTL_MAX_MS,                                       \
+                .help = "delete the znode if it has no children and is not " \
+                        "modified for this long")
 #define CLI_TTL_MAX_MS INT64_C(0xffffffffff)
 #define CLI_OPERATOR_AUTH "--auth-file /var/lib/corral/operator.auth "
 
@@ -272,7 +296,12 @@ enum cli_flags {
     CLI_SHELL = 4,     /* Available only in the shell. */
     CLI_HIDDEN = 8,    /* not shown in help */
     CLI_RAW_ARGS = 16, /* parses its arguments itself */
-    CLI_CLIENT = 32    /* cli->client is connected before the command runs. */
+    CLI_CLIENT = 32,   /* cli->client is connected before the command runs. */
+    /* The remaining flags restrict the use of the configuration file. */
+    CLI_LOCAL = 64, /* Needs no connection settings. */
+    CLI_OWN_SERVERS =
+        128,        /* Connects to the servers in its arguments, if any. */
+    CLI_PROXY = 256 /* Connects on behalf of other programs or users. */
 };
 
 struct cli_command {
@@ -284,9 +313,10 @@ struct cli_command {
     int words_min, words_max;
     int (*run)(struct cli *cli, const struct cli_args *args);
     int flags;
-    int help_column;     /* where option descriptions begin; 0 for default */
     const char *example; /* follows "corral " in help; may be NULL */
-    const char *notes; /* lines that follow the options in help; may be NULL */
+    /* Paragraphs that follow the options in help; may be NULL. Indented lines
+     * are not wrapped. */
+    const char *notes;
 };
 
 /* The command tables. Each ends with an entry whose name is NULL. */
@@ -327,15 +357,25 @@ const struct cli_command *cli_command_find(const struct cli *cli,
  * the exit status. */
 int cli_run_command(struct cli *cli, char **words, int count);
 /* Prints help for all two-word commands whose first word is word. Returns false
- * if there are none. */
-bool cli_print_group_help(const struct cli *cli, const char *word);
+ * if there are none. If follows_help is true, starts with an empty line. */
+bool cli_print_group_help(const struct cli *cli, const char *word,
+                          bool follows_help);
 /* Applies a global option. If value is a credential, it is overwritten
  * afterward so that ps does not show it. */
 int cli_apply_global_option(struct cli *cli, int id, char *value);
 /* Adds the credentials in text, which has one SCHEME:CRED per line and comes
  * from an environment variable or a file. */
 int cli_parse_credentials(struct cli *cli, const char *text);
+/* Adds the credentials in a file. Returns the exit status. */
+int cli_read_auth_file(struct cli *cli, const char *path);
+/* Returns true if every server in the list hosts is also in the list all.
+ * Chroots are ignored, and names are not resolved. */
+bool cli_hosts_are_subset(const char *hosts, const char *all);
+/* Prints the help of a command, or the list of commands if command is NULL. */
 void cli_help(const struct cli *cli, const struct cli_command *command);
+/* Prints the "Usage:" line of a command. */
+void cli_print_usage(const struct cli *cli, const struct cli_command *command,
+                     FILE *file);
 void cli_print_version(const struct cli *cli);
 int cli_shell(struct cli *cli);
 

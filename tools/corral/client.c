@@ -114,7 +114,7 @@ static struct corral *open_client(struct cli *cli, const char *hosts)
     if (code == CORRAL_BAD_ARGUMENTS) {
         char text[WHY_SIZE];
 
-        (void)snprintf(text, sizeof(text), "these are no servers (%s)",
+        (void)snprintf(text, sizeof(text), "invalid server list (%s)",
                        corral_reason());
         (void)cli_error_about(cli, CLI_USAGE, text, hosts);
         return NULL;
@@ -138,7 +138,7 @@ static void close_if_session_ended(struct cli *cli, struct corral **client)
 {
     if (*client != NULL &&
         result_code_for_state(corral_state(*client)) != CORRAL_OK) {
-        cli_notice(cli, "the session is over (%s): a new one",
+        cli_notice(cli, "the session has ended (%s); opening a new session",
                    corral_state_text(corral_state(*client)));
         if (client == &cli->client) {
             cli_barriers_leave_all(cli);
@@ -201,11 +201,12 @@ static void print_waiting_notice(struct cli *cli, enum connect_failure failure)
         return;
     }
     if (failure == FAILURE_REFUSED) {
-        cli_notice(cli, "nothing listens at %.300s: waiting for %g s",
+        cli_notice(cli,
+                   "no server is listening at %.300s; retrying for up to %g s",
                    cli->hosts, cli->timeout_ms / 1000.0);
     } else if (isatty(STDERR_FILENO) == 1) {
         format_last_warning(cli, why);
-        cli_notice(cli, "no server yet%s", why);
+        cli_notice(cli, "waiting for a server%s", why);
     }
 }
 
@@ -275,8 +276,8 @@ connect_or_report_error(struct cli *cli, struct corral *client, int *status)
         case FAILURE_REFUSED:
             *status = cli_error(
                 cli, CLI_UNREACHABLE,
-                "nothing listens at %.300s (%s): start a server there, or name "
-                "another one with -s HOST:PORT",
+                "no server is listening at %.300s (%s); start a server there, "
+                "or select another server with -s HOST:PORT",
                 cli->hosts, errno_text(ECONNREFUSED));
             break;
         case FAILURE_PERMANENT:
@@ -285,8 +286,8 @@ connect_or_report_error(struct cli *cli, struct corral *client, int *status)
             break;
         case FAILURE_TRANSIENT:
             *status = cli_error(cli, CLI_UNREACHABLE,
-                                "no server of %.300s answered within %d ms%s: "
-                                "'corral status' says what they wait for",
+                                "cannot connect to %.300s within %d ms%s; run "
+                                "'corral status' to check the servers",
                                 cli->hosts, cli->timeout_ms, why);
     }
     return NULL;
@@ -315,7 +316,8 @@ static void ensure_helper_started(struct cli *cli)
         if (helper_start(reaper_executable_path(path), HELPER_CHILD, &options,
                          &helper) != CORRAL_OK) {
             cli_notice(cli,
-                       "%s; after a kill the session waits for its time-out",
+                       "%s; if corral is killed, its session will remain open "
+                       "until the session timeout",
                        corral_reason());
             return;
         }

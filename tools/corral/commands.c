@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "tools/corral/names.h"
 #include "tools/corral/output.h"
+#include "tools/corral/settings.h"
 #include "tools/corral/text.h"
 
 bool cli_command_is_shown(const struct cli *cli,
@@ -86,7 +87,8 @@ static bool is_in_command_group(const struct cli_command *command,
     return strncmp(command->name, word, len) == 0 && command->name[len] == ' ';
 }
 
-bool cli_print_group_help(const struct cli *cli, const char *word)
+bool cli_print_group_help(const struct cli *cli, const char *word,
+                          bool follows_help)
 {
     const struct cli_command *command;
     bool found = false;
@@ -94,6 +96,9 @@ bool cli_print_group_help(const struct cli *cli, const char *word)
     for (size_t i = 0; (command = cli_command_at(cli, i)) != NULL; i++) {
         if (is_in_command_group(command, word) &&
             cli_command_is_shown(cli, command)) {
+            if ((found || follows_help) && !cli_wants_json(cli)) {
+                (void)putchar('\n');
+            }
             cli_help(cli, command);
             found = true;
         }
@@ -101,7 +106,7 @@ bool cli_print_group_help(const struct cli *cli, const char *word)
     return found;
 }
 
-/* Formats "do you mean NAME? " with the command name closest to typed, or an
+/* Formats "did you mean NAME? " with the command name closest to typed, or an
  * empty string if none is close enough. */
 static void suggest_similar_command(const struct cli *cli, const char *typed,
                                     char text[64])
@@ -119,14 +124,14 @@ static void suggest_similar_command(const struct cli *cli, const char *typed,
         likeness = cli_suggestion_distance(typed, first);
         if (likeness < best && cli_command_is_shown(cli, command)) {
             best = likeness;
-            (void)snprintf(text, 64, "do you mean %s? ", first);
+            (void)snprintf(text, 64, "did you mean %s? ", first);
         }
     }
     for (size_t i = 0; (alias = cli_alias_at(i)) != NULL; i++) {
         likeness = cli_suggestion_distance(typed, alias->name);
         if (alias->words != NULL && likeness < best) {
             best = likeness;
-            (void)snprintf(text, 64, "do you mean %s? ", alias->words);
+            (void)snprintf(text, 64, "did you mean %s? ", alias->words);
         }
     }
 }
@@ -142,11 +147,12 @@ static int report_unknown_command(struct cli *cli, char *const *words,
 
     if (count == 2 &&
         (strcmp(words[1], "--help") == 0 || strcmp(words[1], "-h") == 0) &&
-        cli_print_group_help(cli, words[0])) {
+        cli_print_group_help(cli, words[0], false)) {
         return CLI_OK;
     }
     for (size_t i = 0; (command = cli_command_at(cli, i)) != NULL; i++) {
-        if (is_in_command_group(command, words[0])) {
+        if (is_in_command_group(command, words[0]) &&
+            (command->flags & CLI_HIDDEN) == 0) {
             size_t end = strlen(names);
 
             (void)snprintf(names + end, sizeof(names) - end, "%s%s",
@@ -154,15 +160,17 @@ static int report_unknown_command(struct cli *cli, char *const *words,
         }
     }
     if (names[0] != '\0') {
-        return cli_error(cli, CLI_USAGE, "one of: %s", names);
+        return cli_error(cli, CLI_USAGE,
+                         "missing or unknown subcommand: expected one of %s",
+                         names);
     }
     if (alias != NULL) {
-        return cli_error(cli, CLI_USAGE, "no such command: %s (%s)",
+        return cli_error(cli, CLI_USAGE, "unknown command: %s (%s)",
                          alias->name, alias->hint);
     }
     suggest_similar_command(cli, words[0], suggestion);
-    (void)snprintf(names, sizeof(names), "no such command (%ssee help)",
-                   suggestion);
+    (void)snprintf(names, sizeof(names),
+                   "unknown command (%ssee 'corral help')", suggestion);
     return cli_error_about(cli, CLI_USAGE, names, words[0]);
 }
 
@@ -181,6 +189,20 @@ static void strip_trailing_slash(const struct cli_command *command,
     }
 }
 
+static int apply_settings(struct cli *cli, const struct cli_command *command,
+                          const struct cli_args *args)
+{
+    if ((command->flags & CLI_LOCAL) != 0) {
+        return CLI_OK;
+    }
+    if ((command->flags & CLI_OWN_SERVERS) != 0 && args->count > 0) {
+        return cli_settings_apply(cli, CLI_SETTINGS_NONE);
+    }
+    return cli_settings_apply(cli, (command->flags & CLI_PROXY) != 0
+                                       ? CLI_SETTINGS_NO_CREDENTIALS
+                                       : CLI_SETTINGS_ALL);
+}
+
 static int dispatch_command(struct cli *cli, char **words, int count)
 {
     struct cli_args args;
@@ -193,11 +215,13 @@ static int dispatch_command(struct cli *cli, char **words, int count)
         return report_unknown_command(cli, words, count);
     }
     if ((command->flags & CLI_SHELL) != 0 && !cli->shell) {
-        return cli_error(cli, CLI_USAGE, "%s: in the shell only%s",
-                         command->name,
-                         strcmp(command->name, "addauth") == 0
-                             ? " (here: --auth SCHEME:CRED)"
-                             : "");
+        return cli_error(
+            cli, CLI_USAGE,
+            "%s: this command is available only in the corral shell%s",
+            command->name,
+            strcmp(command->name, "addauth") == 0
+                ? " (use --auth SCHEME:CRED instead)"
+                : "");
     }
     if ((command->flags & CLI_RAW_ARGS) != 0) {
         args = (struct cli_args){.words = words + used, .count = count - used};
@@ -208,8 +232,14 @@ static int dispatch_command(struct cli *cli, char **words, int count)
         return status == CLI_HANDLED ? CLI_OK : status;
     }
     if (args.command == NULL && cli_has_opt(&args, CLI_OPTION_DELAY)) {
-        return cli_error(cli, CLI_USAGE, "%s: --release-delay needs -- COMMAND",
-                         command->name);
+        return cli_error(
+            cli, CLI_USAGE,
+            "%s: --release-delay requires a command to run (add -- COMMAND)",
+            command->name);
+    }
+    status = apply_settings(cli, command, &args);
+    if (status != CLI_OK) {
+        return status;
     }
     cli->json_ahead = false;
     cli->color = cli->color && !cli->json;

@@ -8,6 +8,7 @@
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "tools/corral/help.h"
 
 /* Adds the command names that start with partial. If first is not NULL, adds
  * the second words of the commands whose first word is first. */
@@ -33,6 +34,16 @@ static void add_commands(const struct cli *cli, const char *first,
         }
         if (text_starts_with(name, partial)) {
             cli_paths_add(to, slice_make(name, len));
+        }
+    }
+}
+
+static void add_topics(const char *partial, struct cli_paths *to)
+{
+    for (const struct cli_topic *topic = cli_topics; topic->name != NULL;
+         topic++) {
+        if (text_starts_with(topic->name, partial)) {
+            cli_paths_add(to, slice_from_text(topic->name));
         }
     }
 }
@@ -154,6 +165,9 @@ void cli_complete(struct cli *cli, char *const *words, int count,
     }
     if (count > 0 && strcmp(words[0], "help") == 0) {
         add_commands(cli, count > 1 ? words[1] : NULL, partial, candidates);
+        if (count == 1) {
+            add_topics(partial, candidates);
+        }
     } else if (count > 0) {
         command = cli_command_find(cli, words, count, &used);
     }

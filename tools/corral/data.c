@@ -22,7 +22,8 @@ FILE *cli_open_input(const struct cli *cli, const char *name)
     FILE *file = strcmp(name, "-") == 0 ? stdin : fopen(name, "re");
 
     if (file == NULL) {
-        (void)cli_error(cli, CLI_USAGE, "%.512s: %s", name, strerror(errno));
+        (void)cli_error(cli, CLI_USAGE, "cannot read %.512s: %s", name,
+                        strerror(errno));
     }
     return file;
 }
@@ -41,8 +42,10 @@ static int finish_reading(struct cli *cli, const char *name, int status,
                           struct buf *bytes, char **text)
 {
     if (status == CLI_OK && bytes->len > FILE_SIZE_MAX) {
-        status = cli_error(cli, CLI_USAGE, "%.512s: over %u bytes", name,
-                           FILE_SIZE_MAX);
+        status =
+            cli_error(cli, CLI_USAGE,
+                      "cannot read %.512s: the input is larger than %u bytes",
+                      name, FILE_SIZE_MAX);
     }
     if (status == CLI_OK) {
         /* Hand the buffer's memory to the caller, who must free it with
@@ -71,7 +74,8 @@ int cli_read_file(struct cli *cli, const char *name, char **text, size_t *len)
         bytes.len -= 65536 - n;
     } while (n == 65536 && bytes.len <= FILE_SIZE_MAX);
     if (ferror(file)) {
-        status = cli_error(cli, CLI_USAGE, "%.512s: %s", name, strerror(errno));
+        status = cli_error(cli, CLI_USAGE, "cannot read %.512s: %s", name,
+                           strerror(errno));
     }
     cli_close_input(file);
     *len = bytes.len; /* NOLINT(clang-analyzer-unix.Stream): it may be stdin */
@@ -89,7 +93,7 @@ int cli_lines_close_and_report(struct cli *cli, const char *name,
     } else if (lines->first_invalid_line > 0) {
         cli_notice(cli,
                    "%.512s: line %" PRIu64
-                   " is not UTF-8 (an older code page?): taken as it is",
+                   " is not valid UTF-8; its bytes are used unchanged",
                    name, lines->first_invalid_line);
     }
     cli_lines_deinit(lines);
@@ -189,10 +193,11 @@ int cli_read_data(struct cli *cli, const struct cli_args *args,
 
     *data = (struct cli_data){0};
     if (name != NULL && word != NULL) {
-        return cli_error(cli, CLI_USAGE, "data from a file, or as a word");
+        return cli_error(cli, CLI_USAGE,
+                         "specify either a DATA argument or --file, not both");
     }
     if (hex && base64) {
-        return cli_error(cli, CLI_USAGE, "the data are --hex or --base64");
+        return cli_error(cli, CLI_USAGE, "--hex cannot be used with --base64");
     }
     if (check_data_is_not_address(cli, args, word) != CLI_OK) {
         return CLI_USAGE;
@@ -223,7 +228,8 @@ int cli_read_data(struct cli *cli, const struct cli_args *args,
     mem_free(text);
     if (!valid) {
         buf_deinit(&out);
-        return cli_error(cli, CLI_USAGE, "the data are no %s",
+        return cli_error(cli, CLI_USAGE,
+                         "cannot decode the data: it is not valid %s",
                          hex ? "hex" : "base64");
     }
     *data = (struct cli_data){out.data + 1, out.len - 1, out.data};

@@ -5,10 +5,12 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/stat.h>
 
 #include "base/mem.h"
 #include "base/text_file.h"
+#include "client-lib/hosts.h"
 #include "tools/corral/output.h"
 #include "tools/corral/text.h"
 
@@ -28,23 +30,83 @@ enum {
 };
 
 const struct cli_option cli_global_options[] = {
+    {GLOBAL_SERVER, "servers", "HOSTS",
+     .help = "connect to one of these servers, given as HOST:PORT,...[/CHROOT] "
+             "(default: CORRAL_SERVERS, or " CLI_DEFAULT_HOSTS
+             "); also spelled --server"},
     {GLOBAL_SERVER, "server", .value = "HOSTS"},
-    {GLOBAL_SERVER, "servers",
-     .value = "HOSTS"}, /* Alias that matches the name of CORRAL_SERVERS. */
-    {GLOBAL_TIMEOUT, "timeout", .value = "TIME"},
-    {GLOBAL_READ_ONLY, "read-only", .value = NULL},
-    {GLOBAL_AUTH, "auth", .value = "SCHEME:CRED"},
-    {GLOBAL_AUTH_FILE, "auth-file", .value = "FILE"},
-#define X(id, name, text) {CLI_OPTION_ACCESS + (id), name, .value = (text)},
+    {GLOBAL_TIMEOUT, "timeout", "DURATION",
+     .help = "request this session timeout, and wait this long for a "
+             "connection (default: 10s)"},
+    {GLOBAL_READ_ONLY, "read-only",
+     .help = "allow reading from a server that has no quorum (requires "
+             "readonlymode.enabled=true on the server)"},
+    {GLOBAL_AUTH, "auth", "SCHEME:CRED",
+     .help = "authenticate with these credentials, such as "
+             "digest:USER:PASSWORD; can be repeated"},
+    {GLOBAL_AUTH_FILE, "auth-file", "FILE",
+     .help = "read credentials from FILE, one SCHEME:CRED per line (or set "
+             "CORRAL_AUTH)"},
+    {GLOBAL_JSON, "json",
+     .help = "print each result or event as one line of JSON"},
+    {GLOBAL_NO_COLOR, "no-color",
+     .help = "disable colors (the default if standard output is not a terminal "
+             "or NO_COLOR is set)"},
+    {GLOBAL_QUIET, "quiet", .help = "suppress notices and progress reports"},
+    {GLOBAL_HELP, "help",
+     .help = "list the commands, or describe the given command"},
+    {GLOBAL_VERSION, "version", .help = "print the version of corral"},
+#define X(id, name, value, text) \
+    {CLI_OPTION_ACCESS + (id), name, value, .help = (text)},
     ACCESS_MAP(X)
 #undef X
-        {GLOBAL_JSON, "json", .value = NULL},
-    {GLOBAL_NO_COLOR, "no-color", .value = NULL},
-    {GLOBAL_QUIET, "quiet", .value = NULL},
-    {GLOBAL_HELP, "help", .value = NULL},
-    {GLOBAL_VERSION, "version", .value = NULL},
-    {0},
+        {0},
 };
+
+bool cli_hosts_are_subset(const char *hosts, const char *all)
+{
+    struct hosts *inner = NULL, *outer = NULL;
+    const char *why;
+    bool found = hosts_create(hosts, true, 0, &inner, &why) == 0;
+
+    if (!found) {
+        return false;
+    }
+    found = hosts_create(all, true, 0, &outer, &why) == 0;
+    if (found) {
+        size_t count, all_count;
+        const struct host_name *names = hosts_names(inner, &count);
+        const struct host_name *all_names = hosts_names(outer, &all_count);
+
+        for (size_t i = 0; found && i < count; i++) {
+            found = false;
+            for (size_t k = 0; !found && k < all_count; k++) {
+                found = names[i].port == all_names[k].port &&
+                        strcasecmp(names[i].name, all_names[k].name) == 0;
+            }
+        }
+        hosts_destroy(outer);
+    }
+    hosts_destroy(inner);
+    return found;
+}
+
+static int select_servers(struct cli *cli, const char *hosts)
+{
+    /* This can happen on a line of the shell or of a multi. */
+    if (cli->permitted_hosts != NULL &&
+        !cli_hosts_are_subset(hosts, cli->permitted_hosts)) {
+        return cli_error_about(
+            cli, CLI_USAGE,
+            "cannot switch to other servers while credentials or TLS settings "
+            "from the configuration file are in use (start corral with "
+            "--servers instead)",
+            hosts);
+    }
+    cli->hosts = hosts;
+    cli->hosts_given = true;
+    return CLI_OK;
+}
 
 static int parse_credential(struct cli *cli, const char *text)
 {
@@ -53,7 +115,9 @@ static int parse_credential(struct cli *cli, const char *text)
 
     if (colon == NULL || colon == text) {
         /* Do not print the value, which may be a secret. */
-        return cli_error(cli, CLI_USAGE, "credentials are SCHEME:CRED");
+        return cli_error(cli, CLI_USAGE,
+                         "invalid credentials: expected SCHEME:CRED, such as "
+                         "digest:USER:PASSWORD");
     }
     scheme = mem_copy_text(text);
     scheme[colon - text] = '\0';
@@ -77,6 +141,7 @@ int cli_parse_credentials(struct cli *cli, const char *text)
     char *line;
     int status = CLI_OK;
 
+    cli->auth_given = true;
     while (status == CLI_OK && (line = strsep(&rest, "\r\n")) != NULL) {
         status = parse_credential_line(cli, line);
     }
@@ -95,15 +160,16 @@ static void warn_trailing_whitespace(struct cli *cli, const char *path,
     for (uint64_t number = 1; text_next_line(&text, &line); number++) {
         if (slice_trim(line).len > 0 &&
             strchr(" \t", line.ptr[line.len - 1]) != NULL) {
-            cli_notice(cli,
-                       "%.512s: line %" PRIu64
-                       ": the blank at its end is part of the credential",
-                       path, number);
+            cli_notice(
+                cli,
+                "%.512s: line %" PRIu64
+                ": trailing whitespace is treated as part of the credential",
+                path, number);
         }
     }
 }
 
-static int read_auth_file(struct cli *cli, const char *path)
+int cli_read_auth_file(struct cli *cli, const char *path)
 {
     struct buf text = {0};
     struct stat status;
@@ -111,10 +177,14 @@ static int read_auth_file(struct cli *cli, const char *path)
     int code;
 
     if (text_file_read(path, AUTH_FILE_MAX, &text, &why) != 0) {
-        code = cli_error(cli, CLI_USAGE, "%.512s: %s", path, why);
+        code = cli_error(cli, CLI_USAGE,
+                         "cannot read credentials from %.512s: %s", path, why);
     } else {
         if (stat(path, &status) == 0 && (status.st_mode & 077) != 0) {
-            cli_notice(cli, "others may read %.512s", path);
+            cli_notice(cli,
+                       "warning: other users can access the credentials in "
+                       "%.512s (use chmod 600)",
+                       path);
         }
         warn_trailing_whitespace(cli, path, buf_bytes(&text));
         code = cli_parse_credentials(cli, buf_text(&text));
@@ -148,11 +218,11 @@ int cli_apply_global_option(struct cli *cli, int id, char *value)
     }
     switch (id) {
         case GLOBAL_SERVER:
-            cli->hosts = value;
-            return CLI_OK;
+            return select_servers(cli, value);
         case GLOBAL_TIMEOUT:
             if (!cli_parse_duration(value, INT_MAX, &ms) || ms == 0) {
-                return cli_error_about(cli, CLI_USAGE, "not a time-out", value);
+                return cli_error_about(cli, CLI_USAGE, CLI_INVALID_TIMEOUT,
+                                       value);
             }
             cli->timeout_ms = (int)ms;
             cli->timeout_given = true;
@@ -161,11 +231,12 @@ int cli_apply_global_option(struct cli *cli, int id, char *value)
             cli->read_only = true;
             return CLI_OK;
         case GLOBAL_AUTH:
+            cli->auth_given = true;
             status = parse_credential(cli, value);
             memset(value, '*', strlen(value));
             return status;
         case GLOBAL_AUTH_FILE:
-            return read_auth_file(cli, value);
+            return cli_read_auth_file(cli, value);
         case GLOBAL_JSON:
             cli->json = true;
             return CLI_OK;

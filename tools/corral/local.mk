@@ -26,7 +26,9 @@ corral_SOURCES = \
 	tools/corral/history/follow.c \
 	tools/corral/globals.c \
 	tools/corral/recipes/guard.c \
-	tools/corral/help.c \
+	tools/corral/help.c tools/corral/help.h \
+	tools/corral/topics.c \
+	tools/corral/settings.c tools/corral/settings.h \
 	tools/corral/backup/import.c \
 	tools/corral/backup/import.h \
 	tools/corral/backup/import_nodes.c \
@@ -83,6 +85,7 @@ corral_LDADD = $(guard_libs) $(apache_libs) $(gateway_libs) znode/libznode.a $(p
 dist_man_MANS += docs/man/corral.1
 bashcompletiondir = $(datadir)/bash-completion/completions
 dist_bashcompletion_DATA = tools/corral/completion/corral
+EXTRA_DIST += tools/corral/reference.md.in
 EXTRA_DIST += tools/corral/README tools/corral/migrate/README \
 	tools/corral/recipes/README
 EXTRA_DIST += \

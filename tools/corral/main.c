@@ -12,13 +12,13 @@
 #include "client-lib/guard/helper.h"
 #include "tools/corral/names.h"
 #include "tools/corral/output.h"
+#include "tools/corral/settings.h"
 #include "tools/guard/helper_main.h"
 #include "tools/guard/reaper.h"
 #include "tools/guard/service_manager.h"
 
 #define DEFAULT_TIMEOUT_MS 10000
 
-static const char default_hosts[] = "127.0.0.1:2181";
 static const struct cli_command *const tables[] = {
     cli_node_commands,    cli_tree_commands,    cli_find_commands,
     cli_fence_commands,   cli_admin_commands,   cli_watch_commands,
@@ -41,6 +41,7 @@ static int init_cli(struct cli *cli)
     cli->hosts_variable = text_copy_env("CORRAL_SERVERS");
     if (cli->hosts_variable != NULL && cli->hosts_variable[0] != '\0') {
         cli->hosts = cli->hosts_variable;
+        cli->hosts_given = true;
     }
     cli->terminal = isatty(STDOUT_FILENO) == 1;
     cli->color = cli->terminal && (no_color == NULL || no_color[0] == '\0') &&
@@ -57,14 +58,13 @@ static int init_cli(struct cli *cli)
 }
 
 /* Rejects a misspelling of CORRAL_SERVERS in the environment, such as
- * CORRAL_SERVER. Otherwise, commands would silently go to the default server on
- * this machine. */
+ * CORRAL_SERVER. Otherwise, commands would silently go to the default servers.
+ */
 static int check_misspelled_hosts_env(const struct cli *cli)
 {
     static const char wanted[] = "CORRAL_SERVERS";
 
-    for (char **at = environ; cli->hosts == default_hosts && *at != NULL;
-         at++) {
+    for (char **at = environ; !cli->hosts_given && *at != NULL; at++) {
         char name[sizeof(wanted) + 1] = "";
         size_t len = strcspn(*at, "=");
 
@@ -72,9 +72,10 @@ static int check_misspelled_hosts_env(const struct cli *cli)
             memcpy(name, *at, len);
         }
         if (strcmp(name, wanted) != 0 && cli_edit_distance(name, wanted) < 2) {
-            return cli_error(cli, CLI_USAGE,
-                             "the environment has %s: the name is %s", name,
-                             wanted);
+            return cli_error(
+                cli, CLI_USAGE,
+                "unknown environment variable %s (did you mean %s?)", name,
+                wanted);
         }
     }
     return CLI_OK;
@@ -84,6 +85,7 @@ static int shut_down_cli(struct cli *cli, int status)
 {
     cli_client_close(cli);
     security_options_deinit(&cli->access);
+    cli_settings_free(cli);
     mem_free(cli->hosts_variable);
     cli_signals_restore(cli);
     cli_discard_events(cli);
@@ -91,7 +93,7 @@ static int shut_down_cli(struct cli *cli, int status)
     (void)pthread_mutex_destroy(&cli->log_mutex);
     if (fflush(stdout) != 0 || ferror(stdout)) {
         return cli_error(cli, status == CLI_OK ? CLI_FAILED : status,
-                         "cannot write the output");
+                         "cannot write to standard output");
     }
     return status;
 }
@@ -140,7 +142,7 @@ static void reraise_signal_for_systemd(int number)
 static int run_cli(int argc, char **argv)
 {
     struct cli cli = {.tables = tables,
-                      .hosts = default_hosts,
+                      .hosts = CLI_DEFAULT_HOSTS,
                       .timeout_ms = DEFAULT_TIMEOUT_MS,
                       .json_ahead = has_json_option(argv + 1),
                       .signal_fd = -1};

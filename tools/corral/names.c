@@ -19,20 +19,21 @@ static const struct cli_alias aliases[] = {
     {"ls2", "ls -s", NULL},
     {"rmr", "deleteall", NULL},
     {"setquota", "quota set", NULL},
-    {"close", NULL, "quit ends the session"},
+    {"close", NULL, "use quit to close the session"},
     {"connect", NULL, "start corral with --servers HOSTS"},
     {"history", NULL,
-     "log lists changes of nodes; the arrow keys and Ctrl-R find earlier "
-     "lines"},
+     "use log to list changes to znodes, or the arrow keys and Ctrl-R to "
+     "recall earlier commands"},
     {"printwatches", NULL, "events are always printed"},
-    {"redo", NULL, "the arrow keys and Ctrl-R find earlier lines"},
-    {"removewatches", NULL, "a watch ends with the command that set it"},
+    {"redo", NULL, "use the arrow keys and Ctrl-R to recall earlier commands"},
+    {"removewatches", NULL,
+     "a watch is removed when the command that set it exits"},
     /* These names are not in zkCli, but users often try them. */
-    {"cat", NULL, "get prints a node's data"},
-    {"list", NULL, "ls lists children"},
-    {"mkdir", NULL, "create makes a node, with -p its parents, too"},
-    {"put", NULL, "set writes a node that is there, create makes one"},
-    {"rm", NULL, "delete is for one node, deleteall for all below, too"},
+    {"cat", NULL, "use get to print a znode's data"},
+    {"list", NULL, "use ls to list a znode's children"},
+    {"mkdir", NULL, "use create, with -p to create missing parents"},
+    {"put", NULL, "use set for an existing znode, or create for a new znode"},
+    {"rm", NULL, "use delete for one znode, or deleteall for a subtree"},
 };
 
 const struct cli_alias *cli_alias_at(size_t index)

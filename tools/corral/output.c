@@ -1,7 +1,9 @@
 /* Prints results, errors and progress. */
 #include "tools/corral/output.h"
 
+#include <errno.h>
 #include <inttypes.h>
+#include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,6 +12,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/text_file.h"
 #include "base/utf8.h"
 #include "client-lib/admin/servers.h"
 #include "proto/path.h"
@@ -75,13 +78,13 @@ static const char *error_details(int code)
         case CORRAL_DATA_INCONSISTENCY:
             return corral_reason();
         case CORRAL_SESSION_CLOSED_REQUIRE_SASL:
-            return "--sasl, or --auth-file";
+            return "authenticate with --sasl or --auth-file";
         case CORRAL_INVALID_ACL:
-            return "a scheme or an id that the servers do not know, or auth "
-                   "without credentials";
+            return "the servers do not recognize a scheme or an ID, or the "
+                   "auth scheme was used without credentials";
         case CORRAL_RECONFIG_DISABLED:
-            return "the servers want reconfigEnabled=true; corral member does "
-                   "without";
+            return "set reconfigEnabled=true on the servers, or use 'corral "
+                   "server', which does not require it";
         default:
             return "";
     }
@@ -111,7 +114,8 @@ static void append_quota_error_cause(const struct cli *cli, struct buf *text)
         }
     }
     if (full != NULL) {
-        buf_printf(text, "the disk of %s is full (free some space there)",
+        buf_printf(text,
+                   "the disk of server %s is full (free some space on it)",
                    full->address);
     } else {
         buf_printf(text, "%s%s", corral_code_text(CORRAL_QUOTA_EXCEEDED),
@@ -132,14 +136,32 @@ static void append_auth_hint(const struct cli *cli, struct buf *text)
 
         if (strcmp(auth->scheme, "digest") == 0) {
             buf_printf(text,
-                       " (the ACL or a fence does not name %.*s, or with "
-                       "another password)",
+                       " (the znode's ACL or a subtree ACL does not allow user "
+                       "%.*s, or the password is wrong)",
                        (int)strcspn(auth->cert, ":"), auth->cert);
             return;
         }
     }
-    buf_append_text(text, " (the ACL or a fence wants another login: see "
-                          "corral whoami)");
+    buf_append_text(text, " (the znode's ACL or a subtree ACL requires other "
+                          "credentials; see corral whoami)");
+}
+
+/* Appends a hint if authentication may have failed because of an unknown
+ * scheme. A common mistake is to write USER:PASSWORD without "digest:". */
+static bool append_unknown_scheme_hint(const struct cli *cli, struct buf *text)
+{
+    for (size_t i = 0; i < cli->auths_count; i++) {
+        const char *scheme = cli->auths[i].scheme;
+
+        if (!text_has_word("digest ip sasl x509", scheme)) {
+            buf_printf(text,
+                       " (unknown scheme \"%.64s\"; for a user name and "
+                       "password, use digest:USER:PASSWORD)",
+                       scheme);
+            return true;
+        }
+    }
+    return false;
 }
 
 /* Returns a copy of about truncated to ABOUT_MAX bytes, since the text may be
@@ -201,11 +223,21 @@ static void write_error(const struct cli *cli, int status, int code,
 static void print_error(const struct cli *cli, int status, int code,
                         struct slice text, struct slice about)
 {
-    struct buf begin = truncate_for_error(about);
+    struct buf begin = truncate_for_error(about), full = {0};
 
+    buf_append_text(&full, cli->error_prefix != NULL ? cli->error_prefix : "");
+    buf_append(&full, text);
     (void)fflush(stdout);
-    write_error(cli, status, code, text,
+    write_error(cli, status, code, buf_bytes(&full),
                 about.len == 0 ? about : buf_bytes(&begin));
+    if (cli->unused_config != NULL && !cli_wants_json(cli) &&
+        (status == CLI_NO_AUTH || status == CLI_UNREACHABLE)) {
+        cli_notice(cli,
+                   "the credentials and TLS settings in %.512s were not used, "
+                   "because they are for other servers",
+                   cli->unused_config);
+    }
+    buf_deinit(&full);
     buf_deinit(&begin);
 }
 
@@ -224,7 +256,7 @@ int cli_fail(const struct cli *cli, int code, const char *what,
         buf_append_text(&text, reason);
     } else if (code == CORRAL_BAD_ARGUMENTS && path != NULL &&
                !path_is_valid_sequential(slice_from_text(path))) {
-        buf_append_text(&text, "not a path");
+        buf_append_text(&text, "invalid path");
     } else {
         const char *more = error_details(code);
 
@@ -235,6 +267,10 @@ int cli_fail(const struct cli *cli, int code, const char *what,
         }
         if (code == CORRAL_NO_AUTH) {
             append_auth_hint(cli, &text);
+        }
+        if (code == CORRAL_AUTH_FAILED &&
+            append_unknown_scheme_hint(cli, &text)) {
+            more = "";
         }
         if (more[0] != '\0') {
             buf_printf(&text, " (%s)", more);
@@ -251,6 +287,22 @@ int cli_fail_with_text(const struct cli *cli, int code, const char *text,
 {
     print_error(cli, cli_exit_status(code), code, slice_from_text(text),
                 about == NULL ? (struct slice){0} : slice_from_text(about));
+    return cli_exit_status(code);
+}
+
+int cli_fail_because(const struct cli *cli, int code, const char *verb,
+                     const char *path, const char *cause)
+{
+    struct buf shown = truncate_for_error(slice_from_text(path)), text = {0};
+
+    buf_printf(&text, "cannot %s %s: %.*s", verb, buf_text(&shown), ABOUT_MAX,
+               cause);
+    /* The text includes the path, which only JSON also needs as a field. */
+    print_error(cli, cli_exit_status(code), code, buf_bytes(&text),
+                cli_wants_json(cli) ? slice_from_text(path)
+                                    : (struct slice){0});
+    buf_deinit(&text);
+    buf_deinit(&shown);
     return cli_exit_status(code);
 }
 
@@ -289,52 +341,69 @@ static int report_missing_privilege(const struct cli *cli, const char *what,
         if (is_superuser(&cli->auths[i])) {
             return cli_error(
                 cli, CLI_NO_AUTH,
-                "%s: not authorised: this is not the superuser's password. "
-                "Each start of a server writes a new one to "
-                "DATADIR/operator.auth. While some servers are of release "
-                "0.2.0, use the leader's, with only that server in --servers",
+                "%s: not authorized: the superuser password is wrong. A server "
+                "writes a new password to DATADIR/operator.auth each time it "
+                "starts. If any server still runs release 0.2.0, use the "
+                "leader's file and list only the leader in --servers",
                 what);
         }
     }
-    return cli_error(cli, CLI_NO_AUTH,
-                     "%s: not authorised: it is for %s. On a server's machine: "
-                     "--auth-file DATADIR/operator.auth, as "
-                     "/var/lib/corral/operator.auth. Elsewhere: %s",
-                     what, whom, others);
+    return cli_error(
+        cli, CLI_NO_AUTH,
+        "%s: not authorized: only %s can do this. On a server's machine, use "
+        "--auth-file DATADIR/operator.auth (usually "
+        "/var/lib/corral/operator.auth). On other machines, authenticate as %s",
+        what, whom, others);
 }
 
 int cli_fail_needs_admin(const struct cli *cli, const char *what)
 {
     return report_missing_privilege(
         cli, what, "administrators",
-        "somebody whom 'administrators' in zoo.cfg names");
+        "a user listed under 'administrators' in zoo.cfg");
 }
 
 int cli_fail_needs_superuser(const struct cli *cli, const char *what)
 {
     return report_missing_privilege(
         cli, what, "the superuser",
-        "the login of superDigest or superUser in zoo.cfg; "
-        "'administrators' there is not enough");
+        "the user that superDigest or superUser in zoo.cfg defines; being "
+        "listed under 'administrators' is not sufficient");
+}
+
+bool cli_can_prompt(void)
+{
+    return isatty(STDERR_FILENO) == 1 && tcgetpgrp(STDIN_FILENO) == getpgrp();
+}
+
+int cli_ask_confirmation(const struct cli *cli, const char *what)
+{
+    /* The shell receives Ctrl-C through signal_fd, which is -1 otherwise. */
+    struct pollfd fds[] = {{STDIN_FILENO, POLLIN, 0},
+                           {cli->signal_fd, POLLIN, 0}};
+    char answer[256] = "";
+
+    (void)fflush(stdout);
+    (void)fprintf(stderr, "Type yes to continue: ");
+    while (poll(fds, 2, -1) < 0 && errno == EINTR) {
+    }
+    if (fds[1].revents != 0 || fgets(answer, sizeof(answer), stdin) == NULL ||
+        strcmp(answer, "yes\n") != 0) {
+        return cli_error(cli, CLI_FAILED, "%s: canceled; nothing was changed",
+                         what);
+    }
+    return CLI_OK;
 }
 
 int cli_confirm(const struct cli *cli, const char *what)
 {
-    char answer[16] = "";
-
     if (cli->shell || isatty(STDIN_FILENO) != 1) {
         return cli_error(cli, CLI_USAGE,
-                         "%s: nothing was changed, as nobody can be asked "
-                         "here: --yes says that you want it",
+                         "%s: nothing was changed: cannot ask for confirmation "
+                         "in a script or in the corral shell (use --yes)",
                          what);
     }
-    (void)fflush(stdout);
-    (void)fprintf(stderr, "Type yes to go on: ");
-    if (fgets(answer, sizeof(answer), stdin) == NULL ||
-        strcmp(answer, "yes\n") != 0) {
-        return cli_error(cli, CLI_FAILED, "%s: nothing was changed", what);
-    }
-    return CLI_OK;
+    return cli_ask_confirmation(cli, what);
 }
 
 void cli_warn(const struct cli *cli, const char *text)

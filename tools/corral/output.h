@@ -19,6 +19,10 @@ int cli_fail(const struct cli *cli, int code, const char *what,
  * returns the exit status for code. about may be NULL. */
 int cli_fail_with_text(const struct cli *cli, int code, const char *text,
                        const char *about);
+/* Reports a client error whose cause is known, as "corral: cannot verb path:
+ * cause", and returns the exit status for code. */
+int cli_fail_because(const struct cli *cli, int code, const char *verb,
+                     const char *path, const char *cause);
 /* Returns the exit status that corresponds to a client result code. */
 int cli_exit_status(int code);
 /* Prints "corral: " and a formatted error message, and returns status. Use
@@ -34,8 +38,13 @@ int cli_fail_needs_superuser(const struct cli *cli, const char *what);
 /* Prints "corral: text: about" with about escaped, and returns status. */
 int cli_error_about(const struct cli *cli, int status, const char *text,
                     const char *about);
-/* Prompts for confirmation and returns CLI_OK if the user types "yes". Without
- * a terminal, or in the shell, fails with a message that --yes is required. */
+/* Returns true if corral runs in the foreground of a terminal, with standard
+ * input and standard error connected to a terminal. */
+bool cli_can_prompt(void);
+/* Prompts for confirmation and returns CLI_OK if the user types "yes". */
+int cli_ask_confirmation(const struct cli *cli, const char *what);
+/* Like cli_ask_confirmation(), but fails with a message that --yes is required
+ * if there is no terminal, or in the shell. */
 int cli_confirm(const struct cli *cli, const char *what);
 /* Returns true if messages must be JSON. Unlike cli->json, the result is also
  * correct while the command line is being parsed. */

@@ -135,16 +135,17 @@ int cli_pipeline_wait_and_deinit(struct cli_pipeline *pipe)
         reason_set(pipe->reason);
         status = cli_fail(cli, pipe->code, pipe->what, pipe->path);
         if (pipe->lost > 0 && !pipe->reads) {
-            cli_notice(cli,
-                       "%s: requests without an answer, which may have been "
-                       "done: %" PRIu64 ". Run it again%s",
-                       pipe->what, pipe->lost,
-                       strncmp(pipe->what, "import", 6) == 0
-                           ? " with --skip-existing"
-                           : "");
+            cli_notice(
+                cli,
+                "%s: %" PRIu64 " request(s) received no reply and may have "
+                "been applied; run the command again%s",
+                pipe->what, pipe->lost,
+                strncmp(pipe->what, "import", 6) == 0 ? " with --skip-existing"
+                                                      : "");
         } else if (pipe->failed > 1) {
-            cli_notice(cli, "%s: %" PRIu64 " others failed, too", pipe->what,
-                       pipe->failed - 1);
+            cli_notice(cli, "%s: %" PRIu64 " more request%s also failed",
+                       pipe->what, pipe->failed - 1,
+                       pipe->failed == 2 ? "" : "s");
         }
     } else if (cli->signal != 0) {
         status = cli_signal_exit_status(cli, cli->signal);
@@ -219,7 +220,8 @@ int cli_change_subtree(struct cli *cli, struct corral *client, const char *path,
     }
     (void)remove_system_paths(cli, path, REDACTIONS_PATH, &paths);
     if (remove_system_paths(cli, path, FENCES_PATH, &paths) && !cli->json) {
-        cli_notice(cli, "the fences stay as they are: see corral fence list");
+        cli_notice(cli,
+                   "subtree ACLs were not changed (see corral fence list)");
     }
     cli_pipeline_init(&pipe, cli, how->what);
     pipe.total = paths.count;
@@ -241,7 +243,7 @@ int cli_change_subtree(struct cli *cli, struct corral *client, const char *path,
     if (cli->json) {
         cli_print_number(cli, path, how->done, (int64_t)pipe.done);
     } else {
-        cli_notice(cli, "nodes %s: %" PRIu64, how->done, pipe.done);
+        cli_notice(cli, "znodes %s: %" PRIu64, how->done, pipe.done);
     }
     return status;
 }

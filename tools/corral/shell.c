@@ -12,8 +12,10 @@
 
 #include "base/mem.h"
 #include "tools/corral/complete.h"
+#include "tools/corral/help.h"
 #include "tools/corral/output.h"
 #include "tools/corral/recipes/recipes.h"
+#include "tools/corral/settings.h"
 #include "tools/corral/text.h"
 #include "tools/corral/text_file.h"
 #include "tools/corral/user_files.h"
@@ -261,8 +263,8 @@ static bool init_line_editor(struct shell *shell)
     (void)el_set(shell->edit, EL_SIGNAL, 0);
     (void)el_set(shell->edit, EL_HIST, history, shell->history);
     (void)el_set(shell->edit, EL_GETCFN, read_char);
-    (void)el_set(shell->edit, EL_ADDFN, "corral-complete", "Completes a word",
-                 on_tab_key);
+    (void)el_set(shell->edit, EL_ADDFN, "corral-complete",
+                 "Complete the current word", on_tab_key);
     (void)el_set(shell->edit, EL_BIND, "^I", "corral-complete", NULL);
     (void)el_set(shell->edit, EL_BIND, "^R", "em-inc-search-prev", NULL);
     (void)el_source(shell->edit, NULL);
@@ -312,7 +314,7 @@ static int run_interactive(struct cli *cli)
         deinit_line_editor(&shell);
         return CLI_USAGE;
     }
-    cli_notice(cli, "help lists the commands, Ctrl-D ends");
+    cli_notice(cli, "type help to list the commands, or press Ctrl-D to exit");
     while (!shell.ended && !cli->leaving) {
         int count = 0;
         const char *line;
@@ -347,8 +349,11 @@ static int run_interactive(struct cli *cli)
 
 int cli_shell(struct cli *cli)
 {
-    int status;
+    int status = cli_settings_apply(cli, CLI_SETTINGS_ALL);
 
+    if (status != CLI_OK) {
+        return status;
+    }
     cli->shell = true;
     cli->prompt = isatty(STDIN_FILENO) == 1 && cli->terminal;
     if (cli->prompt) {
@@ -373,12 +378,15 @@ static int run_help(struct cli *cli, const struct cli_args *args)
     if (args->count > 0) {
         command = cli_command_find(cli, args->words, args->count, &used);
         if (command == NULL && args->count == 1 &&
-            cli_print_group_help(cli, args->words[0])) {
+            (cli_print_group_help(cli, args->words[0], false) ||
+             cli_print_topic(cli, args->words[0]))) {
             return CLI_OK;
         }
         if (command == NULL) {
-            return cli_error_about(cli, CLI_USAGE, "no such command",
-                                   args->words[0]);
+            return cli_error_about(
+                cli, CLI_USAGE,
+                "unknown command or help topic (see 'corral help')",
+                args->words[0]);
         }
     }
     cli_help(cli, command);
@@ -428,7 +436,9 @@ static int run_addauth(struct cli *cli, const struct cli_args *args)
     }
     if (args->count < 2 &&
         (!cli->prompt || !read_secret(typed, sizeof(typed)))) {
-        return cli_error(cli, CLI_USAGE, "addauth: SCHEME CRED");
+        return cli_error(
+            cli, CLI_USAGE,
+            "addauth: missing credential (use addauth SCHEME CRED)");
     }
     code = corral_add_auth_wait(client, scheme, cert, strlen(cert));
     if (code == CORRAL_OK) {
@@ -449,6 +459,11 @@ static int run_complete(struct cli *cli, const struct cli_args *args)
         cli_globals_parse(cli, args->words, args->count - 1, &used) != CLI_OK) {
         return CLI_USAGE;
     }
+    /* Only paths need a server, so an invalid file does not affect the rest. */
+    if (args->words[args->count - 1][0] == '/' &&
+        cli_settings_apply(cli, CLI_SETTINGS_ALL) != CLI_OK) {
+        return CLI_USAGE;
+    }
     cli_complete(cli, args->words + used, args->count - 1 - used,
                  args->words[args->count - 1], &candidates);
     for (size_t i = 0; i < candidates.count; i++) {
@@ -464,14 +479,25 @@ static int run_complete(struct cli *cli, const struct cli_args *args)
     return CLI_OK;
 }
 
+static int run_describe(struct cli *cli, const struct cli_args *args)
+{
+    (void)args;
+    cli_describe(cli);
+    return CLI_OK;
+}
+
 const struct cli_command cli_shell_commands[] = {
-    {"help", "[COMMAND]", "Lists the commands, or explains one.", NULL, 0, 2,
-     run_help, .example = "help lock"},
-    {"addauth", "SCHEME [CRED]",
-     "Adds credentials; asks for them at a terminal.", NULL, 1, 2, run_addauth,
-     .flags = CLI_SHELL},
-    {"quit", "", "Ends the shell.", NULL, 0, 0, run_quit, .flags = CLI_SHELL},
-    {"exit", "", "Ends the shell.", NULL, 0, 0, run_quit, .flags = CLI_SHELL},
-    {"_complete", "WORDS", "For completion by other shells.", NULL, 0, -1,
+    {"help", "[COMMAND | TOPIC]",
+     "List the commands, or describe a command or a topic.", NULL, 0, 2,
+     run_help, CLI_LOCAL, .example = "help lock"},
+    {"addauth", "SCHEME [CRED]", "Add credentials to the session.", NULL, 1, 2,
+     run_addauth, CLI_SHELL,
+     .notes = "If you omit CRED, the shell prompts for it without echoing the "
+              "input.\n"},
+    {"quit", "", "Exit the shell.", NULL, 0, 0, run_quit, .flags = CLI_SHELL},
+    {"exit", "", "Exit the shell.", NULL, 0, 0, run_quit, .flags = CLI_SHELL},
+    {"_complete", "WORDS", "Print completion candidates for bash.", NULL, 0, -1,
      run_complete, .flags = CLI_HIDDEN | CLI_RAW_ARGS},
+    {"_describe", "", "Print the input of the documentation generator.", NULL,
+     0, 0, run_describe, .flags = CLI_HIDDEN | CLI_LOCAL},
     {0}};

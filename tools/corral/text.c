@@ -8,9 +8,12 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/parse.h"
+#include "base/text.h"
 #include "base/utf8.h"
 #include "client-lib/acl_text.h"
 
+#define DIGITS "0123456789"
+#define FRACTION_DIGITS_MAX 9
 #define DIGITS_MAX 19 /* Maximum number of digits in a duration or a size. */
 
 static bool is_blank(char c)
@@ -69,12 +72,13 @@ static const char *parse_word(const char **at, char **to)
             int byte = parse_escape_sequence(at);
 
             if (byte < 0) {
-                return "\\x wants two digits, and not 00";
+                return "invalid escape sequence: \\x requires two hexadecimal "
+                       "digits other than 00";
             }
             *(*to)++ = (char)byte;
         } else if (c == '\\' && quote == '\0') {
             if (**at == '\0') {
-                return "nothing follows the backslash";
+                return "unexpected end of line after a backslash";
             }
             *(*to)++ = *(*at)++;
         } else {
@@ -82,7 +86,7 @@ static const char *parse_word(const char **at, char **to)
         }
     }
     *(*to)++ = '\0';
-    return quote == '\0' ? NULL : "a quote is not closed";
+    return quote == '\0' ? NULL : "missing closing quote";
 }
 
 void cli_words_deinit(struct cli_words *words)
@@ -140,37 +144,93 @@ bool cli_parse_int(const char *text, int64_t min, int64_t max, int64_t *value)
     return parse_int(slice_from_text(text), PARSE_HEX, min, max, value);
 }
 
-bool cli_parse_duration(const char *text, int64_t max, int64_t *ms)
+/* Parses one component of a duration, such as "1.5h", and advances *text. A
+ * missing unit means seconds. Rounds up to whole milliseconds, so that a small
+ * timeout does not become 0. */
+static bool parse_duration_part(const char **text, int64_t max, int64_t *ms)
 {
     static const struct {
         const char *name;
         int64_t ms;
-    } units[] = {{"ms", 1},    {"s", 1000},    {"", 1000},
-                 {"m", 60000}, {"h", 3600000}, {"d", 86400000}};
-    size_t len = strspn(text, "0123456789");
+    } units[] = {{"ms", 1},      {"s", 1000},     {"m", 60000},
+                 {"h", 3600000}, {"d", 86400000}, {"w", 604800000},
+                 {"", 1000}};
+    struct slice whole = slice_make(*text, strspn(*text, DIGITS));
+    const char *at = *text + whole.len;
+    int64_t count = 0, fraction = 0, scale = 1;
+    size_t unit = 0;
 
-    if (len == 0 || len > DIGITS_MAX) {
-        return false;
-    }
-    for (size_t i = 0; i < ARRAY_SIZE(units); i++) {
-        if (strcmp(text + len, units[i].name) == 0) {
-            int64_t count;
+    if (*at == '.') {
+        size_t len = strspn(++at, DIGITS);
 
-            if (!parse_int(slice_make(text, len), 0, 0, max / units[i].ms,
-                           &count)) {
-                return false;
-            }
-            *ms = count * units[i].ms;
-            return true;
+        if (len == 0 || len > FRACTION_DIGITS_MAX) {
+            return false;
+        }
+        for (; len > 0; len--, scale *= 10) {
+            fraction = fraction * 10 + (*at++ - '0');
         }
     }
-    return false;
+    if (at == *text || whole.len > DIGITS_MAX) {
+        return false;
+    }
+    while (!text_starts_with(at, units[unit].name)) {
+        unit++;
+    }
+    if (whole.len > 0 &&
+        !parse_int(whole, 0, 0, max / units[unit].ms, &count)) {
+        return false;
+    }
+    *text = at + strlen(units[unit].name);
+    count *= units[unit].ms;
+    fraction = (fraction * units[unit].ms + scale - 1) / scale;
+    if (fraction > max - count) {
+        return false;
+    }
+    *ms = count + fraction;
+    return true;
+}
+
+bool cli_parse_duration(const char *text, int64_t max, int64_t *ms)
+{
+    const char *at = text;
+    int64_t total = 0, part;
+
+    do {
+        const char *start = at;
+
+        if (!parse_duration_part(&at, max - total, &part)) {
+            return false;
+        }
+        /* Only a single number may omit its unit, because "1h30" is unclear. */
+        if (strchr(DIGITS, at[-1]) != NULL && (start != text || *at != '\0')) {
+            return false;
+        }
+        total += part;
+    } while (*at != '\0');
+    *ms = total;
+    return true;
+}
+
+enum cli_decimal cli_parse_decimal_zxid(const char *text, int64_t *zxid)
+{
+    /* Corral's first epoch is 1, so smaller numbers are not zxids. */
+    const int64_t zxid_min = INT64_C(1) << 32;
+    /* Unix times in milliseconds from 2017 to 2033. */
+    const int64_t time_min = INT64_C(1500000000000);
+    const int64_t time_max = INT64_C(2000000000000);
+
+    if (text[strspn(text, DIGITS)] != '\0' ||
+        !parse_int(slice_from_text(text), 0, zxid_min, INT64_MAX, zxid)) {
+        return CLI_NOT_DECIMAL_ZXID;
+    }
+    return *zxid >= time_min && *zxid <= time_max ? CLI_ZXID_OR_TIME
+                                                  : CLI_DECIMAL_ZXID;
 }
 
 bool cli_parse_size(const char *text, int64_t *bytes)
 {
     static const char units[] = "kKmMgG";
-    size_t len = strspn(text, "0123456789");
+    size_t len = strspn(text, DIGITS);
     const char *unit = text[len] == '\0' ? NULL : strchr(units, text[len]);
     int shift = unit == NULL ? 0 : 10 * (int)((unit - units) / 2 + 1);
 
@@ -234,10 +294,10 @@ static const char *parse_acl_entry(char *text, struct corral_acl *entry)
     char *last = strrchr(text, ':');
 
     if (first == NULL || first == last) {
-        return "an entry is scheme:id:perms";
+        return "invalid ACL: expected SCHEME:ID:PERMS";
     }
     if (first == text || memchr(text, ',', (size_t)(first - text)) != NULL) {
-        return "an entry has no scheme";
+        return "invalid ACL: an entry has no scheme";
     }
     *first = *last = '\0';
     entry->scheme = text;
@@ -247,7 +307,7 @@ static const char *parse_acl_entry(char *text, struct corral_acl *entry)
         /* Put the colons back, because the caller may retry with more text if
          * the id contains a comma. */
         *first = *last = ':';
-        return "perms are of the letters cdrwa";
+        return "invalid ACL: permissions must consist of the letters cdrwa";
     }
     return NULL;
 }

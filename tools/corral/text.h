@@ -33,10 +33,18 @@ void cli_word_quote(struct buf *out, const char *word);
 /* Parses a decimal or 0x-prefixed hexadecimal integer. Returns false if it is
  * invalid or out of range. */
 bool cli_parse_int(const char *text, int64_t min, int64_t max, int64_t *value);
-/* Parses a duration such as "500ms", "10s", "5m", "2h" or "1d". The default
+/* Parses a duration such as "500ms", "0.5", "1h30m" or "30d". The default
  * unit is seconds. Returns false if it is invalid or exceeds max
  * milliseconds. */
 bool cli_parse_duration(const char *text, int64_t max, int64_t *ms);
+
+enum cli_decimal {
+    CLI_NOT_DECIMAL_ZXID,
+    CLI_DECIMAL_ZXID,
+    CLI_ZXID_OR_TIME /* The number could also be a Unix time in milliseconds. */
+};
+/* Parses a zxid in decimal, as the JSON output prints it in a stat. */
+enum cli_decimal cli_parse_decimal_zxid(const char *text, int64_t *zxid);
 
 /* Parses a size in bytes such as "1000", "100k", "1M" or "2G", where units are
  * powers of 1024. Returns false if it is invalid. */

@@ -62,7 +62,7 @@ static bool read_raw_line(struct cli_lines *lines)
                           end[-2 + lines->big_endian] == '\n';
     }
     if (bytes->len >= LINE_SIZE_MAX) {
-        lines->error = "a line of over 64 MB";
+        lines->error = "the line is longer than 64 MB";
     } else if (ferror(lines->file)) {
         lines->error = errno_text(errno);
     }
@@ -80,7 +80,7 @@ static struct slice decode_raw_line(struct cli_lines *lines)
         return slice_from_text(buf_text(&lines->decoded));
     }
     if (text.len < lines->bytes.len) {
-        lines->error = "a zero byte: this is no text";
+        lines->error = "not a text file: it contains a NUL byte";
     }
     return lines->number == 0 &&
                    slice_starts_with(text, SLICE_LITERAL("\xef\xbb\xbf"))

@@ -1,4 +1,4 @@
-/* Finds the user's state directory. */
+/* Finds the user's state and configuration files. */
 #include "tools/corral/user_files.h"
 
 #include <stdlib.h>
@@ -6,6 +6,8 @@
 #include <sys/stat.h>
 
 #include "base/buf.h"
+#include "base/mem.h"
+#include "base/text_file.h"
 
 static void make_directories(char *path)
 {
@@ -32,4 +34,36 @@ char *cli_state_file_path(const char *name)
         make_directories(path);
     }
     return path;
+}
+
+char *cli_config_file_path(bool *required)
+{
+    const char *directory = getenv("XDG_CONFIG_HOME");
+    const char *home = getenv("HOME");
+    char *path = text_copy_env("CORRAL_CONFIG");
+
+    *required = path != NULL && path[0] != '\0';
+    if (*required) {
+        return path;
+    }
+    mem_free(path);
+    if (directory != NULL && directory[0] == '/') {
+        return text_printf("%s/corral/config", directory);
+    }
+    return home != NULL && home[0] == '/'
+               ? text_printf("%s/.config/corral/config", home)
+               : NULL;
+}
+
+char *cli_resolve_path(const char *path, const char *file)
+{
+    const char *home = getenv("HOME");
+    const char *slash = strrchr(file, '/');
+
+    if (path[0] == '~' && path[1] == '/' && home != NULL) {
+        return text_printf("%s%s", home, path + 1);
+    }
+    return path[0] == '/' || slash == NULL
+               ? mem_copy_text(path)
+               : text_printf("%.*s/%s", (int)(slash - file), file, path);
 }

@@ -149,7 +149,7 @@ def test_chroot():
 
 def test_s_of_ls_is_not_taken_for_servers():
     status, _, err = Cli('127.0.0.1:1').result('ls', '/', '-s', 'zk1:2181')
-    assert status == 2 and b'--servers names the servers' in err, err
+    assert status == 2 and b'use --servers to select servers' in err, err
 
 
 def test_wrong_usage_is_said():
@@ -222,12 +222,13 @@ def test_other_names_are_known_or_suggested() -> None:
     cli = Cli('127.0.0.1:1')
     assert cli('version').startswith('corral ')
     equal(cli('help', 'rmr'), cli('deleteall', '--help'))
-    for typed, wanted in (('gte', b'do you mean get?'),
-                          ('queeu', b'do you mean queue?'),
-                          ('getEphemeral', b'do you mean ephemerals?'),
+    for typed, wanted in (('gte', b'did you mean get?'),
+                          ('queeu', b'did you mean queue?'),
+                          ('getEphemeral', b'did you mean ephemerals?'),
                           ('redo', b'arrow keys'), ('connect', b'--servers'),
                           ('addauth digest a:b', b'--auth'),
-                          ('xyzzy', b'no such command (see help): xyzzy')):
+                          ('xyzzy',
+                           b"unknown command (see 'corral help'): xyzzy")):
         code, _, err = cli.result(*typed.split())
         equal((typed, code, wanted in err), (typed, 2, True))
 
@@ -243,7 +244,7 @@ def test_what_is_too_much_is_told() -> None:
                 ('queue put /q -', big, rb'too large: 11\d+ .* 1048575'),
                 ('import --to /i', b'{"path":"/i","data":"%s"}' % big,
                  rb'too large: 11000\d\d .* 1048575'),
-                ('multi', b'check /\n' * 10001, rb'too many.* 10001, .*10000'),
+                ('multi', b'check /\n' * 10001, rb'too many.* 10001 .*10000'),
                 ('semaphore -n 2 /s -- true', b'', rb'3 leases, not 2')):
             code, out, err = cli.result(*args.split(), stdin=stdin)
             equal((args, code), (args, 2))
@@ -259,7 +260,7 @@ def test_a_misspelt_variable_leads_nowhere_else() -> None:
     for name in ('CORRAL_SERVER', 'CORRAL_SEVRERS', 'corral_servers'):
         code, _, err = cli.result('ls', env={name: '127.0.0.1:1'})
         equal((name, code), (name, 2))
-        assert b'the name is CORRAL_SERVERS' in err, err
+        assert b'did you mean CORRAL_SERVERS' in err, err
     env = {'CORRAL_SERVER': 'ours', 'CORRAL_SERVERS': '127.0.0.1:1'}
     equal(cli.result('-t', '300ms', 'ls', env=env)[0], 7)
 
@@ -275,7 +276,7 @@ def test_nobody_there():
     with tempfile.TemporaryDirectory() as home:
         began = time.monotonic()
         terminal = Terminal(cli, 'ls', home=home)
-        terminal.see('start a server there, or name another')
+        terminal.see('start a server there, or select another')
         equal(terminal.end(), 7)
         assert time.monotonic() - began < 5
     equal(cli.result('-t', '300ms', 'word', 'ruok')[0], 7)
@@ -304,7 +305,7 @@ def test_a_full_disk_is_no_quota() -> None:
         finally:
             server.terminate()
         equal(state['refuses_writes'], True)
-        equal((b'the disk of 127.0.0.1' in err, b'quota' in err),
+        equal((b'the disk of server 127.0.0.1' in err, b'quota' in err),
               (True, False))
 
 
@@ -325,9 +326,9 @@ def test_invalid_options_are_named_in_errors() -> None:
                 ('find --larger 1x', '--larger expects a size'),
                 ('du --kind tll', '--kind must be a comma-separated list'),
                 ('create -t 0 /a', '--ttl expects a duration'),
-                ('lock --wait 25d /a', 'from 0ms to 24d: 25d'),
+                ('lock --release-delay 25d /a', 'from 0ms to 24d: 25d'),
                 ('sessions --by x', 'expects one of address, server, who: x'),
-                ('sessions --who=', '--who is empty'),
+                ('sessions --who=', '--who must not be empty'),
                 ('lock -w -r /a', '--read cannot be used with --write')):
             code, out, err = cli.result(*line.split())
             equal((line, code, out), (line, 2, b''))
@@ -343,13 +344,15 @@ def test_help_and_man_page_have_all():
     with open(os.path.join(SOURCE, 'docs', 'man', 'corral.1')) as page:
         page = page.read().replace('\\-', '-').replace('\\ ', ' ')
     plain = re.sub(r'\\f[BIPR]|"', '', page)
-    commands = re.findall(r'^  ([a-z]+(?: [a-z]+)?) +[A-Z]', usage, re.M)
+    commands = re.findall(r'^  ([a-z]+(?: [a-z]+)?) +[A-Z]',
+                          usage.partition('Help topics:')[0], re.M)
     assert len(commands) > 35, commands
     for command in commands:
         assert command in plain, 'corral.1 lacks %s' % command
         explained = cli(*command.split(), '--help')
         assert explained.startswith('Usage: corral %s' % command)
-        example = re.search('^Example: corral (.*)$', explained, re.M)
+        example = re.search('^Example: corral (.*)$',
+                            re.sub(r'\\\n +', '', explained), re.M)
         assert example and command in example.group(1), explained
         group = command.split()[0]
         if group != command:
@@ -363,10 +366,13 @@ def test_help_and_man_page_have_all():
             assert option in plain or '--help' in option or \
                 re.search(r'-\w, %s\b' % option, explained), \
                 'corral.1 lacks %s of %s' % (option, command)
+    usage = ''.join(cli('help', topic) for topic in ('options', 'tls', 'sasl'))
     for option in cli('_complete', '--').split():
         assert option in plain and option in usage, option
-    for status in re.findall(r'^ +(\d+)  ', usage, re.M):
-        assert re.search(r'^%s\|' % status, page, re.M), status
+    statuses = re.findall(r'^ +(\d+)  ', cli('help', 'exit-status'), re.M)
+    assert len(statuses) > 10, statuses
+    for status in statuses:
+        assert '.TP\n%s\n' % status in page, status
 
 
 # ---- authentication -------------------------------------------------------
@@ -392,7 +398,7 @@ def test_credentials():
         cli('create', '/hashed', 'x', 'digest:u:pw:x:cdrwa')
         equal(cli('--auth', 'digest:u:pw:x', 'get', '/hashed'), 'x')
         code, _, err = cli.result('--auth', 'digest:u:pw', 'get', '/hashed')
-        equal((code, b'does not name u, or with another password' in err),
+        equal((code, b'allow user u, or the password is wrong' in err),
               (6, True))
         for acl, wanted in (('digest:u:x:r', b'hidden password hash'),
                             ('digest:u:r', b'USER:PASSWORD')):

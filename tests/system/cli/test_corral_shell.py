@@ -56,7 +56,7 @@ def test_shell_at_a_terminal():
         terminal.type('whoami\r')
         terminal.see('digest:ada')
         terminal.type('nope\r')
-        terminal.see('no such command')
+        terminal.see('unknown command')
         terminal.type('exists /mine\r')
         terminal.see('yes')
         terminal.see('> ')                 # Ctrl-D before it counts for nobody
@@ -101,13 +101,13 @@ def test_ctrl_c_ends_whatever_is_waited_for():
         terminal.see('session: connecting')
         terminal.type('get /\r')
         # Its last attempt may have met the server while that stopped.
-        terminal.see('nothing listens|no server yet')  # for ten minutes
+        terminal.see('no server is listening|waiting for a server')
         terminal.type('\x03')
         terminal.see(r'\^C\r\n')
         terminal.type('quit\r')
         equal(terminal.end(), 0)
         terminal = Terminal(cli, '-t', '10m', 'get', '/', home=home)
-        terminal.see('nothing listens')
+        terminal.see('no server is listening')
         terminal.type('\x03')
         terminal.end()
 

@@ -266,7 +266,7 @@ def test_answers_that_are_lost() -> None:
         proxy.cut_after(20000, 'down')
         status, _, error = cli.result('import', stdin=nodes)
         equal((status, b'failed' in error), (7, False))
-        assert b'may have been done' in error and b'--skip' in error, error
+        assert b'may have been applied' in error and b'--skip' in error, error
         cli('import', '--skip-existing', stdin=nodes)
         equal(cli('count', '/lost'), '3000\n')
         proxy.close()

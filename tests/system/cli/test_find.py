@@ -140,9 +140,9 @@ def test_on_apache() -> None:
                 calls(web, PAIRS_APACHE)
             code, out, err = cli.result('find', '/app', '--name', 'small')
             equal((code, out), (0, b'/app/small\n'))
-            equal(err.count(b'this server cannot search'), 1)
+            equal(err.count(b'does not support searching'), 1)
             code, _, err = cli.result('find', '--kind', 'ttl')
-            assert code == 1 and b'does not tell' in err, err
+            assert code == 1 and b'does not distinguish' in err, err
 
 
 def test_what_is_not_readable_is_counted() -> None:
@@ -152,7 +152,7 @@ def test_what_is_not_readable_is_counted() -> None:
         cli = Cli(server.hosts)
         code, out, err = cli.result('find', '/', '--name', 'many*')
         equal((code, out), (0, b'/many\n'))
-        assert b'not readable' in err and err.endswith(b': 1 node\n'), err
+        assert b'skipped 1 subtree that you are not authorized' in err, err
         equal(found(cli, '/', '--name', '[0-9]*'), [])
         bob = Cli(server.hosts, CORRAL_AUTH='digest:bob:secret')
         equal(len(found(bob, '/', '--name', '[0-9]*')), PAIRS)

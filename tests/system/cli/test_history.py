@@ -220,9 +220,9 @@ def test_wrong_words_are_explained() -> None:
                 ('log --forget app', 'absolute'),
                 ('log --forget / --since 1h', 'used with --since'),
                 ('undo 17', 'invalid zxid'), ('undo 0x0', 'zxid'),
-                ('revert /a --at 1h --at 2h', 'given twice'),
-                ('log --since 1h --since 2h', 'given twice'),
-                ('follow --once --from 1h --from 2h', 'given twice'),
+                ('revert /a --at 1h --at 2h', 'more than once'),
+                ('log --since 1h --since 2h', 'more than once'),
+                ('follow --once --from 1h --from 2h', 'more than once'),
                 ('revert / --at 0x900000000', 'latest transaction'),
                 ('revert / --deleted --at 0x900000000', 'latest transaction'),
                 ('revert / --at 2100-01-01', 'in the future'),
@@ -263,7 +263,7 @@ def test_the_commands_of_the_docs_bring_a_subtree_back() -> None:
         assert 'by digest:bob' in cli(*operator, *commands[0].split())
         shell = Terminal(cli, *operator, *commands[1].split(),
                          home=server.directory)
-        plan = shell.see('Type yes to go on: ')
+        plan = shell.see('Type yes to continue: ')
         assert '/app/held  (ephemeral znodes cannot' in plan
         assert 'by digest:bob' in plan and not zk.exists('/app')
         shell.type('yes\n')
@@ -523,7 +523,7 @@ def test_a_change_between_plan_and_multi_stops_all_of_it() -> None:
             zk.delete(top + '/dir/gone')
             shell = Terminal(cli, 'revert', top, '-R', '--at', zxid,
                              home=server.directory)
-            shell.see('Type yes to go on: ')
+            shell.see('Type yes to continue: ')
             race(top + '/' + name)
             before = nodes(zk, top)
             shell.type('yes\n')

@@ -107,13 +107,14 @@ ROWS = {
     'upgrade finish': Row(),
     'upgrade status': Row(),
     'member list': Row(),
+    'server list': Row(),
     'leader move': Row('1'),
-    'member demote': Row('3'),
-    'member promote': Row('3'),
-    'member replace': silent('9', status=1),
-    'member add': Row('{third}'),
+    'server demote': Row('3'),
+    'server promote': Row('3'),
+    'server replace': silent('9', status=1),
+    'server add': Row('{third}'),
     'reconfig': Row('--add server.{third}'),
-    'member remove': Row('3'),
+    'server remove': Row('3'),
     'restore': silent('--yes {files}/backup'),
 }
 
@@ -147,9 +148,7 @@ def run_row(cli: Cli, words: List[str], row: Row) -> None:
 
 
 def test_every_command_has_a_row() -> None:
-    listing = Cli(NOBODY)('--help').partition('--help):\n')[2]
-    names = [line[2:17].strip() for line in
-             listing.partition('Exit status')[0].splitlines()]
+    names = [row['command'] for row in Cli(NOBODY).json('--help')]
     equal(sorted(names), sorted(ROWS))
 
 

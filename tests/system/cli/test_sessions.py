@@ -126,7 +126,7 @@ def test_who_may_not() -> None:
     # As from a server that was restarted since, or of an old release.
     status, _, error = Cli(
         ENSEMBLE.hosts, CORRAL_AUTH='digest:super:old').result('sessions')
-    assert status == 6 and b'Each start of a server' in error, error
+    assert status == 6 and b'each time it starts' in error, error
     link = zkwire.open_session(ENSEMBLE.servers[0].address)
     for xid, op in enumerate(('sessions', 'endSession')):
         link.send_request(xid, op, session=1)

@@ -74,7 +74,7 @@ def test_znodes_stay_until_somebody_says_whose_count() -> None:
         said = shell(CORRALD, '--new-ensemble', one.config_path)
         one.start().wait_serving()
         for member in two, three:
-            words = 'member promote %d\n' % member.id
+            words = 'server promote %d\n' % member.id
             assert '/operator.auth ' + words in said, said
             one.corral(*words.split())
         for member in e.servers:

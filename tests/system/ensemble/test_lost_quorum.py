@@ -85,7 +85,7 @@ def lose(e: Ensemble) -> int:
     assert 'not confirmed' in said and said.endswith('= 1'), said
     said = run(one, '--yes')
     assert ' UTC.\n' in said and said.endswith('= 0'), said
-    assert 'member promote 3\n' in said, said
+    assert 'server promote 3\n' in said, said
     one.start()
     one.wait_serving()
     assert names(one) == ['kept', 'zookeeper']

@@ -137,14 +137,15 @@ def one_to_three_and_back(e: Growing) -> None:
     for member in e.servers:
         member.start()
     writer.wait_progress()
-    assert 'nobody would vote' in one.corral(
+    assert 'no voter would remain' in one.corral(
         'member', 'remove', '1', '2', '3', '4', status=1)
     one.corral('leader', 'move', '1')
     wait_for(lambda: one.mode() == 'leader', 'it to lead')
     two.corral('member', 'remove', '4', '2')  # the one that is asked, too
-    assert 'server 3 is removed' in one.corral('member', 'remove', '3')
+    assert 'server 3 was removed' in one.corral('member', 'remove', '3')
     wait_for(lambda: one.mode() == 'standalone', 'one that is alone')
-    assert 'server 33 is no member' in one.corral('member', 'remove', '33')
+    assert 'server 33 is not in the ensemble' in one.corral(
+        'member', 'remove', '33')
     writer.wait_progress()
     writer.end()
 
@@ -254,7 +255,7 @@ def first_change(e: Ensemble) -> None:
     not read it. A dead one can be removed, and come back on a new machine."""
     last = e.servers[-1]
     last.stop()
-    assert 'needs all members' in change(e, 'demote', '1').stderr
+    assert 'requires all remaining' in change(e, 'demote', '1').stderr
     line = '%d=127.0.0.1:%d:%d;%d' % (
         last.id, last.quorum_port, last.election_port, last.port)
     for words in ('remove', str(last.id)), ('add', line):
@@ -330,9 +331,9 @@ def slips(e: Ensemble, whole: str) -> None:
     """The servers answer with a code; the command names what is wrong."""
     many = ','.join('server.%d=h%d:1:2;3' % (n, n) for n in range(1, 66))
     for option, value, named in (
-            ('--remove', '2,256', "256: not a server's number"),
-            ('--remove', '1x', "1x: not a server's number"),
-            ('--add', '7=h:1:2', '7=h:1:2: the client port is missing'),
+            ('--remove', '2,256', "256: invalid server ID"),
+            ('--remove', '1x', "1x: invalid server ID"),
+            ('--add', '7=h:1:2', '7=h:1:2: missing client port'),
             ('--add', 'server.7=h:1', 'server.7=h:1: election port must'),
             ('--members', whole + ',server.7=h', 'server.7=h: '),
             ('--members', whole + ',group.1=7', 'an unknown server'),

@@ -133,7 +133,8 @@ def test_by_the_environment() -> None:
           ['digest:alice', 'ip:127.0.0.1', 'sasl:bob', 'x509:CN=me'])
     with state_file() as state, Guard(hosts, state, 'env', env=env) as guard:
         equal([line.split('=')[0] for line in guard.rest().decode().split('\n')
-               if line.startswith('CORRAL_')], ['CORRAL_SERVERS'])
+               if line.startswith('CORRAL_') and
+               not line.startswith('CORRAL_CONFIG=')], ['CORRAL_SERVERS'])
 
 
 def test_deaths_and_ghosts() -> None:

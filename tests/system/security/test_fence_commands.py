@@ -69,7 +69,7 @@ def test_from_a_trial_to_a_fence_and_back() -> None:
 
         equal(root.json('fence', 'set', '/shop'),
               [{'path': '/shop', 'had_fence': False, 'had_trial': True}])
-        says(people.stranger, 6, 'a fence does not name bob',
+        says(people.stranger, 6, 'subtree ACL does not allow user bob',
              'set', '/shop/cart', 'pears')
         equal(people.stranger('get', '/shop/cart'), 'plums')
         equal(root('fence', 'list', '/shop/cart').splitlines(), [
@@ -115,7 +115,7 @@ def test_each_refusal_names_its_cause() -> None:
                 (2, 'invalid path', 'list /a//b'),
                 (2, '/zookeeper is reserved', 'set /zookeeper/quota read'),
                 (2, '1024 bytes', 'set /%s read' % ('x' * 1024)),
-                (2, 'scheme:id:perms: shop$', 'set /shop shop ip:10.0.0.1:r'),
+                (2, 'SCHEME:ID:PERMS: shop$', 'set /shop shop ip:10.0.0.1:r'),
                 (2, 'letters cdrwa', 'set /shop digest:shop:secret'),
                 (2, 'too few', 'try /shop'),
                 (1, 'invalid ACL scheme or ID', 'set /shop digets:a:b:r'),
@@ -132,10 +132,10 @@ def test_each_refusal_names_its_cause() -> None:
             says(root, status, pattern, 'fence', *words.split())
         for words in ('list', 'set /shop read', 'remove /shpo'):
             for cli in (people.anybody, people.shop):
-                says(cli, 6, 'for the superuser.*operator.auth',
+                says(cli, 6, 'only the superuser.*operator.auth',
                      'fence', *words.split())
         says(Cli(people.hosts, CORRAL_AUTH='digest:super:old'), 6,
-             "not the superuser's password", 'fence', 'list')
+             "superuser password is wrong", 'fence', 'list')
         equal(root.json('fence', 'list')[0]['acl'], [READERS])
 
 
@@ -147,7 +147,8 @@ def test_paths_are_those_of_the_chroot() -> None:
         people.root('fence', 'set', '/other', 'read')
         people.root('fence', 'try', '/', 'open')
         equal(below.fences(), [('/', False), ('/cart', True)])
-        says(below.root, 0, 'above the chroot, / has a trial', 'fence', 'list')
+        says(below.root, 0, '/, above the chroot, has a dry-run subtree ACL',
+             'fence', 'list')
         equal(people.fences()[2:], [('/shop', False), ('/shop/cart', True)])
         with Web('--servers', below.hosts) as web:
             equal(web('GET', '/v1/fences', **basic(SUPER)).status, 400)
@@ -291,7 +292,7 @@ def test_who_changes_quotas() -> None:
         for words in ('set /shop -N 99', 'set /shop/cart -N 1',
                       'delete /shop'):
             for cli in (people.shop, people.stranger):
-                says(cli, 6, 'for administrators.*operator.auth',
+                says(cli, 6, 'only administrators.*operator.auth',
                      'quota', *words.split())
         answer = web('DELETE', '/v1/quota/shop', **basic(SHOP))
         assert 'an administrator' in answer.json['message'], answer
@@ -308,7 +309,7 @@ def test_walks_of_a_stranger() -> None:
         people.root('fence', 'set', '/shop/cart', SHOP_ACL)
         file = os.path.join(server.directory, 'export')
         for words in (['tree'], ['deleteall', '/shop'], ['export', '/', file]):
-            says(people.stranger, 6, 'fence.*: /shop/cart\n', *words)
+            says(people.stranger, 6, 'subtree ACL.*: /shop/cart\n', *words)
         assert not os.path.exists(file)
         equal(people.stranger('ls', '/shop'), 'cart\nopen\n')
 
@@ -316,8 +317,9 @@ def test_walks_of_a_stranger() -> None:
 def test_a_repair_of_all_acls_leaves_the_fences() -> None:
     with alone() as (_, people):
         people.root('fence', 'set', '/shop', SHOP_ACL)
-        says(people.root, 0, 'fences stay', 'setacl', '-R', '/', 'open')
-        says(people.anybody, 6, 'a fence wants another login',
+        says(people.root, 0, 'subtree ACLs were not changed',
+             'setacl', '-R', '/', 'open')
+        says(people.anybody, 6, 'subtree ACL requires other credentials',
              'get', '/shop/cart')
 
 

@@ -595,14 +595,17 @@ COMMANDS = {
     'word': Row(run('word wchp'), UNFENCED),
     'whoami': no_node(run('whoami')),
     'config': no_node(run('config')),
+    'server list': no_node(run('server list')),
     'upgrade status': no_node(run('upgrade status')),
     'migrate status': no_node(run('migrate status {web}')),
     'migrate finish': MIGRATES,
     'migrate abort': MIGRATES,
     **dict.fromkeys(('reconfig', 'member add', 'member remove',
                      'member promote', 'member demote', 'member replace',
+                     'server add', 'server remove', 'server promote',
+                     'server demote', 'server replace',
                      'leader move', 'upgrade finish'), MEMBERS),
-    **dict.fromkeys(('version', 'help', 'quit', 'exit'),
+    **dict.fromkeys(('version', 'help', 'quit', 'exit', '_describe'),
                     not_asked('asks no server')),
     'restore': Row(restore, SUPER),  # the last: it ends all sessions
 }
@@ -752,7 +755,8 @@ def test_the_command_line() -> None:
                   re.S)]
     offered = set(re.findall(r'\{"?([\w ]+)"?,', ''.join(tables)))
     listed = Asker(world, world.servers[0], ANONYMOUS).cli('help')
-    names = set(re.findall(r'^  ([a-z]+(?: [a-z]+)?)  ', listed, re.M))
+    names = set(re.findall(r'^  ([a-z]+(?: [a-z]+)?)  ',
+                           listed.partition('Help topics:')[0], re.M))
     assert names and names <= offered, names - offered
     check(COMMANDS, offered, at_both=bool(os.environ.get('LONG')))
 

@@ -168,7 +168,7 @@ def test_corral_asks_for_a_password() -> None:
     terminal = corral_cli.Terminal(
         corral_cli.Cli(here.plain), '-s', here.plain, '--sasl',
         'DIGEST-MD5:bob', 'whoami', home=here.dir)
-    terminal.see('Password of bob: ')
+    terminal.see('Password for bob: ')
     terminal.type('secret\n')
     assert 'secret' not in terminal.see('sasl:bob')
     assert terminal.end() == 0

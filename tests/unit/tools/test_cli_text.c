@@ -114,6 +114,53 @@ Test(cli_text, times_have_units)
     cr_expect_not(cli_parse_duration("", INT_MAX, &ms));
 }
 
+Test(cli_text, durations_have_fractions_and_several_units)
+{
+    static const struct {
+        const char *text;
+        int64_t ms; /* -1 if the text is invalid */
+    } cases[] = {{"0.5", 500},
+                 {".5s", 500},
+                 {"1.5h", 5400000},
+                 {"1h30m", 5400000},
+                 {"1m1ms", 60001},
+                 {"30d", 2592000000},
+                 {"2w", 1209600000},
+                 {"0.0001", 1},
+                 {"1h30", -1},
+                 {"1.", -1},
+                 {".", -1},
+                 {"1.2.3", -1},
+                 {"1.2.3s", -1},
+                 {"0,5", -1},
+                 {"1hm", -1},
+                 {"1h 30m", -1},
+                 {"1x", -1},
+                 {"9223372036854775807ms1ms", -1},
+                 {"9223372036854775807.5ms", -1}};
+
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        int64_t ms = -1;
+
+        cr_expect_eq(cli_parse_duration(cases[i].text, INT64_MAX, &ms),
+                     cases[i].ms >= 0, "%s", cases[i].text);
+        cr_expect_eq(ms, cases[i].ms, "%s", cases[i].text);
+    }
+}
+
+Test(cli_text, decimal_zxids_are_told_from_times)
+{
+    int64_t zxid;
+
+    cr_expect_eq(cli_parse_decimal_zxid("4294967319", &zxid), CLI_DECIMAL_ZXID);
+    cr_expect_eq(zxid, 0x100000017);
+    cr_expect_eq(cli_parse_decimal_zxid("1769869800", &zxid),
+                 CLI_NOT_DECIMAL_ZXID);
+    cr_expect_eq(cli_parse_decimal_zxid("1769869800000", &zxid),
+                 CLI_ZXID_OR_TIME);
+    cr_expect_eq(cli_parse_decimal_zxid("", &zxid), CLI_NOT_DECIMAL_ZXID);
+}
+
 /* ---- ACLs ---------------------------------------------------------------- */
 
 Test(cli_text, acls_are_lists_of_entries)

@@ -366,10 +366,11 @@ const struct cli_command cli_copy_commands[] = {
      "Create znodes from an export.", cli_import_options, 0, 1, cli_import,
      .example = "import --to /copy app.jsonl"},
     {"backup verify", "FILE", "Verify a backup file and print a summary.", NULL,
-     1, 1, cli_backup_verify, .example = "backup verify corral.backup"},
+     1, 1, cli_backup_verify, CLI_LOCAL,
+     .example = "backup verify corral.backup"},
     {"backup export", "[--no-acl] BACKUP PATH [FILE]",
      "Export a subtree from a backup file as JSON lines.",
-     backup_export_options, 2, 3, run_backup_export,
+     backup_export_options, 2, 3, run_backup_export, CLI_LOCAL,
      .example =
          "backup export corral.backup /app | corral import --skip-existing"},
     {"backup", "[--rate MB] FILE",

@@ -329,11 +329,11 @@ static int run_list(struct cli *cli, const struct cli_args *args)
     return status;
 }
 
-#define ACL_NOTES                                                     \
-    "Each ACL entry is SCHEME:ID:PERMISSIONS. The permissions are c " \
-    "(create),\nd (delete), r (read), w (write) and a (admin). For "  \
-    "example:\n  digest:USER:PASSWORD:cdrwa  sasl:USER:cdrwa  "       \
-    "x509:CN=NAME:cdrwa\n  ip:10.0.1.0/24:r  world:anyone:r\n"
+#define ACL_NOTES                                                           \
+    "Each ACL is SCHEME:ID:PERMS (see 'corral help acl'). For example:\n"   \
+    "\n"                                                                    \
+    "    digest:USER:PASSWORD:cdrwa  sasl:USER:cdrwa  x509:CN=NAME:cdrwa\n" \
+    "    ip:10.0.1.0/24:r  world:anyone:r\n"
 
 const struct cli_command cli_fence_commands[] = {
     {"fence set", "PATH [ACL...]",
@@ -341,7 +341,7 @@ const struct cli_command cli_fence_commands[] = {
      run_set,
      .example = CLI_OPERATOR_AUTH "fence set /shop digest:shop:secret:cdrwa",
      .notes = ACL_NOTES
-     "If you omit the ACL, the path's dry-run ACL is enforced.\n"},
+     "\nIf you omit the ACL, the path's dry-run ACL is enforced.\n"},
     {"fence try", "PATH ACL...",
      "Test a subtree ACL in dry-run mode, without denying requests.", NULL, 2,
      -1, run_fence_dry_run,

@@ -93,7 +93,7 @@ static int read_members(struct membership_change *change)
     wrong = members_text_parse(slice_make(answer->data, answer->data_len),
                                change->arena, &change->list);
     return wrong == NULL ? CLI_OK
-                         : cli_error(cli, CLI_FAILED, "%s: %s has %s",
+                         : cli_error(cli, CLI_FAILED, "%s: cannot parse %s: %s",
                                      change->what, CONFIG_PATH, wrong);
 }
 
@@ -137,7 +137,7 @@ static void explain_invalid_servers(const char *servers, bool joins,
             wrong = members_text_parse_server(part, arena, &member);
             if (wrong == NULL && joins &&
                 memchr(part.ptr, ';', part.len) == NULL) {
-                wrong = "the client port is missing (;2181)";
+                wrong = "missing client port (append ;2181, for example)";
             }
         }
         if (wrong != NULL) {
@@ -158,7 +158,7 @@ static void explain_invalid_member_list(const char *members,
     }
     if (wrong == NULL ? list.count > MEMBERS_RECORD_MAX
                       : strcmp(wrong, "too many servers") == 0) {
-        buf_printf(why, "%san ensemble has %d at most",
+        buf_printf(why, "%san ensemble can have at most %d servers",
                    wrong == NULL ? "" : ": ", MEMBERS_RECORD_MAX);
     }
 }
@@ -208,7 +208,9 @@ void cli_reconfig_explain(const struct corral_reconfig *change, int code,
         struct slice part = next_list_item(&leaving);
 
         if (!is_server_number(part)) {
-            append_parse_error(part, "not a server's number, 0 to 255", why);
+            append_parse_error(
+                part, "invalid server ID: expected a number from 0 to 255",
+                why);
         }
     }
     explain_invalid_servers(change->joining, true, arena, why);
@@ -218,10 +220,11 @@ void cli_reconfig_explain(const struct corral_reconfig *change, int code,
     }
     if (why->len == 0 && code == CORRAL_BAD_ARGUMENTS) {
         buf_printf(why,
-                   "the servers refuse these members: two would have one "
-                   "address, fewer than two would vote (standaloneEnabled), "
-                   "there would be over %d old and new ones, or there are "
-                   "groups, which want a whole list",
+                   "the servers rejected the new membership. Possible causes: "
+                   "two servers have the same address, fewer than two voters "
+                   "remain while standaloneEnabled is true, the old and new "
+                   "lists together exceed %d servers, or the ensemble uses "
+                   "groups, which require a complete list (--members)",
                    MEMBERS_RECORD_MAX);
     }
     arena_destroy(arena);
@@ -238,25 +241,27 @@ static int report_change_error(const struct membership_change *change,
         case CORRAL_RECONFIG_DISABLED:
             return cli_error(
                 change->cli, CLI_FAILED,
-                "%s: the first change needs all members that stay: one is down "
-                "(remove or replace it first), of release 0.1.0, or may go "
-                "back to it (see corral upgrade status)",
+                "%s: the first membership change requires all remaining "
+                "servers to be running and upgraded. A server is down (remove "
+                "or replace it first), runs release 0.1.0, or can still be "
+                "rolled back to 0.1.0 (see corral upgrade status)",
                 change->what);
         case CORRAL_UNIMPLEMENTED:
             return cli_error(change->cli, CLI_FAILED,
-                             "%s: these servers cannot do that (Apache's: "
-                             "corral reconfig)",
+                             "%s: the servers do not support this command (for "
+                             "Apache ZooKeeper, use corral reconfig)",
                              change->what);
         case CORRAL_BAD_ARGUMENTS:
             return cli_error(
                 change->cli, CLI_FAILED,
                 action == CORRAL_MEMBERS_ADD && change->list.count == 0
-                    ? "%s: the server does not know its own address: name it, "
-                      "too, as 1=HOST:2888:3888"
-                    : "%s: the servers refuse it: nobody would vote, there "
-                      "would be over 62, a voter would be in no group, or "
-                      "others would get an address that only its own machine "
-                      "can use, as 0.0.0.0 (give that one another, too)",
+                    ? "%s: the standalone server does not know its own "
+                      "address; include it in the command as 1=HOST:2888:3888"
+                    : "%s: the servers rejected the change. Possible causes: "
+                      "no voter would remain, the ensemble would exceed 62 "
+                      "servers, a voter would belong to no group, or a server "
+                      "has an address that other machines cannot use, such as "
+                      "0.0.0.0 (specify a new address for that server as well)",
                 change->what);
         default:
             return cli_fail(change->cli, code, change->what, NULL);
@@ -272,7 +277,7 @@ static int wait_before_retry(struct membership_change *change, uint64_t number,
 
     if (now_ms >= change->until_ms) {
         return cli_error(change->cli, CLI_TIMED_OUT,
-                         "%s: not within --wait: %s (server %" PRIu64 ")",
+                         "%s: timed out (--wait): %s (server %" PRIu64 ")",
                          change->what, why, number);
     }
     if (now_ms >= change->note_ms) {
@@ -306,8 +311,10 @@ static int request_change(struct membership_change *change,
 
         if (client == NULL) {
             if (again && action == CORRAL_MEMBERS_REMOVE) {
-                cli_notice(change->cli, "it may be removed itself: see corral "
-                                        "member list at another server");
+                cli_notice(change->cli,
+                           "the server that corral was connected to may have "
+                           "been removed; run 'corral server list' on another "
+                           "server to check");
             }
             return status;
         }
@@ -322,9 +329,9 @@ static int request_change(struct membership_change *change,
             status = wait_before_retry(
                 change, number,
                 action == CORRAL_MEMBERS_REMOVE
-                    ? "the others are no quorum without it"
-                    : "it is not up to date yet: 'corral status' "
-                      "says how it is");
+                    ? "the remaining servers would not have a quorum"
+                    : "waiting for the server to synchronize; see 'corral "
+                      "status' for its progress");
         } else if (is_transient_error(code)) {
             status =
                 wait_before_retry(change, number, "waiting for the leader");
@@ -345,7 +352,9 @@ static int parse_server_id(const struct cli *cli, const char *text,
     int64_t number;
 
     if (!cli_parse_int(text, 0, SERVER_NUMBER_MAX, &number)) {
-        return cli_error_about(cli, CLI_USAGE, "not a server's number", text);
+        return cli_error_about(
+            cli, CLI_USAGE,
+            "invalid server ID: expected a number from 0 to 255", text);
     }
     *id = server_id_from_number((uint64_t)number);
     return CLI_OK;
@@ -403,7 +412,8 @@ static int add_member(struct membership_change *change,
 
     if (before != NULL && !fresh && before->weight == member->weight &&
         slice_equal(before->address, member->address)) {
-        print_member_change_result(change, member->id, "is a member already");
+        print_member_change_result(change, member->id,
+                                   "is already in the ensemble");
         return CLI_OK;
     }
     if (before == NULL || before->weight == 0 || fresh) {
@@ -414,7 +424,8 @@ static int add_member(struct membership_change *change,
     }
     if (status == CLI_OK) {
         print_member_change_result(change, member->id,
-                                   observer ? "observes" : "votes");
+                                   observer ? "is now an observer"
+                                            : "is now a voter");
     }
     return status;
 }
@@ -445,11 +456,12 @@ static int parse_member(const struct membership_change *change,
     const char *wrong =
         members_text_parse_server(slice_from_text(word), change->arena, member);
 
-    return wrong == NULL ? CLI_OK
-                         : cli_error(change->cli, CLI_USAGE,
-                                     "%s: %.300s: %s; it is "
-                                     "N=HOST:2888:3888[:observer][;PORT]",
-                                     change->what, word, wrong);
+    return wrong == NULL
+               ? CLI_OK
+               : cli_error(change->cli, CLI_USAGE,
+                           "%s: cannot parse \"%.300s\": %s (the format is "
+                           "ID=HOST:2888:3888[:observer][;PORT])",
+                           change->what, word, wrong);
 }
 
 static int run_add(struct cli *cli, const struct cli_args *args)
@@ -476,7 +488,7 @@ static int run_add(struct cli *cli, const struct cli_args *args)
     return end_membership_change(&change, status);
 }
 
-/* Implements "member remove". It first tries to remove all servers in one
+/* Implements "server remove". It first tries to remove all servers in one
  * change, because several may be down and the change must not depend on them.
  * That request has no effect if one of them was already removed, in which case
  * the servers are removed one by one. */
@@ -511,9 +523,10 @@ static int run_remove(struct cli *cli, const struct cli_args *args)
              * have removed it and only the reply was lost. */
             print_member_change_result(
                 &change, ids[i],
-                done || !change.absent ? "is removed: switch it off"
-                : change.again         ? "is no member any more: switch it off"
-                                       : "is no member");
+                done || !change.absent ? "was removed; you can now stop it"
+                : change.again
+                    ? "is no longer in the ensemble; you can now stop it"
+                    : "is not in the ensemble");
         }
     }
     buf_deinit(&all);
@@ -536,16 +549,17 @@ static int find_member_by_argument(struct membership_change *change,
         *member = members_find(&change->list, id);
         if (*member == NULL) {
             status = cli_error_about(change->cli, CLI_FAILED,
-                                     "there is no such member", word);
+                                     "the ensemble has no server with this ID",
+                                     word);
         }
     }
     return status;
 }
 
-/* Implements "member promote" and "member demote". */
+/* Implements "server promote" and "server demote". */
 static int run_promote_or_demote(struct cli *cli, const struct cli_args *args)
 {
-    bool observer = strcmp(args->name, "member demote") == 0;
+    bool observer = strstr(args->name, "demote") != NULL;
     struct membership_change change;
     const struct member *member;
     int status;
@@ -557,7 +571,8 @@ static int run_promote_or_demote(struct cli *cli, const struct cli_args *args)
     }
     if (status == CLI_OK) {
         print_member_change_result(&change, member->id,
-                                   observer ? "observes" : "votes");
+                                   observer ? "is now an observer"
+                                            : "is now a voter");
     }
     return end_membership_change(&change, status);
 }
@@ -581,12 +596,12 @@ static int replace_voter(struct membership_change *change,
     }
     mem_free(line);
     if (status == CLI_OK) {
-        print_member_change_result(change, member->id, "votes");
+        print_member_change_result(change, member->id, "is now a voter");
     }
     return status;
 }
 
-/* Implements "member replace". The argument is N, or N=... to change the
+/* Implements "server replace". The argument is N, or N=... to change the
  * address as well. */
 static int run_replace(struct cli *cli, const struct cli_args *args)
 {
@@ -646,7 +661,9 @@ int cli_members_list(struct cli *cli, const struct cli_args *args)
     begin_membership_change(cli, args, &change);
     status = read_members(&change);
     if (status == CLI_OK && change.list.count == 0) {
-        status = cli_error(cli, CLI_FAILED, "a server without others");
+        status = cli_error(cli, CLI_FAILED,
+                           "cannot list the servers: this is a standalone "
+                           "server, not an ensemble");
     }
     for (size_t i = 0; status == CLI_OK && i < change.list.count; i++) {
         print_member(cli, &change.list.items[i]);
@@ -665,16 +682,19 @@ static int run_leader_move(struct cli *cli, const struct cli_args *args)
     begin_membership_change(cli, args, &change);
     status = find_member_by_argument(&change, args->words[0], &member);
     if (status == CLI_OK && member->weight == 0) {
-        status = cli_error_about(cli, CLI_FAILED, "this server has no vote",
-                                 args->words[0]);
+        status = cli_error_about(
+            cli, CLI_FAILED,
+            "cannot transfer leadership to a server that is not a voter",
+            args->words[0]);
     }
     if (status == CLI_OK) {
         status = request_change(&change, CORRAL_MEMBERS_LEAD, args->words[0],
                                 server_number(member->id));
     }
     if (status == CLI_OK) {
-        print_member_change_result(&change, member->id,
-                                   "is to take over: see corral status");
+        print_member_change_result(
+            &change, member->id,
+            "is taking over as the leader (see corral status)");
     }
     return end_membership_change(&change, status);
 }
@@ -695,10 +715,10 @@ static int run_upgrade_status(struct cli *cli, const struct cli_args *args)
         cli_println(
             cli, change.records ? CLI_GREEN : CLI_YELLOW,
             change.records
-                ? "finished: servers of release 0.1.0 cannot come back"
-                : "open: servers of release 0.1.0 may still come back. "
-                  "When all have been upgraded for good: corral upgrade "
-                  "finish");
+                ? "finished: servers can no longer be rolled back to release "
+                  "0.1.0"
+                : "open: servers can still be rolled back to release 0.1.0. To "
+                  "make the upgrade permanent, run: corral upgrade finish");
     }
     return end_membership_change(&change, status);
 }
@@ -725,31 +745,46 @@ static int run_upgrade_finish(struct cli *cli, const struct cli_args *args)
 }
 
 static const struct cli_option wait_options[] = {
-    CLI_WAIT_OPTION("; without it, never"), {0}};
+    CLI_WAIT_OPTION(" and exit with status 121 (default: no limit)"), {0}};
+
+#define ADD_USAGE "[--wait DURATION] ID=HOST:2888:3888[:observer][;PORT]..."
+#define REPLACE_USAGE "[--wait DURATION] ID[=HOST:2888:3888[;PORT]]"
 
 const struct cli_command cli_member_commands[] = {
-    {"member add", "[--wait TIME] N=HOST:2888:3888[:observer][;PORT]...",
-     "Adds servers to the ensemble: each gets its copy, then its vote.",
+    {"server list", "", "List the servers of the ensemble and their addresses.",
+     NULL, 0, 0, cli_members_list, .example = "server list"},
+    {"server add", ADD_USAGE, "Add servers to a running ensemble.",
      wait_options, 1, -1, run_add,
-     .example = CLI_OPERATOR_AUTH "member add '4=delta:2888:3888;2181'"},
-    {"member remove", "[--wait TIME] N...",
-     "Takes servers out of the ensemble.", wait_options, 1, -1, run_remove,
-     .example = CLI_OPERATOR_AUTH "member remove 4"},
-    {"member promote", "[--wait TIME] N", "Gives an observer a vote.",
+     .example = CLI_OPERATOR_AUTH "server add '4=delta:2888:3888;2181'"},
+    {"server remove", "[--wait DURATION] ID...",
+     "Remove servers from the ensemble.", wait_options, 1, -1, run_remove,
+     .example = CLI_OPERATOR_AUTH "server remove 4"},
+    {"server promote", "[--wait DURATION] ID",
+     "Promote an observer to a voter.", wait_options, 1, 1,
+     run_promote_or_demote, .example = CLI_OPERATOR_AUTH "server promote 4"},
+    {"server demote", "[--wait DURATION] ID", "Demote a voter to an observer.",
      wait_options, 1, 1, run_promote_or_demote,
-     .example = CLI_OPERATOR_AUTH "member promote 4"},
-    {"member demote", "[--wait TIME] N", "Makes a voter an observer.",
-     wait_options, 1, 1, run_promote_or_demote,
-     .example = CLI_OPERATOR_AUTH "member demote 4"},
-    {"member replace", "[--wait TIME] N[=HOST:2888:3888[;PORT]]",
-     "A new machine takes the place of server N.", wait_options, 1, 1,
-     run_replace, .example = CLI_OPERATOR_AUTH "member replace 3"},
-    {"leader move", "[--wait TIME] N", "Hands leadership over to server N.",
-     wait_options, 1, 1, run_leader_move,
-     .example = CLI_OPERATOR_AUTH "leader move 2"},
-    {"upgrade status", "", "Prints whether release 0.1.0 may come back.", NULL,
-     0, 0, run_upgrade_status, .example = CLI_OPERATOR_AUTH "upgrade status"},
-    {"upgrade finish", "[--wait TIME]",
-     "Closes the way back to release 0.1.0: members may change.", wait_options,
-     0, 0, run_upgrade_finish, .example = CLI_OPERATOR_AUTH "upgrade finish"},
+     .example = CLI_OPERATOR_AUTH "server demote 4"},
+    {"server replace", REPLACE_USAGE,
+     "Replace a failed server with a new, empty one.", wait_options, 1, 1,
+     run_replace, .example = CLI_OPERATOR_AUTH "server replace 3"},
+    {"member add", ADD_USAGE, "Alias of 'server add'.", wait_options, 1, -1,
+     run_add, .flags = CLI_HIDDEN},
+    {"member remove", "[--wait DURATION] ID...", "Alias of 'server remove'.",
+     wait_options, 1, -1, run_remove, .flags = CLI_HIDDEN},
+    {"member promote", "[--wait DURATION] ID", "Alias of 'server promote'.",
+     wait_options, 1, 1, run_promote_or_demote, .flags = CLI_HIDDEN},
+    {"member demote", "[--wait DURATION] ID", "Alias of 'server demote'.",
+     wait_options, 1, 1, run_promote_or_demote, .flags = CLI_HIDDEN},
+    {"member replace", REPLACE_USAGE, "Alias of 'server replace'.",
+     wait_options, 1, 1, run_replace, .flags = CLI_HIDDEN},
+    {"leader move", "[--wait DURATION] ID",
+     "Transfer leadership to another voter.", wait_options, 1, 1,
+     run_leader_move, .example = CLI_OPERATOR_AUTH "leader move 2"},
+    {"upgrade status", "",
+     "Show whether a rollback to release 0.1.0 is possible.", NULL, 0, 0,
+     run_upgrade_status, .example = CLI_OPERATOR_AUTH "upgrade status"},
+    {"upgrade finish", "[--wait DURATION]",
+     "Finalize an upgrade from release 0.1.0.", wait_options, 0, 0,
+     run_upgrade_finish, .example = CLI_OPERATOR_AUTH "upgrade finish"},
     {0}};

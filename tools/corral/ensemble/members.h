@@ -6,8 +6,8 @@
 #include "base/buf.h"
 #include "tools/corral/cli.h"
 
-/* Lists the servers of the ensemble. Implements "member list" without a
- * path. */
+/* Lists the servers of the ensemble. Implements "server list", and "member
+ * list" without a path. */
 int cli_members_list(struct cli *cli, const struct cli_args *args);
 /* Returns true if two servers in the joining list have the same number. */
 bool cli_reconfig_has_duplicate_id(const char *joining);

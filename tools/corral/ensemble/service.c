@@ -390,8 +390,7 @@ const struct cli_command cli_admin_commands[] = {
      1, 1, cli_quota_set, .example = "quota set /app -N 10000",
      .notes = "Exceeding a soft limit logs a warning. A write that would "
               "exceed a hard limit\nis rejected. BYTES accepts suffixes, as in "
-              "100k or 50M. The value -1 removes\na limit.\n",
-     .help_column = 26},
+              "100k or 50M. The value -1 removes\na limit.\n"},
     {"quota list", "[PATH]", "List quotas and their current usage.", NULL, 0, 1,
      cli_quota_list, .example = "quota list /app"},
     {"quota delete", "PATH [-n] [-b] [-N] [-B]",
@@ -407,17 +406,19 @@ const struct cli_command cli_admin_commands[] = {
      "Show the ensemble's membership configuration.", config_options, 0, 0,
      run_config, .example = "config"},
     {"version", "", "Show the version of corral.", NULL, 0, 0, run_version,
-     .example = "version"},
+     CLI_LOCAL, .example = "version"},
     {"reconfig",
      "[--add SERVERS] [--remove IDS] | --members SERVERS | -f FILE\n"
-     "       [-v CONFIG-VERSION]; SERVERS: "
-     "server.5=host:2888:3888:participant;2181,...",
+     "       [-v CONFIG-VERSION]",
      "Change the ensemble's membership (low-level command).", reconfig_options,
-     0, 0, run_reconfig, .example = "reconfig --remove 3"},
+     0, 0, run_reconfig, .example = "reconfig --remove 3",
+     .notes = "SERVERS is a comma-separated list in the format of zoo.cfg, "
+              "such as server.5=host:2888:3888:participant;2181.\n"},
     {"word", "WORD",
      "Send a four-letter command, such as mntr, to each server.", NULL, 1, 1,
      run_four_letter_command, .example = "word mntr"},
     {"web", "[--listen ADDRESS:PORT] [--names NAMES] [NAME=HOSTS]...",
      "Serve the web console and the HTTP API.", web_options, 0, -1, run_web,
+     CLI_PROXY | CLI_OWN_SERVERS,
      .example = "web test=alpha:2181 live=beta:2181,gamma:2181"},
     {0}};

@@ -48,6 +48,8 @@ static const struct cli_option log_options[] = {
                   OPTION_DELETED},
      .help = "permanently redact the earlier values of PATH from the\n"
              "history of all servers"},
+    {'y', "yes",
+     .help = "with --forget, do not ask for confirmation on a terminal"},
     {0}};
 
 /* ---- log --forget -------------------------------------------------------- */
@@ -123,6 +125,27 @@ static void warn_if_path_unknown(struct cli *cli, const char *path,
     corral_page_free(kept);
 }
 
+/* Asks for confirmation if a user is at the terminal. Scripts are not asked,
+ * because they have never needed --yes for this command. */
+static int confirm_redaction(struct cli *cli, const struct cli_args *args)
+{
+    char *warning;
+
+    if (cli_has_opt(args, 'y') || !cli_can_prompt()) {
+        return CLI_OK;
+    }
+    warning =
+        text_printf(cli_has_opt(args, 'R')
+                        ? "this will permanently erase all values of %s and "
+                          "its descendants from the history of all servers"
+                        : "this will permanently erase the earlier values of "
+                          "%s from the history of all servers",
+                    args->words[0]);
+    cli_warn(cli, warning);
+    mem_free(warning);
+    return cli_ask_confirmation(cli, "log --forget");
+}
+
 static int run_log_forget(struct cli *cli, const struct cli_args *args)
 {
     struct forget_request request = {.recursive = cli_has_opt(args, 'R')};
@@ -138,6 +161,10 @@ static int run_log_forget(struct cli *cli, const struct cli_args *args)
                                "log: --forget requires a valid absolute path, "
                                "such as /app/password",
                                path);
+    }
+    status = confirm_redaction(cli, args);
+    if (status != CLI_OK) {
+        return status;
     }
     whole = text_printf("%s%s", chroot,
                         chroot[0] != '\0' && path[1] == '\0' ? "" : path);
@@ -378,6 +405,9 @@ static int run_log(struct cli *cli, const struct cli_args *args)
     if (cli_has_opt(args, OPTION_FORGET)) {
         return run_log_forget(cli, args);
     }
+    if (cli_has_opt(args, 'y')) {
+        return cli_error(cli, CLI_USAGE, "log: --yes requires --forget");
+    }
     status = read_log_options(cli, args, &log);
     if (status == CLI_OK) {
         status = cli_history_query(cli, &log.history);
@@ -504,7 +534,7 @@ static int run_diff(struct cli *cli, const struct cli_args *args)
 const struct cli_command cli_log_commands[] = {
     {"log",
      "[-R] [-p] [-n N] [--since TIME] [--at TIME] [--user NAME] [--deleted]\n"
-     "       [PATH] | --forget [-R] PATH",
+     "       [PATH] | --forget [-y] [-R] PATH",
      "List changes and their authors, newest first.", log_options, 0, 1,
      run_log, .example = CLI_OPERATOR_AUTH "log -R --deleted /app",
      .notes = "Only administrators can see who made a change.\n"},

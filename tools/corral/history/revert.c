@@ -26,7 +26,8 @@ enum { STEPS_ON_A_SCREEN = 20 };
 
 static const struct cli_option undo_options[] = {PLAN_OPTIONS, {0}};
 static const struct cli_option revert_options[] = {
-    CLI_AT_OPTION,
+    CLI_AT_OPTION_WITH("revert to this point in time, such as 10m, 14:30 or a "
+                       "zxid (required unless --deleted is given)"),
     {'R', "recursive",
      .help = "also revert all descendants, and delete those that were\n"
              "created later"},
@@ -428,14 +429,16 @@ static int run_plan(struct cli *cli, const struct cli_args *args,
 
 static int run_undo(struct cli *cli, const struct cli_args *args)
 {
-    struct moment moment;
+    struct moment moment = {.kind = CORRAL_AT_ZXID};
 
-    if (parse_point_in_time(args->words[0], 0, &moment) != NULL ||
-        moment.kind != CORRAL_AT_ZXID) {
-        return cli_error_about(
-            cli, CLI_USAGE,
-            "undo: invalid zxid (expected 0x..., as shown by 'corral log')",
-            args->words[0]);
+    if (cli_parse_decimal_zxid(args->words[0], &moment.at) ==
+            CLI_NOT_DECIMAL_ZXID &&
+        (parse_point_in_time(args->words[0], 0, &moment) != NULL ||
+         moment.kind != CORRAL_AT_ZXID)) {
+        return cli_error_about(cli, CLI_USAGE,
+                               "undo: invalid zxid (expected a value such as "
+                               "0x100000017 or 4294967319)",
+                               args->words[0]);
     }
     return run_plan(cli, args, args->count > 1 ? args->words[1] : "/",
                     &(struct corral_plan_options){.kind = CORRAL_PLAN_UNDO,

@@ -661,20 +661,20 @@ static int run_migrate_command(struct cli *cli, const struct cli_args *args)
 const struct cli_command cli_migrate_commands[] = {
     {"migrate status", "SERVERS",
      "Show the progress of a migration from ZooKeeper.", NULL, 1, 1,
-     run_migrate_command, .example = "migrate status " EXAMPLE_SERVERS,
-     .notes = SERVERS_NOTE},
+     run_migrate_command, CLI_OWN_SERVERS,
+     .example = "migrate status " EXAMPLE_SERVERS, .notes = SERVERS_NOTE},
     {"migrate finish",
      "SERVERS [--run 'ssh {host} sh'] [--stop COMMAND]\n"
      "       [--start COMMAND] [--zoo-cfg FILE] | [--copies DIR]",
      "Stop ZooKeeper and switch over to Corral.", finish_options, 1, 1,
-     run_migrate_command,
+     run_migrate_command, CLI_OWN_SERVERS,
      .example = "migrate finish " EXAMPLE_SERVERS " --run 'ssh root@{host} sh'",
      .notes = SERVERS_NOTE},
     {"migrate abort",
      "SERVERS [--run 'ssh {host} sh'] [--start COMMAND]\n"
      "       [--zoo-cfg FILE]",
      "Cancel a migration before Corral has taken over.", abort_options, 1, 1,
-     run_migrate_command,
+     run_migrate_command, CLI_OWN_SERVERS,
      .example = "migrate abort " EXAMPLE_SERVERS " --run 'ssh root@{host} sh'",
      .notes = SERVERS_NOTE "--stop and --copies are accepted for symmetry with "
                            "'migrate finish', but\n"

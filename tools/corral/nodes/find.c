@@ -23,38 +23,49 @@ enum {
 #define CONDITION(id, name, value, type, text)          \
     CLI_ROW(OPTION_CONDITION + (id), name, value, type, \
             .max = (type) == CLI_TIME ? FIND_AGE_MAX_MS : 0, .help = (text))
-#define CONDITIONS                                                            \
-    CONDITION(FIND_BY_NAME, "name", "GLOB", CLI_TEXT,                         \
-              "the last part of the path matches: 'job-*'"),                  \
-        CONDITION(FIND_BY_TEXT, "text", "TEXT", CLI_TEXT,                     \
-                  "the data contain it"),                                     \
-        CONDITION(FIND_BY_KIND, "kind", "KIND,...", CLI_TEXT,                 \
-                  "persistent, ephemeral, container, ttl; sequential"),       \
-        CONDITION(FIND_BY_OWNER, "owner", "SESSION", CLI_TEXT,                \
-                  "ephemeral nodes of this session"),                         \
-        CONDITION(FIND_BY_LARGER, "larger", "SIZE", CLI_SIZE, ""),            \
-        CONDITION(FIND_BY_SMALLER, "smaller", "SIZE", CLI_SIZE,               \
-                  "the data have at least, at most: 1000, 100k, 1M"),         \
-        CONDITION(FIND_BY_CHILDREN, "children", "N", CLI_INT,                 \
-                  "it has at least N"),                                       \
-        CONDITION(FIND_BY_OLDER, "older", "TIME", CLI_TIME, ""),              \
-        CONDITION(FIND_BY_NEWER, "newer", "TIME", CLI_TIME,                   \
-                  "created longer ago, or since then"),                       \
-        CONDITION(FIND_BY_UNCHANGED, "unchanged", "TIME", CLI_TIME, ""),      \
-        CONDITION(FIND_BY_CHANGED_WITHIN, "changed-within", "TIME", CLI_TIME, \
-                  "the same of the last change of the data")
+#define CONDITIONS                                                             \
+    CONDITION(FIND_BY_NAME, "name", "GLOB", CLI_TEXT,                          \
+              "the name matches a pattern with *, ? and [a-z]"),               \
+        CONDITION(FIND_BY_TEXT, "text", "TEXT", CLI_TEXT,                      \
+                  "the data contains TEXT"),                                   \
+        CONDITION(FIND_BY_KIND, "kind", "KIND,...", CLI_TEXT,                  \
+                  "the znode is persistent, ephemeral, container or ttl; add " \
+                  "sequential to also require a ten-digit suffix"),            \
+        CONDITION(FIND_BY_OWNER, "owner", "SESSION", CLI_TEXT,                 \
+                  "the znode is an ephemeral znode of this session"),          \
+        CONDITION(FIND_BY_LARGER, "larger", "SIZE", CLI_SIZE,                  \
+                  "the data has at least SIZE bytes (1000, 100k, 1M)"),        \
+        CONDITION(FIND_BY_SMALLER, "smaller", "SIZE", CLI_SIZE,                \
+                  "the data has at most SIZE bytes"),                          \
+        CONDITION(FIND_BY_CHILDREN, "children", "N", CLI_INT,                  \
+                  "the znode has at least N children"),                        \
+        CONDITION(FIND_BY_OLDER, "older", "DURATION", CLI_TIME,                \
+                  "the znode was created more than DURATION ago"),             \
+        CONDITION(FIND_BY_NEWER, "newer", "DURATION", CLI_TIME,                \
+                  "the znode was created within DURATION"),                    \
+        CONDITION(FIND_BY_UNCHANGED, "unchanged", "DURATION", CLI_TIME,        \
+                  "the data was last modified more than DURATION ago"),        \
+        CONDITION(FIND_BY_CHANGED_WITHIN, "changed-within", "DURATION",        \
+                  CLI_TIME, "the data was modified within DURATION")
 
 static const struct cli_option find_options[] = {
     CONDITIONS,
-    {'l', "long", .help = "with size, children, kind, last change, owner"},
-    {'0', "null", .help = "each path ends with a NUL: for xargs -0"},
-    {'n', "lines", "N", CLI_INT, .min = 1, .help = "at most N"},
+    {'l', "long",
+     .help = "also print the size, number of children, kind, modification time "
+             "and owner"},
+    {'0', "null", .help = "terminate each path with a NUL byte, for xargs -0"},
+    {'n', "lines", "N", CLI_INT, .min = 1,
+     .help = "print at most N znodes (default: no limit)"},
     {0}};
 static const struct cli_option du_options[] = {
     CONDITIONS,
-    {'d', "depth", "N", CLI_INT, .help = "N levels of subtrees"},
-    {'n', "lines", "N", CLI_INT, .help = "the N that take most"},
-    {OPTION_NODES, "nodes", .help = "single nodes, not subtrees"},
+    {'d', "depth", "N", CLI_INT,
+     .help = "show N levels of subtrees (default: 1)"},
+    {'n', "lines", "N", CLI_INT,
+     .help = "print the N largest entries, or all for 0 (default: 20, or all "
+             "with --json)"},
+    {OPTION_NODES, "nodes",
+     .help = "list the znodes with the most data instead of subtrees"},
     {0}};
 
 /* Builds the request from the conditions on the command line, and connects. */
@@ -159,7 +170,8 @@ static int run_find(struct cli *cli, const struct cli_args *args)
     if (status == CLI_OK) {
         cli_search_warn_unreadable(&search);
         if (search.taken == 0) {
-            cli_notice(cli, "find: none of %" PRId64 " nodes", search.visited);
+            cli_notice(cli, "find: no matches among %" PRId64 " znodes",
+                       search.visited);
         }
     }
     return status;
@@ -308,13 +320,15 @@ static void print_du_table(const struct cli *cli,
         return;
     }
     if (count < du->count) {
-        cli_notice(cli, "du: %zu smaller ones are not shown (-n 0: all)",
-                   du->count - count);
+        cli_notice(
+            cli,
+            "du: %zu smaller subtrees are not shown (use -n 0 to show all)",
+            du->count - count);
     }
     /* Skip the first row, which is the searched path itself. */
     if (du->count > 1 && du->items[1]->size.nodes > 1) {
         cli_word_quote(&word, du->items[1]->path);
-        cli_notice(cli, "du: to look into the largest: %sdu %s",
+        cli_notice(cli, "du: to examine the largest subtree, run: %sdu %s",
                    cli->shell ? "" : "corral ", buf_text(&word));
         buf_deinit(&word);
     }
@@ -362,9 +376,9 @@ static int run_du(struct cli *cli, const struct cli_args *args)
 
 const struct cli_command cli_find_commands[] = {
     {"find", "[-l | -0] [-n N] [CONDITION...] [PATH]",
-     "Finds nodes by name, data, kind, owner, size and age.", find_options, 0,
-     1, run_find, .example = "find /app --name 'job-*' --larger 100k"},
+     "Find znodes by name, data, kind, owner, size or age.", find_options, 0, 1,
+     run_find, .example = "find /app --name 'job-*' --larger 100k"},
     {"du", "[-d DEPTH] [-n N] [--nodes] [CONDITION...] [PATH]",
-     "Shows what takes the room: subtrees, or with --nodes the largest nodes.",
-     du_options, 0, 1, run_du, .example = "du /app"},
+     "Show the space usage of subtrees, largest first.", du_options, 0, 1,
+     run_du, .example = "du /app"},
     {0}};

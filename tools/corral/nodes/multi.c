@@ -16,15 +16,15 @@
 static const struct cli_option create_options[] = {
     CLI_CREATE_OPTIONS, CLI_DATA_OPTIONS, {0}};
 static const struct cli_option set_options[] = {
-    CLI_VERSION_OPTION("node"), CLI_DATA_OPTIONS, {0}};
-static const struct cli_option version_options[] = {CLI_VERSION_OPTION("node"),
+    CLI_VERSION_OPTION("znode"), CLI_DATA_OPTIONS, {0}};
+static const struct cli_option version_options[] = {CLI_VERSION_OPTION("znode"),
                                                     {0}};
 
 static const struct multi_verb {
     struct cli_command command;
     enum corral_op_type type;
 } verbs[] = {
-    {{"create", "[-e | -c | -t TIME] [-s] PATH [DATA [ACL]]", "",
+    {{"create", "[-e | -c | -t DURATION] [-s] PATH [DATA [ACL]]", "",
       create_options, 1, 3, .run = NULL},
      CORRAL_OP_CREATE},
     {{"set", "[-v VERSION] PATH DATA", "", set_options, 1, 2, .run = NULL},
@@ -66,7 +66,8 @@ static int parse_op(struct cli *cli, const struct multi_verb *verb,
     }
     if (verb->type == CORRAL_OP_SET && args.count < 2 &&
         !cli_has_opt(&args, 'f')) {
-        status = cli_error(cli, CLI_USAGE, "set: data are wanted");
+        status = cli_error(cli, CLI_USAGE,
+                           "set: missing DATA argument (or use --file)");
     }
     if (status == CLI_OK) {
         status = cli_read_data(
@@ -101,9 +102,10 @@ static int parse_line(struct cli *cli, const char *text, struct multi *multi)
     multi->lines = line;
     verb = find_verb(line->words.items[0]);
     if (verb == NULL) {
-        return cli_error_about(cli, CLI_USAGE,
-                               "not create, set, delete, check, get or ls",
-                               line->words.items[0]);
+        return cli_error_about(
+            cli, CLI_USAGE,
+            "unknown operation: expected create, set, delete, check, get or ls",
+            line->words.items[0]);
     }
     status = parse_op(cli, verb, line, &op);
     if (status == CLI_OK) {
@@ -111,7 +113,7 @@ static int parse_line(struct cli *cli, const char *text, struct multi *multi)
 
         if (multi->count > 0 && reads != multi->reads) {
             return cli_error(cli, CLI_USAGE,
-                             "reads and writes not in one multi");
+                             "a multi cannot contain both reads and writes");
         }
         multi->reads = reads;
         multi->ops = mem_grow(multi->ops, &multi->capacity, multi->count + 1,
@@ -150,8 +152,9 @@ int multi_read(struct cli *cli, char *text, struct multi *multi)
         status = parse_line(cli, line, multi);
         if (status != CLI_OK) {
             cli_multi_deinit(multi);
-            return cli_error(cli, CLI_USAGE, "multi: line %d: nothing was done",
-                             number);
+            return cli_error(
+                cli, CLI_USAGE,
+                "multi: error on line %d; no operations were applied", number);
         }
     }
     return CLI_OK;
@@ -216,14 +219,15 @@ static int report_failed_op(struct cli *cli, const struct multi *multi,
         if (part != CORRAL_OK && part != CORRAL_RUNTIME_INCONSISTENCY) {
             int status = cli_fail(cli, part, "multi", multi->ops[i].path);
 
-            (void)cli_notice(cli, "operation %zu of %zu; nothing was done",
-                             i + 1, multi->count);
+            (void)cli_notice(
+                cli, "operation %zu of %zu failed; no operations were applied",
+                i + 1, multi->count);
             return status;
         }
     }
     if (code == CORRAL_MARSHALLING_ERROR && multi->count > ZK_MULTI_PARTS_MAX) {
         return cli_error(cli, CLI_USAGE,
-                         "multi: too many operations: %zu, at most %d",
+                         "multi: too many operations: %zu (the limit is %d)",
                          multi->count, ZK_MULTI_PARTS_MAX);
     }
     return cli_fail(cli, code, "multi", NULL);
@@ -261,7 +265,9 @@ static int run_multi(struct cli *cli, const struct cli_args *args)
     int status;
 
     if (cli->shell && strcmp(name, "-") == 0) {
-        return cli_error(cli, CLI_USAGE, "multi: a file is wanted");
+        return cli_error(
+            cli, CLI_USAGE,
+            "multi: a FILE argument is required in the corral shell");
     }
     status = cli_read_text(cli, name, &text);
     if (status != CLI_OK) {
@@ -275,20 +281,27 @@ static int run_multi(struct cli *cli, const struct cli_args *args)
     if (multi.count > 0) {
         status = execute_multi(cli, &multi);
     } else {
-        cli_notice(cli, "multi: nothing to do");
+        cli_notice(cli, "multi: the input contains no operations");
     }
     cli_multi_deinit(&multi);
     return status;
 }
 
 const struct cli_command cli_multi_commands[] = {
-    {"multi",
-     "[FILE]\n"
-     "       lines: create [-e|-c|-t TIME] [-s] PATH [DATA [ACL]]\n"
-     "              set [-v VERSION] PATH DATA\n"
-     "              delete [-v VERSION] PATH\n"
-     "              check [-v VERSION] PATH\n"
-     "       or of reads only: get PATH, ls PATH; # begins a remark",
-     "Does all operations of a file (- is stdin), or none.", NULL, 0, 1,
-     run_multi, .example = "multi changes.txt"},
+    {"multi", "[FILE]", "Apply several operations atomically.", NULL, 0, 1,
+     run_multi, .example = "multi changes.txt",
+     .notes = "FILE (default: standard input) contains one operation per line. "
+              "Words are quoted as in a shell, and # starts a comment. Either "
+              "all operations succeed, or none is applied:\n"
+              "\n"
+              "    create [-e | -c | -t DURATION] [-s] PATH [DATA [ACL]]\n"
+              "    set [-v VERSION] PATH DATA\n"
+              "    delete [-v VERSION] PATH\n"
+              "    check [-v VERSION] PATH\n"
+              "\n"
+              "Alternatively, the file can contain only reads, which succeed "
+              "or fail independently:\n"
+              "\n"
+              "    get PATH\n"
+              "    ls PATH\n"},
     {0}};

@@ -13,14 +13,15 @@
 #include "tools/corral/pipeline.h"
 #include "tools/corral/text.h"
 
-#define ACL_NOTES \
-    "ACL: scheme:id:perms,... of the letters cdrwa, or open, read, creator\n"
+#define ACL_NOTES                                                              \
+    "The ACL is a comma-separated list of SCHEME:ID:PERMS entries, or one of " \
+    "the names 'open', 'read' and 'creator'. See 'corral help acl'.\n"
 
 /* ---- create -------------------------------------------------------------- */
 
 static const struct cli_option create_options[] = {
     CLI_CREATE_OPTIONS,
-    {'p', "parents", .help = "makes missing parents"},
+    {'p', "parents", .help = "create missing parent znodes"},
     CLI_DATA_OPTIONS,
     {0}};
 
@@ -75,6 +76,56 @@ static void print_stat_result(const struct cli *cli, const char *path,
     }
 }
 
+/* Reports a create that failed for lack of a parent, and names the highest
+ * missing ancestor. */
+static int report_missing_parent(struct cli *cli, struct corral *client,
+                                 const char *path)
+{
+    char *parent = mem_copy_text(path), *slash = parent, *cause;
+    int status;
+
+    while ((slash = strchr(slash + 1, '/')) != NULL) {
+        *slash = '\0';
+        if (strchr(slash + 1, '/') == NULL ||
+            corral_exists_wait(client, parent, NULL, NULL) == CORRAL_NO_NODE) {
+            break;
+        }
+        *slash = '/';
+    }
+    /* A top-level znode lacks its parent only if the chroot is missing. */
+    cause =
+        slash == NULL
+            ? text_printf("the chroot %s does not exist", cli_get_chroot(cli))
+            : text_printf("parent %s does not exist (use -p)", parent);
+    status = cli_fail_because(cli, CORRAL_NO_NODE, "create", path, cause);
+    mem_free(cause);
+    mem_free(parent);
+    return status;
+}
+
+/* Reports the result of a conditional update, and returns the exit status.
+ * After a version mismatch, reads the current version for the message. */
+static int report_update(struct cli *cli, int code, const struct cli_args *args)
+{
+    bool is_acl = strcmp(args->name, "setacl") == 0;
+    const char *path = args->words[0];
+    char cause[128];
+
+    if (code != CORRAL_BAD_VERSION ||
+        corral_exists_wait(cli->client, path, NULL,
+                           cli_reset_result_slot(cli)) != CORRAL_OK) {
+        return cli_fail(cli, code, args->name, path);
+    }
+    (void)snprintf(cause, sizeof(cause),
+                   "version mismatch: expected version %" PRId64
+                   ", but the current version is %" PRId32,
+                   cli_opt_number(args, 'v', -1),
+                   is_acl ? cli->answer->stat->aversion
+                          : cli->answer->stat->version);
+    return cli_fail_because(cli, code, is_acl ? "set the ACL of" : args->name,
+                            path, cause);
+}
+
 static int create_node(struct cli *cli, const struct cli_args *args,
                        const struct cli_data *data,
                        const struct corral_create_options *options)
@@ -91,12 +142,11 @@ static int create_node(struct cli *cli, const struct cli_args *args,
     }
     code = corral_create_wait(client, path, data->data, data->len, options,
                               cli_reset_result_slot(cli));
+    if (code == CORRAL_NO_NODE && !cli_has_opt(args, 'p')) {
+        return report_missing_parent(cli, client, path);
+    }
     if (code != CORRAL_OK) {
-        return cli_fail(cli, code,
-                        code == CORRAL_NO_NODE && !cli_has_opt(args, 'p')
-                            ? "create: parent (-p makes it)"
-                            : "create",
-                        path);
+        return cli_fail(cli, code, "create", path);
     }
     if (cli->json) {
         print_stat_result(cli, cli->answer->path, cli->answer->stat, false);
@@ -141,8 +191,8 @@ static int run_create(struct cli *cli, const struct cli_args *args)
 static const struct cli_option get_options[] = {
     CLI_STAT_OPTION,
     CLI_WATCH_OPTION,
-    {CLI_OPTION_HEX, "hex", .help = ""},
-    {CLI_OPTION_BASE64, "base64", .help = "prints the data so"},
+    {CLI_OPTION_HEX, "hex", .help = "print the data as a hex dump"},
+    {CLI_OPTION_BASE64, "base64", .help = "print the data in base64"},
     CLI_AT_OPTION,
     {.id = 'x'}, /* zkCli's spelling of --hex. */
     {.id = 'b'}, /* zkCli's spelling of --base64. */
@@ -233,12 +283,12 @@ static int run_get(struct cli *cli, const struct cli_args *args)
 /* ---- set, delete --------------------------------------------------------- */
 
 static const struct cli_option set_options[] = {
-    CLI_VERSION_OPTION("node"),
+    CLI_VERSION_OPTION("znode"),
     CLI_STAT_OPTION,
     {.id = 'b'}, /* zkCli's spelling of --base64. */
     CLI_DATA_OPTIONS,
     {0}};
-static const struct cli_option version_options[] = {CLI_VERSION_OPTION("node"),
+static const struct cli_option version_options[] = {CLI_VERSION_OPTION("znode"),
                                                     {0}};
 
 static int run_set(struct cli *cli, const struct cli_args *args)
@@ -251,7 +301,8 @@ static int run_set(struct cli *cli, const struct cli_args *args)
 
     if (args->count < 2 && !cli_has_opt(args, 'f')) {
         return cli_error(cli, CLI_USAGE,
-                         "set: data are wanted, or --file ('' is empty)");
+                         "set: missing DATA argument (or use --file; specify "
+                         "'' for empty data)");
     }
     status = cli_read_data(cli, args, args->count > 1 ? args->words[1] : NULL,
                            &data);
@@ -259,10 +310,11 @@ static int run_set(struct cli *cli, const struct cli_args *args)
         client = cli_get_client(cli, &status);
     }
     if (client != NULL) {
-        status = cli_fail(cli,
+        status =
+            report_update(cli,
                           corral_set_wait(client, path, data.data, data.len,
                                           version, cli_reset_result_slot(cli)),
-                          "set", path);
+                          args);
     }
     if (status == CLI_OK) {
         print_stat_result(cli, path, cli->answer->stat, cli_has_opt(args, 's'));
@@ -275,8 +327,8 @@ static int run_delete(struct cli *cli, const struct cli_args *args)
 {
     const char *path = args->words[0];
     int32_t version = (int32_t)cli_opt_number(args, 'v', -1);
-    int status = cli_fail(cli, corral_delete_wait(cli->client, path, version),
-                          "delete", path);
+    int status = report_update(
+        cli, corral_delete_wait(cli->client, path, version), args);
 
     if (status == CLI_OK) {
         print_stat_result(cli, path, NULL, false);
@@ -346,7 +398,7 @@ static int run_stat(struct cli *cli, const struct cli_args *args)
 static const struct cli_option getacl_options[] = {CLI_STAT_OPTION, {0}};
 static const struct cli_option setacl_options[] = {
     CLI_VERSION_OPTION("ACL"),
-    {'R', "recursive", .help = "of all nodes below, too"},
+    {'R', "recursive", .help = "also set the ACL of all descendants"},
     CLI_STAT_OPTION,
     {0}};
 
@@ -398,10 +450,10 @@ static int set_acl(struct cli *cli, const struct cli_args *args,
         return cli_change_subtree(
             cli, client, path, &(struct cli_change){"setacl", "changed", acl});
     }
-    status = cli_fail(cli,
-                      corral_set_acl_wait(client, path, acl, version,
-                                          cli_reset_result_slot(cli)),
-                      "setacl", path);
+    status = report_update(cli,
+                           corral_set_acl_wait(client, path, acl, version,
+                                               cli_reset_result_slot(cli)),
+                           args);
     if (status == CLI_OK) {
         print_stat_result(cli, path, cli->answer->stat, cli_has_opt(args, 's'));
     }
@@ -415,7 +467,8 @@ static int run_setacl(struct cli *cli, const struct cli_args *args)
     int status;
 
     if (version >= 0 && cli_has_opt(args, 'R')) {
-        return cli_error(cli, CLI_USAGE, "setacl: -v not with -R");
+        return cli_error(cli, CLI_USAGE,
+                         "setacl: --version cannot be used with --recursive");
     }
     status = cli_read_acl(cli, args->words[1], &acl);
     if (status == CLI_OK) {
@@ -426,26 +479,28 @@ static int run_setacl(struct cli *cli, const struct cli_args *args)
 }
 
 const struct cli_command cli_node_commands[] = {
-    {"create", "[-e | -c | -t TIME] [-s] [-p] PATH [DATA | -f FILE] [ACL]",
-     "Makes a node and prints its path.", create_options, 1, 3, run_create,
+    {"create", "[-e | -c | -t DURATION] [-s] [-p] PATH [DATA | -f FILE] [ACL]",
+     "Create a znode and print its path.", create_options, 1, 3, run_create,
      .example = "create -p /app/color blue", .notes = ACL_NOTES},
     {"get", "[-s] [-w | --at TIME|ZXID] [--hex | --base64] PATH",
-     "Prints a node's data; -s its stat, -w waits for a change.", get_options,
-     1, 1, run_get, CLI_CLIENT, .example = "get -s /app/color"},
+     "Print the data of a znode.", get_options, 1, 1, run_get, CLI_CLIENT,
+     .example = "get -s /app/color"},
     {"set", "[-v VERSION] [-s] PATH DATA | -f FILE",
-     "Sets a node's data; --hex or --base64: what they are written in.",
-     set_options, 1, 2, run_set, .example = "set -v 3 /app/color green"},
-    {"delete", "[-v VERSION] PATH", "Deletes a node without children.",
+     "Replace the data of a znode.", set_options, 1, 2, run_set,
+     .example = "set -v 3 /app/color green"},
+    {"delete", "[-v VERSION] PATH", "Delete a znode that has no children.",
      version_options, 1, 1, run_delete, CLI_CLIENT,
      .example = "delete /app/color"},
-    {"exists", "[-w] PATH", "Prints yes or no (status 3).", watch_options, 1, 1,
+    {"exists", "[-w] PATH",
+     "Print yes if a znode exists, or no (exit status 3).", watch_options, 1, 1,
      run_exists_or_stat, CLI_CLIENT, .example = "exists /app/color"},
-    {"stat", "[-w | --at TIME|ZXID] PATH", "Prints a node's stat.",
-     stat_options, 1, 1, run_stat, CLI_CLIENT, .example = "stat /app/color"},
-    {"getacl", "[-s] PATH", "Prints who may do what.", getacl_options, 1, 1,
-     run_getacl, CLI_CLIENT, .example = "getacl /app"},
+    {"stat", "[-w | --at TIME|ZXID] PATH",
+     "Print the metadata (stat) of a znode.", stat_options, 1, 1, run_stat,
+     CLI_CLIENT, .example = "stat /app/color"},
+    {"getacl", "[-s] PATH", "Print the access control list (ACL) of a znode.",
+     getacl_options, 1, 1, run_getacl, CLI_CLIENT, .example = "getacl /app"},
     {"setacl", "[-v ACL-VERSION | -R] [-s] PATH ACL",
-     "Sets who may do what; -R of all below, too.", setacl_options, 2, 2,
-     run_setacl, .example = "--auth digest:bob:secret setacl -R /app creator",
+     "Replace the ACL of a znode.", setacl_options, 2, 2, run_setacl,
+     .example = "--auth digest:bob:secret setacl -R /app creator",
      .notes = ACL_NOTES},
     {0}};

@@ -51,14 +51,15 @@ static int search_by_walking(struct cli_search *search)
         .arg = search};
 
     if ((search->request.kinds & (ZK_FIND_CONTAINER | ZK_FIND_TTL)) != 0) {
-        return cli_error(search->cli, CLI_FAILED,
-                         "%s: this server does not tell containers and nodes "
-                         "with a TTL from persistent ones",
-                         search->what);
+        return cli_error(
+            search->cli, CLI_FAILED,
+            "%s: cannot search by this kind: the server does not distinguish "
+            "container and TTL znodes from persistent znodes",
+            search->what);
     }
     cli_notice(search->cli,
-               "%s: this server cannot search (Apache ZooKeeper, or an older "
-               "release): reading each node, which takes longer",
+               "%s: the server does not support searching (Apache ZooKeeper or "
+               "an older Corral); reading every znode instead, which is slower",
                search->what);
     return cli_walk(search->cli, search->cli->client, &walk);
 }
@@ -105,7 +106,7 @@ int cli_search_run(struct cli_search *search)
         if (cli_is_interrupted(cli)) {
             status = cli_signal_exit_status(cli, cli->signal);
         }
-        cli_progress_set(&progress, "nodes", (uint64_t)search->visited, 0);
+        cli_progress_set(&progress, "znodes", (uint64_t)search->visited, 0);
     } while (code == CORRAL_OK && status == CLI_OK &&
              search->request.walk != 0 && !limit_reached(search));
     cli_progress_end(&progress);
@@ -123,8 +124,8 @@ int cli_search_run(struct cli_search *search)
     }
     if (code == CORRAL_OPERATION_TIMEOUT && search->visited > 0) {
         return cli_error(cli, CLI_FAILED,
-                         "%s: the server has ended this search before it was "
-                         "complete; run it again",
+                         "%s: the server aborted the search before it was "
+                         "complete; run the command again",
                          search->what);
     }
     return code == CORRAL_OK ? status
@@ -135,8 +136,8 @@ void cli_search_warn_unreadable(const struct cli_search *search)
 {
     if (search->unreadable > 0) {
         cli_notice(search->cli,
-                   "%s: not readable for you, with all below: %" PRId64
-                   " node%s",
+                   "%s: skipped %" PRId64
+                   " subtree%s that you are not authorized to read",
                    search->what, search->unreadable,
                    search->unreadable == 1 ? "" : "s");
     }

@@ -15,7 +15,7 @@
 
 static const struct cli_option ls_options[] = {
     {'R', "recursive", .excludes = {'s', 'w'},
-     .help = "the paths of all nodes below"},
+     .help = "print the paths of the whole subtree"},
     CLI_STAT_OPTION,
     CLI_WATCH_OPTION,
     CLI_AT_OPTION,
@@ -342,7 +342,9 @@ static int run_deleteall(struct cli *cli, const struct cli_args *args)
     struct corral *client;
 
     if (strcmp(args->words[0], "/") == 0) {
-        return cli_error(cli, CLI_USAGE, "deleteall: not of /, name the nodes");
+        return cli_error(cli, CLI_USAGE,
+                         "deleteall: cannot delete the root znode / (specify a "
+                         "subtree, such as /app)");
     }
     client = cli_get_client(cli, &status);
     return client == NULL
@@ -373,8 +375,8 @@ static int run_ephemerals(struct cli *cli, const struct cli_args *args)
     struct json json;
 
     if (prefix[0] != '/') {
-        return cli_error_about(cli, CLI_USAGE, "ephemerals: not a path",
-                               prefix);
+        return cli_error_about(
+            cli, CLI_USAGE, "ephemerals: the prefix must start with /", prefix);
     }
     client = cli_get_client(cli, &status);
     if (client != NULL) {
@@ -406,18 +408,19 @@ static int run_sync(struct cli *cli, const struct cli_args *args)
 }
 
 const struct cli_command cli_tree_commands[] = {
-    {"deleteall", "PATH", "Deletes a node and all below it.", deleteall_options,
-     1, 1, run_deleteall, .example = "deleteall /app"},
+    {"deleteall", "PATH", "Delete a znode and all of its descendants.",
+     deleteall_options, 1, 1, run_deleteall, .example = "deleteall /app"},
     {"ls", "[-R] [-s] [-w | --at TIME|ZXID] [PATH]",
-     "Lists children; -R all below; -s the stat; -w waits for a change.",
-     ls_options, 0, 1, run_ls, CLI_CLIENT, .example = "ls /app"},
-    {"tree", "[--at TIME|ZXID] [PATH]", "Draws a node and all below it.",
+     "List the children of a znode.", ls_options, 0, 1, run_ls, CLI_CLIENT,
+     .example = "ls /app"},
+    {"tree", "[--at TIME|ZXID] [PATH]", "Print a subtree as a tree diagram.",
      tree_options, 0, 1, run_tree, CLI_CLIENT, .example = "tree /app"},
-    {"count", "[PATH]", "Counts all nodes below.", NULL, 0, 1, run_count,
-     CLI_CLIENT, .example = "count /app"},
-    {"ephemerals", "[PREFIX]", "Lists this session's ephemerals.", NULL, 0, 1,
+    {"count", "[PATH]", "Count the descendants of a znode.", NULL, 0, 1,
+     run_count, CLI_CLIENT, .example = "count /app"},
+    {"ephemerals", "[PREFIX]",
+     "List the ephemeral znodes of the current session.", NULL, 0, 1,
      run_ephemerals, .example = "ephemerals /workers"},
     {"sync", "[PATH]",
-     "Waits until the server knows all that was acknowledged.", NULL, 0, 1,
+     "Wait until the server has applied all acknowledged writes.", NULL, 0, 1,
      run_sync, CLI_CLIENT, .example = "sync"},
     {0}};

@@ -12,9 +12,9 @@
 #include "tools/corral/output.h"
 
 static const struct cli_option watch_options[] = {
-    {'R', "recursive", .help = "also of all nodes below"},
+    {'R', "recursive", .help = "also watch all descendants"},
     {'n', "count", "EVENTS", CLI_INT, .min = 1,
-     .help = "ends after as many changes"},
+     .help = "exit after this many events (default: no limit)"},
     {'m', .value = "MODE"}, /* zkCli's option for the watch mode. */
     {0}};
 
@@ -178,7 +178,8 @@ static int print_events_until_done(struct cli *cli, int64_t events,
             if (message->type == CLI_EVENT_SESSION &&
                 result_code_for_state((enum corral_state)message->code) !=
                     CORRAL_OK) {
-                status = cli_error(cli, CLI_UNREACHABLE, "the session is over");
+                status =
+                    cli_error(cli, CLI_UNREACHABLE, "the session has ended");
                 go_on = false;
             }
             if (message->type == CLI_EVENT_MEMBER && message->code < 0) {
@@ -233,8 +234,10 @@ static int run_watch(struct cli *cli, const struct cli_args *args)
                      : strcasecmp(name, "PERSISTENT_RECURSIVE") == 0) {
         mode = CORRAL_WATCH_RECURSIVE;
     } else if (name != NULL && strcasecmp(name, "PERSISTENT") != 0) {
-        return cli_error_about(cli, CLI_USAGE,
-                               "not PERSISTENT or PERSISTENT_RECURSIVE", name);
+        return cli_error_about(
+            cli, CLI_USAGE,
+            "invalid watch mode: expected PERSISTENT or PERSISTENT_RECURSIVE",
+            name);
     }
     client = cli_get_client(cli, &status);
     if (client == NULL) {
@@ -258,6 +261,6 @@ static int run_watch(struct cli *cli, const struct cli_args *args)
 
 const struct cli_command cli_watch_commands[] = {
     {"watch", "[-R] [-n EVENTS] PATH",
-     "Prints each change of a node until it is ended; -R of all below, too.",
-     watch_options, 1, 1, run_watch, .example = "watch -R /app"},
+     "Print watch events for a znode until interrupted.", watch_options, 1, 1,
+     run_watch, .example = "watch -R /app"},
     {0}};

@@ -51,7 +51,7 @@ static const struct cli_option guard_options[] = {
     {CLI_OPTION_USERS, "user", "NAMES", CLI_LIST,
      .help = "other users who may connect to the proxy, such as\n"
              "kafka,www (default: only the current user)"},
-    {CLI_OPTION_DELAY, "release-delay", "TIME", CLI_TIME,
+    {CLI_OPTION_DELAY, "release-delay", "DURATION", CLI_TIME,
      .help = "wait this long after the command exits before closing\n"
              "its sessions (default: 0s)"},
     {0}};
@@ -671,13 +671,13 @@ static int run_guard(struct cli *cli, const struct cli_args *args)
 const struct cli_command cli_guard_commands[] = {
     {"guard",
      "[--listen 127.0.0.1:PORT] [--state FILE] [--user NAMES]\n"
-     "       [--release-delay TIME] -- COMMAND...",
+     "       [--release-delay DURATION] -- COMMAND...",
      "Run a program and close its sessions when it exits.", guard_options, 0, 0,
-     run_guard, CLI_RUNS | CLI_MUST_RUN,
+     run_guard, CLI_RUNS | CLI_MUST_RUN | CLI_PROXY,
      .example = "guard -s alpha:2181,beta:2181 -- ./worker",
      .notes = "The sessions are closed once all of the command's processes "
               "have exited.\n"
-              "The proxy applies the --tls*, --sasl* and --auth options to the "
+              "The proxy applies the TLS, SASL and --auth options to the "
               "command's\n"
               "connections, so the command itself needs no TLS support or "
               "credentials.\n"},

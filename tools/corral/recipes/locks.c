@@ -20,7 +20,8 @@
 
 /* The options and the synopsis that lock, semaphore and elect share. */
 #define CLAIM_OPTIONS                                                         \
-    CLI_WAIT_OPTION("\nand exit with status 121; 0 tries only once"),         \
+    CLI_WAIT_OPTION(                                                          \
+        " and exit with status 121; 0 tries only once (default: no limit)"),  \
         CLI_LAYOUT_OPTION(""),                                                \
         CLI_ROW(CLI_OPTION_DATA, "data", "DATA",                              \
                 .help = "text that 'corral line' shows for this client\n"     \
@@ -28,9 +29,9 @@
         CLI_ROW(CLI_OPTION_REVOCABLE, "revocable",                            \
                 .help = "terminate the command when 'corral revoke' is run"), \
         CLI_DELAY_OPTION
-#define CLAIM_USAGE                                          \
-    "[--wait TIME] [--layout kazoo|curator] [--data DATA]\n" \
-    "       [--revocable] [--release-delay TIME] PATH [-- COMMAND...]"
+#define CLAIM_USAGE                                              \
+    "[--wait DURATION] [--layout kazoo|curator] [--data DATA]\n" \
+    "       [--revocable] [--release-delay DURATION] PATH [-- COMMAND...]"
 
 static const struct cli_option lock_options[] = {
     {'r', "read", .excludes = {'w'},

@@ -21,12 +21,13 @@ static const struct cli_option put_options[] = {
     CLI_DATA_OPTIONS,
     {0}};
 static const struct cli_option take_options[] = {
-    CLI_WAIT_OPTION("\nand exit with status 121"),
+    CLI_WAIT_OPTION(" and exit with status 121 (default: no limit)"),
     {CLI_OPTION_REPEAT, "repeat",
      .help = "keep taking items until interrupted or an error occurs"},
     CLI_DELAY_OPTION,
     {0}};
-static const struct cli_option barrier_options[] = {CLI_WAIT_OPTION(""), {0}};
+static const struct cli_option barrier_options[] = {
+    CLI_WAIT_OPTION(" and exit with status 121 (default: no limit)"), {0}};
 static const struct cli_option join_options[] = {
     {CLI_OPTION_DATA, "data", "DATA",
      .help = "data that 'corral member list' shows for this member"},
@@ -541,11 +542,16 @@ static int run_counter(struct cli *cli, const struct cli_args *args)
                                args->words[1]);
     }
     if (cli_get_client(cli, &status) != NULL) {
-        status = cli_fail(cli,
-                          corral_counter_add_wait(cli->client, path,
-                                                  cli_get_layout_option(args),
-                                                  add, &value),
-                          "counter", path);
+        int code = corral_counter_add_wait(
+            cli->client, path, cli_get_layout_option(args), add, &value);
+
+        status = code == CORRAL_DATA_INCONSISTENCY
+                     ? cli_fail_because(
+                           cli, code,
+                           add != 0 ? "update counter" : "read counter", path,
+                           "the znode does not contain a number (in the format "
+                           "that --layout selects)")
+                     : cli_fail(cli, code, "counter", path);
     }
     if (status == CLI_OK) {
         cli_print_number(cli, path, "value", value);
@@ -558,7 +564,7 @@ const struct cli_command cli_recipe_commands[] = {
      "Add an item to a queue.", put_options, 1, 2, run_queue_put,
      .example = "queue put /jobs 'resize 17.png'"},
     {"queue take",
-     "[--wait TIME] [--repeat] [--release-delay TIME] PATH\n"
+     "[--wait DURATION] [--repeat] [--release-delay DURATION] PATH\n"
      "       [-- COMMAND...]",
      "Take an item from a queue and print or process it.", take_options, 1, 1,
      run_queue_take, CLI_RUNS,
@@ -574,10 +580,10 @@ const struct cli_command cli_recipe_commands[] = {
     {"barrier lift", "PATH", "Lift a barrier, releasing all waiting clients.",
      NULL, 1, 1, cli_barrier_lift, CLI_CLIENT,
      .example = "barrier lift /maintenance"},
-    {"barrier wait", "[--wait TIME] PATH", "Wait until a barrier is lifted.",
-     barrier_options, 1, 1, cli_barrier_await,
-     .example = "barrier wait /maintenance"},
-    {"barrier enter", "[--wait TIME] PATH COUNT [-- COMMAND...]",
+    {"barrier wait", "[--wait DURATION] PATH",
+     "Wait until a barrier is lifted.", barrier_options, 1, 1,
+     cli_barrier_await, .example = "barrier wait /maintenance"},
+    {"barrier enter", "[--wait DURATION] PATH COUNT [-- COMMAND...]",
      "Enter a double barrier and wait for COUNT clients.", barrier_options, 2,
      2, cli_barrier_enter, CLI_RUNS,
      .example = "barrier enter /start 3 -- ./step",
@@ -585,25 +591,22 @@ const struct cli_command cli_recipe_commands[] = {
          "After COMMAND exits, corral waits for all clients to leave the "
          "barrier. In the\n"
          "shell, omit COMMAND to stay inside until you run 'barrier leave'.\n"},
-    {"barrier leave", "[--wait TIME] PATH",
+    {"barrier leave", "[--wait DURATION] PATH",
      "Leave a double barrier together with all clients.", barrier_options, 1, 2,
      cli_barrier_leave, CLI_SHELL, .example = "barrier leave /start"},
     {"member join",
-     "[--data DATA] [--release-delay TIME] PATH NAME\n"
+     "[--data DATA] [--release-delay DURATION] PATH NAME\n"
      "       [-- COMMAND...]",
      "Join a group, optionally while running a command.", join_options, 2, 2,
      run_member_join, CLI_RUNS | CLI_CLIENT,
      .example = "member join --data 'port 8080' /workers alpha -- ./worker"},
-    {"member list", "[PATH]",
-     "List a group's members or the ensemble's servers.", NULL, 0, 1,
-     run_member_list, .example = "member list /workers",
-     .notes = "With PATH, lists the group's members and their data. Without "
-              "PATH, lists the\n"
-              "servers of the ensemble.\n"},
+    {"member list", "[PATH]", "List the members of a group and their data.",
+     NULL, 0, 1, run_member_list, .example = "member list /workers",
+     .notes = "Without PATH, this command is an alias of 'server list'.\n"},
     {"member watch", "PATH", "Stream the membership changes of a group.", NULL,
      1, 1, run_group_watch, CLI_CLIENT, .example = "member watch /workers"},
     {"partition",
-     "[--data DATA] [--release-delay TIME] PATH COUNT\n"
+     "[--data DATA] [--release-delay DURATION] PATH COUNT\n"
      "       [-- COMMAND...]",
      "Run a command for each partition this member owns.", join_options, 2, 2,
      cli_partition, CLI_RUNS, .example = "partition /jobs/mail 8 -- ./worker",

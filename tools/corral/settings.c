@@ -1,0 +1,374 @@
+/* Parses and applies the per-user configuration file. */
+#include "tools/corral/settings.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/parse.h"
+#include "base/portable.h"
+#include "base/text_file.h"
+#include "client-lib/hosts.h"
+#include "tools/corral/names.h"
+#include "tools/corral/output.h"
+#include "tools/corral/text.h"
+#include "tools/corral/user_files.h"
+
+#define FILE_SIZE_MAX ((size_t)64 * 1024)
+
+/* The keys are applied in this order. Those from KEY_TLS on apply only to the
+ * file's servers, and those from KEY_AUTH_FILE on are credentials. */
+enum key {
+    KEY_SERVERS,
+    KEY_TIMEOUT,
+    KEY_TLS,
+    KEY_TLS_CA,
+    KEY_AUTH_FILE,
+    KEY_TLS_CERT,
+    KEY_TLS_KEY,
+    KEY_TLS_PASSWORD,
+    KEY_SASL,
+    KEY_SASL_PASSWORD,
+    KEY_SASL_KEYTAB,
+    KEY_SASL_SERVICE,
+    KEY_COUNT
+};
+
+static const struct {
+    const char *name;
+    bool is_path;
+    enum security_option option; /* Used only for the TLS and SASL keys. */
+} keys[KEY_COUNT] = {
+    [KEY_SERVERS] = {"servers", false, ACCESS_OPTIONS},
+    [KEY_TIMEOUT] = {"timeout", false, ACCESS_OPTIONS},
+    [KEY_TLS] = {"tls", false, ACCESS_TLS},
+    [KEY_TLS_CA] = {"tls-ca", true, ACCESS_TLS_CA},
+    [KEY_AUTH_FILE] = {"auth-file", true, ACCESS_OPTIONS},
+    [KEY_TLS_CERT] = {"tls-cert", true, ACCESS_TLS_CERT},
+    [KEY_TLS_KEY] = {"tls-key", true, ACCESS_TLS_KEY},
+    [KEY_TLS_PASSWORD] = {"tls-password-file", true, ACCESS_TLS_PASSWORD},
+    [KEY_SASL] = {"sasl", false, ACCESS_SASL},
+    [KEY_SASL_PASSWORD] = {"sasl-password-file", true, ACCESS_SASL_PASSWORD},
+    [KEY_SASL_KEYTAB] = {"sasl-keytab", true, ACCESS_SASL_KEYTAB},
+    [KEY_SASL_SERVICE] = {"sasl-service", false, ACCESS_SASL_SERVICE},
+};
+
+struct cli_settings {
+    char *path;              /* NULL if the user has no home directory. */
+    char *values[KEY_COUNT]; /* NULL if the key is not in the file. */
+    unsigned lines[KEY_COUNT];
+    int timeout_ms;
+    bool has_applied_credentials;
+};
+
+/* ---- parsing ---- */
+
+/* Makes error messages start with this line of the file, or removes that prefix
+ * if line is 0. */
+static void set_error_location(struct cli *cli, unsigned line)
+{
+    mem_free(cli->error_prefix);
+    cli->error_prefix =
+        line == 0 ? NULL : text_printf("%s:%u: ", cli->settings->path, line);
+}
+
+static int report_unknown_key(const struct cli *cli, const char *name)
+{
+    const char *closest = NULL;
+    size_t best = SIZE_MAX;
+
+    /* Do not print arbitrary text, which may be a misplaced secret. */
+    if (name[strspn(name, "abcdefghijklmnopqrstuvwxyz"
+                          "ABCDEFGHIJKLMNOPQRSTUVWXYZ-_")] != '\0' ||
+        name[0] == '\0') {
+        return cli_error(cli, CLI_USAGE, "invalid line: expected KEY = VALUE");
+    }
+    for (size_t i = 0; i < KEY_COUNT; i++) {
+        size_t distance = cli_suggestion_distance(name, keys[i].name);
+
+        if (distance < best) {
+            best = distance;
+            closest = keys[i].name;
+        }
+    }
+    return closest != NULL
+               ? cli_error(cli, CLI_USAGE,
+                           "unknown key \"%.64s\" (did you mean %s?)", name,
+                           closest)
+               : cli_error(cli, CLI_USAGE,
+                           "unknown key \"%.64s\" (see 'corral help "
+                           "configuration')",
+                           name);
+}
+
+static int validate_value(struct cli *cli, enum key key, const char *value)
+{
+    struct hosts *hosts;
+    const char *why;
+    int64_t ms;
+
+    if (value[0] == '\0') {
+        return cli_error(cli, CLI_USAGE, "missing value for %s",
+                         keys[key].name);
+    }
+    if (value[0] == '"' || value[0] == '\'') {
+        return cli_error(cli, CLI_USAGE, "the value of %s must not be quoted",
+                         keys[key].name);
+    }
+    if (key == KEY_SERVERS) {
+        if (hosts_create(value, true, 0, &hosts, &why) != 0) {
+            return cli_error_about(cli, CLI_USAGE, why, value);
+        }
+        hosts_destroy(hosts);
+    } else if (key == KEY_TIMEOUT) {
+        if (!cli_parse_duration(value, INT_MAX, &ms) || ms == 0) {
+            return cli_error_about(cli, CLI_USAGE, CLI_INVALID_TIMEOUT, value);
+        }
+        cli->settings->timeout_ms = (int)ms;
+    } else if (key == KEY_TLS) {
+        struct security_options scratch = {.tls_chosen = false};
+
+        if (!security_set_tls_mode(&scratch, "tls", value)) {
+            return cli_error(cli, CLI_USAGE, "%s", scratch.why);
+        }
+    }
+    return CLI_OK;
+}
+
+static int parse_line(struct cli *cli, struct slice line, unsigned number)
+{
+    struct cli_settings *settings = cli->settings;
+    struct slice before = parse_until(line, '=');
+    char *name, *value;
+    size_t key = 0;
+    int status;
+
+    if (before.len == line.len) {
+        return cli_error(cli, CLI_USAGE, "invalid line: expected KEY = VALUE");
+    }
+    name = text_copy(slice_trim(before));
+    value = text_copy(slice_trim(slice_after(line, before.len + 1)));
+    while (key < KEY_COUNT && strcmp(name, keys[key].name) != 0) {
+        key++;
+    }
+    if (key == KEY_COUNT) {
+        status = report_unknown_key(cli, name);
+    } else if (settings->values[key] != NULL) {
+        status = cli_error(cli, CLI_USAGE, "%s is already set on line %u", name,
+                           settings->lines[key]);
+    } else {
+        status = validate_value(cli, (enum key)key, value);
+        settings->values[key] = keys[key].is_path
+                                    ? cli_resolve_path(value, settings->path)
+                                    : mem_copy_text(value);
+        settings->lines[key] = number;
+    }
+    mem_free(name);
+    mem_free(value);
+    return status;
+}
+
+/* Returns why the file cannot be trusted, or NULL. Anyone who can modify the
+ * file can have the user's credentials sent to a server of their choice. */
+static const char *check_permissions(const struct stat *info)
+{
+    if (!S_ISREG(info->st_mode)) {
+        return NULL;
+    }
+    if ((info->st_mode & S_IWOTH) != 0) {
+        return "all users can modify it (use chmod o-w)";
+    }
+    return info->st_uid == geteuid() || info->st_uid == 0
+               ? NULL
+               : "it belongs to another user (set CORRAL_CONFIG=/dev/null to "
+                 "ignore it)";
+}
+
+static int read_file(struct cli *cli)
+{
+    struct cli_settings *settings = cli->settings;
+    struct buf text = {0};
+    struct slice rest, line;
+    struct stat info;
+    const char *why;
+    bool required;
+    int status = CLI_OK;
+
+    settings->path = cli_config_file_path(&required);
+    if (settings->path == NULL) {
+        return CLI_OK;
+    }
+    if (stat(settings->path, &info) == 0) {
+        why = check_permissions(&info);
+    } else if (required) {
+        why = errno_text(errno);
+    } else {
+        /* This includes an inaccessible home directory, as after su(1). */
+        return CLI_OK;
+    }
+    if (why != NULL ||
+        text_file_read(settings->path, FILE_SIZE_MAX, &text, &why) != 0) {
+        status = cli_error(cli, CLI_USAGE,
+                           "cannot use the configuration file %.512s: %s",
+                           settings->path, why);
+    }
+    rest = buf_bytes(&text);
+    for (unsigned number = 1; status == CLI_OK && text_next_line(&rest, &line);
+         number++) {
+        line = slice_trim(line);
+        if (line.len > 0 && line.ptr[0] != '#') {
+            set_error_location(cli, number);
+            status = parse_line(cli, line, number);
+        }
+    }
+    buf_wipe(&text);
+    return status;
+}
+
+/* ---- applying ---- */
+
+/* Returns true if the command line or the environment overrides the key. A
+ * certificate or SASL user from there also overrides the file's key and
+ * password, which belong to another identity. */
+static bool is_overridden(const struct cli *cli, enum key key)
+{
+    const struct security_options *access = &cli->access;
+    const struct corral_options *given = &access->options;
+
+    switch (key) {
+        case KEY_TLS:
+            /* The file must not disable or weaken what the options imply. */
+            return access->tls_chosen || given->tls_ca != NULL ||
+                   (given->tls != CORRAL_TLS_OFF &&
+                    strcmp(cli->settings->values[key], "off") == 0);
+        case KEY_TLS_CA:
+            return given->tls_ca != NULL;
+        case KEY_AUTH_FILE:
+            return cli->auth_given;
+        case KEY_TLS_CERT:
+            return given->tls_cert != NULL;
+        case KEY_TLS_KEY:
+            return given->tls_cert != NULL || given->tls_key != NULL;
+        case KEY_TLS_PASSWORD:
+            return given->tls_cert != NULL || given->tls_key != NULL ||
+                   given->tls_password != NULL ||
+                   access->variables[ACCESS_TLS_PASSWORD] != NULL;
+        case KEY_SASL:
+            return given->sasl != NULL;
+        case KEY_SASL_PASSWORD:
+        case KEY_SASL_KEYTAB:
+            return given->sasl != NULL || given->sasl_password != NULL ||
+                   given->sasl_keytab != NULL ||
+                   access->variables[ACCESS_SASL_PASSWORD] != NULL;
+        case KEY_SASL_SERVICE:
+            return given->sasl_service != NULL;
+        default:
+            return false;
+    }
+}
+
+static int apply_key(struct cli *cli, enum key key)
+{
+    const char *value = cli->settings->values[key];
+
+    set_error_location(cli, cli->settings->lines[key]);
+    if (key == KEY_AUTH_FILE) {
+        return cli_read_auth_file(cli, value);
+    }
+    return (key == KEY_TLS
+                ? security_set_tls_mode(&cli->access, "tls", value)
+                : security_set_option(&cli->access, keys[key].option, value))
+               ? CLI_OK
+               : cli_error(cli, CLI_USAGE, "%s", cli->access.why);
+}
+
+static int apply_security_settings(struct cli *cli, enum cli_settings_use use)
+{
+    struct cli_settings *settings = cli->settings;
+    const char *servers = settings->values[KEY_SERVERS] != NULL
+                              ? settings->values[KEY_SERVERS]
+                              : CLI_DEFAULT_HOSTS;
+    bool matches = cli_hosts_are_subset(cli->hosts, servers);
+    bool wanted[KEY_COUNT] = {false};
+    int status = CLI_OK;
+
+    /* Decide first, because applying one key would seem to override others. */
+    for (size_t key = KEY_TLS; key < KEY_COUNT; key++) {
+        wanted[key] =
+            settings->values[key] != NULL && !is_overridden(cli, (enum key)key);
+    }
+    for (size_t key = KEY_TLS; key < KEY_COUNT && status == CLI_OK; key++) {
+        bool is_credential = key >= KEY_AUTH_FILE;
+
+        if (!wanted[key]) {
+            continue;
+        }
+        if (!matches) {
+            cli->unused_config = settings->path;
+        } else if (is_credential && use != CLI_SETTINGS_ALL) {
+            /* Omitting a client certificate must not also turn TLS off. */
+            if (key == KEY_TLS_CERT && !cli->access.tls_chosen) {
+                cli->access.options.tls = CORRAL_TLS_ON;
+            }
+        } else {
+            cli->permitted_hosts = servers;
+            settings->has_applied_credentials |= is_credential;
+            status = apply_key(cli, (enum key)key);
+        }
+    }
+    return status;
+}
+
+int cli_settings_apply(struct cli *cli, enum cli_settings_use use)
+{
+    struct cli_settings *settings = cli->settings;
+    int status;
+
+    if (settings != NULL) {
+        bool conflicts = use == CLI_SETTINGS_NONE
+                             ? cli->permitted_hosts != NULL
+                             : use == CLI_SETTINGS_NO_CREDENTIALS &&
+                                   settings->has_applied_credentials;
+
+        return !conflicts
+                   ? CLI_OK
+                   : cli_error(cli, CLI_USAGE,
+                               "this command must not use the credentials or "
+                               "TLS settings that the shell read from %.512s "
+                               "(run it outside the corral shell)",
+                               settings->path);
+    }
+    if (use == CLI_SETTINGS_NONE) {
+        return CLI_OK;
+    }
+    settings = cli->settings = MEM_NEW(struct cli_settings);
+    status = read_file(cli);
+    if (status == CLI_OK) {
+        if (!cli->hosts_given && settings->values[KEY_SERVERS] != NULL) {
+            cli->hosts = settings->values[KEY_SERVERS];
+        }
+        if (!cli->timeout_given && settings->timeout_ms > 0) {
+            cli->timeout_ms = settings->timeout_ms;
+        }
+        status = apply_security_settings(cli, use);
+    }
+    set_error_location(cli, 0);
+    return status;
+}
+
+void cli_settings_free(struct cli *cli)
+{
+    if (cli->settings == NULL) {
+        return;
+    }
+    for (size_t key = 0; key < KEY_COUNT; key++) {
+        mem_free(cli->settings->values[key]);
+    }
+    mem_free(cli->settings->path);
+    mem_free(cli->settings);
+    cli->settings = NULL;
+    cli->permitted_hosts = cli->unused_config = NULL;
+}

@@ -1,0 +1,201 @@
+/* Defines the groups of the command list and the help topics. The topics also
+ * appear in the man page and the manual; see scripts/cli_docs.py. */
+#include "tools/corral/help.h"
+
+const struct cli_group cli_groups[] = {
+    {"Reading and writing znodes",
+     "create,get,set,delete,deleteall,exists,stat,multi,sync"},
+    {"Browsing and watching", "ls,tree,count,find,du,ephemerals,watch"},
+    {"History and change feed", "log,diff,undo,revert,follow"},
+    {"Locks and leader election", "lock,semaphore,elect,line,revoke,guard"},
+    {"Queues, barriers and groups",
+     "queue put,queue take,queue count,barrier raise,barrier lift,"
+     "barrier wait,barrier enter,barrier leave,member join,member list,"
+     "member watch,partition,counter"},
+    {"Access control and quotas",
+     "whoami,addauth,getacl,setacl,fence try,fence set,fence list,fence remove,"
+     "quota set,quota list,quota delete"},
+    {"Monitoring", "status,top,usage,sessions,session end,word,web"},
+    {"Ensemble membership",
+     "server list,server add,server remove,server promote,server demote,"
+     "server replace,leader move,config,reconfig"},
+    {"Backup and export",
+     "backup,backup verify,backup export,restore,export,import"},
+    {"Migration and upgrades",
+     "migrate status,migrate finish,migrate abort,upgrade status,"
+     "upgrade finish"},
+    {"Other commands", "help,version,quit,exit"},
+    {0}};
+
+static const char options_text[] =
+    "Global options can appear before or after the command. After the command, "
+    "a letter that is also an option of that command refers to the command's "
+    "option. In particular, -s does not select a server after 'create' or "
+    "'set'; use --servers instead. To catch this mistake, these two commands "
+    "print a warning if the data argument follows -s and looks like HOST:PORT. "
+    "If standard input also supplies data within two seconds, the command "
+    "fails without writing anything.\n";
+
+static const char configuration_text[] =
+    "To avoid repeating connection options, put them in the file "
+    "~/.config/corral/config:\n"
+    "\n"
+    "    servers = alpha:2181,beta:2181,gamma:2181\n"
+    "    auth-file = ~/.config/corral/credentials\n"
+    "    tls-ca = /etc/corral/ca.pem\n"
+    "\n"
+    "Each line has the form KEY = VALUE, without quotes, and a line that "
+    "starts with # is a comment. An unknown or repeated key is an error. A "
+    "relative file name is relative to the directory of the configuration "
+    "file. The following keys correspond to the options of the same names:\n"
+    "\n"
+    "    servers  timeout  auth-file\n"
+    "    tls  tls-ca  tls-cert  tls-key  tls-password-file\n"
+    "    sasl  sasl-password-file  sasl-keytab  sasl-service\n"
+    "\n"
+    "The value of 'tls' is 'on', 'off', 'any-name' or 'insecure'.\n"
+    "\n"
+    "The command line takes precedence over the environment, and the "
+    "environment takes precedence over the file. Credentials that you specify "
+    "replace the file's credentials of the same kind. For example, --auth "
+    "replaces 'auth-file', and --sasl replaces both the SASL user and the "
+    "password file.\n"
+    "\n"
+    "The credentials and TLS settings in the file apply only to the servers "
+    "that the file names, or to " CLI_DEFAULT_HOSTS " if the file names no "
+    "servers. If --servers or CORRAL_SERVERS includes any other server, corral "
+    "ignores these settings. Host names and ports are compared as written, "
+    "without a DNS lookup. Commands that query the whole ensemble, such as "
+    "'sessions', also use the settings for the other servers in the ensemble's "
+    "membership.\n"
+    "\n"
+    "The 'guard' and 'web' commands connect on behalf of other programs and "
+    "users, so they never take credentials from the file. The 'migrate' "
+    "commands and 'web NAME=HOSTS' name their own servers and ignore the "
+    "file.\n"
+    "\n"
+    "If XDG_CONFIG_HOME is set, corral reads $XDG_CONFIG_HOME/corral/config. "
+    "To select another file, set CORRAL_CONFIG to its name, or to /dev/null "
+    "for no file. The file must belong to you or to root, and must not be "
+    "writable by all users.\n";
+
+static const char tls_text[] =
+    "To encrypt connections, specify any of the following options. Each server "
+    "must present a valid certificate for its name or address in --servers. If "
+    "either side rejects a certificate, corral fails immediately instead of "
+    "retrying.\n"
+    "\n"
+    "You can also set CORRAL_TLS_CA, CORRAL_TLS_CERT and CORRAL_TLS_KEY "
+    "instead of the corresponding options. CORRAL_TLS_PASSWORD contains the "
+    "password itself, and CORRAL_TLS is 'on', 'off', 'any-name' or "
+    "'insecure'.\n";
+
+static const char sasl_text[] =
+    "corral supports the SASL mechanisms DIGEST-MD5 (a user name and password) "
+    "and GSSAPI (Kerberos):\n"
+    "\n"
+    "    corral --sasl DIGEST-MD5:alice whoami\n"
+    "    corral --sasl GSSAPI whoami\n"
+    "\n"
+    "For DIGEST-MD5, corral reads the password from --sasl-password-file or "
+    "CORRAL_SASL_PASSWORD, and otherwise prompts for it on the terminal. For "
+    "GSSAPI, corral uses the tickets from 'kinit' unless you specify a keytab. "
+    "With a keytab, USER selects one of the principals in that keytab.\n"
+    "\n"
+    "You can also set CORRAL_SASL, CORRAL_SASL_KEYTAB and CORRAL_SASL_SERVICE "
+    "instead of the corresponding options.\n";
+
+static const char acl_text[] =
+    "An access control list (ACL) is a comma-separated list of "
+    "SCHEME:ID:PERMS entries. PERMS consists of the letters 'c' (create), 'd' "
+    "(delete), 'r' (read), 'w' (write) and 'a' (admin):\n"
+    "\n"
+    "    corral setacl /app digest:bob:secret:cdrwa,world:anyone:r\n"
+    "\n"
+    "Three common ACLs have names:\n"
+    "\n"
+    "    open     world:anyone:cdrwa\n"
+    "    read     world:anyone:r\n"
+    "    creator  auth::cdrwa\n"
+    "\n"
+    "In digest:USER:PASSWORD:PERMS, corral hashes the password before it sends "
+    "the ACL to the server. A value that looks like a SHA-1 hash (20 bytes in "
+    "base64) is stored unchanged. If your password looks like a hash, also "
+    "pass the same user and password with --auth. The value is then always "
+    "treated as a password.\n"
+    "\n"
+    "A value that looks like a SHA-2 or SHA-3 hash (28, 32, 48 or 64 bytes in "
+    "base64) could also be a random password, so corral rejects the value "
+    "unless you set CORRAL_AMBIGUOUS_DIGEST. Set the variable to 'password' to "
+    "hash the value with SHA-1. Set it to 'hash' to store the value unchanged, "
+    "which is useful only for an Apache ZooKeeper server that uses "
+    "'digestAlg'.\n";
+
+static const char time_text[] =
+    "A DURATION is a number with one of the units 'ms', 's', 'm', 'h', 'd' and "
+    "'w'. The number can have a fraction, and you can combine units. A number "
+    "without a unit is in seconds:\n"
+    "\n"
+    "    500ms  0.5  10s  1.5h  1h30m  30d\n"
+    "\n"
+    "The maximum for --timeout and --release-delay is 24 days. If --wait "
+    "exceeds 24 days, corral prints a notice and waits without a limit.\n"
+    "\n"
+    "Options such as --at and --since accept a point in time (TIME|ZXID) in "
+    "any of these forms:\n"
+    "\n"
+    "    0x100000017, 4294967319     just after the transaction with this "
+    "zxid\n"
+    "    10m, 1h30m, \"2 days ago\"    a time relative to now\n"
+    "    14:30, \"yesterday 14:30\"    a local time\n"
+    "    \"2026-01-31 14:30\"          a local date and time\n"
+    "    2026-01-31T14:30:00Z        a date and time with a time zone\n"
+    "    14:30+01:00                 a time with a time zone\n"
+    "    @1769869800                 seconds since the Unix epoch\n"
+    "    now                         the current state\n"
+    "    start                       the start of the gap-free history\n"
+    "\n"
+    "A decimal number is accepted as a zxid unless it is ambiguous. A number "
+    "below 4294967296 could be a duration or a Unix time, and a number from "
+    "1500000000000 to 2000000000000 could be a Unix time in milliseconds. "
+    "Write such a zxid in hexadecimal.\n";
+
+static const char input_text[] =
+    "A DATA argument is stored exactly as given. To pass binary data, encode "
+    "it and add --hex or --base64, or read it from a file with --file.\n"
+    "\n"
+    "A single hyphen (-) as the data or as a file name means standard input. "
+    "To store a hyphen, use '--hex 2d'. In the corral shell and in the input "
+    "of 'multi', a hyphen as the data is stored literally.\n"
+    "\n"
+    "A word that starts with a hyphen is an option unless a digit follows the "
+    "hyphen. Words after '--' are never options.\n"
+    "\n"
+    "Text files can be UTF-8, with or without a byte order mark, or UTF-16, "
+    "and can have Unix or Windows line endings. This applies to credentials, "
+    "the configuration file, server lists, shell scripts, and the input of "
+    "'multi' and 'import'.\n";
+
+static const char exit_status_text[] =
+    "A command that runs another program, such as 'lock', returns the exit "
+    "status of that program. If corral cannot handle SIGHUP, SIGINT, SIGQUIT "
+    "or SIGTERM within three seconds, for example because it is blocked "
+    "writing output, it terminates without cleaning up. corral itself uses the "
+    "following exit statuses:\n";
+
+const struct cli_topic cli_topics[] = {
+    {"options", "Global options", options_text, CLI_OPTION_GLOBAL,
+     CLI_OPTION_ACCESS - 1, false},
+    {"configuration", "The per-user configuration file",
+     .text = configuration_text},
+    {"tls", "Encrypted connections", tls_text, CLI_OPTION_ACCESS + ACCESS_TLS,
+     CLI_OPTION_ACCESS + ACCESS_TLS_INSECURE, false},
+    {"sasl", "SASL and Kerberos authentication", sasl_text,
+     CLI_OPTION_ACCESS + ACCESS_SASL, CLI_OPTION_ACCESS + ACCESS_SASL_SERVICE,
+     false},
+    {"acl", "Access control lists", .text = acl_text},
+    {"time", "Durations, points in time and zxids", .text = time_text},
+    {"input", "Data arguments and input files", .text = input_text},
+    {"exit-status", "Exit statuses", exit_status_text,
+     .lists_exit_statuses = true},
+    {0}};
