@@ -23,7 +23,7 @@ until read -r line || exit; [ "$line" = 'corrald: serving on 127.0.0.1:2181' ]
 do :; done
 build/corral create /greeting hello
 build/corral get /greeting && echo
-build/corral lock /locks/deploy -- echo mine alone
+build/corral lock /locks/deploy -- echo lock acquired
 kill $!
 wait $!'''
 
@@ -47,7 +47,7 @@ def main() -> int:
     tree.apt('install', 'iproute2')
     said = debian.run(*tree.booted('env', '--chdir=/corral', 'unshare',
                                    '--net', 'sh', '-euc', README))
-    assert '/greeting\nhello\nmine alone\n' in ''.join(
+    assert '/greeting\nhello\nlock acquired\n' in ''.join(
         line for line in said.splitlines(True) if not line.startswith('ts=')
     ), said
     print('quickstart serves')

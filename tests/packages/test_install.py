@@ -9,17 +9,13 @@ import functools
 import glob
 import os
 import re
-import select
 import shutil
-import signal
 import subprocess
 import tempfile
-import time
 import typing
 
 from harness import SOURCE, named_tests
 from harness.corral_server import CorralServer
-from harness.processes import next_line
 from harness.programs import BUILD
 
 _directory = tempfile.TemporaryDirectory(prefix='corral-install-')
@@ -392,104 +388,7 @@ def test_the_first_program_of_the_readme():
             f.write(programs[0].replace('127.0.0.1:2181', server.hosts))
         program = compiled(
             source, 'first', *pkg_config('--cflags', '--libs', 'libcorral'))
-        assert run([program], user_env()) == 'mine alone\n'
-
-
-def readme_lines(command):
-    """What it has a reader type, with the program that was built."""
-    with open(os.path.join(SOURCE, 'README.md')) as f:
-        found = re.findall(r'^    (?:\$ )?build/corral (%s .*)$' % command,
-                           f.read(), re.M)
-    assert found, command
-    return [os.path.join(BUILD, 'corral') + ' ' + line for line in found]
-
-
-class Typed:
-    """A line of the README in a shell, as its reader has it."""
-
-    def __init__(self, line, server):
-        self.process = subprocess.Popen(
-            ['sh', '-c', 'exec ' + line], cwd=PLACE, stdin=subprocess.DEVNULL,
-            # The test may run as a background job, which ignores SIGINT.
-            preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL),
-            stdout=subprocess.PIPE, text=True,
-            env=dict(os.environ, CORRAL_SERVERS=server.hosts))
-
-    def end(self, number=None):
-        """Its output and exit status, after the signal."""
-        if number is not None:
-            self.process.send_signal(number)
-        out, _ = self.process.communicate(timeout=60)
-        return out, self.process.returncode
-
-    def line(self):
-        return next_line(self.process, 'the program')
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        if self.process.poll() is None:
-            self.process.kill()
-        self.process.communicate()
-
-
-def test_the_first_screen_of_the_readme() -> None:
-    """Its commands print what stands below them."""
-    with open(os.path.join(SOURCE, 'README.md')) as f:
-        session = re.findall(r'^    \$ build/corral (.*)\n((?:    [^$].*\n)+)',
-                             f.read(), re.M)
-    assert [line.split()[0] for line, _ in session] == [
-        'create', 'get', 'lock'], session
-    with CorralServer() as server:
-        for line, output in session:
-            with Typed(os.path.join(BUILD, 'corral') + ' ' + line,
-                       server) as typed:
-                out, status = typed.end()
-            assert (out.strip(), status) == (output.strip(), 0), line
-
-
-def test_the_first_lock_of_the_readme_in_two_shells():
-    line, = readme_lines('lock')
-    with CorralServer() as server:
-        began = time.monotonic()
-        with Typed(line, server) as a, Typed(line, server) as b:
-            assert a.end() == b.end() == ('mine alone\n', 0)
-        assert time.monotonic() - began >= 10  # one behind the other
-        # Who is killed makes way when its session ends.
-        with Typed(line, server) as a, Typed(line, server) as b:
-            first = first_to_speak(a, b)
-            second = b if first is a else a
-            first.end(signal.SIGKILL)
-            assert second.end() == ('mine alone\n', 0)
-
-
-def first_to_speak(*typed):
-    ready, _, _ = select.select([t.process.stdout for t in typed], [], [], 60)
-    assert len(ready) == 1, ready
-    return next(t for t in typed if t.process.stdout is ready[0])
-
-
-def test_the_group_and_the_queue_of_the_readme():
-    join, = readme_lines('member join')
-    members, = readme_lines('member list')
-    watch, = readme_lines('member watch')
-    take, = readme_lines('queue take')
-    with CorralServer() as server:
-        with Typed(join, server) as member:
-            assert member.line() == 'joined alpha\n'
-            with Typed(members, server) as shown:
-                assert shown.end() == ('alpha port 8080\n', 0)
-            with Typed(watch, server) as watcher:
-                assert watcher.line() == 'joined alpha port 8080\n'
-                assert member.end(signal.SIGINT)[1] == 0
-                assert watcher.line() == 'left alpha\n'
-        for put in readme_lines('queue put'):
-            with Typed(put, server) as p:
-                assert p.end()[1] == 0
-        with Typed(take, server) as taker:
-            assert [taker.line(), taker.line()] == ['first job\n',
-                                                    'second job\n']
+        assert run([program], user_env()) == 'lock acquired\n'
 
 
 if __name__ == '__main__':

@@ -64,6 +64,7 @@ END_TO_END = [
     'tests/system/*/test_*.py', 'tests/interop/test_*.py',
     'tests/harness/test_*.py',
     'tests/packages/test_install.py', 'tests/packages/test_pod_script.py',
+    'tests/packages/test_getting_started.py',
     'tests/packages/test_quickstart.py',
 ]
 # These scripts take long, so each runs as two jobs with half of the cases.
