@@ -40,7 +40,7 @@ static void check_link_liveness(struct peer_conn *conn, int64_t now_ms,
         peer_link_read(conn);
         if (conn->stage == PEER_UP && conn->reads &&
             now_ms - conn->received_ms >= PEER_SILENCE_MS) {
-            peer_link_fail(conn, "silent");
+            peer_link_fail(conn, "the peer is not responding");
         }
     }
     if (conn->stage != PEER_UP) {

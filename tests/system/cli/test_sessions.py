@@ -296,10 +296,10 @@ def test_apaches_servers() -> None:
         hosts = '127.0.0.1:%d' % apache.port
         status, _, error = Cli(hosts).result('sessions')
         equal(status, 7)
-        assert b'Apache' in error, error
+        assert b'runs ZooKeeper' in error, error
         status, _, error = Cli(hosts).result('session', 'end', '0x1')
         equal(status, 1)
-        assert b'Apache' in error, error
+        assert b'runs ZooKeeper' in error, error
 
 
 def script_fixture() -> Iterator[None]:

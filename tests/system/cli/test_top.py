@@ -146,7 +146,7 @@ def test_other_servers_say_that_they_cannot() -> None:
             stdout=subprocess.PIPE, timeout=60, check=False)
         load = json.loads(done.stdout)
         equal(load['whole'], False)
-        assert 'Apache' in load['servers'][0]['problem'], load
+        assert 'runs ZooKeeper' in load['servers'][0]['problem'], load
 
 
 if __name__ == '__main__':

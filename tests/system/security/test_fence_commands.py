@@ -147,7 +147,7 @@ def test_paths_are_those_of_the_chroot() -> None:
         people.root('fence', 'set', '/other', 'read')
         people.root('fence', 'try', '/', 'open')
         equal(below.fences(), [('/', False), ('/cart', True)])
-        says(below.root, 0, '/, above the chroot, has a dry-run subtree ACL',
+        says(below.root, 0, 'dry-run .* above the chroot, at /$',
              'fence', 'list')
         equal(people.fences()[2:], [('/shop', False), ('/shop/cart', True)])
         with Web('--servers', below.hosts) as web:

@@ -266,9 +266,10 @@ static void print_fences(const struct cli *cli, const struct fence_list *list)
 
         if (!cli_path_is_within(fence->path, root)) {
             (void)fflush(stdout);
-            cli_notice(cli, "%.512s, above the chroot, has a %s", fence->path,
+            cli_notice(cli, "a %s exists above the chroot, at %.512s",
                        fence->kind == FENCE_TRIAL ? "dry-run subtree ACL"
-                                                  : "subtree ACL");
+                                                  : "subtree ACL",
+                       fence->path);
             continue;
         }
         path = cli_path_rebase(fence->path, root, "/");

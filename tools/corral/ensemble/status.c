@@ -192,7 +192,8 @@ static void print_quorum_summary(const struct cli *cli,
             cli_println(cli, CLI_RED,
                         answers > 0
                             ? "Unavailable: no server is serving clients."
-                            : "No server replied. If the ensemble has other "
+                            : "Unavailable: no server replied. If the ensemble "
+                              "has other "
                               "servers, specify one with -s HOST:PORT.");
         }
         return;
