@@ -182,7 +182,7 @@ static bool may_add_ephemeral(const struct prep_work *work, uint64_t owner,
         bytes / EPHEMERAL_PATH_BYTES > count_max) {
         work->context->over_budget =
             "the paths of the session's ephemeral znodes are too long in "
-            "total; use shorter paths or raise ephemeralsMax";
+            "total; use shorter paths or several sessions";
         return false;
     }
     return pending_ephemeral_count(&work->prep->pending, owner) < count_max;

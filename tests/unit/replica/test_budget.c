@@ -263,7 +263,7 @@ Test(replica_budget, the_paths_of_ephemeral_znodes_are_limited_in_total)
         created++;
     }
     cr_assert_eq(created, 63);
-    rig_expect_log(rig, "raise ephemeralsMax");
+    rig_expect_log(rig, "use shorter paths or several sessions");
     expect_code(ask(request_create("/short", "", ZK_EPHEMERAL)), ZK_OK);
     rig_send(rig, client, request_plain(ZK_OP_CLOSE_SESSION));
     rig_settle(rig);
