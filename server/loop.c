@@ -418,8 +418,9 @@ int loop_run(struct loop *loop, loop_ready_fn *ready, void *arg)
     loop->suspend.tick_due_ms = clock_monotonic_ms() + TICK_MS;
     loop->suspend.suspended_ms = clock_boot_ms() - clock_monotonic_ms();
     net_peer_serve(loop->peers);
-    /* Accept clients now, because forming a quorum may take a long time. */
-    if (loop->peers != NULL) {
+    /* Accept clients now, because forming a quorum or joining an ensemble may
+     * take a long time, and health checks must be answered meanwhile. */
+    if (loop->peers != NULL || (loop->config->joins && loop->migrate == NULL)) {
         net_client_start_accepting(loop->clients);
     }
     loop_input(loop, &first); /* start without waiting for the first tick */

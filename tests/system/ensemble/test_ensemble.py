@@ -600,6 +600,7 @@ def test_a_joining_server_that_knows_nobody_says_so():
         e.start()
         await_reason(e.servers[0], 'not a member yet, and zoo.cfg lists no '
                      'other servers (list all members in zoo.cfg)')
+        assert 'wait_code\tjoin_no_peers\n' in e.servers[0].word('hlth')
 
 
 def test_a_joining_server_votes_for_the_others():
