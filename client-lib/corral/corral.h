@@ -571,7 +571,7 @@ enum corral_members_action {
 };
 
 /* Like corral_reconfig(), but supports more actions, and requires a Corral
- * server and superuser credentials. `corral member` uses this function. servers
+ * server and superuser credentials. `corral server` uses this function. servers
  * is a comma-separated list of zoo.cfg server lines for ADD and REPLACE, and of
  * server IDs otherwise. ADD also updates the line of an existing server. The
  * result contains data and stat. */

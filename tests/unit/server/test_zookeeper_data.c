@@ -62,7 +62,11 @@ static void expect(const struct place *place, const char *path)
 
     cr_expect_eq(found, path != NULL, "%s", path != NULL ? path : "nothing");
     if (found && path != NULL) {
-        cr_expect_eq(strncmp(buf_text(&what), path, strlen(path)), 0, "%s",
+        char start[256];
+
+        (void)snprintf(start, sizeof(start), "found ZooKeeper data in %s ",
+                       path);
+        cr_expect_eq(strncmp(buf_text(&what), start, strlen(start)), 0, "%s",
                      buf_text(&what));
         cr_expect(strstr(buf_text(&what), "corrald --import"));
     }
