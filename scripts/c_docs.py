@@ -286,8 +286,13 @@ def pages(root: Path) -> Dict[Path, str]:
     def copy(match: 're.Match[str]') -> str:
         return match[1] + (root / match[2]).read_text('utf-8') + '```'
 
-    texts = {path: COPY.sub(copy, path.read_text('utf-8'))
-             for path in sorted(root.glob('docs/develop/*.md'))}
+    texts = {}
+    for path in sorted(root.glob('docs/develop/*.md')):
+        texts[path], copies = COPY.subn(copy, path.read_text('utf-8'))
+        # A marker that does not match would leave its code block unchecked.
+        if copies != texts[path].count('<!-- copy of '):
+            raise ValueError('%s: a "copy of" comment is not directly '
+                             'followed by a C code block' % path)
     texts[root / 'docs/reference/c-api.md'] = reference(root)
     return texts
 
