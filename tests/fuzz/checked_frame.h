@@ -9,8 +9,8 @@
 #include "base/mem.h"
 
 /* What follows the first of the fuzzer's bytes (at least one), which says
- * whether the checksum is mended. At the end of its memory, for the sanitizer;
- * to be freed by mem_free(). */
+ * whether the checksum is corrected. At the end of its memory, for the
+ * sanitizer; to be freed by mem_free(). */
 static inline uint8_t *checked_frame(const uint8_t *bytes, size_t len)
 {
     uint8_t *frame = mem_alloc(len > 1 ? len - 1 : 1);

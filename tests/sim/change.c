@@ -352,7 +352,7 @@ void change_heal(struct sim *sim)
     }
 }
 
-void change_mend(struct sim *sim)
+void change_restore_members(struct sim *sim)
 {
     struct server *server = server_of(sim, sim_leader(sim));
     struct members members = {.old = {0}};

@@ -689,7 +689,7 @@ bool sim_must_settle(struct sim *sim)
             return false;
         }
         (void)sim_run(sim, LOOK_US);
-        change_mend(sim);
+        change_restore_members(sim);
         check_commits(sim);
     }
     if (!sim->failed) {

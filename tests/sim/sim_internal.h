@@ -459,7 +459,7 @@ bool change_may_lead(const struct server *server);
 void change_heal(struct sim *sim);
 /* After that: a member that has lost its data is recorded with its new data
  * id. */
-void change_mend(struct sim *sim);
+void change_restore_members(struct sim *sim);
 
 /* ---- trace.c */
 void trace_mix(struct sim *sim, uint64_t a, uint64_t b);

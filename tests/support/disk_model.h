@@ -30,7 +30,7 @@ size_t disk_model_log_count(const struct disk_model *model);
 void disk_model_lose_logged(struct disk_model *model);
 /* Loses one znode record, as damage would. */
 void disk_model_lose_record(struct disk_model *model, const char *path);
-/* Changes one znode record's data and mends its CRC. */
+/* Changes one znode record's data and corrects its CRC. */
 void disk_model_forge_record(struct disk_model *model, const char *path);
 
 #endif

@@ -9,7 +9,7 @@
 #define ID_3 "0102030405060708-0000000000000003"
 #define ID_9 "0102030405060708-0000000000000009"
 
-struct scene {
+struct fixture {
     struct fake fake;
     struct corral_follower *follower;
     struct buf heard; /* a word for each event, with its id's zxid */
@@ -19,35 +19,35 @@ struct scene {
 static bool on_event(void *arg, const struct corral_feed_event *event)
 {
     static const char *const words[] = {"", "mark", "current", "stale", "end"};
-    struct scene *scene = arg;
+    struct fixture *fixture = arg;
 
-    buf_printf(&scene->heard, "%s%s%s ",
+    buf_printf(&fixture->heard, "%s%s%s ",
                event->entry != NULL ? event->entry->path : words[event->type],
                event->id != NULL ? "@" : "",
                event->id != NULL ? event->id + strlen(event->id) - 1 : "");
-    return !scene->pauses;
+    return !fixture->pauses;
 }
 
-static void hears(struct scene *scene, const char *wanted)
+static void hears(struct fixture *fixture, const char *wanted)
 {
-    for (int ms = 0; ms < DEADLINE_MS && scene->heard.len < strlen(wanted);
+    for (int ms = 0; ms < DEADLINE_MS && fixture->heard.len < strlen(wanted);
          ms++) {
-        fake_turn(&scene->fake, 1);
+        fake_turn(&fixture->fake, 1);
     }
-    cr_assert_str_eq(buf_text(&scene->heard), wanted);
-    buf_clear(&scene->heard);
+    cr_assert_str_eq(buf_text(&fixture->heard), wanted);
+    buf_clear(&fixture->heard);
 }
 
 /* Returns the question. */
-static struct zk_history_request answer(struct scene *scene,
+static struct zk_history_request answer(struct fixture *fixture,
                                         struct zk_history_response response)
 {
-    struct client_request request = fake_expect(&scene->fake, ZK_OP_HISTORY);
+    struct client_request request = fake_expect(&fixture->fake, ZK_OP_HISTORY);
 
     response.cluster = slice_from_text(CLUSTER);
-    fake_reply(&scene->fake, &(struct client_reply){.op = ZK_OP_HISTORY,
-                                                    .xid = request.xid,
-                                                    .history = response});
+    fake_reply(&fixture->fake, &(struct client_reply){.op = ZK_OP_HISTORY,
+                                                      .xid = request.xid,
+                                                      .history = response});
     return request.history;
 }
 
@@ -57,33 +57,33 @@ static struct zk_history_response quiet(uint64_t zxid)
                                         .notes = ZK_HISTORY_WATCHING};
 }
 
-static void answer_sync(struct scene *scene)
+static void answer_sync(struct fixture *fixture)
 {
-    fake_reply(
-        &scene->fake,
-        &(struct client_reply){.op = ZK_OP_SYNC,
-                               .xid = fake_expect(&scene->fake, ZK_OP_SYNC).xid,
-                               .path.path = slice_from_text("/")});
+    fake_reply(&fixture->fake,
+               &(struct client_reply){
+                   .op = ZK_OP_SYNC,
+                   .xid = fake_expect(&fixture->fake, ZK_OP_SYNC).xid,
+                   .path.path = slice_from_text("/")});
 }
 
 /* Up to the server's answer that its last zxid is 5. */
-static void begin(struct scene *scene, struct corral_follow_options options)
+static void begin(struct fixture *fixture, struct corral_follow_options options)
 {
-    *scene = (struct scene){.pauses = false};
+    *fixture = (struct fixture){.pauses = false};
     options.fn = on_event;
-    options.arg = scene;
-    fake_start(&scene->fake, FAKE_TIMEOUT_MS);
+    options.arg = fixture;
+    fake_start(&fixture->fake, FAKE_TIMEOUT_MS);
     cr_assert_eq(
-        corral_follow(scene->fake.client, "/", &options, &scene->follower),
+        corral_follow(fixture->fake.client, "/", &options, &fixture->follower),
         CORRAL_OK);
     if (options.id != NULL) {
-        answer_sync(scene);
+        answer_sync(fixture);
     }
-    fake_reply(&scene->fake,
+    fake_reply(&fixture->fake,
                &(struct client_reply){
                    .op = ZK_OP_EXISTS,
-                   .xid = fake_expect(&scene->fake, ZK_OP_EXISTS).xid});
-    answer(scene, quiet(5));
+                   .xid = fake_expect(&fixture->fake, ZK_OP_EXISTS).xid});
+    answer(fixture, quiet(5));
 }
 
 static void stop(void *follower)
@@ -91,54 +91,54 @@ static void stop(void *follower)
     corral_follow_stop(follower);
 }
 
-static void finish(struct scene *scene)
+static void finish(struct fixture *fixture)
 {
-    corral_post(scene->fake.client, 0, stop, scene->follower);
-    fake_finish(&scene->fake);
-    buf_deinit(&scene->heard);
+    corral_post(fixture->fake.client, 0, stop, fixture->follower);
+    fake_finish(&fixture->fake);
+    buf_deinit(&fixture->heard);
 }
 
 Test(follower, waits_for_the_bell_also_if_it_overtakes_the_reply)
 {
     struct client_request request;
-    struct scene scene;
+    struct fixture fixture;
 
-    begin(&scene, (struct corral_follow_options){.id = NULL});
-    answer(&scene, quiet(5));
-    hears(&scene, "mark@5 current@5 ");
-    cr_assert_not(fake_hears(&scene.fake, 300));
-    fake_event(&scene.fake, ZK_EVENT_CHANGES, "/");
-    request = fake_expect(&scene.fake, ZK_OP_HISTORY);
-    fake_event(&scene.fake, ZK_EVENT_CHANGES, "/");
-    fake_reply(&scene.fake, &(struct client_reply){.op = ZK_OP_HISTORY,
-                                                   .xid = request.xid,
-                                                   .history = quiet(6)});
-    cr_assert_eq(answer(&scene, quiet(6)).zxid, 6);
-    finish(&scene);
+    begin(&fixture, (struct corral_follow_options){.id = NULL});
+    answer(&fixture, quiet(5));
+    hears(&fixture, "mark@5 current@5 ");
+    cr_assert_not(fake_hears(&fixture.fake, 300));
+    fake_event(&fixture.fake, ZK_EVENT_CHANGES, "/");
+    request = fake_expect(&fixture.fake, ZK_OP_HISTORY);
+    fake_event(&fixture.fake, ZK_EVENT_CHANGES, "/");
+    fake_reply(&fixture.fake, &(struct client_reply){.op = ZK_OP_HISTORY,
+                                                     .xid = request.xid,
+                                                     .history = quiet(6)});
+    cr_assert_eq(answer(&fixture, quiet(6)).zxid, 6);
+    finish(&fixture);
 }
 
 Test(follower, asks_by_itself_if_the_server_does_not_watch)
 {
-    struct scene scene;
+    struct fixture fixture;
 
-    begin(&scene, (struct corral_follow_options){.mark_ms = 30000});
-    answer(&scene, (struct zk_history_response){.zxid = 6});
-    cr_assert_eq(answer(&scene, quiet(6)).zxid, 6);
-    finish(&scene);
+    begin(&fixture, (struct corral_follow_options){.mark_ms = 30000});
+    answer(&fixture, (struct zk_history_response){.zxid = 6});
+    cr_assert_eq(answer(&fixture, quiet(6)).zxid, 6);
+    finish(&fixture);
 }
 
 Test(follower, marks_move_the_place_of_a_quiet_one_but_never_back)
 {
-    struct scene scene;
+    struct fixture fixture;
 
-    begin(&scene, (struct corral_follow_options){.mark_ms = 20});
-    answer(&scene, quiet(5));
-    hears(&scene, "mark@5 current@5 ");
-    answer(&scene, quiet(7));
-    hears(&scene, "mark@7 ");
-    answer(&scene, quiet(6));
-    hears(&scene, "mark@7 ");
-    finish(&scene);
+    begin(&fixture, (struct corral_follow_options){.mark_ms = 20});
+    answer(&fixture, quiet(5));
+    hears(&fixture, "mark@5 current@5 ");
+    answer(&fixture, quiet(7));
+    hears(&fixture, "mark@7 ");
+    answer(&fixture, quiet(6));
+    hears(&fixture, "mark@7 ");
+    finish(&fixture);
 }
 
 Test(follower, a_transaction_whose_end_is_hidden_gets_a_mark)
@@ -150,75 +150,75 @@ Test(follower, a_transaction_whose_end_is_hidden_gets_a_mark)
                                        .next = slice_from_text("more"),
                                        .entries = entries,
                                        .entries_count = 1};
-    struct scene scene;
+    struct fixture fixture;
 
-    begin(&scene, (struct corral_follow_options){.id = NULL});
-    answer(&scene, part);
+    begin(&fixture, (struct corral_follow_options){.id = NULL});
+    answer(&fixture, part);
     part.zxid = 7;
     part.entries++;
-    answer(&scene, part);
-    hears(&scene, "mark@5 /a mark@6 /b ");
-    answer(&scene, quiet(9));
-    hears(&scene, "current@9 ");
-    finish(&scene);
+    answer(&fixture, part);
+    hears(&fixture, "mark@5 /a mark@6 /b ");
+    answer(&fixture, quiet(9));
+    hears(&fixture, "current@9 ");
+    finish(&fixture);
 }
 
 /* The earlier server may have omitted events because of an ACL change that this
  * server has not applied yet, even though this server has reached the id. */
 Test(follower, a_server_catches_up_before_a_cursor_is_used)
 {
-    struct scene scene;
+    struct fixture fixture;
 
-    begin(&scene, (struct corral_follow_options){.id = ID_3});
-    cr_assert_eq(answer(&scene, quiet(5)).zxid, 3);
-    hears(&scene, "mark@3 current@5 ");
-    finish(&scene);
+    begin(&fixture, (struct corral_follow_options){.id = ID_3});
+    cr_assert_eq(answer(&fixture, quiet(5)).zxid, 3);
+    hears(&fixture, "mark@3 current@5 ");
+    finish(&fixture);
 }
 
 Test(follower, the_next_server_catches_up_before_the_feed_continues)
 {
-    struct scene scene;
+    struct fixture fixture;
 
-    begin(&scene, (struct corral_follow_options){.id = NULL});
-    answer(&scene, quiet(5));
-    hears(&scene, "mark@5 current@5 ");
-    fake_hang_up(&scene.fake);
-    hears(&scene, "stale ");
-    (void)fake_accept(&scene.fake);
-    fake_welcome(&scene.fake, FAKE_TIMEOUT_MS);
-    answer_sync(&scene);
-    fake_reply(&scene.fake,
+    begin(&fixture, (struct corral_follow_options){.id = NULL});
+    answer(&fixture, quiet(5));
+    hears(&fixture, "mark@5 current@5 ");
+    fake_hang_up(&fixture.fake);
+    hears(&fixture, "stale ");
+    (void)fake_accept(&fixture.fake);
+    fake_welcome(&fixture.fake, FAKE_TIMEOUT_MS);
+    answer_sync(&fixture);
+    fake_reply(&fixture.fake,
                &(struct client_reply){
                    .op = ZK_OP_EXISTS,
-                   .xid = fake_expect(&scene.fake, ZK_OP_EXISTS).xid});
-    cr_assert_eq(answer(&scene, quiet(6)).zxid, 5);
-    hears(&scene, "current@6 ");
-    finish(&scene);
+                   .xid = fake_expect(&fixture.fake, ZK_OP_EXISTS).xid});
+    cr_assert_eq(answer(&fixture, quiet(6)).zxid, 5);
+    hears(&fixture, "current@6 ");
+    finish(&fixture);
 }
 
 Test(follower, a_cursor_that_is_ahead_even_after_the_sync_is_rejected)
 {
-    struct scene scene;
+    struct fixture fixture;
 
-    begin(&scene, (struct corral_follow_options){.id = ID_9});
-    hears(&scene, "end ");
-    finish(&scene);
+    begin(&fixture, (struct corral_follow_options){.id = ID_9});
+    hears(&fixture, "end ");
+    finish(&fixture);
 }
 
 Test(follower, a_paused_one_asks_nothing_but_hears_the_end_of_its_session)
 {
-    struct scene scene;
+    struct fixture fixture;
 
-    begin(&scene, (struct corral_follow_options){.mark_ms = 1});
-    scene.pauses = true;
-    answer(&scene, quiet(5));
-    hears(&scene, "mark@5 ");
-    fake_event(&scene.fake, ZK_EVENT_CHANGES, "/");
-    cr_assert_not(fake_hears(&scene.fake, 20));
-    corral_follow_resume(scene.follower);
-    hears(&scene, "current@5 ");
-    fake_finish(&scene.fake);
-    cr_assert_str_eq(buf_text(&scene.heard), "end ");
-    corral_follow_stop(scene.follower);
-    buf_deinit(&scene.heard);
+    begin(&fixture, (struct corral_follow_options){.mark_ms = 1});
+    fixture.pauses = true;
+    answer(&fixture, quiet(5));
+    hears(&fixture, "mark@5 ");
+    fake_event(&fixture.fake, ZK_EVENT_CHANGES, "/");
+    cr_assert_not(fake_hears(&fixture.fake, 20));
+    corral_follow_resume(fixture.follower);
+    hears(&fixture, "current@5 ");
+    fake_finish(&fixture.fake);
+    cr_assert_str_eq(buf_text(&fixture.heard), "end ");
+    corral_follow_stop(fixture.follower);
+    buf_deinit(&fixture.heard);
 }

@@ -9,8 +9,8 @@
 
 #define DEADLINE_US (30 * SIM_SECOND)
 
-void scene_options(struct sim_options *options, unsigned voters,
-                   unsigned observers, unsigned clients)
+void scenario_options(struct sim_options *options, unsigned voters,
+                      unsigned observers, unsigned clients)
 {
     *options = (struct sim_options){
         .seed = 1,
@@ -29,7 +29,7 @@ void scene_options(struct sim_options *options, unsigned voters,
     };
 }
 
-void scene_run_ms(struct sim *sim, uint64_t ms)
+void scenario_run_ms(struct sim *sim, uint64_t ms)
 {
     (void)sim_run(sim, ms * SIM_MS);
     cr_assert_null(sim_finding(sim), "%s", sim_finding(sim));
@@ -41,53 +41,54 @@ static void until(struct sim *sim, const char *what, bool done)
               sim_finding(sim) == NULL ? "no finding" : sim_finding(sim));
 }
 
-void scene_until_serves(struct sim *sim, unsigned server)
+void scenario_wait_serving(struct sim *sim, unsigned server)
 {
     uint64_t end = sim_now_us(sim) + DEADLINE_US;
 
     while (!sim_serving(sim, server) && sim_now_us(sim) < end) {
-        scene_run_ms(sim, 1);
+        scenario_run_ms(sim, 1);
     }
     until(sim, "it serves", sim_serving(sim, server));
 }
 
-struct sim *scene_with(const struct sim_options *options)
+struct sim *scenario_start_with(const struct sim_options *options)
 {
     struct sim *sim = sim_create(options);
 
     for (unsigned server = 1; server <= sim_servers(sim); server++) {
         if (sim_is_member(sim, server)) {
-            scene_until_serves(sim, server);
+            scenario_wait_serving(sim, server);
         }
     }
     sim_forget_lines(sim);
     return sim;
 }
 
-struct sim *scene(unsigned voters, unsigned observers, unsigned clients)
+struct sim *scenario_start(unsigned voters, unsigned observers,
+                           unsigned clients)
 {
     struct sim_options options;
 
-    scene_options(&options, voters, observers, clients);
-    return scene_with(&options);
+    scenario_options(&options, voters, observers, clients);
+    return scenario_start_with(&options);
 }
 
 /* DIFFs come from the log, checkpoints are small, the log is purged soon. */
-void scene_small_options(struct sim_options *options)
+void scenario_small_options(struct sim_options *options)
 {
     options->checkpoint_records = 5;
     options->history_bytes_max = 300;
     options->log_segment = 1;
 }
 
-void scene_steps(struct sim *sim, unsigned count)
+void scenario_run_steps(struct sim *sim, unsigned count)
 {
     for (unsigned i = 0; i < count; i++) {
         cr_assert(sim_step(sim), "%s", sim_finding(sim));
     }
 }
 
-void scene_to(struct sim *sim, unsigned client, unsigned server)
+void scenario_connect(struct sim *sim, unsigned client, unsigned server)
 {
     uint64_t end = sim_now_us(sim) + DEADLINE_US;
 
@@ -101,12 +102,12 @@ void scene_to(struct sim *sim, unsigned client, unsigned server)
             strstr(lines, "resumed") != NULL) {
             return;
         }
-        scene_steps(sim, 1);
+        scenario_run_steps(sim, 1);
     }
     cr_assert_fail("client %u has no session on server %u", client, server);
 }
 
-unsigned scene_other(const struct sim *sim, unsigned a, unsigned b)
+unsigned scenario_other_server(const struct sim *sim, unsigned a, unsigned b)
 {
     unsigned server = 1;
 
@@ -117,31 +118,32 @@ unsigned scene_other(const struct sim *sim, unsigned a, unsigned b)
     return server;
 }
 
-struct sim *scene_small(unsigned clients, unsigned *leader, unsigned *late)
+struct sim *scenario_start_small(unsigned clients, unsigned *leader,
+                                 unsigned *late)
 {
     struct sim_options options;
     struct sim *sim;
 
-    scene_options(&options, 3, 0, clients);
-    scene_small_options(&options);
-    sim = scene_with(&options);
+    scenario_options(&options, 3, 0, clients);
+    scenario_small_options(&options);
+    sim = scenario_start_with(&options);
     *leader = sim_leader(sim);
-    *late = scene_other(sim, *leader, 0);
-    scene_to(sim, 0, *leader);
+    *late = scenario_other_server(sim, *leader, 0);
+    scenario_connect(sim, 0, *leader);
     return sim;
 }
 
-void scene_stop(struct sim *sim)
+void scenario_stop(struct sim *sim)
 {
     cr_assert_null(sim_finding(sim), "%s", sim_finding(sim));
     sim_destroy(sim);
 }
 
-void scene_end(struct sim *sim)
+void scenario_finish(struct sim *sim)
 {
     sim_heal_all(sim);
     cr_assert(sim_must_settle(sim), "%s", sim_finding(sim));
-    scene_stop(sim);
+    scenario_stop(sim);
 }
 
 struct clients *sim_clients(struct sim *sim)
@@ -149,7 +151,7 @@ struct clients *sim_clients(struct sim *sim)
     return sim->clients;
 }
 
-void scene_tell(struct sim *sim, unsigned client, const char *requests)
+void scenario_send(struct sim *sim, unsigned client, const char *requests)
 {
     client_submit(sim->clients, client, requests);
 }
@@ -164,7 +166,7 @@ static size_t lines_in(const char *text)
     return count;
 }
 
-void scene_hears(struct sim *sim, unsigned client, const char *lines)
+void scenario_expect(struct sim *sim, unsigned client, const char *lines)
 {
     struct buf heard = {0};
     size_t wanted = lines_in(lines), count = 0;
@@ -176,7 +178,7 @@ void scene_hears(struct sim *sim, unsigned client, const char *lines)
         count += lines_in(text);
         buf_append_text(&heard, text);
         if (count < wanted) {
-            scene_run_ms(sim, 1);
+            scenario_run_ms(sim, 1);
         }
     }
     buf_append(&heard, slice_make("", 1));
@@ -184,15 +186,15 @@ void scene_hears(struct sim *sim, unsigned client, const char *lines)
     buf_deinit(&heard);
 }
 
-void scene_ask(struct sim *sim, unsigned client, const char *requests,
-               const char *lines)
+void scenario_request(struct sim *sim, unsigned client, const char *requests,
+                      const char *lines)
 {
-    scene_tell(sim, client, requests);
-    scene_hears(sim, client, lines);
+    scenario_send(sim, client, requests);
+    scenario_expect(sim, client, lines);
 }
 
-void scene_make(struct sim *sim, unsigned client, const char *path,
-                unsigned count)
+void scenario_create_znodes(struct sim *sim, unsigned client, const char *path,
+                            unsigned count)
 {
     for (unsigned i = 0; i < count;) {
         struct buf asks = {0}, answers = {0};
@@ -203,62 +205,62 @@ void scene_make(struct sim *sim, unsigned client, const char *path,
         }
         buf_append(&asks, slice_make("", 1));
         buf_append(&answers, slice_make("", 1));
-        scene_ask(sim, client, (const char *)asks.data,
-                  (const char *)answers.data);
+        scenario_request(sim, client, (const char *)asks.data,
+                         (const char *)answers.data);
         buf_deinit(&asks);
         buf_deinit(&answers);
     }
 }
 
-void scene_has(struct sim *sim, unsigned client, const char *path,
-               unsigned count)
+void scenario_expect_znodes(struct sim *sim, unsigned client, const char *path,
+                            unsigned count)
 {
-    scene_ask(sim, client, "sync /", "sync /\n");
+    scenario_request(sim, client, "sync /", "sync /\n");
     for (unsigned i = 0; i < count; i++) {
         char ask[128], answer[128];
 
         (void)snprintf(ask, sizeof(ask), "get %s%u", path, i);
         (void)snprintf(answer, sizeof(answer), "getData %s%u 'x' v0\n", path,
                        i);
-        scene_ask(sim, client, ask, answer);
+        scenario_request(sim, client, ask, answer);
     }
 }
 
-void scene_until_leads(struct sim *sim, unsigned server)
+void scenario_wait_leading(struct sim *sim, unsigned server)
 {
     uint64_t end = sim_now_us(sim) + DEADLINE_US;
 
     while (sim_leader(sim) != server && sim_now_us(sim) < end) {
-        scene_run_ms(sim, 1);
+        scenario_run_ms(sim, 1);
     }
     until(sim, "it leads", sim_leader(sim) == server);
 }
 
-unsigned scene_until_leader_but(struct sim *sim, unsigned not_server)
+unsigned scenario_wait_other_leader(struct sim *sim, unsigned not_server)
 {
     uint64_t end = sim_now_us(sim) + DEADLINE_US;
 
     while ((sim_leader(sim) == 0 || sim_leader(sim) == not_server) &&
            sim_now_us(sim) < end) {
-        scene_run_ms(sim, 1);
+        scenario_run_ms(sim, 1);
     }
     until(sim, "another one leads",
           sim_leader(sim) != 0 && sim_leader(sim) != not_server);
     return sim_leader(sim);
 }
 
-const struct zab *scene_zab(const struct sim *sim, unsigned server)
+const struct zab *scenario_zab(const struct sim *sim, unsigned server)
 {
     return inspect_zab(sim_replica(sim, server));
 }
 
-void scene_until_phase(struct sim *sim, unsigned server, const char *phase)
+void scenario_wait_phase(struct sim *sim, unsigned server, const char *phase)
 {
     const char *now = "";
 
     for (uint64_t end = sim_now_us(sim) + DEADLINE_US;
          sim_now_us(sim) < end && sim_finding(sim) == NULL;) {
-        now = sim_up(sim, server) ? zab_phase_name(scene_zab(sim, server))
+        now = sim_up(sim, server) ? zab_phase_name(scenario_zab(sim, server))
                                   : "down";
         if (strcmp(now, phase) == 0) {
             return;
@@ -271,19 +273,19 @@ void scene_until_phase(struct sim *sim, unsigned server, const char *phase)
                    sim_finding(sim) == NULL ? "" : sim_finding(sim));
 }
 
-uint64_t scene_mark(const struct sim *sim, enum zab_mark mark)
+uint64_t scenario_mark_count(const struct sim *sim, enum zab_mark mark)
 {
     uint64_t count = 0;
 
     for (unsigned server = 1; server <= sim_servers(sim); server++) {
         if (sim_up(sim, server)) {
-            count += zab_coverage_marks(scene_zab(sim, server))[mark];
+            count += zab_coverage_marks(scenario_zab(sim, server))[mark];
         }
     }
     return count;
 }
 
-void scene_golden(struct sim *sim, const char *name)
+void scenario_expect_trace(struct sim *sim, const char *name)
 {
     struct buf text = {0};
     char path[512];
@@ -310,7 +312,7 @@ void scene_golden(struct sim *sim, const char *name)
     buf_deinit(&text);
 }
 
-void scene_equal(const struct sim *sim, unsigned a, unsigned b)
+void scenario_expect_same_txns(const struct sim *sim, unsigned a, unsigned b)
 {
     struct inspect_server one, other;
 

@@ -1,5 +1,6 @@
-/* Scenarios: a simulated ensemble (tests/sim) driven by hand, its checkers on,
- * without faults but those of the test. Whatever the checkers find fails it. */
+/* Helpers for scenarios. A scenario controls a simulated ensemble (tests/sim)
+ * step by step. The only faults are those that the test injects, and any
+ * violation that the simulator's checkers find fails the test. */
 #ifndef CORRAL_TESTS_UNIT_SCENARIOS_SCENARIO_H
 #define CORRAL_TESTS_UNIT_SCENARIOS_SCENARIO_H
 
@@ -8,56 +9,64 @@
 #include "tests/sim/sim.h"
 #include "zab/zab.h"
 
-/* No faults, fixed delays (a message 200 us, a batch of the disk 100 us), small
- * limits, clients that do what they are told. */
-void scene_options(struct sim_options *options, unsigned voters,
-                   unsigned observers, unsigned clients);
-/* All members up and serving. */
-struct sim *scene_with(const struct sim_options *options);
-struct sim *scene(unsigned voters, unsigned observers, unsigned clients);
-/* Three voters that keep next to nothing: whoever was away long or has lost its
- * disk needs a SNAP. Client 0 is with the leader; late is one of the others. */
-struct sim *scene_small(unsigned clients, unsigned *leader, unsigned *late);
-void scene_small_options(struct sim_options *options);
-/* Heals, settles, and nothing was found. */
-void scene_end(struct sim *sim);
-/* Nothing was found, and then the end: for what may not settle. */
-void scene_stop(struct sim *sim);
+/* Selects no faults, fixed delays (200 us per message and 100 us per disk
+ * batch), small limits, and clients that send only scripted requests. */
+void scenario_options(struct sim_options *options, unsigned voters,
+                      unsigned observers, unsigned clients);
+/* Starts an ensemble and waits until all servers are serving. */
+struct sim *scenario_start_with(const struct sim_options *options);
+struct sim *scenario_start(unsigned voters, unsigned observers,
+                           unsigned clients);
+/* Starts three voters that keep very little log, so that a server that was down
+ * for long or lost its disk needs a snapshot. Client 0 is connected to the
+ * leader, and *late is set to one of the followers. */
+struct sim *scenario_start_small(unsigned clients, unsigned *leader,
+                                 unsigned *late);
+void scenario_small_options(struct sim_options *options);
+/* Repairs all faults, waits for the ensemble to settle, checks that there was
+ * no violation, and frees the simulation. */
+void scenario_finish(struct sim *sim);
+/* Like scenario_finish(), for an ensemble that cannot settle. */
+void scenario_stop(struct sim *sim);
 
 struct clients *sim_clients(struct sim *sim);
 
-/* The client on this server: a new session, or the one that it has. */
-void scene_to(struct sim *sim, unsigned client, unsigned server);
-/* What it asks (lines), without waiting. */
-void scene_tell(struct sim *sim, unsigned client, const char *requests);
-/* Its lines since the last look are these, within 30 virtual seconds. */
-void scene_hears(struct sim *sim, unsigned client, const char *lines);
-/* Both. */
-void scene_ask(struct sim *sim, unsigned client, const char *requests,
-               const char *lines);
+/* Connects the client to a server. It resumes its session if it has one. */
+void scenario_connect(struct sim *sim, unsigned client, unsigned server);
+/* Sends requests, one per line, without waiting for the replies. */
+void scenario_send(struct sim *sim, unsigned client, const char *requests);
+/* Waits up to 30 virtual seconds for the client to receive these lines next. */
+void scenario_expect(struct sim *sim, unsigned client, const char *lines);
+/* Sends the requests and expects the lines. */
+void scenario_request(struct sim *sim, unsigned client, const char *requests,
+                      const char *lines);
 
-/* Creates PATH0 .. PATH(count - 1), pipelined by tens, all acknowledged. */
-void scene_make(struct sim *sim, unsigned client, const char *path,
-                unsigned count);
-/* All of them are there, as the client's server sees it behind a sync. */
-void scene_has(struct sim *sim, unsigned client, const char *path,
-               unsigned count);
+/* Creates PATH0 to PATH(count - 1) in batches of ten, and waits for the
+ * replies. */
+void scenario_create_znodes(struct sim *sim, unsigned client, const char *path,
+                            unsigned count);
+/* Checks that the client's server has all of these znodes after a sync. */
+void scenario_expect_znodes(struct sim *sim, unsigned client, const char *path,
+                            unsigned count);
 
-void scene_steps(struct sim *sim, unsigned count); /* events */
-void scene_run_ms(struct sim *sim, uint64_t ms);   /* nothing may be found */
-/* Within 30 virtual seconds. */
-void scene_until_leads(struct sim *sim, unsigned server);
-unsigned scene_until_leader_but(struct sim *sim, unsigned not_server);
-void scene_until_serves(struct sim *sim, unsigned server);
-void scene_until_phase(struct sim *sim, unsigned server, const char *phase);
-const struct zab *scene_zab(const struct sim *sim, unsigned server);
-uint64_t scene_mark(const struct sim *sim, enum zab_mark mark); /* of all */
-/* The protocol's lines since the last look are those of golden/NAME.trace;
- * UPDATE=1 in the environment writes the file instead. */
-void scene_golden(struct sim *sim, const char *name);
-/* Any server of these that is not one of the others; ids from 1. */
-unsigned scene_other(const struct sim *sim, unsigned a, unsigned b);
-/* The txns that a server delivered are those of another one. */
-void scene_equal(const struct sim *sim, unsigned a, unsigned b);
+/* Run the simulation for a number of events or for a virtual duration. */
+void scenario_run_steps(struct sim *sim, unsigned count);
+void scenario_run_ms(struct sim *sim, uint64_t ms);
+/* These functions wait for up to 30 virtual seconds. */
+void scenario_wait_leading(struct sim *sim, unsigned server);
+unsigned scenario_wait_other_leader(struct sim *sim, unsigned not_server);
+void scenario_wait_serving(struct sim *sim, unsigned server);
+void scenario_wait_phase(struct sim *sim, unsigned server, const char *phase);
+
+const struct zab *scenario_zab(const struct sim *sim, unsigned server);
+/* Returns how often all servers together have reached the mark. */
+uint64_t scenario_mark_count(const struct sim *sim, enum zab_mark mark);
+/* Compares the protocol trace since the last call with golden/NAME.trace. With
+ * UPDATE=1 in the environment, writes that file instead. */
+void scenario_expect_trace(struct sim *sim, const char *name);
+/* Returns the ID of a server other than a and b. IDs start at 1. */
+unsigned scenario_other_server(const struct sim *sim, unsigned a, unsigned b);
+/* Checks that two servers have delivered the same transactions. */
+void scenario_expect_same_txns(const struct sim *sim, unsigned a, unsigned b);
 
 #endif

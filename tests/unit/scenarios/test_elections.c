@@ -6,21 +6,21 @@
 /* 31, ZOOKEEPER-764: an observer is counted, or elected. */
 Test(scenario_31, observers_make_no_quorum_and_no_leader)
 {
-    struct sim *sim = scene(3, 2, 1);
+    struct sim *sim = scenario_start(3, 2, 1);
     unsigned first = sim_leader(sim);
-    unsigned second = scene_other(sim, first, 0);
+    unsigned second = scenario_other_server(sim, first, 0);
 
-    scene_to(sim, 0, 4);
-    scene_make(sim, 0, "/n", 5);
+    scenario_connect(sim, 0, 4);
+    scenario_create_znodes(sim, 0, "/n", 5);
     sim_crash(sim, first);
     sim_crash(sim, second);
     for (unsigned i = 0; i < 50; i++) {
-        scene_run_ms(sim, 100);
+        scenario_run_ms(sim, 100);
         cr_assert_eq(sim_leader(sim), 0);
     }
     sim_restart(sim, second);
-    cr_expect_leq(scene_until_leader_but(sim, 0), 3);
-    scene_end(sim);
+    cr_expect_leq(scenario_wait_other_leader(sim, 0), 3);
+    scenario_finish(sim);
 }
 
 /* 32, ZOOKEEPER-569, -1419, -3109: an election that never ends, since the
@@ -28,18 +28,18 @@ Test(scenario_31, observers_make_no_quorum_and_no_leader)
 Test(scenario_32, an_elected_one_may_die_at_any_moment)
 {
     for (unsigned after = 0; after < 200; after += 4) {
-        struct sim *sim = scene(5, 0, 1);
+        struct sim *sim = scenario_start(5, 0, 1);
         unsigned first = sim_leader(sim), second;
 
         sim_crash(sim, first);
         for (second = 5; second == first;) {
             second--;
         }
-        scene_until_phase(sim, second, "discovery");
-        scene_steps(sim, after);
+        scenario_wait_phase(sim, second, "discovery");
+        scenario_run_steps(sim, after);
         sim_crash(sim, second);
-        (void)scene_until_leader_but(sim, second);
-        scene_end(sim);
+        (void)scenario_wait_other_leader(sim, second);
+        scenario_finish(sim);
     }
 }
 
@@ -52,83 +52,83 @@ Test(scenario_32, any_majority_elects)
         if (__builtin_popcount(set) != 3) {
             continue;
         }
-        sim = scene(5, 0, 1);
+        sim = scenario_start(5, 0, 1);
         for (unsigned server = 1; server <= 5; server++) {
             sim_crash(sim, server);
         }
         for (unsigned server = 1; server <= 5; server++) {
             if ((set >> (server - 1) & 1) != 0) {
                 sim_restart(sim, server);
-                scene_run_ms(sim, 37 * server);
+                scenario_run_ms(sim, 37 * server);
             }
         }
-        (void)scene_until_leader_but(sim, 0);
-        scene_end(sim);
+        (void)scenario_wait_other_leader(sim, 0);
+        scenario_finish(sim);
     }
 }
 
 static void all_serve(struct sim *sim)
 {
     for (unsigned server = 1; server <= sim_servers(sim); server++) {
-        scene_until_serves(sim, server);
+        scenario_wait_serving(sim, server);
     }
 }
 
 /* 33, ZOOKEEPER-2164: the highest id restarts and cannot join again. */
 Test(scenario_33, every_server_can_restart_again_and_again)
 {
-    struct sim *sim = scene(3, 1, 1);
+    struct sim *sim = scenario_start(3, 1, 1);
 
     for (unsigned i = 0; i < 12; i++) {
         unsigned server = 1 + i % 4;
 
         sim_crash(sim, server);
-        scene_run_ms(sim, 50 * i);
+        scenario_run_ms(sim, 50 * i);
         sim_restart(sim, server);
         all_serve(sim);
     }
-    scene_end(sim);
+    scenario_finish(sim);
 }
 
 /* 34, ZOOKEEPER-2247: a leader whose log does not get on holds all up; with
  * its disk gone for good it cannot stay. */
 Test(scenario_34, a_leader_without_a_disk_is_followed_by_another)
 {
-    struct sim *sim = scene(3, 0, 2);
+    struct sim *sim = scenario_start(3, 0, 2);
     unsigned old = sim_leader(sim), leader;
 
-    scene_to(sim, 0, old);
+    scenario_connect(sim, 0, old);
     sim_disk_hold(sim, old, true);
-    scene_tell(sim, 0, "create /a x");
-    scene_run_ms(sim, 100);
+    scenario_send(sim, 0, "create /a x");
+    scenario_run_ms(sim, 100);
     sim_crash(sim, old);
-    leader = scene_until_leader_but(sim, old);
-    scene_to(sim, 1, leader);
-    scene_make(sim, 1, "/n", 5);
+    leader = scenario_wait_other_leader(sim, old);
+    scenario_connect(sim, 1, leader);
+    scenario_create_znodes(sim, 1, "/n", 5);
     sim_disk_hold(sim, old, false);
-    scene_end(sim);
+    scenario_finish(sim);
 }
 
 /* A disk that hangs says nothing: the others are there, and nothing commits. */
 Test(scenario_34, a_leader_whose_disk_hangs_steps_down)
 {
-    struct sim *sim = scene(3, 0, 2);
+    struct sim *sim = scenario_start(3, 0, 2);
     unsigned old = sim_leader(sim), leader;
 
-    scene_to(sim, 0, old);
-    scene_to(sim, 1, scene_other(sim, old, 0));
+    scenario_connect(sim, 0, old);
+    scenario_connect(sim, 1, scenario_other_server(sim, old, 0));
     sim_disk_hold(sim, old, true);
-    scene_tell(sim, 0, "create /a x");
-    leader = scene_until_leader_but(sim, old);
-    scene_to(sim, 1, leader);
-    scene_make(sim, 1, "/n", 5);
-    scene_run_ms(sim, 3000);
+    scenario_send(sim, 0, "create /a x");
+    leader = scenario_wait_other_leader(sim, old);
+    scenario_connect(sim, 1, leader);
+    scenario_create_znodes(sim, 1, "/n", 5);
+    scenario_run_ms(sim, 3000);
     cr_expect_eq(sim_leader(sim), leader);
     sim_disk_hold(sim, old, false);
-    scene_until_serves(sim, old);
-    scene_run_ms(sim, 20);
-    scene_equal(sim, old, leader);
-    scene_end(sim);
+    scenario_wait_serving(sim, old);
+    scenario_run_ms(sim, 20);
+    scenario_expect_same_txns(sim, old, leader);
+    scenario_finish(sim);
 }
 
 /* 35, ZOOKEEPER-2201, and 36, ZOOKEEPER-3531: a follower that takes nothing
@@ -136,19 +136,19 @@ Test(scenario_34, a_leader_whose_disk_hangs_steps_down)
 Test(scenario_35_and_36, a_silent_learner_holds_nobody_up)
 {
     unsigned leader, late;
-    struct sim *sim = scene_small(1, &leader, &late);
+    struct sim *sim = scenario_start_small(1, &leader, &late);
 
-    scene_make(sim, 0, "/a", 20);
+    scenario_create_znodes(sim, 0, "/a", 20);
     sim_crash(sim, late);
     sim_wipe(sim, late);
     sim_restart(sim, late);
-    scene_until_phase(sim, late, "syncing");
+    scenario_wait_phase(sim, late, "syncing");
     sim_cut_one_way(sim, leader, late);
-    scene_make(sim, 0, "/b", 100);
-    scene_run_ms(sim, 6000);
-    scene_make(sim, 0, "/c", 20);
+    scenario_create_znodes(sim, 0, "/b", 100);
+    scenario_run_ms(sim, 6000);
+    scenario_create_znodes(sim, 0, "/c", 20);
     cr_expect_eq(sim_leader(sim), leader);
-    scene_end(sim);
+    scenario_finish(sim);
 }
 
 /* 75: a frozen leader is noticed by missing heartbeats, and no server follows
@@ -161,18 +161,18 @@ Test(scenario_75, a_frozen_leader_is_followed_by_another_within_a_second)
         unsigned old;
         uint64_t began;
 
-        scene_options(&options, 3, 0, 2);
+        scenario_options(&options, 3, 0, 2);
         options.seed = 100 + i;
-        sim = scene_with(&options);
+        sim = scenario_start_with(&options);
         old = sim_leader(sim);
-        scene_to(sim, 1, scene_other(sim, old, 0));
+        scenario_connect(sim, 1, scenario_other_server(sim, old, 0));
         began = sim_now_us(sim);
         sim_pause(sim, old, 5 * SIM_SECOND);
-        (void)scene_until_leader_but(sim, old);
+        (void)scenario_wait_other_leader(sim, old);
         cr_expect_lt(sim_now_us(sim) - began, SIM_SECOND);
-        scene_make(sim, 1, "/n", 5);
-        scene_run_ms(sim, 6000);
-        scene_end(sim);
+        scenario_create_znodes(sim, 1, "/n", 5);
+        scenario_run_ms(sim, 6000);
+        scenario_finish(sim);
     }
 }
 
@@ -180,18 +180,18 @@ Test(scenario_75, a_frozen_leader_is_followed_by_another_within_a_second)
 Test(scenario_37_and_38, a_leader_may_go_with_work_in_flight)
 {
     for (unsigned after = 0; after < 60; after += 3) {
-        struct sim *sim = scene(3, 1, 2);
+        struct sim *sim = scenario_start(3, 1, 2);
         unsigned old = sim_leader(sim);
 
-        scene_to(sim, 0, scene_other(sim, old, 0));
-        scene_make(sim, 0, "/n", 5);
-        scene_tell(sim, 0, "create /m0 x\ncreate /m1 x\ncreate /m2 x");
-        scene_steps(sim, after);
+        scenario_connect(sim, 0, scenario_other_server(sim, old, 0));
+        scenario_create_znodes(sim, 0, "/n", 5);
+        scenario_send(sim, 0, "create /m0 x\ncreate /m1 x\ncreate /m2 x");
+        scenario_run_steps(sim, after);
         sim_resign(sim, old);
-        (void)scene_until_leader_but(sim, old);
-        scene_to(sim, 1, sim_leader(sim));
-        scene_has(sim, 1, "/n", 5);
-        scene_end(sim);
+        (void)scenario_wait_other_leader(sim, old);
+        scenario_connect(sim, 1, sim_leader(sim));
+        scenario_expect_znodes(sim, 1, "/n", 5);
+        scenario_finish(sim);
     }
 }
 
@@ -199,17 +199,17 @@ Test(scenario_37_and_38, a_leader_may_go_with_work_in_flight)
  * lost stays lost, as nothing else comes. */
 Test(scenario_39, one_request_at_a_time_never_hangs)
 {
-    struct sim *sim = scene(3, 0, 1);
+    struct sim *sim = scenario_start(3, 0, 1);
     char ask[64], answer[64];
 
-    scene_to(sim, 0, scene_other(sim, sim_leader(sim), 0));
-    scene_ask(sim, 0, "create /a x", "create /a\n");
+    scenario_connect(sim, 0, scenario_other_server(sim, sim_leader(sim), 0));
+    scenario_request(sim, 0, "create /a x", "create /a\n");
     for (int i = 1; i <= 3000; i++) {
         (void)snprintf(ask, sizeof(ask), "set /a y%d", i);
         (void)snprintf(answer, sizeof(answer), "setData /a v%d\n", i);
-        scene_ask(sim, 0, ask, answer);
+        scenario_request(sim, 0, ask, answer);
     }
-    scene_end(sim);
+    scenario_finish(sim);
 }
 
 /* 45, the end of the zxid's counter: the epoch changes in place, and nobody
@@ -219,14 +219,14 @@ Test(scenario_45, the_counters_end_goes_by_unnoticed)
     struct sim_options options;
     struct sim *sim;
 
-    scene_options(&options, 3, 1, 1);
+    scenario_options(&options, 3, 1, 1);
     options.counter_max = 20;
-    sim = scene_with(&options);
-    scene_to(sim, 0, 4);
-    scene_make(sim, 0, "/n", 100);
-    cr_expect_geq(scene_mark(sim, ZAB_MARK_EPOCH_IN_PLACE_COUNTER), 4);
-    scene_has(sim, 0, "/n", 100);
-    scene_end(sim);
+    sim = scenario_start_with(&options);
+    scenario_connect(sim, 0, 4);
+    scenario_create_znodes(sim, 0, "/n", 100);
+    cr_expect_geq(scenario_mark_count(sim, ZAB_MARK_EPOCH_IN_PLACE_COUNTER), 4);
+    scenario_expect_znodes(sim, 0, "/n", 100);
+    scenario_finish(sim);
 }
 
 Test(scenario_45, a_crash_while_the_epoch_changes_in_place_loses_nothing)
@@ -236,24 +236,25 @@ Test(scenario_45, a_crash_while_the_epoch_changes_in_place_loses_nothing)
         struct sim *sim;
         unsigned leader, dies;
 
-        scene_options(&options, 3, 0, 2);
+        scenario_options(&options, 3, 0, 2);
         options.counter_max = 20;
-        sim = scene_with(&options);
+        sim = scenario_start_with(&options);
         leader = sim_leader(sim);
-        dies = point % 8 == 0 ? leader : scene_other(sim, leader, 0);
-        scene_to(sim, 0, scene_other(sim, leader, dies));
-        scene_make(sim, 0, "/n", 10);
-        scene_tell(sim, 0,
-                   "create /m0 x\ncreate /m1 x\ncreate /m2 x\ncreate /m3 x\n"
-                   "create /m4 x\ncreate /m5 x\ncreate /m6 x\ncreate /m7 x\n"
-                   "create /m8 x\ncreate /m9 x\ncreate /m10 x\ncreate /m11 x");
-        scene_steps(sim, point);
+        dies = point % 8 == 0 ? leader : scenario_other_server(sim, leader, 0);
+        scenario_connect(sim, 0, scenario_other_server(sim, leader, dies));
+        scenario_create_znodes(sim, 0, "/n", 10);
+        scenario_send(
+            sim, 0,
+            "create /m0 x\ncreate /m1 x\ncreate /m2 x\ncreate /m3 x\n"
+            "create /m4 x\ncreate /m5 x\ncreate /m6 x\ncreate /m7 x\n"
+            "create /m8 x\ncreate /m9 x\ncreate /m10 x\ncreate /m11 x");
+        scenario_run_steps(sim, point);
         sim_crash(sim, dies);
-        scene_run_ms(sim, 20);
+        scenario_run_ms(sim, 20);
         sim_restart(sim, dies);
         all_serve(sim);
-        scene_to(sim, 1, dies);
-        scene_has(sim, 1, "/n", 10);
-        scene_end(sim);
+        scenario_connect(sim, 1, dies);
+        scenario_expect_znodes(sim, 1, "/n", 10);
+        scenario_finish(sim);
     }
 }

@@ -28,7 +28,7 @@ static void load(struct sim *sim, unsigned client)
         char text[32];
 
         (void)snprintf(text, sizeof(text), "create /load%u x", i);
-        scene_tell(sim, client, text);
+        scenario_send(sim, client, text);
     }
 }
 
@@ -41,15 +41,15 @@ static uint64_t gap_us(uint64_t seed, unsigned voters, enum ending ending)
     unsigned old, other;
     uint64_t at_us, gap;
 
-    scene_options(&options, voters, 0, 2);
+    scenario_options(&options, voters, 0, 2);
     options.seed = seed;
     options.disk_us_min = options.disk_us_max = 1000;
     options.prompt = true;
-    sim = scene_with(&options);
+    sim = scenario_start_with(&options);
     old = sim_leader(sim);
-    other = scene_other(sim, old, 0);
-    scene_to(sim, 0, old);
-    scene_to(sim, 1, other);
+    other = scenario_other_server(sim, old, 0);
+    scenario_connect(sim, 0, old);
+    scenario_connect(sim, 1, other);
     load(sim, 0);
     (void)sim_run(sim, seed * 97);
     at_us = sim_now_us(sim);
@@ -63,7 +63,7 @@ static uint64_t gap_us(uint64_t seed, unsigned voters, enum ending ending)
     while (sim_serving(sim, other) && sim_now_us(sim) < at_us + GAP_US_MAX) {
         (void)sim_run(sim, 100);
     }
-    scene_tell(sim, 1, "create /after x");
+    scenario_send(sim, 1, "create /after x");
     for (gap = 0; gap < GAP_US_MAX; gap = sim_now_us(sim) - at_us) {
         const char *lines = client_lines(sim_clients(sim), 1);
 
@@ -73,7 +73,7 @@ static uint64_t gap_us(uint64_t seed, unsigned voters, enum ending ending)
         }
         (void)sim_run(sim, 100);
     }
-    scene_stop(sim);
+    scenario_stop(sim);
     return gap;
 }
 
@@ -114,22 +114,22 @@ Test(failover, a_leader_hands_over)
  * settle. That time begins with the last break. */
 Test(failover, leaders_fail_one_after_another)
 {
-    struct sim *sim = scene(4, 0, 8);
+    struct sim *sim = scenario_start(4, 0, 8);
     uint64_t began_us = sim_now_us(sim);
 
     sim->breaks_due = BREAKS;
     cr_assert(sim_must_settle(sim), "%s", sim_finding(sim));
     cr_expect_gt(sim_now_us(sim) - began_us, 30 * SIM_SECOND);
-    scene_stop(sim);
+    scenario_stop(sim);
 }
 
 /* Two of three disks are emptied, so no quorum can vote. */
 Test(failover, the_simulator_finds_that_no_leader_comes)
 {
-    struct sim *sim = scene(3, 0, 1);
+    struct sim *sim = scenario_start(3, 0, 1);
     uint64_t began_us;
 
-    scene_to(sim, 0, 1);
+    scenario_connect(sim, 0, 1);
     for (unsigned server = 2; server <= 3; server++) {
         sim_crash(sim, server);
         sim_wipe(sim, server);

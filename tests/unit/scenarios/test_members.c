@@ -10,11 +10,11 @@ static struct sim *begin_with(unsigned voters, unsigned observers,
 {
     struct sim_options options;
 
-    scene_options(&options, voters, observers, clients);
-    scene_small_options(&options);
+    scenario_options(&options, voters, observers, clients);
+    scenario_small_options(&options);
     options.spares = spares;
     options.old_files = observers > 0;
-    return scene_with(&options);
+    return scenario_start_with(&options);
 }
 
 static struct sim *begin(unsigned voters, unsigned spares, unsigned clients)
@@ -25,10 +25,10 @@ static struct sim *begin(unsigned voters, unsigned spares, unsigned clients)
 static void until_follows(struct sim *sim, unsigned number)
 {
     for (unsigned i = 0; i < 100; i++) {
-        if (zab_peer_synced(scene_zab(sim, sim_leader(sim)), number)) {
+        if (zab_peer_synced(scenario_zab(sim, sim_leader(sim)), number)) {
             return;
         }
-        scene_run_ms(sim, 100);
+        scenario_run_ms(sim, 100);
     }
     cr_assert_fail("server %u does not follow", number);
 }
@@ -72,7 +72,8 @@ Test(members, those_who_are_added_do_not_decide_alone)
 {
     struct sim *sim = begin(3, 2, 1);
     unsigned leader = sim_leader(sim), old;
-    unsigned a = scene_other(sim, leader, 0), b = scene_other(sim, leader, a);
+    unsigned a = scenario_other_server(sim, leader, 0),
+             b = scenario_other_server(sim, leader, a);
 
     arrive(sim, 4, 4);
     arrive(sim, 5, 5);
@@ -80,15 +81,15 @@ Test(members, those_who_are_added_do_not_decide_alone)
     sim_cut(sim, leader, a);
     sim_cut(sim, leader, b);
     change(sim, leader, 4, 5);
-    scene_run_ms(sim, 10);
+    scenario_run_ms(sim, 10);
     sim_crash(sim, leader);
-    old = scene_until_leader_but(sim, leader);
+    old = scenario_wait_other_leader(sim, leader);
     cr_assert(old == a || old == b);
-    scene_run_ms(sim, 5000);
+    scenario_run_ms(sim, 5000);
     cr_assert_not(sim_serving(sim, 4) || sim_serving(sim, 5));
-    scene_to(sim, 0, old);
-    scene_make(sim, 0, "/n", 3);
-    scene_end(sim);
+    scenario_connect(sim, 0, old);
+    scenario_create_znodes(sim, 0, "/n", 3);
+    scenario_finish(sim);
 }
 
 /* 4 was an observer when the old leader froze, and has a vote since. It loses
@@ -101,34 +102,34 @@ Test(members, who_lost_its_data_does_not_copy_from_a_deposed_leader)
 
     arrive(sim, 5, 5);
     sim_pause(sim, old, 6 * SIM_SECOND);
-    next = scene_until_leader_but(sim, old);
-    third = scene_other(sim, old, next);
+    next = scenario_wait_other_leader(sim, old);
+    third = scenario_other_server(sim, old, next);
     sim_cut(sim, old, next);
     sim_cut(sim, old, third);
     until_follows(sim, 5);
     sim_crash(sim, 4); /* so the record cannot tell its data from others */
-    scene_run_ms(sim, 500);
+    scenario_run_ms(sim, 500);
     change(sim, next, 4, 5);
-    scene_run_ms(sim, 500);
+    scenario_run_ms(sim, 500);
     sim_restart(sim, 4);
     until_follows(sim, 4);
     sim_isolate(sim, 5);
-    scene_to(sim, 0, next);
-    scene_make(sim, 0, "/w", 3);
+    scenario_connect(sim, 0, next);
+    scenario_create_znodes(sim, 0, "/w", 3);
     sim_crash(sim, next);
     sim_crash(sim, 4);
     sim_wipe(sim, 4);
     sim_isolate(sim, third);
     sim_join(sim, old, 4);
     cr_assert_lt(sim_now_us(sim), 6 * SIM_SECOND);
-    scene_run_ms(sim, 6050 - sim_now_us(sim) / 1000);
+    scenario_run_ms(sim, 6050 - sim_now_us(sim) / 1000);
     sim_restart(sim, 4);
-    scene_run_ms(sim, 1000);
+    scenario_run_ms(sim, 1000);
     sim_join(sim, 4, 5);
-    scene_run_ms(sim, 5000);
+    scenario_run_ms(sim, 5000);
     cr_assert_eq(sim_leader(sim), 0);
     sim_restart(sim, next);
-    scene_end(sim);
+    scenario_finish(sim);
 }
 
 /* What a start reads of the log begins behind the checkpoint. */
@@ -138,15 +139,15 @@ Test(members, a_checkpoint_keeps_them)
     unsigned leader = sim_leader(sim);
 
     change(sim, leader, 0, 0);
-    scene_run_ms(sim, 1000);
-    scene_to(sim, 0, leader);
-    scene_make(sim, 0, "/n", 40);
-    scene_run_ms(sim, 2000);
+    scenario_run_ms(sim, 1000);
+    scenario_connect(sim, 0, leader);
+    scenario_create_znodes(sim, 0, "/n", 40);
+    scenario_run_ms(sim, 2000);
     sim_isolate(sim, leader);
     sim_crash(sim, leader);
     sim_restart(sim, leader);
-    scene_until_serves(sim, leader);
-    scene_end(sim);
+    scenario_wait_serving(sim, leader);
+    scenario_finish(sim);
 }
 
 /* It is a voter by a record that only the old leader has. */
@@ -157,11 +158,12 @@ Test(members, who_lacks_the_record_votes_when_it_is_asked)
     arrive(sim, 2, 2);
     sim_cut(sim, 1, 2);
     change(sim, 1, 2, 0);
-    scene_run_ms(sim, 10);
+    scenario_run_ms(sim, 10);
     sim_crash(sim, 1);
-    scene_run_ms(sim, 2000); /* 2 lets its link go, with what was on its way */
+    scenario_run_ms(sim,
+                    2000); /* 2 lets its link go, with what was on its way */
     sim_restart(sim, 1);
-    scene_end(sim);
+    scenario_finish(sim);
 }
 
 /* 1 becomes 1, 2 and 3, and has not heard the end of it. */
@@ -172,15 +174,15 @@ Test(members, who_was_the_only_voter_does_not_lead_alone)
     arrive(sim, 2, 2);
     arrive(sim, 3, 3);
     change(sim, 1, 2, 3);
-    scene_run_ms(sim, 5); /* JOINT is everywhere */
+    scenario_run_ms(sim, 5); /* JOINT is everywhere */
     sim_crash(sim, 1);
-    scene_to(sim, 0, scene_until_leader_but(sim, 1));
-    scene_make(sim, 0, "/n", 3);
+    scenario_connect(sim, 0, scenario_wait_other_leader(sim, 1));
+    scenario_create_znodes(sim, 0, "/n", 3);
     sim_isolate(sim, 1);
     sim_restart(sim, 1);
-    scene_run_ms(sim, 5000);
+    scenario_run_ms(sim, 5000);
     cr_assert_not(sim_serving(sim, 1));
-    scene_end(sim);
+    scenario_finish(sim);
 }
 
 /* Another machine has its number; then it is switched on again, beside a member
@@ -189,23 +191,23 @@ Test(members, a_machine_that_was_replaced_has_no_vote)
 {
     struct sim *sim = begin(3, 1, 1);
     unsigned leader = sim_leader(sim);
-    unsigned gone = scene_other(sim, leader, 0);
-    unsigned late = scene_other(sim, leader, gone);
+    unsigned gone = scenario_other_server(sim, leader, 0);
+    unsigned late = scenario_other_server(sim, leader, gone);
 
     sim_crash(sim, gone);
     arrive(sim, 4, gone);
     change(sim, leader, gone, late);
-    scene_run_ms(sim, 1000);
+    scenario_run_ms(sim, 1000);
     sim_isolate(sim, late);
-    scene_to(sim, 0, leader);
-    scene_make(sim, 0, "/n", 3);
+    scenario_connect(sim, 0, leader);
+    scenario_create_znodes(sim, 0, "/n", 3);
     sim_crash(sim, leader);
     sim_crash(sim, 4);
     sim_restart(sim, gone);
     sim_join(sim, late, gone);
-    scene_run_ms(sim, 5000);
+    scenario_run_ms(sim, 5000);
     cr_assert_eq(sim_leader(sim), 0);
-    scene_end(sim);
+    scenario_finish(sim);
 }
 
 /* It is switched on again, and takes the link of the machine in its place. The
@@ -215,22 +217,22 @@ Test(members, a_vote_moves_only_if_a_quorum_does_without_it)
 {
     struct sim *sim = begin(3, 1, 1);
     unsigned leader = sim_leader(sim);
-    unsigned gone = scene_other(sim, leader, 0);
-    unsigned down = scene_other(sim, leader, gone);
+    unsigned gone = scenario_other_server(sim, leader, 0);
+    unsigned down = scenario_other_server(sim, leader, gone);
 
     change(sim, 1, 2, 3); /* from here on their data count */
-    scene_run_ms(sim, 1000);
+    scenario_run_ms(sim, 1000);
     sim_crash(sim, gone);
     arrive(sim, 4, gone);
-    scene_run_ms(sim, 3000);
+    scenario_run_ms(sim, 3000);
     sim_restart(sim, gone);
     sim_isolate(sim, down);
-    scene_run_ms(sim, 300);
+    scenario_run_ms(sim, 300);
     sim_crash(sim, gone);
     sim_crash(sim, down);
-    scene_run_ms(sim, 3000);
+    scenario_run_ms(sim, 3000);
     cr_assert(sim_serving(sim, leader) && sim_serving(sim, 4));
-    scene_end(sim);
+    scenario_finish(sim);
 }
 
 /* A third of so many members is off, another machine has its number and is
@@ -241,29 +243,29 @@ static void replace_half(unsigned voters)
     struct member members[4];
     struct sim *sim = begin(voters, 1, 1);
     unsigned leader = sim_leader(sim);
-    unsigned gone = scene_other(sim, leader, 0);
-    unsigned lost = scene_other(sim, leader, gone);
+    unsigned gone = scenario_other_server(sim, leader, 0);
+    unsigned lost = scenario_other_server(sim, leader, gone);
 
     for (unsigned i = 0; i < voters; i++) {
         members[i] = (struct member){.id = i + 1, .weight = 1};
     }
     cr_assert(sim_change(sim, members, voters)); /* now their data count */
-    scene_run_ms(sim, 1000);
+    scenario_run_ms(sim, 1000);
     sim_crash(sim, gone);
     arrive(sim, voters + 1, gone);
-    scene_run_ms(sim, 300);
+    scenario_run_ms(sim, 300);
     sim_isolate(sim, lost);
-    scene_run_ms(sim, 3000);
+    scenario_run_ms(sim, 3000);
     cr_assert_eq(sim_leader(sim), 0);
-    cr_assert_gt(scene_mark(sim, ZAB_MARK_MEMBERS_TAKEN_BACK), 0);
+    cr_assert_gt(scenario_mark_count(sim, ZAB_MARK_MEMBERS_TAKEN_BACK), 0);
     sim_crash(sim, lost);
     sim_crash(sim, voters + 1);
     sim_restart(sim, gone);
-    scene_until_serves(sim, leader);
-    scene_until_serves(sim, gone);
-    scene_to(sim, 0, leader);
-    scene_make(sim, 0, "/n", 3);
-    scene_end(sim);
+    scenario_wait_serving(sim, leader);
+    scenario_wait_serving(sim, gone);
+    scenario_connect(sim, 0, leader);
+    scenario_create_znodes(sim, 0, "/n", 3);
+    scenario_finish(sim);
 }
 
 Test(members, who_was_half_replaced_votes_again)
@@ -284,7 +286,7 @@ Test(members, who_was_added_founds_no_ensemble)
 
     arrive(sim, 3, 3);
     change(sim, 1, 2, 3);
-    scene_run_ms(sim, 1000);
+    scenario_run_ms(sim, 1000);
     for (unsigned id = 1; id <= 3; id++) {
         sim_crash(sim, id);
         sim_wipe(sim, id);
@@ -292,9 +294,9 @@ Test(members, who_was_added_founds_no_ensemble)
     for (unsigned id = 1; id <= 3; id++) {
         sim_restart(sim, id);
     }
-    scene_run_ms(sim, 5000);
+    scenario_run_ms(sim, 5000);
     cr_assert_eq(sim_leader(sim), 0);
-    scene_stop(sim);
+    scenario_stop(sim);
 }
 
 /* They were there first, and their files are of that time. Others were added
@@ -305,29 +307,29 @@ Test(members, founders_that_hear_of_a_later_record_found_nothing)
     struct sim_options options;
     struct sim *sim;
 
-    scene_options(&options, 3, 0, 1);
-    scene_small_options(&options);
+    scenario_options(&options, 3, 0, 1);
+    scenario_small_options(&options);
     options.spares = 2;
     options.old_files = true;
-    sim = scene_with(&options);
+    sim = scenario_start_with(&options);
     arrive(sim, 4, 4);
     arrive(sim, 5, 5);
     for (unsigned i = 0; i < 5; i++) {
         members[i] = (struct member){.id = i + 1, .weight = 1};
     }
     cr_assert(sim_change(sim, members, 5));
-    scene_run_ms(sim, 1000);
+    scenario_run_ms(sim, 1000);
     for (unsigned id = 1; id <= 3; id++) {
         sim_crash(sim, id);
         sim_wipe(sim, id);
     }
     for (unsigned id = 1; id <= 3; id++) {
         sim_restart(sim, id);
-        scene_run_ms(sim, 1000); /* the first two hear of it */
+        scenario_run_ms(sim, 1000); /* the first two hear of it */
     }
-    scene_run_ms(sim, 5000);
+    scenario_run_ms(sim, 5000);
     cr_assert_eq(sim_leader(sim), 0);
-    scene_stop(sim);
+    scenario_stop(sim);
 }
 
 /* One has its copy, but not its vote yet, when the other one is emptied. Their
@@ -336,24 +338,25 @@ Test(members, two_that_are_emptied_in_a_row_leave_no_quorum)
 {
     struct sim *sim = begin(3, 1, 1);
     unsigned leader = sim_leader(sim);
-    unsigned a = scene_other(sim, leader, 0), b = scene_other(sim, leader, a);
+    unsigned a = scenario_other_server(sim, leader, 0),
+             b = scenario_other_server(sim, leader, a);
 
     change(sim, 1, 2, 3); /* from here on their data count */
-    scene_run_ms(sim, 1000);
-    scene_to(sim, 0, leader);
-    scene_make(sim, 0, "/n", 3);
+    scenario_run_ms(sim, 1000);
+    scenario_connect(sim, 0, leader);
+    scenario_create_znodes(sim, 0, "/n", 3);
     sim_crash(sim, a);
     sim_wipe(sim, a);
     sim_restart(sim, a);
-    while (!zab_peer_synced(scene_zab(sim, leader), a)) {
-        scene_steps(sim, 1);
+    while (!zab_peer_synced(scenario_zab(sim, leader), a)) {
+        scenario_run_steps(sim, 1);
     }
     sim_crash(sim, b);
     sim_wipe(sim, b);
     sim_restart(sim, b);
-    scene_run_ms(sim, 5000);
+    scenario_run_ms(sim, 5000);
     cr_assert_eq(sim_leader(sim), 0);
-    scene_stop(sim);
+    scenario_stop(sim);
 }
 
 /* It has failed before any change, and comes back after one. */
@@ -361,21 +364,21 @@ Test(members, a_dead_server_can_be_removed_first)
 {
     struct sim *sim = begin(3, 1, 1);
     unsigned leader = sim_leader(sim);
-    unsigned gone = scene_other(sim, leader, 0);
-    unsigned other = scene_other(sim, leader, gone);
+    unsigned gone = scenario_other_server(sim, leader, 0);
+    unsigned other = scenario_other_server(sim, leader, gone);
 
     sim_crash(sim, gone);
     change(sim, leader, other, 0);
-    scene_to(sim, 0, leader);
-    scene_make(sim, 0, "/n", 3);
+    scenario_connect(sim, 0, leader);
+    scenario_create_znodes(sim, 0, "/n", 3);
     sim_restart(sim, gone);
-    scene_run_ms(sim, 5000);
+    scenario_run_ms(sim, 5000);
     cr_assert_not(sim_serving(sim, gone));
     sim_crash(sim, other);
-    scene_run_ms(sim, 5000);
+    scenario_run_ms(sim, 5000);
     cr_assert_eq(sim_leader(sim), 0); /* it does not count */
     sim_restart(sim, other);
-    scene_end(sim);
+    scenario_finish(sim);
 }
 
 /* The old leader alone had it. It leads again, without those whom it wanted. */
@@ -388,12 +391,12 @@ Test(members, a_record_that_was_cut_off_counts_no_more)
     arrive(sim, 5, 5);
     sim_isolate(sim, old);
     change(sim, old, 4, 5);
-    scene_run_ms(sim, 10);
+    scenario_run_ms(sim, 10);
     sim_crash(sim, old);
-    next = scene_until_leader_but(sim, old);
-    third = scene_other(sim, old, next);
-    scene_to(sim, 0, next);
-    scene_make(sim, 0, "/n", 3);
+    next = scenario_wait_other_leader(sim, old);
+    third = scenario_other_server(sim, old, next);
+    scenario_connect(sim, 0, next);
+    scenario_create_znodes(sim, 0, "/n", 3);
     for (unsigned id = 1; id <= 5; id++) {
         sim_join(sim, old, id);
     }
@@ -402,12 +405,12 @@ Test(members, a_record_that_was_cut_off_counts_no_more)
     sim_crash(sim, third);
     sim_crash(sim, 4);
     sim_crash(sim, 5);
-    scene_run_ms(sim, 1000);
+    scenario_run_ms(sim, 1000);
     sim_resign(sim, next);
-    scene_run_ms(sim, 100);
+    scenario_run_ms(sim, 100);
     sim_restart(sim, next);
-    scene_until_leads(sim, old);
-    scene_end(sim);
+    scenario_wait_leading(sim, old);
+    scenario_finish(sim);
 }
 
 /* 1 has promised later epochs than the others; then it loses its vote. */
@@ -422,36 +425,36 @@ Test(members, who_has_no_vote_any_more_follows_in_spite_of_its_promise)
     sim_crash(sim, 2);
     sim_crash(sim, 3);
     sim_restart(sim, 3);
-    while (promised < zab_epoch_accepted(scene_zab(sim, 3)) + 2) {
+    while (promised < zab_epoch_accepted(scenario_zab(sim, 3)) + 2) {
         sim_restart(sim, 1);
-        scene_until_phase(sim, 3, "discovery");
+        scenario_wait_phase(sim, 3, "discovery");
         sim_disk_hold(sim, 3, true);
-        scene_run_ms(sim, 20);
-        promised = zab_epoch_accepted(scene_zab(sim, 1));
+        scenario_run_ms(sim, 20);
+        promised = zab_epoch_accepted(scenario_zab(sim, 1));
         sim_crash(sim, 1);
         sim_crash(sim, 3); /* its own promise may be lost */
         sim_disk_hold(sim, 3, false);
         sim_restart(sim, 3);
     }
     sim_restart(sim, 2);
-    scene_until_serves(sim, 2);
-    scene_until_serves(sim, 3);
+    scenario_wait_serving(sim, 2);
+    scenario_wait_serving(sim, 3);
     cr_assert(sim_change(sim, members, 3));
-    scene_run_ms(sim, 1000);
+    scenario_run_ms(sim, 1000);
     sim_restart(sim, 1);
-    scene_until_serves(sim, 1);
-    scene_end(sim);
+    scenario_wait_serving(sim, 1);
+    scenario_finish(sim);
 }
 
 Test(members, a_leader_that_is_left_out_hands_over)
 {
     struct sim *sim = begin(3, 1, 1);
-    unsigned old = sim_leader(sim), a = scene_other(sim, old, 0);
+    unsigned old = sim_leader(sim), a = scenario_other_server(sim, old, 0);
 
-    change(sim, a, scene_other(sim, old, a), 0);
-    scene_to(sim, 0, scene_until_leader_but(sim, old));
-    scene_make(sim, 0, "/n", 3);
-    scene_run_ms(sim, 1000);
+    change(sim, a, scenario_other_server(sim, old, a), 0);
+    scenario_connect(sim, 0, scenario_wait_other_leader(sim, old));
+    scenario_create_znodes(sim, 0, "/n", 3);
+    scenario_run_ms(sim, 1000);
     cr_assert_not(sim_serving(sim, old));
-    scene_end(sim);
+    scenario_finish(sim);
 }

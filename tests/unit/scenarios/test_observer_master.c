@@ -13,25 +13,25 @@ static struct sim_traffic traffic(unsigned observers)
     struct sim *sim;
     unsigned leader;
 
-    scene_options(&options, 5, observers, 1);
+    scenario_options(&options, 5, observers, 1);
     options.fed = true;
     options.unnamed = true;
-    sim = scene_with(&options);
+    sim = scenario_start_with(&options);
     leader = sim_leader(sim);
-    scene_to(sim, 0, leader);
-    scene_ask(sim, 0, "create /a x", "create /a\n");
-    scene_run_ms(sim, 1000);
+    scenario_connect(sim, 0, leader);
+    scenario_request(sim, 0, "create /a x", "create /a\n");
+    scenario_run_ms(sim, 1000);
     before = sim_sent(sim, leader);
-    scene_make(sim, 0, "/b", WRITES);
+    scenario_create_znodes(sim, 0, "/b", WRITES);
     after = sim_sent(sim, leader);
     for (unsigned id = 6; id <= 5 + observers; id++) {
         cr_assert(sim_serving(sim, id));
     }
-    scene_run_ms(sim, 1000);
+    scenario_run_ms(sim, 1000);
     for (unsigned id = 6; id <= 5 + observers; id++) {
         cr_assert_eq(sim_zxid(sim, id), sim_zxid(sim, leader));
     }
-    scene_end(sim);
+    scenario_finish(sim);
     return (struct sim_traffic){after.messages - before.messages,
                                 after.bytes - before.bytes};
 }
@@ -55,17 +55,18 @@ Test(feed, who_gets_a_vote_follows_the_leader)
     struct sim *sim;
     unsigned leader;
 
-    scene_options(&options, 3, 1, 1);
+    scenario_options(&options, 3, 1, 1);
     options.fed = true;
     options.spares = 1; /* so members may change */
-    sim = scene_with(&options);
+    sim = scenario_start_with(&options);
     leader = sim_leader(sim);
-    cr_assert_not(zab_peer_synced(scene_zab(sim, leader), 4));
+    cr_assert_not(zab_peer_synced(scenario_zab(sim, leader), 4));
     cr_assert(sim_change(sim, members, 4));
-    scene_run_ms(sim, 1000);
-    cr_assert(zab_peer_synced(scene_zab(sim, leader), 4));
-    sim_crash(sim, scene_other(sim, leader, 4)); /* three of four are left */
-    scene_to(sim, 0, leader);
-    scene_make(sim, 0, "/n", 3);
-    scene_end(sim);
+    scenario_run_ms(sim, 1000);
+    cr_assert(zab_peer_synced(scenario_zab(sim, leader), 4));
+    sim_crash(sim, scenario_other_server(sim, leader,
+                                         4)); /* three of four are left */
+    scenario_connect(sim, 0, leader);
+    scenario_create_znodes(sim, 0, "/n", 3);
+    scenario_finish(sim);
 }

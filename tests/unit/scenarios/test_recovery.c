@@ -12,20 +12,20 @@
 static bool crash_at(const struct sim_options *options, bool wipe,
                      unsigned point)
 {
-    struct sim *sim = scene_with(options);
+    struct sim *sim = scenario_start_with(options);
     unsigned leader = sim_leader(sim);
-    unsigned late = scene_other(sim, leader, 0);
+    unsigned late = scenario_other_server(sim, leader, 0);
     bool served;
 
-    scene_to(sim, 0, leader);
-    scene_ask(sim, 0, "create -e /e x", "create /e\n");
+    scenario_connect(sim, 0, leader);
+    scenario_request(sim, 0, "create -e /e x", "create /e\n");
     sim_crash(sim, late);
-    scene_make(sim, 0, "/n", 20);
+    scenario_create_znodes(sim, 0, "/n", 20);
     if (wipe) {
         sim_wipe(sim, late);
     }
     sim_restart(sim, late);
-    scene_steps(sim, point);
+    scenario_run_steps(sim, point);
     served = sim_serving(sim, late);
     sim_crash(sim, late);
     sim_crash(sim, leader);
@@ -34,10 +34,10 @@ static bool crash_at(const struct sim_options *options, bool wipe,
         /* Two of three are needed that have a whole copy. */
         sim_restart(sim, leader);
     }
-    scene_until_serves(sim, late);
-    scene_to(sim, 1, late);
-    scene_has(sim, 1, "/n", 20);
-    scene_end(sim);
+    scenario_wait_serving(sim, late);
+    scenario_connect(sim, 1, late);
+    scenario_expect_znodes(sim, 1, "/n", 20);
+    scenario_finish(sim);
     return served;
 }
 
@@ -59,7 +59,7 @@ Test(scenario_1_and_7, a_crash_at_any_point_of_a_diff_loses_nothing)
 {
     struct sim_options options;
 
-    scene_options(&options, 3, 0, 2);
+    scenario_options(&options, 3, 0, 2);
     crash_at_each_point(&options, false, 120);
 }
 
@@ -69,8 +69,8 @@ Test(scenario_8_and_9, a_crash_at_any_point_of_a_snapshot_loses_nothing)
 {
     struct sim_options options;
 
-    scene_options(&options, 3, 0, 2);
-    scene_small_options(&options);
+    scenario_options(&options, 3, 0, 2);
+    scenario_small_options(&options);
     crash_at_each_point(&options, true, 200);
 }
 
@@ -79,22 +79,22 @@ Test(scenario_8_and_9, a_crash_at_any_point_of_a_snapshot_loses_nothing)
 Test(scenario_2_and_3, a_quorum_that_dies_as_it_begins_to_serve_keeps_all)
 {
     for (unsigned after = 0; after < 40; after += 2) {
-        struct sim *sim = scene(3, 0, 2);
+        struct sim *sim = scenario_start(3, 0, 2);
         unsigned old = sim_leader(sim), leader;
 
-        scene_to(sim, 0, scene_other(sim, old, 0));
-        scene_make(sim, 0, "/n", 10);
+        scenario_connect(sim, 0, scenario_other_server(sim, old, 0));
+        scenario_create_znodes(sim, 0, "/n", 10);
         sim_isolate(sim, old);
-        leader = scene_until_leader_but(sim, old);
-        scene_steps(sim, after);
+        leader = scenario_wait_other_leader(sim, old);
+        scenario_run_steps(sim, after);
         sim_crash(sim, leader);
-        sim_crash(sim, scene_other(sim, old, leader));
+        sim_crash(sim, scenario_other_server(sim, old, leader));
         sim_restart(sim, leader);
-        sim_restart(sim, scene_other(sim, old, leader));
-        leader = scene_until_leader_but(sim, old);
-        scene_to(sim, 1, leader);
-        scene_has(sim, 1, "/n", 10);
-        scene_end(sim);
+        sim_restart(sim, scenario_other_server(sim, old, leader));
+        leader = scenario_wait_other_leader(sim, old);
+        scenario_connect(sim, 1, leader);
+        scenario_expect_znodes(sim, 1, "/n", 10);
+        scenario_finish(sim);
     }
 }
 
@@ -105,22 +105,24 @@ Test(scenario_4_and_5, commits_go_on_while_a_follower_joins)
     uint64_t proposed = 0, committed = 0;
 
     for (unsigned after = 0; after < 30; after++) {
-        struct sim *sim = scene(3, 0, 1);
+        struct sim *sim = scenario_start(3, 0, 1);
         unsigned leader = sim_leader(sim);
-        unsigned late = scene_other(sim, leader, 0);
+        unsigned late = scenario_other_server(sim, leader, 0);
 
-        scene_to(sim, 0, leader);
+        scenario_connect(sim, 0, leader);
         sim_crash(sim, late);
-        scene_make(sim, 0, "/a", 10);
+        scenario_create_znodes(sim, 0, "/a", 10);
         sim_restart(sim, late);
-        scene_steps(sim, 20 + 2 * after);
-        scene_make(sim, 0, "/b", 30);
-        scene_until_serves(sim, late);
-        scene_run_ms(sim, 10);
-        scene_equal(sim, leader, late);
-        proposed += scene_mark(sim, ZAB_MARK_SYNC_PROPOSE_BEFORE_UP_TO_DATE);
-        committed += scene_mark(sim, ZAB_MARK_SYNC_COMMIT_BEFORE_UP_TO_DATE);
-        scene_end(sim);
+        scenario_run_steps(sim, 20 + 2 * after);
+        scenario_create_znodes(sim, 0, "/b", 30);
+        scenario_wait_serving(sim, late);
+        scenario_run_ms(sim, 10);
+        scenario_expect_same_txns(sim, leader, late);
+        proposed +=
+            scenario_mark_count(sim, ZAB_MARK_SYNC_PROPOSE_BEFORE_UP_TO_DATE);
+        committed +=
+            scenario_mark_count(sim, ZAB_MARK_SYNC_COMMIT_BEFORE_UP_TO_DATE);
+        scenario_finish(sim);
     }
     cr_expect_gt(proposed, 0);
     cr_expect_gt(committed, 0);
@@ -130,50 +132,50 @@ Test(scenario_4_and_5, commits_go_on_while_a_follower_joins)
  * follower serves when it leads. */
 Test(scenario_6, a_synchronized_follower_hands_on_all_of_it)
 {
-    struct sim *sim = scene(3, 0, 2);
+    struct sim *sim = scenario_start(3, 0, 2);
     unsigned first = sim_leader(sim);
-    unsigned second = scene_other(sim, first, 0);
-    unsigned third = scene_other(sim, first, second);
+    unsigned second = scenario_other_server(sim, first, 0);
+    unsigned third = scenario_other_server(sim, first, second);
 
-    scene_to(sim, 0, first);
+    scenario_connect(sim, 0, first);
     sim_crash(sim, second);
-    scene_make(sim, 0, "/n", 10);
+    scenario_create_znodes(sim, 0, "/n", 10);
     sim_restart(sim, second);
-    scene_until_serves(sim, second);
+    scenario_wait_serving(sim, second);
     sim_crash(sim, third);
-    scene_make(sim, 0, "/m", 10);
+    scenario_create_znodes(sim, 0, "/m", 10);
     sim_crash(sim, first);
     sim_restart(sim, third);
-    scene_until_leads(sim, second);
-    scene_until_serves(sim, third);
-    scene_to(sim, 1, third);
-    scene_has(sim, 1, "/n", 10);
-    scene_has(sim, 1, "/m", 10);
-    scene_end(sim);
+    scenario_wait_leading(sim, second);
+    scenario_wait_serving(sim, third);
+    scenario_connect(sim, 1, third);
+    scenario_expect_znodes(sim, 1, "/n", 10);
+    scenario_expect_znodes(sim, 1, "/m", 10);
+    scenario_finish(sim);
 }
 
 /* 10, ZOOKEEPER-5094: a crash in a TRUNC leaves memory and log apart. */
 Test(scenario_10, a_crash_at_any_point_of_a_truncation_leaves_no_gap)
 {
     for (unsigned after = 0; after < 120; after += POINTS_STEP) {
-        struct sim *sim = scene(3, 0, 2);
+        struct sim *sim = scenario_start(3, 0, 2);
         unsigned old = sim_leader(sim), leader;
 
-        scene_to(sim, 0, old);
+        scenario_connect(sim, 0, old);
         sim_isolate(sim, old);
-        scene_tell(sim, 0, "create /lost1 x\ncreate /lost2 x");
-        leader = scene_until_leader_but(sim, old);
-        scene_to(sim, 1, leader);
-        scene_make(sim, 1, "/n", 10);
+        scenario_send(sim, 0, "create /lost1 x\ncreate /lost2 x");
+        leader = scenario_wait_other_leader(sim, old);
+        scenario_connect(sim, 1, leader);
+        scenario_create_znodes(sim, 1, "/n", 10);
         sim_heal_all(sim);
-        scene_until_phase(sim, old, "promising");
-        scene_steps(sim, after);
+        scenario_wait_phase(sim, old, "promising");
+        scenario_run_steps(sim, after);
         sim_crash(sim, old);
         sim_restart(sim, old);
-        scene_until_serves(sim, old);
-        scene_run_ms(sim, 200);
-        scene_equal(sim, old, leader);
-        scene_end(sim);
+        scenario_wait_serving(sim, old);
+        scenario_run_ms(sim, 200);
+        scenario_expect_same_txns(sim, old, leader);
+        scenario_finish(sim);
     }
 }
 
@@ -188,26 +190,26 @@ Test(scenario_11, commits_go_on_while_a_snapshot_is_sent)
         struct sim *sim;
         unsigned leader, late;
 
-        scene_options(&options, 3, 0, 1);
-        scene_small_options(&options);
+        scenario_options(&options, 3, 0, 1);
+        scenario_small_options(&options);
         /* Reading it takes longer than a request. */
         options.disk_us_min = options.disk_us_max = 2 * (uint32_t)SIM_MS;
-        sim = scene_with(&options);
+        sim = scenario_start_with(&options);
         leader = sim_leader(sim);
-        late = scene_other(sim, leader, 0);
-        scene_to(sim, 0, leader);
-        scene_make(sim, 0, "/a", 40);
+        late = scenario_other_server(sim, leader, 0);
+        scenario_connect(sim, 0, leader);
+        scenario_create_znodes(sim, 0, "/a", 40);
         sim_crash(sim, late);
         sim_wipe(sim, late);
         sim_restart(sim, late);
-        scene_until_phase(sim, late, "promising");
-        scene_steps(sim, 10 * after);
-        scene_make(sim, 0, "/b", 150);
-        scene_until_serves(sim, late);
-        scene_run_ms(sim, 10);
-        scene_equal(sim, leader, late);
-        during += scene_mark(sim, ZAB_MARK_SNAP_DURING_COMMITS);
-        scene_end(sim);
+        scenario_wait_phase(sim, late, "promising");
+        scenario_run_steps(sim, 10 * after);
+        scenario_create_znodes(sim, 0, "/b", 150);
+        scenario_wait_serving(sim, late);
+        scenario_run_ms(sim, 10);
+        scenario_expect_same_txns(sim, leader, late);
+        during += scenario_mark_count(sim, ZAB_MARK_SNAP_DURING_COMMITS);
+        scenario_finish(sim);
     }
     cr_expect_gt(during, 0);
 }
@@ -216,59 +218,59 @@ Test(scenario_11, commits_go_on_while_a_snapshot_is_sent)
  * has; it comes back and must not show it. */
 Test(scenario_12, a_lone_leaders_tail_is_cut)
 {
-    struct sim *sim = scene(3, 0, 2);
+    struct sim *sim = scenario_start(3, 0, 2);
     unsigned old = sim_leader(sim), leader;
 
-    scene_to(sim, 0, old);
-    scene_ask(sim, 0, "create /a x", "create /a\n");
+    scenario_connect(sim, 0, old);
+    scenario_request(sim, 0, "create /a x", "create /a\n");
     sim_isolate(sim, old);
-    scene_tell(sim, 0, "create /lost x");
-    leader = scene_until_leader_but(sim, old);
-    scene_to(sim, 1, leader);
-    scene_ask(sim, 1, "create /b y", "create /b\n");
+    scenario_send(sim, 0, "create /lost x");
+    leader = scenario_wait_other_leader(sim, old);
+    scenario_connect(sim, 1, leader);
+    scenario_request(sim, 1, "create /b y", "create /b\n");
     sim_heal_all(sim);
-    scene_until_serves(sim, old);
-    scene_to(sim, 1, old);
-    scene_ask(sim, 1, "sync /\nget /b\nexists /lost",
-              "sync /\ngetData /b 'y' v0\nexists /lost: no node\n");
-    cr_expect_eq(scene_mark(sim, ZAB_MARK_SYNC_TRUNC), 1);
-    scene_equal(sim, old, leader);
-    scene_end(sim);
+    scenario_wait_serving(sim, old);
+    scenario_connect(sim, 1, old);
+    scenario_request(sim, 1, "sync /\nget /b\nexists /lost",
+                     "sync /\ngetData /b 'y' v0\nexists /lost: no node\n");
+    cr_expect_eq(scenario_mark_count(sim, ZAB_MARK_SYNC_TRUNC), 1);
+    scenario_expect_same_txns(sim, old, leader);
+    scenario_finish(sim);
 }
 
 /* 13, ZOOKEEPER-1154: the only server with 74 is away; the others reach 81 in
  * a new epoch. It is cut to 73: no more and no less. */
 Test(scenario_13, a_longer_log_of_an_old_epoch_is_cut_at_the_common_point)
 {
-    struct sim *sim = scene(3, 0, 2);
+    struct sim *sim = scenario_start(3, 0, 2);
     unsigned old = sim_leader(sim), leader;
     zxid_t common;
 
-    scene_to(sim, 0, old);
-    scene_make(sim, 0, "/n", 10);
-    scene_run_ms(sim, 5);
+    scenario_connect(sim, 0, old);
+    scenario_create_znodes(sim, 0, "/n", 10);
+    scenario_run_ms(sim, 5);
     common = sim_zxid(sim, old);
     sim_isolate(sim, old);
-    scene_tell(sim, 0, "create /x1 x\ncreate /x2 x\ncreate /x3 x");
-    scene_run_ms(sim, 1);
+    scenario_send(sim, 0, "create /x1 x\ncreate /x2 x\ncreate /x3 x");
+    scenario_run_ms(sim, 1);
     sim_crash(sim, old);
-    leader = scene_until_leader_but(sim, old);
-    scene_to(sim, 1, leader);
-    scene_make(sim, 1, "/m", 20);
+    leader = scenario_wait_other_leader(sim, old);
+    scenario_connect(sim, 1, leader);
+    scenario_create_znodes(sim, 1, "/m", 20);
     sim_heal_all(sim);
-    scene_until_phase(sim, old, "promising");
-    cr_expect_eq(zab_last_logged_zxid(scene_zab(sim, old)), common + 3);
-    while (scene_mark(sim, ZAB_MARK_SYNC_TRUNC) == 0) {
-        scene_steps(sim, 1);
+    scenario_wait_phase(sim, old, "promising");
+    cr_expect_eq(zab_last_logged_zxid(scenario_zab(sim, old)), common + 3);
+    while (scenario_mark_count(sim, ZAB_MARK_SYNC_TRUNC) == 0) {
+        scenario_run_steps(sim, 1);
     }
-    scene_until_serves(sim, old);
-    scene_run_ms(sim, 10);
-    scene_equal(sim, old, leader);
-    cr_expect_eq(scene_mark(sim, ZAB_MARK_SYNC_SNAP), 0);
-    scene_to(sim, 0, old);
-    scene_has(sim, 0, "/n", 10);
-    scene_has(sim, 0, "/m", 20);
-    scene_end(sim);
+    scenario_wait_serving(sim, old);
+    scenario_run_ms(sim, 10);
+    scenario_expect_same_txns(sim, old, leader);
+    cr_expect_eq(scenario_mark_count(sim, ZAB_MARK_SYNC_SNAP), 0);
+    scenario_connect(sim, 0, old);
+    scenario_expect_znodes(sim, 0, "/n", 10);
+    scenario_expect_znodes(sim, 0, "/m", 20);
+    scenario_finish(sim);
 }
 
 /* 15, ZOOKEEPER-2418: DIFF from log and memory, with a hole between them. */
@@ -278,22 +280,22 @@ Test(scenario_15, a_diff_goes_over_from_the_log_to_memory_without_a_hole)
     struct sim *sim;
     unsigned leader, late;
 
-    scene_options(&options, 3, 0, 2);
+    scenario_options(&options, 3, 0, 2);
     options.history_bytes_max = 600;
-    sim = scene_with(&options);
+    sim = scenario_start_with(&options);
     leader = sim_leader(sim);
-    late = scene_other(sim, leader, 0);
+    late = scenario_other_server(sim, leader, 0);
     sim_crash(sim, late);
-    scene_to(sim, 0, leader);
-    scene_make(sim, 0, "/n", 60);
+    scenario_connect(sim, 0, leader);
+    scenario_create_znodes(sim, 0, "/n", 60);
     sim_restart(sim, late);
-    scene_until_serves(sim, late);
-    scene_to(sim, 1, late);
-    scene_has(sim, 1, "/n", 60);
-    cr_expect_gt(scene_mark(sim, ZAB_MARK_SYNC_DIFF_LOG), 0);
-    cr_expect_eq(scene_mark(sim, ZAB_MARK_SYNC_SNAP), 0);
-    scene_equal(sim, late, leader);
-    scene_end(sim);
+    scenario_wait_serving(sim, late);
+    scenario_connect(sim, 1, late);
+    scenario_expect_znodes(sim, 1, "/n", 60);
+    cr_expect_gt(scenario_mark_count(sim, ZAB_MARK_SYNC_DIFF_LOG), 0);
+    cr_expect_eq(scenario_mark_count(sim, ZAB_MARK_SYNC_SNAP), 0);
+    scenario_expect_same_txns(sim, late, leader);
+    scenario_finish(sim);
 }
 
 /* 16, ZOOKEEPER-2846: a branch that was given up stands in the leader's log
@@ -304,28 +306,29 @@ Test(scenario_16, a_branch_that_was_cut_is_never_handed_on)
     struct sim *sim;
     unsigned old, leader, third;
 
-    scene_options(&options, 3, 0, 3);
+    scenario_options(&options, 3, 0, 3);
     options.history_bytes_max = 300;
-    sim = scene_with(&options);
+    sim = scenario_start_with(&options);
     old = sim_leader(sim);
-    scene_to(sim, 0, old);
+    scenario_connect(sim, 0, old);
     sim_isolate(sim, old);
-    scene_tell(sim, 0, "create /x1 x\ncreate /x2 x");
-    leader = scene_until_leader_but(sim, old);
-    third = scene_other(sim, old, leader);
+    scenario_send(sim, 0, "create /x1 x\ncreate /x2 x");
+    leader = scenario_wait_other_leader(sim, old);
+    third = scenario_other_server(sim, old, leader);
     sim_heal_all(sim);
-    scene_until_serves(sim, old);
+    scenario_wait_serving(sim, old);
     sim_crash(sim, third);
-    scene_to(sim, 1, leader);
-    scene_make(sim, 1, "/n", 20);
+    scenario_connect(sim, 1, leader);
+    scenario_create_znodes(sim, 1, "/n", 20);
     sim_crash(sim, leader);
     sim_restart(sim, third);
-    scene_until_leads(sim, old);
-    scene_until_serves(sim, third);
-    scene_to(sim, 2, third);
-    scene_ask(sim, 2, "sync /\nexists /x1", "sync /\nexists /x1: no node\n");
-    scene_has(sim, 2, "/n", 20);
-    scene_end(sim);
+    scenario_wait_leading(sim, old);
+    scenario_wait_serving(sim, third);
+    scenario_connect(sim, 2, third);
+    scenario_request(sim, 2, "sync /\nexists /x1",
+                     "sync /\nexists /x1: no node\n");
+    scenario_expect_znodes(sim, 2, "/n", 20);
+    scenario_finish(sim);
 }
 
 /* 18, ZOOKEEPER-4352: a leader whose own data came by SNAP sends a lagging
@@ -336,43 +339,43 @@ Test(scenario_18, a_leader_that_was_snapped_hands_on_a_whole)
     struct sim *sim;
     unsigned first, second, third;
 
-    scene_options(&options, 3, 0, 2);
-    scene_small_options(&options);
-    sim = scene_with(&options);
+    scenario_options(&options, 3, 0, 2);
+    scenario_small_options(&options);
+    sim = scenario_start_with(&options);
     first = sim_leader(sim);
-    second = scene_other(sim, first, 0);
-    third = scene_other(sim, first, second);
-    scene_to(sim, 0, first);
+    second = scenario_other_server(sim, first, 0);
+    third = scenario_other_server(sim, first, second);
+    scenario_connect(sim, 0, first);
     sim_crash(sim, third);
-    scene_make(sim, 0, "/n", 40);
+    scenario_create_znodes(sim, 0, "/n", 40);
     sim_crash(sim, second);
     sim_wipe(sim, second);
     sim_restart(sim, second);
     /* Alone the first has no quorum: the third helps it. */
     sim_restart(sim, third);
-    scene_until_serves(sim, second);
+    scenario_wait_serving(sim, second);
     sim_crash(sim, third);
-    scene_to(sim, 0, sim_leader(sim));
-    scene_make(sim, 0, "/m", 10);
+    scenario_connect(sim, 0, sim_leader(sim));
+    scenario_create_znodes(sim, 0, "/m", 10);
     sim_crash(sim, first);
     sim_restart(sim, third);
-    scene_until_serves(sim, third);
-    cr_expect_gt(scene_mark(sim, ZAB_MARK_TREE_RECEIVED), 0);
-    scene_to(sim, 1, third);
-    scene_has(sim, 1, "/n", 40);
-    scene_has(sim, 1, "/m", 10);
-    scene_end(sim);
+    scenario_wait_serving(sim, third);
+    cr_expect_gt(scenario_mark_count(sim, ZAB_MARK_TREE_RECEIVED), 0);
+    scenario_connect(sim, 1, third);
+    scenario_expect_znodes(sim, 1, "/n", 40);
+    scenario_expect_znodes(sim, 1, "/m", 10);
+    scenario_finish(sim);
 }
 
 /* 19, ZOOKEEPER-1319 and -1367: all restart, one with an empty disk; what is
  * dead goes, the trees are equal. */
 Test(scenario_19, after_a_full_restart_dead_sessions_ephemerals_go)
 {
-    struct sim *sim = scene(3, 0, 2);
-    unsigned empty = scene_other(sim, sim_leader(sim), 0);
+    struct sim *sim = scenario_start(3, 0, 2);
+    unsigned empty = scenario_other_server(sim, sim_leader(sim), 0);
 
-    scene_to(sim, 0, 1);
-    scene_ask(sim, 0, "create -e /e x", "create /e\n");
+    scenario_connect(sim, 0, 1);
+    scenario_request(sim, 0, "create -e /e x", "create /e\n");
     for (unsigned server = 1; server <= 3; server++) {
         sim_crash(sim, server);
     }
@@ -381,32 +384,32 @@ Test(scenario_19, after_a_full_restart_dead_sessions_ephemerals_go)
         sim_restart(sim, server);
     }
     for (unsigned server = 1; server <= 3; server++) {
-        scene_until_serves(sim, server);
+        scenario_wait_serving(sim, server);
     }
-    scene_equal(sim, 1, 2);
-    scene_equal(sim, 1, 3);
-    scene_end(sim);
+    scenario_expect_same_txns(sim, 1, 2);
+    scenario_expect_same_txns(sim, 1, 3);
+    scenario_finish(sim);
 }
 
 /* 20, ZOOKEEPER-335: a server that raised its epoch without a quorum refuses
  * all later leaders. */
 Test(scenario_20, a_server_with_a_higher_epoch_is_let_in)
 {
-    struct sim *sim = scene(3, 0, 1);
+    struct sim *sim = scenario_start(3, 0, 1);
     unsigned old = sim_leader(sim), leader;
 
     /* Cut one by one: each that is left tries to lead for a while. */
     sim_isolate(sim, old);
-    leader = scene_until_leader_but(sim, old);
+    leader = scenario_wait_other_leader(sim, old);
     sim_isolate(sim, leader);
-    scene_run_ms(sim, 3000);
-    sim_join(sim, old, scene_other(sim, old, leader));
-    (void)scene_until_leader_but(sim, leader);
+    scenario_run_ms(sim, 3000);
+    sim_join(sim, old, scenario_other_server(sim, old, leader));
+    (void)scenario_wait_other_leader(sim, leader);
     sim_heal_all(sim);
     for (unsigned server = 1; server <= 3; server++) {
-        scene_until_serves(sim, server);
+        scenario_wait_serving(sim, server);
     }
-    scene_end(sim);
+    scenario_finish(sim);
 }
 
 /* 21 to 24: a crash of all at each moment of the very first election and of
@@ -417,9 +420,9 @@ Test(scenario_21_to_24, a_crash_of_all_at_any_point_of_the_beginning_starts)
         struct sim_options options;
         struct sim *sim;
 
-        scene_options(&options, 3, 0, 1);
+        scenario_options(&options, 3, 0, 1);
         sim = sim_create(&options);
-        scene_steps(sim, after);
+        scenario_run_steps(sim, after);
         for (unsigned server = 1; server <= 3; server++) {
             if (sim_up(sim, server)) {
                 sim_crash(sim, server);
@@ -429,9 +432,9 @@ Test(scenario_21_to_24, a_crash_of_all_at_any_point_of_the_beginning_starts)
             sim_restart(sim, server);
         }
         for (unsigned server = 1; server <= 3; server++) {
-            scene_until_serves(sim, server);
+            scenario_wait_serving(sim, server);
         }
-        scene_end(sim);
+        scenario_finish(sim);
     }
 }
 
@@ -444,46 +447,46 @@ Test(scenario_28, a_long_synchronization_that_progresses_is_not_timed_out)
     unsigned leader, late;
     uint64_t began;
 
-    scene_options(&options, 3, 0, 1);
-    scene_small_options(&options);
+    scenario_options(&options, 3, 0, 1);
+    scenario_small_options(&options);
     options.disk_us_min = options.disk_us_max = 40 * (uint32_t)SIM_MS;
-    sim = scene_with(&options);
+    sim = scenario_start_with(&options);
     leader = sim_leader(sim);
-    late = scene_other(sim, leader, 0);
-    scene_to(sim, 0, leader);
-    scene_make(sim, 0, "/n", 100);
+    late = scenario_other_server(sim, leader, 0);
+    scenario_connect(sim, 0, leader);
+    scenario_create_znodes(sim, 0, "/n", 100);
     sim_crash(sim, late);
     sim_wipe(sim, late);
     began = sim_now_us(sim);
     sim_restart(sim, late);
-    scene_until_serves(sim, late);
+    scenario_wait_serving(sim, late);
     cr_expect_gt(sim_now_us(sim) - began, 100 * SIM_MS);
-    scene_equal(sim, late, leader);
-    scene_end(sim);
+    scenario_expect_same_txns(sim, late, leader);
+    scenario_finish(sim);
 }
 
 /* 29, ZOOKEEPER-4712: what an old leadership asked of the disk is done when
  * the server already follows another one. */
 Test(scenario_29, a_disk_that_lags_behind_the_role_harms_nobody)
 {
-    struct sim *sim = scene(3, 0, 2);
+    struct sim *sim = scenario_start(3, 0, 2);
     unsigned old = sim_leader(sim), leader;
 
-    scene_to(sim, 0, old);
+    scenario_connect(sim, 0, old);
     sim_disk_hold(sim, old, true);
-    scene_tell(sim, 0, "create /x1 x\ncreate /x2 x");
-    scene_run_ms(sim, 1);
+    scenario_send(sim, 0, "create /x1 x\ncreate /x2 x");
+    scenario_run_ms(sim, 1);
     sim_isolate(sim, old);
-    leader = scene_until_leader_but(sim, old);
-    scene_to(sim, 1, leader);
-    scene_make(sim, 1, "/n", 10);
+    leader = scenario_wait_other_leader(sim, old);
+    scenario_connect(sim, 1, leader);
+    scenario_create_znodes(sim, 1, "/n", 10);
     sim_heal_all(sim);
-    scene_run_ms(sim, 300);
+    scenario_run_ms(sim, 300);
     sim_disk_hold(sim, old, false);
-    scene_until_serves(sim, old);
-    scene_run_ms(sim, 20);
-    scene_equal(sim, old, sim_leader(sim));
-    scene_to(sim, 1, old);
-    scene_has(sim, 1, "/n", 10);
-    scene_end(sim);
+    scenario_wait_serving(sim, old);
+    scenario_run_ms(sim, 20);
+    scenario_expect_same_txns(sim, old, sim_leader(sim));
+    scenario_connect(sim, 1, old);
+    scenario_expect_znodes(sim, 1, "/n", 10);
+    scenario_finish(sim);
 }

@@ -9,12 +9,12 @@
 #define RUNS 24
 
 /* How often what happens, in an event, per thousand. */
-struct weather {
+struct fault_rates {
     unsigned tick, propose, barrier, crash, start, cut, join, hold, release,
         pause, go_on, resign, diverge, wipe, strike, blackout, replace;
 };
 
-void weather_mend(struct net *net)
+void faults_repair(struct net *net)
 {
     net_join_all(net);
     for (unsigned id = 1; id <= net->count; id++) {
@@ -27,12 +27,12 @@ void weather_mend(struct net *net)
     net_start_all(net);
 }
 
-static void draw(struct net *net, struct weather *weather)
+static void draw(struct net *net, struct fault_rates *rates)
 {
     static const unsigned ticks[] = {2, 10, 50};
     struct prng *prng = &net->prng;
 
-    *weather = (struct weather){
+    *rates = (struct fault_rates){
         .tick = ticks[prng_below(prng, 3)],
         .propose = (unsigned)prng_below(prng, 60),
         .barrier = (unsigned)prng_below(prng, 20),
@@ -63,39 +63,39 @@ static unsigned drawn_server(struct net *net)
     return 1 + (unsigned)prng_below(&net->prng, net->count);
 }
 
-static void disturb(struct net *net, const struct weather *weather)
+static void disturb(struct net *net, const struct fault_rates *rates)
 {
     unsigned a = drawn_server(net), b = drawn_server(net);
     struct net_server *server = &net->servers[a];
 
-    if (a != b && likely(net, weather->cut)) {
+    if (a != b && likely(net, rates->cut)) {
         net_cut(net, a, b);
     }
-    if (likely(net, weather->join)) {
+    if (likely(net, rates->join)) {
         net_join(net, a, b);
     }
-    if (likely(net, weather->hold)) {
+    if (likely(net, rates->hold)) {
         net_hold(net, a, b, true);
     }
-    if (likely(net, weather->release)) {
+    if (likely(net, rates->release)) {
         net_hold(net, a, b, false);
     }
-    if (likely(net, weather->pause)) {
+    if (likely(net, rates->pause)) {
         server->paused = true;
     }
-    if (likely(net, weather->go_on)) {
+    if (likely(net, rates->go_on)) {
         server->paused = false;
     }
-    if (likely(net, weather->hold)) {
+    if (likely(net, rates->hold)) {
         server->disk_held = true;
     }
-    if (likely(net, weather->release)) {
+    if (likely(net, rates->release)) {
         server->disk_held = false;
     }
-    if (server->zab != NULL && likely(net, weather->crash)) {
+    if (server->zab != NULL && likely(net, rates->crash)) {
         net_crash(net, a);
     }
-    if (net->servers[b].zab == NULL && likely(net, weather->start)) {
+    if (net->servers[b].zab == NULL && likely(net, rates->start)) {
         net_start(net, b);
     }
 }
@@ -149,73 +149,73 @@ static void black_out(struct net *net)
 }
 
 /* What takes votes away for a while. */
-static void lose(struct net *net, const struct weather *weather)
+static void lose(struct net *net, const struct fault_rates *rates)
 {
     unsigned id = drawn_server(net);
     struct net_server *server = &net->servers[id];
 
     if (server->zab == NULL) {
-        if (likely(net, weather->wipe) && net_can_spare(net, id)) {
+        if (likely(net, rates->wipe) && net_can_spare(net, id)) {
             net_wipe(net, id);
         }
         return;
     }
-    if (net_leader(net) == id && likely(net, weather->resign)) {
+    if (net_leader(net) == id && likely(net, rates->resign)) {
         net_resign(net, id);
     }
     if ((net_role(net, id) == ZAB_FOLLOWING ||
          net_role(net, id) == ZAB_OBSERVING) &&
-        likely(net, weather->diverge) && net_can_spare(net, id)) {
+        likely(net, rates->diverge) && net_can_spare(net, id)) {
         net_diverge(net, id);
     }
 }
 
-static void happen(struct net *net, const struct weather *weather)
+static void happen(struct net *net, const struct fault_rates *rates)
 {
     unsigned leader = net_leader(net);
 
     if (leader != 0 && !net->servers[leader].paused) {
-        if (likely(net, weather->propose)) {
+        if (likely(net, rates->propose)) {
             (void)net_propose(net, leader);
         }
-        if (likely(net, weather->replace)) {
+        if (likely(net, rates->replace)) {
             (void)net_replace(net, leader);
         }
         if (zab_can_propose(net->servers[leader].zab) &&
-            likely(net, weather->barrier)) {
+            likely(net, rates->barrier)) {
             net_barrier(net, leader);
         }
     }
-    disturb(net, weather);
-    lose(net, weather);
-    if (likely(net, weather->strike)) {
+    disturb(net, rates);
+    lose(net, rates);
+    if (likely(net, rates->strike)) {
         strike(net, drawn_server(net));
     }
-    if (likely(net, weather->blackout)) {
+    if (likely(net, rates->blackout)) {
         black_out(net);
     }
-    if (likely(net, weather->tick) || !net_step(net)) {
+    if (likely(net, rates->tick) || !net_step(net)) {
         net_tick(net);
     }
 }
 
-void weather_storms(struct net *net, unsigned storms, unsigned events)
+void faults_inject(struct net *net, unsigned rounds, unsigned events)
 {
-    struct weather weather;
+    struct fault_rates rates;
 
-    for (unsigned storm = 0; storm < storms; storm++) {
+    for (unsigned round = 0; round < rounds; round++) {
         if (likely(net, 500)) {
-            weather_mend(net);
+            faults_repair(net);
             net_run(net, (unsigned)prng_below(&net->prng, 60));
         }
-        draw(net, &weather);
+        draw(net, &rates);
         for (unsigned i = 0; i < events; i++) {
-            happen(net, &weather);
+            happen(net, &rates);
         }
     }
 }
 
-void weather_runs(weather_claim claim, size_t least)
+void faults_check_property(faults_property_fn property, size_t least)
 {
     size_t tried = 0;
 
@@ -230,10 +230,10 @@ void weather_runs(weather_claim claim, size_t least)
                           .history_bytes_max = seed % 5 == 0 ? 200 : 0,
                           .checkpoint_every = seed % 4 == 1 ? 6 : 0});
         net_start_all(net);
-        weather_storms(net, 12, 300);
-        weather_mend(net);
+        faults_inject(net, 12, 300);
+        faults_repair(net);
         net_run_until(net, net_all_equal, 500);
-        tried += claim(net);
+        tried += property(net);
         net_finish(net);
         free(net);
     }

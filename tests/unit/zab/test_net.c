@@ -158,7 +158,7 @@ Test(zab_net, an_epoch_can_be_left_out)
 /* Whatever happened: connected and left alone they settle, and go on. */
 static void heal(struct net *net)
 {
-    weather_mend(net);
+    faults_repair(net);
     net_run_until(net, net_all_equal, 500);
     for (unsigned i = 0; i < 3; i++) {
         net_run_until(net, net_all_serve, 100); /* an epoch may end here */
@@ -189,7 +189,7 @@ static void run_seed(uint64_t seed)
     options.payload_max = prng_below(&prng, 4) == 0 ? 100000 : 0;
     net_init(net, &options);
     net_start_all(net);
-    weather_storms(net, STORMS, EVENTS);
+    faults_inject(net, STORMS, EVENTS);
     heal(net);
     net_finish(net);
     free(net);

@@ -59,7 +59,7 @@ static size_t l21(const struct net *net)
 
 Test(zab_paper, step_l_2_1_new_leader_goes_to_who_promised_behind_the_history)
 {
-    weather_runs(l21, 200);
+    faults_check_property(l21, 200);
 }
 
 /* f.2.1: a follower that has promised the epoch accepts the whole history and
@@ -91,7 +91,7 @@ static size_t f21(const struct net *net)
 
 Test(zab_paper, step_f_2_1_the_epoch_is_taken_up_with_the_whole_history)
 {
-    weather_runs(f21, 200);
+    faults_check_property(f21, 200);
 }
 
 static struct net *serving(uint64_t seed, unsigned voters)
@@ -197,7 +197,7 @@ static size_t l22(const struct net *net)
 
 Test(zab_paper, step_l_2_2_a_quorum_takes_the_epoch_up_before_it_begins)
 {
-    weather_runs(l22, 200);
+    faults_check_property(l22, 200);
 }
 
 /* f.2.2: a follower delivers the initial history when the leader commits it,
@@ -231,7 +231,7 @@ static size_t f22(const struct net *net)
 
 Test(zab_paper, step_f_2_2_the_initial_history_is_delivered_when_committed)
 {
-    weather_runs(f22, 200);
+    faults_check_property(f22, 200);
 }
 
 /* ---- Phase 3, broadcast */
@@ -269,7 +269,7 @@ static size_t l31(const struct net *net)
 
 Test(zab_paper, step_l_3_1_proposals_are_sent_in_order_and_of_the_epoch)
 {
-    weather_runs(l31, 1000);
+    faults_check_property(l31, 1000);
 }
 
 /* l.3.2: what a quorum has acknowledged, the leader itself being in it with its
@@ -314,7 +314,7 @@ static size_t l32(const struct net *net)
 
 Test(zab_paper, step_l_3_2_what_a_quorum_acknowledged_is_committed)
 {
-    weather_runs(l32, 1000);
+    faults_check_property(l32, 1000);
 }
 
 /* f.3.1: the leader is ready, that is proposes, when the initial history is
@@ -340,7 +340,7 @@ static size_t f31(const struct net *net)
 
 Test(zab_paper, step_f_3_1_a_leader_is_ready_with_the_initial_history_delivered)
 {
-    weather_runs(f31, 50);
+    faults_check_property(f31, 50);
 }
 
 /* f.3.2: a follower accepts proposals in the order in which they come, each
@@ -379,7 +379,7 @@ static size_t f32(const struct net *net)
 
 Test(zab_paper, step_f_3_2_proposals_are_accepted_in_the_order_they_come)
 {
-    weather_runs(f32, 1000);
+    faults_check_property(f32, 1000);
 }
 
 /* f.3.3: a follower delivers what its leader has committed, behind all that
@@ -412,7 +412,7 @@ static size_t f33(const struct net *net)
 
 Test(zab_paper, step_f_3_3_what_the_leader_committed_is_delivered)
 {
-    weather_runs(f33, 1000);
+    faults_check_property(f33, 1000);
 }
 
 /* l.3.3: a server that asks to follow while the leader broadcasts gets the
@@ -491,7 +491,7 @@ static size_t f11(const struct net *net)
 
 Test(zab_paper, step_f_1_1_a_follower_tells_its_last_promise)
 {
-    weather_runs(f11, 500);
+    faults_check_property(f11, 500);
 }
 
 struct completion {
@@ -557,7 +557,7 @@ static size_t l11(const struct net *net)
 
 Test(zab_paper, step_l_1_1_a_new_epoch_is_above_the_promises_of_a_quorum)
 {
-    weather_runs(l11, 100);
+    faults_check_property(l11, 100);
 }
 
 /* f.1.2: a follower that promised less makes its promise of the epoch, and only
@@ -589,7 +589,7 @@ static size_t f12(const struct net *net)
 
 Test(zab_paper, step_f_1_2_a_later_epoch_is_promised_then_acknowledged)
 {
-    weather_runs(f12, 100);
+    faults_check_property(f12, 100);
 }
 
 Test(zab_paper, step_f_1_2_no_promise_leaves_before_the_disk_has_it)
@@ -675,5 +675,5 @@ static size_t l12(const struct net *net)
 
 Test(zab_paper, step_l_1_2_the_initial_history_is_the_latest_of_a_quorum)
 {
-    weather_runs(l12, 100);
+    faults_check_property(l12, 100);
 }

@@ -47,7 +47,7 @@ static size_t integrity(const struct net *net)
 
 Test(zab_paper, integrity_what_is_delivered_was_proposed)
 {
-    weather_runs(integrity, 1000);
+    faults_check_property(integrity, 1000);
 }
 
 /* Total order: when some process delivers a before b, everyone that delivers b
@@ -71,7 +71,7 @@ static size_t total_order(const struct net *net)
 
 Test(zab_paper, total_order_all_deliver_in_one_order)
 {
-    weather_runs(total_order, 1000);
+    faults_check_property(total_order, 1000);
 }
 
 /* Agreement: when one process delivers a and another b, then the first delivers
@@ -97,7 +97,7 @@ static size_t agreement(const struct net *net)
 
 Test(zab_paper, agreement_of_two_histories_one_begins_the_other)
 {
-    weather_runs(agreement, 1000);
+    faults_check_property(agreement, 1000);
 }
 
 /* Local primary order: what one primary broadcasts is delivered in the order in
@@ -125,7 +125,7 @@ static size_t local_primary_order(const struct net *net)
 
 Test(zab_paper, local_primary_order_an_epoch_is_delivered_from_its_beginning)
 {
-    weather_runs(local_primary_order, 1000);
+    faults_check_property(local_primary_order, 1000);
 }
 
 /* Global primary order: what an earlier primary has broadcast is delivered
@@ -149,7 +149,7 @@ static size_t global_primary_order(const struct net *net)
 
 Test(zab_paper, global_primary_order_epochs_are_delivered_in_order)
 {
-    weather_runs(global_primary_order, 100);
+    faults_check_property(global_primary_order, 100);
 }
 
 /* Primary integrity: a primary has delivered, before it broadcasts, whatever of
@@ -180,7 +180,7 @@ static size_t primary_integrity(const struct net *net)
 
 Test(zab_paper, primary_integrity_a_leader_has_delivered_all_before_its_epoch)
 {
-    weather_runs(primary_integrity, 1000);
+    faults_check_property(primary_integrity, 1000);
 }
 
 /* What the proof of it rests on: the initial history of an epoch holds all that
@@ -205,7 +205,7 @@ static size_t leader_has_all(const struct net *net)
 
 Test(zab_paper, the_history_of_a_leader_holds_all_that_was_delivered)
 {
-    weather_runs(leader_has_all, 50);
+    faults_check_property(leader_has_all, 50);
 }
 
 /* An epoch has one primary: of its promises and its takings-up a quorum each is
@@ -231,5 +231,5 @@ static size_t one_leader(const struct net *net)
 
 Test(zab_paper, an_epoch_has_one_leader)
 {
-    weather_runs(one_leader, 100);
+    faults_check_property(one_leader, 100);
 }
