@@ -435,7 +435,7 @@ int corral_add_watch(struct corral *client, const char *path,
     if (watch == NULL || watch->fn == NULL ||
         (mode != CORRAL_WATCH_PERSISTENT && mode != CORRAL_WATCH_RECURSIVE)) {
         return reason_bad_arguments(
-            "the watch is NULL or the watch mode is invalid");
+            "the watch or its callback is NULL, or the watch mode is invalid");
     }
     return submit_path_request(client, &request, &request.path_type.path, path,
                                &watching, done, arg);

@@ -482,8 +482,9 @@ void conn_disconnect(struct corral *client, const char *reason)
         handle_connection_loss(client);
         return;
     }
-    client_log(client, CORRAL_LOG_INFO, "no session from %s: %s", server,
-               reason);
+    /* tools/corral/client.c parses this line to count the attempts. */
+    client_log(client, CORRAL_LOG_INFO,
+               "cannot establish a session with %s: %s", server, reason);
     search->reason = reason;
     client_set_failure(
         client,

@@ -423,7 +423,7 @@ static void diagnose_warning(struct server_state *state)
         state->certificate_days < CERTIFICATE_DAYS) {
         warn_certificate_expiry(state);
         advice = "renew the certificate (the server reloads it automatically); "
-                 "see docs/operate/security.md, \"TLS for clients\"";
+                 "see docs/operate/security.md, \"Renewing a certificate\"";
     } else if (state->damaged > 0) {
         (void)snprintf(state->warning, sizeof(state->warning),
                        "corrupt data was quarantined in damaged.%lld",

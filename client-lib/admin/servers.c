@@ -52,7 +52,7 @@ static const char *advice_for_no_reply(const char *why)
     }
     return strstr(why, "expired") != NULL
                ? "renew the certificate; see docs/operate/security.md, "
-                 "\"TLS for clients\""
+                 "\"Renewing a certificate\""
                : "check the client and server certificates; see "
                  "docs/operate/security.md, \"TLS for clients\"";
 }

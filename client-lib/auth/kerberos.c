@@ -94,10 +94,8 @@ static const char *format_credentials_error(struct kerberos *kerberos,
 {
     return kerberos->keytab == NULL
                ? format_gss_error(kerberos, major, minor, "", "")
-               : format_gss_error(
-                     kerberos, major, minor,
-                     "cannot get Kerberos credentials from keytab ",
-                     kerberos->keytab);
+               : format_gss_error(kerberos, major, minor, "cannot use keytab ",
+                                  kerberos->keytab);
 }
 
 /* Acquires credentials into cache, or checks the default cache if cache is

@@ -187,7 +187,7 @@ static zhandle_t *open_with_sasl(const struct init_args *opening,
 
     if (options.sasl == NULL) {
         LOG_ERROR(opening->log_callback,
-                  "SASL: none of the mechanisms is DIGEST-MD5 or GSSAPI");
+                  "SASL: the mechanism list must include DIGEST-MD5 or GSSAPI");
         errno = EINVAL;
         return NULL;
     }

@@ -35,7 +35,7 @@ static bool is_transient_failure(const char *reason)
 static void on_client_log(void *arg, enum corral_log_level level,
                           const char *line)
 {
-    static const char attempt[] = "no session from ";
+    static const char attempt[] = "cannot establish a session with ";
     const char *reason = strstr(line, ": ");
     struct cli *cli = arg;
 

@@ -131,7 +131,7 @@ def test_a_misspelt_path_and_an_empty_password_are_named() -> None:
     page.type('dialog input[name=path]', '/shpo')
     page.type('dialog input[name=id]', 'shop:')
     page.click('dialog button.primary')
-    page.see('password is empty', 'dialog .error')
+    page.see('password must not be empty', 'dialog .error')
     page.type('dialog input[name=id]', SHOP)
     page.click('dialog button.primary')
     page.see('/shpo does not exist', '.toast.error')

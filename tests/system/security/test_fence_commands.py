@@ -265,7 +265,7 @@ def test_quotas_above_one_another() -> None:
         equal(web('PUT', '/v1/quota/shop/cart/a', '{"count":9}').status, 204)
         cli('create', '/shop/cart/a/b')
         says(cli, 9, 'corral quota list', 'create', '/shop/cart/a/c')
-        says(cli, 0, 'the ancestor /shop also applies\n',
+        says(cli, 0, 'the quota on its ancestor /shop\n',
              'quota', 'list', '/shop/cart/a')
         equal([(quota['path'], quota['used_count'])
                for quota in cli.json('quota', 'list', '/')],

@@ -321,8 +321,9 @@ static void print_ancestor_quotas(struct cli *cli, struct corral *client,
         *slash = '\0';
         if (read_quota(cli, client, node, QUOTA_LIMITS, &limit) == CORRAL_OK &&
             has_limit(&limit)) {
-            cli_notice(cli, "the quota on the ancestor %.512s also applies",
-                       node[top] == '\0' ? "/" : node + top);
+            cli_notice(
+                cli, "this path is subject to the quota on its ancestor %.512s",
+                node[top] == '\0' ? "/" : node + top);
         }
     }
 }

@@ -143,13 +143,17 @@ static size_t count_responding_servers(const struct servers *servers)
     return count;
 }
 
+static bool is_degraded(const struct servers *servers)
+{
+    return !servers->healthy || servers->voters_up != servers->voters;
+}
+
 /* Describes how many voter failures an available ensemble can tolerate. */
 static void describe_fault_tolerance(const struct servers *servers, char *text,
                                      size_t size)
 {
     size_t quorum = servers->voters / 2 + 1, up = servers->voters_up;
-    const char *state =
-        servers->healthy && up == servers->voters ? "Healthy" : "Degraded";
+    const char *state = is_degraded(servers) ? "Degraded" : "Healthy";
     const char *more = up < servers->voters ? " more" : "";
 
     if (up <= quorum) {
@@ -172,7 +176,7 @@ static void describe_fault_tolerance(const struct servers *servers, char *text,
 static void print_quorum_summary(const struct cli *cli,
                                  const struct servers *servers)
 {
-    size_t quorum = servers->voters / 2 + 1, up = servers->voters_up;
+    size_t quorum = servers->voters / 2 + 1;
     size_t answers = count_responding_servers(servers);
     char line[200];
 
@@ -189,12 +193,12 @@ static void print_quorum_summary(const struct cli *cli,
     }
     if (servers->voters < 2 || servers->missing > 0) {
         if (!servers->serves) {
-            cli_println(cli, CLI_RED,
-                        answers > 0
-                            ? "Unavailable: no server is serving clients."
-                            : "Unavailable: no server replied. If the ensemble "
-                              "has other "
-                              "servers, specify one with -s HOST:PORT.");
+            cli_println(
+                cli, CLI_RED,
+                answers > 0
+                    ? "Unavailable: no server is serving clients."
+                    : "Unavailable: no server replied. If the ensemble "
+                      "has other servers, specify one with -s HOST:PORT.");
         }
         return;
     }
@@ -212,7 +216,7 @@ static void print_quorum_summary(const struct cli *cli,
     }
     cli_println(cli,
                 !servers->serves       ? CLI_RED
-                : up < servers->voters ? CLI_YELLOW
+                : is_degraded(servers) ? CLI_YELLOW
                                        : CLI_PLAIN,
                 line);
 }
