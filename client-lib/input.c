@@ -244,9 +244,10 @@ static void on_reply(struct corral *client, struct slice frame,
     /* Apache ZooKeeper closes the connection after it rejects an unknown
      * operation, but it may answer a few more requests first. Close the
      * connection now, so that it cannot break during the traversal that
-     * replaces a rejected search. */
+     * replaces a rejected search. Only ZooKeeper replies with a zxid of -1; an
+     * older Corral server keeps the connection open. */
     if (pending.op == ZK_OP_FIND && result.code == CORRAL_UNIMPLEMENTED &&
-        conn->phase == CONN_UP) {
+        (int64_t)header->zxid == -1 && conn->phase == CONN_UP) {
         conn_disconnect(client, "the server does not support searches");
     }
 }

@@ -35,18 +35,32 @@ Test(reply, answers_come_in_order_and_once)
     fake_finish(&fake);
 }
 
-Test(reply, a_rejected_search_closes_the_connection)
+static void reject_search(struct fake *fake, struct call *call, zxid_t zxid)
+{
+    struct client_reply reply = {
+        .op = ZK_OP_ERROR, .zxid = zxid, .code = ZK_UNIMPLEMENTED};
+
+    cr_assert_eq(client_find(fake->client, "/", &(struct zk_find_request){0},
+                             call_done, call),
+                 CORRAL_OK);
+    reply.xid = fake_expect(fake, ZK_OP_FIND).xid;
+    fake_reply(fake, &reply);
+}
+
+Test(reply, only_a_search_that_zookeeper_rejects_closes_the_connection)
 {
     struct fake fake;
-    struct call call = {.count = 0};
+    struct call by_corral = {.count = 0}, by_zookeeper = {.count = 0};
 
     fake_start(&fake, FAKE_TIMEOUT_MS);
-    cr_assert_eq(client_find(fake.client, "/", &(struct zk_find_request){0},
-                             call_done, &call),
-                 CORRAL_OK);
-    fake_code(&fake, fake_expect(&fake, ZK_OP_FIND).xid, ZK_UNIMPLEMENTED);
+    reject_search(&fake, &by_corral, 7);
+    fake_until_called(&fake, &by_corral);
+    call_was(&by_corral, CORRAL_UNIMPLEMENTED);
+
+    /* This search arrives on the same connection. */
+    reject_search(&fake, &by_zookeeper, (zxid_t)-1);
     fake_until_gone(&fake);
-    call_was(&call, CORRAL_UNIMPLEMENTED);
+    call_was(&by_zookeeper, CORRAL_UNIMPLEMENTED);
     fake_finish(&fake);
 }
 
