@@ -125,7 +125,7 @@ def one_to_three_and_back(e: Growing) -> None:
     assert 'leader' in told and "with 'corral server add'" in told, told
     one.corral('member', 'add', e.line(four, ':observer'))
     wait_for(lambda: four.mode() == 'observer', 'an observer')
-    assert 'no vote' in one.corral('leader', 'move', '4', status=1)
+    assert 'not a voter' in one.corral('leader', 'move', '4', status=1)
     one.corral('member', 'promote', '4')
     wait_for(lambda: four.mode() == 'follower', 'a voter')
     one.corral('member', 'demote', '4')
@@ -338,7 +338,7 @@ def slips(e: Ensemble, whole: str) -> None:
             ('--members', whole + ',server.7=h', 'server.7=h: '),
             ('--members', whole + ',group.1=7', 'an unknown server'),
             ('--members', whole + ',sever.7=h:1:2', 'invalid line'),
-            ('--members', many, 'has 62 at most'),
+            ('--members', many, 'at most 62 servers'),
             ('--add', 'server.7=a:1:2;3,7=b:1:2;3', 'duplicate server ID'),
             ('--members', ' ', 'the server list is empty'),
             ('--add', '', 'the server list is empty'),

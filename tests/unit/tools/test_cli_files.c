@@ -146,8 +146,8 @@ Test(cli_copy, what_an_import_would_leave_out_is_named)
         {"{\"nodes\":1,\"more\":2}", "\"more\""},
         {"{\"nodes\":\"1\"}", "\"nodes\""},
         {"{\"path\":\"/a\",\"data\":null} {\"path\":\"/b\",\"data\":null}",
-         "follows"},
-        {"{\"path\":\"/a\",\"data\":null},", "follows"},
+         "after the JSON value"},
+        {"{\"path\":\"/a\",\"data\":null},", "after the JSON value"},
         {"{\"error\":\"NO_AUTH\",\"code\":-102,\"message\":\"x\"}", "error"},
     };
 
