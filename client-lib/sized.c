@@ -19,7 +19,8 @@ int sized_copy(void *ours, size_t ours_size, const void *given, size_t size)
     for (size_t i = ours_size; i < size; i++) {
         if (bytes[i] != 0) {
             return reason_bad_arguments(
-                "the struct sets a field that libcorral %s does not support",
+                "a struct argument sets a field that libcorral %s does not "
+                "support (upgrade the library)",
                 corral_version());
         }
     }

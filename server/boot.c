@@ -296,8 +296,7 @@ int boot_open(struct config *config, struct restart_state *previous,
             "dataDir contains data from an unfinished ZooKeeper migration: "
             "restore the migrateFrom lines in zoo.cfg, or move the contents of "
             "dataDir elsewhere. If this server has already served clients with "
-            "this data, which release 0.2.0 allowed, run corrald "
-            "--new-ensemble");
+            "this data under release 0.2.0, run corrald --new-ensemble");
     }
     config->follows_sources =
         config->sources_count > 0 &&

@@ -136,9 +136,10 @@ static int report_pending_quarantine(struct store *store)
     char path[STORE_PATH_SIZE];
 
     store_fs_join_path(path, store->fs.data_dir, "state.0");
-    return store_fs_report_corruption(&store->fs, path, 0,
-                                      "corruption was found earlier, and "
-                                      "quarantining the data has not finished");
+    return store_fs_report_corruption(
+        &store->fs, path, 0,
+        "an earlier run found corruption but stopped before it had quarantined "
+        "the data");
 }
 
 static bool has_data_files(const struct store *store)

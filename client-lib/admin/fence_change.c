@@ -217,8 +217,8 @@ static const char *check_fence_exists(const struct fence_change *change)
     }
     switch (change->action) {
         case FENCE_ENFORCE:
-            return "no dry-run subtree ACL to enforce at this path (specify an "
-                   "ACL)";
+            return "no ACL was specified, and this path has no dry-run subtree "
+                   "ACL to enforce";
         case FENCE_REMOVE_TRIAL:
             return "no dry-run subtree ACL at this path";
         case FENCE_REMOVE:

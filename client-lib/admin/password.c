@@ -66,9 +66,9 @@ const char *password_hash(const struct corral_acl *entry, struct buf *id)
         return NULL;
     }
     if (strcmp(strchrnul(entry->id, ':'), ":x") == 0) {
-        return "\"x\" is the server's placeholder for a hidden password hash "
-               "(specify the password, or use auth::cdrwa for the --auth "
-               "credentials)";
+        return "invalid password \"x\": getacl prints x in place of a hidden "
+               "password hash (specify the real password, or use auth::cdrwa "
+               "for your --auth user)";
     }
     return password_hash_login(entry->id, id);
 }

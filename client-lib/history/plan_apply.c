@@ -76,10 +76,10 @@ static void fail_permission_denied(struct plan *plan,
         parent->states[PLAN_NOW] == NULL) {
         plan_complete(
             plan, CORRAL_NO_AUTH,
-            "cannot restore the children of %.512s: its restored ACL or a "
-            "subtree ACL (fence) does not allow you to create them, and a "
-            "transaction cannot set the ACL afterward. Retry as the superuser, "
-            "or use an import, which sets such ACLs last: " EXPORT_IMPORT_HINT,
+            "cannot restore the children of %.512s: the znode's restored ACL "
+            "or a subtree ACL (fence) does not give you CREATE permission. "
+            "Retry as the superuser, or use export and import, which can set "
+            "the znode's ACL after creating the children: " EXPORT_IMPORT_HINT,
             parent->path, (uint64_t)plan->out.zxid);
         return;
     }
@@ -233,7 +233,7 @@ void plan_dry_run(struct plan *plan)
 static void on_acl_set(void *arg, const struct corral_result *result);
 
 static void record_acl_failure(struct plan *plan, struct corral_step *step,
-                               int code, const char *what)
+                               int code, const char *what, const char *cause)
 {
     char reason[REASON_MAX];
 
@@ -242,7 +242,7 @@ static void record_acl_failure(struct plan *plan, struct corral_step *step,
         (void)snprintf(
             reason, sizeof(reason),
             "the transaction was committed, but the ACL of %.512s %s (%s)",
-            step->path, what, corral_code_text(code));
+            step->path, what, cause);
         set_plan_result(plan, code, reason);
     }
 }
@@ -263,7 +263,8 @@ static void set_next_acl(struct plan *plan)
         if (code == CORRAL_OK) {
             return;
         }
-        record_acl_failure(plan, step, code, "was not set");
+        record_acl_failure(plan, step, code, "was not set",
+                           corral_code_text(code));
     }
     invoke_callback(plan);
 }
@@ -278,14 +279,16 @@ static void on_acl_set(void *arg, const struct corral_result *result)
         record_acl_failure(plan, step, result->code,
                            result->code == CORRAL_CONNECTION_LOSS
                                ? "may not have been set"
-                               : "was not set");
+                               : "was not set",
+                           corral_code_text(result->code));
     } else if (result->stat->czxid != step->now->stat.czxid) {
         /* Report a failure if the ACL was set on a different znode. setACL
          * checks only the ACL version, so it also succeeds on a znode that was
          * deleted and re-created. */
         record_acl_failure(
-            plan, step, CORRAL_BAD_VERSION,
-            "was set on a znode that another client had just re-created");
+            plan, step, CORRAL_BAD_VERSION, "may be wrong",
+            "another client re-created the znode, and the old ACL was applied "
+            "to the new znode; check it with corral getacl");
     }
     set_next_acl(plan);
 }

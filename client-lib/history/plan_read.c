@@ -385,8 +385,8 @@ static void handle_deletions_page(struct plan_reader *job,
         begin_revert(job, CORRAL_AT_ZXID, cause->zxid - 1);
     } else {
         fail_plan(job, job->saw_gap ? CORRAL_HISTORY_UNKNOWN : CORRAL_NO_NODE,
-                  "no deletion that you can read was found for this path in "
-                  "the server's history");
+                  "the server's history contains no deletion of this path, or "
+                  "you do not have permission to read the deleted znode");
     }
 }
 

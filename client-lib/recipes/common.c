@@ -139,15 +139,15 @@ int recipe_set_lost_error(int cause)
 {
     switch (cause) {
         case CORRAL_NO_NODE:
-            reason_set("its znode was deleted by a client or because the "
-                       "session expired");
+            reason_set("the recipe's ephemeral znode was deleted, either by a "
+                       "client or because the session expired");
             break;
         case CORRAL_LOST:
             reason_set(REASON_NO_SERVER);
             break;
         case CORRAL_NO_AUTH:
-            reason_set("permission to read its znode was revoked by a change "
-                       "to an ACL or a subtree ACL (fence)");
+            reason_set("this client can no longer read the recipe's znode "
+                       "because an ACL or a subtree ACL (fence) has changed");
             break;
         default:
             reason_set(corral_code_text(cause));

@@ -220,7 +220,8 @@ static void on_read(struct counter *counter, const struct corral_result *result)
         code = parse_value(counter, result->data, result->data_len);
     }
     if (code == CORRAL_DATA_INCONSISTENCY) {
-        reason_set("the znode's data is not a number in the chosen layout");
+        reason_set("the znode's data is not a number in the format of the "
+                   "counter's layout (kazoo or Curator)");
     }
     if (counter->step == STEP_VERIFY &&
         (found ? !write_was_not_applied(counter, before)

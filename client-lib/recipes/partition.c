@@ -431,7 +431,8 @@ int corral_partition_give(struct corral_partition *partition, int number,
         code = CORRAL_CLOSING;
     } else if (!share->asked) {
         code = recipe_set_invalid_state_error(
-            "the partition was lost, or its release was not requested");
+            "cannot release the partition: this member has lost it, or has not "
+            "received CORRAL_SHARE_ASKED for it");
     } else {
         share->asked = false;
         share->token = 0;

@@ -18,7 +18,8 @@ static void reply_with_redaction_result(struct call *call,
     if (!whole) {
         json_text(json, "error", "INCOMPLETE");
         json_text(json, "message",
-                  "the redaction did not complete on all servers");
+                  "the redaction is incomplete on at least one server; repeat "
+                  "the request");
     }
     call_reply(call, whole ? 200 : 503);
 }

@@ -48,8 +48,9 @@ static void check_dynamic_entries(struct config_parser *parser, size_t from)
         entry->overridden = true;
         if (strcmp(entry->key, "version") == 0) {
             config_error(parser, entry->line,
-                         "version is not allowed in a dynamicConfigFile: the "
-                         "version is the suffix of the file name");
+                         "key version is not allowed in a dynamicConfigFile; "
+                         "remove this line (the file name suffix specifies the "
+                         "configuration version)");
         } else {
             config_error(parser, entry->line,
                          "key %s is not allowed in a dynamicConfigFile, which "

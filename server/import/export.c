@@ -185,10 +185,11 @@ static int write_myid(struct export_state *state, const char *dir,
     if (access(path, F_OK) != 0) {
         record_created_path(state, path);
     } else if (has_other_myid(path, server)) {
-        (void)snprintf(state->text, sizeof(state->text),
-                       "cannot write %s: it identifies another server (remove "
-                       "it, or export to a new directory)",
-                       path);
+        (void)snprintf(
+            state->text, sizeof(state->text),
+            "cannot write %s: the file already contains another server's ID "
+            "(remove the file, or export to a new directory)",
+            path);
         mem_free(path);
         return ERR_IO;
     }

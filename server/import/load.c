@@ -216,8 +216,8 @@ static int check_logs_complete(const struct loaded_data *loaded,
         return 0;
     }
     (void)snprintf(text, APACHE_TEXT_SIZE,
-                   "the newest snapshot is corrupt, and the logs end before "
-                   "it, at zxid 0x%" PRIx64,
+                   "the newest snapshot is corrupt, and the transaction logs "
+                   "are too old to replace it: they end at zxid 0x%" PRIx64,
                    loaded->zxid);
     return ERR_MALFORMED;
 }

@@ -151,9 +151,9 @@ static int add_self_to_members(struct recovery_run *recovery)
             "is unknown; add the server.N lines to its configuration");
     }
     if (recovery->members.count >= MEMBERS_RECORD_MAX) {
-        return report_failure(
-            "this server was removed, and the ensemble already has the "
-            "maximum number of members; use another server's data");
+        return report_failure("this server was removed from the ensemble and "
+                              "cannot be added back because the member list is "
+                              "full; run this command on another server");
     }
     recovery->members =
         members_copy_with(&recovery->members, self, recovery->arena);
@@ -317,9 +317,11 @@ static int confirm_recovery(const struct recovery_run *recovery)
     if (recovery->options->assume_yes) {
         return recovery->running_count == 0
                    ? 0
-                   : report_failure("a server that must be stopped is still "
-                                    "running. If another program is using its "
-                                    "port, run this command without --yes");
+                   : report_failure(
+                         "another server is still running; stop the servers "
+                         "marked STILL RUNNING and try again. If an unrelated "
+                         "program is listening on such a server's election "
+                         "port, omit --yes and confirm at the prompt");
     }
     (void)printf("Type yes to continue: ");
     (void)fflush(stdout);

@@ -307,8 +307,8 @@ static uint64_t drop_peers_over_frame_limit(struct net_peer *net,
         if (peer_is_in_mask(&net->members[i], peers) && conn != NULL &&
             size > peer_frame_max(conn->version)) {
             peers &= ~(UINT64_C(1) << net->members[i].slot);
-            peer_link_fail(conn,
-                           "a record is too large for the peer's version");
+            peer_link_fail(
+                conn, "a record is too large for the peer's protocol version");
         }
     }
     return peers;

@@ -181,8 +181,9 @@ static bool report_misplaced_state(const char *data_dir, const char *name)
     (void)fprintf(
         stderr,
         "corral-container: cannot start: %s contains Corral data, but the "
-        "configured data directory %s does not (mount the data there, or "
-        "remove its volume to start with an empty tree)\n",
+        "configured data directory %s does not (mount the data at the "
+        "configured directory, or remove the volume that holds the data to "
+        "start with an empty tree)\n",
         state, name);
     mem_free(state);
     return true;
@@ -211,8 +212,9 @@ bool layout_report_misplaced_data(const struct settings *settings,
     (void)fprintf(
         stderr,
         "corral-container: cannot start: found ZooKeeper data in %s, but the "
-        "configured data directory is %s (mount the data there to import it, "
-        "or remove its volume to start with an empty tree)\n",
+        "configured data directory is %s (to import the data, mount it at the "
+        "configured directory; to start with an empty tree, remove the volume "
+        "that holds the data)\n",
         other, named_data);
     mem_free(other);
     return true;

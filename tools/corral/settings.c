@@ -335,11 +335,12 @@ int cli_settings_apply(struct cli *cli, enum cli_settings_use use)
 
         return !conflicts
                    ? CLI_OK
-                   : cli_error(cli, CLI_USAGE,
-                               "this command must not use the credentials or "
-                               "TLS settings that the shell read from %.512s "
-                               "(run it outside the corral shell)",
-                               settings->path);
+                   : cli_error(
+                         cli, CLI_USAGE,
+                         "cannot run this command in the shell, because it "
+                         "would inherit the credentials or TLS settings from "
+                         "%.512s (run it outside the corral shell)",
+                         settings->path);
     }
     if (use == CLI_SETTINGS_NONE) {
         return CLI_OK;

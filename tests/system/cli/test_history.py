@@ -430,7 +430,7 @@ def test_a_refusal_names_a_way_that_works() -> None:
                                          delete=True, admin=True)])
         for path, status, wanted in (
                 ('/large', 1, 'do not fit in one transaction'),
-                ('/closed', 6, 'does not allow you to create them')):
+                ('/closed', 6, 'does not give you CREATE permission')):
             before = nodes(zk, path)
             cli('deleteall', path)
             error = said(cli, 'revert', '--deleted', path, '-y', status=status)
@@ -455,7 +455,7 @@ def test_undo_below_an_unreadable_root() -> None:
         zk.set_acls('/', [BOB_ALL])
         zk.set('/open', b'new')
         zxid = last(zk)
-        assert 'specify a PATH' in said(cli, 'undo', zxid, '-y', status=6)
+        assert 'undo ZXID PATH' in said(cli, 'undo', zxid, '-y', status=6)
         equal(steps(cli, 'undo', zxid, '/open', '-y'), ['set /open'])
 
 

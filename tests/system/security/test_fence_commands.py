@@ -119,7 +119,7 @@ def test_each_refusal_names_its_cause() -> None:
                 (2, 'letters cdrwa', 'set /shop digest:shop:secret'),
                 (2, 'too few', 'try /shop'),
                 (1, 'invalid ACL scheme or ID', 'set /shop digets:a:b:r'),
-                (3, 'no dry-run.*specify an ACL', 'set /shop'),
+                (3, 'no ACL was specified.*no dry-run', 'set /shop'),
                 (3, 'no subtree ACL at', 'remove /shop'),
                 (3, 'no subtree ACL found above, at or below', 'list /shop'),
                 (0, 'does not exist yet', 'set /shpo read'),

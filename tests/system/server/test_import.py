@@ -152,7 +152,7 @@ def test_places() -> None:
         said = corrald('--import', place.data, '--import-log', 'none',
                        place.config, status=1)
         assert 'skipped a corrupt snapshot' in said, said
-        assert 'the logs end before it, at zxid 0x639' in said, said
+        assert 'too old to replace it: they end at zxid 0x639' in said, said
         os.mkdir(os.path.join(place.data, 'importing'))
         said = corrald(place.config, status=1)
         assert 'was interrupted' in said, said

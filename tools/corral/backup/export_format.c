@@ -58,8 +58,8 @@ static void parse_line_object(struct export_line *node, struct buf *why)
 
     /* GET /v1/export writes such a line when it fails. */
     if (has_key(json, "error")) {
-        reason = "the export is incomplete because it failed with the error on "
-                 "this line";
+        reason = "the file is incomplete: this line reports an error that "
+                 "interrupted the export (export the subtree again)";
     } else if (has_key(json, EXPORT_MARK)) {
         reason = input_validate_object(json, EXPORT_MARK " root", "", why)
                      ? parse_header(node)

@@ -176,10 +176,11 @@ static int set_deferred_acls(struct import *import, int status)
                  corral_connect_wait(import->client, import->cli->timeout_ms) ==
                      CORRAL_OK);
         if (code != CORRAL_OK) {
-            int failed = cli_fail(import->cli, code,
-                                  "import: cannot replace the temporary ACL, "
-                                  "which allows only you",
-                                  node->path);
+            int failed =
+                cli_fail(import->cli, code,
+                         "import: cannot set the exported ACL, so the znode "
+                         "keeps a temporary ACL that gives access only to you",
+                         node->path);
 
             status = status == CLI_OK ? failed : status;
         }
@@ -285,7 +286,7 @@ int import_check_parents(struct import *import)
         if (import_parent_may_have_wrapped(parent)) {
             cli_notice(import->cli,
                        "warning: new sequential znodes below %.512s will sort "
-                       "before a child whose name ends in %" PRId64,
+                       "before an imported child whose name ends in %" PRId64,
                        parent->path, parent->highest_seen);
         }
         if (exceeds_create_limit(import, parent) && import->renumber) {

@@ -504,11 +504,12 @@ static int wait_for_restore_result(struct cli *cli, struct restore *restore)
                              "completed; nothing was replaced");
         }
         if (cli->signal != 0 || clock_monotonic_ms() >= end_ms) {
-            return cli_error(cli, CLI_UNREACHABLE,
-                             "restore: cannot determine the outcome; the "
-                             "restore succeeded if the czxid of " CONFIG_PATH
-                             " is no longer 0x%" PRIx64,
-                             (uint64_t)restore->before);
+            return cli_error(
+                cli, CLI_UNREACHABLE,
+                "restore: cannot determine the outcome; to check, run 'corral "
+                "stat " CONFIG_PATH
+                "': the restore succeeded if the czxid differs from 0x%" PRIx64,
+                (uint64_t)restore->before);
         }
         (void)usleep(POLL_INTERVAL_MS * 1000);
     }

@@ -277,12 +277,13 @@ static int wait_before_retry(struct membership_change *change, uint64_t number,
 
     if (now_ms >= change->until_ms) {
         return cli_error(change->cli, CLI_TIMED_OUT,
-                         "%s: timed out (--wait): %s (server %" PRIu64 ")",
-                         change->what, why, number);
+                         "%s: --wait timed out for server %" PRIu64 ": %s",
+                         change->what, number, why);
     }
     if (now_ms >= change->note_ms) {
         change->note_ms = now_ms + NOTICE_INTERVAL_MS;
-        cli_notice(change->cli, "server %" PRIu64 ": %s", number, why);
+        cli_notice(change->cli, "server %" PRIu64 ": %s; retrying", number,
+                   why);
     }
     if ((cli_wait(change->cli, -1, RETRY_INTERVAL_MS) & CLI_WAKE_SIGNAL) != 0) {
         return cli_signal_exit_status(change->cli, change->cli->signal);
@@ -330,11 +331,11 @@ static int request_change(struct membership_change *change,
                 change, number,
                 action == CORRAL_MEMBERS_REMOVE
                     ? "the remaining servers would not have a quorum"
-                    : "waiting for the server to synchronize; see 'corral "
-                      "status' for its progress");
+                    : "the server has not synchronized with the leader yet "
+                      "(see 'corral status')");
         } else if (is_transient_error(code)) {
-            status =
-                wait_before_retry(change, number, "waiting for the leader");
+            status = wait_before_retry(change, number,
+                                       "the leader is unreachable or busy");
         } else {
             return report_change_error(change, action, code);
         }

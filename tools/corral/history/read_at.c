@@ -201,9 +201,10 @@ int cli_history_report_error(const struct cli *cli,
     int status;
 
     if (page->code == CORRAL_NO_AUTH && reason[0] == '\0') {
-        reason = "permission denied (both past and current ACLs and subtree "
-                 "ACLs apply, and only the superuser can read a znode that was "
-                 "deleted during a gap in the history; " CLI_AS_OPERATOR ")";
+        reason =
+            "permission denied: the past ACL, the current ACL and any subtree "
+            "ACL must all allow the read. A znode that was deleted during a "
+            "gap in the history requires the superuser (" CLI_AS_OPERATOR ")";
     }
     if (page->code == CORRAL_OK || reason[0] == '\0') {
         return cli_fail(cli, page->code, history->what, history->path);

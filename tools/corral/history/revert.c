@@ -63,8 +63,8 @@ static struct corral_page make_plan(struct corral *client, void *arg)
     }
     page = plan_error_to_page(job->plan);
     if (page.code == CORRAL_NO_AUTH && job->options.kind == CORRAL_PLAN_UNDO) {
-        page.reason = "permission denied (after the zxid, specify a PATH that "
-                      "you can read)";
+        page.reason = "permission denied (use 'undo ZXID PATH' with a PATH "
+                      "that you can read)";
     }
     return page;
 }

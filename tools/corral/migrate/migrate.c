@@ -211,7 +211,8 @@ static int complete_migration(struct migration *migration)
     }
     if (!wait_until_no_leader(migration)) {
         return migration_roll_back(
-            migration, "an unreachable ZooKeeper server is still the leader");
+            migration,
+            "a ZooKeeper server that could not be stopped is still the leader");
     }
     epoch = best->epoch > zxid_epoch(best->last) ? best->epoch
                                                  : zxid_epoch(best->last);
@@ -645,12 +646,12 @@ static int run_migrate_command(struct cli *cli, const struct cli_args *args)
         const struct zookeeper_host *host =
             migration_find_local_host(&migration);
 
-        status = cli_error(
-            cli, CLI_FAILED,
-            "ZooKeeper server %" PRId64
-            " has the local address %s in migrateFrom.server.%" PRId64
-            "; use its host name instead on at least one Corral server",
-            host->id, host->name, host->id);
+        status = cli_error(cli, CLI_FAILED,
+                           "cannot locate ZooKeeper server %" PRId64
+                           " because %s is a local address; specify its host "
+                           "name in migrateFrom.server.%" PRId64
+                           " on at least one Corral server",
+                           host->id, host->name, host->id);
     } else {
         status = fn(&migration);
     }

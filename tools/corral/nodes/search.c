@@ -53,8 +53,8 @@ static int search_by_walking(struct cli_search *search)
     if ((search->request.kinds & (ZK_FIND_CONTAINER | ZK_FIND_TTL)) != 0) {
         return cli_error(
             search->cli, CLI_FAILED,
-            "%s: cannot search by this kind: the server does not distinguish "
-            "container and TTL znodes from persistent znodes",
+            "%s: cannot search for container or TTL znodes: the server does "
+            "not distinguish them from persistent znodes",
             search->what);
     }
     cli_notice(search->cli,

@@ -94,8 +94,8 @@ static bool is_connected(const void *client)
 static int run_inside_barrier(struct cli *cli, const struct cli_args *args,
                               struct corral_double_barrier *barrier)
 {
-    const struct cli_holding holding = {.held = is_connected,
-                                        .arg = cli->client};
+    const struct cli_holding holding = {
+        .name = "barrier membership", .held = is_connected, .arg = cli->client};
     const struct job_options options = {.command = args->command,
                                         .stdin_fd = -1};
     int status = CLI_OK;

@@ -53,6 +53,7 @@ struct lock_command {
     const struct cli_args *args;
     struct corral *client;
     struct corral_claim *claim;
+    const char *resource; /* the name of what is held, for messages */
 };
 
 void cli_post_done_event(void *arg, int code)
@@ -201,6 +202,7 @@ static int run_command_with_lock(struct lock_command *hold)
     char node[400];
     char *env[4] = {0};
     const struct cli_holding holding = {
+        .name = hold->resource,
         .held = is_held,
         .arg = hold->claim,
         .revocable = cli_has_opt(hold->args, CLI_OPTION_REVOCABLE),
@@ -355,7 +357,12 @@ enum corral_layout cli_get_layout_option(const struct cli_args *args)
 static int run_lock_command(struct cli *cli, const struct cli_args *args,
                             enum corral_claim_kind kind)
 {
-    struct lock_command hold = {.cli = cli, .args = args};
+    struct lock_command hold = {.cli = cli,
+                                .args = args,
+                                .resource = kind == CORRAL_LEADER ? "leadership"
+                                            : kind == CORRAL_SEMAPHORE
+                                                ? "semaphore lease"
+                                                : "lock"};
     const char *data = cli_opt_value(args, CLI_OPTION_DATA);
     const struct corral_claim_options options = {
         .kind = kind,

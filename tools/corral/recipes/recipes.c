@@ -177,7 +177,8 @@ static int run_with_item(struct cli *cli, const struct cli_args *args,
                          const struct corral_item *item)
 {
     char *env[] = {text_printf("CORRAL_ITEM=%s", corral_item_name(item)), NULL};
-    const struct cli_holding holding = {.held = is_item_held, .arg = item};
+    const struct cli_holding holding = {
+        .name = "queue item lock", .held = is_item_held, .arg = item};
     const struct job_options options = {.command = args->command,
                                         .extra_env = env,
                                         .stdin_fd =

@@ -22,7 +22,8 @@ static void handle_revocations(struct cli *cli,
     }
 }
 
-static void report_loss(const struct cli *cli)
+static void report_loss(const struct cli *cli,
+                        const struct cli_holding *holding)
 {
     const char *cause = "no server replied in time";
 
@@ -32,8 +33,8 @@ static void report_loss(const struct cli *cli)
         cause = "its znode was deleted or became inaccessible";
     }
     (void)cli_error(cli, CLI_LOST,
-                    "ownership lost because %s; terminating the command",
-                    cause);
+                    "%s lost because %s; terminating the command",
+                    holding->name, cause);
 }
 
 static int supervise_while_held(struct supervisor *supervisor,
@@ -50,7 +51,7 @@ static int supervise_while_held(struct supervisor *supervisor,
         }
         if (job->lost && !reported) {
             reported = true;
-            report_loss(supervisor->cli);
+            report_loss(supervisor->cli, holding);
         }
         if (job_is_done(supervisor, job)) {
             break;
@@ -71,7 +72,8 @@ int cli_run_while_held(struct cli *cli, const struct cli_holding *holding,
 
     if (!holding->held(holding->arg) || corral_time_left_ms(cli->client) <= 0) {
         return cli_error(cli, CLI_LOST,
-                         "ownership lost before the command could start");
+                         "%s lost before the command could start",
+                         holding->name);
     }
     supervisor_begin(&supervisor, cli, SUPERVISE_HOLDER);
     status = job_start(&supervisor, options, &job);

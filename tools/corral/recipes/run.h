@@ -6,6 +6,7 @@
 
 /* Describes the resource that must remain held while the command runs. */
 struct cli_holding {
+    const char *name; /* names the resource in messages, such as "lock" */
     bool (*held)(const void *arg);
     const void *arg;
     bool revocable; /* CORRAL_REVOKED stops the command */
