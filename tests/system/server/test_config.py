@@ -296,8 +296,8 @@ def test_found_configurations_serve_but_not_their_data() -> None:
             assert server.wait_exit() == 1
             for log in (checked.stderr.decode(), server.log_text()):
                 assert 'found ZooKeeper data in ' + snapshot in log, log
-                assert 'corrald --import ' + snapshot.split('/version-2')[0] in \
-                    log, log
+                directory = snapshot.split('/version-2')[0]
+                assert 'corrald --import ' + directory in log, log
             assert not os.path.exists(os.path.join(top, 'datalog'))
             os.unlink(snapshot)
             server.start()
