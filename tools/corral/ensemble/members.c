@@ -23,6 +23,7 @@
 
 #define CONFIG_PATH "/zookeeper/config"
 #define RETRY_INTERVAL_MS 300
+#define NO_SERVER UINT64_MAX /* The change concerns no single server. */
 #define NOTICE_INTERVAL_MS 10000
 
 struct membership_change {
@@ -274,16 +275,19 @@ static int wait_before_retry(struct membership_change *change, uint64_t number,
                              const char *why)
 {
     int64_t now_ms = clock_monotonic_ms();
+    char server[32] = "";
 
+    if (number != NO_SERVER) {
+        (void)snprintf(server, sizeof(server), "server %" PRIu64 ": ", number);
+    }
     if (now_ms >= change->until_ms) {
         return cli_error(change->cli, CLI_TIMED_OUT,
-                         "%s: --wait timed out for server %" PRIu64 ": %s",
-                         change->what, number, why);
+                         "%s: --wait timed out: %s%s", change->what, server,
+                         why);
     }
     if (now_ms >= change->note_ms) {
         change->note_ms = now_ms + NOTICE_INTERVAL_MS;
-        cli_notice(change->cli, "server %" PRIu64 ": %s; retrying", number,
-                   why);
+        cli_notice(change->cli, "%s%s; retrying", server, why);
     }
     if ((cli_wait(change->cli, -1, RETRY_INTERVAL_MS) & CLI_WAKE_SIGNAL) != 0) {
         return cli_signal_exit_status(change->cli, change->cli->signal);
@@ -446,7 +450,8 @@ static int bootstrap_from_standalone(struct membership_change *change,
         buf_printf(&all, "%s%s", i > 0 ? "," : "", line);
         mem_free(line);
     }
-    status = request_change(change, CORRAL_MEMBERS_ADD, buf_text(&all), 1);
+    status =
+        request_change(change, CORRAL_MEMBERS_ADD, buf_text(&all), NO_SERVER);
     buf_deinit(&all);
     return status == CLI_OK ? read_members(change) : status;
 }
@@ -732,7 +737,7 @@ static int run_upgrade_finish(struct cli *cli, const struct cli_args *args)
     begin_membership_change(cli, args, &change);
     status = read_members(&change);
     if (status == CLI_OK && !change.records) {
-        status = request_change(&change, CORRAL_MEMBERS_UPGRADE, "", 0);
+        status = request_change(&change, CORRAL_MEMBERS_UPGRADE, "", NO_SERVER);
     }
     if (status == CLI_OK && cli->json) {
         struct json json = cli_json_begin(NULL, NULL);
