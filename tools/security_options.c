@@ -70,6 +70,16 @@ static bool read_password(struct security_options *access, const char *path,
     return err == 0;
 }
 
+/* Returns a copy of name that access owns. The original may be freed first, as
+ * the words of a line of the corral shell are. */
+static const char *keep_name(struct security_options *access,
+                             enum security_option option, const char *name)
+{
+    mem_free(access->names[option]);
+    access->names[option] = mem_copy_text(name);
+    return access->names[option];
+}
+
 bool security_set_option(struct security_options *access,
                          enum security_option option, const char *value)
 {
@@ -86,13 +96,13 @@ bool security_set_option(struct security_options *access,
             set_tls(access, CORRAL_TLS_INSECURE);
             return true;
         case ACCESS_TLS_CA:
-            options->tls_ca = value;
+            options->tls_ca = keep_name(access, option, value);
             break;
         case ACCESS_TLS_CERT:
-            options->tls_cert = value;
+            options->tls_cert = keep_name(access, option, value);
             break;
         case ACCESS_TLS_KEY:
-            options->tls_key = value;
+            options->tls_key = keep_name(access, option, value);
             break;
         case ACCESS_TLS_PASSWORD:
             if (!read_password(access, value, &access->tls_password)) {
@@ -109,10 +119,10 @@ bool security_set_option(struct security_options *access,
             options->sasl_password = access->sasl_password;
             return true;
         case ACCESS_SASL_KEYTAB:
-            options->sasl_keytab = value;
+            options->sasl_keytab = keep_name(access, option, value);
             return true;
         case ACCESS_SASL_SERVICE:
-            options->sasl_service = value;
+            options->sasl_service = keep_name(access, option, value);
             return true;
         case ACCESS_OPTIONS:
             return true;
@@ -131,6 +141,7 @@ void security_options_deinit(struct security_options *access)
     mem_free(access->mechanism);
     for (size_t i = 0; i < ACCESS_OPTIONS; i++) {
         wipe_and_free(access->variables[i]);
+        mem_free(access->names[i]);
     }
     *access = (struct security_options){.tls_chosen = false};
 }

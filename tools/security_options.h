@@ -63,11 +63,13 @@ struct security_options {
     char *mechanism, *tls_password, *sasl_password; /* owned by this struct */
     /* Owned copies of the environment variables, indexed by option. */
     char *variables[ACCESS_OPTIONS];
+    /* Owned copies of the file and service names, indexed by option. */
+    char *names[ACCESS_OPTIONS];
     char why[256];
 };
 
-/* Applies an option, overriding any earlier value. value is not copied and must
- * outlive access. On failure, returns false with the reason in access->why. */
+/* Applies an option, overriding any earlier value. value is copied. On failure,
+ * returns false with the reason in access->why. */
 bool security_set_option(struct security_options *access,
                          enum security_option option, const char *value);
 /* Sets the TLS mode to "on", "off", "any-name" or "insecure". On failure,

@@ -96,12 +96,24 @@ static int convert_decimal_zxid(struct cli *cli, struct cli_args *args,
     int64_t zxid;
     enum cli_decimal kind = cli_parse_decimal_zxid(args->values[index], &zxid);
 
+    if (kind == CLI_ZXID_OR_DATE) {
+        return cli_error(cli, CLI_USAGE,
+                         "%s: --%s %" PRId64 " is ambiguous (use 0x%" PRIx64
+                         " for a zxid, or write a date as 2026-01-31T14:30)",
+                         args->name, args->options[index].name, zxid,
+                         (uint64_t)zxid);
+    }
     if (kind == CLI_ZXID_OR_TIME) {
+        int64_t ms = zxid;
+
+        while (ms > CLI_UNIX_TIME_MAX_MS) {
+            ms /= 1000;
+        }
         return cli_error(cli, CLI_USAGE,
                          "%s: --%s %" PRId64 " is ambiguous (use 0x%" PRIx64
                          " for a zxid, or @%" PRId64 ".%03d for a Unix time)",
                          args->name, args->options[index].name, zxid,
-                         (uint64_t)zxid, zxid / 1000, (int)(zxid % 1000));
+                         (uint64_t)zxid, ms / 1000, (int)(ms % 1000));
     }
     if (kind == CLI_DECIMAL_ZXID) {
         (void)snprintf(args->zxids[index], sizeof(args->zxids[index]),
@@ -175,9 +187,14 @@ static int check_options(struct cli *cli, struct cli_args *args)
     return CLI_OK;
 }
 
-/* Returns true if the command can run a program but "--" has not been seen. */
+/* Returns true if the command can run a program but there is no "--". */
 static bool may_lack_separator(const struct parser *parser)
 {
+    for (int i = parser->at; i < parser->count; i++) {
+        if (strcmp(parser->words[i], "--") == 0) {
+            return false;
+        }
+    }
     return parser->command != NULL &&
            (parser->command->flags & CLI_RUNS) != 0 &&
            parser->args->command == NULL;

@@ -32,8 +32,8 @@ enum {
 const struct cli_option cli_global_options[] = {
     {GLOBAL_SERVER, "servers", "HOSTS",
      .help = "connect to one of these servers, given as HOST:PORT,...[/CHROOT] "
-             "(default: CORRAL_SERVERS, or " CLI_DEFAULT_HOSTS
-             "); also spelled --server"},
+             "(default: CORRAL_SERVERS, the configuration file, "
+             "or " CLI_DEFAULT_HOSTS "); also spelled --server"},
     {GLOBAL_SERVER, "server", .value = "HOSTS"},
     {GLOBAL_TIMEOUT, "timeout", "DURATION",
      .help = "request this session timeout, and wait this long for a "

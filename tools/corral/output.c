@@ -376,26 +376,47 @@ bool cli_can_prompt(void)
     return isatty(STDERR_FILENO) == 1 && tcgetpgrp(STDIN_FILENO) == getpgrp();
 }
 
-int cli_ask_confirmation(const struct cli *cli, const char *what)
+/* Waits until standard input is readable. Returns false if a termination signal
+ * arrives first. */
+static bool wait_for_answer(struct cli *cli)
 {
-    /* The shell receives Ctrl-C through signal_fd, which is -1 otherwise. */
+    /* The shell receives Ctrl-C through signal_fd, which is -1 otherwise. It
+     * also receives SIGWINCH there, which must not cancel the question. */
     struct pollfd fds[] = {{STDIN_FILENO, POLLIN, 0},
                            {cli->signal_fd, POLLIN, 0}};
+    int ready;
+
+    do {
+        ready = poll(fds, 2, -1);
+        if (ready < 0 && errno != EINTR) {
+            return true; /* Fall back to a blocking read. */
+        }
+        if (cli_is_interrupted(cli)) {
+            return false;
+        }
+    } while (ready < 0 || fds[0].revents == 0);
+    return true;
+}
+
+int cli_ask_confirmation(struct cli *cli, const char *what)
+{
     char answer[256] = "";
 
     (void)fflush(stdout);
     (void)fprintf(stderr, "Type yes to continue: ");
-    while (poll(fds, 2, -1) < 0 && errno == EINTR) {
-    }
-    if (fds[1].revents != 0 || fgets(answer, sizeof(answer), stdin) == NULL ||
+    clearerr(stdin); /* An earlier question may have been answered by Ctrl-D. */
+    if (!wait_for_answer(cli) || fgets(answer, sizeof(answer), stdin) == NULL ||
         strcmp(answer, "yes\n") != 0) {
-        return cli_error(cli, CLI_FAILED, "%s: canceled; nothing was changed",
-                         what);
+        return cli_error(cli,
+                         cli->signal != 0
+                             ? cli_signal_exit_status(cli, cli->signal)
+                             : CLI_FAILED,
+                         "%s: canceled; nothing was changed", what);
     }
     return CLI_OK;
 }
 
-int cli_confirm(const struct cli *cli, const char *what)
+int cli_confirm(struct cli *cli, const char *what)
 {
     if (cli->shell || isatty(STDIN_FILENO) != 1) {
         return cli_error(cli, CLI_USAGE,

@@ -42,10 +42,10 @@ int cli_error_about(const struct cli *cli, int status, const char *text,
  * input and standard error connected to a terminal. */
 bool cli_can_prompt(void);
 /* Prompts for confirmation and returns CLI_OK if the user types "yes". */
-int cli_ask_confirmation(const struct cli *cli, const char *what);
+int cli_ask_confirmation(struct cli *cli, const char *what);
 /* Like cli_ask_confirmation(), but fails with a message that --yes is required
  * if there is no terminal, or in the shell. */
-int cli_confirm(const struct cli *cli, const char *what);
+int cli_confirm(struct cli *cli, const char *what);
 /* Returns true if messages must be JSON. Unlike cli->json, the result is also
  * correct while the command line is being parsed. */
 bool cli_wants_json(const struct cli *cli);

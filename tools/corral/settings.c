@@ -118,6 +118,9 @@ static int validate_value(struct cli *cli, enum key key, const char *value)
         return cli_error(cli, CLI_USAGE, "the value of %s must not be quoted",
                          keys[key].name);
     }
+    if (strstr(value, " #") != NULL || strstr(value, "\t#") != NULL) {
+        return cli_error(cli, CLI_USAGE, "a comment must be on its own line");
+    }
     if (key == KEY_SERVERS) {
         if (hosts_create(value, true, 0, &hosts, &why) != 0) {
             return cli_error_about(cli, CLI_USAGE, why, value);
@@ -175,7 +178,9 @@ static int parse_line(struct cli *cli, struct slice line, unsigned number)
  * file can have the user's credentials sent to a server of their choice. */
 static const char *check_permissions(const struct stat *info)
 {
-    if (!S_ISREG(info->st_mode)) {
+    /* Permit /dev/null. Only root can create a device, but any user can create
+     * a named pipe. */
+    if (S_ISCHR(info->st_mode)) {
         return NULL;
     }
     if ((info->st_mode & S_IWOTH) != 0) {

@@ -23,7 +23,7 @@ enum cli_settings_use {
  * reads the file, and later calls fail if the settings in effect are not
  * permitted for this use. Reports any error and returns the exit status. */
 int cli_settings_apply(struct cli *cli, enum cli_settings_use use);
-/* Frees the settings. cli->hosts and cli->access may point into them. */
+/* Frees the settings. cli->hosts may point into them. */
 void cli_settings_free(struct cli *cli);
 
 #endif

@@ -211,20 +211,40 @@ bool cli_parse_duration(const char *text, int64_t max, int64_t *ms)
     return true;
 }
 
+/* Returns true if number is a Unix time from 2017 to 2033 in milliseconds,
+ * microseconds or nanoseconds. */
+static bool resembles_unix_time(int64_t number)
+{
+    while (number > CLI_UNIX_TIME_MAX_MS) {
+        number /= 1000;
+    }
+    return number >= INT64_C(1500000000000);
+}
+
+/* Returns true if number has the form YYYYMMDDhhmm, with a year from 2000 to
+ * 2099. */
+static bool resembles_date(int64_t number)
+{
+    int64_t month = number / 1000000 % 100, day = number / 10000 % 100;
+
+    return number / INT64_C(10000000000) == 20 && month >= 1 && month <= 12 &&
+           day >= 1 && day <= 31 && number / 100 % 100 < 24 &&
+           number % 100 < 60;
+}
+
 enum cli_decimal cli_parse_decimal_zxid(const char *text, int64_t *zxid)
 {
     /* Corral's first epoch is 1, so smaller numbers are not zxids. */
     const int64_t zxid_min = INT64_C(1) << 32;
-    /* Unix times in milliseconds from 2017 to 2033. */
-    const int64_t time_min = INT64_C(1500000000000);
-    const int64_t time_max = INT64_C(2000000000000);
 
     if (text[strspn(text, DIGITS)] != '\0' ||
         !parse_int(slice_from_text(text), 0, zxid_min, INT64_MAX, zxid)) {
         return CLI_NOT_DECIMAL_ZXID;
     }
-    return *zxid >= time_min && *zxid <= time_max ? CLI_ZXID_OR_TIME
-                                                  : CLI_DECIMAL_ZXID;
+    if (resembles_date(*zxid) || resembles_date(*zxid / 100)) {
+        return CLI_ZXID_OR_DATE;
+    }
+    return resembles_unix_time(*zxid) ? CLI_ZXID_OR_TIME : CLI_DECIMAL_ZXID;
 }
 
 bool cli_parse_size(const char *text, int64_t *bytes)

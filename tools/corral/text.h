@@ -38,10 +38,14 @@ bool cli_parse_int(const char *text, int64_t min, int64_t max, int64_t *value);
  * milliseconds. */
 bool cli_parse_duration(const char *text, int64_t max, int64_t *ms);
 
+/* The latest Unix time that a decimal zxid is assumed to be confused with. */
+#define CLI_UNIX_TIME_MAX_MS INT64_C(2000000000000)
+
 enum cli_decimal {
     CLI_NOT_DECIMAL_ZXID,
     CLI_DECIMAL_ZXID,
-    CLI_ZXID_OR_TIME /* The number could also be a Unix time in milliseconds. */
+    CLI_ZXID_OR_TIME, /* The number could also be a Unix time. */
+    CLI_ZXID_OR_DATE  /* The number could also be YYYYMMDDhhmm[ss]. */
 };
 /* Parses a zxid in decimal, as the JSON output prints it in a stat. */
 enum cli_decimal cli_parse_decimal_zxid(const char *text, int64_t *zxid);

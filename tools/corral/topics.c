@@ -59,7 +59,7 @@ static const char configuration_text[] =
     "environment takes precedence over the file. Credentials that you specify "
     "replace the file's credentials of the same kind. For example, --auth "
     "replaces 'auth-file', and --sasl replaces both the SASL user and the "
-    "password file.\n"
+    "password file. An empty CORRAL_AUTH also replaces 'auth-file'.\n"
     "\n"
     "The credentials and TLS settings in the file apply only to the servers "
     "that the file names, or to " CLI_DEFAULT_HOSTS " if the file names no "
@@ -70,7 +70,8 @@ static const char configuration_text[] =
     "membership.\n"
     "\n"
     "The 'guard' and 'web' commands connect on behalf of other programs and "
-    "users, so they never take credentials from the file. The 'migrate' "
+    "users, so they never take credentials from the file. They use only "
+    "'servers', 'timeout', 'tls' and 'tls-ca'. The 'migrate' "
     "commands and 'web NAME=HOSTS' name their own servers and ignore the "
     "file.\n"
     "\n"
@@ -155,10 +156,12 @@ static const char time_text[] =
     "    now                         the current state\n"
     "    start                       the start of the gap-free history\n"
     "\n"
+    "A relative time requires a unit and cannot have a fraction.\n"
+    "\n"
     "A decimal number is accepted as a zxid unless it is ambiguous. A number "
-    "below 4294967296 could be a duration or a Unix time, and a number from "
-    "1500000000000 to 2000000000000 could be a Unix time in milliseconds. "
-    "Write such a zxid in hexadecimal.\n";
+    "is ambiguous if it is below 4294967296, or if it looks like a recent Unix "
+    "time (in milliseconds, microseconds or nanoseconds) or a date such as "
+    "202601311430. Write such a zxid in hexadecimal.\n";
 
 static const char input_text[] =
     "A DATA argument is stored exactly as given. To pass binary data, encode "

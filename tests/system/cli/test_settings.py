@@ -62,6 +62,7 @@ def test_options_override_the_environment_and_the_file() -> None:
     equal(users(), ['alice'])
     equal(users('--auth', 'digest:bob:x'), ['bob'])
     equal(users(CORRAL_AUTH='digest:bob:x'), ['bob'])
+    equal(users(CORRAL_AUTH=''), [])
     equal(users('--auth-file', write('empty', '')), [])
     equal(cli('get', '/name', env={'CORRAL_SERVERS': ''}), 'first')
     equal(cli('get', '/name', env={'CORRAL_SERVERS': second}), 'second')
@@ -123,6 +124,11 @@ def test_proxies_and_migrations_do_not_use_the_credentials() -> None:
         '-t', '0.1', 'migrate', 'status', first)[2].decode()
 
 
+def test_a_file_name_outlives_its_line_of_the_shell() -> None:
+    assert home + '/no-ca.pem' in error(
+        stdin=b'version --tls-ca %s/no-ca.pem\nls /\n' % home.encode())
+
+
 def test_errors_name_the_line() -> None:
     for text, wanted in (
             ('authfile = a', 'unknown key "authfile" (did you mean auth-file'),
@@ -132,6 +138,7 @@ def test_errors_name_the_line() -> None:
             ('servers = b:1', 'servers is already set on line 1'),
             ('timeout =', 'missing value for timeout'),
             ('timeout = soon', 'invalid timeout'),
+            ('tls = on # Note', 'a comment must be on its own line'),
             ('tls = yes', 'invalid tls value "yes"'),
             ('tls-ca = "ca.pem"', 'the value of tls-ca must not be quoted'),
             ('auth-file = missing', 'cannot read credentials from')):
@@ -146,6 +153,10 @@ def test_errors_name_the_line() -> None:
 def test_a_file_that_anyone_can_modify_is_rejected() -> None:
     os.chmod(configure('servers = %s\n' % first), 0o666)
     assert 'all users can modify it' in error('ls', '/')
+    pipe = os.path.join(home, 'pipe')
+    os.mkfifo(pipe)
+    os.chmod(pipe, 0o666)
+    assert 'all users can modify it' in error('ls', '/', CORRAL_CONFIG=pipe)
 
 
 if __name__ == '__main__':

@@ -5,6 +5,7 @@ their cause."""
 
 import os
 import re
+import signal
 import subprocess
 import sys
 from typing import Iterator
@@ -73,6 +74,7 @@ def test_errors_name_the_cause() -> None:
             ('lock /x ./deploy.sh', 2,
              'missing -- before the command to run: ./deploy.sh'),
             ('lock /x ls -l', 2, 'missing -- before the command to run: ls'),
+            ('lock /x y --bad -- true', 2, 'unknown option: --bad'),
             ('counter /text 1', 1, 'does not contain a number')):
         code, _, err = cli.result(*line.split())
         assert code == status and wanted in err.decode(), (line, code, err)
@@ -84,8 +86,11 @@ def test_durations_and_decimal_zxids() -> None:
     zxid = str(cli.json('create', '/value', 'old')[0]['stat']['czxid'])
     changed = cli.json('set', '/value', 'new')[0]['stat']
     equal(cli('get', '--at', zxid, '/value'), 'old')
-    status, _, err = cli.result('get', '--at', '1769869800123', '/value')
-    assert status == 2 and b'@1769869800.123' in err, err
+    for number, wanted in (('1769869800123', b'@1769869800.123'),
+                           ('1769869800123456789', b'@1769869800.123'),
+                           ('202601311430', b'write a date as')):
+        status, _, err = cli.result('get', '--at', number, '/value')
+        assert status == 2 and wanted in err, err
     cli('undo', '--yes', str(changed['mzxid']))
     equal(cli('get', '/value'), 'old')
     for duration in ('9.5', '1h30m', '30d'):
@@ -116,8 +121,22 @@ def test_a_redaction_is_confirmed_only_on_a_terminal() -> None:
     assert not is_redacted('\x03')  # Ctrl-C in the shell
     assert is_redacted('yes\r', *forget)
     assert is_redacted('', *forget, '--yes')
-    cli(*forget)  # A script is not asked.
+    cli(*forget)  # A job without a terminal is not asked.
     cli('log', '--yes', '/secret', status=2)
+
+
+def test_the_shell_asks_again_after_ctrl_d_and_ignores_a_resize() -> None:
+    cli('create', '/asked')
+    terminal = Terminal(cli, home=server.directory)
+    terminal.see('> ')
+    for answer, wanted in (('\x04', 'canceled'), ('yes\r', ': redacted')):
+        terminal.type('log --forget /asked\r')
+        terminal.see('Type yes to continue: ')
+        os.kill(terminal.pid, signal.SIGWINCH)
+        terminal.type(answer)
+        terminal.see(wanted + '(?s:.*)> ')
+    terminal.type('quit\r')
+    terminal.end()
 
 
 if __name__ == '__main__':

@@ -158,6 +158,17 @@ Test(cli_text, decimal_zxids_are_told_from_times)
                  CLI_NOT_DECIMAL_ZXID);
     cr_expect_eq(cli_parse_decimal_zxid("1769869800000", &zxid),
                  CLI_ZXID_OR_TIME);
+    cr_expect_eq(cli_parse_decimal_zxid("1769869800000000", &zxid),
+                 CLI_ZXID_OR_TIME);
+    cr_expect_eq(cli_parse_decimal_zxid("202601311430", &zxid),
+                 CLI_ZXID_OR_DATE);
+    cr_expect_eq(cli_parse_decimal_zxid("20260131143059", &zxid),
+                 CLI_ZXID_OR_DATE);
+    /* The first zxids of epoch 47 and of the epoch after a restore. */
+    cr_expect_eq(cli_parse_decimal_zxid("201863462913", &zxid),
+                 CLI_DECIMAL_ZXID);
+    cr_expect_eq(cli_parse_decimal_zxid("17596481011713", &zxid),
+                 CLI_DECIMAL_ZXID);
     cr_expect_eq(cli_parse_decimal_zxid("", &zxid), CLI_NOT_DECIMAL_ZXID);
 }
 

@@ -125,8 +125,8 @@ static void warn_if_path_unknown(struct cli *cli, const char *path,
     corral_page_free(kept);
 }
 
-/* Asks for confirmation if a user is at the terminal. Scripts are not asked,
- * because they have never needed --yes for this command. */
+/* Asks for confirmation if a user is at the terminal. Jobs without a terminal
+ * are not asked, because released versions did not require --yes. */
 static int confirm_redaction(struct cli *cli, const struct cli_args *args)
 {
     char *warning;

@@ -25,7 +25,7 @@ enum {
             .max = (type) == CLI_TIME ? FIND_AGE_MAX_MS : 0, .help = (text))
 #define CONDITIONS                                                             \
     CONDITION(FIND_BY_NAME, "name", "GLOB", CLI_TEXT,                          \
-              "the name matches a pattern with *, ? and [a-z]"),               \
+              "the name matches a pattern with '*', '?' and '[a-z]'"),         \
         CONDITION(FIND_BY_TEXT, "text", "TEXT", CLI_TEXT,                      \
                   "the data contains TEXT"),                                   \
         CONDITION(FIND_BY_KIND, "kind", "KIND,...", CLI_TEXT,                  \

@@ -109,6 +109,8 @@ static int report_update(struct cli *cli, int code, const struct cli_args *args)
 {
     bool is_acl = strcmp(args->name, "setacl") == 0;
     const char *path = args->words[0];
+    int64_t expected = cli_opt_number(args, 'v', -1);
+    int32_t current;
     char cause[128];
 
     if (code != CORRAL_BAD_VERSION ||
@@ -116,12 +118,15 @@ static int report_update(struct cli *cli, int code, const struct cli_args *args)
                            cli_reset_result_slot(cli)) != CORRAL_OK) {
         return cli_fail(cli, code, args->name, path);
     }
+    current = is_acl ? cli->answer->stat->aversion : cli->answer->stat->version;
+    if (current == expected) {
+        /* Another client changed the znode after the request had failed. */
+        return cli_fail(cli, code, args->name, path);
+    }
     (void)snprintf(cause, sizeof(cause),
                    "version mismatch: expected version %" PRId64
                    ", but the current version is %" PRId32,
-                   cli_opt_number(args, 'v', -1),
-                   is_acl ? cli->answer->stat->aversion
-                          : cli->answer->stat->version);
+                   expected, current);
     return cli_fail_because(cli, code, is_acl ? "set the ACL of" : args->name,
                             path, cause);
 }
