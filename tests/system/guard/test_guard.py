@@ -573,7 +573,8 @@ def test_refusals() -> None:
                 (state, ('--tls-ca', '/no/such'), '/no/such'),
                 (state, ('--sasl', 'DIGEST-MD5:bob'), 'a password'),
                 (state, ('--listen', '1'), 'also in the server list'),
-                (state, ('--user', 'root', '--user', 'nobody'), 'twice'),
+                (state, ('--user', 'root', '--user', 'nobody'),
+                 'more than once'),
                 (state, ('--user', 'root, nobody'), "' nobody'"),
                 (state, ('--release-delay', 'soon'), 'soon'),
                 (other, (), 'not a Corral state file')):
