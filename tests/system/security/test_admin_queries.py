@@ -187,7 +187,7 @@ def test_a_command_to_copy_does_what_it_says() -> None:
             equal(ask(link, 'create', path=path, data=b'x' * 2000),
                   {'path': path.encode()})
         _, _, notice = Cli(one.hosts).result('du', '/')
-        command = notice.decode().strip().partition('largest: corral ')[2]
+        command = notice.decode().strip().partition('run: corral ')[2]
         done = subprocess.run(
             ['/bin/sh', '-c', '"$CORRAL" --json ' + command], cwd=place,
             env=dict(os.environ, CORRAL=CORRAL, CORRAL_SERVERS=one.hosts),
