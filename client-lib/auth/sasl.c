@@ -83,8 +83,8 @@ static int validate_sasl_options(const struct corral_options *options,
         *mechanism = "GSSAPI";
         if (options->sasl_password != NULL) {
             return reason_bad_arguments(
-                "SASL: GSSAPI does not accept sasl_password (use a Kerberos "
-                "ticket or sasl_keytab)");
+                "SASL: GSSAPI requires a Kerberos ticket or sasl_keytab, and "
+                "does not accept sasl_password");
         }
         if (options->sasl_keytab != NULL &&
             !kerberos_keytab_readable(options->sasl_keytab)) {

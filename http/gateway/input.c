@@ -88,8 +88,8 @@ cJSON *input_parse_text(struct slice text, const char **why)
     cJSON *json;
 
     if (text.len > 0 && contains_nul(text)) {
-        *why = "JSON strings must not contain NUL (\\u0000); use data_base64 "
-               "for binary data";
+        *why = "JSON strings must not contain NUL (\\u0000); for binary data, "
+               "use data_base64";
         return NULL;
     }
     json = text.len == 0
