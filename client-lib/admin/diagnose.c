@@ -163,6 +163,7 @@ void diagnose_parse_replies(struct server_state *state, const char *srvr,
     state->disk_low = parse_number_field(mntr, "zk_disk_low\t");
     state->voters = parse_number_field(mntr, "zk_quorum_size\t");
     state->synced_followers = parse_number_field(mntr, "zk_synced_followers\t");
+    state->leader_uptime_ms = parse_number_field(mntr, "zk_leader_uptime\t");
     parse_health_fields(state, hlth);
     parse_history_fields(&state->history, hlth);
 }

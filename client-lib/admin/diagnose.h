@@ -46,7 +46,8 @@ struct server_state {
     /* The following fields come from mntr, and are STATE_UNKNOWN if not
      * reported. */
     int64_t disk_free_bytes, disk_low;
-    int64_t voters, synced_followers; /* reported only by the leader */
+    /* reported only by the leader */
+    int64_t voters, synced_followers, leader_uptime_ms;
     int64_t watches, ephemerals, data_bytes;
     /* The following fields come from hlth, a four-letter command that only
      * Corral supports. */

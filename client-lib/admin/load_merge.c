@@ -439,18 +439,19 @@ static void describe_load_source(const struct merge *merge, struct buf *out)
     }
 }
 
-static void build_summary(const struct merge *merge, struct buf *out)
+/* Writes a summary of the load. Returns true if it reports anything unusual. */
+static bool build_summary(const struct merge *merge, struct buf *out)
 {
     if (describe_missing_servers(merge, out)) {
-        return;
+        return true;
     }
     if (describe_slow_writes(merge, out) || describe_slow_reads(merge, out)) {
         describe_load_source(merge, out);
-        return;
+        return true;
     }
     if (describe_dominant_client(merge, out) ||
         describe_slowest_request(merge, out)) {
-        return;
+        return true;
     }
     buf_append_text(out, "No unusual load detected.");
     if (!merge->has_clients) {
@@ -458,6 +459,7 @@ static void build_summary(const struct merge *merge, struct buf *out)
                         " Only administrators can see per-client statistics: "
                         "corral --auth-file DATADIR/operator.auth top");
     }
+    return false;
 }
 
 /* ---- JSON output ---- */
@@ -594,16 +596,17 @@ void load_merge(const struct reports *reports, bool show_clients,
 {
     struct buf summary = {0};
     struct merge merge;
-    bool complete = true;
+    bool complete = true, has_finding;
 
     merge_load_reports(&merge, reports, show_clients);
     for (size_t i = 0; i < reports->count; i++) {
         complete &= merge.read[i] != NULL;
     }
-    build_summary(&merge, &summary);
+    has_finding = build_summary(&merge, &summary);
     json_open(json, NULL, '{');
     json_bool(json, "whole", complete);
     json_slice(json, "summary", buf_bytes(&summary));
+    json_bool(json, "has_finding", has_finding);
     write_rate(json, "requests_per_second", merge.requests);
     json_open(json, "operations_per_second", '{');
     for (size_t i = 0; i < merge.operations.count; i++) {

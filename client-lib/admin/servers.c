@@ -571,6 +571,7 @@ static void write_server_status(struct json *json, const struct server *server)
     write_number_or_null(json, "number",
                          state->number == 0 ? STATE_UNKNOWN
                                             : (int64_t)state->number);
+    json_bool(json, "reachable", state->answered);
     write_text_or_null(json, "role", state->role);
     write_text_or_null(json, "problem", state->problem);
     write_text_or_null(json, "warning", state->warning);
@@ -579,6 +580,7 @@ static void write_server_status(struct json *json, const struct server *server)
     write_text_or_null(json, "zxid", zxid);
     write_number_or_null(json, "lag", state->lag);
     write_number_or_null(json, "voters", state->voters);
+    write_number_or_null(json, "leader_uptime_ms", state->leader_uptime_ms);
     write_number_or_null(json, "connections", state->connections);
     write_number_or_null(json, "outstanding", state->outstanding);
     write_number_or_null(json, "received", state->received);

@@ -58,7 +58,7 @@ Test(load_merge, rates_are_added_up_and_the_loudest_is_named)
     HAS(json,
         "{\"whole\":true,\"summary\":\"10.0.0.7 sends 80% of all requests. To "
         "list its sessions, run: corral sessions --address 10.0.0.7\","
-        "\"requests_per_second\":1000,"
+        "\"has_finding\":true,\"requests_per_second\":1000,"
         "\"operations_per_second\":{\"getData\":850,\"setData\":150},");
     HAS(json, "\"addresses\":[{\"address\":\"10.0.0.7\",\"share\":0.799,"
               "\"requests_per_second\":799,\"bytes_per_second\":10240},");
@@ -137,6 +137,7 @@ Test(load_merge, only_administrators_see_who_asks)
     const char *json = merged(answers, 1);
 
     HAS(json, "\"loudest\":null");
+    HAS(json, "\"has_finding\":false");
     HAS(json, "No unusual load detected. Only administrators can see "
               "per-client statistics");
 }
