@@ -10,6 +10,8 @@ import { unsaved } from "./unsaved.js";
 
 /** @type {Record<string, string>} */
 const PERMISSIONS = { r: "Read", w: "Write", c: "Create", d: "Delete", a: "Admin" };
+const SCHEMES = new Map([["digest", "User"], ["ip", "Address"],
+    ["sasl", "SASL user"], ["x509", "Certificate"]]);
 export const ACL_HELP = "Schemes: “world” with the ID “anyone” matches all clients, "
     + "“ip” matches an address or a network, “digest” matches a user name and password, "
     + "and “sasl” and “x509” match an authenticated principal. Create and Delete apply "
@@ -37,11 +39,11 @@ export async function accessPanel(path) {
             };
 
             setChildren(element,
-                aclEditor(acl, () => unsaved.add(path, "access", panel), [
+                aclEditor(acl, { note: () => unsaved.add(path, "acl", panel), buttons: [
                 button(null, "Save", () => runAndReportErrors(save),
                     { class: "primary" }),
                 button(null, "Cancel", () => runAndReportErrors(load)),
-            ]), h("p", { class: "hint" }, HINT));
+            ] }), h("p", { class: "hint" }, HINT));
         } catch (error) {
             setChildren(element, h("p", { class: "empty" }, messageOf(error)));
         }
@@ -52,25 +54,71 @@ export async function accessPanel(path) {
 }
 
 /**
+ * Returns the user name of a digest entry, without the password hash.
+ * @param {Permission} entry
+ */
+function digestUser(entry) {
+    return idOf(entry).split(":")[0];
+}
+
+/**
+ * Describes an ACL entry in words, without its password hash.
+ * @param {Permission} entry
+ */
+export function describeEntry(entry) {
+    const { scheme, perms } = entry;
+    const id = scheme === "digest" ? digestUser(entry) : idOf(entry);
+    const granted = Object.entries(PERMISSIONS).filter(([letter]) => perms.includes(letter));
+    const kind = scheme === "ip" && id.includes("/") ? "Network" : SCHEMES.get(scheme);
+
+    return h("div", { class: "entry" },
+        h("span", {}, scheme === "world" ? h("b", {}, "Anyone")
+            : [`${kind ?? escapeInvisible(scheme)} `, h("b", {}, escapeInvisible(id))]), " ",
+        h("span", { class: "quiet" }, granted.length === Object.keys(PERMISSIONS).length
+            ? "All permissions"
+            : granted.map(([, name]) => name).join(", ") || "No permissions"));
+}
+
+/**
  * Returns an editable table of ACL entries, with a button that adds an entry.
  * @param {Permission[]} acl modified in place
- * @param {() => void} [note] called after each modification
- * @param {HTMLElement[]} [buttons] placed after the "Add" button
+ * @param {object} options
+ * @param {() => void} [options.note] called after each modification
+ * @param {HTMLElement[]} [options.buttons] placed after the "Add" button
+ * @param {Set<Permission>} [options.hashed]
+ *     the digest entries whose password hashes are hidden
  * @param {HTMLElement} [element] the container to render into
  */
-export function aclEditor(acl, note = () => { }, buttons = [], element = h("div")) {
+export function aclEditor(acl, options, element = h("div")) {
+    const { note = () => { }, buttons = [], hashed = new Set() } = options;
     const redraw = () => {
         note();
-        aclEditor(acl, note, buttons, element);
+        aclEditor(acl, options, element);
+    };
+    const changePassword = (/** @type {Permission} */ entry) => {
+        entry.id = `${digestUser(entry)}:`;
+        hashed.delete(entry);
+        redraw();
+
+        const input = /** @type {HTMLInputElement} */ (element.querySelector(
+            `tbody tr:nth-child(${acl.indexOf(entry) + 1}) [name=id]`));
+
+        input.focus();
+        input.setSelectionRange(entry.id.length, entry.id.length);
     };
     const titles = ["Scheme", "ID", ...Object.values(PERMISSIONS), ""];
     const body = h("tbody", { oninput: note }, acl.map((entry, i) =>
         labelCells(titles, h("tr", {},
-            h("td", {}, entryInput(entry, "scheme", "world")),
-            h("td", {}, entryInput(entry, "id", "anyone")),
+            h("td", {}, hashed.has(entry) ? entry.scheme
+                : entryInput(entry, "scheme", "world")),
+            h("td", {}, !hashed.has(entry) ? entryInput(entry, "id", "anyone")
+                : h("div", { class: "user" }, h("b", {}, escapeInvisible(digestUser(entry))),
+                    entry.id !== undefined &&
+                        button(null, "Change password", () => changePassword(entry)))),
             Object.keys(PERMISSIONS).map((letter) => h("td", {}, h("input", {
                 type: "checkbox", checked: entry.perms.includes(letter),
-                "aria-label": `${escapeInvisible(idOf(entry))}: ${PERMISSIONS[letter]}`,
+                "aria-label": `${escapeInvisible(entry.scheme === "digest"
+                    ? digestUser(entry) : idOf(entry))}: ${PERMISSIONS[letter]}`,
                 onchange: () => {
                     /* The API writes an empty permission set as "-". */
                     entry.perms = entry.perms.includes(letter)

@@ -91,6 +91,12 @@ class Api {
         }
     }
 
+    /** Identifies the selected ensemble. It is "" for the first ensemble, even
+     * before the list of ensembles has been loaded. */
+    get selection() {
+        return this.ensemble === this.ensembles[0]?.name ? "" : this.ensemble;
+    }
+
     headers() {
         /** @type {Record<string, string>} */
         const headers = { "Corral-Token": this.token };
@@ -300,7 +306,9 @@ export function linkToDeleted(path) {
 /**
  * Returns the URL fragment of a znode's page.
  * @param {string} path
+ * @param {string | null} [tab]
  */
-export function linkTo(path) {
-    return `#${path.split("/").map(encodeURIComponent).join("/")}`;
+export function linkTo(path, tab = null) {
+    return `#${path.split("/").map(encodeURIComponent).join("/")}${
+        tab === null ? "" : `?tab=${tab}`}`;
 }

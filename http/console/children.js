@@ -4,7 +4,7 @@ import { copyNodes, exportNodes, moveNodes } from "./actions.js";
 import { api, apiPath, join, linkTo } from "./api.js";
 import { deleteNodes } from "./deletion.js";
 import { copyText, messageOf, runAndReportErrors } from "./dialogs.js";
-import { button, h, icon, isNarrow, setChildren } from "./dom.js";
+import { button, h, nodeIcon, isNarrow, setChildren } from "./dom.js";
 import { LockQueue } from "./lock.js";
 import { menu } from "./menu.js";
 import { Rows } from "./rows.js";
@@ -240,7 +240,7 @@ export class Children {
             } }),
         h("a", { class: "name", title: escapeInvisible(name), href:
             linkTo(path) },
-        icon(stat?.owner ? "clock" : stat?.children ? "folder" : "node"),
+        nodeIcon(stat),
         splitNumericSuffix(escapeInvisible(name))),
         h("span", { class: "children" },
             stat?.children ? formatCount(stat.children) : ""),

@@ -1,6 +1,7 @@
 /* Computes and renders a line-by-line diff of two versions of a znode's
  * data. */
 import { h } from "./dom.js";
+import { indentationOf, isJson, tokenize } from "./json.js";
 import { asText, formatCount, hexLine } from "./text.js";
 
 /** @typedef {{sign: " " | "-" | "+", text: string}} Line */
@@ -8,6 +9,9 @@ import { asText, formatCount, hexLine } from "./text.js";
 // The maximum number of line pairs to compare. Larger inputs are shown as
 // entirely replaced.
 const TABLE_MAX = 4000000;
+// The maximum length of formatted JSON. The indentation of deeply nested JSON
+// can be much longer than the data.
+const FORMATTED_MAX = 8000000;
 const AROUND = 2; // The number of context lines shown around each change.
 const LINES_MAX = 500;
 // Long lines are shortened to this many characters of context and of changed
@@ -82,15 +86,26 @@ function diffLines(before, after) {
 }
 
 /**
- * Splits data into lines, keeping the line endings. Returns null for binary
- * data.
- * @param {Uint8Array} bytes
+ * Splits a text into lines, keeping the line endings.
+ * @param {string} text
  */
-function splitLines(bytes) {
-    const text = asText(bytes);
+function splitLines(text) {
+    return text.match(/[^\r\n]*(?:\r\n|\r|\n)|[^\r\n]+$/gu) ?? [];
+}
 
-    return text !== null ? text.match(/[^\r\n]*(?:\r\n|\r|\n)|[^\r\n]+$/gu) ?? []
-        : null;
+/**
+ * Splits JSON into indented lines. Returns null if the text is neither
+ * JSON nor empty, or if the result would be too long.
+ * @param {string} text
+ */
+function formatJson(text) {
+    if (!isJson(text)) {
+        return text === "" ? [] : null;
+    }
+    const parts = tokenize(text), gaps = indentationOf(parts);
+
+    return gaps.reduce((sum, gap) => sum + gap.length, text.length) > FORMATTED_MAX
+        ? null : parts.map((part, i) => gaps[i] + part.text).join("").split("\n");
 }
 
 /** @param {Uint8Array} bytes */
@@ -206,17 +221,25 @@ function counterpartText(lines, i) {
 
 /**
  * Returns an element that shows the diff. Binary data is compared as a hex
- * dump.
+ * dump. JSON is formatted first, unless the versions differ only in whitespace.
  * @param {Uint8Array} before
  * @param {Uint8Array} after
  * @returns {HTMLElement}
  */
 export function renderDiff(before, after) {
-    const old = splitLines(before), changed = splitLines(after);
-    const lines = old !== null && changed !== null ? diffLines(old, changed)
-        : diffLines(splitHex(before), splitHex(after));
+    const old = asText(before), changed = asText(after);
+    const [oldJson, changedJson] = [old, changed].map((text) =>
+        text === null ? null : formatJson(text));
+    const asJson = oldJson !== null && changedJson !== null &&
+        oldJson.join("\n") !== changedJson.join("\n");
+    const lines = asJson ? diffLines(oldJson, changedJson)
+        : old !== null && changed !== null
+            ? diffLines(splitLines(old), splitLines(changed))
+            : diffLines(splitHex(before), splitHex(after));
 
     return lines.every(({ sign }) => sign === " ")
         ? h("p", { class: "hint" }, "No differences.")
-        : h("div", { class: "difference", tabindex: 0 }, renderDiffLines(lines));
+        : h("div", { class: "difference", tabindex: 0 },
+            asJson && h("div", { class: "caption" }, "Formatted as JSON, ignoring whitespace"),
+            renderDiffLines(lines));
 }

@@ -127,6 +127,7 @@ const ICONS = {
     tree: "M2.5 2.5h4v3h-4z M9.5 6.5h4v3h-4z M9.5 11h4v3h-4z M4.5 5.5v7h5 M4.5 8h5",
     servers: "M2.5 2.5h11v4.5h-11z M2.5 9h11v4.5h-11z M5 4.8h.01 M5 11.2h.01",
     fence: "M3.5 2.5v11 M8 2.5v11 M12.5 2.5v11 M1.5 6h13 M1.5 10.5h13",
+    lock: "M3.5 7h9v7h-9z M5.5 7v-2.3a2.5 2.5 0 0 1 5 0v2.3 M8 9.8v1.4",
     chart: "M2.5 13.5h11 M4 11l2.8-4 2.4 2 3.8-5.5",
 };
 
@@ -141,6 +142,23 @@ export function icon(name) {
 
     svg.append(svgElement("path", { d: ICONS[name] }));
     return /** @type {SVGSVGElement} */ (svg);
+}
+
+/** Returns the icon of a znode that the user does not have permission to read. */
+export function padlock() {
+    const label = "No permission to read";
+
+    return h("span", { class: "padlock", role: "img", title: label,
+        "aria-label": label }, icon("lock"));
+}
+
+/**
+ * Returns the icon for a znode.
+ * @param {import("./api.js").Stat | null} stat null if the znode is unreadable
+ */
+export function nodeIcon(stat) {
+    return stat === null ? padlock()
+        : icon(stat.owner ? "clock" : stat.children > 0 ? "folder" : "node");
 }
 
 /**

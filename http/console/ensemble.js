@@ -1,74 +1,95 @@
 /* The Ensemble page, which shows the role, lag and load of each server. */
-import { chart, Series } from "./chart.js";
-import { h, labelCells, patchChildren, setChildren } from "./dom.js";
-import { FAST_POLL_MS, health, isDown } from "./health.js";
-import { Load } from "./load.js";
+import { api } from "./api.js";
+import { Chart, periodSince } from "./chart.js";
+import { h, labelCells, patchChildren } from "./dom.js";
+import { FAST_POLL_MS, health } from "./health.js";
+import { formatWhole, Load } from "./load.js";
 import { escapeInvisible, formatCount, formatSize, pluralize } from "./text.js";
 
 /** @typedef {import("./health.js").Server} Server */
 
-const SAMPLES = 150;
+const SAMPLES_KEPT = 1800, SERVERS_SHOWN = 8;
+// A longer pause between two polls appears as a gap in the charts.
+const PAUSE_MAX_MS = 5 * FAST_POLL_MS;
 const TITLES = ["Server", "Role", "Lag", "Last zxid", "Connections", "Outstanding",
     "Avg. latency", "Free disk", "Version"];
+
+/**
+ * The charts for servers that do not record their load, such as ZooKeeper.
+ * @type {[string, (value: number) => string][]}
+ */
+const CHARTS = [["Requests per second", formatWhole], ["Average latency", formatMs],
+    ["Connections", formatWhole], ["Outstanding requests", formatWhole]];
 
 /** The metrics of one server, sampled while this page is open. */
 class History {
     constructor() {
-        this.rate = new Series(SAMPLES);
-        this.latency = new Series(SAMPLES);
-        this.connections = new Series(SAMPLES);
-        this.outstanding = new Series(SAMPLES);
+        /**
+         * Each sample has one value for each entry of CHARTS.
+         * @type {{start: number, end: number, values: (number | null)[]}[]}
+         */
+        this.samples = [];
         this.received = NaN;
-        this.at = NaN;
     }
 
-    /** @param {Server} server */
-    push(server) {
-        const now = performance.now();
+    /**
+     * @param {Server} server
+     * @param {number} now
+     */
+    push(server, now) {
+        const last = this.samples[this.samples.length - 1]?.end ?? 0;
+        const continues = now - last <= PAUSE_MAX_MS;
         const received = server.received ?? NaN;
-        const rate = (received - this.received) / (now - this.at) * 1000;
+        const rate = (received - this.received) / (now - last) * 1000;
 
         /* A negative rate means that the server restarted. */
-        this.rate.push(rate >= 0 ? rate : NaN);
-        this.latency.push(server.latency_ms ?? NaN);
-        this.connections.push(server.connections ?? NaN);
-        this.outstanding.push(server.outstanding ?? NaN);
+        this.samples.push({ start: continues ? last : now - FAST_POLL_MS, end: now,
+            values: [continues && rate >= 0 && rate < Infinity ? rate : null,
+                server.latency_ms, server.connections, server.outstanding] });
+        this.samples.splice(0, this.samples.length - SAMPLES_KEPT);
         this.received = received;
-        this.at = now;
     }
 }
 
 export class Ensemble {
     constructor() {
         this.servers = h("div");
-        this.figures = h("div");
+        this.load = new Load();
+        this.charts = CHARTS.map(([title, format]) => new Chart(title, format));
+        this.grid = h("div", { class: "charts", hidden: true },
+            this.charts.map(({ element }) => element));
         this.element = h("section", { class: "page", "aria-label": "Ensemble" },
-            h("h1", {}, "Ensemble"), this.servers, this.figures);
+            h("h1", {}, "Ensemble"), this.servers, this.load.element, this.grid);
         /** @type {Map<string, History>} */
         this.histories = new Map();
-        this.load = new Load();
+        this.ensemble = ""; // The ensemble to which the histories belong.
         this.listener = () => {
-            for (const server of health.report?.servers ?? []) {
-                this.historyOf(server).push(server);
-            }
+            this.sample();
             this.draw();
         };
     }
 
-    /** @param {Server} server */
-    historyOf(server) {
-        const history = this.histories.get(server.server) ?? new History();
+    sample() {
+        const now = Date.now();
 
-        this.histories.set(server.server, history);
-        return history;
+        for (const server of health.report?.servers ?? []) {
+            const history = this.histories.get(server.server) ?? new History();
+
+            this.histories.set(server.server, history);
+            history.push(server, now);
+        }
     }
 
     show() {
+        if (this.ensemble !== api.selection) {
+            this.ensemble = api.selection;
+            this.histories.clear();
+        }
         health.closely = true;
         health.listeners.add(this.listener);
-        this.draw();
         health.poll();
         this.load.show().then(() => this.draw());
+        this.draw();
     }
 
     hide() {
@@ -88,32 +109,35 @@ export class Ensemble {
         servers.length === 1 && servers[0].role === "standalone" &&
             h("p", { class: "hint" }, "To tolerate a server failure, run three servers. "
                 + "See “Setting up an ensemble” in docs/operate/ensembles.md."));
-        if (!this.load.known && health.verdict.state === "bad") {
-            /* No metrics are available, and the summary already reports the
-             * outage. */
-            setChildren(this.figures);
-        } else if (!this.load.known) {
-            setChildren(this.figures, this.load.element,
-                servers.length > 0 && this.renderCharts(servers));
-        } else if (this.figures.childElementCount !== 1) {
-            setChildren(this.figures, this.load.element);
+        if (this.load.known && health.report?.serves !== true &&
+            health.verdict.state === "bad") {
+            /* Do not wait for the pending request for the load to time out. */
+            this.load.drawFailure(null);
         }
+        this.load.drawCharts();
+        this.drawSampledCharts();
     }
 
-    /** @param {Server[]} servers */
-    renderCharts(servers) {
-        const known = servers.slice(0, 8);
-        /** @type {(key: "rate" | "latency" | "connections" | "outstanding") => [string, Series][]} */
-        const lines = (key) => known.map((server) => [escapeInvisible(server.server),
-            this.historyOf(server)[key]]);
-        const seconds = SAMPLES * FAST_POLL_MS / 1000;
-        const whole = (/** @type {number} */ value) => formatCount(Math.round(value));
+    /** Draws the page's own samples if the servers provide no past metrics. */
+    drawSampledCharts() {
+        const known = [...this.histories].slice(0, SERVERS_SHOWN);
+        const all = known.flatMap(([, { samples }]) => samples);
 
-        return h("div", { class: "charts" },
-            chart("Requests per second", whole, lines("rate"), seconds),
-            chart("Average latency", formatMs, lines("latency"), seconds),
-            chart("Connections", whole, lines("connections"), seconds),
-            chart("Outstanding requests", whole, lines("outstanding"), seconds));
+        this.grid.hidden = this.load.known || !this.load.asked ||
+            all.every(({ values }) => values.every((value) => value === null));
+        if (this.grid.hidden) {
+            return;
+        }
+        const period = periodSince(Math.min(...all.map(({ start }) => start)));
+        /* Extend the latest sample to the present, so that the legend shows it. */
+        const endOf = (/** @type {number} */ end, /** @type {boolean} */ isLast) =>
+            isLast && period.end - end <= PAUSE_MAX_MS ? period.end : end;
+
+        this.charts.forEach((chart, i) => chart.draw(known.map(([server, { samples }]) => ({
+            name: health.labelOf(server),
+            samples: samples.map(({ start, end, values }, k) => ({ start,
+                end: endOf(end, k === samples.length - 1), value: values[i] })),
+        })), period, health.elections));
     }
 }
 
@@ -155,7 +179,7 @@ function serverRow(server) {
             h("span", { class: "number" }, server.number),
                 escapeInvisible(server.server)),
         h("td", {}, h("span", { class: `role ${server.role ?? "down"}` },
-            server.role ?? (isDown(server) ? "down" : "not serving")),
+            server.role ?? (server.reachable ? "not serving" : "down")),
         server.role !== null && server.problem !== null &&
             h("small", { class: "error" }, ` ${server.problem}`),
         server.problem === null && server.warning !== null &&

@@ -1,6 +1,6 @@
 /* The "Subtree ACLs" page, which lists and edits subtree ACLs (fences) and shows
  * the requests that each has denied. A trial is a subtree ACL in dry-run mode. */
-import { ACL_HELP, aclEditor, idOf } from "./access.js";
+import { ACL_HELP, aclEditor, describeEntry } from "./access.js";
 import { api, ApiError, apiPath, isForbidden, linkTo, linkToSessions }
     from "./api.js";
 import { field, formValue, messageOf, runAndReportErrors, showDialog, showToast }
@@ -33,6 +33,15 @@ function kindOf(trial) {
 }
 
 /**
+ * Returns true if a path is the root of a subtree or one of its descendants.
+ * @param {string} subtree
+ * @param {string} path
+ */
+export function coversPath(subtree, path) {
+    return subtree === "/" || `${path}/`.startsWith(`${subtree}/`);
+}
+
+/**
  * Returns a badge for each subtree ACL that covers a path. The list is empty
  * unless the user is a superuser.
  * @param {string} path
@@ -43,9 +52,8 @@ export async function fenceBadges(path) {
     const report = api.superuser
         ? await api.json(apiPath("fences", path)).catch(() => null) : null;
 
-    return (report?.fences ?? []).filter((fence) => fence.path === "/" ||
-        `${path}/`.startsWith(`${fence.path}/`)).map((fence) =>
-        h("a", { class: "badge", href: "#fences" }, icon("fence"),
+    return (report?.fences ?? []).filter((fence) => coversPath(fence.path, path))
+        .map((fence) => h("a", { class: "badge", href: "#fences" }, icon("fence"),
             `${kindOf(fence.trial)} on ${escapeInvisible(fence.path)}`));
 }
 
@@ -57,7 +65,7 @@ function renderDenials({ refused: all, clients, trial }) {
     const others = clients.reduce((rest, { requests }) => rest - requests, all);
 
     return all === 0 ? h("span", { class: "quiet" }, "None") : [
-        h("div", {}, h("b", {}, formatCount(all)), trial && " would be denied"),
+        h("div", {}, h("b", {}, formatCount(all)), trial ? " would be denied" : " denied"),
         ...clients.map(({ client, requests }) =>
             h("div", {}, `${formatCount(requests)} from `,
             h("a", { href: linkToSessions(client.replace(/^ip:/u, "")) },
@@ -136,8 +144,7 @@ export class Fences {
             h("td", {}, fence.closed ? h("span", { class: "error" },
                 "Superusers only. A newer release wrote this subtree ACL in an "
                 + "unsupported format. Edit it to restore access.")
-                : h("div", {}, fence.acl.map((entry) => h("div", { class: "mono" },
-                    escapeInvisible(`${entry.scheme}:${idOf(entry)}:${entry.perms}`))))),
+                : h("div", {}, fence.acl.map(describeEntry))),
             h("td", {}, h("div", {}, renderDenials(fence))),
             h("td", {}, h("div", { class: "bar" },
                 fence.trial && button(null, "Enforce…", () => this.enforce(fence)),
@@ -172,7 +179,8 @@ export class Fences {
             field("Subtree", "path", { required: true, value: fence?.path,
                 readonly: fence !== null, placeholder: "/shop",
                 pattern: "/|/.*[^\\/]", title: "Enter an absolute path, such as /shop." }),
-            h("div", { class: "access" }, aclEditor(acl)),
+            h("div", { class: "access" }, aclEditor(acl, { hashed: new Set(
+                acl.filter(({ scheme }) => fence !== null && scheme === "digest")) })),
             h("p", { class: "hint" }, `${ACL_HELP} Enter a digest ID as USER:PASSWORD.`),
             h("label", { class: "check" }, h("input", { type: "checkbox",
                 name: "trial", checked: fence?.trial ?? true }),

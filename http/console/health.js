@@ -10,12 +10,14 @@ import { escapeInvisible, formatCount, pluralize } from "./text.js";
  * @property {string} server the server's address
  * @property {string | null} role "leader", "follower", "observer", "standalone"
  * @property {number | null} number the server ID, which is N in "server.N"
+ * @property {boolean} reachable the server replied to the status query
  * @property {string | null} problem
  * @property {string | null} warning a condition that will become a problem
  * @property {string | null} advice the suggested remedy
  * @property {string | null} version
  * @property {string | null} zxid in hexadecimal
  * @property {number | null} lag transactions behind the leader
+ * @property {number | null} leader_uptime_ms the time since it became the leader
  * @property {number | null} connections
  * @property {number | null} outstanding
  * @property {number | null} received packets received since startup
@@ -41,15 +43,15 @@ import { escapeInvisible, formatCount, pluralize } from "./text.js";
 
 /** @typedef {"good" | "warn" | "bad" | "unknown"} State */
 /** @typedef {{state: State, text: string, help: string[]}} Verdict */
+/**
+ * A leader election. If "exact" is false, the time is when it was noticed.
+ * @typedef {{time: number, exact: boolean, leader: string, epoch: bigint}} Election
+ */
 
+const ELECTIONS_KEPT = 200;
 const POLL_MS = 10000;
 // The polling interval while the Ensemble page is open or during an outage.
 export const FAST_POLL_MS = 2000;
-
-/** @param {Server} server */
-export function isDown({ problem }) {
-    return problem?.startsWith("no answer") ?? false;
-}
 
 /** @param {Server} server */
 function nameOfServer({ number, server }) {
@@ -96,7 +98,7 @@ export function assessHealth(report) {
     if (!serves) {
         return verdict("bad", `Unavailable: ${voters < 2
             ? "no server is accepting client requests."
-            : !servers.some(isDown) ? "all servers are running, but there is no quorum."
+            : servers.every(({ reachable }) => reachable) ? "all servers are running, but there is no quorum."
             : `there is no quorum. At least ${Math.floor(voters / 2) + 1} of the ${
                 formatCount(voters)} voters must be running and able to reach each other.`}`);
     }
@@ -141,6 +143,15 @@ class Health {
          * @type {Map<string, number | null>}
          */
         this.numbers = new Map();
+        /**
+         * The elections of the current leader and of all leaders seen before.
+         * @type {Election[]}
+         */
+        this.elections = [];
+        /** @type {bigint | null} */
+        this.epoch = null;
+        // The name of the ensemble to which the fields above belong.
+        this.ensemble = "";
         /** @type {Set<(health: Health) => void>} */
         this.listeners = new Set();
         this.timer = 0;
@@ -173,11 +184,51 @@ class Health {
             this.closely || this.verdict.state === "bad" ? FAST_POLL_MS : POLL_MS);
     }
 
+    /**
+     * Returns the label of a server in a chart.
+     * @param {string} address
+     */
+    labelOf(address) {
+        const number = this.numbers.get(address) ?? null;
+
+        return number === null ? escapeInvisible(address) : `Server ${number}`;
+    }
+
+    /**
+     * Records an election if the leader's epoch, the upper half of its zxid, has
+     * changed.
+     * @param {Report} report
+     */
+    recordElection({ servers }) {
+        const leaders = servers.filter(({ role }) => role === "leader");
+
+        /* A deposed leader may still report its role for a few seconds. */
+        if (leaders.length !== 1) {
+            return;
+        }
+        const [{ server, zxid, leader_uptime_ms: uptime }] = leaders;
+        const epoch = BigInt(zxid ?? 0) >> 32n;
+
+        if (epoch !== this.epoch && (uptime !== null || this.epoch !== null) &&
+            !this.elections.some((one) => one.epoch === epoch)) {
+            this.elections = [...this.elections.slice(1 - ELECTIONS_KEPT),
+                { time: Date.now() - (uptime ?? 0), exact: uptime !== null,
+                    leader: this.labelOf(server), epoch }];
+        }
+        this.epoch = epoch;
+    }
+
     async fetchReport() {
         try {
+            const ensemble = api.selection;
             /** @type {Report} */
             const report = await api.json("/ensemble");
 
+            if (ensemble !== this.ensemble) {
+                this.ensemble = ensemble;
+                this.elections = [];
+                this.epoch = null;
+            }
             for (const server of report.servers) {
                 /* A server that is down cannot report its ID, so use the
                  * last known ID. */
@@ -186,6 +237,7 @@ class Health {
                 server.number = number ?? this.numbers.get(address) ?? null;
                 this.numbers.set(address, server.number);
             }
+            this.recordElection(report);
             this.report = report;
             this.publish(assessHealth(report));
         } catch (error) {

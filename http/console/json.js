@@ -14,6 +14,9 @@ const PART = new RegExp([
     '("[^\\n\\r]*|[^ \\t\\r\\n"[\\]{},:]+)'].join("|"), "g");
 /** @type {Kind[]} */
 const KINDS = ["string", "number", "word", "sign", "odd"];
+// Deeper JSON is treated as plain text, because its indentation would grow with
+// the square of the depth.
+const DEPTH_MAX = 100;
 const ESCAPES = /\\(?!["\\/bfnrt]|u[0-9a-fA-F]{4})/u;
 
 /**
@@ -136,12 +139,32 @@ export function prettyPrint(text) {
 }
 
 /**
- * Returns true if the text is a valid JSON object or array.
+ * Returns true if objects and arrays are nested more than DEPTH_MAX levels deep.
+ * @param {string} text valid JSON
+ */
+function isTooDeep(text) {
+    let depth = 0, inString = false;
+
+    for (let i = 0; i < text.length && depth <= DEPTH_MAX; i++) {
+        if (text[i] === "\\") {
+            i++;
+        } else if (text[i] === '"') {
+            inString = !inString;
+        } else if (!inString) {
+            depth += "[{".includes(text[i]) ? 1 : "]}".includes(text[i]) ? -1 : 0;
+        }
+    }
+    return depth > DEPTH_MAX;
+}
+
+/**
+ * Returns true if the text is a valid JSON object or array that can be
+ * formatted.
  * @param {string} text
  */
 export function isJson(text) {
     try {
-        return /^\s*[[{]/u.test(text) && JSON.parse(text) !== null;
+        return /^\s*[[{]/u.test(text) && JSON.parse(text) !== null && !isTooDeep(text);
     } catch {
         return false;
     }

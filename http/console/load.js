@@ -2,9 +2,10 @@
  * busiest clients and the slowest requests. The servers record these
  * metrics, so they are available as soon as the page opens. */
 import { api, isUnavailable, linkTo, linkToSessions, parentOf } from "./api.js";
-import { chart, percentBar, Series } from "./chart.js";
+import { Chart, percentBar, periodSince } from "./chart.js";
 import { messageOf } from "./dialogs.js";
 import { h, labelCells, patchChildren, setChildren } from "./dom.js";
+import { health } from "./health.js";
 import { adminOnlyHint } from "./login.js";
 import { escapeInvisible, formatAge, formatCount, formatSize } from "./text.js";
 
@@ -30,6 +31,7 @@ import { escapeInvisible, formatAge, formatCount, formatSize } from "./text.js";
 /**
  * @typedef {object} Report
  * @property {string} summary
+ * @property {boolean} has_finding the summary reports something unusual
  * @property {number} requests_per_second
  * @property {Record<string, number>} operations_per_second
  * @property {{addresses: Loud[], identities: Loud[], subtrees: Loud[]} | null} loudest
@@ -37,8 +39,7 @@ import { escapeInvisible, formatAge, formatCount, formatSize } from "./text.js";
  * @property {Server[]} servers
  */
 
-const POLL_MS = 10000, POINT_MS = 10000, HOUR_S = 3600;
-const POINTS = HOUR_S * 1000 / POINT_MS;
+const POLL_MS = 10000, POINT_MS = 10000, HOUR_MS = 3600000;
 // A sample newer than this is extended to the present, because the next sample
 // is still being collected.
 const LATE_MS = 2.5 * POINT_MS;
@@ -53,45 +54,34 @@ const TITLES = ["Latency", "Time", "Operation", "Slowest stage", "Path", "Client
 const STEPS = { queue_ms: "Queue", disk_ms: "Disk", quorum_ms: "Quorum",
     apply_ms: "Apply" };
 
+/** @type {[string, (value: number) => string, (point: Point) => number | null][]} */
+const CHARTS = [
+    ["Requests per second", formatWhole, ({ requests, period_ms: ms }) =>
+        requests / ms * 1000],
+    ["Connections", formatWhole, ({ connections }) => connections],
+    ["Read latency (p50)", formatMs, ({ reads }) => reads.p50_ms],
+    ["Read latency (p99)", formatMs, ({ reads }) => reads.p99_ms],
+    ["Write latency (p50)", formatMs, ({ writes }) => writes.p50_ms],
+    ["Write latency (p99)", formatMs, ({ writes }) => writes.p99_ms]];
+
 /**
- * Returns one value for each ten seconds of the last hour, according to the
- * server's clock.
+ * Combines a server's new points with those that were loaded earlier, so that
+ * they remain visible after the server has stopped or restarted. The times are
+ * converted to the browser's clock.
+ * @param {Point[]} earlier
  * @param {Server} server
- * @param {(point: Point) => number | null} valueOf
  */
-function seriesOf({ time = 0, history = [] }, valueOf) {
-    const series = new Series(POINTS);
-    const at = (/** @type {number} */ ms) =>
-        POINTS - Math.round((time - ms) / POINT_MS);
+function mergePoints(earlier, { time = 0, history = [] }) {
+    const now = Date.now();
+    const points = history.map((point) => ({ ...point, time: point.time + now - time }));
 
-    for (const point of history) {
-        const end = point.time + point.period_ms;
-
-        series.values.fill(valueOf(point) ?? NaN, Math.max(0, at(point.time)),
-            time - end < LATE_MS ? POINTS : Math.max(0, at(end)));
-    }
-    return series;
+    return [...earlier.filter((point) => point.time > now - HOUR_MS &&
+        point.time + point.period_ms / 2 < (points[0]?.time ?? now)), ...points];
 }
 
-/** @param {Server[]} servers */
-function loadCharts(servers) {
-    /* Include unresponsive servers, so that each server keeps its color. */
-    const known = servers.slice(0, SERVERS_SHOWN);
-    /** @type {(title: string, format: (value: number) => string, valueOf: (point: Point) => number | null) => HTMLElement} */
-    const draw = (title, format, valueOf) => chart(title, format,
-        known.map((server) =>
-            [escapeInvisible(server.server), seriesOf(server, valueOf)]),
-        HOUR_S, format === formatMs ? MIN_SCALE_MS : 1);
-    const whole = (/** @type {number} */ value) => formatCount(Math.round(value));
-
-    return h("div", { class: "charts" },
-        draw("Requests per second", whole, ({ requests, period_ms: ms }) =>
-            requests / ms * 1000),
-        draw("Connections", whole, ({ connections }) => connections),
-        draw("Read latency (p50)", formatMs, ({ reads }) => reads.p50_ms),
-        draw("Read latency (p99)", formatMs, ({ reads }) => reads.p99_ms),
-        draw("Write latency (p50)", formatMs, ({ writes }) => writes.p50_ms),
-        draw("Write latency (p99)", formatMs, ({ writes }) => writes.p99_ms));
+/** @param {number} value */
+export function formatWhole(value) {
+    return formatCount(Math.round(value));
 }
 
 /** @param {number} value */
@@ -208,30 +198,56 @@ function slowRequestTable(all) {
 
 export class Load {
     constructor() {
-        this.element = h("div", { class: "load" });
-        this.known = false; // At least one server provides load metrics.
+        this.summary = h("div");
+        this.charts = CHARTS.map(([title, format]) =>
+            new Chart(title, format, format === formatMs ? MIN_SCALE_MS : undefined));
+        this.grid = h("div", { class: "charts", hidden: true },
+            this.charts.map(({ element }) => element));
+        this.details = h("div");
+        this.element = h("div", { class: "load" }, this.summary, this.grid, this.details);
+        /**
+         * The points of each server, by address.
+         * @type {Map<string, Point[]>}
+         */
+        this.points = new Map();
+        /**
+         * The servers that responded to the most recent request.
+         * @type {Set<string>}
+         */
+        this.responding = new Set();
+        this.ensemble = ""; // The ensemble to which the points belong.
+        this.asked = false; // A request for this ensemble has completed.
         // A request counter, used to discard outdated responses.
         this.shown = 0;
         this.timer = 0;
+    }
+
+    /** Returns true if at least one server has provided load metrics. */
+    get known() {
+        return this.points.size > 0;
     }
 
     async show() {
         const shown = ++this.shown;
 
         clearTimeout(this.timer);
+        if (this.ensemble !== api.selection) {
+            this.ensemble = api.selection;
+            this.asked = false;
+            this.points.clear();
+            this.drawCharts();
+        }
         if (!document.hidden) {
-            try {
-                const report = await api.json("/load", { query: { history: true } });
+            const result = await api.json("/load", { query: { history: true } })
+                .catch((error) => error);
 
-                if (shown === this.shown) {
-                    this.draw(report);
+            if (shown === this.shown) {
+                this.asked = true;
+                if (result instanceof Error) {
+                    this.drawFailure(result);
+                } else {
+                    this.draw(result);
                 }
-            } catch (error) {
-                /* The Ensemble page already reports unavailable servers. */
-                this.known = false;
-                setChildren(this.element,
-                    !isUnavailable(error) && h("p", { class: "hint" },
-                    `Cannot load the metrics of the last hour: ${messageOf(error)}.`));
             }
         }
         if (shown === this.shown) {
@@ -244,33 +260,74 @@ export class Load {
         clearTimeout(this.timer);
     }
 
+    drawCharts() {
+        const servers = [...this.points].slice(0, SERVERS_SHOWN);
+        const period = periodSince(Math.min(...servers.map(([, points]) =>
+            points[0]?.time ?? Infinity)));
+        /** @type {(server: string, point: Point, isLast: boolean) => number} */
+        const endOf = (server, { time, period_ms: ms }, isLast) =>
+            isLast && this.responding.has(server) && period.end - time - ms < LATE_MS
+                ? period.end : time + ms;
+
+        this.grid.hidden = !this.known;
+        this.charts.forEach((chart, i) => chart.draw(servers.map(([server, points]) => ({
+            name: health.labelOf(server),
+            samples: points.map((point, k) => ({ start: point.time,
+                end: endOf(server, point, k === points.length - 1),
+                value: CHARTS[i][2](point) })) })), period, health.elections));
+    }
+
+    /**
+     * Reports that no new metrics are available, and keeps the charts.
+     * @param {Error | null} error null if no server responded
+     */
+    drawFailure(error) {
+        /* The Ensemble page already explains why the servers are unavailable. */
+        const outage = error === null || isUnavailable(error);
+
+        this.responding.clear();
+        patchChildren(this.summary, this.known && h("h2", {}, "Load"),
+            !outage ? h("p", { class: "hint" },
+                `Cannot load the metrics of the last hour: ${messageOf(error)}.`)
+            : this.known && h("p", { class: "notice" }, "No new metrics are available. "
+                + "The charts show the last values that were received."));
+        setChildren(this.details);
+        this.drawCharts();
+    }
+
     /** @param {Report} report */
     draw(report) {
         const silent = report.servers.filter(({ problem }) => problem !== null);
         const problems = silent.map(({ server, problem }) => h("li", {},
             `${escapeInvisible(server)}: ${escapeInvisible(problem ?? "")}.`));
-        const hasFinding = !/^(?:Nothing|No unusual)/u.test(report.summary);
 
-        this.known = silent.length < report.servers.length;
-        if (!this.known) {
-            setChildren(this.element,
-                h("div", { class: "hint" }, "No server provides past metrics, so the "
-                + "charts start when you open this page.", h("ul", {}, problems)));
+        if (silent.length === report.servers.length) {
+            this.drawFailure(null);
+            if (!this.known && health.verdict.state !== "bad") {
+                setChildren(this.summary,
+                    h("div", { class: "hint" }, "No server provides past metrics, so the "
+                    + "charts start when you open this page.", h("ul", {}, problems)));
+            }
             return;
         }
-        patchChildren(this.element, h("h2", {}, "Load"),
-            h("div", { class: `summary ${hasFinding ? "warn" : "good"}` },
-            h("p", {}, hasFinding ? renderSummary(report)
-                : "No load problems detected."),
+        /* Include unresponsive servers, so that each server keeps its color. */
+        this.points = new Map(report.servers.map((one) =>
+            [one.server, mergePoints(this.points.get(one.server) ?? [], one)]));
+        this.responding = new Set(report.servers.filter(({ problem }) => problem === null)
+            .map(({ server }) => server));
+        patchChildren(this.summary, h("h2", {}, "Load"),
+            h("div", { class: `summary ${report.has_finding ? "warn" : "good"}` },
+                h("p", {}, report.has_finding ? renderSummary(report)
+                    : "No unusual load detected."),
                 silent.length > 0 && h("ul", {}, problems),
-            h("p", { class: "facts" }, `${formatCount(Math.round(
-                report.requests_per_second))} requests per second in the last minute`)),
-            loadCharts(report.servers),
-            h("h2", {}, "Top request sources in the last minute"),
+                h("p", { class: "facts" }, `${formatWhole(report.requests_per_second)
+                } requests per second in the last minute`)));
+        this.drawCharts();
+        patchChildren(this.details, h("h2", {}, "Top request sources in the last minute"),
             report.loudest === null && adminOnlyHint(
                 "see the top addresses, identities and paths"),
             renderTopUsage(report),
-                h("h2", {}, "Slowest requests in the last hour"),
+            h("h2", {}, "Slowest requests in the last hour"),
             slowRequestTable(report.slowest) ||
                 h("p", { class: "hint" }, "No slow requests were recorded."));
     }

@@ -41,7 +41,8 @@ console_files = \
 	http/console/text.js \
 	http/console/timeline.js \
 	http/console/tree.js \
-	http/console/unsaved.js
+	http/console/unsaved.js \
+	http/console/usage.js
 EXTRA_DIST += $(console_files) http/console/embed.sh http/console/README
 http/console_files.c: $(console_files) http/console/embed.sh
 	@$(MKDIR_P) http

@@ -11,12 +11,13 @@ import { Fences } from "./fences.js";
 import { health } from "./health.js";
 import { Live } from "./live.js";
 import { pasteLogin, renderIdentity } from "./login.js";
-import { Node } from "./node.js";
+import { Node, TABS } from "./node.js";
 import { searchBox } from "./search.js";
 import { Sessions } from "./sessions.js";
 import { Tree } from "./tree.js";
 import { escapeInvisible } from "./text.js";
 import { unsaved } from "./unsaved.js";
+import { Usage } from "./usage.js";
 
 /** @typedef {import("./live.js").Change} Change */
 
@@ -32,11 +33,12 @@ const tree = new Tree(openNode);
 /**
  * Navigates to a znode, and reloads it if it is already displayed.
  * @param {string} path
+ * @param {string | null} [tab] if omitted, the selected tab is kept
  */
-function openNode(path) {
+function openNode(path, tab = path === node.path ? node.wanted : null) {
     const before = location.hash;
 
-    navigate(path);
+    location.hash = linkTo(path, tab);
     if (location.hash === before) {
         route();
     }
@@ -46,6 +48,7 @@ const node = new Node(navigate);
 const ensemble = new Ensemble();
 const sessions = new Sessions();
 const fences = new Fences();
+const usage = new Usage();
 const deletedNodes = new DeletedNodes(navigate);
 const dot = h("a", { class: "dot", href: "#ensemble" });
 const alarm = h("div", { class: "alarm", role: "alert", hidden: true });
@@ -66,6 +69,8 @@ let begun = false, entering = false;
 
 tree.onshown = updateWatches;
 deleted.onback = navigate;
+node.ontab = () => recordNodeLocation(location.hash === linkTo(node.path, node.wanted)
+    ? "replaceState" : "pushState");
 unsaved.onchange = () => {
     left.hidden = unsaved.all.length === 0;
     setChildren(left, icon("pencil"), h("span", {}, `${unsaved.all.length} unsaved`));
@@ -73,7 +78,12 @@ unsaved.onchange = () => {
 };
 
 /** @type {Record<string, {show: (wanted?: string) => unknown, hide: () => void, element: HTMLElement}>} */
-const PAGES = { deleted: deletedNodes, ensemble, fences, sessions };
+const PAGES = { deleted: deletedNodes, ensemble, fences, sessions, usage };
+
+// The URL fragment, icon and label of each link in the header.
+const LINKS = [["#/", "tree", "Znodes"], ["#deleted", "trash", "Deleted"],
+    ["#ensemble", "servers", "Ensemble"], ["#sessions", "plug", "Sessions"],
+    ["#usage", "chart", "Usage"], ["#fences", "fence", "Subtree ACLs"]];
 
 /* ---- Routing ---- */
 
@@ -84,14 +94,47 @@ function updateWatches() {
 }
 
 /**
+ * Sets the window title.
+ * @param {...(string | undefined | null)} parts empty parts are omitted
+ */
+function setTitle(...parts) {
+    document.title = [...parts, "Corral"].filter(Boolean)
+        .map((part) => escapeInvisible(part ?? "")).join(" – ");
+}
+
+/**
+ * Writes the displayed znode and its tab to the URL and the window title.
+ * @param {"pushState" | "replaceState"} method
+ */
+function recordNodeLocation(method) {
+    const { path, wanted } = node;
+
+    history[method]({ visited: true }, "", linkTo(path, wanted));
+    setTitle(path, wanted && TABS[wanted]);
+}
+
+/**
+ * Decodes part of the URL fragment. Invalid escapes are left as they are.
+ * @param {string} text
+ */
+function decodeFragment(text) {
+    try {
+        return decodeURIComponent(text);
+    } catch {
+        return text;
+    }
+}
+
+/**
  * Shows the page that the URL fragment names. Returns false if the fragment
  * names a znode instead.
  * @returns {boolean}
  */
 function showPage() {
     // The fragment has the form PAGE or PAGE=ARGUMENT.
-    const [hash, wanted] = location.hash.slice(1).split("=");
-    const page = PAGES[hash];
+    const [hash, encoded] = location.hash.slice(1).split("=");
+    const page = Object.keys(PAGES).includes(hash) ? PAGES[hash] : undefined;
+    const wanted = encoded && decodeFragment(encoded);
 
     for (const [name, other] of Object.entries(PAGES)) {
         other.element.hidden = name !== hash;
@@ -105,24 +148,33 @@ function showPage() {
     }
     document.body.classList.toggle("at-page", page !== undefined);
     document.body.dataset.page = page === undefined ? "" : hash;
-    Promise.resolve(page?.show(wanted && decodeURIComponent(wanted)))
+    setTitle(page?.element.getAttribute("aria-label") ?? "Znodes", page && wanted);
+    Promise.resolve(page?.show(wanted))
         .catch((error) => showToast(messageOf(error), "error"));
     return page !== undefined;
 }
 
 async function route() {
-    const path = decodeURIComponent(location.hash.slice(1)) || "/";
+    // A znode's fragment has the form PATH or PATH?tab=TAB.
+    const [encoded, tab] = location.hash.slice(1).split("?tab=");
+    const path = decodeFragment(encoded) || "/";
 
     closeDialogs();
     if (showPage() || !begun) {
         return;
     }
-    document.title = `${escapeInvisible(path)} – Corral`;
     /* Narrow screens show either the tree or the znode, so switch to the
      * znode. */
     document.body.classList.add("at-node");
+
+    /* A link without a tab keeps the selected tab. However, the Back and Forward
+     * buttons must restore the default tab if that was displayed. */
+    const loaded = node.show(path, Object.keys(TABS).includes(tab) ? tab
+        : history.state?.visited ? null : undefined);
+
+    recordNodeLocation("replaceState");
     await Promise.all([tree.show(path).catch((error) =>
-        showToast(messageOf(error), "error")), node.show(path)]);
+        showToast(messageOf(error), "error")), loaded]);
     updateWatches();
 }
 
@@ -233,12 +285,11 @@ async function openUnsaved() {
     const select = /** @type {HTMLSelectElement | null} */ (
         document.querySelector("select.ensemble"));
 
-    node.wanted = side;
     if (other !== api.ensemble && select !== null) {
         select.value = api.ensemble = other;
         await reloadAll();
     }
-    openNode(path);
+    openNode(path, side);
 }
 
 async function logInOrOut() {
@@ -430,21 +481,14 @@ async function start() {
             h("a", { href: "#/", class: "brand" }, "Corral"), dot, names,
             searchBox(navigate),
             h("nav", { class: "pages", "aria-label": "Pages" },
-                h("a", { href: "#/" }, icon("tree"), h("span", {}, "Znodes")),
-                h("a", { href: "#deleted" }, icon("trash"),
-                    h("span", {}, "Deleted")),
-                h("a", { href: "#ensemble" }, icon("servers"),
-                    h("span", {}, "Ensemble")),
-                h("a", { href: "#sessions" }, icon("plug"),
-                    h("span", {}, "Sessions")),
-                h("a", { href: "#fences" }, icon("fence"),
-                    h("span", {}, "Subtree ACLs"))),
+                LINKS.map(([href, picture, text]) =>
+                    h("a", { href, title: text }, icon(picture), h("span", {}, text)))),
             left, who, button("moon", "", toggleTheme,
                 { title: "Switch between light and dark theme", class: "theme" }),
             button(null, "?", showShortcuts, { title: "Keyboard shortcuts",
                 class: "help" })),
         alarm, h("main", {}, tree.element, node.element, ensemble.element,
-            deletedNodes.element, fences.element, sessions.element),
+            deletedNodes.element, fences.element, sessions.element, usage.element),
         deleted.element, h("div", { id: "toasts" }));
     window.addEventListener("hashchange", route);
     document.addEventListener("login", () => logIn());

@@ -8,7 +8,7 @@ import { Children } from "./children.js";
 import { Data } from "./data.js";
 import { deleteNodes } from "./deletion.js";
 import { copyText, messageOf } from "./dialogs.js";
-import { button, h, icon, patchChildren, setChildren } from "./dom.js";
+import { button, h, icon, padlock, patchChildren, setChildren } from "./dom.js";
 import { healthSummary } from "./ensemble.js";
 import { fenceBadges } from "./fences.js";
 import { health } from "./health.js";
@@ -24,8 +24,8 @@ import { unsaved } from "./unsaved.js";
 /** @typedef {import("./api.js").Content} Content */
 
 /** @type {Record<string, string>} */
-const TABS = { children: "Children", data: "Data", sizes: "Sizes",
-    history: "History", access: "ACL", quota: "Quota", details: "Details" };
+export const TABS = { children: "Children", data: "Data", sizes: "Sizes",
+    history: "History", acl: "ACL", quota: "Quota", details: "Details" };
 const OF_PARENTS = ["children", "sizes"];
 
 export class Node {
@@ -39,6 +39,7 @@ export class Node {
          * @type {string | null}
          */
         this.wanted = null;
+        this.ontab = () => { }; // Called when the user selects a tab.
         /** @type {Content | null} */
         this.content = null;
         // Access was denied, so do not watch the znode: a subtree ACL would
@@ -73,8 +74,12 @@ export class Node {
             new Data(() => this.read());
     }
 
-    /** @param {string} path */
-    async show(path) {
+    /**
+     * @param {string} path
+     * @param {string | null} [tab]
+     *     null for the default tab; if omitted, the selected tab is kept
+     */
+    async show(path, tab) {
         if (path !== this.path) {
             this.path = path;
             this.data = this.dataPanelFor(path);
@@ -84,6 +89,7 @@ export class Node {
              * znode. */
             this.head.toggleAttribute("inert", true);
         }
+        this.wanted = tab === undefined ? this.wanted : tab;
         await this.read();
 
         const badges = await fenceBadges(path);
@@ -124,7 +130,8 @@ export class Node {
                 const gone = error instanceof ApiError && error.name === "NO_NODE";
 
                 this.showError(gone ? "This znode does not exist."
-                    : messageOf(error),
+                    : isUnavailable(error) ? "Cannot load this znode because the "
+                        + "ensemble is unavailable." : messageOf(error),
                     gone && new Timeline(path, () => this.read(),
                         restoreHint(path)).element);
             }
@@ -141,8 +148,8 @@ export class Node {
 
         this.content = null;
         this.headed = "";
-        setChildren(this.head, this.breadcrumbs(), h("p", { class: "empty" }, why),
-            help);
+        setChildren(this.head, this.breadcrumbs(),
+            h("p", { class: "empty" }, this.forbidden && padlock(), why), help);
         this.head.toggleAttribute("inert", false);
         if (kept === undefined) {
             this.drawn = "";
@@ -262,6 +269,7 @@ export class Node {
                 type: "button", role: "tab", id: `side-${side}`,
                 "aria-selected": String(side === this.activeTab), onclick: () => {
                     this.wanted = side;
+                    this.ontab();
                     this.draw();
                 } }, `${text} ${much[side] ?? ""}`.trim())));
         if (focused) {
@@ -331,7 +339,7 @@ export class Node {
             return kept.element;
         }
         switch (this.activeTab) {
-            case "access":
+            case "acl":
                 return await accessPanel(path);
             case "quota":
                 return await quotaPanel(path);

@@ -42,7 +42,7 @@ export async function quotaPanel(path) {
  * @param {string} path
  * @returns {Promise<Record<string, number>>}
  */
-async function fetchQuota(path) {
+export async function fetchQuota(path) {
     try {
         return await api.json(apiPath("quota", path));
     } catch (error) {

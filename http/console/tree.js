@@ -2,7 +2,7 @@
  * is expanded, and only the visible rows are rendered. */
 import { api, apiPath, isForbidden, join, nameOf, parentOf } from "./api.js";
 import { runAndReportErrors } from "./dialogs.js";
-import { h, icon, isNarrow } from "./dom.js";
+import { h, icon, isNarrow, nodeIcon } from "./dom.js";
 import { Rows } from "./rows.js";
 import { escapeInvisible, formatCount } from "./text.js";
 import { unsaved } from "./unsaved.js";
@@ -18,7 +18,7 @@ const NEW_MS = 3000; // How long a changed row stays highlighted.
 class Item {
     /**
      * @param {string} path
-     * @param {Stat | null} stat
+     * @param {Stat | null} stat null if the user may not read the znode
      * @param {number} depth
      */
     constructor(path, stat, depth) {
@@ -30,6 +30,7 @@ class Item {
         this.children = [];
         this.left = 0; // The number of children that have not been loaded yet.
         this.loading = false;
+        this.forbidden = false; // A request for the children has been denied.
         // When a change was last noticed, in milliseconds since the Unix epoch.
         this.changed = 0;
     }
@@ -106,6 +107,8 @@ export class Tree {
             /* Collapse the item. The znode's page reports the permission
              * error. */
             item.open = false;
+            item.stat = null;
+            item.forbidden = true;
             return [];
         });
 
@@ -117,6 +120,7 @@ export class Tree {
                 return child;
             }
             known.stat = child.stat;
+            known.open = known.open && child.stat !== null;
             return known;
         });
         this.draw();
@@ -301,7 +305,9 @@ export class Tree {
                     event.stopPropagation();
                     this.toggle(item);
                 } }),
-            icon(item.stat?.owner ? "clock" : children > 0 ? "folder" : "node"),
+            /* The root has no stat until it has been loaded. */
+            item === this.root && item.stat === null && !item.forbidden ? icon("folder")
+                : nodeIcon(item.stat),
             h("span", { class: "name" }, item.path === "/" ? "/"
                 : escapeInvisible(nameOf(item.path))),
             unsaved.all.some(({ path }) => path === item.path) && icon("pencil"),

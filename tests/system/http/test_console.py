@@ -21,6 +21,7 @@ from harness.programs import SHIM
 from harness.shim_disk import ShimDisk
 from harness.web_proxy import WebProxy
 
+from selenium.webdriver import ActionChains
 from selenium.webdriver.common.keys import Keys
 
 MANY = 10000
@@ -224,12 +225,41 @@ def know_one_server(desk: Desk) -> None:
                          '.summary')
 
 
+def read_the_charts(desk: Desk) -> None:
+    """The charts show values and elections, even without a quorum."""
+    page = desk.browser
+    markers = '.charts:not([hidden]) .chart:first-child .election'
+
+    def count(selector: str) -> int:
+        return len(page.driver.find_elements('css selector', selector))
+
+    page.driver.get(page.url)
+    page.go('ensemble')
+    page.see(r'\d\d:\d\d\s+\d\d:\d\d', '.chart .times')
+    page.see(r'\S \d+\n', '.chart .legend')
+    ActionChains(page.driver).move_to_element(page.find('.plot')).perform()
+    page.see(r'^\d\d:\d\d:\d\d\n', '.tooltip')
+    page.find('.plot').send_keys(Keys.ESCAPE, Keys.LEFT)  # the current time
+    page.see(r'(?m)^(Server \d|[\d.:]+)\s+[\d,]+$', '.tooltip')
+    page.until(lambda: count(markers) == 1, 'the last election')
+    desk.ensemble.leader().kill()
+    page.until(lambda: count(markers) >= 2, 'the new election')
+    desk.ensemble.leader().kill()
+    page.see('Unavailable: there is no quorum', '.page .summary')
+    if desk.ensemble.kind == 'corral':
+        page.see('No new metrics are available', '.load')
+    page.find('.chart', 'Requests per second')
+    assert count('.charts:not([hidden]) .chart:first-child .line[d^=M]') >= 2
+    assert count(markers) >= 2
+
+
 def use(kind: str) -> None:
     desk = Desk(kind)
     fill(desk)
     for part in (look_around, create_copy_move, edit_with_a_conflict,
                  see_what_others_do, keep_what_is_typed, text_stays_text,
-                 delete_many, log_in, kill_a_server, know_one_server):
+                 delete_many, log_in, kill_a_server, know_one_server,
+                 read_the_charts):
         part(desk)
         complaints = desk.browser.complaints()
         assert complaints == [], (part.__name__, complaints)

@@ -11,7 +11,7 @@ from harness.checks import equal
 from harness.corral_cli import Cli
 from harness.corral_server import CorralServer
 from harness.corral_web import Web
-from harness.fenced import SHOP, SHOP_ACL, SUPER, SUPER_CONFIG, basic
+from harness.fenced import SHOP, SHOP_ACL, SUPER, SUPER_CONFIG, basic, hashed
 
 ODD = '<img src=x onerror=alert(1)>'
 
@@ -112,7 +112,8 @@ def test_a_fence_is_changed_and_removed() -> None:
     page.click('dialog button', 'Add')
     page.type('dialog tr:nth-child(2) input[name=id]', 'ann:hers')
     page.click('dialog button.primary')
-    page.see('digest:ann:.*:r', 'table.fences')
+    page.see(r'User shop\s+All permissions\s+User ann\s+Read\s',
+             'table.fences')
     equal((status_for(SHOP), status_for('ann:hers'), status_for('a:b')),
           (200, 200, 403))
     page.click('table.fences button', 'Remove')
@@ -122,6 +123,23 @@ def test_a_fence_is_changed_and_removed() -> None:
     web('PUT', '/v1/fences/' + quote(ODD), '"read"', **basic(SUPER))
     page.click('.page button', 'Refresh')
     page.find('table.fences th', ODD)
+
+
+def test_password_hashes_are_hidden() -> None:
+    root('fence', 'set', '/shop',
+         SHOP_ACL + ',ip:10.0.0.0/8:rw,digest:%s:secret:c' % ODD)
+    page.go('fences')
+    log_in(SUPER)
+    page.see(r'Network 10.0.0.0/8\s+Read, Write', 'table.fences')
+    page.find('table.fences .entry', 'User %s Create' % ODD)
+    page.click('table.fences button', 'Edit')
+    page.find('dialog .user', 'shop')
+    assert hashed(SHOP).partition(':')[2] not in page.driver.page_source
+    page.click('dialog .user button', 'Change password')
+    page.press('new')
+    page.click('dialog button.primary')
+    page.see('Saved', '.toast')
+    equal((status_for('shop:new'), status_for(SHOP)), (200, 403))
 
 
 def test_a_misspelt_path_and_an_empty_password_are_named() -> None:

@@ -34,9 +34,9 @@ def make(path: str, size: int = 0) -> None:
 
 def test_others_see_totals() -> None:
     page.go('ensemble')
-    page.see('60 min ago', '.load')
+    page.see(r'\d\d:\d\d', '.load .times')
     page.see('Only administrators can see the top.*operator.auth', '.load')
-    page.see('No load problems detected', '.load .summary.good')
+    page.see('No unusual load detected', '.load .summary.good')
     page.see(r'Operations\s+\w+', '.ranks')
     assert 'Addresses' not in page.text(page.find('.ranks'))
 

@@ -1,0 +1,137 @@
+#!/usr/bin/python3
+"""Tests the console's URLs and window titles, padlocks, JSON diffs and Usage
+page."""
+
+from typing import Iterator
+from urllib.parse import quote
+
+from harness import named_tests
+from harness.browser import Browser, console
+from harness.checks import equal
+from harness.corral_cli import Cli
+from harness.corral_web import Web
+from harness.fenced import SHOP, SHOP_ACL, SUPER, SUPER_CONFIG, basic
+
+MARKUP = '<img src=x onerror=alert(1)>'
+
+web: Web = named_tests.UNSET
+page: Browser = named_tests.UNSET
+root: Cli = named_tests.UNSET
+
+
+def case_fixture() -> Iterator[None]:
+    global web, page, root
+    with console(SUPER_CONFIG) as (server, web, page):
+        root = Cli(server.hosts, CORRAL_AUTH='digest:' + SUPER)
+        yield
+        equal(count('img'), 0)
+
+
+def count(selector: str) -> int:
+    return len(page.driver.find_elements('css selector', selector))
+
+
+def expect_location(fragment: str, title: str, tab: str = '') -> None:
+    page.until(lambda: page.driver.current_url.endswith('#' + fragment) and
+               page.driver.title == title + ' – Corral', title)
+    if tab:
+        page.find('.tabs [aria-selected=true]', tab)
+
+
+def test_the_url_selects_the_tab() -> None:
+    root('create', '/a', 'one')
+    root('create', '/b?tab=acl', 'two')
+    page.open_node('/a')
+    page.click('#side-history')
+    expect_location('/a?tab=history', '/a – History', 'History')
+    page.driver.back()
+    expect_location('/a', '/a', 'Data')
+    page.driver.forward()
+    page.driver.refresh()
+    expect_location('/a?tab=history', '/a – History', 'History')
+    page.click('.tree .row', 'b?tab=acl')
+    expect_location('/b%3Ftab%3Dacl?tab=history', '/b?tab=acl – History',
+                    'History')
+    page.go('/a?tab=acl')
+    expect_location('/a?tab=acl', '/a – ACL', 'ACL')
+    page.go('/a?tab=constructor')
+    expect_location('/a?tab=acl', '/a – ACL', 'ACL')
+
+
+def test_every_page_has_a_title() -> None:
+    for fragment, title in (
+            ('deleted', 'Deleted znodes'), ('ensemble', 'Ensemble'),
+            ('sessions', 'Sessions'), ('fences', 'Subtree ACLs'),
+            ('usage', 'Usage'), ('usage=%2Fzookeeper', 'Usage – /zookeeper'),
+            ('/', '/')):
+        page.go(fragment)
+        expect_location(fragment, title)
+
+
+def test_unreadable_subtrees_have_a_padlock() -> None:
+    root('create', '-p', '/app/shop/cart')
+    root('create', '/app/empty')
+    root('create', '/app/private')
+    root('setacl', '/app/private', SHOP_ACL)
+    root('fence', 'set', '/app/shop', SHOP_ACL)
+    page.click('.tree .row', 'app')
+    for rows in ('.tree .row', '.child-list .row'):
+        page.find(rows + ':has(.padlock)', 'shop')
+        page.find(rows + ':has(.padlock)', 'private')
+        page.find(rows + ':not(:has(.padlock))', 'empty')
+    page.go('/app/shop')
+    page.find('.node .empty:has(.padlock)', 'do not have permission')
+    page.log_in(SHOP)
+    page.find('.tree .row:not(:has(.padlock))', 'shop')
+    equal(count('.padlock'), 0)
+
+
+def test_json_is_formatted_before_it_is_compared() -> None:
+    # JSON.parse() would round these two numbers to the same value.
+    old = '{"id":9007199254740992,%s,"note":"a"}' % ','.join(
+        '"key%d":%d' % (i, i) for i in range(50))
+    new = old.replace('0992', '0993').replace('"a"', '"%s"' % MARKUP)
+    root('create', '/config', old)
+    root('set', '/config', new)
+    root('set', '/config', new + ' ')
+    page.go('/config?tab=history')
+    page.see('Formatted as JSON', 'li:nth-child(2) .difference')
+    equal([mark.get_attribute('textContent') for mark in
+           page.driver.find_elements('css selector', 'li:nth-child(2) mark')],
+          ['2', '3', 'a', MARKUP])
+    # A change that affects only whitespace is still shown.
+    equal(page.find('li:first-child .new mark').get_attribute('textContent'),
+          ' ')
+
+
+def test_deeply_nested_json_is_compared_as_text() -> None:
+    web('POST', '/v1/node/deep', '[' * 30000 + ']' * 30000)
+    page.go('/deep?tab=history')
+    page.see(r'^\+ \[\[\[', '.difference')
+
+
+def test_usage_by_subtree_and_identity() -> None:
+    root('create', '-p', '/teams/shop/cart', 'apples')
+    root('create', '/teams/' + MARKUP, 'x' * 2000)
+    root('quota', 'set', '/teams/shop', '-N', '8')
+    root('fence', 'set', '/teams/shop', SHOP_ACL)
+    for _ in range(200):  # The server samples some of these requests.
+        equal(web('GET', '/v1/node/teams/' + quote(MARKUP, ''),
+                  **basic(MARKUP + ':x')).status, 200)
+    page.click('.pages a[href="#usage"]')
+    page.click('.subtrees a', '/teams')
+    page.find('.subtrees tr:has(.padlock)', '/teams/shop')
+    page.see('Only administrators can see identities', '.usage')
+    page.log_in(SUPER)
+    page.see(r'/teams\s+4\s+2.0 kB(?s:.*)/teams/shop\s+2\s+6 B\s+\S+\s+'
+             r'25% of 8 znodes\s+Enforced\s+/teams/<img.*\s+1\s+2.0 kB\s+\d',
+             '.subtrees')
+    page.see(r'digest:<img.*>\s+1\s+0\s+0\s+\d', '.identities')
+    page.click('.subtrees th button', 'Data')
+    page.find('.subtrees tr:nth-child(2)', MARKUP)
+    page.go('usage=%2Fmissing')
+    page.see('Cannot show the usage of /missing', '.usage')
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())
