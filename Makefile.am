@@ -29,6 +29,7 @@ EXTRA_DIST = LICENSE README.md CONTRIBUTING.md SECURITY.md quickstart runtests \
 	scripts/README scripts/common.sh scripts/ensemble.sh scripts/packages \
 	scripts/c_docs.py \
 	scripts/cli_docs.py \
+	scripts/screenshots.py \
 	scripts/requirements scripts/same_code scripts/testbuild.sh \
 	Dockerfile .dockerignore compose.yaml .clang-format .clang-tidy
 noinst_LIBRARIES =
