@@ -140,7 +140,7 @@ def test_a_deleted_subtree_comes_back() -> None:
     page.click('.deletions button', 'Restore')
     page.see('create 1 znode', 'dialog')
     page.type('dialog input', 'soon' + Keys.ENTER)
-    page.see('^at ', 'dialog .error')
+    page.see('parameter at: expected a point in time', 'dialog .error')
     page.click('dialog button', 'Cancel')
     page.click('.deletions button', 'Restore')
     page.see('create 1 znode', 'dialog')
