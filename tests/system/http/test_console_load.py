@@ -113,7 +113,8 @@ def test_servers_without_figures_are_named() -> None:
     with apache_server.ApacheServer() as apache:
         with Web('--servers', apache.hosts) as other:
             page.driver.get(other.url + '/#ensemble')
-            page.see('No server provides past metrics(?s:.*)Apache', '.load')
+            page.see('No server provides past metrics(?s:.*)runs ZooKeeper',
+                     '.load')
             page.find('.chart', 'Requests per second')
             page.go('/')
             page.click('#side-sizes')
