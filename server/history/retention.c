@@ -246,19 +246,33 @@ size_t retention_describe_chapters(const struct retention *retention,
     return count;
 }
 
+/* Returns true if the file's last page contains only zeros. */
+static bool ends_with_zeros(int fd, off_t size)
+{
+    uint8_t page[4096];
+
+    return size >= (off_t)sizeof(page) &&
+           pread(fd, page, sizeof(page), size - (off_t)sizeof(page)) ==
+               (ssize_t)sizeof(page) &&
+           slice_is_zero((struct slice){page, sizeof(page)});
+}
+
 /* Truncates the unused preallocated space of a segment that was finished before
  * it was full. Returns the size of the file. */
 static uint64_t trim_segment(const char *path)
 {
     struct stat st = {0};
-    int fd = open(path, O_WRONLY | O_CLOEXEC);
+    int fd = open(path, O_RDWR | O_CLOEXEC);
     off_t end;
 
     if (fd < 0) {
         return 0;
     }
     if (fstat(fd, &st) == 0 && st.st_nlink == 1 &&
-        st.st_blocks * 512 >= st.st_size) {
+        st.st_blocks * 512 >= st.st_size && ends_with_zeros(fd, st.st_size)) {
+        /* SEEK_HOLE reports unwritten space as data while it is in the page
+         * cache, which is the case after the archiver has read the segment. */
+        (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
         end = lseek(fd, 0, SEEK_HOLE);
         if (end >= 0 && end < st.st_size && lseek(fd, end, SEEK_DATA) < 0 &&
             errno == ENXIO && ftruncate(fd, end) == 0) {

@@ -178,6 +178,26 @@ def test_no_write_is_refused_on_disks_of_any_size() -> None:
             overwrite_in_step(server, wire, megabytes // 2)
 
 
+def test_archived_segments_give_up_their_preallocated_space() -> None:
+    """The archiver reads the unused space of a segment into the page cache,
+    where it looks like data."""
+    with tempfile.TemporaryDirectory() as archive, \
+            CorralServer('archiveSeconds=1\narchiveDir=%s\n'
+                         'preAllocSize=16384\n' % archive) as server, \
+            h.Wire(server.address) as wire:
+        kind = subprocess.check_output(['stat', '-fc%T', server.data_dir])
+        if kind.strip() == b'tmpfs':
+            raise named_tests.Skip('tmpfs cannot drop cached pages')
+
+        def has_small_segment() -> bool:
+            wire.must('setData', path='/', data=b'x')
+            chapters(wire)
+            return any(os.path.getsize(path) < 8 * MB for path in
+                       glob.glob(server.data_dir + '/history/log.*'))
+
+        wait_for(has_small_segment, 'a truncated segment', 30)
+
+
 def test_a_history_directory_that_cannot_have_links_is_reported() -> None:
     with tempfile.TemporaryDirectory(dir='/dev/shm') as elsewhere, \
             CorralServer(start=False) as server:
