@@ -42,15 +42,21 @@ static bool send_four_letter_command(const struct status_query *query,
 }
 
 /* Returns the recommended action for a server that did not reply. why is the
- * connection error. */
-static const char *advice_for_no_reply(const char *why)
+ * connection error, and tls is true if the query used TLS. */
+static const char *advice_for_no_reply(const char *why, bool tls)
 {
+    /* A TLS port resets a plaintext connection without replying. */
+    if (!tls && strcmp(why, errno_text(ECONNRESET)) == 0) {
+        return "the port may accept only TLS; connect with --tls-ca (see "
+               "'corral help tls'), or look for the reason in the server's log";
+    }
     if (strncmp(why, "TLS: ", 5) != 0) {
         return "check that the server is running (systemctl status corral) and "
                "read the end of its log; if the host is permanently lost, use "
                "'corral server replace'";
     }
-    return strstr(why, "expired") != NULL
+    /* Match "has expired" and "as expired", but not part of a host name. */
+    return strstr(why, "as expired") != NULL
                ? "renew the certificate; see docs/operate/security.md, "
                  "\"Renewing a certificate\""
                : "check the client and server certificates; see "
@@ -101,7 +107,7 @@ static void *query_server_status(void *arg)
         (void)snprintf(
             server->state.problem, sizeof(server->state.problem), "%s%s",
             strncmp(why, "no answer", 9) == 0 ? "" : "no answer: ", why);
-        server->state.advice = advice_for_no_reply(why);
+        server->state.advice = advice_for_no_reply(why, query->secure != NULL);
         server->refused = strstr(why, errno_text(ECONNREFUSED)) != NULL;
     } else {
         bool more = send_four_letter_command(query, "mntr", &mntr, &ignored) &&

@@ -11,6 +11,10 @@
 #include "base/portable.h"
 #include "io/tls/tls_internal.h"
 
+/* The alert does not carry the reason, which only the other end knows. */
+#define REJECTED \
+    "the other end rejected our certificate (see its log for the reason)"
+
 /* Replacement messages for errors whose OpenSSL text does not help the user. */
 static const struct {
     int library, reason;
@@ -42,10 +46,8 @@ static const struct {
      "the other end requires a client certificate"},
     {ERR_LIB_SSL, SSL_R_TLSV1_ALERT_UNKNOWN_CA,
      "the other end does not trust the CA that issued our certificate"},
-    {ERR_LIB_SSL, SSL_R_SSLV3_ALERT_BAD_CERTIFICATE,
-     "the other end rejected our certificate"},
-    {ERR_LIB_SSL, SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN,
-     "the other end rejected our certificate"},
+    {ERR_LIB_SSL, SSL_R_SSLV3_ALERT_BAD_CERTIFICATE, REJECTED},
+    {ERR_LIB_SSL, SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN, REJECTED},
     {ERR_LIB_SSL, SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED,
      "the other end rejected our certificate as expired"},
     {ERR_LIB_SSL, SSL_R_SSLV3_ALERT_CERTIFICATE_REVOKED,

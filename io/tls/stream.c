@@ -20,6 +20,7 @@
 
 struct tls_stream {
     SSL *ssl; /* NULL if OpenSSL was shut down before the stream was created */
+    char *host; /* host that the peer's certificate must match, or NULL */
     int fd;
     bool hosted;
     bool established; /* application data has been received */
@@ -173,6 +174,7 @@ struct tls_stream *tls_stream_create(const struct tls_context *context, int fd,
     struct tls_stream *stream = MEM_NEW(struct tls_stream);
 
     stream->fd = fd;
+    stream->host = host != NULL ? mem_copy_text(host) : NULL;
     stream->hosted = context->hosted;
     if (host_enter_openssl(stream->hosted)) {
         create_ssl(stream, context, host);
@@ -253,7 +255,28 @@ void tls_stream_destroy(struct tls_stream *stream)
     host_leave_openssl(stream->hosted);
     buf_deinit(&stream->out);
     buf_deinit(&stream->reason);
+    mem_free(stream->host);
     mem_free(stream);
+}
+
+/* Sets the error message for a peer certificate that failed verification. */
+static void set_verification_error(struct tls_stream *stream)
+{
+    long why = SSL_get_verify_result(stream->ssl);
+    struct buf text = {0};
+
+    buf_append_text(&text, why == X509_V_ERR_CERT_HAS_EXPIRED
+                               ? "the other end's certificate has expired"
+                               : X509_verify_cert_error_string(why));
+    if (stream->host != NULL && (why == X509_V_ERR_IP_ADDRESS_MISMATCH ||
+                                 why == X509_V_ERR_HOSTNAME_MISMATCH)) {
+        buf_printf(&text,
+                   ": the other end's certificate is not valid for %s (reissue "
+                   "it, or use an address that it lists)",
+                   stream->host);
+    }
+    set_error_message(stream, buf_text(&text));
+    buf_deinit(&text);
 }
 
 /* Translates the result of a failed OpenSSL call. Returns 0 at the end of the
@@ -278,12 +301,7 @@ static int translate_ssl_error(struct tls_stream *stream, int returned)
         set_error_message(stream, "the other end broke off the connection");
     } else if (ERR_GET_REASON(ERR_peek_last_error()) ==
                SSL_R_CERTIFICATE_VERIFY_FAILED) {
-        long why = SSL_get_verify_result(stream->ssl);
-
-        set_error_message(stream,
-                          why == X509_V_ERR_CERT_HAS_EXPIRED
-                              ? "the other end's certificate has expired"
-                              : X509_verify_cert_error_string(why));
+        set_verification_error(stream);
     } else {
         set_error_message(stream, NULL);
     }

@@ -346,6 +346,17 @@ static void handle_hello_frame(struct peer_conn *conn, struct slice frame)
     }
 }
 
+/* Describes errno after a failed read of the peer's hello. A peer that requires
+ * TLS resets a plaintext connection without sending a reason. */
+static const char *hello_read_error_text(const struct peer_conn *conn)
+{
+    if (errno == ECONNRESET && !conn->accepted && conn->stream.tls == NULL) {
+        return "connection reset during the handshake (if the peer requires "
+               "TLS, set sslQuorum=true)";
+    }
+    return peer_secure_error_text(conn);
+}
+
 /* Reads only up to the end of the hello, because the frames that follow it are
  * processed separately. */
 void peer_hello_read(struct peer_conn *conn)
@@ -390,7 +401,7 @@ void peer_hello_read(struct peer_conn *conn)
         }
         if (n <= 0) {
             peer_link_fail(conn, n == 0 ? "connection closed by the peer"
-                                        : peer_secure_error_text(conn));
+                                        : hello_read_error_text(conn));
             return;
         }
         conn->end += (size_t)n;

@@ -367,6 +367,14 @@ def status_by(certificate: str) -> str:
     return ' '.join(ran.stdout.split())  # long lines are folded
 
 
+def test_status_without_tls_options_suggests_them() -> None:
+    ran = subprocess.run(
+        [CORRAL, '-s', '127.0.0.1:%d' % scene.secure_port, 'status'],
+        stdout=subprocess.PIPE, text=True, timeout=DEADLINE_S)
+    said = ' '.join(ran.stdout.split())
+    assert '--tls-ca' in said and 'server replace' not in said, said
+
+
 def test_whose_certificate_has_expired() -> None:
     good = Path(scene.certificate).read_text()
     old = scene.authority.issue('old', days=-1)

@@ -205,6 +205,13 @@ Test(peer_secure, each_step_from_plain_to_tls_speaks_with_the_next)
     cr_assert_not(was_said("peer_refused"));
 }
 
+Test(peer_secure, a_plaintext_server_suggests_ssl_quorum)
+{
+    (void)serve(1, TLS_ONLY);
+    (void)serve(2, PLAIN); /* dials 1 */
+    RIG_UNTIL(&rig, was_said("if the peer requires TLS, set sslQuorum=true"));
+}
+
 Test(peer_secure, a_secret_is_proven_on_this_connection)
 {
     char file[] = "/tmp/corral-secret-XXXXXX";
@@ -337,6 +344,8 @@ static void no_end_accepts(const char *san)
     one = serve_with(1, TLS_ONLY, &other);
     two = serve(2, TLS_ONLY); /* dials 1 */
     RIG_UNTIL(&rig, was_said("event=peer_refused id=1"));
+    cr_assert(was_said("is not valid for 127.0.0.1 (reissue"), "%s", said);
+    RIG_UNTIL(&rig, was_said("rejected our certificate (see its log"));
     one->config.peer_tls.check_server_name = false;
     net_peer_connect(one->net, 1 << 1, NULL); /* 1 dials 2 */
     RIG_UNTIL(&rig, was_said("the connecting server's certificate does not "

@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -140,13 +141,19 @@ Test(stream, refuses_a_certificate_for_another_name)
 {
     static const char *const others[] = {"other.test", "server.test..", ".",
                                          ""};
+    char wanted[200];
     int results[2];
 
     for (size_t i = 0; i < 4; i++) {
         open_ends(others[i]);
         shake_hands(results);
         cr_expect_eq(results[0], ERR_CLOSED);
-        cr_expect_str_eq(tls_error_message(ends[0]), "hostname mismatch");
+        (void)snprintf(
+            wanted, sizeof(wanted),
+            "hostname mismatch: the other end's certificate is not valid for "
+            "%s (reissue it, or use an address that it lists)",
+            others[i]);
+        cr_expect_str_eq(tls_error_message(ends[0]), wanted);
         if (i < 3) {
             close_ends();
         }
