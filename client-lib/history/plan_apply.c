@@ -13,9 +13,11 @@
 
 #define REASON_MAX 2048
 /* The command to suggest when a single multi cannot restore the znodes. This
- * format string takes a zxid. */
-#define EXPORT_IMPORT_HINT \
-    "corral export --at 0x%" PRIx64 " PATH | corral import"
+ * format string takes a zxid. It must end the reason, because the corral tool
+ * replaces it with a complete command. */
+#define EXPORT_IMPORT_HINT                                     \
+    ", or copy the znodes with: corral export --at 0x%" PRIx64 \
+    " PATH | corral import"
 
 static void set_plan_result(struct plan *plan, int code, const char *reason)
 {
@@ -52,9 +54,7 @@ static void fail_too_large(struct plan *plan, const char *how)
         deletions += plan->steps[i].action == CORRAL_STEP_DELETE;
     }
     if (deletions < plan->out.changes) {
-        (void)snprintf(by_copy, sizeof(by_copy),
-                       ", or restore the old znodes individually "
-                       "with: " EXPORT_IMPORT_HINT,
+        (void)snprintf(by_copy, sizeof(by_copy), EXPORT_IMPORT_HINT,
                        (uint64_t)plan->out.zxid);
     }
     plan_complete(
@@ -78,8 +78,7 @@ static void fail_permission_denied(struct plan *plan,
             plan, CORRAL_NO_AUTH,
             "cannot restore the children of %.512s: the znode's restored ACL "
             "or a subtree ACL (fence) does not give you CREATE permission. "
-            "Retry as the superuser, or use export and import, which can set "
-            "the znode's ACL after creating the children: " EXPORT_IMPORT_HINT,
+            "Retry as the superuser" EXPORT_IMPORT_HINT,
             parent->path, (uint64_t)plan->out.zxid);
         return;
     }

@@ -33,7 +33,9 @@ def copies(cli: Cli) -> None:
         equal(cli.json('get', '/made/dst/none')[0]['data'], None)
         equal(cli.json('get', '/made/dst/empty')[0]['data'], '')
         # Again: what is there stays unless it is said.
-        equal(cli('import', '--to', '/made/dst', one, status=4), '')
+        status, out, err = cli.result('import', '--to', '/made/dst', one)
+        equal((status, out), (4, b''))
+        assert b'--skip-existing' in err and b'--overwrite' in err, err
         cli('set', '/made/dst', 'mine')
         equal(cli.json('import', '--to', '/made/dst', '--skip-existing',
                        one)[0],

@@ -435,6 +435,8 @@ def test_a_refusal_names_a_way_that_works() -> None:
             cli('deleteall', path)
             error = said(cli, 'revert', '--deleted', path, '-y', status=status)
             assert wanted in error and not zk.exists(path), error
+            assert error.count('corral export') == 1, error
+            assert 'PATH' not in error, error
             copy_as_told(cli, error)
             equal(nodes(zk, path), before)
 

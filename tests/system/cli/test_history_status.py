@@ -52,6 +52,8 @@ def test_a_gap_is_shown_also_without_a_quorum() -> None:
         assert '\ncorral_history_gaps 1\n' in scraped
         assert re.search(r'corral_requests_total\{op="history"\} [1-9]',
                          scraped)
+        error = Cli(first.hosts).result('log', '/b')[2]
+        assert b'the history has a gap' in error, error
         second.kill()
         wait_for(lambda: 'not currently' in first.word('srvr'), 'no quorum')
         history = history_of(first)
@@ -62,8 +64,8 @@ def test_a_gap_is_shown_also_without_a_quorum() -> None:
         status, out, _ = root.result('status')
         equal(status, 7)
         assert re.search(
-            r'\nHistory of server 1: covers the last .*, uses .* of 100.0M; '
-            r'gap ending .* ago '
+            r'\nHistory of server 1: covers the last .*, '
+            r'uses [\d.]+( bytes|[KM]) of 100.0M; gap ending .* ago '
             r'\(%s to %s\)\n' % (before['last'], after['first']),
             out.decode()), out
 

@@ -12,7 +12,7 @@ from kazoo.client import KazooState
 
 from harness import apache_server, named_tests, zkwire
 from harness.checks import equal, wait_for
-from harness.corral_cli import Cli
+from harness.corral_cli import Cli, Follower
 from harness.corral_web import Api, Web
 from harness.ensemble import Ensemble, Member, NamedPorts
 from harness.fenced import basic
@@ -117,6 +117,24 @@ def test_the_end_of_a_session() -> None:
     zk.disconnect()
     audit = follower.log_text()
     assert 'operation=endSession' in audit and 'ended=' + session in audit
+
+
+def test_a_member_reports_a_closed_session_once() -> None:
+    cli = operator(ENSEMBLE.hosts)
+    member = Follower(Cli(ENSEMBLE.hosts), 'member', 'join', '/group', 'm')
+    equal(member.line(), 'joined m')
+    cli('sync', '/')
+    owner = re.search(r'(?i)owner\W+(0x\w+)', cli('stat', '/group/m'))
+    assert owner
+    cli('session', 'end', owner[1])
+    out, _ = member.process.communicate(timeout=20)
+    equal(member.text + out, b'lost m\n')
+
+
+def test_whoami_warns_only_about_unverified_passwords() -> None:
+    equal(operator(ENSEMBLE.hosts).result('whoami')[::2], (0, b''))
+    wrong = Cli(ENSEMBLE.hosts, CORRAL_AUTH='digest:super:old')
+    assert b'not verified' in wrong.result('whoami')[2]
 
 
 def test_who_may_not() -> None:

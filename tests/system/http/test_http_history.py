@@ -326,6 +326,8 @@ def test_a_server_without_history_and_then_with_one() -> None:
             'a chapter')
         equal([one['type'] for one in other('GET', '/v1/log/a').json[
             'changes']][-1:], ['gap'])
+        error = Cli(bare.hosts).result('log', '/a')[2]
+        assert b"this server's history begins at zxid 0x" in error, error
         for url in ('node/a', 'tree/a', 'diff/a', 'revert/a'):
             answer = other('GET', '/v1/%s?at=0x%x' % (url, zxid - 1))
             equal((answer.status, answer.json['error']),

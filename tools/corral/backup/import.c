@@ -244,6 +244,11 @@ static int import_file(struct import *import, FILE *file)
     import->pipe.total = total;
     status = for_each_line(import, file, import_line);
     failed = cli_pipeline_wait_and_deinit(&import->pipe);
+    if (import->pipe.failed > 0 && import->pipe.code == CORRAL_NODE_EXISTS) {
+        cli_notice(import->cli,
+                   "use --skip-existing to keep existing znodes, or "
+                   "--overwrite to replace their data and ACLs");
+    }
     status =
         import_complete_parents(import, failed != CLI_OK ? failed : status);
     print_summary(import);

@@ -26,7 +26,7 @@ static int run_whoami(struct cli *cli, const struct cli_args *args)
         cli, corral_whoami_wait(cli->client, cli_reset_result_slot(cli)),
         "whoami", NULL);
     const struct corral_result *answer = cli->answer;
-    bool digest = false;
+    bool digest = false, superuser = false;
 
     (void)args;
     if (status != CLI_OK) {
@@ -45,8 +45,10 @@ static int run_whoami(struct cli *cli, const struct cli_args *args)
         (void)putchar(':');
         cli_println(cli, CLI_PLAIN, answer->acl[i].id);
         digest = digest || strcmp(answer->acl[i].scheme, "digest") == 0;
+        superuser = superuser || strcmp(answer->acl[i].scheme, "super") == 0;
     }
-    if (digest) {
+    /* The superuser's password has been verified, and ACLs do not apply. */
+    if (digest && !superuser) {
         (void)fflush(stdout);
         cli_notice(cli, "digest passwords are not verified at authentication; "
                         "they are checked only when an ACL names the user");

@@ -266,8 +266,8 @@ static void describe_history(const struct server_history *history,
     cli_age_format(now_ms > history->since ? now_ms - history->since : 0, age);
     cli_size_format(history->bytes, bytes);
     cli_size_format(history->bytes_max, bytes_max);
-    buf_printf(line, "covers the last %s, uses %s of %s", age, bytes,
-               bytes_max);
+    buf_printf(line, "covers the last %s, uses %s%s of %s", age, bytes,
+               history->bytes < 1024 ? " bytes" : "", bytes_max);
     for (size_t i = 0; i < history->gaps_count; i++) {
         const struct server_gap *gap = &history->gaps[i];
 

@@ -203,6 +203,7 @@ struct log_listing {
     /* Maximum number of changes to print, or 0 for no limit. */
     int64_t lines_max;
     int64_t lines;
+    int64_t gap_zxid; /* End of the newest gap entry, if gap is true. */
     bool cut, gap, author_hidden;
 };
 
@@ -346,7 +347,10 @@ static int print_log_pages(struct log_listing *log)
                 return CLI_OK;
             }
             print_log_entry(log, entry);
-            log->gap |= entry->kind == CORRAL_ENTRY_GAP;
+            if (entry->kind == CORRAL_ENTRY_GAP && !log->gap) {
+                log->gap = true;
+                log->gap_zxid = entry->zxid;
+            }
             log->lines += entry->kind != CORRAL_ENTRY_GAP;
             log->author_hidden |= is_author_hidden(entry);
         }
@@ -360,6 +364,31 @@ static int print_log_pages(struct log_listing *log)
         page = fetch_log_page(log->history.client, log);
     }
     return cli_history_report_error(log->cli, &log->history, &page);
+}
+
+/* Explains the gap entries. A server also returns a gap entry for the range
+ * before its oldest chapter, which is normal once retention has removed one. */
+static void print_gap_notice(const struct log_listing *log)
+{
+    static const struct corral_history_options chapters = {
+        .question = CORRAL_HISTORY_CHAPTERS};
+    struct corral_page *kept = NULL;
+    struct corral_page page = cli_fetch_history_page(
+        log->history.client, log->history.path, &chapters, &kept);
+
+    if (page.chapters_count > 0 && log->gap_zxid <= page.chapters[0].first) {
+        cli_notice(log->cli,
+                   "this server's history begins at zxid 0x%" PRIx64
+                   "; earlier changes were removed by retention (historyDays, "
+                   "historyBytes) or not recorded. Another server may have "
+                   "them (select it with --servers)",
+                   (uint64_t)page.chapters[0].first);
+    } else {
+        cli_notice(log->cli,
+                   "the history has a gap; another server may have the "
+                   "missing changes (select it with --servers)");
+    }
+    corral_page_free(kept);
 }
 
 static void print_log_notices(const struct log_listing *log,
@@ -376,8 +405,7 @@ static void print_log_notices(const struct log_listing *log,
         cli_notice(cli, "older changes were omitted (use -n 0 to show all)");
     }
     if (log->gap) {
-        cli_notice(cli, "the history has a gap; another server may have the "
-                        "missing changes (select it with --servers)");
+        print_gap_notice(log);
     }
     if (log->author_hidden) {
         cli_notice(cli, "only administrators can see who made the "

@@ -296,16 +296,24 @@ static int report_plan_failure(const struct plan_job *job)
     const struct corral_plan *plan = job->plan;
     const char *what = job->history.what;
     int status = cli_exit_status(plan->code);
+    /* Replace the library's suggestion with a complete command, because the
+     * library cannot quote a path for the shell. */
+    const char *hint =
+        job->cli->json
+            ? NULL
+            : strstr(plan->reason, ", or copy the znodes with: corral export");
+    size_t len =
+        hint != NULL ? (size_t)(hint - plan->reason) : strlen(plan->reason);
     char *text;
 
     if (plan->reason[0] == '\0' || plan->code == CORRAL_QUOTA_EXCEEDED) {
         return cli_fail(job->cli, plan->code, what, job->history.path);
     }
-    text = text_printf("%s: %s%s", what,
+    text = text_printf("%s: %s%.*s", what,
                        plan->applied == 0 && status != CLI_UNREACHABLE
                            ? "nothing was changed: "
                            : "",
-                       plan->reason);
+                       (int)len, plan->reason);
     (void)cli_fail_with_text(job->cli, plan->code, text, NULL);
     mem_free(text);
     for (size_t i = 0; i < plan->steps_count && plan->applied != 0; i++) {
@@ -314,10 +322,7 @@ static int report_plan_failure(const struct plan_job *job)
                            plan->steps[i].path);
         }
     }
-    /* Print the suggested command here, because the library cannot quote a path
-     * for the shell. */
-    if (strstr(plan->reason, "PATH | corral import") != NULL &&
-        !job->cli->json) {
+    if (hint != NULL) {
         suggest_export_import(job);
     }
     return status;

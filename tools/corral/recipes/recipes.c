@@ -338,6 +338,8 @@ static void print_membership_event(struct cli *cli, const struct cli_args *args,
 static int wait_as_member(struct cli *cli, const struct cli_args *args,
                           bool stop_when_in)
 {
+    bool lost = false;
+
     while (!cli_is_interrupted(cli)) {
         struct cli_event *mail;
 
@@ -350,7 +352,14 @@ static int wait_as_member(struct cli *cli, const struct cli_args *args,
 
             cli_event_free(mail);
             if (changed) {
-                print_membership_event(cli, args, code);
+                bool was_lost = lost;
+
+                /* Report a loss once, although an expired session delivers both
+                 * LOST and SESSION_EXPIRED. */
+                lost = code != CORRAL_OK && code != CORRAL_NODE_EXISTS;
+                if (!lost || !was_lost) {
+                    print_membership_event(cli, args, code);
+                }
             }
             if (changed && code == CORRAL_OK && stop_when_in) {
                 return CLI_OK;
