@@ -178,7 +178,7 @@ def test_one_with_any_address_becomes_two() -> None:
                                      m.election_port, m.port)
                  for m in e.servers]
         said = one.corral('member', 'add', lines[1], status=1)
-        assert 'name it, too' in said, said
+        assert 'include it in the command' in said, said
         one.corral('member', 'add', '--wait', '20s', *lines)
         two.wait_serving(DEADLINE_S)
         assert '=0.0.0.0:' not in two.corral('config')
