@@ -101,8 +101,9 @@ int api_build_create_request(const struct corral *client,
             request->create.ttl = options->ttl_ms;
             break;
         default: /* the application passed an invalid value */
-            return reason_bad_arguments("invalid znode kind %d",
-                                        (int)options->kind);
+            return reason_bad_arguments(
+                "invalid znode kind %d: expected a value of enum corral_kind",
+                (int)options->kind);
     }
     request->create.flags = (int32_t)options->kind;
     return acl_copy_init(acl, client, list, &request->create.acl,
@@ -452,7 +453,9 @@ int corral_remove_watches(struct corral *client, const char *path, int kind,
 
     if (kind_there < CORRAL_WATCHES_CHILD ||
         kind_there > CORRAL_WATCHES_RECURSIVE) {
-        return reason_bad_arguments("invalid watch kind %d", kind);
+        return reason_bad_arguments(
+            "invalid watch kind %d: expected a value of enum corral_watch_kind",
+            kind);
     }
     return submit_path_request(client, &request, &request.path_type.path, path,
                                &watching, done, arg);

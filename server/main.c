@@ -194,7 +194,8 @@ static int handle_option(int option, struct options *options)
         case 'p':
             if (!parse_int(slice_from_text(optarg), PARSE_SPACE | PARSE_PLUS, 0,
                            UINT16_MAX, &port)) {
-                return usage_error("invalid port number", optarg);
+                return usage_error("invalid port number (expected 0 to 65535)",
+                                   optarg);
             }
             options->port = (int)port;
             return -1;
@@ -202,7 +203,9 @@ static int handle_option(int option, struct options *options)
             options->log_level = parse_log_level(optarg);
             return options->log_level >= 0
                        ? -1
-                       : usage_error("invalid log level", optarg);
+                       : usage_error("invalid log level (expected error, warn, "
+                                     "info or debug)",
+                                     optarg);
         case 'f':
             options->log_file = optarg;
             return check_path_argument(optarg) ? -1 : EXIT_USAGE;

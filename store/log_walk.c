@@ -117,12 +117,15 @@ static enum log_item parse_batch_header(struct log_walk *walk)
     }
     walk->misplaced = true;
     if (walk->header.generation != walk->generation) {
-        return reject_item(walk, "batch belongs to a different log generation");
+        return reject_item(
+            walk, "the records at this offset belong to another transaction "
+                  "log, such as an earlier log of this server");
     }
     if (walk->linked && (walk->header.number != walk->number + 1 ||
                          walk->header.chain != walk->chain ||
                          walk->header.before != walk->last)) {
-        return reject_item(walk, "batch is out of sequence");
+        return reject_item(walk, "the records at this offset do not continue "
+                                 "from the preceding records");
     }
     walk->misplaced = false;
     walk->linked = true;

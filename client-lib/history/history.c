@@ -290,7 +290,10 @@ static int make_request(const struct corral_history_options *options,
     if (options->depth < CORRAL_ALL_DEPTHS ||
         (options->depth > 0 && options->question != CORRAL_HISTORY_STATE)) {
         return reason_bad_arguments(
-            "invalid depth %d for this type of history query", options->depth);
+            "invalid depth %d for this type of history query: expected 0 or "
+            "CORRAL_ALL_DEPTHS (only CORRAL_HISTORY_STATE accepts a positive "
+            "depth)",
+            options->depth);
     }
     if (options->since_zxid < 0 || options->limit < 0 || options->wait_ms < 0) {
         return reason_bad_arguments(

@@ -320,7 +320,8 @@ int corral_plan_apply(struct corral *client, struct corral_plan *out,
     }
     if (out->code != CORRAL_OK || out->changes == 0 || plan->sent) {
         reason_set("cannot apply the plan: it has an error, contains no "
-                   "changes, or was already applied");
+                   "changes, or was already applied (check the plan's `code` "
+                   "and `changes` fields)");
         return CORRAL_INVALID_STATE;
     }
     plan->client = client;

@@ -34,7 +34,9 @@ SIZED_ASSERT_NO_PADDING(struct corral_claim_options, changed_arg);
 static int check_options(const struct corral_claim_options *options)
 {
     if ((unsigned)options->kind > CORRAL_LEADER) {
-        return reason_bad_arguments("invalid lock kind %d", (int)options->kind);
+        return reason_bad_arguments(
+            "invalid lock kind %d: expected a value of enum corral_claim_kind",
+            (int)options->kind);
     }
     if (options->kind == CORRAL_SEMAPHORE && options->leases < 1) {
         return reason_bad_arguments(
@@ -43,7 +45,10 @@ static int check_options(const struct corral_claim_options *options)
     }
     if (options->layout != CORRAL_LAYOUT_KAZOO &&
         options->layout != CORRAL_LAYOUT_CURATOR) {
-        return reason_bad_arguments("invalid layout %d", (int)options->layout);
+        return reason_bad_arguments(
+            "invalid layout %d: expected CORRAL_LAYOUT_KAZOO or "
+            "CORRAL_LAYOUT_CURATOR",
+            (int)options->layout);
     }
     return options->data != NULL || options->data_len == 0
                ? CORRAL_OK

@@ -587,8 +587,11 @@ static void handle_enter_or_leave(void *arg)
 
     if (code == CORRAL_OK && barrier->step != request->from) {
         code = recipe_set_invalid_state_error(
-            request->from == STEP_OUT ? "the barrier has already been entered"
-                                      : "the barrier has not been entered");
+            request->from == STEP_OUT
+                ? "cannot enter the barrier: this member is already in it, or "
+                  "is entering or leaving it"
+                : "cannot leave the barrier: this member has not finished "
+                  "entering it, or is already leaving it");
     }
     if (code != CORRAL_OK) {
         if (request->done != NULL) {

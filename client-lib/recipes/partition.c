@@ -423,7 +423,9 @@ int corral_partition_give(struct corral_partition *partition, int number,
         return code;
     }
     if (number < 0 || (size_t)number >= partition->count) {
-        return reason_bad_arguments("invalid partition number %d", number);
+        return reason_bad_arguments(
+            "invalid partition number %d: expected 0 to %zu", number,
+            partition->count - 1);
     }
     share = &partition->shares[number];
     recipe_lock(&partition->recipe);

@@ -83,8 +83,8 @@ static struct quota_call *quota_call_create(struct call *call)
         call_refuse(call, 400, "BAD_ARGUMENTS",
                     strcmp(call->path, "/") == 0
                         ? "quotas are not supported on the root znode"
-                        : "quotas are not available when the connection string "
-                          "has a chroot");
+                        : "quotas are not available because corral web was "
+                          "started with a chroot in its server list");
         return NULL;
     }
     quota = MEM_NEW(struct quota_call);

@@ -14,8 +14,8 @@
 static bool validate_fence_request(struct call *call, const char *problem)
 {
     if (strchr(call->session->ensemble->options.hosts, '/') != NULL) {
-        problem = "subtree ACLs (fences) are not available when the connection "
-                  "string has a chroot";
+        problem = "subtree ACLs (fences) are not available because corral web "
+                  "was started with a chroot in its server list";
     }
     if (problem != NULL) {
         call_refuse(call, 400, "BAD_ARGUMENTS", problem);

@@ -380,8 +380,8 @@ static bool write_export_node(struct historical_read *reader,
     }
     if ((node->flags & CORRAL_ENTRY_ACL_MASKED) != 0 && !line.ephemeral) {
         fail_read_of_node(reader, CORRAL_NO_AUTH, node,
-                          "cannot export the ACL without permission to see its "
-                          "password hashes");
+                          "cannot export the ACL: reading its digest entries "
+                          "requires ADMIN permission on the znode");
         return false;
     }
     if (explain_missing_data(node) != NULL) {

@@ -204,9 +204,10 @@ static void make_plan(struct call *call, enum corral_plan_kind kind,
         /* Reject a base zxid of 0, because the client library would interpret 0
          * as the current state. */
         if (base.at == 0) {
-            call_refuse(call, 400, "BAD_ARGUMENTS",
-                        "invalid value for parameter base: 0x0 is not the base "
-                        "zxid of any plan");
+            call_refuse(
+                call, 400, "BAD_ARGUMENTS",
+                "invalid value for parameter base: expected the \"base\" field "
+                "of the plan that GET returned, which is never 0x0");
             return;
         }
     }

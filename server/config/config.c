@@ -356,7 +356,9 @@ static void check_dependent_keys(struct config_parser *parser)
     resolve_client_port(parser);
     if (config->data_dir == NULL &&
         config_key_line_number(parser, "dataDir") == 0) {
-        config_error(parser, 0, "dataDir is not set");
+        config_error(parser, 0,
+                     "dataDir is not set; set it to the directory in which the "
+                     "server should store its data");
     }
     config_paths_check(parser);
     config_tls_validate(parser);

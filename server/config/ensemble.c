@@ -291,10 +291,14 @@ static void check_ensemble_timeouts(struct config_parser *parser)
     bool has_grown = members_are_committed(config);
 
     if (config->init_limit == 0 && !has_grown) {
-        config_error(parser, 0, "initLimit must be set for an ensemble");
+        config_error(parser, 0,
+                     "initLimit must be set for an ensemble (for example, "
+                     "initLimit=10)");
     }
     if (config->sync_limit == 0 && !has_grown) {
-        config_error(parser, 0, "syncLimit must be set for an ensemble");
+        config_error(
+            parser, 0,
+            "syncLimit must be set for an ensemble (for example, syncLimit=5)");
     }
     least = least < 0 ? (int64_t)config->tick_ms * 2 : least;
     if (config->leader_timeout_ms > least / 2) {

@@ -351,8 +351,10 @@ static void check_module_options(struct config_parser *parser,
                            config_sanitize(module_option->name, shown));
         } else if (!user &&
                    !text_has_word(options_known, module_option->name)) {
-            config_warning(parser, module->line, "%s has no effect",
-                           config_sanitize(module_option->name, shown));
+            config_warning(
+                parser, module->line,
+                "login module option %s is not recognized and has no effect",
+                config_sanitize(module_option->name, shown));
         }
     }
 }
@@ -383,8 +385,9 @@ static void apply_login_module(struct config_parser *parser,
     } else if (strcmp(module->class, DIGEST_MODULE) != 0 &&
                sasl->users_count == users) {
         config_error(parser, module->line,
-                     "login module %s is not supported and defines no users; "
-                     "use " DIGEST_MODULE " or " KERBEROS_MODULE,
+                     "login module %s is not supported, and has no user_NAME "
+                     "options that Corral could use instead; use " DIGEST_MODULE
+                     " or " KERBEROS_MODULE,
                      config_sanitize(module->class, shown));
     }
 }

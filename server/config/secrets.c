@@ -63,7 +63,10 @@ static int parse_secret_lines(const char *file, struct slice text,
         }
     }
     if (secrets->count == 0) {
-        buf_printf(why, "%s: file contains no secret", file);
+        buf_printf(
+            why,
+            "%s: file contains no secret (it has only blank lines or comments)",
+            file);
         return ERR_INVALID;
     }
     return 0;

@@ -34,7 +34,9 @@
 /* An index is closed after this much idle time, to free its memory. */
 #define INDEX_IDLE_MS 30000
 
-#define TOO_LARGE "a snapshot of the tree needs more than half of historyBytes"
+#define TOO_LARGE                                                            \
+    "a snapshot of the tree needs more than half of historyBytes; increase " \
+    "historyBytes"
 
 void retention_init(struct retention *retention,
                     const struct history_options *options)

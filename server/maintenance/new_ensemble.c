@@ -92,8 +92,8 @@ static int open_existing_store(struct recovery_run *recovery)
                          : recovery->durable->zxid_checkpoint;
     return recovery->durable->recovering ||
                    recovery->durable->epoch_current == 0
-               ? report_failure(
-                     "this server does not have a complete copy of the data")
+               ? report_failure("this server does not have a complete copy of "
+                                "the data; run this command on another server")
                : 0;
 }
 
@@ -177,7 +177,8 @@ static int find_members(struct recovery_run *recovery)
     if (members_decode(
             blob_bytes(durable->members[durable->members_count - 1].payload),
             recovery->arena, &found) != 0) {
-        return report_failure("the stored membership record is malformed");
+        return report_failure("the list of ensemble members stored in dataDir "
+                              "is corrupt; run this command on another server");
     }
     recovery->members = found.now;
     for (size_t i = 0; i < found.old.count; i++) {

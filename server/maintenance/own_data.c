@@ -60,7 +60,8 @@ int own_data_quarantine(const struct config *config)
 
     if (!config_has_other_servers(config)) {
         return report_failure(
-            "the configuration lists no other servers to resynchronize from");
+            "the configuration lists no other servers to resynchronize from; "
+            "add the ensemble's server.N lines to zoo.cfg first");
     }
     if (!store_exists_in_dir(config->data_dir) &&
         !store_exists_in_dir(config->log_dir)) {

@@ -142,7 +142,27 @@ static _Noreturn void exit_with_usage_error(const char *what, const char *value)
     exit(2);
 }
 
-static uint64_t parse_integer(const char *text, double min, double max)
+static _Noreturn void exit_with_invalid_number(const char *option,
+                                               const char *text,
+                                               const char *kind, double min,
+                                               double max)
+{
+    if (max >= (double)UINT64_MAX) {
+        (void)fprintf(stderr,
+                      "corral-bench: invalid --%s value (expected %s of at "
+                      "least %.15g): %s\n",
+                      option, kind, min, text);
+    } else {
+        (void)fprintf(stderr,
+                      "corral-bench: invalid --%s value (expected %s from "
+                      "%.15g to %.15g): %s\n",
+                      option, kind, min, max, text);
+    }
+    exit(2);
+}
+
+static uint64_t parse_integer(const char *option, const char *text, double min,
+                              double max)
 {
     char *end;
     unsigned long long value;
@@ -151,18 +171,19 @@ static uint64_t parse_integer(const char *text, double min, double max)
     value = strtoull(text, &end, 10);
     if (errno != 0 || end == text || *end != '\0' || (double)value < min ||
         (double)value > max) {
-        exit_with_usage_error("invalid or out-of-range number", text);
+        exit_with_invalid_number(option, text, "an integer", min, max);
     }
     return value;
 }
 
-static double parse_double(const char *text, double min, double max)
+static double parse_double(const char *option, const char *text, double min,
+                           double max)
 {
     char *end;
     double value = strtod(text, &end);
 
     if (end == text || *end != '\0' || !(value >= min && value <= max)) {
-        exit_with_usage_error("invalid or out-of-range number", text);
+        exit_with_invalid_number(option, text, "a number", min, max);
     }
     return value;
 }
@@ -191,9 +212,11 @@ static void parse_pids(struct bench_pids *pids, const char *text)
     for (char *pid = strtok_r(list, ",", &rest); pid != NULL;
          pid = strtok_r(NULL, ",", &rest)) {
         if (pids->count == BENCH_PIDS_MAX) {
-            exit_with_usage_error("too many process IDs for --pid", text);
+            exit_with_usage_error(
+                "too many process IDs for --pid (the maximum is 64)", text);
         }
-        pids->items[pids->count++] = (long)parse_integer(pid, 1, INT32_MAX);
+        pids->items[pids->count++] =
+            (long)parse_integer("pid", pid, 1, INT32_MAX);
     }
     mem_free(list);
 }
@@ -205,19 +228,19 @@ static void apply_option(struct bench_options *options,
 
     switch (parameter->kind) {
         case NUMBER:
-            *(uint64_t *)to =
-                parse_integer(optarg, parameter->min, parameter->max);
+            *(uint64_t *)to = parse_integer(parameter->name, optarg,
+                                            parameter->min, parameter->max);
             break;
         case REAL:
-            *(double *)to =
-                parse_double(optarg, parameter->min, parameter->max);
+            *(double *)to = parse_double(parameter->name, optarg,
+                                         parameter->min, parameter->max);
             break;
         case SWITCH:
             *(bool *)to = parameter->min != 0;
             break;
         case MS:
-            *(int32_t *)to =
-                (int32_t)parse_integer(optarg, parameter->min, parameter->max);
+            *(int32_t *)to = (int32_t)parse_integer(
+                parameter->name, optarg, parameter->min, parameter->max);
             break;
         case TO:
             options->to = parse_target_role(optarg);
@@ -228,9 +251,10 @@ static void apply_option(struct bench_options *options,
         case PATH:
             if (optarg[0] != '/' || strlen(optarg) > BENCH_PATH_MAX - 64 ||
                 optarg[1] == '\0') {
-                exit_with_usage_error("invalid --path value (expected a short "
-                                      "absolute path other than /)",
-                                      optarg);
+                exit_with_usage_error(
+                    "invalid --path value (expected an absolute path other "
+                    "than /, of at most 448 bytes)",
+                    optarg);
             }
             options->path = optarg;
             break;

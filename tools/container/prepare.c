@@ -307,11 +307,11 @@ static bool write_myid_file(const struct settings *settings)
         }
     } else if (!slice_equal_text(slice_trim(buf_bytes(&before)),
                                  settings->my_id)) {
-        log_event(
-            LOG_WARN, "container",
-            "text=\"the server ID in %s differs from the environment variables "
-            "and takes precedence; delete the file if it is wrong\"",
-            path);
+        log_event(LOG_WARN, "container",
+                  "text=\"the server ID in %s differs from the ID in the "
+                  "environment variables; using the file's ID (delete the file "
+                  "to use the variables instead)\"",
+                  path);
     }
     if (err != 0) {
         (void)fprintf(stderr, "corral-container: cannot write %s: %s\n", path,

@@ -428,12 +428,13 @@ static int check_argument_count(struct parser *parser)
                            args->words[command->words_max]);
     }
     if (has_extra_arguments) {
-        return usage_error(parser,
-                           command_has_own_dash_s(parser)
-                               ? "too many arguments (-s is an option of this "
-                                 "command; use --servers to select servers)"
-                               : "too many arguments",
-                           args->words[command->words_max]);
+        return usage_error(
+            parser,
+            command_has_own_dash_s(parser)
+                ? "too many arguments (-s has a different meaning for this "
+                  "command; use --servers to select servers)"
+                : "too many arguments",
+            args->words[command->words_max]);
     }
     if (args->command != NULL && args->command[0] == NULL) {
         return usage_error(parser, "missing command after --", NULL);

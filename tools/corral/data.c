@@ -163,11 +163,12 @@ static int check_data_is_not_address(const struct cli *cli,
         return CLI_OK;
     }
     if (args->dash_is_stdin && stdin_has_data()) {
-        return cli_error(cli, CLI_USAGE,
-                         "%s: -s does not select a server here, so %.300s "
-                         "would be written instead of standard input (use "
-                         "--servers to select a server, and - to read stdin)",
-                         args->name, word);
+        return cli_error(
+            cli, CLI_USAGE,
+            "%s: -s does not select a server here, so %.300s would be stored "
+            "as the znode's data and standard input would be ignored (use "
+            "--servers to select a server, and - to read stdin)",
+            args->name, word);
     }
     cli_notice(cli,
                "warning: -s does not select a server here, so %.300s is "

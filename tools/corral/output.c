@@ -80,8 +80,8 @@ static const char *error_details(int code)
         case CORRAL_SESSION_CLOSED_REQUIRE_SASL:
             return "authenticate with --sasl or --auth-file";
         case CORRAL_INVALID_ACL:
-            return "the servers do not recognize a scheme or an ID, or the "
-                   "auth scheme was used without credentials";
+            return "the servers do not recognize the scheme or the ID of an "
+                   "ACL entry, or an auth: entry was used without credentials";
         case CORRAL_RECONFIG_DISABLED:
             return "set reconfigEnabled=true on the servers, or use 'corral "
                    "server', which does not require it";

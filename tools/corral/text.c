@@ -317,7 +317,7 @@ static const char *parse_acl_entry(char *text, struct corral_acl *entry)
         return "invalid ACL: expected SCHEME:ID:PERMS";
     }
     if (first == text || memchr(text, ',', (size_t)(first - text)) != NULL) {
-        return "invalid ACL: an entry has no scheme";
+        return "invalid ACL: an entry has no scheme (expected SCHEME:ID:PERMS)";
     }
     *first = *last = '\0';
     entry->scheme = text;

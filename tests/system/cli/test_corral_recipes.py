@@ -98,8 +98,8 @@ def test_lock_does_not_wait_for_ever():
             equal(cli('lock', '--wait', wait, '/l', '--', 'echo', 'x',
                       status=121), '')
         err = cli.result('lock', '--wait', '0', '/l', '--', 'true')[2]
-        assert re.match(b'corral: timed out waiting for the lock '
-                        rb'\(--wait\), held by me, '
+        assert re.match(b'corral: timed out waiting for the lock'
+                        rb', held by me, '
                         b'session 0x[0-9a-f]+: /l\n$', err), err
         assert ' me' in cli('line', '/l')
         equal(len(cli('line', '/l').splitlines()), 1)

@@ -201,10 +201,12 @@ Test(server_config, every_problem_is_reported_not_only_the_first)
         "invalid value \"soon\": expected a number\nE z:3: clientPort: 70000 "
         "is not between 0 and 65535\nE not supported yet: ssl.authProvider "
         "(z:4)\nE z:5: forceSync: invalid value \"maybe\": expected yes, no, "
-        "true or false\nE z: dataDir is not set\n");
-    config_rig_expect("", "E z: dataDir is not set\n"
-                          "E z: no client port is configured: set clientPort "
-                          "or secureClientPort\n");
+        "true or false\nE z: dataDir is not set; set it to the directory in "
+        "which the server should store its data\n");
+    config_rig_expect(
+        "", "E z: dataDir is not set; set it to the directory in which the "
+            "server should store its data\nE z: no client port is configured: "
+            "set clientPort or secureClientPort\n");
 }
 
 struct case_of_value {

@@ -138,8 +138,9 @@ Test(server_config_ensemble, voters_that_help_nobody_are_told)
 Test(server_config_ensemble, limits_must_be_given)
 {
     config_rig_expect(CONFIG_BASE "server.1=a:1:2\nserver.2=b:1:2\n",
-                      TWO "E z: initLimit must be set for an ensemble\n"
-                          "E z: syncLimit must be set for an ensemble\n");
+                      TWO "E z: initLimit must be set for an ensemble (for "
+                          "example, initLimit=10)\nE z: syncLimit must be set "
+                          "for an ensemble (for example, syncLimit=5)\n");
     config_rig_expect(CONFIG_BASE "server.1=a:1:2\n", "");
 }
 

@@ -220,13 +220,16 @@ Test(server_jaas, misspelt_options_are_named)
 {
     take_once("Server{\n" DIGEST "user_bob=\"1\" usr_al=\"2\" User_c=\"3\" "
               "username=d;};",
-              "W z:2: usr_al has no effect\nW z:2: User_c has no effect\n");
+              "W z:2: login module option usr_al is not recognized and has no "
+              "effect\nW z:2: login module option User_c is not recognized and "
+              "has no effect\n");
     take_once("Server{" DIGEST "user_bob=\"\";};",
               "W z:1: user_bob has an empty password, so anyone can "
               "authenticate as this user\n");
     take_once("Server{" KERBEROS "useKeyTab=true keytab=\"/none/k\" "
               "principal=\"zookeeper/h@R\";};",
-              "W z:1: keytab has no effect\n");
+              "W z:1: login module option keytab is not recognized and has no "
+              "effect\n");
 }
 
 Test(server_jaas, a_file_that_lets_nobody_in_is_explained)
@@ -236,9 +239,9 @@ Test(server_jaas, a_file_that_lets_nobody_in_is_explained)
               "sasl.serverconfig to use another section)\n");
     take_once("Server{\norg.apache.kafka.PlainLoginModule required u=v;};",
               "E z:2: login module org.apache.kafka.PlainLoginModule is not "
-              "supported and defines no users; use "
-              "org.apache.zookeeper.server.auth.DigestLoginModule or "
-              "com.sun.security.auth.module.Krb5LoginModule\n");
+              "supported, and has no user_NAME options that Corral could use "
+              "instead; use org.apache.zookeeper.server.auth.DigestLoginModule "
+              "or com.sun.security.auth.module.Krb5LoginModule\n");
     take_once("Server{" DIGEST "username=a password=b;};",
               "E z:1: no users are defined: DigestLoginModule requires "
               "user_NAME=\"PASSWORD\" for each user\n");

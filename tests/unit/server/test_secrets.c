@@ -91,8 +91,11 @@ Test(server_secrets, what_is_none_is_said_with_its_line)
 {
     char text[300];
 
-    (void)read_text("", ": file contains no secret");
-    (void)read_text("# " LONG "\n", ": file contains no secret");
+    (void)read_text(
+        "", ": file contains no secret (it has only blank lines or comments)");
+    (void)read_text(
+        "# " LONG "\n",
+        ": file contains no secret (it has only blank lines or comments)");
     (void)read_text(LONG "\nsecret\n",
                     ":2: a secret must have at least 16 characters");
     (void)read_text(LONG "\n" LONG "\n" LONG "\n" LONG "\n" LONG "\n",

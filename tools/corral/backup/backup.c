@@ -102,10 +102,10 @@ int cli_backup_report_error(struct cli *cli, int code, const char *what)
                              "ZooKeeper or an older Corral release)",
                              what);
         case CORRAL_THROTTLED:
-            return cli_error(
-                cli, CLI_FAILED,
-                "%s: too many such operations are in progress; try again later",
-                what);
+            return cli_error(cli, CLI_FAILED,
+                             "%s: the server is busy with other backups or "
+                             "restores; try again later",
+                             what);
         default:
             return cli_fail(cli, code, what, NULL);
     }

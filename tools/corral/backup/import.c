@@ -119,11 +119,12 @@ static int check_line(struct import *import, const struct export_line *line,
     }
     import->nodes++;
     if (!cli_path_is_within(line->path, import->root)) {
-        return report_bad_line(import,
-                               import->headless
-                                   ? "with --to, every path must be below the "
-                                     "first path in the file"
-                                   : "path is outside the root of the export");
+        return report_bad_line(
+            import, import->headless
+                        ? "with --to, every path must be below the "
+                          "first path in the file"
+                        : "this path is outside the exported subtree, which is "
+                          "named in the file's first line");
     }
     /* With --to, the root of the subtree gets a different parent, so do not
      * count it as a child of its original parent. */
@@ -331,9 +332,9 @@ int cli_import(struct cli *cli, const struct cli_args *args)
                                import.to);
     }
     if (cli->shell && strcmp(name, "-") == 0) {
-        return cli_error(
-            cli, CLI_USAGE,
-            "import: missing FILE argument (required in the shell)");
+        return cli_error(cli, CLI_USAGE,
+                         "import: missing FILE argument (the corral shell "
+                         "cannot import from standard input)");
     }
     file = open_rewindable(cli, name);
     if (file == NULL) {

@@ -296,12 +296,12 @@ int import_check_parents(struct import *import)
             continue;
         }
         if (parent->next >= 0) {
-            status =
-                cli_error(import->cli, CLI_USAGE,
-                          "import: advancing the sequence counter to %" PRId64
-                          " would be slow (use --keep-numbers to do so anyway, "
-                          "or --renumber): %.512s",
-                          parent->next, parent->path);
+            status = cli_error(
+                import->cli, CLI_USAGE,
+                "import: advancing the sequence counter to %" PRId64
+                " would be slow (use --keep-numbers to do so anyway, or "
+                "--renumber to number the sequential znodes from 0): %.512s",
+                parent->next, parent->path);
         } else {
             cli_notice(
                 import->cli,

@@ -174,8 +174,9 @@ static int report_foreign_archive(const struct replay *replay)
 {
     return cli_error(
         replay->cli, CLI_USAGE,
-        "restore: %.512s belongs to a different ensemble; the archive has no "
-        "transactions of the backup's ensemble after zxid 0x%" PRIx64,
+        "restore: %.512s belongs to a different ensemble than the backup, so "
+        "the replay cannot continue after zxid 0x%" PRIx64
+        " (use the archive of the ensemble that was backed up)",
         replay->foreign, replay->zxid);
 }
 
@@ -230,10 +231,12 @@ static int report_target_not_reached(const struct replay *replay)
     char time[40];
 
     cli_time_format(time_ms, time);
-    return cli_error(replay->cli, CLI_FAILED,
-                     "restore: the archive ends at zxid 0x%" PRIx64
-                     " (%s); later transactions have not been archived yet",
-                     replay->zxid, time);
+    return cli_error(
+        replay->cli, CLI_FAILED,
+        "restore: the archive ends at zxid 0x%" PRIx64
+        " (%s); later transactions have not been archived yet (use an earlier "
+        "--at target, or try again when they have been archived)",
+        replay->zxid, time);
 }
 
 int replay_archive(struct cli *cli, struct backup_file *file,

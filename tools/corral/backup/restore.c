@@ -205,7 +205,7 @@ static int send_restore_step(struct cli *cli, struct restore *restore,
         case CORRAL_BAD_ARGUMENTS:
             return cli_error(cli, CLI_FAILED,
                              "restore: the leader rejected the znodes in the "
-                             "backup; nothing was replaced");
+                             "backup as invalid; nothing was replaced");
         default:
             return cli_backup_report_error(cli, code, "restore");
     }

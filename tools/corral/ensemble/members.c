@@ -555,7 +555,8 @@ static int find_member_by_argument(struct membership_change *change,
         *member = members_find(&change->list, id);
         if (*member == NULL) {
             status = cli_error_about(change->cli, CLI_FAILED,
-                                     "the ensemble has no server with this ID",
+                                     "the ensemble has no server with this ID "
+                                     "(see 'corral server list')",
                                      word);
         }
     }

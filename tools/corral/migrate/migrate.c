@@ -446,9 +446,11 @@ static int finish_migration(struct migration *migration)
              migration_count_voters(migration, false, is_ready, 0)) &&
          !was_finish_interrupted(migration))) {
         (void)migration_print_status(migration);
-        return cli_error(migration->cli, CLI_FAILED,
-                         "the Corral servers are not ready to take over; "
-                         "nothing was changed");
+        return cli_error(
+            migration->cli, CLI_FAILED,
+            "the Corral servers are not ready to take over; nothing was "
+            "changed (run this command again when 'corral migrate status' "
+            "shows a majority of the voters in the stage 'following')");
     }
     migration->known = UINT64_MAX;
     for (size_t i = 0; i < migration->servers_count; i++) {

@@ -42,7 +42,7 @@ static int wait_for_barrier_op(struct cli *cli, const struct cli_args *args,
     }
     if (code == CORRAL_OPERATION_TIMEOUT && args->wait_ms >= 0) {
         return cli_error_about(cli, CLI_TIMED_OUT,
-                               "timed out waiting for the barrier (--wait)",
+                               "timed out waiting for the barrier",
                                args->words[0]);
     }
     return cli_fail(cli, code, what, args->words[0]);

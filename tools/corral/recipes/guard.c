@@ -169,7 +169,9 @@ static int parse_guard_options(struct guard *guard)
     const char *reason;
 
     if (cli->shell) {
-        return cli_error(cli, CLI_USAGE, "guard: not available in the shell");
+        return cli_error(cli, CLI_USAGE,
+                         "guard: not available in the corral shell (run "
+                         "'corral guard' as a separate command)");
     }
     if (sysconf(_SC_OPEN_MAX) < DESCRIPTORS_MIN) {
         return cli_error(

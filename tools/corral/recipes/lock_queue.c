@@ -238,7 +238,7 @@ int lock_queue_report_timeout(struct cli *cli, struct corral *client,
     struct corral_result *line = NULL;
     int status;
 
-    buf_append_text(&text, "timed out waiting for the lock (--wait)");
+    buf_append_text(&text, "timed out waiting for the lock");
     if (corral_state(client) == CORRAL_STATE_CONNECTED &&
         corral_claim_line_wait(client, path, &line) == CORRAL_OK &&
         describe_holder(&who, line)) {

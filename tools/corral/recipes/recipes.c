@@ -301,7 +301,7 @@ static int run_queue_take(struct cli *cli, const struct cli_args *args)
     }
     if (status == CLI_TIMED_OUT) {
         status = cli_error_about(cli, CLI_TIMED_OUT,
-                                 "timed out waiting for a queue item (--wait)",
+                                 "timed out waiting for a queue item",
                                  args->words[0]);
     }
     cli_signals_end_command(cli);
@@ -559,8 +559,9 @@ static int run_counter(struct cli *cli, const struct cli_args *args)
                      ? cli_fail_because(
                            cli, code,
                            add != 0 ? "update counter" : "read counter", path,
-                           "the znode does not contain a number (in the format "
-                           "that --layout selects)")
+                           "the znode does not contain a number in the "
+                           "expected format (use --layout to select kazoo's or "
+                           "Curator's format)")
                      : cli_fail(cli, code, "counter", path);
     }
     if (status == CLI_OK) {
