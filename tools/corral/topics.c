@@ -28,13 +28,16 @@ const struct cli_group cli_groups[] = {
     {0}};
 
 static const char options_text[] =
-    "Global options can appear before or after the command. After the command, "
-    "a letter that is also an option of that command refers to the command's "
-    "option. In particular, -s does not select a server after 'create' or "
-    "'set'; use --servers instead. To catch this mistake, these two commands "
-    "print a warning if the data argument follows -s and looks like HOST:PORT. "
-    "If standard input also supplies data within two seconds, the command "
-    "fails without writing anything.\n";
+    "Global options can appear before or after the command. If a global option "
+    "and an option of the command share a letter, that letter refers to the "
+    "command's option when it appears after the command. For example, 'create "
+    "-s' creates a sequential znode, so use --servers to select a server "
+    "there.\n"
+    "\n"
+    "To catch a misplaced -s, 'create' and 'set' print a warning if the data "
+    "argument follows -s and looks like HOST:PORT. If standard input also "
+    "supplies data within two seconds, the command fails without writing "
+    "anything.\n";
 
 static const char configuration_text[] =
     "To avoid repeating connection options, put them in the file "
@@ -56,8 +59,9 @@ static const char configuration_text[] =
     "The value of 'tls' is 'on', 'off', 'any-name' or 'insecure'.\n"
     "\n"
     "The command line takes precedence over the environment, and the "
-    "environment takes precedence over the file. Credentials that you specify "
-    "replace the file's credentials of the same kind. For example, --auth "
+    "environment takes precedence over the file. Credentials on the command "
+    "line or in the environment replace the file's credentials of the same "
+    "kind. For example, --auth "
     "replaces 'auth-file', and --sasl replaces both the SASL user and the "
     "password file. An empty CORRAL_AUTH also replaces 'auth-file'.\n"
     "\n"
@@ -65,15 +69,17 @@ static const char configuration_text[] =
     "that the file names, or to " CLI_DEFAULT_HOSTS " if the file names no "
     "servers. If --servers or CORRAL_SERVERS includes any other server, corral "
     "ignores these settings. Host names and ports are compared as written, "
-    "without a DNS lookup. Commands that query the whole ensemble, such as "
-    "'sessions', also use the settings for the other servers in the ensemble's "
-    "membership.\n"
+    "without a DNS lookup.\n"
+    "\n"
+    "Some commands, such as 'sessions', connect to every server in the "
+    "ensemble. Such a command uses the same credentials and TLS settings for "
+    "all of these servers, including servers that the file does not name.\n"
     "\n"
     "The 'guard' and 'web' commands connect on behalf of other programs and "
-    "users, so they never take credentials from the file. They use only "
-    "'servers', 'timeout', 'tls' and 'tls-ca'. The 'migrate' "
-    "commands and 'web NAME=HOSTS' name their own servers and ignore the "
-    "file.\n"
+    "users, so they never take credentials from the file. They use only the "
+    "keys 'servers', 'timeout', 'tls' and 'tls-ca'. The 'migrate' "
+    "commands and 'web NAME=HOSTS' take their servers as arguments and ignore "
+    "the whole file.\n"
     "\n"
     "If XDG_CONFIG_HOME is set, corral reads $XDG_CONFIG_HOME/corral/config. "
     "To select another file, set CORRAL_CONFIG to its name, or to /dev/null "
@@ -88,7 +94,8 @@ static const char tls_text[] =
     "\n"
     "You can also set CORRAL_TLS_CA, CORRAL_TLS_CERT and CORRAL_TLS_KEY "
     "instead of the corresponding options. CORRAL_TLS_PASSWORD contains the "
-    "password itself, and CORRAL_TLS is 'on', 'off', 'any-name' or "
+    "password of the private key, not a file name. CORRAL_TLS selects the TLS "
+    "mode, which is 'on', 'off', 'any-name' or "
     "'insecure'.\n";
 
 static const char sasl_text[] =
@@ -101,7 +108,8 @@ static const char sasl_text[] =
     "For DIGEST-MD5, corral reads the password from --sasl-password-file or "
     "CORRAL_SASL_PASSWORD, and otherwise prompts for it on the terminal. For "
     "GSSAPI, corral uses the tickets from 'kinit' unless you specify a keytab. "
-    "With a keytab, USER selects one of the principals in that keytab.\n"
+    "With a keytab, '--sasl GSSAPI:USER' selects one of the principals in that "
+    "keytab.\n"
     "\n"
     "You can also set CORRAL_SASL, CORRAL_SASL_KEYTAB and CORRAL_SASL_SERVICE "
     "instead of the corresponding options.\n";
@@ -120,12 +128,12 @@ static const char acl_text[] =
     "    creator  auth::cdrwa\n"
     "\n"
     "In digest:USER:PASSWORD:PERMS, corral hashes the password before it sends "
-    "the ACL to the server. A value that looks like a SHA-1 hash (20 bytes in "
-    "base64) is stored unchanged. If your password looks like a hash, also "
-    "pass the same user and password with --auth. The value is then always "
-    "treated as a password.\n"
+    "the ACL to the server. If PASSWORD already looks like a SHA-1 hash (20 "
+    "bytes in base64), corral stores it unchanged. To have such a value hashed "
+    "as a password, also pass the same user and password with --auth.\n"
     "\n"
-    "A value that looks like a SHA-2 or SHA-3 hash (28, 32, 48 or 64 bytes in "
+    "A PASSWORD value that looks like a SHA-2 or SHA-3 hash (28, 32, 48 or 64 "
+    "bytes in "
     "base64) could also be a random password, so corral rejects the value "
     "unless you set CORRAL_AMBIGUOUS_DIGEST. Set the variable to 'password' to "
     "hash the value with SHA-1. Set it to 'hash' to store the value unchanged, "
@@ -159,9 +167,10 @@ static const char time_text[] =
     "A relative time requires a unit and cannot have a fraction.\n"
     "\n"
     "A decimal number is accepted as a zxid unless it is ambiguous. A number "
-    "is ambiguous if it is below 4294967296, or if it looks like a recent Unix "
-    "time (in milliseconds, microseconds or nanoseconds) or a date such as "
-    "202601311430. Write such a zxid in hexadecimal.\n";
+    "is ambiguous if it is below 4294967296, if it looks like a date such as "
+    "202601311430, or if it looks like a recent Unix time in milliseconds, "
+    "microseconds or nanoseconds. To specify a zxid with an ambiguous value, "
+    "write it in hexadecimal.\n";
 
 static const char input_text[] =
     "A DATA argument is stored exactly as given. To pass binary data, encode "
@@ -174,16 +183,21 @@ static const char input_text[] =
     "A word that starts with a hyphen is an option unless a digit follows the "
     "hyphen. Words after '--' are never options.\n"
     "\n"
-    "Text files can be UTF-8, with or without a byte order mark, or UTF-16, "
-    "and can have Unix or Windows line endings. This applies to credentials, "
-    "the configuration file, server lists, shell scripts, and the input of "
+    "corral reads text files in UTF-16 or in UTF-8 (with or without a byte "
+    "order mark), and accepts Unix and Windows line endings. This applies to "
+    "credential files, the configuration file, server lists, scripts for the "
+    "corral shell, and the input of "
     "'multi' and 'import'.\n";
 
 static const char exit_status_text[] =
     "A command that runs another program, such as 'lock', returns the exit "
-    "status of that program. If corral cannot handle SIGHUP, SIGINT, SIGQUIT "
+    "status of that program.\n"
+    "\n"
+    "If corral cannot handle SIGHUP, SIGINT, SIGQUIT "
     "or SIGTERM within three seconds, for example because it is blocked "
-    "writing output, it terminates without cleaning up. corral itself uses the "
+    "writing output, it terminates without cleaning up.\n"
+    "\n"
+    "corral itself uses the "
     "following exit statuses:\n";
 
 const struct cli_topic cli_topics[] = {

@@ -16,8 +16,8 @@ enum { SIGNALS_EVERY_MS = 200, CONNECT_MS = 3000 };
 
 static const struct cli_option follow_options[] = {
     {OPTION_FROM, "from", "CURSOR", CLI_MOMENT,
-     .help = "start after a cursor from an earlier run, a zxid or a\n"
-             "time, or at 'start' or 'now' (default: now)"},
+     .help = "where to start: a cursor from an earlier run, a zxid,\n"
+             "a time, 'start' or 'now' (default: now)"},
     {OPTION_STATE, "state",
      .help = "first print all znodes as of the starting point"},
     {OPTION_ONCE, "once", .help = "exit after catching up with the present"},

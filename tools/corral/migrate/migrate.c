@@ -547,8 +547,9 @@ static const struct cli_option finish_options[] = {
              "(default: systemctl start zookeeper)"},
     CONFIG_OPTION,
     {OPTION_COPIES, "copies", "DIR",
-     .help = "without --run, the local copy of each ZooKeeper\n"
-             "server's data (default: ./zookeeper-{id})"},
+     .help = "local directory with a copy of each ZooKeeper\n"
+             "server's data; used only without --run\n"
+             "(default: ./zookeeper-{id})"},
     {0}};
 static const struct cli_option abort_options[] = {
     {OPTION_RUN, "run", "COMMAND", .help = RUN_HELP},

@@ -677,10 +677,11 @@ const struct cli_command cli_guard_commands[] = {
      "Run a program and close its sessions when it exits.", guard_options, 0, 0,
      run_guard, CLI_RUNS | CLI_MUST_RUN | CLI_PROXY,
      .example = "guard -s alpha:2181,beta:2181 -- ./worker",
-     .notes = "The sessions are closed once all of the command's processes "
+     .notes = "The guard runs a local proxy through which COMMAND connects to "
+              "the servers,\n"
+              "and closes the sessions of COMMAND once all of its processes "
               "have exited.\n"
-              "The proxy applies the TLS, SASL and --auth options to the "
-              "command's\n"
-              "connections, so the command itself needs no TLS support or "
-              "credentials.\n"},
+              "The proxy applies the TLS, SASL and --auth options to these "
+              "connections, so\n"
+              "COMMAND itself needs no TLS support or credentials.\n"},
     {0}};

@@ -598,10 +598,12 @@ const struct cli_command cli_recipe_commands[] = {
      "Enter a double barrier and wait for COUNT clients.", barrier_options, 2,
      2, cli_barrier_enter, CLI_RUNS,
      .example = "barrier enter /start 3 -- ./step",
-     .notes =
-         "After COMMAND exits, corral waits for all clients to leave the "
-         "barrier. In the\n"
-         "shell, omit COMMAND to stay inside until you run 'barrier leave'.\n"},
+     .notes = "COMMAND starts once COUNT clients have entered the barrier. "
+              "After COMMAND\n"
+              "exits, corral waits for all clients to leave. In the corral "
+              "shell, you can\n"
+              "omit COMMAND to stay in the barrier until you run 'barrier "
+              "leave'.\n"},
     {"barrier leave", "[--wait DURATION] PATH",
      "Leave a double barrier together with all clients.", barrier_options, 1, 2,
      cli_barrier_leave, CLI_SHELL, .example = "barrier leave /start"},
