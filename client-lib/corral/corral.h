@@ -2,22 +2,22 @@
  * servers.
  *
  * Each client represents one session. Asynchronous functions return immediately
- * and deliver their result to a callback. Each has a blocking form, whose name
- * ends in _wait, with the same arguments and results. Comments often omit the
- * CORRAL_ prefix of constants.
+ * and deliver their result to a callback. Each also has a blocking form, whose
+ * name ends in _wait. The descriptions below often omit the CORRAL_ prefix of
+ * constants.
  *
- * Threads. By default, a client runs a dedicated thread. Its functions may be
- * called from any thread, including from callbacks. Callbacks run on the
- * client's thread, one at a time, in the order of the replies. A _wait function
- * would deadlock on that thread, so it returns CORRAL_WOULD_DEADLOCK instead.
- * If callbacks prevent the client from reading replies for two thirds of the
- * session timeout, the state becomes LOST.
+ * Threads. By default, a client runs a dedicated thread. The client may be used
+ * from any thread, including from callbacks. Callbacks run on the client's
+ * thread, one at a time, in the order of the replies. A _wait function would
+ * deadlock on that thread, so it returns CORRAL_WOULD_DEADLOCK instead. The
+ * client cannot read replies while a callback runs, so its state becomes LOST
+ * if callbacks block for two thirds of the session timeout.
  *
- * A client that is opened on an event_base has no thread. It must be called
- * from the thread that runs the base, its callbacks run on that thread, and
- * _wait functions always return CORRAL_WOULD_DEADLOCK. In both modes, a
- * callback never runs inside the call that registered it. No other thread may
- * use a client during or after corral_close().
+ * A client that is opened on a libevent event_base has no thread. It must be
+ * called from the event loop's thread, which also runs its callbacks, and _wait
+ * functions always return CORRAL_WOULD_DEADLOCK. For any client, a callback
+ * never runs inside the call that registered it. No other thread may use a
+ * client during or after corral_close().
  *
  * Ownership. The client copies any arguments that it needs after a call
  * returns. A result that is passed to a callback is valid until the callback
@@ -25,8 +25,8 @@
  * corral_result_free().
  *
  * Completion. If a call returns CORRAL_OK, its callback is called exactly once,
- * even if the client is closed first (with CORRAL_CLOSING). If a call returns
- * an error, its callback is never called. After CORRAL_CONNECTION_LOSS or
+ * with CORRAL_CLOSING if the client is closed first. If a call returns an
+ * error, its callback is never called. After CORRAL_CONNECTION_LOSS or
  * CORRAL_OPERATION_TIMEOUT, a write may or may not have been applied.
  *
  * Ordering. The servers execute a client's requests in the order of the calls.
@@ -45,9 +45,9 @@
  * CORRAL_INVALID_STATE, and closing or destroying them has no effect. The child
  * process can open a new client.
  *
- * Cancellation. The blocking forms are cancellation points, with the exceptions
- * listed in docs/develop/c-library.md. A canceled request continues, and its
- * result is discarded.
+ * Cancellation. Blocking functions are pthread cancellation points, with the
+ * exceptions listed in docs/develop/c-library.md. If a waiting thread is
+ * canceled, its request continues, and the result is discarded.
  *
  * Compatibility. New releases may append fields to structs named ..._options,
  * and 0 in a new field selects the previous behavior. No other struct that
@@ -271,10 +271,10 @@ struct corral_event {
 };
 typedef void corral_event_fn(void *arg, const struct corral_event *event);
 
-/* Describes a watch, whose fn is called when a znode changes. Watches with the
+/* Describes a watch, which calls `fn` when a znode changes. Watches with the
  * same path, kind, fn and arg are merged into one. A one-shot watch reports a
  * single change. A watch is not set if its request fails, except that
- * corral_exists() also sets it on NO_NODE.
+ * corral_exists() sets its watch even if it fails with NO_NODE.
  *
  * The client restores its watches after each reconnect. One-shot watches then
  * report any change that they missed. Persistent watches do not, because
@@ -379,9 +379,9 @@ struct corral_options {
 
 /* Creates a client and starts connecting in the background. *client is set
  * before the first callback runs, and must be freed with corral_close().
- * Returns BAD_ARGUMENTS if hosts is malformed or a file is unusable, or
- * SYSTEM_ERROR if a thread, a file descriptor or the specified helper process
- * cannot be created. */
+ * Returns BAD_ARGUMENTS if options->hosts is malformed or if a file named in
+ * `options`, such as tls_ca, is unusable. Returns SYSTEM_ERROR if a thread or a
+ * file descriptor cannot be created, or options->helper cannot be started. */
 CORRAL_SIZED int corral_open(const struct corral_options *options,
                              struct corral **client);
 
@@ -401,10 +401,10 @@ CORRAL_API int corral_connect_wait(struct corral *client, int timeout_ms);
  * fail with CORRAL_CLOSING, and no callbacks run after that. Waits for the
  * servers for at most one second or the session timeout, whichever is shorter.
  *
- * On the client's own thread (in a callback, or on an event_base), returns
- * immediately and finishes closing after the current callback. An event_base
- * must keep running until then; use corral_close_notify() to find out when the
- * client is closed. */
+ * On the thread that runs the callbacks, this function returns immediately, and
+ * the client finishes closing after the current callback. An event_base must
+ * keep running until the client is closed, which corral_close_notify()
+ * reports. */
 CORRAL_API void corral_close(struct corral *client);
 
 /* Like corral_close(), but never blocks. If closed is not NULL, it is called as
@@ -431,22 +431,22 @@ CORRAL_API int corral_timeout_ms(const struct corral *client);
 CORRAL_API void corral_server(const struct corral *client, char *text,
                               size_t size);
 
-/* Returns the number of milliseconds until the state becomes LOST unless a
- * server replies. Returns 0 or less if the state is already LOST or there is no
- * session. Recipes and fencing tokens rely on this value. */
+/* Returns the milliseconds that remain before the state becomes LOST, assuming
+ * that no server replies. Returns 0 or less if the state is already LOST or
+ * there is no session. Recipes and fencing tokens rely on this value. */
 CORRAL_API int corral_time_left_ms(const struct corral *client);
 
 /* Replaces the list of servers, and disconnects from the current server if it
- * is not in the new list. Returns BAD_ARGUMENTS if hosts is malformed or has a
- * different chroot. */
+ * is not in the new list. Returns BAD_ARGUMENTS if the `hosts` string is
+ * malformed or would change the client's chroot. */
 CORRAL_API int corral_set_hosts(struct corral *client, const char *hosts);
 
 /* corral_listen() registers an additional listener for session events, whose fn
  * runs on the client's thread. It returns NULL if an argument is invalid.
  *
  * corral_unlisten() removes a listener, and may be called from the listener
- * itself. On other threads, it waits for a running fn to return. fn is never
- * called after corral_unlisten() returns. */
+ * itself. On other threads, it waits for the listener's fn if that is running.
+ * After corral_unlisten() returns, fn is never called again. */
 struct corral_listener;
 CORRAL_API struct corral_listener *
 corral_listen(struct corral *client, corral_event_fn *fn, void *arg);
@@ -455,8 +455,8 @@ CORRAL_API void corral_unlisten(struct corral *client,
 
 /* Schedules fn to run on the client's thread after after_ms milliseconds.
  * Functions with the same delay run in the order in which they were posted. If
- * the client is closed first, fn runs early, during the close. fn is dropped
- * only if after_ms is positive and the state is already CLOSED. */
+ * the client is closed first, fn runs early, during the close. fn is never
+ * called if after_ms is positive and the state is already CLOSED. */
 CORRAL_API void corral_post(struct corral *client, int after_ms,
                             void (*fn)(void *arg), void *arg);
 
@@ -476,8 +476,8 @@ CORRAL_API bool corral_on_thread(const struct corral *client);
  * version of -1 matches any version. */
 
 /* Creates a znode. If options is NULL, the znode is persistent and has an open
- * ACL. The result contains path, including any sequence number, and stat if the
- * server supports create2 (ZooKeeper 3.5 and later). */
+ * ACL. The result contains path, which includes any sequence number. It also
+ * contains stat if the server supports create2 (ZooKeeper 3.5 and later). */
 CORRAL_SIZED int corral_create(struct corral *client, const char *path,
                                const void *data, size_t len,
                                const struct corral_create_options *options,
@@ -508,10 +508,10 @@ CORRAL_API int corral_children(struct corral *client, const char *path,
                                corral_done_fn *done, void *arg);
 
 /* Lists one page of a znode's children. Use this function if corral_children()
- * fails with MARSHALLING_ERROR because the list is too long. Pass the last name
- * of the previous page as after, or NULL for the first page. The result
- * contains names in byte order, stat, and number, which is the count of names
- * after this page.
+ * fails with MARSHALLING_ERROR because the list is too long. Set `after` to the
+ * last name of the previous page, or to NULL for the first page. The result
+ * contains stat and the page's `names`, sorted in byte order. Its `number`
+ * field is the count of the children after this page.
  *
  * Each page is consistent. Children that are created or deleted between two
  * pages may or may not be listed, and all other children are listed exactly
@@ -549,8 +549,8 @@ CORRAL_API int corral_count(struct corral *client, const char *path,
 CORRAL_API int corral_whoami(struct corral *client, corral_done_fn *done,
                              void *arg);
 
-/* A change of the ensemble's membership. Each list is comma-separated, or NULL
- * if unused. members replaces the entire membership. */
+/* A membership change. `joining` adds servers, `leaving` removes servers, and
+ * `members` replaces all servers. Each is a comma-separated list, or NULL. */
 struct corral_reconfig {
     const char *joining, *leaving, *members;
     int64_t from_config; /* the expected config version, or -1 for any */
@@ -571,10 +571,10 @@ enum corral_members_action {
 };
 
 /* Like corral_reconfig(), but supports more actions, and requires a Corral
- * server and superuser credentials. `corral server` uses this function. servers
- * is a comma-separated list of zoo.cfg server lines for ADD and REPLACE, and of
- * server IDs otherwise. ADD also updates the line of an existing server. The
- * result contains data and stat. */
+ * server and superuser credentials. `servers` is a comma-separated list. It
+ * contains zoo.cfg server lines for ADD and REPLACE, and server IDs for other
+ * actions. ADD can also update the line of an existing server. The result
+ * contains data and stat. The `corral server` commands use this function. */
 CORRAL_API int corral_change_members(struct corral *client,
                                      enum corral_members_action action,
                                      const char *servers, corral_done_fn *done,
@@ -582,7 +582,7 @@ CORRAL_API int corral_change_members(struct corral *client,
 
 /* Adds credentials, which the client resends on each new connection. done
  * receives the server's reply. If the server rejects the credentials, the
- * client enters the terminal AUTH_FAILED state. cert is never logged. */
+ * client enters the terminal AUTH_FAILED state. `cert` is never logged. */
 CORRAL_API int corral_add_auth(struct corral *client, const char *scheme,
                                const void *cert, size_t len,
                                corral_done_fn *done, void *arg);
@@ -617,9 +617,9 @@ struct corral_op {
  * whereas reads succeed or fail individually. A Corral server accepts at most
  * 10,000 operations, and the client library accepts at most 131,072.
  *
- * Each entry in the result's parts has a code, plus path and stat for CREATE,
- * stat for SET, data and stat for GET, and names for CHILDREN. If a write
- * fails, the result's code is the code of that operation. */
+ * Each operation has an entry, with a `code`, in parts. CREATE also sets `path`
+ * and stat; SET sets `stat`; GET sets `data` and stat; CHILDREN sets `names`.
+ * If a write fails, its code is also the code of the whole result. */
 CORRAL_SIZED int corral_multi(struct corral *client,
                               const struct corral_op *ops, size_t count,
                               corral_done_fn *done, void *arg);
@@ -647,8 +647,8 @@ enum corral_watch_kind {
     CORRAL_WATCHES_LOCAL = 16
 };
 
-/* Removes the watch on path that has the same fn and arg as watch, or all
- * watches on path if watch is NULL. kind is an enum corral_watch_kind. Each
+/* Removes the watch on path whose fn and arg match those in `watch`. If `watch`
+ * is NULL, removes all watches on path. kind is an enum corral_watch_kind. Each
  * removed watch receives a ..._WATCH_REMOVED event. Fails with NO_WATCHER if no
  * watch matches. */
 CORRAL_API int corral_remove_watches(struct corral *client, const char *path,
@@ -657,9 +657,9 @@ CORRAL_API int corral_remove_watches(struct corral *client, const char *path,
 
 /* ---- blocking functions --------------------------------------------------
  *
- * Each function waits for the reply and returns the result's code. Unless
- * result is NULL, *result receives the result. If the request cannot be queued,
- * the function returns that error and sets *result to NULL. */
+ * Each function waits for the reply and returns the result's code. The full
+ * result is stored in *result, unless you pass NULL. If the request cannot be
+ * queued, the function returns that error and sets *result to NULL. */
 
 CORRAL_SIZED int corral_create_wait(struct corral *client, const char *path,
                                     const void *data, size_t len,

@@ -3,9 +3,10 @@
  * guarantees.
  *
  * A subscriber to the feed (struct corral_follower) is a recipe, so the rules
- * in recipes.h apply. In particular, stop it before you close its client. A
- * subscriber keeps at most two history pages in memory, and requests the next
- * page only after their events have been consumed. */
+ * in recipes.h apply. In particular, call corral_follow_stop() before you close
+ * the subscriber's client. A subscriber keeps at most two history pages in
+ * memory, and requests the next page only after their events have been
+ * consumed. */
 #ifndef CORRAL_FOLLOW_H
 #define CORRAL_FOLLOW_H
 
@@ -41,7 +42,8 @@ enum corral_feed_type {
     CORRAL_FEED_END
 };
 
-/* The buffer size for an event ID, including NUL. */
+/* The buffer size for a cursor (the `id` field of an event), including the
+ * terminating NUL. */
 #define CORRAL_FEED_ID_SIZE 96
 
 struct corral_feed_event {
@@ -56,15 +58,15 @@ struct corral_feed_event {
 };
 
 /* Receives an event, which is valid only during the call. Return false to pause
- * the feed until corral_follow_resume() is called. While paused, the subscriber
- * reports only the end of its session. */
+ * the feed until corral_follow_resume() is called. While the feed is paused,
+ * the callback is called only if the session ends. */
 typedef bool corral_feed_fn(void *arg, const struct corral_feed_event *event);
 
 /* The options of corral_follow(). If all fields are 0, the feed starts at the
  * current state, and the caller reads events with corral_follow_next(). */
 struct corral_follow_options {
-    /* The ID of an earlier event to resume from, as an alternative to moment
-     * and at. */
+    /* The cursor (id) of an earlier event to resume from, as an alternative to
+     * moment and at. */
     const char *id;
     int64_t at;
     enum corral_moment moment;
@@ -95,18 +97,23 @@ CORRAL_API void corral_follow_stop(struct corral_follower *follower);
 CORRAL_API void corral_follow_resume(struct corral_follower *follower);
 
 /* Waits up to wait_ms for the next event, or indefinitely if wait_ms is
- * negative. The subscriber must not have a callback, and only one thread at a
- * time may call this function for it. *event is valid until the next call for
- * this subscriber. After the END event, every call returns that event again.
- * Returns OK, OPERATION_TIMEOUT or WOULD_DEADLOCK. */
+ * negative. Returns OK, OPERATION_TIMEOUT or WOULD_DEADLOCK. *event is valid
+ * until the next call for this subscriber. After the END event, every call
+ * returns that event again.
+ *
+ * Use this function only if the subscriber was created without a callback
+ * (options->fn). Only one thread at a time may call it for a given
+ * subscriber. */
 CORRAL_API int corral_follow_next(struct corral_follower *follower, int wait_ms,
                                   const struct corral_feed_event **event);
 
-/* Continues a feed on another client after an END event. The client must have
- * the same chroot and credentials. The new subscriber starts with the next
- * undelivered event, even in the middle of a transaction. The caller must still
- * stop the old subscriber. Returns INVALID_STATE if the old subscriber has not
- * ended or has already been continued. */
+/* Creates a subscriber that continues the feed of an old subscriber (`ended`)
+ * on another client, after the old subscriber has delivered its END event. The
+ * new client must have the same chroot and credentials as the old client. The
+ * new subscriber starts with the next undelivered event, even in the middle of
+ * a transaction. The caller must still stop the old subscriber. Returns
+ * INVALID_STATE if the old subscriber has not ended or has already been
+ * continued. */
 CORRAL_API int corral_follow_continue(struct corral *client,
                                       struct corral_follower *ended,
                                       struct corral_follower **follower);

@@ -3,11 +3,11 @@
  * docs/operate/history.md for details.
  *
  * The rules for threads, ownership and completion in corral.h apply. A query
- * sees a state at least as recent as the client's earlier requests did, but
- * later requests may complete before the query.
+ * sees every change that the client's earlier requests saw. Unlike other
+ * requests, however, a query may complete after requests that were made later.
  *
  * The client does not send queries to servers that have no history (Apache
- * ZooKeeper, and older Corral releases). Such a query fails with
+ * ZooKeeper and older Corral releases). On such a server, a query fails with
  * CORRAL_UNIMPLEMENTED, and the connection stays open. */
 #ifndef CORRAL_HISTORY_H
 #define CORRAL_HISTORY_H
@@ -38,7 +38,8 @@ enum corral_question {
     CORRAL_HISTORY_FORGET
 };
 
-/* Specifies a point in time, together with the `at` field of the options. */
+/* Specifies how a point in time is selected, and how the `at` field of the
+ * options is interpreted. */
 enum corral_moment {
     CORRAL_AT_NOW, /* the server's latest transaction */
     /* The state after the transaction with the zxid `at`. That zxid does not
@@ -53,9 +54,9 @@ enum corral_moment {
 
 enum corral_history_flag {
     CORRAL_HISTORY_VALUES = 2, /* include each znode's data in the entries */
-    /* Include the password hashes in ACLs if corral_get_acl() would reveal them
-     * to the client, both at that point in time and now. The hashes are needed
-     * to re-create a znode. */
+    /* Include the password hashes in ACLs if corral_get_acl() would have
+     * revealed them to the client at the requested point in time, and would
+     * still reveal them now. The hashes are needed to re-create a znode. */
     CORRAL_HISTORY_EXACT_ACLS = 4,
     /* Restrict a LOG query to the deletions of znodes that no longer exist. */
     CORRAL_HISTORY_ONLY_DELETED = 8
@@ -63,8 +64,8 @@ enum corral_history_flag {
 
 #define CORRAL_ALL_DEPTHS (-1)
 
-/* Describes a history query. Only question is required, and any other field may
- * be 0. */
+/* Describes a history query. Only the `question` field, which is the query
+ * type, is required, and any other field may be 0. */
 struct corral_history_options {
     enum corral_question question;
     enum corral_moment moment;
@@ -82,8 +83,8 @@ struct corral_history_options {
      * HISTORY_UNKNOWN if the data now belongs to a different cluster, for
      * example after a restore. */
     const char *cluster;
-    /* The next token of the previous page, or NULL for the first page. The path
-     * and the other options must stay the same between pages. */
+    /* The `next` field of the previous page, or NULL for the first page. The
+     * path and the other options must stay the same between pages. */
     const char *next;
     int limit; /* the maximum number of entries; 0 for as many as fit */
     /* How long the client retries the query while the server's index is
@@ -163,9 +164,10 @@ enum corral_chapter_cause {
     CORRAL_CHAPTER_REPLACED
 };
 
-/* A chapter is a contiguous segment of the history, in which every state from
- * the zxid first to the zxid last is known. If first differs from the previous
- * chapter's last, there is a gap between the two chapters. */
+/* A chapter is a contiguous segment of the history. It covers every state
+ * between the zxids in its `first` and `last` fields. If a chapter's `first`
+ * differs from the previous chapter's `last`, there is a gap between the two
+ * chapters. */
 struct corral_chapter {
     int64_t first, last;
     /* Start time in ms since the Unix epoch, by the server's clock. */
@@ -184,8 +186,8 @@ enum corral_page_note {
     CORRAL_PAGE_STILL_ON_DISK = 4,
     /* The server has an archiveDir, which a FORGET request does not modify. */
     CORRAL_PAGE_HAS_ARCHIVE = 8,
-    /* No transaction had the requested zxid or the zxid after it, so the zxid
-     * was probably mistyped. */
+    /* Neither the requested zxid nor that zxid plus 1 belongs to a transaction,
+     * so the zxid was probably mistyped. */
     CORRAL_PAGE_NO_SUCH_ZXID = 16,
     /* FORGET: every server will apply the redaction, including servers that
      * join later. If this flag is not set, only the connected server has

@@ -4,28 +4,35 @@
  *
  * Threads. The rules in corral.h apply. A recipe may be used from any thread.
  * Its callbacks run on the client's thread, one at a time, and its _wait
- * functions return CORRAL_WOULD_DEADLOCK on that thread. Each _wait function
- * has an asynchronous form without the suffix, or with the suffix _await if the
- * function does nothing but wait. The asynchronous forms of corral_lock() and
- * corral_unlock() are corral_claim_acquire() and corral_claim_release().
+ * functions return CORRAL_WOULD_DEADLOCK on that thread.
+ *
+ * Function names. To get the name of a blocking function's asynchronous form,
+ * remove _wait: for example, corral_queue_put_wait() becomes
+ * corral_queue_put(). If a function only waits for a condition, replace _wait
+ * with _await instead: corral_barrier_wait() becomes corral_barrier_await().
+ * The asynchronous forms of corral_lock() and corral_unlock() are
+ * corral_claim_acquire() and corral_claim_release().
  *
  * Lifetime. Several recipes may share a client. Destroy each recipe before you
- * close its client. Destroying a recipe releases whatever it holds without
- * waiting for the servers, and fails its pending calls with CORRAL_CLOSING. No
- * callbacks run afterward.
+ * close its client. Destroying a recipe releases any lock or other resource
+ * that the recipe holds, without waiting for the servers. The recipe's pending
+ * calls fail with CORRAL_CLOSING. No callbacks run afterward.
  *
  * Connection loss. A recipe retries each request until a server replies or the
- * session is over. A znode is never created twice if a reply is lost, because
- * its name contains a unique ID that lets the recipe find it.
+ * session is over. A retry never creates a duplicate znode. The name of the
+ * znode contains a unique ID, so the recipe can check whether a create request
+ * succeeded even if the reply was lost.
  *
  * Loss of ownership. A lock, membership or partition is lost when its znode is
  * deleted or becomes unreadable to the client, or when the client's state
  * becomes LOST, EXPIRED, AUTH_FAILED or CLOSED. The state becomes LOST when no
  * server has replied for two thirds of the session timeout, which is before the
- * servers can expire the session. The recipe reports the loss immediately with
- * CORRAL_LOST, and corral_reason() describes the cause. A loss is permanent, so
- * a lost lock must be acquired again. The recipe deletes any leftover znodes as
- * soon as a server is reachable.
+ * servers can expire the session.
+ *
+ * The recipe reports a loss immediately with CORRAL_LOST, and corral_reason()
+ * describes the cause. A loss is permanent, so a lost lock must be acquired
+ * again. The recipe deletes any leftover znodes as soon as a server is
+ * reachable.
  *
  * Timeouts. wait_ms is the maximum time to wait. A negative value waits
  * indefinitely, and 0 makes a single attempt. A call that fails with
@@ -34,8 +41,8 @@
  * Parent znodes. Missing parents are created as containers, which the servers
  * delete once they are empty, or as persistent znodes if the server does not
  * support containers. Queues, counters and simple barriers always use
- * persistent parents. The chroot is also created, as a persistent znode, if
- * only its last component is missing. */
+ * persistent parents. If the client's chroot does not exist but its parent
+ * does, the recipe also creates the chroot, as a persistent znode. */
 #ifndef CORRAL_RECIPES_H
 #define CORRAL_RECIPES_H
 
@@ -66,7 +73,8 @@ enum corral_claim_kind {
 
 /* Selects the naming scheme for the znodes that a recipe creates, so that it
  * can share a lock with kazoo or Curator clients. See docs/develop/recipes.md.
- * The znodes of other clients are recognized in either layout. */
+ * Whichever layout you select, the recipe recognizes other clients' znodes in
+ * both layouts. */
 enum corral_layout { CORRAL_LAYOUT_KAZOO, CORRAL_LAYOUT_CURATOR };
 
 struct corral_claim_options {
@@ -90,9 +98,9 @@ struct corral_claim_options {
 
 struct corral_claim; /* an opaque lock handle */
 
-/* Creates a lock handle without sending any request. path is the znode of the
- * wait queue. options may be NULL for a plain lock. Returns BAD_ARGUMENTS if an
- * argument is invalid. */
+/* Creates a lock handle without sending any request. path is the parent znode
+ * under which contenders form the wait queue. If options is NULL, the handle is
+ * for an exclusive lock. Returns BAD_ARGUMENTS if an argument is invalid. */
 CORRAL_SIZED int corral_claim_create(struct corral *client, const char *path,
                                      const struct corral_claim_options *options,
                                      struct corral_claim **claim);
@@ -106,20 +114,21 @@ CORRAL_API void corral_claim_destroy(struct corral_claim *claim);
  *
  * - OK: the lock is now held.
  * - OPERATION_TIMEOUT: the lock was not acquired in time.
- * - LOST: the position in the wait queue was lost.
+ * - LOST: this handle lost its position in the wait queue (see "Loss of
+ *   ownership" above).
  * - REVOKED: corral_claim_release() was called during the wait.
- * - BAD_ARGUMENTS: a semaphore in kazoo's layout exists with a different number
- *   of leases.
+ * - BAD_ARGUMENTS: the semaphore already exists in kazoo's layout, and its
+ *   number of leases differs from options.leases.
  * - SESSION_EXPIRED, CLOSING, NO_AUTH or another server error. */
 CORRAL_API int corral_claim_acquire(struct corral_claim *claim, int wait_ms,
                                     corral_code_fn *done, void *arg);
 CORRAL_API int corral_claim_acquire_wait(struct corral_claim *claim,
                                          int wait_ms);
 
-/* Releases the lock, or stops waiting for it. done is called once the znode has
- * been deleted or the session is over, at which point other clients can acquire
- * the lock. Returns INVALID_STATE if the handle is neither holding nor waiting
- * for the lock. */
+/* Releases the lock, or stops waiting for it. done is called once the handle's
+ * znode has been deleted or the session is over, at which point other clients
+ * can acquire the lock. Returns INVALID_STATE if the handle is neither holding
+ * nor waiting for the lock. */
 CORRAL_API int corral_claim_release(struct corral_claim *claim,
                                     corral_code_fn *done, void *arg);
 CORRAL_API int corral_claim_release_wait(struct corral_claim *claim);
@@ -139,10 +148,12 @@ CORRAL_API void corral_claim_node(const struct corral_claim *claim, char *text,
                                   size_t size);
 
 /* Lists a lock's wait queue, starting with the holders. The result contains the
- * znode names in names, and one entry in parts for each znode. An entry has
- * path, data, stat and number, which is 1 for a holder and 0 for a waiter.
- * Entries for unreadable znodes have no data or stat. The list is empty if path
- * does not exist. */
+ * znode names in names, and one entry in parts for each znode. The list is
+ * empty if path does not exist.
+ *
+ * Each entry contains the znode's `path`, data and stat. The entry's `number`
+ * is 1 for a holder and 0 for a waiter. If the client may not read a znode, its
+ * entry has no `data` or stat. */
 CORRAL_API int corral_claim_line(struct corral *client, const char *path,
                                  corral_done_fn *done, void *arg);
 CORRAL_API int corral_claim_line_wait(struct corral *client, const char *path,
@@ -172,7 +183,7 @@ struct corral_queue; /* an opaque queue handle */
 /* Creates a queue handle without sending any request. The queue uses the layout
  * of kazoo's LockingQueue, with items under path/entries and the locks of taken
  * items under path/taken. Items with smaller priority numbers are delivered
- * first, and items with equal priority in FIFO order. */
+ * first. Items with equal priority are delivered in FIFO order. */
 CORRAL_API int corral_queue_create(struct corral *client, const char *path,
                                    struct corral_queue **queue);
 
@@ -192,7 +203,8 @@ CORRAL_API int corral_queue_put_wait(struct corral_queue *queue,
 struct corral_item; /* an opaque handle for an item taken from a queue */
 
 /* Receives the result of corral_queue_take(). If code is OK, the caller owns
- * item and must finish or return it. Otherwise, item is NULL. */
+ * item and must pass it to corral_item_finish() or corral_item_return().
+ * Otherwise, item is NULL. */
 typedef void corral_item_fn(void *arg, int code, struct corral_item *item);
 
 /* Takes the next available item, waiting up to wait_ms for one. No other client
@@ -212,12 +224,12 @@ CORRAL_API int corral_queue_count(struct corral_queue *queue,
 CORRAL_API int corral_queue_count_wait(struct corral_queue *queue);
 
 /* Returns an item's data, and stores its length in *len unless len is NULL. The
- * data is valid until the item is finished or returned. */
+ * data is valid until you call corral_item_finish() or corral_item_return(). */
 CORRAL_API const void *corral_item_data(const struct corral_item *item,
                                         size_t *len);
 
-/* Returns the name of an item's znode. The string is valid until the item is
- * finished or returned. */
+/* Returns the name of an item's znode. The string is valid until you call
+ * corral_item_finish() or corral_item_return(). */
 CORRAL_API const char *corral_item_name(const struct corral_item *item);
 
 /* Deletes a processed item from the queue, and frees the handle regardless of
@@ -272,9 +284,10 @@ corral_double_barrier_create(struct corral *client, const char *path, int count,
 CORRAL_API void
 corral_double_barrier_destroy(struct corral_double_barrier *barrier);
 
-/* Waits until count members have arrived, and then succeeds for all of them.
- * OPERATION_TIMEOUT means that this member has not entered. Fails with
- * INVALID_STATE if this member has already entered. */
+/* Enters the barrier, and waits up to wait_ms until the required number of
+ * members have arrived. The call then succeeds for all of these members. If the
+ * call fails with OPERATION_TIMEOUT, this member has not entered the barrier.
+ * Fails with INVALID_STATE if this member has already entered. */
 CORRAL_API int
 corral_double_barrier_enter(struct corral_double_barrier *barrier, int wait_ms,
                             corral_code_fn *done, void *arg);
@@ -301,10 +314,13 @@ struct corral_member; /* an opaque membership handle */
  * deleted while the session is alive, it is re-created. The caller must free
  * *member with corral_member_leave().
  *
- * The optional changed callback receives OK after joining, LOST when the
- * membership is lost, and NODE_EXISTS while another session is using the name.
- * Any other code, such as SESSION_EXPIRED or NO_AUTH, is a permanent failure,
- * which corral_member_wait() also returns. */
+ * The optional changed callback receives these codes:
+ *
+ * - OK: the member has joined.
+ * - LOST: the membership was lost.
+ * - NODE_EXISTS: another session is currently using the name.
+ * - Any other code, such as SESSION_EXPIRED or NO_AUTH: the membership has
+ *   failed permanently. corral_member_wait() returns the same code. */
 CORRAL_API int corral_member_join(struct corral *client, const char *path,
                                   const char *name, const void *data,
                                   size_t len, corral_code_fn *changed,
@@ -327,16 +343,17 @@ CORRAL_API int corral_member_set_wait(struct corral_member *member,
  * servers, unless called on the client's thread. Accepts NULL. */
 CORRAL_API void corral_member_leave(struct corral_member *member);
 
-/* Lists the members of a group. The result contains their sorted names, and
- * their data in parts. The list is empty if path does not exist. */
+/* Lists the members of a group. The result contains the sorted member names in
+ * `names`, and each member's `data` in parts. The list is empty if path does
+ * not exist. */
 CORRAL_API int corral_members(struct corral *client, const char *path,
                               corral_done_fn *done, void *arg);
 CORRAL_API int corral_members_wait(struct corral *client, const char *path,
                                    struct corral_result **result);
 
 /* The events of a watched group. The existing members are reported first,
- * followed by each change. After a reconnect, only the differences are
- * reported. */
+ * followed by each change. After a reconnect, only the differences from the
+ * last reported membership are reported. */
 enum corral_member_change {
     CORRAL_MEMBER_JOINED,
     CORRAL_MEMBER_LEFT,
@@ -352,9 +369,10 @@ struct corral_group; /* an opaque handle for a watched group */
 
 /* Starts watching a group. If the group can no longer be watched, the failed
  * callback is called once with an error such as NO_AUTH or SESSION_EXPIRED. No
- * further changes are reported, but the caller must still destroy the group. If
- * failed is NULL, errors are logged instead, and watching resumes when the
- * group becomes readable again. */
+ * further changes are reported, but the caller must still destroy the group.
+ *
+ * If the `failed` callback is NULL, errors are logged instead, and watching
+ * resumes when the group becomes readable again. */
 CORRAL_API int corral_group_subscribe(struct corral *client, const char *path,
                                       corral_member_fn *fn,
                                       corral_code_fn *failed, void *arg,
@@ -373,11 +391,12 @@ CORRAL_API void corral_group_destroy(struct corral_group *group);
 
 /* ---- work partitioning --------------------------------------------------- */
 
-/* Distributes the partitions of a job, which this API calls shares, evenly over
- * the live members. A partition can represent a queue, a customer or a range of
- * file hashes, for example. When a member joins or leaves, as few partitions as
- * possible are reassigned. Two members never hold the same partition at once.
- * All members must specify the same set of partitions. */
+/* A job is divided into partitions, which this API calls shares. The recipe
+ * distributes the partitions evenly over the job's live members. A partition
+ * can represent a queue, a customer or a range of file hashes, for example.
+ * When a member joins or leaves, as few partitions as possible are reassigned.
+ * Two members never hold the same partition at once. All members must specify
+ * the same set of partitions. */
 struct corral_partition; /* an opaque handle for one member */
 enum corral_share_change {
     CORRAL_SHARE_TAKEN, /* the partition was acquired; start working on it */
@@ -407,19 +426,19 @@ struct corral_partition_options {
     void *arg; /* passed to changed and ended */
 };
 
-/* Joins the job at path until corral_partition_leave() is called.
- * options->count and options->changed are required. If the client's state
- * becomes LOST, the member acquires partitions again as soon as a server
- * replies. */
+/* Joins the job at path. The caller remains a member until it calls
+ * corral_partition_leave(). options->count and options->changed are required.
+ * If the client's state becomes LOST, the member loses its partitions, and
+ * starts acquiring partitions again as soon as a server replies. */
 CORRAL_SIZED int
 corral_partition_join(struct corral *client, const char *path,
                       const struct corral_partition_options *options,
                       struct corral_partition **partition);
 
-/* Releases a partition in response to SHARE_ASKED. Stop working on the
- * partition first. done, which may be NULL, is called when another member can
- * acquire the partition. Returns INVALID_STATE if the partition was not
- * requested or has been lost. */
+/* Releases a partition after you have received SHARE_ASKED for it and have
+ * stopped working on it. done, which may be NULL, is called when another member
+ * can acquire the partition. Returns INVALID_STATE if no SHARE_ASKED event is
+ * pending for the partition, or if the partition has been lost. */
 CORRAL_API int corral_partition_give(struct corral_partition *partition,
                                      int share, corral_code_fn *done,
                                      void *arg);
@@ -444,13 +463,17 @@ CORRAL_API void corral_partition_leave(struct corral_partition *partition);
 typedef void corral_number_fn(void *arg, int code, int64_t value);
 
 /* Atomically increments the counter at path by `add`, and reports the new
- * value. Adding 0 reads the counter. It is stored as decimal text, like kazoo's
- * Counter, or as eight bytes in Curator's layout. The addition is never applied
- * twice, even if the connection is lost. Errors include:
+ * value. Adding 0 reads the counter. The addition is never applied twice, even
+ * if the connection is lost. With CORRAL_LAYOUT_KAZOO, the counter is stored as
+ * decimal text, like kazoo's Counter. With CORRAL_LAYOUT_CURATOR, it is stored
+ * as eight bytes.
  *
- * - CONNECTION_LOSS: the outcome is unknown, either because the client's state
- *   became LOST, or because a reply was lost and the ACL forbids creating the
- *   child znode that would reveal the outcome.
+ * Errors include:
+ *
+ * - CONNECTION_LOSS: the addition may or may not have been applied. This
+ *   happens if the client's state becomes LOST. It also happens if a reply is
+ *   lost and the counter's ACL forbids creating children, because the recipe
+ *   uses a child znode to record each addition.
  * - BAD_ARGUMENTS: the sum would overflow.
  * - DATA_INCONSISTENCY: the znode's data is not a number. */
 CORRAL_API int corral_counter_add(struct corral *client, const char *path,
@@ -463,9 +486,10 @@ CORRAL_API int corral_counter_add_wait(struct corral *client, const char *path,
 /* ---- subtree cache ------------------------------------------------------- */
 
 /* A cache is an in-memory copy of a subtree, kept up to date by a persistent
- * recursive watch. Servers do not resend the events that such a watch missed.
- * After a reconnect, the cache therefore queries the history (see history.h) to
- * find the znodes that changed, or reloads the whole subtree. */
+ * recursive watch. Servers do not resend the events that such a watch misses
+ * while the client is disconnected. After a reconnect, the cache therefore
+ * queries the history (see history.h) to find the znodes that changed, or
+ * reloads the whole subtree. */
 struct corral_cache; /* an opaque cache handle */
 enum corral_cache_change {
     CORRAL_CACHE_ADDED,
@@ -488,10 +512,11 @@ CORRAL_API int corral_cache_create(struct corral *client, const char *path,
                                    corral_cache_fn *fn, void *arg,
                                    struct corral_cache **cache);
 
-/* Creates a cache that replaces earlier, whose session is over. client must
- * have the same credentials as the old client. The new cache starts with a copy
- * of the old cache's znodes, and reports only the changes since then. The
- * caller must still destroy earlier. */
+/* Creates a cache on a new client after the session of an old cache (`earlier`)
+ * has ended. The new client must have the same credentials as the old client.
+ * The new cache starts with a copy of the old cache's znodes, and reports only
+ * the differences from that copy. The caller must still destroy the old
+ * cache. */
 CORRAL_API int corral_cache_create_from(struct corral *client,
                                         struct corral_cache *earlier,
                                         corral_cache_fn *fn, void *arg,

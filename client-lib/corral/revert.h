@@ -70,8 +70,8 @@ struct corral_diff {
 /* Receives a diff, which the callback must free with corral_diff_free(). */
 typedef void corral_diff_fn(void *arg, struct corral_diff *diff);
 
-/* Compares path at two points in time. Returns the same codes as
- * corral_get(). */
+/* Compares the subtree at path, down to options->depth, at two points in time.
+ * Returns the same codes as corral_get(). */
 CORRAL_SIZED int corral_compare(struct corral *client, const char *path,
                                 const struct corral_diff_options *options,
                                 corral_diff_fn *done, void *arg);
@@ -98,8 +98,9 @@ enum corral_plan_kind {
     CORRAL_PLAN_REVERT,
     /* Re-creates the missing znodes that existed at the given point in time,
      * and changes no other znodes. CORRAL_AT_NOW selects the state before the
-     * path was last deleted, and before the series of deletions of descendants
-     * that led up to that. */
+     * most recent deletion of the path. If that deletion was part of a
+     * recursive delete, it selects the state before the recursive delete
+     * began. */
     CORRAL_PLAN_UNDELETE
 };
 
@@ -108,10 +109,10 @@ struct corral_plan_options {
     enum corral_moment moment;
     int64_t at;
     /* The zxid of the state to which the plan applies, or 0 for the current
-     * state. To build an earlier plan again, pass that plan's base and the same
-     * point in time, which for REVERT and UNDELETE is that plan's zxid. The new
-     * plan has the same steps, and is rejected if their znodes have changed
-     * since. */
+     * state. To rebuild an earlier plan, set this field to the old plan's base,
+     * and specify the same point in time. For REVERT and UNDELETE, that point
+     * is the old plan's zxid. The new plan has the same steps, but is rejected
+     * if the affected znodes have changed since base. */
     int64_t base;
     /* bytes_max and cancelled work as in struct corral_diff_options. */
     size_t bytes_max;
@@ -135,8 +136,9 @@ enum corral_action {
  * "stays") as a static string. */
 CORRAL_API const char *corral_action_text(enum corral_action action);
 
-/* Lists the explanations for a step as X(name, keyword, description). The last
- * two are remarks about a CREATE step. */
+/* Lists the explanations for a step as X(name, keyword, description). Most of
+ * them explain why a znode is left unchanged. CORRAL_WHY_PARENT and
+ * CORRAL_WHY_COUNTER instead provide details about a CREATE step. */
 #define CORRAL_WHY_MAP(X)                                                     \
     X(CORRAL_WHY_NONE, "", "")                                                \
     X(CORRAL_WHY_CHANGED, "changed", "the znode has changed since then")      \
@@ -193,8 +195,9 @@ struct corral_step {
  * was not found.
  *
  * If a plan has steps but its code is not OK, the plan was rejected, and reason
- * explains why. The code is then MARSHALLING_ERROR if the steps do not fit in
- * one multi, or else the error that the leader returned for a dry run. */
+ * explains why. The code is MARSHALLING_ERROR if the steps do not fit in one
+ * multi. Any other code is the error that the leader returned when the library
+ * tested the steps in a dry run. */
 struct corral_plan {
     int code;
     int notes; /* a mask of enum corral_page_note */
@@ -230,12 +233,14 @@ corral_plan_make_wait(struct corral *client, const char *path,
                       struct corral_plan **plan);
 
 /* Applies a plan in a single multi, which fails atomically if any affected
- * znode has been changed or re-created since plan->base. If the multi succeeds,
- * the ACLs are then set one at a time.
+ * znode has been changed or re-created since plan->base. A multi cannot set
+ * ACLs, so any SET_ACL steps are sent one at a time after the multi has
+ * succeeded.
  *
- * The plan must remain valid until done is called, at which point its code,
- * reason, applied and steps fields describe the outcome. Returns INVALID_STATE
- * if the plan was rejected, has no changes, or has already been applied. */
+ * The plan must remain valid until done is called, at which point its `code`,
+ * `reason`, `applied` and `steps` fields describe the outcome. Returns
+ * INVALID_STATE if the plan was rejected, has no changes, or has already been
+ * applied. */
 CORRAL_API int corral_plan_apply(struct corral *client,
                                  struct corral_plan *plan, corral_plan_fn *done,
                                  void *arg);
