@@ -60,12 +60,11 @@ function diffByLcs(before, after) {
 }
 
 /**
- * Computes a diff, skipping the common prefix and suffix to save time.
+ * Returns the number of lines in the common prefix and in the common suffix.
  * @param {string[]} before
  * @param {string[]} after
- * @returns {Line[]}
  */
-function diffLines(before, after) {
+function commonEnds(before, after) {
     const most = Math.min(before.length, after.length);
     let first = 0, last = 0;
 
@@ -76,6 +75,30 @@ function diffLines(before, after) {
         after[after.length - 1 - last]) {
         last++;
     }
+    return [first, last];
+}
+
+/**
+ * Returns true if the versions differ, and the part that differs is small
+ * enough to be compared line by line.
+ * @param {string[]} before
+ * @param {string[]} after
+ */
+function hasLineDiff(before, after) {
+    const [first, last] = commonEnds(before, after);
+    const removed = before.length - first - last, added = after.length - first - last;
+
+    return removed + added > 0 && removed * added <= TABLE_MAX;
+}
+
+/**
+ * Computes a diff, skipping the common prefix and suffix to save time.
+ * @param {string[]} before
+ * @param {string[]} after
+ * @returns {Line[]}
+ */
+function diffLines(before, after) {
+    const [first, last] = commonEnds(before, after);
     const same = (/** @type {string} */ text) =>
         /** @type {Line} */ ({ sign: " ", text });
 
@@ -221,7 +244,8 @@ function counterpartText(lines, i) {
 
 /**
  * Returns an element that shows the diff. Binary data is compared as a hex
- * dump. JSON is formatted first, unless the versions differ only in whitespace.
+ * dump. JSON is formatted first, unless the versions differ only in whitespace
+ * or the formatted versions are too long to compare.
  * @param {Uint8Array} before
  * @param {Uint8Array} after
  * @returns {HTMLElement}
@@ -231,7 +255,7 @@ export function renderDiff(before, after) {
     const [oldJson, changedJson] = [old, changed].map((text) =>
         text === null ? null : formatJson(text));
     const asJson = oldJson !== null && changedJson !== null &&
-        oldJson.join("\n") !== changedJson.join("\n");
+        hasLineDiff(oldJson, changedJson);
     const lines = asJson ? diffLines(oldJson, changedJson)
         : old !== null && changed !== null
             ? diffLines(splitLines(old), splitLines(changed))

@@ -98,7 +98,8 @@ export function assessHealth(report) {
     if (!serves) {
         return verdict("bad", `Unavailable: ${voters < 2
             ? "no server is accepting client requests."
-            : servers.every(({ reachable }) => reachable) ? "all servers are running, but there is no quorum."
+            : servers.every(({ reachable }) => reachable)
+                ? "all servers are running, but there is no quorum."
             : `there is no quorum. At least ${Math.floor(voters / 2) + 1} of the ${
                 formatCount(voters)} voters must be running and able to reach each other.`}`);
     }

@@ -21,7 +21,8 @@ import { escapeInvisible, formatCount, formatSize, pluralize } from "./text.js";
  * The figures for one path. Parts that the user may not read are null.
  * @typedef {object} Report
  * @property {Sum} total
- * @property {Sum[]} children
+ * @property {Sum[]} children includes the top children of each sortable column
+ * @property {number} childCount
  * @property {Fence[] | null} fences
  * @property {Busiest} busiest
  * @property {SessionReport | Error} sessions
@@ -29,6 +30,9 @@ import { escapeInvisible, formatCount, formatSize, pluralize } from "./text.js";
  */
 
 const ROWS_SHOWN = 50;
+// When this many children have been loaded, those that cannot appear in the
+// table are discarded.
+const CHILDREN_KEPT = 1000;
 // The servers count requests by the first two components of the path.
 const RATE_DEPTH = 2;
 const SUBTREE_TITLES = ["Subtree", "Znodes", "Data", "Requests/s", "Quota",
@@ -43,30 +47,55 @@ function linkToUsage(path) {
 }
 
 /**
+ * Returns the subtrees that the table shows when it is sorted by a column.
+ * @param {Sum[]} sums
+ * @param {Busiest} busiest
+ * @param {number} column the index in SUBTREE_TITLES
+ */
+function topSubtrees(sums, busiest, column) {
+    const key = (/** @type {Sum} */ { path, nodes, data_bytes: bytes }) =>
+        column === 1 ? nodes : column === 2 ? bytes : subtreeRate(busiest, path) ?? 0;
+
+    return sums.map((sum) => ({ sum, value: key(sum) }))
+        .sort((a, b) => b.value - a.value).slice(0, ROWS_SHOWN).map(({ sum }) => sum);
+}
+
+/**
  * Loads the figures for a path and its children.
  * @param {string} path
+ * @param {AbortSignal} signal stops the scan of the subtree
  * @returns {Promise<Report>}
  */
-async function fetchReport(path) {
+async function fetchReport(path, signal) {
     /* List the sessions first. The request for the load opens temporary
      * sessions, which would otherwise be counted. */
-    const sessions = await api.json("/sessions").catch((error) => error);
+    const sessions = await api.json("/sessions", { signal }).catch((error) => error);
     const others = Promise.all([
-        api.superuser ? api.json(apiPath("fences", path)).catch(() => null) : null,
-        api.json("/load").catch(() => null)]);
+        api.superuser ? api.json(apiPath("fences", path), { signal }).catch(() => null)
+            : null,
+        api.json("/load", { signal }).then(({ loudest }) => loudest, () => null)]);
     /** @type {Sum[]} */
-    const children = [];
+    let children = [];
+    let lines = 0;
 
-    for await (const line of api.streamJson(apiPath("du", path))) {
+    for await (const line of api.streamJson(apiPath("du", path), { signal })) {
+        if (children.length >= CHILDREN_KEPT) {
+            const [, busiest] = await others;
+            const top = new Set([1, 2, 3].flatMap((column) =>
+                topSubtrees(children, busiest, column)));
+
+            children = children.filter((sum) => top.has(sum));
+        }
         children.push(line);
+        lines++;
     }
-    const total = children.pop(), [fences, load] = await others;
+    const total = children.pop(), [fences, busiest] = await others;
 
     if (total?.unreadable === undefined) {
         throw new Error("the connection was closed before all znodes were counted");
     }
-    return { total, children, fences: fences?.fences ?? null,
-        busiest: load?.loudest ?? null, sessions, details: new Map() };
+    return { total, children, childCount: lines - 1, fences: fences?.fences ?? null,
+        busiest, sessions, details: new Map() };
 }
 
 /**
@@ -114,17 +143,18 @@ function formatRate(rate) {
 function renderQuota(quota) {
     for (const [kind, prefix] of [["hard", "hard_"], ["soft", ""]]) {
         const [fullest] = ["count", "bytes"].filter((key) => quota[prefix + key] >= 0)
-            .map((key) => ({ key, limit: quota[prefix + key], part: quota[prefix + key] === 0
-                ? 1 : quota[`used_${key}`] / quota[prefix + key] }))
-            .sort((a, b) => b.part - a.part);
+            .map((key) => ({ key, limit: quota[prefix + key],
+                percent: quota[prefix + key] === 0 ? 100
+                    : quota[`used_${key}`] * 100 / quota[prefix + key] }))
+            .sort((a, b) => b.percent - a.percent);
 
         if (fullest !== undefined) {
-            const { key, limit, part } = fullest;
+            const { key, limit, percent } = fullest;
 
-            return h("div", { class: part >= 0.9 ? "nearly-full" : null },
-                `${Math.floor(part * 100)}% of ${key === "count"
+            return h("div", { class: percent >= 90 ? "nearly-full" : null },
+                `${Math.floor(percent)}% of ${key === "count"
                     ? pluralize(limit, "znode") : formatSize(limit)}`,
-                kind === "soft" && " (soft)", percentBar(part));
+                kind === "soft" && " (soft)", percentBar(percent / 100));
         }
     }
     return h("span", { class: "quiet" }, "None");
@@ -216,11 +246,11 @@ function identityRow({ busiest }, { name, connections, watches, ephemerals }) {
 
 /**
  * Returns a note about the rows that a table omits, or false if there are none.
- * @param {unknown[]} all
+ * @param {number} count the number of rows, including the omitted rows
  */
-function omittedRowsHint({ length }) {
-    return length > ROWS_SHOWN && h("p", { class: "hint" },
-        `Showing the top ${ROWS_SHOWN} of ${formatCount(length)} rows.`);
+function omittedRowsHint(count) {
+    return count > ROWS_SHOWN && h("p", { class: "hint" },
+        `Showing the top ${ROWS_SHOWN} of ${formatCount(count)} rows.`);
 }
 
 export class Usage {
@@ -228,8 +258,7 @@ export class Usage {
         this.path = "/";
         /** @type {Report | null} */
         this.report = null;
-        // A request counter, used to discard outdated responses.
-        this.shown = 0;
+        this.loading = new AbortController();
         // The index of the column by which each table is sorted.
         this.sortedBy = { subtrees: 1, identities: 1 };
         /** @type {HTMLFormElement} */
@@ -250,20 +279,23 @@ export class Usage {
     }
 
     async show(path = "/") {
-        const shown = ++this.shown;
+        this.loading.abort();
+        this.loading = new AbortController();
+
+        const { signal } = this.loading;
 
         this.path = this.form.path.value = path;
         this.report = null;
         setChildren(this.body, h("p", { class: "empty" }, "Counting…"));
         try {
-            const report = await fetchReport(path);
+            const report = await fetchReport(path, signal);
 
-            if (shown === this.shown) {
+            if (!signal.aborted) {
                 this.report = report;
                 await this.draw();
             }
         } catch (error) {
-            if (shown === this.shown) {
+            if (!signal.aborted) {
                 setChildren(this.body, isForbidden(error)
                     ? logInHint("You do not have permission to read this path.")
                     : h("p", { class: "empty" }, `Cannot show the usage of ${
@@ -273,7 +305,7 @@ export class Usage {
     }
 
     hide() {
-        this.shown++;
+        this.loading.abort();
     }
 
     /**
@@ -302,14 +334,11 @@ export class Usage {
     /** @param {Report} report */
     async renderSubtrees(report) {
         const { total, children, busiest } = report;
-        const key = (/** @type {Sum} */ { path, nodes, data_bytes: bytes }) =>
-            [nodes, bytes, subtreeRate(busiest, path) ?? 0][this.sortedBy.subtrees - 1];
-        const sorted = children.map((sum) => ({ sum, value: key(sum) }))
-            .sort((a, b) => b.value - a.value).slice(0, ROWS_SHOWN);
+        const shown = [total, ...topSubtrees(children, busiest, this.sortedBy.subtrees)];
 
         return [this.renderTable("subtrees", SUBTREE_TITLES, 3, await Promise.all(
-            [total, ...sorted.map(({ sum }) => sum)].map((sum) => subtreeRow(report, sum)))),
-        omittedRowsHint(children),
+            shown.map((sum) => subtreeRow(report, sum)))),
+        omittedRowsHint(report.childCount),
         Boolean(total.unreadable) && h("p", { class: "hint" }, "The totals exclude the "
             + `contents of ${pluralize(total.unreadable ?? 0, "subtree")} that you do not `
             + "have permission to read.")];
@@ -333,7 +362,7 @@ export class Usage {
             "The figures are incomplete because not all servers responded."),
         this.renderTable("identities", IDENTITY_TITLES, 4,
             all.slice(0, ROWS_SHOWN).map((one) => identityRow(report, one))),
-        omittedRowsHint(all),
+        omittedRowsHint(all.length),
         h("p", { class: "hint" }, "Request rates are estimated from samples of the last "
             + "minute. They cover the ten busiest identities, and the ten busiest paths "
             + "in the top two levels of the tree. For the reads, writes, connections and "

@@ -2,6 +2,7 @@
 """Tests the console's URLs and window titles, padlocks, JSON diffs and Usage
 page."""
 
+import json
 from typing import Iterator
 from urllib.parse import quote
 
@@ -83,7 +84,8 @@ def test_unreadable_subtrees_have_a_padlock() -> None:
     page.find('.node .empty:has(.padlock)', 'do not have permission')
     page.log_in(SHOP)
     page.find('.tree .row:not(:has(.padlock))', 'shop')
-    equal(count('.padlock'), 0)
+    page.find('.node h1', 'shop')
+    page.until(lambda: count('.padlock') == 0, 'no padlocks')
 
 
 def test_json_is_formatted_before_it_is_compared() -> None:
@@ -110,18 +112,39 @@ def test_deeply_nested_json_is_compared_as_text() -> None:
     page.see(r'^\+ \[\[\[', '.difference')
 
 
+def test_distant_changes_in_long_json_are_shown() -> None:
+    numbers = list(range(3000))
+    web('POST', '/v1/node/long', json.dumps(['old', *numbers, 'old']))
+    web('PUT', '/v1/node/long', json.dumps(['new', *numbers, 'new']))
+    page.go('/long?tab=history')
+    page.find('.is-set .new', 'new')
+
+
+def test_usage_of_many_children() -> None:
+    creates = [('/wide', '')] + [('/wide/n%04d' % i, 'x' * (i == 700))
+                                 for i in range(2100)]
+    equal(web('POST', '/v1/multi', json.dumps(
+        [{'op': 'create', 'path': path, 'data': data} for path, data in
+         creates + [('/wide/n1400/child', '')]])).status, 200)
+    page.go('usage=%2Fwide')
+    page.see('Showing the top 50 of 2,100 rows', '.usage')
+    page.find('.subtrees tr:nth-child(2)', '/wide/n1400')
+    page.click('.subtrees th button', 'Data')
+    page.find('.subtrees tr:nth-child(2)', '/wide/n0700')
+
+
 def test_usage_by_subtree_and_identity() -> None:
     root('create', '-p', '/teams/shop/cart', 'apples')
     root('create', '/teams/' + MARKUP, 'x' * 2000)
     root('quota', 'set', '/teams/shop', '-N', '8')
     root('fence', 'set', '/teams/shop', SHOP_ACL)
-    for _ in range(200):  # The server samples some of these requests.
-        equal(web('GET', '/v1/node/teams/' + quote(MARKUP, ''),
-                  **basic(MARKUP + ':x')).status, 200)
     page.click('.pages a[href="#usage"]')
     page.click('.subtrees a', '/teams')
     page.find('.subtrees tr:has(.padlock)', '/teams/shop')
     page.see('Only administrators can see identities', '.usage')
+    for _ in range(200):  # The server samples some of these requests.
+        equal(web('GET', '/v1/node/teams/' + quote(MARKUP, ''),
+                  **basic(MARKUP + ':x')).status, 200)
     page.log_in(SUPER)
     page.see(r'/teams\s+4\s+2.0 kB(?s:.*)/teams/shop\s+2\s+6 B\s+\S+\s+'
              r'25% of 8 znodes\s+Enforced\s+/teams/<img.*\s+1\s+2.0 kB\s+\d',
