@@ -5,8 +5,9 @@ Apache's: looks around, changes things, meets somebody else who does."""
 import atexit
 import json
 import os
+import re
 import tempfile
-from typing import Any
+from typing import Any, Callable
 from urllib.parse import quote
 
 from harness import apache_server, named_tests
@@ -207,7 +208,7 @@ def kill_a_server(desk: Desk) -> None:
     page = desk.browser
     page.go('ensemble')
     page.see('Healthy: .* tolerate 1 server failure', '.summary')
-    victim = desk.ensemble.servers[2]
+    victim = desk.ensemble.leader()  # read_the_charts() needs an election.
     victim.kill()
     page.see('down', '.servers')
     page.see('2 of 3 voters and cannot tolerate another', '.summary')
@@ -233,17 +234,31 @@ def read_the_charts(desk: Desk) -> None:
     def count(selector: str) -> int:
         return len(page.driver.find_elements('css selector', selector))
 
+    def point(plot: Any) -> None:
+        ActionChains(page.driver).move_to_element(plot).perform()
+
+    def expect_tooltip(act: Callable[[Any], None], pattern: str) -> None:
+        # Repeat the action, because an update of the text above the chart can
+        # move the chart away from the pointer, which hides the tooltip.
+        def look() -> bool:
+            plot = page.find('.plot')
+            act(plot)
+            return any(
+                re.search(pattern, page.text(tooltip)) for tooltip in
+                plot.find_elements('css selector', '.tooltip:not([hidden])'))
+
+        page.until(look, 'a tooltip with ' + pattern)
+
     page.driver.get(page.url)
     page.go('ensemble')
     page.see(r'\d\d:\d\d\s+\d\d:\d\d', '.chart .times')
     page.see(r'\S \d+\n', '.chart .legend')
-    ActionChains(page.driver).move_to_element(page.find('.plot')).perform()
-    page.see(r'^\d\d:\d\d:\d\d\n', '.tooltip')
-    page.find('.plot').send_keys(Keys.ESCAPE, Keys.LEFT)  # the current time
-    page.see(r'(?m)^(Server \d|[\d.:]+)\s+[\d,]+$', '.tooltip')
-    page.until(lambda: count(markers) == 1, 'the last election')
+    expect_tooltip(point, r'^\d\d:\d\d:\d\d\n')
+    expect_tooltip(lambda plot: plot.send_keys(Keys.ESCAPE, Keys.LEFT),
+                   r'(?m)^(Server \d|[\d.:]+)\s+[\d,]+$')
+    before = page.until(lambda: count(markers), 'the last election')
     desk.ensemble.leader().kill()
-    page.until(lambda: count(markers) >= 2, 'the new election')
+    page.until(lambda: count(markers) > before, 'the new election')
     desk.ensemble.leader().kill()
     page.see('Unavailable: there is no quorum', '.page .summary')
     if desk.ensemble.kind == 'corral':
@@ -284,7 +299,8 @@ def test_without_a_quorum() -> None:
             page = Browser(web.url)
             try:
                 page.see('no quorum. At least 2 of the 3 voters', '.alarm')
-                page.see(r'%s\)?: .+\nSuggested action: \w+' %
+                page.see(r'%s\)?: no answer.*\nSuggested action: check that '
+                         'the server is running' %
                          ensemble.servers[2].hosts, '.alarm')
                 assert page.driver.execute_async_script(SELECT, '.alarm li')
                 page.find('.dot.bad')
@@ -325,8 +341,8 @@ def test_full_disks_are_said_on_each_page() -> None:
                 page.click('#edit')
                 page.type('.data textarea', 'typed')
                 disk.free_bytes(0)
-                page.see('Out of disk space(?s:.*)Suggested action: .*space',
-                         '.alarm')
+                page.see('Out of disk space(?s:.*)Suggested action: free up '
+                         'disk space', '.alarm')
                 page.click('#save')
                 page.see('Cannot save: the servers are out of disk space',
                          '.toast')

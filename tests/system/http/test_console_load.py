@@ -36,7 +36,17 @@ def test_others_see_totals() -> None:
     page.go('ensemble')
     page.see(r'\d\d:\d\d', '.load .times')
     page.see('Only administrators can see the top.*operator.auth', '.load')
-    page.see('No unusual load detected', '.load .summary.good')
+
+    def summary_matches_report() -> bool:
+        # On a busy machine, the report may mention a slow request.
+        summary = page.find('.load .summary')
+        expected = web('GET', '/v1/load').json['has_finding']
+        return bool(
+            summary.get_attribute('class').endswith(
+                'warn' if expected else 'good') and
+            ('No unusual load detected' in page.text(summary)) != expected)
+
+    page.until(summary_matches_report, 'the summary of the load')
     page.see(r'Operations\s+\w+', '.ranks')
     assert 'Addresses' not in page.text(page.find('.ranks'))
 
