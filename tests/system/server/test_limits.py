@@ -79,7 +79,7 @@ def test_a_request_that_is_too_long_is_answered() -> None:
     CLI('delete', '/big')
     status, _, err = CLI.result('create', '/big', '-f', '-',
                                 stdin=b'x' * 2000000)
-    assert status == 2 and b'at most 2000000' in err, err
+    assert status == 2 and b'the limit is 2000000' in err, err
     conn = zkwire.open_session(SERVER.address)
     conn.send_request(1, 'create', path='/big', data=b'x' * 2000000)
     conn.send_request(2, 'exists', path='/')
