@@ -3,8 +3,8 @@
  *
  * Each client represents one session. Asynchronous functions return immediately
  * and deliver their result to a callback. Each also has a blocking form, whose
- * name ends in _wait. The descriptions below often omit the CORRAL_ prefix of
- * constants.
+ * name ends in _wait, with the same arguments and results. The descriptions
+ * below often omit the CORRAL_ prefix of constants.
  *
  * Threads. By default, a client runs a dedicated thread. The client may be used
  * from any thread, including from callbacks. Callbacks run on the client's
@@ -401,10 +401,10 @@ CORRAL_API int corral_connect_wait(struct corral *client, int timeout_ms);
  * fail with CORRAL_CLOSING, and no callbacks run after that. Waits for the
  * servers for at most one second or the session timeout, whichever is shorter.
  *
- * On the thread that runs the callbacks, this function returns immediately, and
+ * In a callback, or on an event_base, this function returns immediately, and
  * the client finishes closing after the current callback. An event_base must
- * keep running until the client is closed, which corral_close_notify()
- * reports. */
+ * keep running until the client is closed. To find out when that happens, call
+ * corral_close_notify() instead of this function. */
 CORRAL_API void corral_close(struct corral *client);
 
 /* Like corral_close(), but never blocks. If closed is not NULL, it is called as
@@ -455,8 +455,8 @@ CORRAL_API void corral_unlisten(struct corral *client,
 
 /* Schedules fn to run on the client's thread after after_ms milliseconds.
  * Functions with the same delay run in the order in which they were posted. If
- * the client is closed first, fn runs early, during the close. fn is never
- * called if after_ms is positive and the state is already CLOSED. */
+ * the client is closed first, fn runs early, during the close. fn always runs,
+ * unless after_ms is positive and the state is already CLOSED. */
 CORRAL_API void corral_post(struct corral *client, int after_ms,
                             void (*fn)(void *arg), void *arg);
 

@@ -471,9 +471,10 @@ typedef void corral_number_fn(void *arg, int code, int64_t value);
  * Errors include:
  *
  * - CONNECTION_LOSS: the addition may or may not have been applied. This
- *   happens if the client's state becomes LOST. It also happens if a reply is
- *   lost and the counter's ACL forbids creating children, because the recipe
- *   uses a child znode to record each addition.
+ *   happens if the client's state becomes LOST. It can also happen if a reply
+ *   is lost and an ACL or a quota forbids creating children of the counter,
+ *   because the recipe uses a temporary child znode to detect whether an
+ *   addition was applied.
  * - BAD_ARGUMENTS: the sum would overflow.
  * - DATA_INCONSISTENCY: the znode's data is not a number. */
 CORRAL_API int corral_counter_add(struct corral *client, const char *path,
