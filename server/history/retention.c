@@ -248,14 +248,16 @@ size_t retention_describe_chapters(const struct retention *retention,
     return count;
 }
 
-/* Returns true if the file's last page contains only zeros. */
-static bool ends_with_zeros(int fd, off_t size)
+/* Returns true if the segment probably ends with at least 1 MiB of unused
+ * space. The zeros that the store writes ahead of the log are shorter than
+ * that, so a segment that has already been truncated does not qualify. */
+static bool has_long_unused_tail(int fd, off_t size)
 {
+    off_t at = size - ((off_t)1 << 20);
     uint8_t page[4096];
 
-    return size >= (off_t)sizeof(page) &&
-           pread(fd, page, sizeof(page), size - (off_t)sizeof(page)) ==
-               (ssize_t)sizeof(page) &&
+    return at > 0 &&
+           pread(fd, page, sizeof(page), at) == (ssize_t)sizeof(page) &&
            slice_is_zero((struct slice){page, sizeof(page)});
 }
 
@@ -271,10 +273,12 @@ static uint64_t trim_segment(const char *path)
         return 0;
     }
     if (fstat(fd, &st) == 0 && st.st_nlink == 1 &&
-        st.st_blocks * 512 >= st.st_size && ends_with_zeros(fd, st.st_size)) {
+        st.st_blocks * 512 >= st.st_size) {
         /* SEEK_HOLE reports unwritten space as data while it is in the page
          * cache, which is the case after the archiver has read the segment. */
-        (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+        if (has_long_unused_tail(fd, st.st_size)) {
+            (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+        }
         end = lseek(fd, 0, SEEK_HOLE);
         if (end >= 0 && end < st.st_size && lseek(fd, end, SEEK_DATA) < 0 &&
             errno == ENXIO && ftruncate(fd, end) == 0) {
