@@ -218,7 +218,7 @@ static const char *check_fence_exists(const struct fence_change *change)
     switch (change->action) {
         case FENCE_ENFORCE:
             return "no ACL was specified, and this path has no dry-run subtree "
-                   "ACL to enforce";
+                   "ACL to enforce (specify an ACL)";
         case FENCE_REMOVE_TRIAL:
             return "no dry-run subtree ACL at this path";
         case FENCE_REMOVE:

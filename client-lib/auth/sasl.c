@@ -70,7 +70,8 @@ static int validate_sasl_options(const struct corral_options *options,
                        options->sasl_keytab == NULL
                    ? CORRAL_OK
                    : reason_bad_arguments(
-                         "SASL: the sasl_* options require the sasl option");
+                         "SASL: the sasl_* options require the sasl option, "
+                         "which selects the mechanism (DIGEST-MD5 or GSSAPI)");
     }
     if (strcasecmp(given, "DIGEST-MD5") == 0) {
         *mechanism = "DIGEST-MD5";

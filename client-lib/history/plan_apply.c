@@ -142,13 +142,15 @@ static void report_multi_failure(struct plan *plan, int code)
         fail_too_large(plan, "the request exceeds the leader's jute.maxbuffer");
     } else if (code == CORRAL_UNIMPLEMENTED) {
         plan_complete(plan, code,
-                      "the leader does not support czxid checks: it runs an "
-                      "older release, or peerProtocolVersion is below 5");
+                      "the leader does not support czxid checks, which are "
+                      "needed to apply the plan safely (upgrade the servers; "
+                      "peerProtocolVersion must be at least 5)");
     } else if (plan->sent && (code == CORRAL_CONNECTION_LOSS ||
                               code == CORRAL_OPERATION_TIMEOUT)) {
         plan_complete(plan, code,
-                      "%s: the transaction was applied either completely or "
-                      "not at all; create a new plan to see the current state",
+                      "%s: the outcome is unknown, but the transaction was "
+                      "applied either completely or not at all; create a new "
+                      "plan to see the current state",
                       corral_code_text(code));
     } else {
         plan_complete(plan, code, "%s",

@@ -324,10 +324,12 @@ static void on_lease_limit(void *arg, const struct corral_result *result)
     memcpy(text, result->data, result->data_len);
     leases = strtol(text, &end, 10);
     if (*end == '\0' && leases != claim->leases) {
-        abandon_lock(claim, reason_bad_arguments(
-                                "lease count mismatch: other clients use this "
-                                "semaphore with %ld leases, not %d",
-                                leases, claim->leases));
+        abandon_lock(
+            claim,
+            reason_bad_arguments(
+                "lease count mismatch: other clients use this semaphore with "
+                "%ld leases, not %d (all clients must specify the same number)",
+                leases, claim->leases));
     }
 }
 

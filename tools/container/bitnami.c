@@ -140,10 +140,11 @@ static void report_missing_authentication(struct settings *settings)
                 "clients"));
         return;
     }
-    settings_warn(settings,
-                  mem_copy_text("clients can connect without authentication "
-                                "(set ZOO_ENABLE_AUTH=yes to require it, or "
-                                "ALLOW_ANONYMOUS_LOGIN=yes to confirm)"));
+    settings_warn(
+        settings,
+        mem_copy_text("clients can connect without authentication "
+                      "(set ZOO_ENABLE_AUTH=yes to require it, or "
+                      "ALLOW_ANONYMOUS_LOGIN=yes to suppress this warning)"));
 }
 
 /* Configures client authentication from ZOO_ENABLE_AUTH and ZOO_SERVER_USERS.

@@ -277,7 +277,8 @@ static bool check_server_id(const struct settings *settings)
     if (!can) {
         (void)fprintf(stderr,
                       "corral-container: the server ID is %s, but the server "
-                      "list in the environment variables has no server.%s\n",
+                      "list in the environment variables has no server.%s (add "
+                      "that entry, or correct the ID)\n",
                       settings->my_id, settings->my_id);
     }
     mem_free(path);

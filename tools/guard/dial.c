@@ -232,7 +232,8 @@ static bool begin_connect(struct dial *dial, const struct host_address *address)
     int fd;
 
     if (is_relay_address(dial->servers, address)) {
-        dial->why = "the address is the guard's own proxy";
+        dial->why = "the address is the guard's own proxy (set --servers to "
+                    "the ensemble's addresses)";
         return false;
     }
     fd = socket_connect(&address->addr, address->len, SOCKET_NO_DELAY);

@@ -523,7 +523,8 @@ def test_servers_that_cannot_be_reached() -> None:
     for hosts, wanted in (('127.0.0.1:1', 'Connection refused'),
                           ('no..name:1', 'cannot resolve the host name'),
                           ('127.1:%d' % port,
-                           "the address is the guard's own proxy")):
+                           "the address is the guard's own proxy (set "
+                           "--servers to the ensemble's addresses)")):
         with state_file() as state, Guard(
                 hosts, state, 'sh', '-c', 'echo; read end',
                 options=('--listen', str(port))) as guard:

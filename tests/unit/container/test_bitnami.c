@@ -90,9 +90,10 @@ Test(container_bitnami, servers)
 Test(container_bitnami, authentication_is_never_left_out_silently)
 {
     static const struct rig_row none[] = {
-        {"ZOO_SERVER_ID=1", "N clients can connect without authentication (set "
-                            "ZOO_ENABLE_AUTH=yes to require it, or "
-                            "ALLOW_ANONYMOUS_LOGIN=yes to confirm)"},
+        {"ZOO_SERVER_ID=1",
+         "N clients can connect without authentication (set "
+         "ZOO_ENABLE_AUTH=yes to require it, or "
+         "ALLOW_ANONYMOUS_LOGIN=yes to suppress this warning)"},
         {"ALLOW_ANONYMOUS_LOGIN=no",
          "E authentication is not enabled: set ZOO_ENABLE_AUTH=yes, or set "
          "ALLOW_ANONYMOUS_LOGIN=yes to allow unauthenticated clients"},

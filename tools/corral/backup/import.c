@@ -121,8 +121,8 @@ static int check_line(struct import *import, const struct export_line *line,
     if (!cli_path_is_within(line->path, import->root)) {
         return report_bad_line(
             import, import->headless
-                        ? "with --to, every path must be below the "
-                          "first path in the file"
+                        ? "the file has no export header, so --to requires "
+                          "every path to be below the first path in the file"
                         : "this path is outside the exported subtree, which is "
                           "named in the file's first line");
     }

@@ -148,11 +148,12 @@ import_choose_acl(struct import *import, struct import_node *node, int *status)
         return acl;
     }
     if (!build_client_only_acl(import)) {
-        *status =
-            cli_error_about(import->cli, CLI_NO_AUTH,
-                            "import: the znode's ACL does not allow you to "
-                            "create its children (use --auth or --no-acl)",
-                            node->path);
+        *status = cli_error_about(
+            import->cli, CLI_NO_AUTH,
+            "import: the ACL that the export file gives this znode does not "
+            "allow you to create its children (authenticate with --auth, or "
+            "use --no-acl to ignore the exported ACLs)",
+            node->path);
         return NULL;
     }
     node->acl_last = true;

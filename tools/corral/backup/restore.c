@@ -499,9 +499,10 @@ static int wait_for_restore_result(struct cli *cli, struct restore *restore)
             return CLI_OK;
         }
         if (code == CORRAL_OK && sure) {
-            return cli_error(cli, CLI_FAILED,
-                             "restore: the leader was lost before the restore "
-                             "completed; nothing was replaced");
+            return cli_error(
+                cli, CLI_FAILED,
+                "restore: the leader was lost before the restore completed; "
+                "nothing was replaced (run the command again)");
         }
         if (cli->signal != 0 || clock_monotonic_ms() >= end_ms) {
             return cli_error(

@@ -243,9 +243,10 @@ static int report_change_error(const struct membership_change *change,
             return cli_error(
                 change->cli, CLI_FAILED,
                 "%s: the first membership change requires all remaining "
-                "servers to be running and upgraded. A server is down (remove "
-                "or replace it first), runs release 0.1.0, or can still be "
-                "rolled back to 0.1.0 (see corral upgrade status)",
+                "servers to be running and upgraded. If a server is down, "
+                "remove or replace it first. Otherwise, a server still runs "
+                "release 0.1.0, or the upgrade from 0.1.0 is not finished (see "
+                "corral upgrade status)",
                 change->what);
         case CORRAL_UNIMPLEMENTED:
             return cli_error(change->cli, CLI_FAILED,

@@ -201,10 +201,10 @@ int cli_history_report_error(const struct cli *cli,
     int status;
 
     if (page->code == CORRAL_NO_AUTH && reason[0] == '\0') {
-        reason =
-            "permission denied: the past ACL, the current ACL and any subtree "
-            "ACL must all allow the read. A znode that was deleted during a "
-            "gap in the history requires the superuser (" CLI_AS_OPERATOR ")";
+        reason = "permission denied: the znode's ACL at that time, its current "
+                 "ACL and any subtree ACL must all allow the read. If the "
+                 "znode was deleted during a gap in the history, only the "
+                 "superuser can read it (" CLI_AS_OPERATOR ")";
     }
     if (page->code == CORRAL_OK || reason[0] == '\0') {
         return cli_fail(cli, page->code, history->what, history->path);

@@ -298,7 +298,8 @@ static void stop_zookeeper_server(struct migration *migration, size_t index)
     }
     if (host->reached && !host->stopped) {
         (void)snprintf(host->why, sizeof(host->why),
-                       "still listening on port %u", host->election_port);
+                       "ZooKeeper is still listening on port %u",
+                       host->election_port);
     }
 }
 

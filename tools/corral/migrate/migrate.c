@@ -486,10 +486,11 @@ static int abort_migration(struct migration *migration)
         (void)migration_print_status(migration);
         return cli_error(
             migration->cli, CLI_FAILED,
-            "cannot confirm with a majority of the Corral servers that they "
-            "have not taken over; nothing was changed. Start them and run this "
-            "command again. If they are permanently lost, make sure that they "
-            "stay stopped, then rename myid.corral to myid on each ZooKeeper "
+            "cannot abort: too few Corral servers confirmed that the "
+            "switchover is canceled; nothing was changed. Start the Corral "
+            "servers and run this command again. If they are permanently lost, "
+            "make sure that they stay stopped, then rename myid.corral to myid "
+            "on each ZooKeeper "
             "server and start it");
     }
     if (migration->run == NULL) {

@@ -62,10 +62,11 @@ int migration_roll_back(struct migration *migration, const char *why)
     if (!migration_begin_attempt(migration)) {
         return cli_error(
             migration->cli, CLI_FAILED,
-            "%s. Cannot roll back, because a majority of the Corral servers "
-            "did not confirm that they will not take over; the ZooKeeper "
-            "servers were not restarted. Start the Corral servers, then run "
-            "'corral migrate finish' or 'corral migrate abort'",
+            "%s. Cannot roll back: too few Corral servers confirmed that the "
+            "switchover is canceled, so the ZooKeeper servers were not "
+            "restarted. Start the Corral servers, then run 'corral migrate "
+            "finish' to switch to Corral, or 'corral migrate abort' to return "
+            "to ZooKeeper",
             why);
     }
     if (migration->run != NULL) {
@@ -176,8 +177,8 @@ int migration_stop_manually(struct migration *migration)
         migration->copies);
     do {
         if (!wait_for_enter(migration)) {
-            return migration_roll_back(migration,
-                                       "the manual steps were not confirmed");
+            return migration_roll_back(
+                migration, "canceled at the prompt for the manual steps");
         }
     } while (!verify_manual_stop(migration));
     return CLI_OK;

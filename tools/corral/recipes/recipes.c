@@ -370,8 +370,11 @@ static int wait_as_member(struct cli *cli, const struct cli_args *args,
             }
             if (over) {
                 return cli_error(
-                    cli, CLI_UNREACHABLE,
-                    "the session has expired or failed to authenticate");
+                    cli, CLI_UNREACHABLE, "member join: %s",
+                    code == CORRAL_STATE_EXPIRED
+                        ? "the session has expired, so the membership has "
+                          "ended (run the command again to rejoin)"
+                        : "authentication failed (check the credentials)");
             }
         }
         (void)cli_wait(cli, -1, -1);
