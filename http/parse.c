@@ -68,7 +68,7 @@ static const char *parse_query(char *text, struct http_query *query)
     char *rest = text, *pair;
 
     if (strlen(text) > UINT16_MAX) {
-        return "the query string is too long";
+        return "the query string is too long; split the request";
     }
     query->text = text;
     while ((pair = strsep(&rest, "&")) != NULL) {

@@ -48,7 +48,9 @@ static int check_body_length(const struct http_request *request, uint64_t size,
     if (size <= request->http->settings.body_max) {
         return 0;
     }
-    *why = "the request body is too large";
+    *why = "the request body exceeds the size limit (normally twice "
+           "jute.maxbuffer, or 32 MB for corral web); send less data in each "
+           "request";
     return 413;
 }
 

@@ -337,12 +337,41 @@ static void handle_own_store_result(struct replica *r,
     }
 }
 
+/* Returns a verb phrase that describes the operation in an error message. */
+static const char *describe_store_op(enum store_op_type type)
+{
+    switch (type) {
+        case STORE_EPOCHS:
+            return "write the state files";
+        case STORE_APPEND:
+            return "append to the transaction log";
+        case STORE_TRUNCATE:
+            return "truncate the transaction log";
+        case STORE_PURGE:
+            return "delete old transaction log files";
+        case STORE_CHECKPOINT:
+            return "write the checkpoint";
+        case STORE_SNAP_BEGIN:
+        case STORE_SNAP_CHUNK:
+        case STORE_SNAP_END:
+            return "store the received snapshot";
+        case STORE_READ_LOG:
+            return "read the transaction log";
+        case STORE_READ_SNAP:
+        case STORE_READ_CLOSE:
+            return "read the checkpoint";
+    }
+    return "access the data directory";
+}
+
 static void handle_store_result(struct replica *r,
                                 const struct store_result *result)
 {
     if (result->err != 0 && result->err != ERR_NOT_FOUND) {
-        replica_fatal(r, "reason=\"disk operation failed: %s\" op=%d",
-                      err_text(result->err), (int)result->type);
+        replica_fatal(r,
+                      "reason=\"disk operation failed: cannot %s: %s\" op=%d",
+                      describe_store_op(result->type), err_text(result->err),
+                      (int)result->type);
         return;
     }
     if (result->owner == STORE_FOR_REPLICA) {

@@ -251,8 +251,9 @@ static int open_store(const struct config *config, struct store **store)
     int err;
 
     if (!config->data_dir_autocreate && access(config->data_dir, F_OK) != 0) {
-        return log_start_failure("the data directory does not exist and "
-                                 "datadir.autocreate is false");
+        return log_start_failure(
+            "the data directory does not exist and datadir.autocreate is "
+            "false; create the directory, or correct dataDir");
     }
     if (zookeeper_data_find(config->data_dir, config->log_dir,
                             &zookeeper_message)) {

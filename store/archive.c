@@ -82,8 +82,9 @@ static int find_oldest_segment(struct archive *archive, struct archive_job *job)
 static int check_segment_end(struct archive_job *job, enum log_item item)
 {
     struct log_walk *walk = &job->walk;
-    const char *what =
-        item == LOG_BAD ? walk->reason : "log batches are missing";
+    const char *what = item == LOG_BAD
+                           ? walk->reason
+                           : "log records are missing at this offset";
     uint64_t at = walk->item;
     bool dirty;
     int err = log_walk_skip_to_next_batch(walk, &dirty);

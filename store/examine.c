@@ -37,15 +37,16 @@ static int check_log_end(struct store *store)
     const struct log *log = &store->log;
     const struct segment *last = NULL;
     char path[STORE_PATH_SIZE];
-    char what[128];
+    char what[160];
 
     if (log->number >= store->state.batch) {
         return 0;
     }
-    (void)snprintf(what, sizeof(what),
-                   "log ends at batch %" PRIu64 ", but batch %" PRIu64
-                   " had been synced to disk",
-                   log->number, store->state.batch);
+    (void)snprintf(
+        what, sizeof(what),
+        "the end of the log is missing: the log ends at write number %" PRIu64
+        ", but write number %" PRIu64 " had been synced to disk",
+        log->number, store->state.batch);
     if (log->count == 0) {
         store_fs_join_path(path, store->fs.log_dir, "log.*");
         return store_fs_report_corruption(&store->fs, path, 0, what);
@@ -265,10 +266,11 @@ int store_open_checkpoint(struct store *store)
 static int report_stale_checkpoint(struct store *store, zxid_t known)
 {
     const struct leveldb_scan *scan = &store->leveldb;
-    char what[128];
+    char what[160];
 
     (void)snprintf(what, sizeof(what),
-                   "checkpoint is at zxid 0x%" PRIx64 ", but 0x%" PRIx64
+                   "checkpoint is outdated: it is at zxid 0x%" PRIx64
+                   ", but a checkpoint at 0x%" PRIx64
                    " had been synced to disk",
                    store->checkpoint.marker.zxid, known);
     if (scan->log.torn) {
@@ -291,7 +293,7 @@ int store_check_consistency(struct store *store)
                        ? store->state.checkpoint
                        : log->checkpoint;
     char path[STORE_PATH_SIZE];
-    char what[128];
+    char what[160];
     uint64_t offset = 0;
 
     known = known > store->state.base ? known : store->state.base;
@@ -303,17 +305,19 @@ int store_check_consistency(struct store *store)
             return 0;
         }
         store_fs_join_path(path, store->fs.log_dir, "log.*");
-        (void)snprintf(
-            what, sizeof(what),
-            "log is missing, and the checkpoint is at zxid 0x%" PRIx64, marker);
+        (void)snprintf(what, sizeof(what),
+                       "the transaction log that follows the checkpoint is "
+                       "missing; the checkpoint is at zxid 0x%" PRIx64,
+                       marker);
         return store_fs_report_corruption(&store->fs, path, 0, what);
     }
     if (log->floor > marker) {
         log_segment_path(log, &log->segments[0], path);
-        (void)snprintf(what, sizeof(what),
-                       "log begins after zxid 0x%" PRIx64
-                       ", but the checkpoint is at 0x%" PRIx64,
-                       log->floor, marker);
+        (void)snprintf(
+            what, sizeof(what),
+            "transactions are missing: the log begins after zxid 0x%" PRIx64
+            ", but the checkpoint is at 0x%" PRIx64,
+            log->floor, marker);
         return store_fs_report_corruption(&store->fs, path, 0, what);
     }
     if (log->last < marker) {
@@ -322,10 +326,11 @@ int store_check_consistency(struct store *store)
 
         log_segment_path(log, last, path);
         offset = last->end;
-        (void)snprintf(what, sizeof(what),
-                       "log ends at zxid 0x%" PRIx64
-                       ", but the checkpoint is at 0x%" PRIx64,
-                       log->last, marker);
+        (void)snprintf(
+            what, sizeof(what),
+            "transactions are missing: the log ends at zxid 0x%" PRIx64
+            ", but the checkpoint is at 0x%" PRIx64,
+            log->last, marker);
         return store_fs_report_corruption(&store->fs, path, offset, what);
     }
     return 0;

@@ -119,8 +119,9 @@ static int classify_segment_end(struct log *log, size_t index,
 {
     bool is_last = index + 1 == log->count;
     uint64_t at = walk->item;
-    const char *reason =
-        item == LOG_BAD ? walk->reason : "log batches are missing";
+    const char *reason = item == LOG_BAD
+                             ? walk->reason
+                             : "log records are missing at this offset";
     bool dirty;
     int err = log_walk_skip_to_next_batch(walk, &dirty);
 
@@ -175,7 +176,8 @@ static int scan_segment_items(struct log *log, size_t index,
                     walk->zxid < segment->first) {
                     return store_fs_report_corruption(
                         log->fs, walk->path, walk->item,
-                        "record precedes the zxid in the file name");
+                        "the first record's zxid is lower than the starting "
+                        "zxid in the file name");
                 }
                 note_scanned_record(log, walk->zxid, walk->payload);
                 end = walk->offset;

@@ -107,13 +107,15 @@ static enum log_item parse_batch_header(struct log_walk *walk)
     const uint8_t *bytes;
 
     if (walk->end - walk->offset < LOG_HEADER_SIZE) {
-        return reject_item(walk, "truncated batch header");
+        return reject_item(walk,
+                           "the header of a group of log records is truncated");
     }
     if (buffer_file_range(walk, walk->offset, LOG_HEADER_SIZE, &bytes) != 0) {
         return LOG_FAILED;
     }
     if (!header_decode(bytes, walk->salt, &walk->header)) {
-        return reject_item(walk, "batch header checksum mismatch");
+        return reject_item(
+            walk, "checksum mismatch in the header of a group of log records");
     }
     walk->misplaced = true;
     if (walk->header.generation != walk->generation) {
@@ -154,7 +156,8 @@ static enum log_item parse_record(struct log_walk *walk, uint32_t len)
     crc = log_record_crc(walk->chain, bytes, len);
     walk->zxid = bytes_load64(bytes + 8);
     if (!walk->linked) {
-        return reject_item(walk, "record before the first batch header");
+        return reject_item(walk,
+                           "a log record appears where a header was expected");
     }
     if (crc != bytes_load32(bytes) ||
         !slice_is_zero(slice_make(bytes + LOG_RECORD_HEADER_SIZE + len,

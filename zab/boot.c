@@ -121,8 +121,11 @@ static void on_tree_chunk(struct zab *zab, const struct store_result *read,
         return;
     }
     if (!none && read->zxid != zab->log.checkpoint) {
-        zab_fatal_corruption(zab, "the checkpoint has changed since startup",
-                             effects);
+        zab_fatal_corruption(
+            zab,
+            "the checkpoint in dataDir has an unexpected zxid, so it is "
+            "corrupt or was replaced while the server was running",
+            effects);
         return;
     }
     finish_loading_tree(zab, effects);
@@ -172,7 +175,8 @@ static const char *deliver_records(struct zab *zab,
         return "the transaction log contains a malformed record";
     }
     if (before != 0 && before != read->zxid) {
-        return "the transaction log ends with an unexpected zxid";
+        return "the transaction log is corrupt: the last record read has an "
+               "unexpected zxid";
     }
     return NULL;
 }

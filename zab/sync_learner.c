@@ -56,7 +56,8 @@ static const char *on_snap(struct zab *zab, zxid_t zxid,
         return "the leader's snapshot is older than the local committed data";
     }
     if (zxid_epoch(zxid) > zab->link.epoch) {
-        return "the leader's snapshot is from a future epoch";
+        return "the leader sent a snapshot from an epoch later than the "
+               "leader's own epoch";
     }
     enter_syncing_phase(zab, zxid);
     op = zab_emit_store_op(zab, STORE_SNAP_BEGIN, effects);

@@ -69,8 +69,9 @@ static void restore_durable_state(struct zab *zab,
         zxid_epoch(zab->logged) > zab->epochs.accepted) {
         /* Refuse to start instead of quarantining the log, because it is
          * unknown which epochs this server has promised. */
-        zab->refusal =
-            "the transaction log has a newer epoch than the state files";
+        zab->refusal = "the files state.0 and state.1 in dataDir are older "
+                       "than the transaction log (check whether they were "
+                       "restored from a backup without the matching log)";
     } else if (durable->recovering && voter && members_has_single_voter(zab)) {
         zab->refusal = "the data is incomplete, and there is no other voter to "
                        "resynchronize from";

@@ -206,8 +206,8 @@ static void make_plan(struct call *call, enum corral_plan_kind kind,
         if (base.at == 0) {
             call_refuse(
                 call, 400, "BAD_ARGUMENTS",
-                "invalid value for parameter base: expected the \"base\" field "
-                "of the plan that GET returned, which is never 0x0");
+                "invalid value 0x0 for parameter base: request the plan with "
+                "GET first, and pass the \"base\" field of the response");
             return;
         }
     }

@@ -211,9 +211,10 @@ static bool export_node(struct subtree *job, const struct walk_node *node)
     const struct export_node line = export_node_from_walk(node);
 
     if (export_node_has_masked_acl(&line)) {
-        char *about = text_printf("%s (cannot export the ACL without "
-                                  "permission to see its password hashes)",
-                                  node->path);
+        char *about =
+            text_printf("%s (cannot export the ACL: reading its digest entries "
+                        "requires ADMIN permission on the znode)",
+                        node->path);
 
         fail_job(job, CORRAL_NO_AUTH, about);
         mem_free(about);

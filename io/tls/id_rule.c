@@ -56,8 +56,9 @@ static int compile_regex(regex_t *compiled, const char *expression,
         }
         if (error == 0) {
             regfree(compiled);
-            reason = "the group index exceeds the number of groups in the "
-                     "regular expression";
+            reason =
+                "the regular expression has too few capture groups for the "
+                "value of ssl.x509.clientCertIdSanExtractMatcherGroupIndex";
         } else {
             (void)regerror(error, compiled, text, sizeof(text));
             reason = text;

@@ -186,7 +186,8 @@ static int read_section_item_count(struct apache_snapshot *s,
     s->left = jute_read_int(&reader);
     if (s->left < 0) {
         s->at -= 4;
-        return report_corruption(s, "negative element count", error);
+        return report_corruption(
+            s, "snapshot is corrupt: a list has a negative length", error);
     }
     s->phase = next;
     return 0;

@@ -54,7 +54,8 @@ static bool has_unreachable_address(struct replica *r,
     if (member != NULL) {
         replica_log(r, REPLICA_WARN, "members_refused",
                     "reason=\"the address of server %" PRIu64
-                    " cannot be reached from other servers\" line=%.*s",
+                    " is valid only on its own machine; use an address that "
+                    "the other servers can reach\" line=%.*s",
                     server_number(member->id), (int)member->address.len,
                     (const char *)member->address.ptr);
     }

@@ -135,7 +135,9 @@ void load_end(struct replica *r, zxid_t zxid)
     }
     if (!r->load.marker_seen || marker->zxid != zxid) {
         replica_fatal(
-            r, "reason=\"checkpoint has no marker for its zxid\" zxid=0x%llx",
+            r,
+            "reason=\"checkpoint is corrupt: the record that marks it as "
+            "complete is missing or has the wrong zxid\" zxid=0x%llx",
             (unsigned long long)zxid)
             ->log.damage = true;
     } else if (marker->znode_count != tree_count(r->tree) - 1 ||

@@ -447,7 +447,9 @@ static void check_secret_file(struct config_parser *parser, const char *key,
                        key, errno_text(errno));
     } else if ((status.st_mode & S_IROTH) != 0) {
         config_warning(parser, config_key_line_number(parser, key),
-                       "%s: the file is readable by all users", key);
+                       "%s: the file contains a secret but is readable by all "
+                       "users (run chmod o-r on the file)",
+                       key);
     }
 }
 

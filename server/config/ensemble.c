@@ -346,8 +346,9 @@ static void check_groups_and_weights(struct config_parser *parser)
     for (size_t i = 0; i < list.count; i++) {
         votes = votes || list.items[i].weight > 0;
     }
-    wrong = wrong == NULL && !votes ? "at least one server must have a vote"
-                                    : wrong;
+    wrong = wrong == NULL && !votes
+                ? "at least one voter must have a weight greater than 0"
+                : wrong;
     if (wrong != NULL) {
         config_error(parser, 0, "group.N, weight.N: %s", wrong);
     }

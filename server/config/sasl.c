@@ -384,11 +384,11 @@ static void apply_login_module(struct config_parser *parser,
         apply_kerberos_module(parser, module);
     } else if (strcmp(module->class, DIGEST_MODULE) != 0 &&
                sasl->users_count == users) {
-        config_error(parser, module->line,
-                     "login module %s is not supported, and has no user_NAME "
-                     "options that Corral could use instead; use " DIGEST_MODULE
-                     " or " KERBEROS_MODULE,
-                     config_sanitize(module->class, shown));
+        config_error(
+            parser, module->line,
+            "login module %s is not supported; replace it with " DIGEST_MODULE
+            " or " KERBEROS_MODULE,
+            config_sanitize(module->class, shown));
     }
 }
 

@@ -256,8 +256,9 @@ static int check_tree(struct load_state *state, char text[APACHE_TEXT_SIZE])
         if (has_missing_acl(&record) ||
             is_modified_after(&record, loaded->zxid)) {
             (void)snprintf(text, APACHE_TEXT_SIZE,
-                           "a transaction log is missing: %s contains changes "
-                           "after zxid 0x%" PRIx64 ", where the logs end",
+                           "a transaction log is missing: snapshot %s contains "
+                           "changes after zxid 0x%" PRIx64
+                           ", but the logs end at that zxid",
                            loaded->snapshot, loaded->zxid);
             err = ERR_MALFORMED;
         }

@@ -312,10 +312,11 @@ int save_data_dir(const struct loaded_data *loaded,
             store_close(state.store);
         }
         if (err == 0 && !import_was_interrupted(options->data_dir)) {
-            (void)snprintf(text, APACHE_TEXT_SIZE,
-                           "another process wrote Corral data to %s during the "
-                           "import; that data was not changed",
-                           options->data_dir);
+            (void)snprintf(
+                text, APACHE_TEXT_SIZE,
+                "import canceled because another process wrote Corral data to "
+                "%s in the meantime; that process's data was not changed",
+                options->data_dir);
             err = ERR_BUSY;
         }
         if (err == 0) {

@@ -214,7 +214,7 @@ def test_changed_log_directory_hides_no_data() -> None:
     cases: List[Tuple[List[str], Dict[str, Any], str, str]] = [
         (['data:/data'], {}, '/data', 'transaction log is in /data,'),
         (['data:/bitnami', 'log:/logs'], {'ZOO_SERVER_ID': 1}, '/logs',
-         'batch 1 had been synced to disk')]
+         'write number 1 had been synced to disk')]
     for volumes, variables, log_dir, message in cases:
         first = {**variables, 'ZOO_DATA_LOG_DIR': log_dir}
         with single(volumes=volumes, environment=first) as server:

@@ -148,8 +148,9 @@ Test(server_config_tls, wrong_values_name_key_and_cause)
          "1 (email), 2 (DNS) or 6 (URI)\n"},
         {"ssl.x509.clientCertIdType=SAN\n"
          "ssl.x509.clientCertIdSanExtractMatcherGroupIndex=1",
-         "E z: ssl.x509.clientCertIdSanExtractRegex: the group index exceeds "
-         "the number of groups in the regular expression\n"},
+         "E z: ssl.x509.clientCertIdSanExtractRegex: the regular expression "
+         "has too few capture groups for the value of "
+         "ssl.x509.clientCertIdSanExtractMatcherGroupIndex\n"},
         {"ssl.keystore.location=/k", "E z:3: unknown key ssl.keystore.location "
                                      "(did you mean ssl.keyStore.location?)\n"},
     };

@@ -239,8 +239,8 @@ Test(server_jaas, a_file_that_lets_nobody_in_is_explained)
               "sasl.serverconfig to use another section)\n");
     take_once("Server{\norg.apache.kafka.PlainLoginModule required u=v;};",
               "E z:2: login module org.apache.kafka.PlainLoginModule is not "
-              "supported, and has no user_NAME options that Corral could use "
-              "instead; use org.apache.zookeeper.server.auth.DigestLoginModule "
+              "supported; replace it with "
+              "org.apache.zookeeper.server.auth.DigestLoginModule "
               "or com.sun.security.auth.module.Krb5LoginModule\n");
     take_once("Server{" DIGEST "username=a password=b;};",
               "E z:1: no users are defined: DigestLoginModule requires "

@@ -177,8 +177,9 @@ Test(store_damage, a_missing_log_is_noticed_after_the_first_crash)
     (void)snprintf(path, sizeof(path), "%s/%s", bench.dir, SEGMENT);
     cr_assert_eq(unlink(path), 0);
     cr_assert_eq(bench_try_open(&bench), ERR_CORRUPT);
-    cr_assert_not_null(strstr(bench.error, "batch 1 had been synced to disk"),
-                       "%s", bench.error);
+    cr_assert_not_null(
+        strstr(bench.error, "write number 1 had been synced to disk"), "%s",
+        bench.error);
 }
 
 static void with_checkpoint(struct bench *b)
@@ -216,7 +217,7 @@ Test(store_damage, after_a_clean_stop_no_segment_can_be_lost)
     with_checkpoint(&bench);
     bench_close(&bench);
     lose_two_segments();
-    cr_assert_not_null(strstr(bench.error, "log ends at batch 20"), "%s",
+    cr_assert_not_null(strstr(bench.error, "log ends at write number 20"), "%s",
                        bench.error);
 }
 
@@ -289,7 +290,8 @@ Test(store_damage, a_missing_file_of_the_checkpoint_is_noticed)
         "checkpoint/delta.2 at offset 0: a checkpoint file is missing");
     bench_restore(&bench);
     lose("checkpoint/delta.3"); /* the state files know of it */
-    expect_named("checkpoint is at zxid 0x10000001e, but 0x10000002d had been "
+    expect_named("checkpoint is outdated: it is at zxid 0x10000001e, but a "
+                 "checkpoint at 0x10000002d had been "
                  "synced to disk");
 }
 

@@ -195,8 +195,10 @@ Test(zab_boot, a_log_later_than_the_state_files_is_the_end)
 
     fill_disk(&f);
     change_epochs(&f, 1, 1);
-    cr_assert_not(boot_to_end(
-        &f, "the transaction log has a newer epoch than the state files"));
+    cr_assert_not(
+        boot_to_end(&f, "the files state.0 and state.1 in dataDir are older "
+                        "than the transaction log (check whether they were "
+                        "restored from a backup without the matching log)"));
 }
 
 Test(zab_boot, the_last_epoch_is_the_end)
@@ -248,7 +250,10 @@ Test(zab_boot, answers_of_the_disk_that_cannot_be)
     struct store_result log = {.type = STORE_READ_LOG, .last = true};
 
     snap.zxid = zxid_make(1, 5);
-    boot_with_answer(snap, "the checkpoint has changed since startup", true);
+    boot_with_answer(snap,
+                     "the checkpoint in dataDir has an unexpected zxid, so it "
+                     "is corrupt or was replaced while the server was running",
+                     true);
     snap.err = ERR_CORRUPT;
     boot_with_answer(snap, "cannot read the checkpoint", false);
     snap.err = ERR_NOT_FOUND; /* there is one */

@@ -341,7 +341,8 @@ Test(zab_sync_learner, a_snapshot_of_a_later_epoch_breaks_the_link)
 {
     begin_with_log();
     leader_sends_type(f, PEER_SYNC_SNAP, 5, Z(6, 1));
-    fixture_expect_dropped(f, "the leader's snapshot is from a future epoch");
+    fixture_expect_dropped(f, "the leader sent a snapshot from an epoch later "
+                              "than the leader's own epoch");
     fixture_finish(f);
 }
 
