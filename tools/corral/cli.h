@@ -452,7 +452,6 @@ int cli_stream_events(struct cli *cli, int64_t events);
 /* Like cli_stream_events(), but prints changes to the members of a group. Also
  * returns if watching the group fails. */
 int cli_stream_group_events(struct cli *cli, const char *path);
-void cli_discard_events(struct cli *cli);
 
 /* ---- signals and waiting ------------------------------------------------- */
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "tools/corral/cli.h"
 
 struct cli_event *cli_event_pop(struct mailbox *box)
 {
@@ -42,4 +43,13 @@ void cli_event_post(struct mailbox *box, const struct cli_event *message)
         memcpy(copy->data, message->data, message->data_len);
     }
     mailbox_put(box, &copy->link);
+}
+
+void cli_discard_events(struct cli *cli)
+{
+    struct cli_event *message;
+
+    while ((message = cli_event_pop(&cli->mailbox)) != NULL) {
+        cli_event_free(message);
+    }
 }

@@ -46,7 +46,11 @@ void cli_event_post(struct mailbox *box, const struct cli_event *message);
 /* Removes and returns the oldest event, or NULL if there is none. The caller
  * must free it with cli_event_free(). */
 struct cli_event *cli_event_pop(struct mailbox *box);
-void cli_event_free(
-    struct cli_event *message); /* Frees an event. Accepts NULL. */
+/* Frees an event. Accepts NULL. */
+void cli_event_free(struct cli_event *message);
+
+struct cli;
+/* Frees all events that are waiting in the CLI's mailbox. */
+void cli_discard_events(struct cli *cli);
 
 #endif

@@ -206,15 +206,6 @@ int cli_stream_group_events(struct cli *cli, const char *path)
     return print_events_until_done(cli, 0, path);
 }
 
-void cli_discard_events(struct cli *cli)
-{
-    struct cli_event *message;
-
-    while ((message = cli_event_pop(&cli->mailbox)) != NULL) {
-        cli_event_free(message);
-    }
-}
-
 int cli_wait_for_watch_event(struct cli *cli)
 {
     (void)fflush(stdout);
