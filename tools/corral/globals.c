@@ -45,8 +45,8 @@ const struct cli_option cli_global_options[] = {
      .help = "authenticate with these credentials, such as "
              "digest:USER:PASSWORD; can be repeated"},
     {GLOBAL_AUTH_FILE, "auth-file", "FILE",
-     .help = "read credentials from FILE, one SCHEME:CRED per line (or set "
-             "CORRAL_AUTH)"},
+     .help = "read credentials from FILE, one SCHEME:CRED per line (or put "
+             "the credentials themselves in CORRAL_AUTH)"},
     {GLOBAL_JSON, "json",
      .help = "print each result or event as one line of JSON"},
     {GLOBAL_NO_COLOR, "no-color",

@@ -483,7 +483,8 @@ static const struct cli_option sessions_options[] = {
      .help = "Sort by ephemerals, watches, age or idle, in\ndescending order "
              "(default: ephemerals)"},
     {OPTION_BY, "by", "WHAT", CLI_CHOICE, .choices = groups_by,
-     .help = "Group sessions by address, who (identity) or server"},
+     .help = "Group sessions by 'address', 'server' or 'who' (the client's "
+             "identity)"},
     {0}};
 
 const struct cli_command cli_session_commands[] = {

@@ -608,7 +608,7 @@ const struct cli_command cli_recipe_commands[] = {
               "omit COMMAND to stay in the barrier until you run 'barrier "
               "leave'.\n"},
     {"barrier leave", "[--wait DURATION] PATH",
-     "Leave a double barrier together with all clients.", barrier_options, 1, 2,
+     "Leave a double barrier and wait for the others.", barrier_options, 1, 2,
      cli_barrier_leave, CLI_SHELL, .example = "barrier leave /start"},
     {"member join",
      "[--data DATA] [--release-delay DURATION] PATH NAME\n"
