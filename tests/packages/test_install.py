@@ -136,7 +136,8 @@ def test_the_installed_manual_has_no_dead_links():
         with open(page) as file:
             for link in re.findall(r'\]\(([\w./-]+)(?:#[^)]*)?\)',
                                    file.read()):
-                targets.add(os.path.join(os.path.dirname(page), link))
+                targets.add(os.path.normpath(
+                    os.path.join(os.path.dirname(page), link)))
     dead = [path for path in targets if not os.path.exists(path)]
     assert not dead, dead
     assert manual + '/examples/lock.c' in targets
