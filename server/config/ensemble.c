@@ -47,10 +47,11 @@ static void check_dynamic_entries(struct config_parser *parser, size_t from)
         }
         entry->overridden = true;
         if (strcmp(entry->key, "version") == 0) {
-            config_error(parser, entry->line,
-                         "key version is not allowed in a dynamicConfigFile; "
-                         "remove this line (the file name suffix specifies the "
-                         "configuration version)");
+            config_error(
+                parser, entry->line,
+                "the key \"version\" is not allowed in a dynamicConfigFile; "
+                "remove this line (the file name suffix specifies the "
+                "configuration version)");
         } else {
             config_error(parser, entry->line,
                          "key %s is not allowed in a dynamicConfigFile, which "

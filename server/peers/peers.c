@@ -308,7 +308,8 @@ static uint64_t drop_peers_over_frame_limit(struct net_peer *net,
             size > peer_frame_max(conn->version)) {
             peers &= ~(UINT64_C(1) << net->members[i].slot);
             peer_link_fail(
-                conn, "a record is too large for the peer's protocol version");
+                conn, "a message is too large for the peer's older release "
+                      "(upgrade the peer)");
         }
     }
     return peers;

@@ -342,9 +342,10 @@ int cli_settings_apply(struct cli *cli, enum cli_settings_use use)
                    ? CLI_OK
                    : cli_error(
                          cli, CLI_USAGE,
-                         "cannot run this command in the shell, because it "
-                         "would inherit the credentials or TLS settings from "
-                         "%.512s (run it outside the corral shell)",
+                         "cannot run this command in the corral shell, which "
+                         "has loaded credentials or TLS settings from %.512s "
+                         "that the command must not use (run it outside the "
+                         "corral shell)",
                          settings->path);
     }
     if (use == CLI_SETTINGS_NONE) {

@@ -254,9 +254,9 @@ def test_dynamic_file_is_read_as_zookeeper_does():
               'tickTime=2000\nserver.2=b:1:2\nserver.9=\n')
         status, out, err = place.run(static, '--check-config')
         assert err.splitlines() == [
-            'corrald: zoo.cfg.dynamic.1f:5: key version is not allowed in a '
-            'dynamicConfigFile; remove this line (the file name suffix '
-            'specifies the configuration version)',
+            'corrald: zoo.cfg.dynamic.1f:5: the key "version" is not '
+            'allowed in a dynamicConfigFile; remove this line (the file name '
+            'suffix specifies the configuration version)',
             'corrald: zoo.cfg.dynamic.1f:6: key tickTime is not allowed in a '
             'dynamicConfigFile, which may contain only membership keys such '
             'as server.N',
