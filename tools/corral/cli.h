@@ -109,19 +109,19 @@ struct cli {
     /* True if corral has no child processes other than its own reaper and
      * helper processes. */
     bool alone;
+    _Atomic bool connected; /* True if the newest client has ever connected. */
     /* Result of the last blocking call; see cli_reset_result_slot(). */
     struct corral_result *answer;
     struct cli_barrier *barriers;
-    _Atomic bool connected; /* True if the newest client has ever connected. */
     struct mailbox mailbox;
     /* The signalfd, or -1 if signals are not being intercepted. */
     int signal_fd;
     sigset_t signals_before;
-    int signal; /* Termination signal that was received, or 0. */
+    int signal;       /* Termination signal that was received, or 0. */
+    int fatal_signal; /* Signal that terminated a command, or 0. */
     /* Set when SIGINT arrives, and cleared by the code that acts on it. */
     bool ctrl_c;
     bool interrupted; /* True if SIGINT terminated the last command. */
-    int fatal_signal; /* Signal that terminated a command, or 0. */
     /* True if the child process was in the terminal's foreground, so Ctrl-C
      * sent SIGINT only to the child. */
     bool had_terminal;
