@@ -182,8 +182,9 @@ static void add_to_child_total(struct subtree *job, const char *path,
     }
     len = begin + 1 + strcspn(path + begin + 1, "/");
     link = map_find_bytes(&job->sums, slice_make(path, len));
-    sum = MAP_ENTRY(link, struct sum, link);
-    if (link == NULL) {
+    if (link != NULL) {
+        sum = MAP_ENTRY(link, struct sum, link);
+    } else {
         sum = mem_zalloc(sizeof(*sum) + len + 1);
         memcpy(sum->path, path, len);
         map_add_bytes(&job->sums, &sum->link, slice_make(sum->path, len));

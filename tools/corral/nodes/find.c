@@ -234,9 +234,11 @@ static void add_to_subtree_totals(struct cli_search *search,
         struct slice path =
             end == 0 ? SLICE_LITERAL("/") : slice_make(found->path, end);
         struct map_link *link = map_find_bytes(&du->by_path, path);
-        struct du_row *sum = MAP_ENTRY(link, struct du_row, link);
+        struct du_row *sum;
 
-        if (link == NULL) {
+        if (link != NULL) {
+            sum = MAP_ENTRY(link, struct du_row, link);
+        } else {
             sum = add_du_row(du, path);
             map_add_bytes(&du->by_path, &sum->link,
                           slice_make(sum->path, path.len));
