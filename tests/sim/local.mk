@@ -29,6 +29,8 @@ tests_sim_libsim_a_SOURCES = \
 	tests/sim/packet.c \
 	tests/sim/past.c tests/sim/past.h \
 	tests/sim/replace.c \
+	tests/sim/request_fields.c tests/sim/request_fields.h \
+	tests/sim/request_gen.c tests/sim/request_gen.h \
 	tests/sim/runs.c tests/sim/runs.h \
 	tests/sim/server.c \
 	tests/sim/sim.c tests/sim/sim.h tests/sim/sim_internal.h \
