@@ -139,6 +139,33 @@ void disk_submit(struct sim *sim, struct server *server,
     }
 }
 
+static void run_on_model(struct sim *sim, struct server *server,
+                         const struct store_op *op, struct store_result *result)
+{
+    const char *why;
+
+    *result = (struct store_result){.type = op->type,
+                                    .owner = op->owner,
+                                    .seq = op->seq,
+                                    .reader_id = op->reader_id,
+                                    .zxid = op->zxid};
+    why = disk_model_do(server->disk->model, op, result);
+    if (why != NULL) {
+        sim_fail(sim, "Disk: server %u: %s (0x%llx)", server->id, why,
+                 (unsigned long long)op->zxid);
+    }
+}
+
+void disk_run_stopped(struct sim *sim, struct server *server,
+                      const struct store_op *ops, size_t count,
+                      struct store_result *results)
+{
+    CHECK(!server->up);
+    for (size_t i = 0; i < count; i++) {
+        run_on_model(sim, server, &ops[i], &results[i]);
+    }
+}
+
 /* Removes count ops from the head of the lane, which form one batch. */
 static void run(struct sim *sim, struct server *server, int lane, size_t count,
                 struct store_result *results)
@@ -160,21 +187,11 @@ static void run(struct sim *sim, struct server *server, int lane, size_t count,
         struct store_op *op = &each->op;
         bool read = op->type == STORE_READ_LOG || op->type == STORE_READ_SNAP ||
                     op->type == STORE_READ_CLOSE;
-        const char *why;
 
         if (op->type == STORE_APPEND) {
             op->zxid_committed = committed;
         }
-        results[i] = (struct store_result){.type = op->type,
-                                           .owner = op->owner,
-                                           .seq = op->seq,
-                                           .reader_id = op->reader_id,
-                                           .zxid = op->zxid};
-        why = disk_model_do(disk->model, op, &results[i]);
-        if (why != NULL) {
-            sim_fail(sim, "Disk: server %u: %s (0x%llx)", server->id, why,
-                     (unsigned long long)op->zxid);
-        }
+        run_on_model(sim, server, op, &results[i]);
         if (!read && results[i].err == 0) {
             checker_durable(sim->checker, server->id, op);
         }

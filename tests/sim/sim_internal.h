@@ -382,6 +382,12 @@ const struct durable_state *disk_durable(struct disk *disk);
 /* Takes the payloads. */
 void disk_submit(struct sim *sim, struct server *server,
                  const struct store_op *ops, size_t count);
+/* Executes operations on the disk of a stopped server, as a maintenance command
+ * does. The operations become durable without faults, and the checkers are not
+ * notified. The caller keeps its payloads and must release the results. */
+void disk_run_stopped(struct sim *sim, struct server *server,
+                      const struct store_op *ops, size_t count,
+                      struct store_result *results);
 void disk_event(struct sim *sim, struct server *server, uint64_t stamp);
 void disk_crash(struct sim *sim, struct server *server);
 void disk_wipe(struct disk *disk);
