@@ -279,7 +279,8 @@ static const char *find_rejection_reason(struct slice answer)
          "command not allowed (add it to 4lw.commands.whitelist on the "
          "server)"},
         {"This ZooKeeper instance is not currently serving requests",
-         "the server is not serving clients (run 'corral status' to see why)"},
+         "the server is not serving clients, possibly because it has no "
+         "quorum (run 'corral status' to see why)"},
     };
 
     /* A server that is not serving replies "null" to isro. */
