@@ -35,6 +35,8 @@ server_libserver_a_SOURCES = \
 	server/members.c server/members.h \
 	server/members_file.c \
 	server/maintenance/new_ensemble.c server/maintenance/new_ensemble.h \
+	server/maintenance/new_ensemble_plan.c \
+	server/maintenance/new_ensemble_plan.h \
 	server/stored_sessions.c server/stored_sessions.h \
 	server/process/notify.c server/process/notify.h \
 	server/process/operator.c server/process/operator.h \

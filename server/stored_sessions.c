@@ -6,7 +6,6 @@
 #include "base/mem.h"
 #include "proto/record.h"
 #include "proto/txn.h"
-#include "store/store.h"
 
 #define READ_BYTES (1U << 20)
 #define ARENA_SIZE ((size_t)64 * 1024)
@@ -65,8 +64,8 @@ static int scan_transactions(struct slice list, struct map *sessions)
 
 /* Reads the entire checkpoint, or the entire log after op.zxid, and updates the
  * set of open sessions. */
-static int scan_for_sessions(struct store *store, struct store_op op,
-                             struct map *sessions)
+static int scan_for_sessions(const struct store_runner *store,
+                             struct store_op op, struct map *sessions)
 {
     struct store_result result = {0};
     int err = 0;
@@ -74,7 +73,7 @@ static int scan_for_sessions(struct store *store, struct store_op op,
     op.reader_id = 1;
     op.size_max = READ_BYTES;
     while (err == 0 && !result.last) {
-        store_run(store, &op, 1, &result);
+        store->run(store->context, &op, 1, &result);
         err = result.err;
         if (err == 0 && result.payload != NULL) {
             err = op.type == STORE_READ_SNAP
@@ -90,7 +89,7 @@ static int scan_for_sessions(struct store *store, struct store_op op,
 
 /* Appends a closeSession transaction for each session. All transactions are
  * submitted in one call, so that the log is synced only once. */
-static int append_close_session_txns(struct store *store,
+static int append_close_session_txns(const struct store_runner *store,
                                      const struct map *sessions,
                                      int64_t time_ms, zxid_t *last)
 {
@@ -114,7 +113,7 @@ static int append_close_session_txns(struct store *store,
                               .zxid = ++*last,
                               .payload = blob_copy(buf_bytes(&bytes))};
     }
-    store_run(store, ops, count, results);
+    store->run(store->context, ops, count, results);
     for (size_t i = 0; i < count; i++) {
         err = err != 0 ? err : results[i].err;
         blob_unref(ops[i].payload);
@@ -125,10 +124,11 @@ static int append_close_session_txns(struct store *store,
     return err;
 }
 
-int stored_sessions_close(struct store *store, int64_t time_ms, zxid_t *last,
-                          size_t *count)
+int stored_sessions_close(const struct store_runner *store,
+                          const struct durable_state *durable, int64_t time_ms,
+                          zxid_t *last, size_t *count)
 {
-    zxid_t checkpoint = store_durable_state(store)->zxid_checkpoint;
+    zxid_t checkpoint = durable->zxid_checkpoint;
     struct map_link *link;
     struct map sessions;
     int err;
@@ -136,7 +136,7 @@ int stored_sessions_close(struct store *store, int64_t time_ms, zxid_t *last,
     map_init(&sessions, (uint64_t)time_ms);
     err = scan_for_sessions(store, (struct store_op){.type = STORE_READ_SNAP},
                             &sessions);
-    if (err == 0 && store_durable_state(store)->zxid_last > checkpoint) {
+    if (err == 0 && durable->zxid_last > checkpoint) {
         err = scan_for_sessions(
             store,
             (struct store_op){.type = STORE_READ_LOG, .zxid = checkpoint},

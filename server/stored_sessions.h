@@ -5,15 +5,21 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "proto/zxid.h"
+#include "proto/store_op.h"
 
-struct store;
+/* Executes store operations synchronously, as store_run() does. */
+struct store_runner {
+    void (*run)(void *context, const struct store_op *ops, size_t count,
+                struct store_result *results);
+    void *context;
+};
 
 /* Appends a closeSession transaction to the log for every open session, so that
  * the next start also deletes their ephemeral znodes. The transactions get the
  * zxids after *last, which is updated. *count receives the number of closed
  * sessions. Returns 0 or an ERR_* value. */
-int stored_sessions_close(struct store *store, int64_t time_ms, zxid_t *last,
-                          size_t *count);
+int stored_sessions_close(const struct store_runner *store,
+                          const struct durable_state *durable, int64_t time_ms,
+                          zxid_t *last, size_t *count);
 
 #endif

@@ -1,0 +1,190 @@
+/* The data gets a new cluster id and a membership record in which this server
+ * is the only voter. The other servers remain in the record as observers. This
+ * server therefore keeps connecting to them, and any that comes back learns
+ * that its ensemble has been replaced (server/peers/hello.c).
+ *
+ * All sessions are closed, because any session may have lost an ephemeral
+ * znode, and its client would otherwise still believe that it holds a lock. */
+#include "server/maintenance/new_ensemble_plan.h"
+
+#include <string.h>
+
+#include "base/buf.h"
+#include "proto/cluster_id.h"
+#include "proto/members_text.h"
+#include "proto/recovery.h"
+#include "proto/txn.h"
+
+/* Adds this server, which the last membership record no longer contains, with
+ * the address from its own configuration. */
+static const char *add_self_to_members(struct new_ensemble_plan *plan)
+{
+    struct member_list configured;
+    const struct member *self = NULL;
+
+    if (plan->ensemble) {
+        const char *wrong = members_text_parse(plan->configured_members,
+                                               plan->arena, &configured);
+
+        if (wrong != NULL) {
+            return wrong;
+        }
+        self = members_find(&configured, plan->self_id);
+    }
+    if (self == NULL) {
+        return "this server was removed from the ensemble and its address "
+               "is unknown; add the server.N lines to its configuration";
+    }
+    if (plan->members.count >= MEMBERS_RECORD_MAX) {
+        return "this server was removed from the ensemble and cannot be added "
+               "back because the member list is full; run this command on "
+               "another server";
+    }
+    plan->members = members_copy_with(&plan->members, self, plan->arena);
+    return NULL;
+}
+
+/* Reads the members from the last membership record, or from zoo.cfg if there
+ * is no record. If a reconfiguration was in progress, both the old and the new
+ * members are included. */
+static const char *find_members(struct new_ensemble_plan *plan)
+{
+    const struct durable_state *durable = &plan->durable;
+    struct members found;
+
+    if (durable->members_count == 0) {
+        return members_text_parse(plan->configured_members, plan->arena,
+                                  &plan->members);
+    }
+    if (members_decode(
+            blob_bytes(durable->members[durable->members_count - 1].payload),
+            plan->arena, &found) != 0) {
+        return "the list of ensemble members stored in dataDir is corrupt; "
+               "run this command on another server";
+    }
+    plan->members = found.now;
+    for (size_t i = 0; i < found.old.count; i++) {
+        if (members_find(&found.now, found.old.items[i].id) == NULL) {
+            plan->members = members_copy_with(&plan->members,
+                                              &found.old.items[i], plan->arena);
+        }
+    }
+    return members_find(&plan->members, plan->self_id) != NULL
+               ? NULL
+               : add_self_to_members(plan);
+}
+
+const char *new_ensemble_plan_prepare(struct new_ensemble_plan *plan)
+{
+    const struct durable_state *durable = &plan->durable;
+
+    if (durable->recovering || durable->epoch_current == 0) {
+        return "this server does not have a complete copy of the data; run "
+               "this command on another server";
+    }
+    plan->last =
+        durable->zxid_last != 0 ? durable->zxid_last : durable->zxid_checkpoint;
+    plan->writes_members = plan->ensemble || durable->members_count > 0;
+    plan->may_lose_writes =
+        !plan->ensemble || !durable->alone || plan->min_zxid != 0;
+    plan->closes_sessions = plan->may_lose_writes && !plan->keep_sessions;
+    return plan->writes_members ? find_members(plan) : NULL;
+}
+
+static int run_store_op(const struct store_runner *store,
+                        const struct store_op *op)
+{
+    struct store_result result = {0};
+
+    store->run(store->context, op, 1, &result);
+    return result.err;
+}
+
+/* Returns the accepted epoch to store. The server's next epoch will be higher
+ * than this one. */
+static uint32_t epoch_to_accept(const struct new_ensemble_plan *plan)
+{
+    uint32_t accepted = plan->durable.epoch_accepted;
+    uint32_t named = zxid_epoch(plan->min_zxid);
+
+    return plan->may_lose_writes
+               ? recovery_epoch(named > accepted ? named : accepted)
+               : accepted;
+}
+
+/* Writes the new cluster id and epochs, and advances *last if epochs are
+ * skipped. This must be the first change, because with the old id the server
+ * could still follow one of the other servers. */
+static int write_cluster_id(const struct new_ensemble_plan *plan,
+                            const struct store_runner *store, uint32_t random,
+                            zxid_t *last)
+{
+    const struct durable_state *durable = &plan->durable;
+    struct store_op op = {.type = STORE_EPOCHS,
+                          .epoch_accepted = epoch_to_accept(plan),
+                          .epoch_current = durable->epoch_current};
+
+    /* The lost servers may have used any zxid in the skipped epochs, so start a
+     * new epoch for the transactions of the recovery. */
+    if (op.epoch_accepted > durable->epoch_accepted) {
+        op.epoch_current = ++op.epoch_accepted;
+        *last = zxid_make(op.epoch_current, 0);
+    }
+    memcpy(op.cluster_id, durable->cluster_id, sizeof(op.cluster_id));
+    cluster_id_advance(op.cluster_id, random);
+    return run_store_op(store, &op);
+}
+
+/* Appends a membership record in which this server is the only voter. The
+ * record describes a reconfiguration in progress, with identical old and new
+ * members. The server completes it after becoming the leader, which publishes
+ * the members in /zookeeper/config. */
+static int write_members(const struct new_ensemble_plan *plan,
+                         const struct store_runner *store, int64_t time_ms,
+                         zxid_t zxid)
+{
+    struct member *all =
+        ARENA_NEW(plan->arena, struct member, plan->members.count);
+    struct members record = {.now = {all, plan->members.count}};
+    struct txn txn = {
+        .op = ZK_OP_MULTI, .request_op = ZK_OP_MULTI, .time_ms = time_ms};
+    struct store_op op = {.type = STORE_APPEND, .zxid = zxid};
+    struct buf bytes = {0};
+    int err;
+
+    for (size_t i = 0; i < plan->members.count; i++) {
+        bool self = plan->members.items[i].id == plan->self_id;
+
+        all[i] = plan->members.items[i];
+        all[i].group = 0;
+        all[i].data = self ? plan->durable.data_id : 0;
+        members_text_set_role(&all[i], !self, plan->arena);
+    }
+    record.old = record.now;
+    members_encode(&record, &bytes);
+    txn_encode(&txn, &bytes);
+    op.payload = blob_copy(buf_bytes(&bytes));
+    buf_deinit(&bytes);
+    err = run_store_op(store, &op);
+    blob_unref(op.payload);
+    return err;
+}
+
+/* The membership record is written last. The server has no quorum until then,
+ * so an interrupted run cannot produce a partially recovered ensemble. */
+int new_ensemble_plan_write(const struct new_ensemble_plan *plan,
+                            const struct store_runner *store, int64_t time_ms,
+                            uint32_t random, size_t *closed)
+{
+    zxid_t last = plan->last;
+    int err = write_cluster_id(plan, store, random, &last);
+
+    *closed = 0;
+    if (err == 0 && plan->closes_sessions) {
+        err = stored_sessions_close(store, &plan->durable, time_ms, &last,
+                                    closed);
+    }
+    return err != 0 || !plan->writes_members
+               ? err
+               : write_members(plan, store, time_ms, last + 1);
+}
