@@ -149,8 +149,12 @@ function showPage() {
     document.body.classList.toggle("at-page", page !== undefined);
     document.body.dataset.page = page === undefined ? "" : hash;
     setTitle(page?.element.getAttribute("aria-label") ?? "Znodes", page && wanted);
-    Promise.resolve(page?.show(wanted))
-        .catch((error) => showToast(messageOf(error), "error"));
+    /* The initial load shows the page again when it finishes. Wait for that
+     * instead of scanning the subtree twice. */
+    if (page !== usage || begun || !entering) {
+        Promise.resolve(page?.show(wanted))
+            .catch((error) => showToast(messageOf(error), "error"));
+    }
     return page !== undefined;
 }
 
@@ -492,11 +496,15 @@ async function start() {
         deleted.element, h("div", { id: "toasts" }));
     window.addEventListener("hashchange", route);
     document.addEventListener("login", () => logIn());
+    entering = true;
     showPage();
     showHealth();
     health.poll();
     node.showError("Connecting…");
     await loadOrPromptLogin();
+    if (!begun && !usage.element.hidden) {
+        showPage();
+    }
     tree.element.focus();
 }
 

@@ -40,11 +40,12 @@ export async function quotaPanel(path) {
 /**
  * Fetches the limits and usage of a quota. Returns {} if no quota is set.
  * @param {string} path
+ * @param {AbortSignal} [signal]
  * @returns {Promise<Record<string, number>>}
  */
-export async function fetchQuota(path) {
+export async function fetchQuota(path, signal) {
     try {
-        return await api.json(apiPath("quota", path));
+        return await api.json(apiPath("quota", path), { signal });
     } catch (error) {
         if (error instanceof ApiError && error.status === 404) {
             return {};

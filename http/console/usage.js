@@ -14,7 +14,7 @@ import { escapeInvisible, formatCount, formatSize, pluralize } from "./text.js";
 /** @typedef {import("./fences.js").Fence} Fence */
 /** @typedef {import("./sessions.js").Report} SessionReport */
 /** @typedef {{path: string, nodes: number, data_bytes: number, unreadable?: number}} Sum */
-/** @typedef {{readable: boolean, quota: Record<string, number>}} Details */
+/** @typedef {{readable: boolean, quota: Record<string, number> | null}} Details */
 /** @typedef {{name: string, connections: number, watches: number, ephemerals: number}} Identity */
 
 /**
@@ -27,6 +27,7 @@ import { escapeInvisible, formatCount, formatSize, pluralize } from "./text.js";
  * @property {Busiest} busiest
  * @property {SessionReport | Error} sessions
  * @property {Map<string, Promise<Details>>} details loaded for the visible rows
+ * @property {AbortSignal} signal cancels the requests for the details
  */
 
 const ROWS_SHOWN = 50;
@@ -60,20 +61,55 @@ function topSubtrees(sums, busiest, column) {
         .sort((a, b) => b.value - a.value).slice(0, ROWS_SHOWN).map(({ sum }) => sum);
 }
 
+/** Returns the chroot in the selected ensemble's server list, or "". */
+function chroot() {
+    const { servers = "" } = api.ensembles.find(({ name }) => name === api.ensemble) ?? {};
+
+    return /\/.+/u.exec(servers)?.[0] ?? "";
+}
+
+/**
+ * Loads the busiest identities and paths, or returns null if they are not
+ * available. The servers report absolute paths, so the chroot is removed.
+ * @param {AbortSignal} signal
+ * @returns {Promise<Busiest>}
+ */
+async function fetchBusiest(signal) {
+    /** @type {Busiest} */
+    const busiest = await api.json("/load", { signal })
+        .then(({ loudest }) => loudest, () => null);
+    const root = chroot();
+
+    return busiest && { ...busiest, subtrees: busiest.subtrees.flatMap((one) =>
+        one.path && coversPath(root, one.path)
+            ? [{ ...one, path: one.path.slice(root.length) || "/" }] : []) };
+}
+
+/**
+ * Returns true if the sessions were refused because the user is not an
+ * administrator.
+ * @param {SessionReport | Error} sessions
+ */
+function requiresAdministrator(sessions) {
+    return sessions instanceof ApiError && sessions.status === 403;
+}
+
 /**
  * Loads the figures for a path and its children.
  * @param {string} path
- * @param {AbortSignal} signal stops the scan of the subtree
+ * @param {AbortSignal} signal cancels all requests for this report
  * @returns {Promise<Report>}
  */
 async function fetchReport(path, signal) {
     /* List the sessions first. The request for the load opens temporary
-     * sessions, which would otherwise be counted. */
+     * sessions, which would otherwise be counted. Those sessions cost two
+     * transactions per server, so skip the request if the user may not see
+     * the rates. */
     const sessions = await api.json("/sessions", { signal }).catch((error) => error);
     const others = Promise.all([
         api.superuser ? api.json(apiPath("fences", path), { signal }).catch(() => null)
             : null,
-        api.json("/load", { signal }).then(({ loudest }) => loudest, () => null)]);
+        requiresAdministrator(sessions) ? null : fetchBusiest(signal)]);
     /** @type {Sum[]} */
     let children = [];
     let lines = 0;
@@ -95,22 +131,25 @@ async function fetchReport(path, signal) {
         throw new Error("the connection was closed before all znodes were counted");
     }
     return { total, children, childCount: lines - 1, fences: fences?.fences ?? null,
-        busiest, sessions, details: new Map() };
+        busiest, sessions, details: new Map(), signal };
 }
 
 /**
  * Loads a subtree's quota, and checks whether the user may read the subtree.
+ * The quota is null if it cannot be loaded, so that a failure affects only one
+ * cell of the table.
  * @param {Report} report
  * @param {Sum} sum
  * @returns {Promise<Details>}
  */
-async function fetchDetails({ total }, { path, nodes }) {
-    /* An unreadable subtree is counted as a single znode. */
+async function fetchDetails({ total, signal }, { path, nodes }) {
+    /* An unreadable subtree is counted as a single znode. Try to list its
+     * children, because older ZooKeeper servers return the stat to any client. */
     const readable = nodes > 1 || total.unreadable === 0 ||
-        await api.call(apiPath("node", path), { query: { nodata: true } })
+        await api.json(apiPath("children", path), { query: { limit: 1 }, signal })
             .then(() => true, (error) => !isForbidden(error));
-    const quota = path === "/" ? {} : await fetchQuota(path).catch((error) =>
-        isForbidden(error) ? {} : Promise.reject(error));
+    const quota = !readable || chroot() !== "" ? null
+        : path === "/" ? {} : await fetchQuota(path, signal).catch(() => null);
 
     return { readable, quota };
 }
@@ -193,7 +232,7 @@ async function subtreeRow(report, sum) {
         h("td", { class: "number" }, readable ? formatCount(sum.nodes) : "–"),
         h("td", { class: "number" }, readable ? formatSize(sum.data_bytes) : "–"),
         h("td", { class: "number" }, formatRate(subtreeRate(report.busiest, path))),
-        h("td", {}, readable ? renderQuota(quota) : "–"),
+        h("td", {}, quota === null ? "–" : renderQuota(quota)),
         h("td", {}, renderProtection(report.fences, path))));
 }
 
@@ -349,7 +388,7 @@ export class Usage {
         const { sessions, busiest } = report;
 
         if (sessions instanceof Error) {
-            return [sessions instanceof ApiError && sessions.status === 403
+            return [requiresAdministrator(sessions)
                 ? adminOnlyHint("see identities and request rates")
                 : h("p", { class: "hint" },
                     `Cannot list the sessions: ${messageOf(sessions)}.`)];
@@ -370,12 +409,13 @@ export class Usage {
     }
 
     async draw() {
-        const { report } = this;
+        const { report } = this, column = this.sortedBy.subtrees;
 
         if (report !== null) {
             const subtrees = await this.renderSubtrees(report);
 
-            if (report === this.report) {
+            /* The user may have left or sorted again while the rows were loading. */
+            if (!report.signal.aborted && column === this.sortedBy.subtrees) {
                 setChildren(this.body, subtrees,
                     h("h2", {}, "Identities in the whole ensemble"),
                     this.renderIdentities(report));

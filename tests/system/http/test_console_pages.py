@@ -6,7 +6,7 @@ import json
 from typing import Iterator
 from urllib.parse import quote
 
-from harness import named_tests
+from harness import apache_server, named_tests
 from harness.browser import Browser, console
 from harness.checks import equal
 from harness.corral_cli import Cli
@@ -14,6 +14,19 @@ from harness.corral_web import Web
 from harness.fenced import SHOP, SHOP_ACL, SUPER, SUPER_CONFIG, basic
 
 MARKUP = '<img src=x onerror=alert(1)>'
+# Records the page's requests, and holds those whose URL matches a pattern
+# until release() is called. release(true) makes them fail.
+INTERCEPT = """
+const send = fetch, pattern = new RegExp(arguments[0]), held = [];
+window.requests = [];
+window.release = (fail) => held.splice(0).forEach((resume) => resume(fail));
+window.fetch = async (url, options) => {
+    requests.push({ url, signal: options.signal });
+    if (pattern.test(url) && await new Promise((done) => held.push(done))) {
+        throw new TypeError("Failed to fetch");
+    }
+    return send(url, options);
+};"""
 
 web: Web = named_tests.UNSET
 page: Browser = named_tests.UNSET
@@ -120,6 +133,79 @@ def test_distant_changes_in_long_json_are_shown() -> None:
     page.find('.is-set .new', 'new')
 
 
+def hold_requests(pattern: str) -> None:
+    page.find('.tree .row', 'zookeeper')
+    page.driver.execute_script(INTERCEPT, pattern)
+
+
+def wait_for_request(text: str) -> None:
+    page.until(lambda: page.driver.execute_script(
+        'return requests.some(({url}) => url.includes(arguments[0]))', text),
+        'a request for ' + text)
+
+
+def test_leaving_the_usage_page_cancels_its_requests() -> None:
+    root('create', '-p', '/app/private')
+    root('setacl', '/app/private', SHOP_ACL)
+    hold_requests('/quota/|/app/private')
+    page.go('usage=%2Fapp')
+    wait_for_request('/app/private')
+    page.go('ensemble')
+    expect_location('ensemble', 'Ensemble')
+    equal(page.driver.execute_script(
+        'return requests.filter(({url}) => url.includes("/app"))'
+        '.map(({signal}) => signal?.aborted)'), [True] * 3)
+
+
+def test_usage_makes_no_redundant_requests() -> None:
+    page.go('usage')
+    page.driver.refresh()
+    page.find('.subtrees', '/zookeeper')
+    # Only administrators can see the request rates that /v1/load provides.
+    equal(page.driver.execute_script(
+        r'return performance.getEntriesByType("resource").flatMap(({name}) =>'
+        r' name.match(/v1.(sessions|load)\b/)?.[1] ?? [])'), ['sessions'])
+
+
+def test_usage_shows_a_dash_for_an_unavailable_quota() -> None:
+    for path in '/app/failed', '/app/hidden', '/app/shown':
+        root('create', '-p', path)
+        root('quota', 'set', path, '-N', '2')
+    root('setacl', '/zookeeper/quota/app/hidden/zookeeper_limits', SHOP_ACL)
+    hold_requests('/quota/app/failed')
+    page.go('usage=%2Fapp')
+    wait_for_request('/quota/app/failed')
+    page.driver.execute_script('release(true)')
+    for row in (r'failed\s+1\s+0 B\s+–\s+–', r'hidden\s+1\s+0 B\s+–\s+–',
+                r'shown\s+1\s+0 B\s+–\s+50% of 2 znodes'):
+        page.see(row, '.usage')
+
+
+def test_usage_with_a_chroot() -> None:
+    root('create', '-p', '/app/shop')
+    with Web('--servers', root.env['CORRAL_SERVERS'] + '/app') as inside:
+        for _ in range(200):  # The server samples some of these requests.
+            equal(inside('GET', '/v1/node/shop').status, 200)
+        page.driver.get(inside.url + '/#usage')
+        page.log_in(SUPER)
+        page.see(r'/shop\s+1\s+0 B\s+[\d.]+\s+–', '.usage')
+        page.driver.get('about:blank')
+
+
+def test_usage_with_apache_zookeeper() -> None:
+    named_tests.require_long()
+    apache_server.require()
+    with apache_server.ApacheServer() as server, \
+            Web('--servers', server.hosts) as other:
+        anybody = Cli(server.hosts)
+        anybody('create', '-p', '/private/child')
+        anybody('setacl', '/private', SHOP_ACL)
+        page.driver.get(other.url + '/#usage')
+        page.see('Cannot list the sessions', '.usage')
+        page.find('.subtrees tr:has(.padlock)', '/private')
+        page.driver.get('about:blank')
+
+
 def test_usage_of_many_children() -> None:
     creates = [('/wide', '')] + [('/wide/n%04d' % i, 'x' * (i == 700))
                                  for i in range(2100)]
@@ -129,6 +215,15 @@ def test_usage_of_many_children() -> None:
     page.go('usage=%2Fwide')
     page.see('Showing the top 50 of 2,100 rows', '.usage')
     page.find('.subtrees tr:nth-child(2)', '/wide/n1400')
+    # A slow sort does not replace the result of a later sort.
+    page.driver.execute_script(INTERCEPT, '/quota/wide/n0700')
+    page.click('.subtrees th button', 'Data')
+    wait_for_request('/quota/wide/n0700')
+    page.click('.subtrees th button', 'Znodes')
+    page.find('#sort-subtrees-1:focus')
+    page.driver.execute_script('release(false)')
+    page.find('#sort-subtrees-2:focus')
+    assert '/wide/n1400' in page.text(page.find('.subtrees tr:nth-child(2)'))
     page.click('.subtrees th button', 'Data')
     page.find('.subtrees tr:nth-child(2)', '/wide/n0700')
 
