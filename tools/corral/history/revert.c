@@ -32,8 +32,9 @@ static const struct cli_option revert_options[] = {
      .help = "also revert all descendants, and delete those that were\n"
              "created later"},
     {OPTION_DELETED, "deleted",
-     .help = "only recreate missing znodes at or below PATH; without\n"
-             "--at, restore the most recent deletion"},
+     .help = "recreate the deleted znodes at or below PATH, and leave\n"
+             "existing znodes unchanged; without --at, restore the\n"
+             "znodes that were deleted most recently"},
     PLAN_OPTIONS,
     {0}};
 

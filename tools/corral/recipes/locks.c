@@ -19,15 +19,16 @@
 #define POLL_INTERVAL_MS 200
 
 /* The options and the synopsis that lock, semaphore and elect share. */
-#define CLAIM_OPTIONS                                                         \
-    CLI_WAIT_OPTION(                                                          \
-        " and exit with status 121; 0 tries only once (default: no limit)"),  \
-        CLI_LAYOUT_OPTION(""),                                                \
-        CLI_ROW(CLI_OPTION_DATA, "data", "DATA",                              \
-                .help = "text that 'corral line' shows for this client\n"     \
-                        "(default: USER@HOST pid PID PROGRAM)"),              \
-        CLI_ROW(CLI_OPTION_REVOCABLE, "revocable",                            \
-                .help = "terminate the command when 'corral revoke' is run"), \
+#define CLAIM_OPTIONS                                                          \
+    CLI_WAIT_OPTION(                                                           \
+        " and exit with status 121; 0 tries only once (default: no limit)"),   \
+        CLI_LAYOUT_OPTION(""),                                                 \
+        CLI_ROW(CLI_OPTION_DATA, "data", "DATA",                               \
+                .help = "store DATA in this client's znode, to identify the\n" \
+                        "client in the output of 'corral line'\n"              \
+                        "(default: USER@HOST pid PID PROGRAM)"),               \
+        CLI_ROW(CLI_OPTION_REVOCABLE, "revocable",                             \
+                .help = "terminate the command when 'corral revoke' is run"),  \
         CLI_DELAY_OPTION
 #define CLAIM_USAGE                                              \
     "[--wait DURATION] [--layout kazoo|curator] [--data DATA]\n" \
