@@ -85,9 +85,7 @@ static int validate_sasl_options(const struct corral_options *options,
         if (options->sasl_password != NULL) {
             return reason_bad_arguments(
                 "SASL: GSSAPI requires a Kerberos ticket or sasl_keytab, and "
-                "does not accept "
-                /* The interface test looks for this released name. */
-                "sasl_password");
+                "does not accept sasl_password");
         }
         if (options->sasl_keytab != NULL &&
             !kerberos_keytab_readable(options->sasl_keytab)) {

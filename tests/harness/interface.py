@@ -160,6 +160,15 @@ def read_only_status() -> int:
         return Cli(survivor.hosts).result('--read-only', 'create', '/a')[0]
 
 
+def is_client_option(name: str) -> bool:
+    """Returns true if struct corral_options has a member with this name."""
+    return capture(
+        [*shlex.split(os.environ.get('CC', 'cc')), '-fsyntax-only', '-xc',
+         '-I', os.path.join(SOURCE, 'client-lib'), '-'],
+        input='#include <corral/corral.h>\n'
+        'struct corral_options options = {.%s = 0};\n' % name).returncode == 0
+
+
 class Build:
     """The programs of one build, with three servers running. For each of
     KINDS, a method takes names and returns those that exist."""
@@ -309,8 +318,19 @@ class Build:
     def event(self, names: Iterable[str]) -> Set[str]:
         return self._constants(names, 'corrald')
 
+    def _is_field_of_binary_znode(self, name: str) -> bool:
+        self.api('POST', '/v1/node/binary', b'\xff')
+        return name in self.api('GET', '/v1/node/binary').json
+
     def constant(self, names: Iterable[str]) -> Set[str]:
-        return self._constants(names, 'corrald', 'corral', 'corral-bench')
+        """Two names are not string constants, so they have their own probes.
+        One is assembled at run time, and the other is a struct member."""
+        probes = {'data_base64': self._is_field_of_binary_znode,
+                  'sasl_password': is_client_option}
+        wanted = set(names)
+        return {name for name in wanted & set(probes) if probes[name](name)} \
+            | self._constants(wanted - set(probes), 'corrald', 'corral',
+                              'corral-bench')
 
 
 KINDS = ('command', 'option', 'status', 'json', 'route', 'word', 'key',
