@@ -501,10 +501,11 @@ void zab_step(struct zab *zab, const struct zab_input *input,
     if (zab->non_members != 0) {
         members_free_unused_slots(zab, effects);
     }
+    dispatch_input(zab, input, effects);
+    election_send_vote(zab, effects);
+    /* Update the quorum now, because the caller queries it between steps. */
     if (zab->oracle) {
         members_apply_oracle(zab);
     }
-    dispatch_input(zab, input, effects);
-    election_send_vote(zab, effects);
     zab_check_invariants(zab);
 }
