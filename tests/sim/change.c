@@ -1,19 +1,14 @@
 /* Changes of members while servers run. A new machine starts with an empty
  * disk, with a new number or in a member's place, and copies the tree as a
- * learner without a vote (a guest); then the leader is asked to add it. Removed
+ * learner without a vote (a guest); then an operator asks to add it. Removed
  * members go on running, with the members that they know. */
 #include "base/check.h"
 #include "replica/replica_internal.h"
+#include "tests/sim/members_model.h"
 #include "tests/sim/sim_internal.h"
 
 #define VOTERS_MAX 7
 #define TRIES 8
-
-/* A list of members that is being changed. */
-struct draft {
-    struct member items[MEMBERS_MAX];
-    size_t count;
-};
 
 static void name_members(const struct sim *sim, struct server *server,
                          size_t count)
@@ -94,6 +89,16 @@ bool sim_is_member(const struct sim *sim, unsigned id)
 {
     const struct members *members = checker_members(sim->checker);
 
+    /* A member without a data id is the machine that answers to its number. */
+    if (change_machine(sim, sim->servers[id].number) != id &&
+        !sim->options.clients_idle) {
+        const struct member *member =
+            members_find(&members->now, sim->servers[id].number);
+
+        if (member != NULL && member->data == 0) {
+            return false;
+        }
+    }
     return sim->servers[id].fed ||
            of_machine(&members->now, &sim->servers[id]) != NULL ||
            of_machine(&members->old, &sim->servers[id]) != NULL;
@@ -142,6 +147,9 @@ static unsigned machine_of(const struct sim *sim, const struct member *member)
 {
     struct member_list list = {member, 1};
 
+    if (member->data == 0) {
+        return change_machine(sim, (unsigned)member->id);
+    }
     for (unsigned id = 1; id <= sim->servers_count; id++) {
         if (of_machine(&list, &sim->servers[id]) != NULL) {
             return id;
@@ -172,12 +180,33 @@ static void begin(struct sim *sim, struct server *server, struct prng *prng)
     sim_arrive(sim, server->id, number);
 }
 
+/* Returns true if an operator's pending request lists this server number. */
+static bool is_requested(const struct sim *sim, unsigned number)
+{
+    const struct member_list *list;
+    size_t cursor = 0;
+
+    while ((list = operators_next_request(sim->operators, &cursor)) != NULL) {
+        if (members_find(list, number) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void change_arrive(struct sim *sim, struct prng *prng)
 {
     unsigned id = 1 + (unsigned)prng_below(prng, sim->servers_count);
     struct server *server = server_of(sim, id);
     bool named = checker_names(sim->checker, server->number, server->data_id);
+    const struct member *member =
+        members_find(&checker_members(sim->checker)->now, server->number);
 
+    /* Without a data id in the record, two machines would share one vote. */
+    if (is_requested(sim, server->number) ||
+        (member != NULL && member->weight > 0 && member->data == 0)) {
+        return;
+    }
     if (server->spare && server->arrived_us > 0 &&
         prng_below(prng, named ? 8 : 2) == 0) {
         server->spare = false;
@@ -254,22 +283,6 @@ bool sim_change(struct sim *sim, const struct member *items, size_t count)
     return true;
 }
 
-/* Replaces the member with this id, or inserts the new one in order. */
-static void put(struct draft *draft, struct member member)
-{
-    size_t at = 0;
-
-    while (at < draft->count && draft->items[at].id < member.id) {
-        at++;
-    }
-    if (at == draft->count || draft->items[at].id != member.id) {
-        memmove(&draft->items[at + 1], &draft->items[at],
-                (draft->count - at) * sizeof(member));
-        draft->count++;
-    }
-    draft->items[at] = member;
-}
-
 /* The operator of an emptied machine lists the machine itself and existing
  * members in its files: only some of them, if it waits for its first record. */
 void change_wiped(struct sim *sim, struct server *server)
@@ -297,7 +310,7 @@ void change_wiped(struct sim *sim, struct server *server)
 
         member.data = 0; /* files contain no data ids */
         if (member.id == server->number || (few >> i & 1) == 0) {
-            put(&draft, member);
+            draft_put(&draft, member);
             weight += member.weight;
         }
     }
@@ -305,7 +318,7 @@ void change_wiped(struct sim *sim, struct server *server)
         return; /* corrald refuses files without a voter */
     }
     if (!named) {
-        put(&draft, (struct member){.id = server->number});
+        draft_put(&draft, (struct member){.id = server->number});
     }
     memcpy(server->files, draft.items, sizeof(server->files));
     server->files_count = draft.count;
@@ -359,7 +372,8 @@ void change_restore_members(struct sim *sim)
     struct draft draft;
     bool lost = false;
 
-    if (sim->options.spares == 0 || !can_change(server)) {
+    if (sim->options.spares == 0 || !sim->options.clients_idle ||
+        !can_change(server)) {
         return;
     }
     arena_reset(sim->arena);
@@ -397,11 +411,12 @@ struct member_list change_list(const struct server *server, struct arena *arena)
     return members.now;
 }
 
-/* Draws other weights, with or without groups, or equal weights again. */
+/* Draws groups and weights, or removes them. Weights require groups. */
 static void draw_weights(struct prng *prng, struct draft *draft)
 {
-    bool weights = prng_below(prng, 2) == 0;
-    uint32_t groups = prng_below(prng, 2) == 0 ? 3 : 0;
+    static const uint32_t choices[] = {0, 0, 1, 3};
+    uint32_t groups = choices[prng_below(prng, 4)];
+    bool weights = groups == 1 || (groups > 1 && prng_below(prng, 2) == 0);
 
     for (size_t i = 0; i < draft->count; i++) {
         struct member *member = &draft->items[i];
@@ -428,19 +443,12 @@ static void admit(struct sim *sim, const struct zab *leader, struct prng *prng,
         if (server->up && !server->spare && of_machine(&list, server) == NULL &&
             change_machine(sim, server->number) == id &&
             zab_peer_synced(leader, server->number)) {
-            put(draft, (struct member){.id = server->number,
-                                       .weight = prng_below(prng, 4) != 0,
-                                       .data = server->data_id});
+            draft_put(draft, (struct member){.id = server->number,
+                                             .weight = prng_below(prng, 4) != 0,
+                                             .data = server->data_id});
             return;
         }
     }
-}
-
-static void drop(struct draft *draft, size_t index)
-{
-    draft->count--;
-    memmove(&draft->items[index], &draft->items[index + 1],
-            (draft->count - index) * sizeof(draft->items[0]));
 }
 
 /* Draws a new list from all machines that are present. */
@@ -452,7 +460,7 @@ static void draw_whole(struct sim *sim, const struct zab *leader,
     }
     for (size_t i = draft->count; i-- > 0;) {
         if (prng_below(prng, 3) == 0) {
-            drop(draft, i);
+            draft_remove(draft, draft->items[i].id);
         } else if (prng_below(prng, 4) == 0) {
             draft->items[i].weight = draft->items[i].weight == 0;
         }
@@ -468,14 +476,10 @@ static void draw_draft(struct sim *sim, const struct zab *leader,
     switch (prng_below(prng, 12)) {
         case 0:
         case 1:
-            drop(draft, index);
+            draft_remove(draft, draft->items[index].id);
             break;
         case 2: /* the leader itself */
-            for (size_t i = draft->count; i-- > 0;) {
-                if (draft->items[i].id == self) {
-                    drop(draft, i);
-                }
-            }
+            draft_remove(draft, self);
             break;
         case 3:
             draft->items[index].weight = draft->items[index].weight == 0;
@@ -484,7 +488,7 @@ static void draw_draft(struct sim *sim, const struct zab *leader,
             draw_whole(sim, leader, prng, draft);
             break;
         case 5: /* one removed and one added in the same change */
-            drop(draft, index);
+            draft_remove(draft, draft->items[index].id);
             admit(sim, leader, prng, draft);
             break;
         case 6:
@@ -496,70 +500,50 @@ static void draw_draft(struct sim *sim, const struct zab *leader,
     }
 }
 
-static bool is_sound(const struct draft *draft)
+static unsigned count_voters(const struct draft *draft)
 {
     unsigned voters = 0;
 
     for (size_t i = 0; i < draft->count; i++) {
         voters += draft->items[i].weight > 0;
     }
-    return voters >= 1 && voters <= VOTERS_MAX;
+    return voters;
 }
 
-static void count_kind(struct sim *sim, const struct server *leader,
-                       const struct members *members)
+/* Prefers a change that the leader can commit. */
+void change_draw(struct sim *sim, struct prng *prng, struct draft *draft)
 {
-    const struct member *self = members_find(&members->now, leader->number);
+    const struct member_list *base = &checker_members(sim->checker)->now;
+    const struct zab *leader = server_zab(server_of(sim, sim_leader(sim)));
+    unsigned tries = prng_below(prng, 6) == 0 ? 1 : TRIES;
 
-    sim_count(sim, "changes of members");
-    if (self == NULL || self->weight == 0) {
-        sim_count(sim, "changes without the leader itself");
-    }
-    for (size_t i = 0; i < members->now.count; i++) {
-        const struct member *now = &members->now.items[i];
-        const struct member *old = members_find(&members->old, now->id);
+    draft_init(draft, base);
+    while (leader != NULL && tries-- > 0) {
+        struct member_list next;
 
-        if (old != NULL && old->data != now->data) {
-            sim_count(sim, "machines replaced");
-        }
-    }
-}
-
-void change_propose(struct sim *sim, struct prng *prng)
-{
-    struct server *server = server_of(sim, sim_leader(sim));
-    const struct zab *leader = server_zab(server);
-    struct members members = {.old = {0}};
-    struct member_list now;
-    struct draft draft;
-
-    if (!can_change(server)) {
-        return;
-    }
-    arena_reset(sim->arena);
-    members.old = change_list(server, sim->arena);
-    for (unsigned i = 0; i < TRIES; i++) {
-        draft.count = members.old.count;
-        memcpy(draft.items, members.old.items,
-               draft.count * sizeof(draft.items[0]));
-        draw_draft(sim, leader, prng, &draft);
-        now = (struct member_list){draft.items, draft.count};
-        if (is_sound(&draft) && zab_can_commit_with(leader, &now) &&
-            (draft.count != members.old.count ||
-             memcmp(draft.items, members.old.items,
-                    draft.count * sizeof(draft.items[0])) != 0)) {
-            if (prng_below(prng, 2) == 0) {
-                /* Otherwise only new members have a data id. */
-                know_data(sim, leader, &draft);
-            }
-            members.now = now;
-            if (!faults_can_count(sim, &members)) {
-                /* A disk was emptied, which the leader does not know. */
-                continue;
-            }
-            count_kind(sim, server, &members);
-            propose(sim, server, &members);
+        draft_init(draft, base);
+        draw_draft(sim, leader, prng, draft);
+        next = draft_list(draft);
+        if (count_voters(draft) > 0 && count_voters(draft) <= VOTERS_MAX &&
+            zab_can_commit_with(leader, &next) &&
+            !members_model_equal(base, &next)) {
             return;
         }
     }
+}
+
+bool change_is_tolerable(const struct sim *sim, const struct members *change)
+{
+    for (unsigned id = 1; id <= sim->servers_count; id++) {
+        const struct server *server = &sim->servers[id];
+        const struct member *old = members_find(&change->old, server->number);
+        const struct member *now = members_find(&change->now, server->number);
+
+        if (!server->spare && change_machine(sim, server->number) != id &&
+            now != NULL && now->weight > 0 &&
+            (old == NULL || old->weight == 0)) {
+            return false;
+        }
+    }
+    return faults_can_count(sim, change);
 }

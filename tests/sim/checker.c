@@ -409,6 +409,7 @@ void checker_step(struct checker *c, unsigned server,
 
     inspect_point(replica, &view.point);
     c->counter_max = zab->config.counter_max;
+    c->oracle = input->oracle ? server : c->oracle;
     checker_look(c, server, &view, input, effects, count);
     checker_lazy(c, server, replica, input, effects, count);
 }

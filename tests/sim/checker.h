@@ -7,6 +7,8 @@
 
 struct checker;
 struct model;
+struct tree;
+struct txn;
 
 struct checker *checker_create(struct sim *sim, unsigned servers);
 void checker_destroy(struct checker *checker);
@@ -21,6 +23,9 @@ void checker_is(struct checker *checker, unsigned server, uint64_t number,
 /* The last committed members, and the record's zxid (0: none). */
 const struct members *checker_members(const struct checker *checker);
 zxid_t checker_members_zxid(const struct checker *checker);
+/* The same as of a committed zxid. *record receives the record's zxid. */
+const struct members *checker_members_at(const struct checker *checker,
+                                         zxid_t zxid, zxid_t *record);
 /* True if a record that may still be valid lists the member. */
 bool checker_names(const struct checker *checker, uint64_t number,
                    uint64_t data_id);
@@ -60,6 +65,31 @@ void checker_sent(struct checker *checker, unsigned server,
 /* All servers are healed and idle: compares all trees completely. */
 void checker_settled(struct checker *checker, unsigned server,
                      const struct replica *replica);
+
+/* Returns the last committed zxid. */
+zxid_t checker_committed(const struct checker *checker);
+/* Returns true if the zxid is committed and no server had other digests. */
+bool checker_state_matches(struct checker *checker, zxid_t zxid,
+                           uint64_t tree_digest, uint64_t session_digest);
+/* Sets the function that is called after each committed transaction. */
+typedef void checker_listener(void *context, zxid_t zxid,
+                              const struct txn *txn);
+void checker_listen(struct checker *checker, checker_listener *listener,
+                    void *context);
+/* Takes ownership of the tree that a leader installs at this zxid. */
+void checker_restores(struct checker *checker, zxid_t zxid, struct tree *tree);
+
+/* Keeps committed transactions, which checker_recovery_begin() replays. */
+void checker_keep_history(struct checker *checker);
+/* Returns the highest epoch that has had a leader. */
+uint32_t checker_highest_epoch(const struct checker *checker);
+/* These functions follow corrald --new-ensemble on a stopped server. The first
+ * one replaces the model. */
+void checker_recovery_begin(struct checker *checker, unsigned server,
+                            const struct durable_state *durable);
+void checker_recovery_wrote(struct checker *checker, unsigned server,
+                            const struct store_op *op);
+void checker_recovery_end(struct checker *checker, unsigned server);
 
 /* The model of all committed txns, with which clients' replies are compared. */
 struct model *checker_model(struct checker *checker);

@@ -25,7 +25,8 @@ struct entry {
     uint64_t tree_digest, session_digest;
     struct blob *payload; /* until it is committed */
     bool digested;        /* a server's digest was seen at this zxid */
-    bool replaces;        /* a tree was replaced here: replace.c */
+    bool replaces;        /* a restore replaced the tree here */
+    struct tree *tree;    /* the restored tree, or NULL */
 };
 
 /* An epoch: one leader, in one process. */
@@ -120,6 +121,16 @@ struct checker {
     struct runs committed;
     uint64_t reign_last;
     struct map sessions;
+    unsigned oracle; /* the server that the quorum oracle favors, or 0 */
+    bool keeps_history;
+    checker_listener *listener; /* may be NULL */
+    void *listener_context;
+    /* The highest epoch and the survivor's members before a recovery. */
+    struct {
+        uint32_t epoch;
+        struct members members;
+        bool has_record;
+    } recovery;
     struct model *model;
     struct arena *arena;
 };
@@ -139,6 +150,10 @@ struct reign *checker_log_reign(struct checker *c,
 struct entry *checker_log_entry(struct checker *c,
                                 zxid_t zxid); /* NULL: none */
 void checker_log_finish(struct checker *c);
+/* Applies a committed entry to the model, and decodes it into *txn. Returns
+ * false after a finding. */
+bool checker_log_apply(struct checker *c, zxid_t zxid,
+                       const struct entry *entry, struct txn *txn);
 /* A log record was requested from a server's disk: it is the server's own
  * proposal, or an existing one. */
 void checker_log_append(struct checker *c, unsigned server,

@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "tests/sim/checker_internal.h"
+#include "znode/tree.h"
 
 /* Condition for the members of a quorum. */
 struct question {
@@ -48,6 +49,7 @@ void checker_log_finish(struct checker *c)
     for (size_t i = 0; i < c->reigns_count; i++) {
         for (size_t k = 0; k < c->reigns[i].count; k++) {
             blob_unref(c->reigns[i].entries[k].payload);
+            tree_destroy(c->reigns[i].entries[k].tree);
         }
         mem_free(c->reigns[i].entries);
     }
@@ -181,13 +183,35 @@ static bool has_taken_up(const void *question, unsigned server, bool wiped)
     return (wiped ? s->ghost_current : s->current) >= q->epoch;
 }
 
+bool checker_log_apply(struct checker *c, zxid_t zxid,
+                       const struct entry *entry, struct txn *txn)
+{
+    const struct model_session *session;
+    const char *wrong;
+
+    arena_reset(c->arena);
+    CHECK(txn_decode(blob_bytes(entry->payload), c->arena, txn) == 0);
+    /* A membership change completes even if the session that requested it has
+     * been closed since the JOINT record. */
+    session = model_session(c->model, txn->session_id);
+    if (txn->request_op == ZK_OP_RECONFIG && session != NULL &&
+        session->closed != 0) {
+        txn->session_id = 0;
+        txn->origin_request = 0;
+    }
+    wrong = model_apply(c->model, zxid, txn);
+    if (wrong != NULL) {
+        sim_fail(c->sim, "Fold: %s", wrong);
+    }
+    return wrong == NULL;
+}
+
 /* Appends the next zxid to the single order of commits. */
 static bool commit(struct checker *c, unsigned server, zxid_t zxid)
 {
     struct entry *entry = checker_log_entry(c, zxid);
     struct question question = {.checker = c};
     struct reign *reign;
-    const char *wrong;
     struct txn txn;
 
     if (entry == NULL || entry->payload == NULL) {
@@ -225,14 +249,17 @@ static bool commit(struct checker *c, unsigned server, zxid_t zxid)
     }
     reign->committed = zxid;
     (void)runs_append(&c->committed, zxid);
-    arena_reset(c->arena);
-    CHECK(txn_decode(blob_bytes(entry->payload), c->arena, &txn) == 0);
-    wrong = model_apply(c->model, zxid, &txn);
-    blob_unref(entry->payload);
-    entry->payload = NULL;
-    if (wrong != NULL) {
-        sim_fail(c->sim, "Fold: %s", wrong);
+    if (!checker_log_apply(c, zxid, entry, &txn)) {
         return false;
+    }
+    if (c->listener != NULL) {
+        c->listener(c->listener_context, zxid, &txn);
+    }
+    if (!c->keeps_history) {
+        blob_unref(entry->payload);
+        entry->payload = NULL;
+        tree_destroy(entry->tree);
+        entry->tree = NULL;
     }
     return true;
 }
@@ -294,6 +321,19 @@ void checker_log_replaced(struct checker *c, unsigned server,
     if (entry != NULL) {
         entry->replaces = true;
     }
+}
+
+void checker_restores(struct checker *c, zxid_t zxid, struct tree *tree)
+{
+    struct entry *entry = checker_log_entry(c, zxid);
+
+    if (entry != NULL && entry->replaces && entry->tree == NULL) {
+        entry->tree = tree;
+        return;
+    }
+    sim_fail(c->sim, "Integrity: no restore was proposed at 0x%llx",
+             (unsigned long long)zxid);
+    tree_destroy(tree);
 }
 
 bool checker_log_is_tentative(struct checker *c, zxid_t zxid)
@@ -372,7 +412,6 @@ void checker_log_leader(struct checker *c, unsigned server, uint32_t epoch)
     if (reign == NULL) {
         return;
     }
-    last = committed_before(c, epoch);
     if (reign->leader != 0) {
         if (reign->leader != server || reign->life != s->life) {
             sim_fail(c->sim,
@@ -382,6 +421,7 @@ void checker_log_leader(struct checker *c, unsigned server, uint32_t epoch)
         }
         return;
     }
+    last = committed_before(c, epoch);
     reign->leader = server;
     reign->life = s->life;
     if (!checker_has(c, &s->asked, last) ||
@@ -391,4 +431,32 @@ void checker_log_leader(struct checker *c, unsigned server, uint32_t epoch)
                  "which is committed",
                  server, epoch, (unsigned long long)last);
     }
+}
+
+zxid_t checker_committed(const struct checker *c)
+{
+    return runs_last(&c->committed);
+}
+
+bool checker_state_matches(struct checker *c, zxid_t zxid, uint64_t tree_digest,
+                           uint64_t session_digest)
+{
+    const struct entry *entry = checker_log_entry(c, zxid);
+
+    return runs_has(&c->committed, zxid) &&
+           (entry == NULL || !entry->digested ||
+            (entry->tree_digest == tree_digest &&
+             entry->session_digest == session_digest));
+}
+
+void checker_listen(struct checker *c, checker_listener *listener,
+                    void *context)
+{
+    c->listener = listener;
+    c->listener_context = context;
+}
+
+void checker_keep_history(struct checker *c)
+{
+    c->keeps_history = true;
 }

@@ -73,6 +73,15 @@ zxid_t checker_members_zxid(const struct checker *c)
     return last_roll(c, &c->committed, runs_last(&c->committed))->zxid;
 }
 
+const struct members *checker_members_at(const struct checker *c, zxid_t zxid,
+                                         zxid_t *record)
+{
+    const struct roll *roll = last_roll(c, &c->committed, zxid);
+
+    *record = roll->zxid;
+    return &roll->members;
+}
+
 static bool is_of(const struct identity *identity, const struct member *member)
 {
     return member->id == identity->number &&
@@ -148,6 +157,11 @@ bool checker_members_have(const struct checker *c,
                           const struct members *members, checker_has_it has,
                           const void *context)
 {
+    /* The oracle is used only with two voters that never change. */
+    if (c->oracle != 0 &&
+        (has(context, c->oracle, false) || has(context, c->oracle, true))) {
+        return true;
+    }
     return list_holds(c, &members->now, has, context) &&
            (!members_are_joint(members) ||
             list_holds(c, &members->old, has, context));

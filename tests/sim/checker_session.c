@@ -209,7 +209,9 @@ void checker_session_proposed(struct checker *c, unsigned server,
         }
         return;
     }
-    if (txn->op == ZK_OP_CLOSE_SESSION && txn->origin_request == 0) {
+    /* A closeSession with an author is an operator's endSession. */
+    if (txn->op == ZK_OP_CLOSE_SESSION && txn->origin_request == 0 &&
+        slice_is_absent(txn->who)) {
         check_expiry(c, server, heard, txn->session_id, now_ms);
     }
 }

@@ -84,10 +84,6 @@ static void draw_changes(uint64_t seed, struct sim_options *options)
     prng_init(&prng, seed);
     options->faults.arrive = MILLION / (spread(&prng, 300, 5000) / 20);
     options->faults.change = MILLION / (spread(&prng, 100, 5000) / 20);
-    if (options->faults.crash + options->faults.cut > 0 &&
-        prng_below(&prng, 4) == 0) {
-        options->faults.replace = MILLION / (spread(&prng, 2000, 10000) / 20);
-    }
     options->spares = prng_below(&prng, 2) == 0 ? 0 : range(&prng, 1, 4);
 }
 
@@ -135,6 +131,7 @@ void sim_options_draw(uint64_t seed, struct sim_options *options)
     options->fed = prng_below(&prng, 2) == 0;
     options->unnamed = options->fed && prng_below(&prng, 2) == 0;
     draw_changes(~seed, options);
+    operators_draw_options(options);
 }
 
 /* ---- kinds of fault */
@@ -340,7 +337,17 @@ static bool is_whole(const void *context, unsigned id, bool wiped)
 bool faults_may_lose(const struct sim *sim, unsigned id)
 {
     struct but but = {sim, id};
+    const struct member_list *requested;
+    size_t cursor = 0;
 
+    while ((requested = operators_next_request(sim->operators, &cursor)) !=
+           NULL) {
+        if (!checker_members_have(sim->checker,
+                                  &(struct members){.now = *requested},
+                                  is_whole, &but)) {
+            return false;
+        }
+    }
     return checker_each_has(sim->checker, is_whole, &but);
 }
 
@@ -437,10 +444,22 @@ static void fault_do(struct sim *sim, const struct fault *fault)
             change_arrive(sim, &prng);
             break;
         case FAULT_CHANGE:
-            change_propose(sim, &prng);
+            operators_start(sim->operators, TASK_CHANGE, &prng);
             break;
-        case FAULT_REPLACE:
-            replace_tree(sim);
+        case FAULT_RESTORE:
+            operators_start(sim->operators, TASK_RESTORE, &prng);
+            break;
+        case FAULT_BACKUP:
+            operators_start(sim->operators, TASK_BACKUP, &prng);
+            break;
+        case FAULT_END_SESSION:
+            operators_start(sim->operators, TASK_END_SESSION, &prng);
+            break;
+        case FAULT_SYNCS:
+            operators_start(sim->operators, TASK_SYNCS, &prng);
+            break;
+        case FAULT_NEW_ENSEMBLE:
+            recovery_new_ensemble(sim, &prng);
             break;
         case FAULT_KINDS_COUNT:
             UNREACHABLE();
@@ -566,6 +585,7 @@ void sim_lose_all(struct sim *sim)
                     sim->options.voters + sim->options.observers);
     sim->uncommitted.leader = 0;
     clients_outlive(sim->clients, checker_model(sim->checker));
+    operators_reset(sim->operators);
     if (sim->histories != NULL) {
         histories_lost(sim->histories);
     }
@@ -595,7 +615,11 @@ static uint32_t rate_of(const struct sim_faults *faults, enum fault_kind kind)
         [FAULT_LIE] = faults->lie,
         [FAULT_ARRIVE] = faults->arrive,
         [FAULT_CHANGE] = faults->change,
-        [FAULT_REPLACE] = faults->replace,
+        [FAULT_RESTORE] = faults->restore,
+        [FAULT_BACKUP] = faults->backup,
+        [FAULT_END_SESSION] = faults->end_session,
+        [FAULT_SYNCS] = faults->syncs,
+        [FAULT_NEW_ENSEMBLE] = faults->new_ensemble,
     };
 
     return rates[kind];

@@ -2,6 +2,7 @@
 # checkers) and what it is made of share one library.
 check_LIBRARIES += tests/sim/libsim.a
 tests_sim_libsim_a_SOURCES = \
+	server/maintenance/new_ensemble_plan.c server/stored_sessions.c \
 	tests/sim/change.c \
 	tests/sim/checker.c tests/sim/checker.h tests/sim/checker_internal.h \
 	tests/sim/checker_lazy.c \
@@ -9,6 +10,7 @@ tests_sim_libsim_a_SOURCES = \
 	tests/sim/checker_log.c \
 	tests/sim/checker_members.c \
 	tests/sim/checker_peer.c \
+	tests/sim/checker_recovery.c \
 	tests/sim/checker_session.c \
 	tests/sim/checker_watches.c \
 	tests/sim/client.c tests/sim/client.h tests/sim/client_internal.h \
@@ -22,13 +24,18 @@ tests_sim_libsim_a_SOURCES = \
 	tests/sim/history_check.c \
 	tests/sim/history_feed.c \
 	tests/sim/history_work.c \
+	tests/sim/members_model.c tests/sim/members_model.h \
 	tests/sim/mirror.c tests/sim/mirror.h \
 	tests/sim/model.c tests/sim/model.h \
 	tests/sim/model_quota.c tests/sim/model_quota.h \
 	tests/sim/net.c \
+	tests/sim/operator.c tests/sim/operator.h \
+	tests/sim/operator_internal.h \
+	tests/sim/operator_backup.c \
+	tests/sim/operator_members.c \
 	tests/sim/packet.c \
 	tests/sim/past.c tests/sim/past.h \
-	tests/sim/replace.c \
+	tests/sim/recovery.c \
 	tests/sim/request_fields.c tests/sim/request_fields.h \
 	tests/sim/request_gen.c tests/sim/request_gen.h \
 	tests/sim/runs.c tests/sim/runs.h \

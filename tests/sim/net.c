@@ -439,7 +439,12 @@ void sim_conn_up(struct sim *sim, struct wire *wire, unsigned part)
     if (part == 0) {
         wire->ends[0] = END_UP;
         trace_mix(sim, EVENT_UP, wire->parts[0]);
-        client_connected(sim->clients, wire->parts[0], wire->stamp);
+        if (wire->parts[0] >= CLIENTS_MAX) {
+            operator_connected(sim->operators, wire->parts[0] - CLIENTS_MAX,
+                               wire->stamp);
+        } else {
+            client_connected(sim->clients, wire->parts[0], wire->stamp);
+        }
         return;
     }
     if (!server->accepting) {
@@ -474,9 +479,16 @@ void sim_conn_down(struct sim *sim, struct wire *wire, unsigned part)
                                   .conn_id = wire->stamp};
 
     if (part == 0) {
-        trace_mix(sim, EVENT_BREAK, wire->parts[0]);
+        unsigned client = wire->parts[0];
+
+        trace_mix(sim, EVENT_BREAK, client);
         wire_close(sim, wire, 0, CLOSE_RESET);
-        client_closed(sim->clients, wire->parts[0], input.conn_id);
+        if (client >= CLIENTS_MAX) {
+            operator_closed(sim->operators, client - CLIENTS_MAX,
+                            input.conn_id);
+        } else {
+            client_closed(sim->clients, client, input.conn_id);
+        }
     } else if (!wire->stopped) {
         wire->stopped = true;
         server_input(sim, server_of(sim, wire->parts[1]), &input);
@@ -489,7 +501,12 @@ void sim_conn_bytes(struct sim *sim, struct wire *wire, unsigned part,
     CHECK(part == 0);
     sim->events++;
     trace_mix(sim, wire->parts[0], hash_bytes(1, bytes));
-    client_bytes(sim->clients, wire->parts[0], wire->stamp, bytes);
+    if (wire->parts[0] >= CLIENTS_MAX) {
+        operator_bytes(sim->operators, wire->parts[0] - CLIENTS_MAX,
+                       wire->stamp, bytes);
+    } else {
+        client_bytes(sim->clients, wire->parts[0], wire->stamp, bytes);
+    }
 }
 
 void sim_conn_frame(struct sim *sim, struct wire *wire, struct slice frame)

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "replica/inspect.h"
 #include "replica/replica_internal.h"
+#include "tests/sim/members_model.h"
 #include "tests/sim/sim_internal.h"
 #include "zab/zab_internal.h"
 
@@ -95,6 +96,12 @@ static uint64_t monotonic_us(const struct sim *sim, const struct server *server)
                       now % MILLION * server->skew_ppm / MILLION);
 }
 
+int64_t server_wall_ms(const struct sim *sim, const struct server *server)
+{
+    return WALL_BASE_MS + (int64_t)(sim->now_us / 1000) +
+           server->wall_offset_ms;
+}
+
 /* Like server/loop.c: ticks are late by the server's own clock. */
 static void tick(struct sim *sim, struct server *server)
 {
@@ -111,6 +118,10 @@ static void tick(struct sim *sim, struct server *server)
         input.ticks_late = (uint32_t)((now_us - server->tick_due_us) / TICK_US);
         server->tick_due_us += input.ticks_late * TICK_US;
     }
+    /* The oracle always favors the same voter, so all quorums overlap. */
+    input.oracle = sim->options.oracle && sim->options.voters == 2 &&
+                   sim->options.spares == 0 &&
+                   server->id == 1 + sim->options.seed % 2;
     server->tick_due_us += TICK_US;
     sim_schedule(sim,
                  sim->now_us + (server->tick_due_us - now_us) * MILLION /
@@ -176,6 +187,7 @@ static bool carry_out_one(struct sim *sim, struct server *server, size_t index)
         case REPLICA_MEMBERS:
             break;
         case REPLICA_STORE:
+            operators_on_store_op(sim->operators, server->id, &e->store);
             server->ops = mem_grow(server->ops, &server->ops_capacity,
                                    server->ops_count + 1, sizeof(*server->ops));
             server->ops[server->ops_count++] = e->store;
@@ -362,8 +374,7 @@ void server_input(struct sim *sim, struct server *server,
         return;
     }
     input->now_ms = (int64_t)(us / 1000);
-    input->wall_ms =
-        WALL_BASE_MS + (int64_t)(sim->now_us / 1000) + server->wall_offset_ms;
+    input->wall_ms = server_wall_ms(sim, server);
     trace_input(sim, server, input);
     if (sleeps_through(server->replica, input, &ack)) {
         step_asleep(sim, server, input, &ack);
@@ -385,19 +396,6 @@ void server_call(struct sim *sim, struct server *server,
     call(r, context);
     r->out = NULL;
     stepped(sim, server, &input, from);
-}
-
-static void give(struct replica *r, void *input)
-{
-    replica_step_zab(r, input);
-}
-
-void server_give(struct sim *sim, struct server *server,
-                 const struct zab_input *input)
-{
-    struct zab_input copy = *input;
-
-    server_call(sim, server, give, &copy);
 }
 
 static void begin_change(struct replica *r, void *members)
@@ -447,16 +445,21 @@ static bool observes(const struct server *server)
     return false;
 }
 
-/* Operators edit configuration files now and then, one server after the
- * other. */
+/* Returns the member list in the server's files. Its version varies, so that
+ * new leaders often have to publish their list. */
 static struct slice members_text(struct sim *sim, struct server *server)
 {
-    if (sim->options.clients_idle || prng_below(&server->prng, 2) == 0) {
+    struct member_list files = {server->files, server->files_count};
+
+    if (sim->options.clients_idle) {
         return (struct slice){NULL, 0};
     }
-    return prng_below(&server->prng, 4) != 0
-               ? SLICE_LITERAL("server.1=10.0.0.1:2888:3888\nversion=0")
-               : SLICE_LITERAL("server.1=10.0.0.9:2888:3888\nversion=9");
+    buf_clear(&sim->scratch);
+    members_model_print_servers(&files, "\n", &sim->scratch);
+    buf_append_text(&sim->scratch, prng_below(&server->prng, 4) != 0
+                                       ? "version=0"
+                                       : "version=9");
+    return buf_bytes(&sim->scratch);
 }
 
 void server_start(struct sim *sim, struct server *server)
@@ -474,10 +477,14 @@ void server_start(struct sim *sim, struct server *server)
     /* Runs with histories have fences, which shut older releases out. */
     if (!sim->options.clients_idle && !sim->options.fed &&
         sim->histories == NULL && prng_below(&server->prng, 3) == 0) {
+        /* The membership can change only if all servers support that. */
+        uint32_t oldest =
+            sim->options.spares > 0 ? PEER_VERSION_MEMBERS : PEER_VERSION_MIN;
+
         server->version =
-            PEER_VERSION_MIN +
-            (uint32_t)prng_below(&server->prng,
-                                 PEER_VERSION_MAX - PEER_VERSION_MIN);
+            oldest +
+            (uint32_t)prng_below(&server->prng, PEER_VERSION_MAX - oldest);
+        sim->has_old_releases = true;
     }
     config.zab.self_id = server->number;
     config.zab.members = server->files;

@@ -40,8 +40,8 @@ static void config_draw(struct sim *sim)
     struct replica_config *config = &sim->config;
 
     if (draw_chance(sim, PRNG_SERVERS, 3)) {
-        config->zab.proposals_inflight_max =
-            (uint32_t)draw(sim, PRNG_SERVERS, 1, 50);
+        config->zab.proposals_inflight_max = (uint32_t)draw(
+            sim, PRNG_SERVERS, 1, sim->options.faults.syncs > 0 ? 6 : 50);
     }
     if (draw_chance(sim, PRNG_SERVERS, 3)) {
         config->outstanding_max = (uint32_t)draw(sim, PRNG_SERVERS, 1, 20);
@@ -67,7 +67,10 @@ static void config_draw(struct sim *sim)
     if (draw_chance(sim, PRNG_SERVERS, 4)) {
         sim->bytes_per_ms = (uint32_t)draw(sim, PRNG_SERVERS, 1000, 20000);
     }
-    if (draw_chance(sim, PRNG_SERVERS, 2)) {
+    if (sim->options.faults.backup + sim->options.faults.restore > 0) {
+        /* A backup waits for the next checkpoint. */
+        config->checkpoint_ms = (uint32_t)draw(sim, PRNG_SERVERS, 500, 2500);
+    } else if (draw_chance(sim, PRNG_SERVERS, 3)) {
         config->checkpoint_ms = (uint32_t)draw(sim, PRNG_SERVERS, 500, 5000);
     }
     if (!draw_chance(sim, PRNG_SERVERS, 4)) {
@@ -126,6 +129,12 @@ static void config_make(struct sim *sim)
         .checkpoint_bytes = 4 * 1024 * 1024,
         .checkpoint_ms = 60000,
     };
+    if (!options->clients_idle) {
+        config->operator_password = SLICE_LITERAL(OPERATOR_PASSWORD);
+        config->data_is_new = options->spares > 0;
+        config->reconfig = options->reconfig && options->spares > 0;
+        config->standalone_enabled = options->standalone_enabled;
+    }
     sim->pipe_bytes_max = (size_t)16 * 1024 * 1024;
     sim->bytes_per_ms = 100000;
     if (!options->clients_idle) {
@@ -161,6 +170,7 @@ struct sim *sim_create_scripted(const struct sim_options *options,
     sim->clients = clients_create(sim, options, prng_next(&seeds));
     clients_attach(sim->clients, checker_model(sim->checker));
     change_init(sim);
+    sim->operators = operators_create(sim);
     if (options->history_dir != NULL) {
         sim->histories = histories_create(sim);
     }
@@ -188,6 +198,7 @@ void sim_destroy(struct sim *sim)
         histories_destroy(sim->histories);
     }
     clients_destroy(sim->clients);
+    operators_destroy(sim->operators);
     checker_destroy(sim->checker);
     wires_finish(sim);
     packets_finish(sim);
@@ -225,7 +236,11 @@ static void dispatch(struct sim *sim, const struct event *event)
         case EVENT_CLIENT:
             if (event->stamp == sim->client_stamps[event->index]) {
                 trace_mix(sim, EVENT_CLIENT, event->index);
-                client_wake(sim->clients, event->index);
+                if (event->index >= CLIENTS_MAX) {
+                    operator_wake(sim->operators, event->index - CLIENTS_MAX);
+                } else {
+                    client_wake(sim->clients, event->index);
+                }
             }
             break;
         case EVENT_FAULTS:
@@ -602,6 +617,10 @@ static bool settled(struct sim *sim, char *why, size_t why_size)
         (void)snprintf(why, why_size, "a client waits");
         return false;
     }
+    if (!operators_settle(sim->operators)) {
+        (void)snprintf(why, why_size, "an operator waits");
+        return false;
+    }
     return true;
 }
 
@@ -621,6 +640,11 @@ static bool has_more(const void *context, unsigned id, bool wiped)
     const struct zab *leads = server_zab(&sim->servers[leader]);
     const struct zab *zab = server_zab(&sim->servers[id]);
 
+    /* Despite the oracle, a leader waits for the other of the two voters until
+     * that voter times out. */
+    if (id == leader && leads->oracle && !leads->quorum.one_of_two) {
+        return has_more(context, 3 - id, wiped);
+    }
     return !wiped && zab != NULL && zab->stored > leads->committed &&
            (id == leader || is_heard(leads, sim->servers[id].number));
 }

@@ -52,9 +52,12 @@ struct sim_faults {
     /* A learner receives a wrong digest from its leader, while enough others
      * have complete copies. */
     uint32_t lie;
-    uint32_t arrive;  /* a new machine starts with an empty disk */
-    uint32_t change;  /* the leader is asked to change the members */
-    uint32_t replace; /* another tree replaces the leader's */
+    uint32_t arrive; /* a new machine starts with an empty disk */
+    /* An operator performs a task (operator.h). */
+    uint32_t change, backup, restore, end_session, syncs;
+    /* A majority is lost, and one survivor forms a new ensemble. This requires
+     * spares and is not supported with histories. */
+    uint32_t new_ensemble;
     uint64_t from_us; /* start of faults */
     bool split_bytes; /* frames arrive in small pieces, some of one byte */
 };
@@ -64,6 +67,10 @@ struct sim_options {
     unsigned voters, observers, clients;
     /* Machines that are not members yet; 0: members never change. */
     unsigned spares;
+    /* The settings reconfigEnabled and standaloneEnabled, used with spares. */
+    bool reconfig, standalone_enabled;
+    /* With two voters and no spares, the quorum oracle favors one voter. */
+    bool oracle;
     struct sim_faults faults;
     uint32_t link_us_min, link_us_max; /* delay of a message */
     uint32_t disk_us_min, disk_us_max; /* of a batch of ops */

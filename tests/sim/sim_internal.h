@@ -11,11 +11,12 @@
 #include "base/ring.h"
 #include "tests/sim/checker.h"
 #include "tests/sim/client.h"
+#include "tests/sim/operator.h"
 #include "tests/sim/sim.h"
 
 #define TICK_US (20 * SIM_MS)
 #define CLIENTS_MAX 64
-#define COUNTERS_MAX 96
+#define COUNTERS_MAX 160
 #define LINE_MAX 512
 
 enum event_kind {
@@ -160,7 +161,11 @@ enum fault_kind {
     FAULT_LIE,
     FAULT_ARRIVE,
     FAULT_CHANGE,
-    FAULT_REPLACE,
+    FAULT_RESTORE,
+    FAULT_BACKUP,
+    FAULT_END_SESSION,
+    FAULT_SYNCS,
+    FAULT_NEW_ENSEMBLE,
     FAULT_KINDS_COUNT,
 };
 
@@ -211,8 +216,11 @@ struct sim {
     struct replica_config config; /* common to all servers */
     struct clients *clients;
     struct checker *checker;
-    struct histories *histories;         /* NULL without options.history_dir */
-    uint64_t client_stamps[CLIENTS_MAX]; /* stamps of their timers */
+    struct operators *operators;
+    struct histories *histories; /* NULL without options.history_dir */
+    /* The stamps of the timers. Operators are numbered from CLIENTS_MAX. */
+    uint64_t client_stamps[CLIENTS_MAX + OPERATORS];
+    bool has_old_releases; /* a process has used an older peer version */
 
     struct wire **wires;
     size_t wires_count, wires_capacity;
@@ -280,10 +288,8 @@ void server_event(struct sim *sim, const struct event *event);
 void server_input(struct sim *sim, struct server *server,
                   struct replica_input *input);
 void server_resign(struct sim *sim, struct server *server);
-/* Passes an input to the server's zab only. */
-void server_give(struct sim *sim, struct server *server,
-                 const struct zab_input *input);
-/* The leader begins a change of the members, as for a client's request. */
+int64_t server_wall_ms(const struct sim *sim, const struct server *server);
+/* Makes the leader propose a membership without validation, for scenarios. */
 void server_change(struct sim *sim, struct server *server,
                    const struct members *members);
 /* Lets a function work on the server's replica, as a step would. */
@@ -398,8 +404,10 @@ bool disk_whole(const struct disk *disk); /* false for a recovering server */
 void disk_set_low(struct disk *disk, bool low);
 bool disk_is_low(const struct disk *disk);
 
-/* ---- replace.c */
-void replace_tree(struct sim *sim);
+/* ---- recovery.c */
+bool recovery_is_possible(const struct sim *sim);
+/* Stops all servers, and forms a new ensemble from the data of one. */
+void recovery_new_ensemble(struct sim *sim, struct prng *prng);
 
 /* ---- history.c */
 #define HISTORY_STATES_TOLD "earlier states compared"
@@ -445,8 +453,12 @@ void change_init(struct sim *sim);
 /* A machine starts with an empty disk, as a guest; it may take another's
  * place. */
 void change_arrive(struct sim *sim, struct prng *prng);
-/* The leader is asked to change the members. */
-void change_propose(struct sim *sim, struct prng *prng);
+/* Draws a successor of the committed membership, which may be invalid. */
+struct draft;
+void change_draw(struct sim *sim, struct prng *prng, struct draft *draft);
+/* Returns false if the change would rely on a lost disk or on a server number
+ * that two machines use. The leader cannot detect either mistake. */
+bool change_is_tolerable(const struct sim *sim, const struct members *change);
 /* The machine that answers to this member number. */
 unsigned change_machine(const struct sim *sim, unsigned number);
 /* True if one of them lists the other, so that they connect. */
@@ -463,8 +475,8 @@ bool change_may_lead(const struct server *server);
 /* At the end of a run: a machine that has not got a member's place stops, and
  * the replaced one starts again. */
 void change_heal(struct sim *sim);
-/* After that: a member that has lost its data is recorded with its new data
- * id. */
+/* After that, in scenarios: a member that has lost its data is recorded with
+ * its new data id. In random runs, the leader must do that by itself. */
 void change_restore_members(struct sim *sim);
 
 /* ---- trace.c */
