@@ -450,6 +450,9 @@ static void start_task(struct task *task, enum operator_task kind,
 void operators_start(struct operators *all, enum operator_task kind,
                      struct prng *prng)
 {
+    if (kind == TASK_CHANGE && all->sim->options.spares == 0) {
+        return;
+    }
     for (unsigned i = 0; i < OPERATORS; i++) {
         if (all->tasks[i].state == TASK_IDLE) {
             start_task(&all->tasks[i], kind, prng_next(prng), false);
