@@ -91,12 +91,11 @@ def add_volumes(prefix: str, count: int) -> str:
     return directory
 
 
-def load_image(source: str, *options: str) -> None:
-    """Builds the image of a source tree and imports it on every node, with
-    the tags corral:VERSION and corral:latest."""
+def load_image(script: str, *options: str) -> None:
+    """Builds an image with a release's image.py and imports it on every node,
+    with the tags corral:VERSION and corral:latest."""
     archive = os.path.join(STATE, 'image-%d.tar' % os.getpid())
-    subprocess.run([os.path.join(source, 'tools/container/image.py'), *options,
-                    '--out', archive], check=True)
+    subprocess.run([script, *options, '--out', archive], check=True)
     for node in NODES:
         control('exec', node, 'ctr', '-n', 'k8s.io', 'images', 'import',
                 archive)
@@ -104,7 +103,8 @@ def load_image(source: str, *options: str) -> None:
 
 
 def load_current_image() -> None:
-    load_image(SOURCE, '--build', BUILD)
+    load_image(os.path.join(SOURCE, 'tools/container/image.py'),
+               '--build', BUILD)
 
 
 def skip(reason: str) -> NoReturn:

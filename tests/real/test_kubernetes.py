@@ -422,7 +422,8 @@ def released_source() -> str:
                        check=True)
     corrald = os.environ.get('CORRALD_RELEASED')
     cluster.load_image(
-        source, *(['--build', os.path.dirname(corrald)] if corrald else []))
+        os.path.join(source, 'container/image.py'),
+        *(['--build', os.path.dirname(corrald)] if corrald else []))
     cluster.load_current_image()  # Takes back the tag corral:latest.
     return source
 
