@@ -6,7 +6,8 @@ client_pure_sources = \
 	base/mem.c base/mem_util.c base/parse.c base/portable.c base/prng.c \
 	base/slice.h base/text_file.c base/utf8.c \
 	proto/client.c proto/client_op.c proto/digest_md5.c proto/frame.c \
-	proto/jute.c proto/owner.c proto/path.c proto/session_file.c
+	proto/jute.c proto/owner.c proto/path.c proto/quota_limits.c \
+	proto/session_file.c
 client_sources = \
 	client-lib/complete.c \
 	client-lib/api.c client-lib/api.h \

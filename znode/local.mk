@@ -20,7 +20,6 @@ znode_libznode_a_SOURCES = \
 	znode/prep.c znode/prep.h \
 	znode/prep_internal.h znode/prep_multi.c znode/prep_rules.c \
 	znode/quota.c znode/quota.h \
-	znode/quota_text.c znode/quota_text.h \
 	znode/replay.c \
 	znode/tree.c znode/tree.h znode/tree_internal.h \
 	znode/watch.c znode/watch.h znode/watch_internal.h \

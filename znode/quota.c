@@ -6,7 +6,7 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "proto/path.h"
-#include "znode/quota_text.h"
+#include "proto/quota_limits.h"
 #include "znode/tree_internal.h"
 
 #define ROOT SLICE_LITERAL("/zookeeper")

@@ -192,6 +192,14 @@ Test(cli_quota, quotas_are_read_as_zookeeper_writes_them)
     check_quota("count=x,odd=3,,;bytes=", (struct quota){-1, -1, -1, -1});
 }
 
+Test(cli_quota, unusual_limits_are_shown_as_the_server_enforces_them)
+{
+    check_quota("count= 5,bytes=-7", (struct quota){-1, -1, -1, -1});
+    check_quota("count=5,count=x", (struct quota){-1, -1, -1, -1});
+    check_quota("count=000000000000000000000125,bytes=9223372036854775808",
+                (struct quota){125, INT64_MAX, -1, -1});
+}
+
 Test(cli_quota, and_written_so)
 {
     struct buf out = {0};

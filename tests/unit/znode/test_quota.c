@@ -7,7 +7,7 @@
 #include "znode/pending_usage.h"
 
 #include "base/clock.h"
-#include "znode/quota_text.h"
+#include "proto/quota_limits.h"
 
 #define LIMITS "/zookeeper_limits"
 #define STATS "/zookeeper_stats"

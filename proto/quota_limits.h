@@ -1,6 +1,8 @@
-/* Parses the contents of a quota's zookeeper_limits znode. */
-#ifndef CORRAL_ZNODE_QUOTA_TEXT_H
-#define CORRAL_ZNODE_QUOTA_TEXT_H
+/* Parses the contents of a quota's zookeeper_limits znode. The server and the
+ * tools share this parser, so that the tools show the limits that the server
+ * enforces. */
+#ifndef CORRAL_PROTO_QUOTA_LIMITS_H
+#define CORRAL_PROTO_QUOTA_LIMITS_H
 
 #include "base/slice.h"
 

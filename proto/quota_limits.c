@@ -1,5 +1,5 @@
 /* Parses ZooKeeper's text format for quota limits. */
-#include "znode/quota_text.h"
+#include "proto/quota_limits.h"
 
 /* Returns the text before the first separator, and advances *rest past that
  * separator. */
