@@ -201,5 +201,12 @@ double json_get_number(const struct cJSON *object, const char *key,
 {
     const cJSON *item = json_get(object, key);
 
-    return cJSON_IsNumber(item) ? item->valuedouble : otherwise;
+    if (!cJSON_IsNumber(item)) {
+        return otherwise;
+    }
+    if (item->valuedouble < -JSON_NUMBER_MAX) {
+        return -JSON_NUMBER_MAX;
+    }
+    return item->valuedouble > JSON_NUMBER_MAX ? JSON_NUMBER_MAX
+                                               : item->valuedouble;
 }

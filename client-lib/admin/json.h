@@ -34,8 +34,11 @@ int http_status_for_code(
 struct cJSON;
 const struct cJSON *json_get(const struct cJSON *object, const char *key);
 const char *json_get_text(const struct cJSON *object, const char *key);
-/* Returns the value of a numeric field. If the field is missing or is not a
- * number, returns the last argument. */
+/* The limit up to which a double represents every integer. */
+#define JSON_NUMBER_MAX 0x1p53
+/* Returns the value of a numeric field, limited to a magnitude of
+ * JSON_NUMBER_MAX so that it can be converted to int64_t. If the field is
+ * missing or is not a number, returns the last argument. */
 double json_get_number(const struct cJSON *object, const char *key,
                        double otherwise);
 

@@ -52,10 +52,12 @@ static double get_number(const cJSON *object, const char *key)
 }
 
 /* Returns true if name consists only of letters, digits and underscores, as all
- * field names from a valid server do. */
+ * field names from a valid server do. name is NULL for an element of an array.
+ */
 static bool is_valid_key(const char *name)
 {
-    return name[strspn(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
+    return name != NULL &&
+           name[strspn(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
                              "abcdefghijklmnopqrstuvwxyz0123456789_")] == '\0';
 }
 
@@ -464,10 +466,19 @@ static bool build_summary(const struct merge *merge, struct buf *out)
 
 /* ---- JSON output ---- */
 
+/* Removes the fractional part. A number beyond JSON_NUMBER_MAX has none, and
+ * might not fit in an integer. */
+static double truncate_number(double value)
+{
+    return value > -JSON_NUMBER_MAX && value < JSON_NUMBER_MAX
+               ? (double)(int64_t)value
+               : value;
+}
+
 /* Writes a rate, rounded to one decimal place. */
 static void write_rate(struct json *json, const char *key, double value)
 {
-    json_double(json, key, (double)(int64_t)(value * 10 + 0.5) / 10);
+    json_double(json, key, truncate_number(value * 10 + 0.5) / 10);
 }
 
 static void copy_json_value(struct json *json, const char *key,
@@ -521,7 +532,7 @@ static void write_top_clients(const struct merge *merge, struct json *json)
 
             json_open(json, NULL, '{');
             json_text(json, lists[i].key, rate->name);
-            json_double(json, "share", (double)(int)(share * 1000) / 1000);
+            json_double(json, "share", truncate_number(share * 1000) / 1000);
             write_rate(json, "requests_per_second", rate->requests);
             write_rate(json, "bytes_per_second", rate->bytes);
             json_close(json, '}');

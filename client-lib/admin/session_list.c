@@ -95,7 +95,7 @@ static void parse_session(const struct session_list *list,
         session->ends_ms = SESSION_UNKNOWN;
     } else if (owner->valuedouble > 0) {
         const struct report *last = find_report_by_server_id(
-            &list->reports, (int64_t)owner->valuedouble);
+            &list->reports, get_number_or_unknown(object, "owner"));
 
         session->maybe_connected = last == NULL || last->code != CORRAL_OK;
     }
@@ -171,9 +171,11 @@ static void remove_duplicates(struct session_list *list)
     list->count = kept;
 }
 
+/* Returns an upper bound for the number of lines in the reports. The last line
+ * of each report may lack its newline. */
 static size_t count_lines(const struct reports *reports)
 {
-    size_t count = 1;
+    size_t count = reports->count + 1;
 
     for (size_t i = 0; i < reports->count; i++) {
         const struct buf *lines = &reports->items[i].lines;

@@ -141,3 +141,20 @@ Test(load_merge, only_administrators_see_who_asks)
     HAS(json, "No unusual load detected. Only administrators can see "
               "per-client statistics");
 }
+
+Test(load_merge, arrays_in_place_of_objects_are_ignored)
+{
+    const char *const answers[] = {"[1]",
+                                   "{\"operations\":[1],\"slowest\":[[2]]}"};
+    const char *json = merged(answers, 2);
+
+    HAS(json, "\"operations_per_second\":{}");
+    HAS(json, "\"slowest\":[{\"server\":\"b:1\"}]");
+}
+
+Test(load_merge, numbers_out_of_range_are_limited)
+{
+    const char *const answers[] = {"{\"requests\":1e999}"};
+
+    HAS(merged(answers, 1), "\"requests_per_second\":9007199254740992,");
+}

@@ -11,6 +11,7 @@
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/mem.h"
+#include "client-lib/admin/json.h"
 #include "client-lib/four_letter.h"
 #include "io/thread.h"
 #include "proto/address.h"
@@ -114,9 +115,7 @@ static void copy_json_text(const cJSON *object, const char *key, char *to,
 
 static int64_t get_json_number(const cJSON *object, const char *key)
 {
-    const cJSON *item = cJSON_GetObjectItem(object, key);
-
-    return cJSON_IsNumber(item) ? (int64_t)item->valuedouble : 0;
+    return (int64_t)json_get_number(object, key, 0);
 }
 
 static zxid_t get_json_zxid(const cJSON *object, const char *key)
