@@ -28,7 +28,7 @@ static void detect_encoding(struct cli_lines *lines, const uint8_t first[2])
     lines->utf16 = (first[0] == 0xff && first[1] == 0xfe) ||
                    (first[0] == 0xfe && first[1] == 0xff) ||
                    (first[0] == 0) != (first[1] == 0);
-    lines->big_endian = first[0] == 0xfe || first[0] == 0;
+    lines->big_endian = (first[0] == 0xfe && first[1] == 0xff) || first[0] == 0;
 }
 
 /* Reads up to and including the next LF. It does not read ahead, because the

@@ -56,6 +56,7 @@ Test(cli_lines, utf16_of_both_orders)
      * of a line. */
     check_lines(SLICE_LITERAL("a\0\n\0"), "a|");
     check_lines(SLICE_LITERAL("\0a\0\n"), "a|");
+    check_lines(SLICE_LITERAL("\xfe\0\n\0"), "þ|");
     check_lines(SLICE_LITERAL("\xff\xfe\x3d\xd8\x00\xde"), "\xf0\x9f\x98\x80|");
     check_lines(SLICE_LITERAL("\xff\xfe\x0a\x01"), "Ċ|");
 }
