@@ -304,6 +304,13 @@ void settings_set(struct settings *settings, const char *key,
     struct setting *before = find_setting(settings, key);
     char *copy = text_copy(value);
 
+    /* The text after a line break would become another line of zoo.cfg. */
+    if (strpbrk(key, "\r\n") != NULL || strpbrk(copy, "\r\n") != NULL) {
+        settings_report_error(
+            settings,
+            text_printf("the setting %.*s must not contain a line break",
+                        (int)strcspn(key, "\r\n"), key));
+    }
     if (before != NULL) {
         mem_free(before->value);
         before->value = copy;

@@ -29,6 +29,8 @@ Test(container_official, variables)
         {"ZOO_TICK_TIME='3000'", "tickTime=3000"},
         {"ZOO_TICK_TIME=3000\nx=y",
          "E ZOO_TICK_TIME must not contain a line break"},
+        {"ZOO_PORT=2182\nx=y",
+         "E the setting clientPort must not contain a line break"},
         {"ZOO_INIT_LIMIT=7", "initLimit=7"},
         {"ZOO_SYNC_LIMIT=7", "syncLimit=7"},
         {"ZOO_MAX_CLIENT_CNXNS=0", "maxClientCnxns=0"},
