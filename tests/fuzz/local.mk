@@ -33,6 +33,34 @@ fuzz_hello_sources = tests/fuzz/fuzz_hello.c tests/fuzz/checked_frame.h
 fuzz_config_libs = server/libserver.a $(import_libs) $(threads_libs) \
 	$(tls_libs)
 
+# The targets in parsers/targets.def share one pair of programs. They link the
+# objects of the command-line tool, which has no library.
+fuzz_parsers_sources = \
+	tests/fuzz/parsers/base_text.c \
+	tests/fuzz/parsers/cli_files.c \
+	tests/fuzz/parsers/cli_text.c \
+	tests/fuzz/parsers/client_text.c \
+	tests/fuzz/parsers/migration.c \
+	tests/fuzz/parsers/sasl.c \
+	tests/fuzz/parsers/store_files.c \
+	tests/fuzz/parsers/targets.c tests/fuzz/parsers/targets.h \
+	tests/fuzz/parsers/targets.def \
+	tests/fuzz/parsers/znode_text.c \
+	tests/support/apache_samples.c tests/support/apache_samples.h \
+	tests/support/disk_samples.c tests/support/disk_samples.h
+fuzz_parsers_libs = \
+	tools/corral-security_options.$(OBJEXT) \
+	tools/corral/backup/corral-backup_file.$(OBJEXT) \
+	tools/corral/backup/corral-export_format.$(OBJEXT) \
+	tools/corral/corral-names.$(OBJEXT) \
+	tools/corral/corral-settings.$(OBJEXT) \
+	tools/corral/corral-text.$(OBJEXT) \
+	tools/corral/corral-text_file.$(OBJEXT) \
+	tools/corral/corral-user_files.$(OBJEXT) \
+	tools/corral/migrate/corral-log.$(OBJEXT) \
+	tools/container/libcontainer.a $(server_libs)
+EXTRA_DIST += tests/fuzz/README
+
 if UNIT_TESTS
 fuzz_replays = tests/unit-fuzz-frame tests/unit-fuzz-apache \
 	tests/unit-fuzz-client-request \
@@ -40,7 +68,7 @@ fuzz_replays = tests/unit-fuzz-frame tests/unit-fuzz-apache \
 	tests/unit-fuzz-disk-record \
 	tests/unit-fuzz-config tests/unit-fuzz-http tests/unit-fuzz-jaas \
 	tests/unit-fuzz-path tests/unit-fuzz-peer tests/unit-fuzz-hello \
-	tests/unit-fuzz-tls
+	tests/unit-fuzz-tls tests/unit-fuzz-parsers
 check_PROGRAMS += $(fuzz_replays)
 TESTS += $(fuzz_replays)
 tests_unit_fuzz_frame_SOURCES = $(fuzz_frame_sources) $(fuzz_replay)
@@ -86,6 +114,9 @@ tests_unit_fuzz_hello_LDADD = $(proto_libs)
 tests_unit_fuzz_tls_SOURCES = $(fuzz_tls_sources) $(fuzz_replay)
 tests_unit_fuzz_tls_CFLAGS = $(test_cflags)
 tests_unit_fuzz_tls_LDADD = $(tls_libs)
+tests_unit_fuzz_parsers_SOURCES = $(fuzz_parsers_sources) $(fuzz_replay)
+tests_unit_fuzz_parsers_CFLAGS = $(test_cflags) $(CJSON_CFLAGS)
+tests_unit_fuzz_parsers_LDADD = $(fuzz_parsers_libs)
 endif
 
 if FUZZ
@@ -94,7 +125,7 @@ fuzz_programs += tests/fuzz-frame tests/fuzz-apache \
 	tests/fuzz-client-reply tests/fuzz-client-session \
 	tests/fuzz-disk-record tests/fuzz-config tests/fuzz-jaas \
 	tests/fuzz-http tests/fuzz-path tests/fuzz-peer tests/fuzz-hello \
-	tests/fuzz-tls
+	tests/fuzz-tls tests/fuzz-parsers
 EXTRA_PROGRAMS += $(fuzz_programs)
 tests_fuzz_frame_SOURCES = $(fuzz_frame_sources) $(fuzz_libfuzzer)
 tests_fuzz_frame_CFLAGS = $(test_cflags)
@@ -152,4 +183,8 @@ tests_fuzz_tls_SOURCES = $(fuzz_tls_sources) $(fuzz_libfuzzer)
 tests_fuzz_tls_CFLAGS = $(test_cflags)
 tests_fuzz_tls_LDFLAGS = $(fuzz_ldflags)
 tests_fuzz_tls_LDADD = $(tls_libs)
+tests_fuzz_parsers_SOURCES = $(fuzz_parsers_sources) $(fuzz_libfuzzer)
+tests_fuzz_parsers_CFLAGS = $(test_cflags) $(CJSON_CFLAGS)
+tests_fuzz_parsers_LDFLAGS = $(fuzz_ldflags)
+tests_fuzz_parsers_LDADD = $(fuzz_parsers_libs)
 endif

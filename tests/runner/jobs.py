@@ -329,12 +329,21 @@ class Table:
         self.client_programs('tsan-', 2000, build='tsan')
 
     def fuzz(self) -> None:
+        def add_target(name: str, program: str, long_seconds: int,
+                       **env: str) -> None:
+            self.add(name, 'tests/fuzz/run.sh {build}/%s %s' % (
+                program, self.size('5', '%d --keep-corpus' % long_seconds)),
+                'fuzz', env, targets=[program],
+                files=sources.sources_of(program))
+
         for program in sources.fuzz_programs():
-            self.add(os.path.basename(program),
-                     'tests/fuzz/run.sh {build}/%s %s' % (
-                         program, self.size('5', '3600 --keep-corpus')),
-                     'fuzz', targets=[program],
-                     files=sources.sources_of(program))
+            if program != 'tests/fuzz-parsers':
+                add_target(os.path.basename(program), program, 3600)
+                continue
+            # These parsers are small, so ten minutes each are enough.
+            for target in sources.parser_fuzz_targets():
+                add_target('fuzz-' + target, program, 600,
+                           CORRAL_FUZZ_TARGET=target)
 
     def release(self) -> None:
         """Tests what quickstart and the packages build."""

@@ -50,6 +50,12 @@ def fuzz_programs() -> List[str]:
     return expand('fuzz_programs')
 
 
+def parser_fuzz_targets() -> List[str]:
+    """Returns the targets that share the program tests/fuzz-parsers."""
+    return re.findall(r'^TARGET\((\w+)\)',
+                      read('tests/fuzz/parsers/targets.def'), re.M)
+
+
 def sources_of(program: str) -> List[str]:
     return expand(re.sub(r'\W', '_', program) + '_SOURCES')
 
