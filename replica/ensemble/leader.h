@@ -256,7 +256,8 @@ void members_publish_config(struct replica *r);
 /* Fills *list with the members from the last membership record, or from the
  * configuration if there is no record. The list is allocated in r->arena. */
 void members_get_current(struct replica *r, struct member_list *list);
-/* Returns the configuration version that clients see in /zookeeper/config. */
+/* Returns the version of the membership, provided that no change is in
+ * progress. Clients see this version in /zookeeper/config. */
 zxid_t members_version(const struct replica *r);
 /* Records the host name by which other servers know this server. */
 void members_set_own_host(struct replica *r, struct slice host);

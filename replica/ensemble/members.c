@@ -32,7 +32,12 @@ void members_get_current(struct replica *r, struct member_list *list)
 zxid_t members_version(const struct replica *r)
 {
     const struct znode *node = tree_find(r->tree, PATH);
+    struct store_members record = zab_members(r->zab);
 
+    /* The znode is outdated while a FINAL record waits to be applied. */
+    if (record.payload != NULL) {
+        return record.zxid;
+    }
     return node == NULL ? 0 : members_text_version(znode_data(node));
 }
 

@@ -164,6 +164,51 @@ Test(replica_members_change, what_cannot_be_is_refused)
     }
 }
 
+static void run_without_disk(void)
+{
+    while (replica_has_work(rig.replica)) {
+        rig_continue(&rig);
+    }
+}
+
+/* The leader may have committed the first change without having applied it. */
+Test(replica_members_change, only_one_change_of_a_version_is_accepted)
+{
+    struct client_request first = {
+        .op = ZK_OP_RECONFIG, .reconfig.joining = given("2=b:1:2:observer;3")};
+    struct client_request second = {
+        .op = ZK_OP_RECONFIG, .reconfig.joining = given("3=c:1:2:observer;3")};
+    struct client_request sets[50];
+    struct test_client *other;
+
+    for (size_t i = 0; i < 50; i++) {
+        sets[i] = request_set("/a", "x", -1);
+    }
+    rig.config.slice_units = 16;
+    serve();
+    become_super();
+    other = rig_connect(&rig);
+    rig_ask(&rig, other, request_auth("digest", "super:test"));
+    rig_make(&rig, client, "/a", "");
+    cr_assert_eq(change(ZK_MEMBERS_UPGRADE, ""), ZK_OK);
+    first.reconfig.config_id = (int64_t)client->zxid;
+    second.reconfig.config_id = (int64_t)client->zxid;
+
+    rig_send(&rig, client, first);
+    rig_send(&rig, client, request_multi(ZK_OP_MULTI, sets, 50));
+    rig_send(&rig, client, request_multi(ZK_OP_MULTI, sets, 50));
+    run_without_disk();
+    cr_assert(rig_disk(&rig)); /* commits the JOINT record */
+    run_without_disk();
+    while (rig_disk(&rig)) {
+        /* The FINAL record is committed, and waits for the multis. */
+    }
+    buf_clear(&other->text);
+    rig_ask(&rig, other, second);
+    cr_assert_not_null(strstr(buf_text(&other->text), " -103\n"), "%s",
+                       buf_text(&other->text));
+}
+
 /* Observers from this number on, beside the voter. */
 static int reconfig_to(unsigned from, unsigned count)
 {
