@@ -30,7 +30,7 @@ static void merge_barriers(struct zab *zab)
     struct zab_barrier *last = NULL;
 
     for (size_t i = 0; i < count; i++) {
-        const struct zab_barrier *first = ring_first(&zab->barriers);
+        const struct zab_barrier *first = ring_at(&zab->barriers, 0);
         struct zab_barrier barrier = *first;
 
         ring_pop(&zab->barriers);
