@@ -4,6 +4,7 @@
 
 #include "proto/backup.h"
 #include "proto/record.h"
+#include "replica/replica_internal.h"
 #include "tests/unit/replica/peers.h"
 
 static struct rig rig;
@@ -93,6 +94,35 @@ Test(replica_restore, a_backup_has_what_its_client_has_seen_before)
     cr_assert_eq(client->asked_count, 1, "it waits for a checkpoint");
     rig_pass(&rig, 2000);
     cr_assert_eq(client->asked_count, 0);
+}
+
+Test(replica_restore, a_read_after_a_backup_does_not_see_half_of_a_multi)
+{
+    enum { SETS = 2000 };
+    static struct client_request sets[SETS];
+    struct test_client *writer;
+
+    rig.config.slice_units = 16;
+    rig_restart(&rig);
+    client = rig_connect(&rig);
+    writer = rig_connect(&rig);
+    rig_make(&rig, writer, "/a", "old");
+    rig_pass(&rig, 2000);
+    for (size_t i = 0; i < SETS; i++) {
+        sets[i] = request_set("/a", i == SETS - 1 ? "new" : "half", -1);
+    }
+    rig_send(&rig, client, backup(1));
+    rig_send(&rig, client, request_watch(ZK_OP_GET_DATA, "/a", false));
+    rig_send(&rig, writer, request_multi(ZK_OP_MULTI, sets, SETS));
+    while (replica_has_work(rig.replica)) {
+        rig_continue(&rig);
+    }
+    cr_assert(rig_disk(&rig)); /* completes the append of the multi */
+    cr_assert(rig.replica->delivery.active);
+    cr_assert(rig_disk(&rig)); /* completes the read of the backup */
+    cr_assert_eq(client->asked_count, 1, "only the backup is answered");
+    rig_settle(&rig);
+    cr_assert_not_null(strstr(buf_text(&client->text), "new"));
 }
 
 /* At once, not when there is a checkpoint. */

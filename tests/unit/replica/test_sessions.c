@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/bytes.h"
+#include "replica/replica_internal.h"
 #include "tests/unit/replica/peers.h"
 
 static struct peers peers;
@@ -576,5 +577,22 @@ Test(replica_sessions, a_leader_with_a_full_disk_hands_over_to_one_with_room)
     say_status(2, 0, false);
     peers_pass(&peers, 500);
     rig_expect_log(rig, "disk_low_hand_over to=2");
+    cr_expect_eq(peers.last[PEER_RESIGN].type, PEER_RESIGN);
+}
+
+Test(replica_sessions, a_handover_that_meets_an_epoch_change_is_repeated)
+{
+    struct zab_input raise = {.type = ZAB_IN_RAISE, .epoch = 100};
+
+    peers_lead(&peers);
+    peers_pass(&peers, 6000);
+    rig->replica->out = &rig->effects;
+    replica_step_zab(rig->replica, &raise);
+    say_disk(true);
+    rig_tick(rig, 0);
+    rig_expect_log(rig, "disk_low_hand_over to=2");
+    peers_pass(&peers, 1000);
+    cr_expect_eq(peers.last[PEER_RESIGN].type, 0);
+    peers_pass(&peers, 4200);
     cr_expect_eq(peers.last[PEER_RESIGN].type, PEER_RESIGN);
 }

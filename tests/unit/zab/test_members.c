@@ -269,6 +269,15 @@ Test(zab_members, who_copied_from_others_founds_no_ensemble)
     cr_assert(fixture_in_phase(&f, "election"));
 }
 
+Test(zab_members, a_leader_that_the_oracle_leaves_alone_needs_every_append)
+{
+    lead(2, 0, BIT(2));
+    fixture_oracle(&f, true);
+    cr_assert(zab_can_defer_append_results(f.zab));
+    fixture_link(&f, PEER_LINK_LEARNER, 2, false);
+    cr_assert_not(zab_can_defer_append_results(f.zab));
+}
+
 Test(zab_members, one_of_two_goes_on_if_the_oracle_says_so)
 {
     zxid_t zxid;
