@@ -42,22 +42,30 @@ static inline void budget_yield(struct budget *budget)
 
 static inline void budget_charge(struct budget *budget, uint64_t units)
 {
-    budget->spent += units;
+    /* Store atomically for budget_sample_spent(). Only one thread charges, so
+     * an ordinary store instruction is sufficient. */
+    __atomic_store_n(&budget->spent, budget->spent + units, __ATOMIC_RELAXED);
 }
 
 static inline void budget_charge_bytes(struct budget *budget, size_t bytes)
 {
-    budget->spent += bytes / BUDGET_BYTES_PER_UNIT;
+    budget_charge(budget, bytes / BUDGET_BYTES_PER_UNIT);
 }
 
 static inline void budget_charge_path(struct budget *budget, size_t path_len)
 {
-    budget->spent += path_len / BUDGET_PATH_BYTES_PER_UNIT;
+    budget_charge(budget, path_len / BUDGET_PATH_BYTES_PER_UNIT);
 }
 
 static inline uint64_t budget_spent(const struct budget *budget)
 {
     return budget->spent;
+}
+
+/* Works like budget_spent(), but any thread may call it at any time. */
+static inline uint64_t budget_sample_spent(const struct budget *budget)
+{
+    return __atomic_load_n(&budget->spent, __ATOMIC_RELAXED);
 }
 
 static inline bool budget_exhausted(const struct budget *budget)

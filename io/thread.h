@@ -11,6 +11,7 @@
  * progress. */
 struct thread_pulse {
     atomic_uint_fast64_t moves;
+    atomic_int tid; /* the kernel's thread ID, or 0 until the thread runs */
 };
 
 /* Starts a thread, and aborts on failure. The thread blocks all signals except

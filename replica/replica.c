@@ -562,6 +562,11 @@ zxid_t replica_applied_zxid(const struct replica *r)
     return r->load.active || r->load.tree_outdated ? 0 : r->zxid_delivered;
 }
 
+const struct budget *replica_budget(const struct replica *r)
+{
+    return &r->budget;
+}
+
 bool replica_has_work(const struct replica *r)
 {
     return r->server.work_left && r->server.inspections == 0 &&

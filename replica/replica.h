@@ -17,6 +17,7 @@
 #include "proto/store_op.h"
 #include "zab/zab.h"
 
+struct budget;
 struct replica;
 
 struct replica_config {
@@ -124,6 +125,10 @@ struct replica_config {
     /* A checkpoint also starts after this many bytes of log. 0 means no
      * limit. */
     uint64_t checkpoint_log_bytes;
+    /* Where the replica keeps the zxid of the transaction that it is applying,
+     * or 0 between transactions, so that a crash can be attributed to the
+     * transaction. The replica never reads the value. May be NULL. */
+    zxid_t *applying_zxid;
 };
 
 enum replica_input_type {
@@ -357,6 +362,9 @@ void replica_step(struct replica *replica, const struct replica_input *input,
  * from the step that requests the new tree from the store until it is
  * loaded. */
 zxid_t replica_applied_zxid(const struct replica *replica);
+/* Returns the budget that counts the replica's work. Other threads may pass it
+ * to budget_sample_spent(), even during a step. */
+const struct budget *replica_budget(const struct replica *replica);
 /* Returns true if work is pending, in which case the caller should soon run a
  * REPLICA_CONTINUE step. */
 bool replica_has_work(const struct replica *replica);

@@ -19,6 +19,7 @@
 #include "server/maintenance/zookeeper_data.h"
 #include "server/migrate/cluster.h"
 #include "server/migrate/migrate.h"
+#include "server/process/crash_record.h"
 #include "server/process/operator.h"
 
 /* Unapplied transactions may use up to 1/BACKLOG_SHARE of the usable memory. */
@@ -321,6 +322,8 @@ int boot_open(struct config *config, struct restart_state *previous,
         server_line_print(&config->servers[0], "0.0.0.0:", &own_address);
         settings.own_address = buf_bytes(&own_address);
     }
+    settings.applying_zxid =
+        crash_record_open(config->data_dir, store_durable_state(*store));
     operator_create_password(config->data_dir, &password);
     settings.operator_password =
         password.len > 0 ? buf_bytes(&password) : (struct slice){NULL, 0};

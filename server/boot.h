@@ -18,7 +18,8 @@ struct restart_state {
 
 /* Opens the store, creates the replica and sets config->follows_sources. Takes
  * ownership of the store and replica in the restart state, if there are any.
- * Returns 0, or an ERR_* value after logging the reason. */
+ * Returns 0, or an ERR_* value after logging the reason. After a success, the
+ * caller must call crash_record_close() before it closes the store. */
 int boot_open(struct config *config, struct restart_state *previous,
               struct store **store, struct replica **replica);
 

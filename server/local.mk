@@ -21,6 +21,7 @@ server_libserver_a_SOURCES = \
 	server/boot.c server/boot.h \
 	server/process/bus_error.c server/process/bus_error.h \
 	server/certificates.c server/certificates.h \
+	server/process/crash_record.c server/process/crash_record.h \
 	server/disk.c server/disk.h \
 	server/maintenance/downgrade.c server/maintenance/downgrade.h \
 	server/deferred_timer.c server/deferred_timer.h \

@@ -32,6 +32,7 @@
 #include "server/migrate/cluster.h"
 #include "server/migrate/migrate.h"
 #include "server/peers/peers.h"
+#include "server/process/crash_record.h"
 #include "server/process/notify.h"
 #include "server/process/oracle.h"
 #include "server/process/service_status.h"
@@ -88,6 +89,7 @@ void loop_destroy(struct loop *loop)
     migrate_close(loop->migrate);
     sasl_stop(loop->sasl);
     history_thread_stop(loop->history);
+    crash_record_close();
     save_restart_state(loop);
     disk_stop(loop->disk);
     members_file_close(loop->members_file);
@@ -380,6 +382,7 @@ static void run_one_wakeup(struct loop *loop)
     } else if (loop->shutdown.started_ms != 0) {
         start_handover(loop);
     }
+    watchdog_note_loop_progress(loop->watchdog);
 }
 
 /* Returns the watchdog's timeout. It equals syncLimit, after which the other
@@ -426,15 +429,15 @@ int loop_run(struct loop *loop, loop_ready_fn *ready, void *arg)
     loop_input(loop, &first); /* start without waiting for the first tick */
     loop_run_effects(loop);
     loop->web = web_start(loop->base, loop->config, loop, loop->clients);
-    loop->watchdog = watchdog_start(
-        loop->disk, watchdog_timeout_ms(loop->config), loop->config->ensemble);
+    loop->watchdog = watchdog_start(loop->disk, replica_budget(loop->replica),
+                                    watchdog_timeout_ms(loop->config),
+                                    loop->config->ensemble);
     for (size_t i = 0; i < net_client_threads(loop->clients); i++) {
         watchdog_add_client_thread(loop->watchdog,
                                    net_client_pulse(loop->clients, i));
     }
     while (!loop->shutdown.stopping && loop->failure == 0) {
         run_one_wakeup(loop);
-        watchdog_note_loop_progress(loop->watchdog);
     }
     while (loop_should_restart(loop) && replica_has_work(loop->replica)) {
         /* Finish the pending work, so that the restarted loop can reuse the
@@ -532,6 +535,13 @@ void loop_adopt_client(struct loop *loop, int fd,
  * refuses handshakes. */
 static void set_serving(struct loop *loop, bool on)
 {
+    struct inspect_server server;
+
+    /* A read-only server may not have applied the end of its log yet. */
+    inspect_server(loop->replica, &server);
+    if (on && !server.read_only) {
+        crash_record_caught_up();
+    }
     if (loop->migrate != NULL) {
         return; /* During a migration, ZooKeeper still serves the clients. */
     }

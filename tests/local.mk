@@ -52,9 +52,9 @@ $(test_objects): CFLAGS += -O0 -U_FORTIFY_SOURCE \
 # both would otherwise write the libraries at the same time.
 check-programs: all
 	$(MAKE) $(AM_MAKEFLAGS) check-programs-am
-check-programs-am: $(check_PROGRAMS) tests/shim.so
+check-programs-am: $(check_PROGRAMS) tests/shim.so tests/poison.so
 # What the end-to-end tests need in addition to "all".
-system-programs: tests/shim.so \
+system-programs: tests/shim.so tests/poison.so \
 	$(filter-out tests/unit-% tests/corral-sim tests/exhaust,$(check_PROGRAMS))
 print-unit-tests:
 	@echo $(filter tests/unit-%,$(check_PROGRAMS))
@@ -126,6 +126,7 @@ EXTRA_DIST += \
 	tests/lint/tidy.sh \
 	tests/portable/test_platforms.py \
 	tests/portable/toolchains.py \
+	tests/support/poison.c \
 	tests/support/shim.c \
 	tests/support/shim_journal.h \
 	tests/support/step.h

@@ -12,8 +12,20 @@ void deliver_init(struct replica *r)
     r->delivery.arena = arena_create(ARENA_SIZE);
 }
 
+/* Publishes the transaction that is being applied to signal handlers and other
+ * threads. The fence keeps the compiler from moving the store past code that
+ * may crash. */
+static void set_applying_zxid(const struct replica *r, zxid_t zxid)
+{
+    if (r->config.applying_zxid != NULL) {
+        __atomic_store_n(r->config.applying_zxid, zxid, __ATOMIC_RELAXED);
+        __atomic_signal_fence(__ATOMIC_SEQ_CST);
+    }
+}
+
 static void release_delivery(struct replica *r)
 {
+    set_applying_zxid(r, 0);
     blob_unref(r->delivery.payload);
     r->delivery.payload = NULL;
     blob_unref(r->delivery.audit.kept);
@@ -32,6 +44,7 @@ void deliver_begin(struct replica *r, zxid_t zxid, struct blob *payload)
 {
     struct delivery *d = &r->delivery;
 
+    set_applying_zxid(r, zxid);
     CHECK(!d->active);
     CHECK(zxid > r->zxid_delivered);
     arena_reset(r->delivery.arena);

@@ -12,6 +12,7 @@
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "server/clients/clients_internal.h"
 #include "server/config/config.h"
 
@@ -117,6 +118,7 @@ static void *io_thread_main(void *arg)
                        EV_READ | EV_PERSIST, on_messages_from_loop,
                        thread) == 0);
     CHECK(event_add(&thread->woken, NULL) == 0);
+    atomic_store(&thread->pulse.tid, portable_gettid());
     while (!stopping) {
         /* Read the stop flag before running the iteration, so that the last
          * iteration writes everything that was sent before the stop request. */

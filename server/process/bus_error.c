@@ -1,6 +1,6 @@
 /* Handles SIGBUS from an unreadable memory-mapped file. The process logs the
- * file name and exits, unless the file belongs to the history, which can
- * recover. */
+ * file name and exits, unless the file belongs to the history or is the crash
+ * record, because the server can continue without those. */
 #include "server/process/bus_error.h"
 
 #include <errno.h>
@@ -16,6 +16,7 @@
 #include "base/check.h"
 #include "server/history/history.h"
 #include "server/log/log_writer.h"
+#include "server/process/crash_record.h"
 
 /* This code runs in a signal handler, so it must not allocate memory or use
  * stdio. */
@@ -112,10 +113,15 @@ static void on_bus_error(int number, siginfo_t *info, void *context)
     size_t len = 0;
 
     (void)context;
+    if (info->si_code > 0 && crash_record_recover_from_sigbus(info->si_addr)) {
+        errno = error;
+        return;
+    }
     if (info->si_code <= 0 ||
         !find_mapped_file((uint64_t)(uintptr_t)info->si_addr, &mapping)) {
         /* The signal was sent by another process or caused by a bug, so take
          * the default action. */
+        crash_record_note_signal(number);
         (void)signal(number, SIG_DFL);
         (void)raise(number);
         return;

@@ -3,6 +3,7 @@
 #include "server/process/watchdog.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -11,6 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/budget.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/log.h"
@@ -18,26 +20,47 @@
 #include "base/portable.h"
 #include "io/thread.h"
 #include "server/disk.h"
+#include "server/process/crash_record.h"
 #include "server/process/notify.h"
 
 #define CHECKS 10              /* number of checks per timeout period */
 #define CLIENT_THREADS_MAX 128 /* half of them perform TLS handshakes */
-/* A thread that has consumed CPU time of at least 1/WORK_SHARE of the watchdog
- * timeout is considered to be making progress. */
+/* A disk thread that has consumed CPU time of at least 1/WORK_SHARE of the
+ * watchdog timeout is considered to be making progress. */
 #define WORK_SHARE 25
+/* The number of fields from the state to utime in /proc/PID/stat. */
+#define STATE_TO_UTIME 11
 
 /* A sample of a watched thread's progress counters. */
 struct progress_sample {
     uint64_t moves;
-    uint64_t io;     /* sum of the thread's I/O call and byte counts */
-    uint64_t cpu_us; /* CPU time used */
+    /* For the event loop, the units of counted work. For a disk thread, the sum
+     * of its I/O call and byte counts. */
+    uint64_t work;
+    uint64_t cpu_us; /* CPU time used, for a disk thread only */
+};
+
+/* What the kernel's scheduler reports about a thread. */
+struct thread_state {
+    bool known;    /* false if /proc cannot be read */
+    bool runnable; /* the thread is running or is waiting for a CPU */
+    int64_t cpu_ms;
+};
+
+/* How a thread has spent the time since its last progress. The times advance
+ * only while the watchdog runs. */
+struct stall {
+    int64_t blocked_ms;  /* waiting for anything other than a CPU */
+    int64_t spinning_ms; /* running */
+    int64_t elapsed_ms;  /* including the time spent waiting for a CPU */
+    struct thread_state last;
+    bool reported;
 };
 
 struct watched_thread {
     const char *name;
     struct progress_sample seen;
-    /* time without progress, counted only while the watchdog runs */
-    int64_t stalled_ms;
+    struct stall stall;
 };
 
 /* A watched thread that serves client connections. */
@@ -48,6 +71,8 @@ struct watched_client_thread {
 
 struct watchdog {
     struct disk *disk;
+    const struct budget *loop_work;
+    int loop_tid;
     int64_t limit_ms;
     bool fatal;
     pthread_t thread;
@@ -55,65 +80,163 @@ struct watchdog {
     pthread_cond_t stop;
     bool stopping; /* protected by the mutex */
     atomic_uint_fast64_t loop_moves, stalls;
-    /* Only the watchdog thread uses loop_watched and disk_watched. */
+    /* Only the watchdog thread uses wakeup_ms, loop_watched and
+     * disk_watched. */
+    int64_t wakeup_ms; /* duration of the event loop's current wake-up */
     struct watched_thread loop_watched;
     struct watched_thread disk_watched[DISK_THREADS_COUNT];
     struct watched_client_thread clients[CLIENT_THREADS_MAX];
     atomic_size_t clients_count;
 };
 
+/* Reads a small file from the thread's directory in /proc. text is empty if the
+ * file cannot be read. Avoids stdio, because a hung thread may hold the
+ * allocator's lock. */
+static void read_proc_file(int tid, const char *name, char *text, size_t size)
+{
+    char path[64];
+    ssize_t len = 0;
+    int fd;
+
+    (void)snprintf(path, sizeof(path), "/proc/self/task/%d/%s", tid, name);
+    fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd >= 0) {
+        len = read(fd, text, size - 1);
+        (void)close(fd); /* the file was only read */
+    }
+    text[len > 0 ? len : 0] = '\0';
+}
+
+static struct thread_state read_thread_state(int tid)
+{
+    struct thread_state state = {0};
+    char text[512];
+    char *at;
+    int64_t ticks;
+
+    read_proc_file(tid, "stat", text, sizeof(text));
+    at = strrchr(text, ')'); /* the state follows the thread's name */
+    at = at != NULL ? strchr(at, ' ') : NULL;
+    state.runnable = at != NULL && at[1] == 'R';
+    for (int i = 0; at != NULL && i < STATE_TO_UTIME; i++) {
+        at = strchr(at + 1, ' ');
+    }
+    if (at == NULL) {
+        return (struct thread_state){0};
+    }
+    ticks = strtoll(at, &at, 10);   /* user time */
+    ticks += strtoll(at, NULL, 10); /* system time */
+    state.cpu_ms = ticks * 1000 / sysconf(_SC_CLK_TCK);
+    state.known = true;
+    return state;
+}
+
+/* Accounts for one period without progress. A runnable thread is charged only
+ * for the CPU time that it has received, because an overloaded machine may not
+ * have let it run. */
+static void extend_stall(struct stall *stall, int tid, int64_t period_ms)
+{
+    struct thread_state state = read_thread_state(tid);
+
+    if (!state.runnable) {
+        stall->blocked_ms += period_ms;
+    } else if (stall->last.known) {
+        stall->spinning_ms += state.cpu_ms - stall->last.cpu_ms;
+    }
+    stall->elapsed_ms += period_ms;
+    stall->last = state;
+}
+
+static const char *describe_stall(const struct stall *stall)
+{
+    if (!stall->last.known) {
+        return "unknown";
+    }
+    return stall->spinning_ms > stall->blocked_ms ? "spinning" : "blocked";
+}
+
 static void report_stall(struct watchdog *watchdog,
                          struct watched_thread *watched)
 {
-    watched->stalled_ms = 0;
-    (void)atomic_fetch_add(&watchdog->stalls, 1);
+    if (watched == &watchdog->loop_watched) {
+        crash_record_set_hung(true);
+    }
     log_event(watchdog->fatal ? LOG_ERROR : LOG_WARN, "stalled",
-              "what=%s ms=%lld", watched->name, (long long)watchdog->limit_ms);
+              "what=%s ms=%lld state=%s", watched->name,
+              (long long)watchdog->limit_ms, describe_stall(&watched->stall));
+    watched->stall = (struct stall){.reported = true};
+    (void)atomic_fetch_add(&watchdog->stalls, 1);
     if (watchdog->fatal) {
         log_flush();
         abort();
     }
 }
 
+static void report_busy(const struct watched_thread *watched, int64_t ms,
+                        const char *state)
+{
+    log_event(LOG_WARN, "busy", "what=%s ms=%lld state=%s", watched->name,
+              (long long)ms, state);
+}
+
+/* Returns true if a time that grows by one period with each check has just
+ * reached a multiple of the timeout. */
+static bool report_is_due(const struct watchdog *watchdog, int64_t ms)
+{
+    return ms > 0 && ms % (watchdog->limit_ms / CHECKS * CHECKS) == 0;
+}
+
 /* Compares a thread's progress with the previous sample, and reports a stall if
- * there has been no progress for the whole timeout. */
+ * the thread has been blocked or spinning for the whole timeout. */
 static void check_thread_progress(struct watchdog *watchdog,
-                                  struct watched_thread *watched, bool idle,
+                                  struct watched_thread *watched, int tid,
                                   const struct progress_sample *now)
 {
     uint64_t work_us = (uint64_t)watchdog->limit_ms * 1000 / WORK_SHARE;
+    struct stall *stall = &watched->stall;
+    int64_t hung_ms;
 
-    if (idle || now->moves != watched->seen.moves ||
-        now->io != watched->seen.io ||
+    if (now->moves != watched->seen.moves || now->work != watched->seen.work ||
         now->cpu_us >= watched->seen.cpu_us + work_us) {
         watched->seen = *now;
-        watched->stalled_ms = 0;
+        *stall = (struct stall){0};
         return;
     }
-    watched->stalled_ms += watchdog->limit_ms / CHECKS;
-    if (watched->stalled_ms >= watchdog->limit_ms) {
+    extend_stall(stall, tid, watchdog->limit_ms / CHECKS);
+    hung_ms = stall->blocked_ms + stall->spinning_ms;
+    if (hung_ms >= watchdog->limit_ms) {
         report_stall(watchdog, watched);
+    } else if (report_is_due(watchdog, stall->elapsed_ms) &&
+               hung_ms < stall->elapsed_ms / 2) {
+        report_busy(watched, stall->elapsed_ms, "starved");
     }
 }
 
-/* Reads a small file from the thread's directory in /proc. text is empty if the
- * file cannot be read. */
-static void read_proc_file(int tid, const char *name, char *text, size_t size)
+static void check_event_loop(struct watchdog *watchdog)
 {
-    char path[64];
-    FILE *file;
-    size_t len = 0;
+    struct watched_thread *loop = &watchdog->loop_watched;
+    const struct progress_sample now = {
+        .moves =
+            atomic_load_explicit(&watchdog->loop_moves, memory_order_relaxed),
+        .work = budget_sample_spent(watchdog->loop_work)};
+    bool was_hung = loop->stall.reported;
 
-    (void)snprintf(path, sizeof(path), "/proc/self/task/%d/%s", tid, name);
-    file = fopen(path, "re");
-    if (file != NULL) {
-        len = fread(text, 1, size - 1, file);
-        (void)fclose(file); /* the file was only read */
+    if (now.moves != loop->seen.moves) {
+        watchdog->wakeup_ms = 0;
+    } else {
+        watchdog->wakeup_ms += watchdog->limit_ms / CHECKS;
     }
-    text[len] = '\0';
+    check_thread_progress(watchdog, loop, watchdog->loop_tid, &now);
+    if (was_hung && !loop->stall.reported) {
+        crash_record_set_hung(false);
+    }
+    if (report_is_due(watchdog, watchdog->wakeup_ms) && !loop->stall.reported &&
+        loop->stall.elapsed_ms < watchdog->limit_ms / 2) {
+        report_busy(loop, watchdog->wakeup_ms, "working");
+    }
 }
 
-static void read_progress(int tid, struct progress_sample *now)
+static void read_disk_progress(int tid, struct progress_sample *now)
 {
     char text[512];
 
@@ -122,38 +245,38 @@ static void read_progress(int tid, struct progress_sample *now)
     read_proc_file(tid, "io", text, sizeof(text));
     for (const char *at = strchr(text, ':'); at != NULL;
          at = strchr(at + 1, ':')) {
-        now->io += strtoull(at + 1, NULL, 10);
+        now->work += strtoull(at + 1, NULL, 10);
     }
 }
 
 static void check_disk_thread(struct watchdog *watchdog,
                               enum disk_thread thread)
 {
+    struct watched_thread *watched = &watchdog->disk_watched[thread];
     struct disk_progress pulse;
     struct progress_sample now = {0};
 
     disk_get_progress(watchdog->disk, thread, &pulse);
     now.moves = pulse.moves;
     if (pulse.busy) {
-        read_progress(pulse.tid, &now);
+        read_disk_progress(pulse.tid, &now);
+        check_thread_progress(watchdog, watched, pulse.tid, &now);
+    } else {
+        watched->seen = now;
+        watched->stall = (struct stall){0};
     }
-    check_thread_progress(watchdog, &watchdog->disk_watched[thread],
-                          !pulse.busy, &now);
 }
 
 static void check_all_threads(struct watchdog *watchdog)
 {
-    struct progress_sample loop = {
-        .moves =
-            atomic_load_explicit(&watchdog->loop_moves, memory_order_relaxed)};
-
-    check_thread_progress(watchdog, &watchdog->loop_watched, false, &loop);
+    check_event_loop(watchdog);
     for (size_t i = 0; i < atomic_load(&watchdog->clients_count); i++) {
         struct watched_client_thread *client = &watchdog->clients[i];
         struct progress_sample now = {.moves =
                                           atomic_load(&client->pulse->moves)};
 
-        check_thread_progress(watchdog, &client->watched, false, &now);
+        check_thread_progress(watchdog, &client->watched,
+                              atomic_load(&client->pulse->tid), &now);
     }
     if (watchdog->disk != NULL) {
         check_disk_thread(watchdog, DISK_LOG);
@@ -182,6 +305,8 @@ static void *watchdog_thread_main(void *arg)
         CHECK(pthread_mutex_unlock(&watchdog->mutex) == 0);
         if (!stopping) {
             check_all_threads(watchdog);
+        }
+        if (!stopping && !watchdog->loop_watched.stall.reported) {
             notify_send_keepalive();
         }
     }
@@ -189,12 +314,16 @@ static void *watchdog_thread_main(void *arg)
     return NULL;
 }
 
-struct watchdog *watchdog_start(struct disk *disk, int64_t limit_ms, bool fatal)
+struct watchdog *watchdog_start(struct disk *disk,
+                                const struct budget *loop_work,
+                                int64_t limit_ms, bool fatal)
 {
     struct watchdog *watchdog = MEM_NEW(struct watchdog);
 
     CHECK(limit_ms >= CHECKS);
     watchdog->disk = disk;
+    watchdog->loop_work = loop_work;
+    watchdog->loop_tid = portable_gettid();
     watchdog->limit_ms = limit_ms;
     watchdog->fatal = fatal;
     watchdog->loop_watched.name = "loop";

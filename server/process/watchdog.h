@@ -6,9 +6,18 @@
  * the stall and calls abort(). No other server can take over from a standalone
  * server, so there the watchdog only logs the stall, once per timeout period.
  *
+ * A thread is hung if it is blocked, or spins, for the whole timeout without
+ * making progress. The event loop makes progress when it completes a wake-up or
+ * charges work to its budget. A wake-up that exceeds the timeout but keeps
+ * charging work is only logged as busy. A disk operation may take any length of
+ * time as long as it reads, writes or computes.
+ *
  * Time counts only while the watchdog itself runs, so a stopped process or a
- * suspended machine is not considered hung. A disk operation may take any
- * length of time as long as it reads, writes or computes. */
+ * suspended machine is not considered hung. The time that a thread spends
+ * waiting for a CPU does not count either.
+ *
+ * The watchdog also sends the keep-alive notifications to systemd, except while
+ * the event loop is hung. */
 #ifndef CORRAL_SERVER_PROCESS_WATCHDOG_H
 #define CORRAL_SERVER_PROCESS_WATCHDOG_H
 
@@ -16,14 +25,17 @@
 #include <stdint.h>
 
 struct watchdog;
+struct budget;
 struct disk;
 struct thread_pulse;
 
 /* Starts the watchdog. Call this function on the event loop thread. limit_ms is
  * the timeout and must be at least 10. If fatal is true, a stall aborts the
- * process. disk may be NULL in tests. */
-struct watchdog *watchdog_start(struct disk *disk, int64_t limit_ms,
-                                bool fatal);
+ * process. loop_work counts the work of the event loop, and must remain valid
+ * until watchdog_stop(). disk may be NULL in tests. */
+struct watchdog *watchdog_start(struct disk *disk,
+                                const struct budget *loop_work,
+                                int64_t limit_ms, bool fatal);
 void watchdog_stop(struct watchdog *watchdog); /* accepts NULL */
 /* Adds a client thread to the watched threads. The thread must advance its
  * counter ten times a second, even when idle. pulse must remain valid until

@@ -74,7 +74,7 @@ def part_in_use(path):
 
 def is_note(name):
     """Not data."""
-    return name == 'lock' or name.endswith('.lock')
+    return name in ('lock', 'crash.record') or name.endswith('.lock')
 
 
 def flip(path, offset):

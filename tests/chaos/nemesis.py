@@ -612,7 +612,8 @@ def damage(directory, rng):
         if 'history' in below:  # history_faults.py damages that
             below.remove('history')
         files += [os.path.join(where, name) for name in names
-                  if name not in ('myid', 'lock', 'LOCK', 'reserve', 'LOG')]
+                  if name not in ('myid', 'lock', 'LOCK', 'reserve', 'LOG',
+                                  'crash.record')]
     files = sorted(f for f in files if os.path.getsize(f) > 0)
     path = rng.choice(files)
     size = os.path.getsize(path)

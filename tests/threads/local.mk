@@ -12,7 +12,8 @@ TESTS += tests/threads-watchdog
 tests_threads_watchdog_SOURCES = tests/threads/test_watchdog.c
 tests_threads_watchdog_CFLAGS = $(corral_code_cflags) -Wall -Wextra \
 	$(CORRAL_WERROR)
-tests_threads_watchdog_LDADD = server/libserver.a $(threads_libs) -lpthread
+tests_threads_watchdog_LDADD = server/libserver.a $(store_libs) $(threads_libs) \
+	-lpthread
 
 check_PROGRAMS += tests/threads-sasl
 TESTS += tests/threads-sasl

@@ -1,27 +1,32 @@
-/* The watchdog, over a loop and a disk that the test plays. A plain program:
- * Criterion cannot run under TSan.
+/* Tests the watchdog with a simulated event loop and disk thread. This is a
+ * plain program, because Criterion cannot run under TSan.
  *
- * What is claimed: a loop or a disk that stands still ends a member of an
- * ensemble, and standalone is told of each time; one that moves, one that reads
- * and writes, one that computes, and a process that was stopped are left
- * alone. */
+ * A blocked or spinning thread must abort an ensemble member, and must only be
+ * logged on a standalone server. A busy or starved thread and a stopped process
+ * must not be treated as hung. */
 #include <fcntl.h>
 #include <pthread.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "base/array_size.h"
+#include "base/budget.h"
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/log.h"
 #include "server/disk.h"
 #include "server/process/watchdog.h"
 
 #define LIMIT_MS 500
 
+static struct budget loop_work;
 static atomic_bool disk_busy;
 static atomic_int disk_tid; /* of the thread that plays it */
 
@@ -56,7 +61,8 @@ static struct watchdog *start(bool fatal)
     /* Never looked into: disk_get_progress() is ours. */
     static char disk;
 
-    return watchdog_start((struct disk *)(void *)&disk, LIMIT_MS, fatal);
+    return watchdog_start((struct disk *)(void *)&disk, &loop_work, LIMIT_MS,
+                          fatal);
 }
 
 /* The signal that ended a child which did this; 0: it went on. */
@@ -236,6 +242,107 @@ static void standalone_goes_on_with_a_slow_disk(void)
     watchdog_stop(watchdog);
 }
 
+/* The line that the watchdog must log, and how often it has done so. */
+static const char *expected_line[2];
+static atomic_int lines_seen;
+
+static void count_expected_line(void *arg, struct slice line)
+{
+    (void)arg;
+    if (memmem(line.ptr, line.len, expected_line[0],
+               strlen(expected_line[0])) != NULL &&
+        memmem(line.ptr, line.len, expected_line[1],
+               strlen(expected_line[1])) != NULL) {
+        lines_seen++;
+    }
+}
+
+/* Simulates a wake-up that repeats an action until the watchdog has logged the
+ * expected line twice. Returns the number of stalls. */
+static uint64_t repeat_until_logged(void (*action)(void), const char *event,
+                                    const char *state)
+{
+    int64_t deadline_ms = clock_monotonic_ms() + 60000;
+    struct watchdog *watchdog;
+    uint64_t stalls;
+
+    expected_line[0] = event;
+    expected_line[1] = state;
+    log_set_sink(count_expected_line, NULL);
+    watchdog = start(false);
+    while (lines_seen < 2) {
+        CHECK(clock_monotonic_ms() < deadline_ms);
+        action();
+    }
+    stalls = watchdog_stall_count(watchdog);
+    watchdog_stop(watchdog);
+    return stalls;
+}
+
+static void do_counted_work(void)
+{
+    budget_charge(&loop_work, 1);
+    rest();
+}
+
+static void spin(void)
+{
+}
+
+static void block(void)
+{
+    static const struct timespec duration = {0, 200 * 1000 * 1000};
+
+    (void)nanosleep(&duration, NULL);
+}
+
+static void a_working_loop_is_busy(void)
+{
+    CHECK(repeat_until_logged(do_counted_work, "event=busy what=loop",
+                              "state=working") == 0);
+}
+
+static void a_spinning_loop_is_hung(void)
+{
+    CHECK(repeat_until_logged(spin, "event=stalled what=loop",
+                              "state=spinning") >= 2);
+}
+
+static void a_blocked_loop_is_hung(void)
+{
+    CHECK(repeat_until_logged(block, "event=stalled what=loop",
+                              "state=blocked") >= 2);
+}
+
+static void *compete_for_cpu(void *arg)
+{
+    (void)arg;
+    while (lines_seen < 2) {
+    }
+    return NULL;
+}
+
+/* Shares one CPU among eight threads. In two timeouts, the loop then receives
+ * only a quarter of the CPU time after which it would count as spinning. */
+static void a_starved_loop_is_busy(void)
+{
+    pthread_t competitors[7];
+    cpu_set_t cpus;
+
+    CPU_ZERO(&cpus);
+    CPU_SET(sched_getcpu(), &cpus);
+    CHECK(sched_setaffinity(0, sizeof(cpus), &cpus) == 0);
+    for (size_t i = 0; i < ARRAY_SIZE(competitors); i++) {
+        CHECK(pthread_create(&competitors[i], NULL, compete_for_cpu, NULL) ==
+              0);
+    }
+    CHECK(repeat_until_logged(spin, "event=busy what=loop", "state=starved") ==
+          0);
+    for (size_t i = 0; i < ARRAY_SIZE(competitors); i++) {
+        CHECK(pthread_join(competitors[i], NULL) == 0);
+    }
+}
+
 int main(void)
 {
     /* Forks come before any thread. */
@@ -244,6 +351,10 @@ int main(void)
     CHECK(ended_by(go_on) == 0);
     CHECK(ended_by(write_slowly) == 0);
     CHECK(ended_by(compute_for_long) == 0);
+    CHECK(ended_by(a_working_loop_is_busy) == 0);
+    CHECK(ended_by(a_spinning_loop_is_hung) == 0);
+    CHECK(ended_by(a_blocked_loop_is_hung) == 0);
+    CHECK(ended_by(a_starved_loop_is_busy) == 0);
     a_stopped_process_does_not_hang();
     standalone_goes_on_with_a_slow_disk();
     (void)puts("watchdog: ok");
