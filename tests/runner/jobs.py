@@ -377,3 +377,7 @@ class Table:
             self.script('coverage-' + script_name(path), path, 'coverage')
         self.add('coverage-report', 'scripts/coverage.sh', 'coverage',
                  needs=[job.name for job in self.jobs[first:]])
+        # This job keeps its counters apart from those of the jobs above.
+        self.script('coverage-sim', 'tests/sim/coverage_report.py --build '
+                    '{build}', 'coverage', targets=['tests/corral-sim'],
+                    long_only=True)
