@@ -1,16 +1,36 @@
-/* The ops that are not durable yet. They run in two lanes, as proto/store_op.h
- * describes. After a crash any number of the waiting ops are durable, in a
- * possible order, and the others are lost. */
+/* The disk of a simulated server. Waiting operations run in two queues, as
+ * proto/store_op.h describes. Depending on the seed, either the disk model or
+ * the real store (real_store.h) executes them. After a crash, some of the
+ * waiting operations are durable, in a permitted order, and the rest are
+ * lost. */
 #include "base/check.h"
 #include "base/mem.h"
+#include "tests/sim/real_store.h"
 #include "tests/sim/sim_internal.h"
 #include "tests/support/disk_model.h"
 #include "tests/support/lanes.h"
 
 #define SLOW_WAIT_US (50 * SIM_MS)
+/* The interval of the store's maintenance, as in server/disk.c. */
+#define MAINTENANCE_US (100 * SIM_MS)
+/* Marks the stamp of a maintenance event. The other bits are the incarnation of
+ * the server. */
+#define MAINTENANCE_STAMP (UINT64_C(1) << 63)
+#define RESTART_US_MAX SIM_SECOND
+/* When the seed chooses, one seed in this many runs the real store. */
+#define REAL_STORE_ONE_IN 3
 
 struct disk {
     struct disk_model *model;
+    struct real_store *real; /* NULL if the model executes the operations */
+    uint64_t active_us;      /* the time at which the last batch completed */
+    /* The last batch. Its payloads belong to the lanes. */
+    struct store_op *batch;
+    size_t batch_capacity;
+    /* True if the real store has stopped or failed. interrupted_count is then
+     * the size of the batch that it was executing, or 0. */
+    bool exiting;
+    size_t interrupted_count;
 
     /* requested by the process */
     struct lanes lanes;
@@ -26,12 +46,42 @@ struct disk {
     size_t results_capacity;
 };
 
+static enum disk_store chosen_store = DISK_STORE_MODEL;
+
+void disk_choose_store(enum disk_store store)
+{
+    chosen_store = store;
+}
+
+/* Uses a separate generator, so that the other options of a seed do not depend
+ * on the choice. */
+void disk_draw_options(struct sim_options *options)
+{
+    struct prng prng;
+    bool drawn;
+
+    prng_init(&prng, options->seed ^ UINT64_C(0x73746f7265));
+    drawn = prng_below(&prng, REAL_STORE_ONE_IN) == 0;
+    options->real_store = chosen_store == DISK_STORE_REAL ||
+                          (chosen_store == DISK_STORE_EITHER && drawn);
+    if (options->real_store && prng_below(&prng, 8) != 0) {
+        /* One fault in 0.25 to 4 seconds, on average. */
+        options->faults.storage = UINT32_C(5000) << prng_below(&prng, 5);
+    }
+}
+
 struct disk *disk_create(struct sim *sim)
 {
     static const size_t segments[] = {1, 8, 64, 512};
     struct disk *disk = MEM_NEW(struct disk);
 
     lanes_init(&disk->lanes);
+    if (sim->options.real_store) {
+        CHECK(sim->histories == NULL);
+        disk->model = disk_model_create(0);
+        disk->real = real_store_create(sim, disk->model);
+        return disk;
+    }
     disk->model = disk_model_create(sim->options.log_segment != 0
                                         ? sim->options.log_segment
                                         : segments[draw(sim, PRNG_DISK, 0, 3)]);
@@ -44,30 +94,40 @@ void disk_destroy(struct disk *disk)
         return;
     }
     lanes_finish(&disk->lanes);
+    real_store_destroy(disk->real);
     disk_model_destroy(disk->model);
+    mem_free(disk->batch);
     mem_free(disk->results);
     mem_free(disk);
 }
 
 bool disk_idle(const struct disk *disk)
 {
-    return lanes_count(&disk->lanes) == 0;
+    return lanes_count(&disk->lanes) == 0 &&
+           (disk->real == NULL || !real_store_has_fault(disk->real));
 }
 
 void disk_wipe(struct disk *disk)
 {
-    CHECK(disk_idle(disk));
+    CHECK(lanes_count(&disk->lanes) == 0);
     disk_model_wipe(disk->model);
+    if (disk->real != NULL) {
+        real_store_wipe(disk->real);
+    }
 }
 
 const struct durable_state *disk_durable(struct disk *disk)
 {
-    return disk_model_durable(disk->model);
+    const struct durable_state *recovered =
+        disk->real == NULL ? NULL : real_store_durable(disk->real);
+
+    return recovered != NULL ? recovered : disk_model_durable(disk->model);
 }
 
 bool disk_whole(const struct disk *disk)
 {
-    return disk_model_epoch(disk->model) > 0;
+    return disk_model_epoch(disk->model) > 0 &&
+           (disk->real == NULL || !real_store_is_suspect(disk->real));
 }
 
 void disk_slow(struct disk *disk, uint64_t until_us)
@@ -78,11 +138,54 @@ void disk_slow(struct disk *disk, uint64_t until_us)
 void disk_set_low(struct disk *disk, bool low)
 {
     disk->low = low;
+    if (disk->real != NULL) {
+        real_store_fill(disk->real, low);
+    }
 }
 
 bool disk_is_low(const struct disk *disk)
 {
-    return disk->low;
+    return disk->real != NULL ? real_store_is_low(disk->real) : disk->low;
+}
+
+/* Returns true if corrald would quarantine corrupt data instead of refusing to
+ * start. */
+static bool lists_other_voter(const struct server *server)
+{
+    for (size_t i = 0; i < server->files_count; i++) {
+        if (server->files[i].id != server->number &&
+            server->files[i].weight > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void disk_inject_fault(struct sim *sim, struct prng *prng)
+{
+    struct server *server =
+        server_of(sim, 1 + (unsigned)prng_below(prng, sim->servers_count));
+
+    if (server->up && server->disk->real != NULL) {
+        real_store_inject_fault(server->disk->real, prng,
+                                lists_other_voter(server) &&
+                                    faults_may_lose(sim, server->id));
+        sim->events++;
+    }
+}
+
+static void schedule_maintenance(struct sim *sim, const struct server *server)
+{
+    sim_schedule(sim, sim->now_us + MAINTENANCE_US, EVENT_DISK, server->id, 0,
+                 MAINTENANCE_STAMP | server->incarnation);
+}
+
+void disk_open(struct sim *sim, struct server *server)
+{
+    if (server->disk->real != NULL) {
+        real_store_open(server->disk->real, server->id);
+        schedule_maintenance(sim, server);
+    }
 }
 
 void disk_hold(struct sim *sim, struct server *server, bool hold)
@@ -107,7 +210,7 @@ static void start_next(struct sim *sim, struct server *server)
                        sim->options.disk_us_max);
     bool slow_first = false;
 
-    if (disk_idle(disk)) {
+    if (lanes_count(&disk->lanes) == 0) {
         return;
     }
     if (disk->slow_next && slow_ready > 0) {
@@ -160,48 +263,111 @@ void disk_run_stopped(struct sim *sim, struct server *server,
                       const struct store_op *ops, size_t count,
                       struct store_result *results)
 {
+    struct real_store *real = server->disk->real;
+
     CHECK(!server->up);
+    if (real == NULL) {
+        for (size_t i = 0; i < count; i++) {
+            run_on_model(sim, server, &ops[i], &results[i]);
+        }
+        return;
+    }
+    real_store_fill(real, false);
+    real_store_open(real, server->id);
     for (size_t i = 0; i < count; i++) {
-        run_on_model(sim, server, &ops[i], &results[i]);
+        /* Without faults, the store fails only after a finding. */
+        (void)real_store_run(real, &ops[i], 1, &results[i]);
+    }
+    if (count > 0 && store_op_is_log(ops[count - 1].type)) {
+        (void)real_store_restart(real, NULL, 0, true);
     }
 }
 
-/* Removes count ops from the head of the lane, which form one batch. */
-static void run(struct sim *sim, struct server *server, int lane, size_t count,
-                struct store_result *results)
+static void report_durable(struct sim *sim, struct server *server,
+                           const struct store_op *op)
 {
-    struct disk *disk = server->disk;
-    const struct ring *waiting = &disk->lanes.lane[lane];
+    if (op->type != STORE_READ_LOG && op->type != STORE_READ_SNAP &&
+        op->type != STORE_READ_CLOSE) {
+        checker_durable(sim->checker, server->id, op);
+    }
+    if (sim->histories != NULL) {
+        histories_durable(sim->histories, server->id, op,
+                          disk_model_checkpoint(server->disk->model));
+    }
+}
+
+/* Gives all appends the highest committed zxid, as a batch header does. */
+static void share_committed_zxid(struct store_op *ops, size_t count)
+{
     zxid_t committed = 0;
 
     for (size_t i = 0; i < count; i++) {
-        const struct waiting *each = ring_at(waiting, i);
-        const struct store_op *op = &each->op;
-
-        if (op->type == STORE_APPEND && op->zxid_committed > committed) {
-            committed = op->zxid_committed; /* stored in the batch's header */
+        if (ops[i].type == STORE_APPEND && ops[i].zxid_committed > committed) {
+            committed = ops[i].zxid_committed;
         }
     }
     for (size_t i = 0; i < count; i++) {
-        struct waiting *each = ring_at(waiting, i);
-        struct store_op *op = &each->op;
-        bool read = op->type == STORE_READ_LOG || op->type == STORE_READ_SNAP ||
-                    op->type == STORE_READ_CLOSE;
-
-        if (op->type == STORE_APPEND) {
-            op->zxid_committed = committed;
-        }
-        run_on_model(sim, server, op, &results[i]);
-        if (!read && results[i].err == 0) {
-            checker_durable(sim->checker, server->id, op);
-        }
-        if (sim->histories != NULL && results[i].err == 0) {
-            histories_durable(sim->histories, server->id, op,
-                              disk_model_checkpoint(disk->model));
+        if (ops[i].type == STORE_APPEND) {
+            ops[i].zxid_committed = committed;
         }
     }
+}
+
+/* Executes the first count operations of the lane as one batch, and stores
+ * their results in disk->results. Returns false if the process must exit, in
+ * which case the operations remain in the lane. */
+static bool run(struct sim *sim, struct server *server, int lane, size_t count)
+{
+    struct disk *disk = server->disk;
+
+    disk->batch = mem_grow(disk->batch, &disk->batch_capacity, count,
+                           sizeof(*disk->batch));
+    disk->results = mem_grow(disk->results, &disk->results_capacity, count,
+                             sizeof(*disk->results));
     for (size_t i = 0; i < count; i++) {
+        const struct waiting *each = ring_at(&disk->lanes.lane[lane], i);
+
+        disk->batch[i] = each->op;
+    }
+    if (disk->real == NULL) {
+        share_committed_zxid(disk->batch, count);
+    } else if (!real_store_run(disk->real, disk->batch, count, disk->results)) {
+        disk->exiting = true;
+        disk->interrupted_count = count;
+        return false;
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (disk->real == NULL) {
+            run_on_model(sim, server, &disk->batch[i], &disk->results[i]);
+        }
+        if (disk->results[i].err == 0) {
+            report_durable(sim, server, &disk->batch[i]);
+        }
         lanes_pop(&disk->lanes, lane);
+    }
+    disk->active_us = sim->now_us;
+    return true;
+}
+
+/* Ends the process, which a service manager then restarts. */
+static void exit_process(struct sim *sim, struct server *server)
+{
+    server->disk->exiting = true;
+    server_die(sim, server, true);
+    sim_schedule(sim, sim->now_us + draw(sim, PRNG_DISK, 0, RESTART_US_MAX),
+                 EVENT_START, server->id, 0, 0);
+}
+
+static void maintain(struct sim *sim, struct server *server)
+{
+    struct disk *disk = server->disk;
+    bool idle = lanes_count(&disk->lanes) == 0 &&
+                disk->active_us + MAINTENANCE_US <= sim->now_us;
+
+    if (real_store_maintain(disk->real, idle)) {
+        schedule_maintenance(sim, server);
+    } else {
+        exit_process(sim, server);
     }
 }
 
@@ -211,6 +377,10 @@ void disk_event(struct sim *sim, struct server *server, uint64_t stamp)
     uint64_t incarnation = server->incarnation;
     size_t count = disk->running;
 
+    if (stamp == (MAINTENANCE_STAMP | incarnation)) {
+        maintain(sim, server);
+        return;
+    }
     if (stamp != disk->stamp || count == 0) {
         return;
     }
@@ -218,9 +388,10 @@ void disk_event(struct sim *sim, struct server *server, uint64_t stamp)
         disk->due = true;
         return;
     }
-    disk->results = mem_grow(disk->results, &disk->results_capacity, count,
-                             sizeof(*disk->results));
-    run(sim, server, disk->running_lane, count, disk->results);
+    if (!run(sim, server, disk->running_lane, count)) {
+        exit_process(sim, server);
+        return;
+    }
     disk->running = 0;
     start_next(sim, server);
     for (size_t i = 0; i < count; i++) {
@@ -231,32 +402,78 @@ void disk_event(struct sim *sim, struct server *server, uint64_t stamp)
         if (incarnation == server->incarnation) {
             server_input(sim, server, &input);
         }
-        blob_unref(disk->results[i].payload);
-        blob_unref(disk->results[i].members.payload);
+        store_result_release_blobs(&disk->results[i]);
     }
 }
 
-/* Any number of the waiting ops are durable, in the order of the requests or
- * log ops first. */
+/* Executes up to `count` waiting operations, and discards their results. The
+ * real store executes them in batches, so that a crash can tear a batch. */
+static void run_unacknowledged(struct sim *sim, struct server *server,
+                               size_t count, bool log_first)
+{
+    struct disk *disk = server->disk;
+
+    while (count > 0 && !disk->exiting) {
+        int lane = lanes_next(&disk->lanes, log_first);
+        size_t size = 1;
+
+        if (disk->real != NULL && lane == LANE_LOG) {
+            size =
+                max_size(1, min_size(count, lanes_ready(&disk->lanes, lane)));
+        }
+        (void)run(sim, server, lane, size);
+        for (size_t i = 0; i < size; i++) {
+            store_result_release_blobs(&disk->results[i]);
+        }
+        count -= size;
+    }
+}
+
+static void restart_real_store(struct sim *sim, struct server *server,
+                               bool clean)
+{
+    struct disk *disk = server->disk;
+    struct real_store_recovery recovery = real_store_restart(
+        disk->real, disk->batch, disk->interrupted_count, clean);
+
+    for (size_t i = 0; i < recovery.durable_count; i++) {
+        report_durable(sim, server, &disk->batch[i]);
+    }
+    if (recovery.quarantined) {
+        /* Unlike a new disk, the server keeps its data ID and its files. */
+        sim_trace(sim, server->id, "! quarantined");
+        sim_count(sim, "quarantines");
+        checker_wiped(sim->checker, server->id);
+    }
+    disk->exiting = false;
+    disk->interrupted_count = 0;
+}
+
+/* Executes any number of the waiting operations, either in the order of their
+ * submission or with log operations first. */
 void disk_crash(struct sim *sim, struct server *server)
 {
     struct disk *disk = server->disk;
     size_t waiting = lanes_count(&disk->lanes);
     bool log_first = draw_chance(sim, PRNG_DISK, 2);
     uint64_t kept = draw(sim, PRNG_DISK, 0, 2);
-    struct store_result result;
+    /* After SIGTERM, the real store completes its work and is closed. */
+    bool clean = disk->real != NULL && server->dying;
 
-    kept = kept == 0   ? 0
-           : kept == 1 ? waiting
-                       : draw(sim, PRNG_DISK, 0, waiting);
-    for (; kept > 0; kept--) {
-        run(sim, server, lanes_next(&disk->lanes, log_first), 1, &result);
-        blob_unref(result.payload);
-        blob_unref(result.members.payload);
+    kept = kept == 1 || clean ? waiting
+           : kept == 0        ? 0
+                              : draw(sim, PRNG_DISK, 0, waiting);
+    if (disk->real != NULL && (!clean || draw_chance(sim, PRNG_DISK, 4))) {
+        real_store_stop_soon(disk->real);
+    }
+    run_unacknowledged(sim, server, (size_t)kept, log_first);
+    if (disk->real != NULL) {
+        restart_real_store(sim, server, clean && !disk->exiting);
+    } else {
+        disk_model_process_ends(disk->model);
     }
     lanes_clear(&disk->lanes);
     disk->running = 0;
     disk->due = false;
     disk->stamp++;
-    disk_model_process_ends(disk->model);
 }

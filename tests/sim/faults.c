@@ -131,6 +131,7 @@ void sim_options_draw(uint64_t seed, struct sim_options *options)
     options->fed = prng_below(&prng, 2) == 0;
     options->unnamed = options->fed && prng_below(&prng, 2) == 0;
     draw_changes(~seed, options);
+    disk_draw_options(options);
     operators_draw_options(options);
 }
 
@@ -461,6 +462,9 @@ static void fault_do(struct sim *sim, const struct fault *fault)
         case FAULT_NEW_ENSEMBLE:
             recovery_new_ensemble(sim, &prng);
             break;
+        case FAULT_STORAGE:
+            disk_inject_fault(sim, &prng);
+            break;
         case FAULT_KINDS_COUNT:
             UNREACHABLE();
     }
@@ -620,6 +624,7 @@ static uint32_t rate_of(const struct sim_faults *faults, enum fault_kind kind)
         [FAULT_END_SESSION] = faults->end_session,
         [FAULT_SYNCS] = faults->syncs,
         [FAULT_NEW_ENSEMBLE] = faults->new_ensemble,
+        [FAULT_STORAGE] = faults->storage,
     };
 
     return rates[kind];

@@ -3,6 +3,7 @@
 check_LIBRARIES += tests/sim/libsim.a
 tests_sim_libsim_a_SOURCES = \
 	server/maintenance/new_ensemble_plan.c server/stored_sessions.c \
+	tests/sim/archive_check.c tests/sim/archive_check.h \
 	tests/sim/change.c \
 	tests/sim/checker.c tests/sim/checker.h tests/sim/checker_internal.h \
 	tests/sim/checker_lazy.c \
@@ -38,9 +39,12 @@ tests_sim_libsim_a_SOURCES = \
 	tests/sim/recovery.c \
 	tests/sim/request_fields.c tests/sim/request_fields.h \
 	tests/sim/request_gen.c tests/sim/request_gen.h \
+	tests/sim/real_store.c tests/sim/real_store.h \
 	tests/sim/runs.c tests/sim/runs.h \
 	tests/sim/server.c \
 	tests/sim/sim.c tests/sim/sim.h tests/sim/sim_internal.h \
+	tests/sim/simfs.c tests/sim/simfs.h tests/sim/simfs_internal.h \
+	tests/sim/store_oracle.c tests/sim/store_oracle.h \
 	tests/sim/trace.c \
 	tests/sim/wire.c \
 	tests/support/lanes.c tests/support/lanes.h \
@@ -48,13 +52,28 @@ tests_sim_libsim_a_SOURCES = \
 sim_libs = tests/sim/libsim.a $(text_libs) server/history/libhistory.a \
 	store/libstore.a $(replica_libs) $(LEVELDB_LIBS)
 
+# A program that uses the simulated file system needs these sources and flags.
+# Each function is listed with its large-file and _FORTIFY_SOURCE variants.
+simfs_sources = tests/sim/simfs_calls.c tests/sim/simfs_calls.h \
+	tests/sim/simfs_wrap.c
+simfs_large = fallocate fcntl fstat fstatat ftruncate lseek lstat open \
+	posix_fadvise pread pwrite readdir stat statvfs
+simfs_wrapped = $(simfs_large) $(simfs_large:%=%64) \
+	__open_2 __open64_2 __pread_chk __pread64_chk __read_chk \
+	access clock_gettime close closedir dirfd fdatasync fsync getenv geteuid \
+	getpid lchown link mkdir mkdtemp opendir read rename rmdir \
+	sync_file_range unlink usleep write
+simfs_ldflags = $(simfs_wrapped:%=-Wl,--wrap=%)
+
 check_PROGRAMS += tests/corral-sim
-tests_corral_sim_SOURCES = \
+tests_corral_sim_SOURCES = $(simfs_sources) \
 	tests/sim/forked.c tests/sim/forked.h \
 	tests/sim/main.c \
 	tests/sim/shrink.c
-tests_corral_sim_LDFLAGS = $(AM_LDFLAGS) -rdynamic
+tests_corral_sim_LDFLAGS = $(AM_LDFLAGS) -rdynamic $(simfs_ldflags)
 tests_corral_sim_LDADD = $(sim_libs)
+TESTS += tests/sim/intercepted.py
+dist_check_SCRIPTS += tests/sim/intercepted.py
 TESTS += tests/sim/seeds.sh tests/sim/findings.sh
 dist_check_SCRIPTS += tests/sim/seeds.sh tests/sim/findings.sh
 EXTRA_DIST += tests/sim/findings/subscriber_on_lagging_server.faults

@@ -17,6 +17,7 @@ struct work {
     uint64_t seeds;
     double minutes;
     bool shrink, twice, marks_required, each;
+    const char *store; /* the value of --store, or NULL */
     const char *faults_in, *faults_out;
     uint64_t base; /* the first seed of --minutes */
     struct shared *shared;
@@ -44,6 +45,7 @@ enum option_id {
     OPT_SAVE,
     OPT_MARKS,
     OPT_HISTORY,
+    OPT_STORE,
     OPT_HELP,
 };
 
@@ -66,6 +68,7 @@ static const struct option options[] = {
     {"save", required_argument, NULL, OPT_SAVE},
     {"marks-required", no_argument, NULL, OPT_MARKS},
     {"history", no_argument, NULL, OPT_HISTORY},
+    {"store", required_argument, NULL, OPT_STORE},
     {"help", no_argument, NULL, OPT_HELP},
     {NULL, 0, NULL, 0},
 };
@@ -79,6 +82,7 @@ static const char usage[] =
     "  --spares N        machines that may become members; 0: none change\n"
     "  --seconds N       of virtual time before all is healed\n"
     "  --history         each machine keeps a real history, which is checked\n"
+    "  --store real|model   always the real store, or always the disk model\n"
     "  --trace           every event as a line\n"
     "  --verbose-from N  ... from event N on\n"
     "  --until N         stop at event N\n"
@@ -94,6 +98,21 @@ static void take_signal(int number)
 {
     is_told_to_end = 1;
     (void)signal(number, SIG_DFL); /* a second signal ends it at once */
+}
+
+/* Applies --store. Returns false if its value is invalid. --history requires
+ * the disk model, because it mirrors the model to real files for LevelDB. */
+static bool choose_store(const struct work *work)
+{
+    bool real = work->store != NULL && strcmp(work->store, "real") == 0;
+
+    if (work->store == NULL && !work->plan.history) {
+        disk_choose_store(DISK_STORE_MODEL);
+        return true;
+    }
+    disk_choose_store(real ? DISK_STORE_REAL : DISK_STORE_MODEL);
+    return real ? !work->plan.history
+                : work->store == NULL || strcmp(work->store, "model") == 0;
 }
 
 static bool parse(struct work *work, int argc, char **argv)
@@ -139,6 +158,8 @@ static bool parse(struct work *work, int argc, char **argv)
             work->faults_out = optarg;
         } else if (option == OPT_MARKS) {
             work->marks_required = true;
+        } else if (option == OPT_STORE) {
+            work->store = optarg;
         } else if (option == OPT_HISTORY) {
             plan->history = true;
         } else {
@@ -215,6 +236,9 @@ static void print_replay(const struct work *work, const char *again)
     }
     if (plan->history) {
         (void)printf(" --history");
+    }
+    if (work->store != NULL) {
+        (void)printf(" --store %s", work->store);
     }
     if (again[0] != '\0') {
         (void)printf(" --faults %s", again);
@@ -357,7 +381,7 @@ int main(int argc, char **argv)
                                  .spares = -1},
                         .seeds = 1};
 
-    if (!parse(&work, argc, argv)) {
+    if (!parse(&work, argc, argv) || !choose_store(&work)) {
         (void)fputs(usage, stderr);
         return 2;
     }

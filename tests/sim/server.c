@@ -501,6 +501,7 @@ void server_start(struct sim *sim, struct server *server)
         bytes_store64(config.zab.entropy + i, prng_next(&server->prng));
     }
     config.members_text = members_text(sim, server);
+    disk_open(sim, server);
     durable = *disk_durable(server->disk);
     durable.data_id = server->data_id;
     sim_trace(sim, server->id,

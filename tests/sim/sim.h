@@ -58,6 +58,9 @@ struct sim_faults {
     /* A majority is lost, and one survivor forms a new ensemble. This requires
      * spares and is not supported with histories. */
     uint32_t new_ensemble;
+    /* The real store crashes in a system call, gets EIO, or reads corrupt
+     * data. */
+    uint32_t storage;
     uint64_t from_us; /* start of faults */
     bool split_bytes; /* frames arrive in small pieces, some of one byte */
 };
@@ -103,6 +106,9 @@ struct sim_options {
     bool clients_idle;
     /* Messages and ends of connections are never delayed. */
     bool prompt;
+    /* The servers run store/ on a simulated file system instead of the disk
+     * model. The program must be linked with simfs_ldflags. */
+    bool real_store;
     /* Each machine keeps a real history below this directory; or NULL. */
     const char *history_dir;
     bool keep_lines;     /* for sim_expect() */

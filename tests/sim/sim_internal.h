@@ -166,6 +166,7 @@ enum fault_kind {
     FAULT_END_SESSION,
     FAULT_SYNCS,
     FAULT_NEW_ENSEMBLE,
+    FAULT_STORAGE,
     FAULT_KINDS_COUNT,
 };
 
@@ -382,6 +383,15 @@ void sim_conns_serving(struct sim *sim, struct server *server);
 bool sim_conn_blocked(const struct wire *wire, unsigned part);
 
 /* ---- disk.c */
+enum disk_store { DISK_STORE_MODEL, DISK_STORE_REAL, DISK_STORE_EITHER };
+/* Selects the implementation that sim_options_draw() chooses in this process.
+ * The default is the model, which needs no special linker flags. */
+void disk_choose_store(enum disk_store store);
+void disk_draw_options(struct sim_options *options);
+/* Opens the store for a process that is starting. */
+void disk_open(struct sim *sim, struct server *server);
+/* Injects a storage fault into the real store of a random server. */
+void disk_inject_fault(struct sim *sim, struct prng *prng);
 struct disk *disk_create(struct sim *sim);
 void disk_destroy(struct disk *disk); /* disk may be NULL */
 const struct durable_state *disk_durable(struct disk *disk);

@@ -292,7 +292,8 @@ static void purge(struct disk_model *model, zxid_t up_to)
     while (model->log_first + gone < model->log_count &&
            model->log[model->log_first + gone].zxid <= up_to) {
         gone++;
-        if ((model->log_dropped + gone) % model->segment == 0) {
+        if (model->segment == 0 ||
+            (model->log_dropped + gone) % model->segment == 0) {
             end = gone;
         }
     }
@@ -412,7 +413,8 @@ static int write_checkpoint(struct disk_model *model, const struct store_op *op)
     buf_deinit(&model->parts);
     buf_append(&model->changes, blob_bytes(op->payload));
     model->changed = op->zxid;
-    if (model->changed - model->checkpoint >= model->segment) {
+    if (model->segment != 0 &&
+        model->changed - model->checkpoint >= model->segment) {
         flush(model);
     }
     return 0;
@@ -642,6 +644,25 @@ const char *disk_model_do(struct disk_model *model, const struct store_op *op,
             break;
     }
     return why;
+}
+
+zxid_t disk_model_floor(const struct disk_model *model)
+{
+    return model->floor;
+}
+
+void disk_model_flush_if_at(struct disk_model *model, zxid_t zxid)
+{
+    if (model->changed == zxid) {
+        flush(model);
+    }
+}
+
+bool disk_model_purge_exactly(struct disk_model *model, zxid_t zxid)
+{
+    CHECK(model->segment == 0);
+    purge(model, zxid);
+    return model->floor == zxid;
 }
 
 /* ---- what tests break */

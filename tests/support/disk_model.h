@@ -6,7 +6,8 @@
 
 struct disk_model;
 
-/* segment: records of the log that are purged together. */
+/* segment is the number of log records that are purged together. If it is 0,
+ * the caller decides when the log is purged and the checkpoint is flushed. */
 struct disk_model *disk_model_create(size_t segment);
 void disk_model_destroy(struct disk_model *model); /* NULL is fine */
 void disk_model_wipe(struct disk_model *model);
@@ -23,6 +24,13 @@ disk_model_checkpoint(const struct disk_model *model); /* the durable one */
  */
 const char *disk_model_do(struct disk_model *model, const struct store_op *op,
                           struct store_result *result);
+
+/* Returns the zxid after which the log begins. */
+zxid_t disk_model_floor(const struct disk_model *model);
+/* Makes the buffered checkpoints durable if the latest one is at zxid. */
+void disk_model_flush_if_at(struct disk_model *model, zxid_t zxid);
+/* Purges the log up to zxid. Returns false if zxid was not in the log. */
+bool disk_model_purge_exactly(struct disk_model *model, zxid_t zxid);
 
 /* What tests look at and break. */
 size_t disk_model_log_count(const struct disk_model *model);
