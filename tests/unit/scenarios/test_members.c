@@ -1,6 +1,7 @@
 /* Members that change, against the schedules that break a simpler way: each
  * rule of docs/internals/zab.md#members has one. */
 #include <criterion/criterion.h>
+#include <string.h>
 
 #include "tests/unit/scenarios/scenario.h"
 
@@ -65,6 +66,16 @@ static void part(struct sim *sim, unsigned a, unsigned b, unsigned c,
     sim_cut(sim, a, d);
     sim_cut(sim, b, c);
     sim_cut(sim, b, d);
+}
+
+/* Runs until the invariant is violated, and frees the simulation. */
+static void expect_finding(struct sim *sim, const char *invariant)
+{
+    (void)sim_run(sim, 5 * SIM_SECOND);
+    cr_assert_not_null(sim_finding(sim), "%s was not violated", invariant);
+    cr_assert_not_null(strstr(sim_finding(sim), invariant), "%s",
+                       sim_finding(sim));
+    sim_destroy(sim);
 }
 
 /* The record reaches the new members only, and its leader dies. */
@@ -185,6 +196,30 @@ Test(members, who_was_the_only_voter_does_not_lead_alone)
     scenario_finish(sim);
 }
 
+/* Shows the limit of the rule Founders, which tests/model states as an
+ * assumption. With an empty disk and a configuration that lists no other voter,
+ * a server cannot know that its ensemble exists. */
+Test(members, emptied_founder_needs_the_current_configuration)
+{
+    struct sim_options options;
+    struct sim *sim;
+
+    scenario_options(&options, 1, 0, 1);
+    options.spares = 2;
+    options.old_files = true;
+    sim = scenario_start_with(&options);
+    arrive(sim, 2, 2);
+    arrive(sim, 3, 3);
+    change(sim, 1, 2, 3);
+    scenario_run_ms(sim, 1000);
+    sim_crash(sim, 1);
+    sim_wipe(sim, 1);
+    sim_isolate(sim, 1);
+    cr_assert_null(sim_finding(sim), "%s", sim_finding(sim));
+    sim_restart(sim, 1);
+    expect_finding(sim, "Leadership");
+}
+
 /* Another machine has its number; then it is switched on again, beside a member
  * that lags. */
 Test(members, a_machine_that_was_replaced_has_no_vote)
@@ -208,6 +243,30 @@ Test(members, a_machine_that_was_replaced_has_no_vote)
     scenario_run_ms(sim, 5000);
     cr_assert_eq(sim_leader(sim), 0);
     scenario_finish(sim);
+}
+
+/* Shows the limit of the rule OwnData, which tests/model states as an
+ * assumption. The replacement of a voter without a recorded data ID votes at
+ * once, so the old machine must not return while another voter lags. */
+Test(members, replaced_voter_without_a_data_id_must_stay_off)
+{
+    struct sim *sim = begin(3, 1, 1);
+    unsigned leader = sim_leader(sim);
+    unsigned gone = scenario_other_server(sim, leader, 0);
+    unsigned late = scenario_other_server(sim, leader, gone);
+
+    sim_crash(sim, gone);
+    scenario_run_ms(sim, 5000);
+    arrive(sim, 4, gone);
+    sim_isolate(sim, late);
+    scenario_connect(sim, 0, leader);
+    scenario_create_znodes(sim, 0, "/n", 3);
+    sim_crash(sim, leader);
+    sim_crash(sim, 4);
+    cr_assert_null(sim_finding(sim), "%s", sim_finding(sim));
+    sim_restart(sim, gone);
+    sim_join(sim, late, gone);
+    expect_finding(sim, "CommittedLost");
 }
 
 /* It is switched on again, and takes the link of the machine in its place. The
