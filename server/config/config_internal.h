@@ -141,6 +141,9 @@ bool config_line_is_comment(struct slice line); /* also true for a blank line */
 bool config_line_continues(struct slice line);
 /* Splits text into key-value pairs and adds them to parser->entries. */
 void config_text_split(struct config_parser *parser, struct slice text);
+/* Parses the first setting in text, up to any invalid escape sequence. The
+ * caller must free the key and the value of the result. */
+struct config_entry config_text_first_entry(struct slice text);
 
 /* Removes the entries at index `from` or later that have the prefix
  * "zookeeper." and could weaken security or durability. Logs a warning for each

@@ -1,67 +1,62 @@
 /* Rewrites zoo.cfg after a membership change, as ZooKeeper's reconfig does.
  * Unlike ZooKeeper, it preserves all other lines, including comments. */
-#include <stdio.h>
 #include <string.h>
 
 #include "base/array_size.h"
+#include "base/mem.h"
+#include "base/parse.h"
+#include "base/text.h"
 #include "base/text_file.h"
 #include "server/config/config_internal.h"
 
-static bool line_sets_key(struct slice line, const char *key)
-{
-    static const char zookeeper[] = "zookeeper.";
-    size_t len = strlen(key);
-
-    while (line.len > 0 && (*line.ptr == ' ' || *line.ptr == '\t')) {
-        line = slice_after(line, 1);
-    }
-    if (line.len > sizeof(zookeeper) &&
-        memcmp(line.ptr, zookeeper, sizeof(zookeeper) - 1) == 0) {
-        line = slice_after(line, sizeof(zookeeper) - 1);
-    }
-    return line.len > len && memcmp(line.ptr, key, len) == 0 &&
-           (key[len - 1] == '.' || strchr("=: \t", line.ptr[len]) != NULL);
-}
-
-/* Returns true if the line sets clientPort to a port other than the one in this
- * server's line. The server line takes precedence, and a conflicting value
+/* Returns true if the entry sets clientPort to a port other than the one in
+ * this server's line. The server line takes precedence, and a conflicting value
  * would be an error. */
-static bool is_conflicting_client_port(struct slice line, uint16_t port)
+static bool is_conflicting_client_port(const struct config_entry *entry,
+                                       uint16_t port)
 {
-    char text[8];
-    int len = snprintf(text, sizeof(text), "%u", port);
+    uint16_t given;
 
-    while (line.len > 0 && line.ptr[line.len - 1] <= ' ') {
-        line.len--;
-    }
-    return port != 0 && line_sets_key(line, "clientPort") &&
-           (line.len < (size_t)len + 1 ||
-            memcmp(line.ptr + line.len - len, text, (size_t)len) != 0 ||
-            strchr("=: \t", line.ptr[line.len - (size_t)len - 1]) == NULL);
+    return port != 0 && strcmp(entry->key, "clientPort") == 0 &&
+           (!parse_port(slice_from_text(entry->value), &given) ||
+            given != port);
 }
 
-static bool should_drop_line(struct slice line, const struct server_line *own,
-                             bool all)
+static bool is_replaced(const struct config_entry *entry,
+                        const struct server_line *own, bool all)
 {
-    static const char *const keys[] = {"server.", "group.", "weight.",
-                                       "dynamicConfigFile", "peerType"};
+    static const char *const prefixes[] = {"server.", "group.", "weight."};
 
-    for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
-        if (line_sets_key(line, keys[i])) {
+    for (size_t i = 0; i < ARRAY_SIZE(prefixes); i++) {
+        if (text_starts_with(entry->key, prefixes[i])) {
             return true;
         }
     }
-    if (all && line_sets_key(line, "quorumListenOnAllIPs")) {
+    if (text_has_word("dynamicConfigFile peerType", entry->key) ||
+        (all && strcmp(entry->key, "quorumListenOnAllIPs") == 0)) {
         return true;
     }
     if (own->client_host != NULL &&
         !config_is_wildcard_address(own->client_host) &&
-        line_sets_key(line, "clientPortAddress")) {
+        strcmp(entry->key, "clientPortAddress") == 0) {
         /* Drop clientPortAddress, because it could conflict with the client
          * address in the server line. */
         return true;
     }
-    return is_conflicting_client_port(line, own->client_port);
+    return is_conflicting_client_port(entry, own->client_port);
+}
+
+/* Returns true if the setting at the start of text must be removed. */
+static bool should_drop_setting(struct slice text,
+                                const struct server_line *own, bool all)
+{
+    struct config_entry entry = config_text_first_entry(text);
+    bool replaced = is_replaced(&entry, own, all);
+
+    explicit_bzero(entry.value, strlen(entry.value)); /* It may be a secret. */
+    mem_free(entry.key);
+    mem_free(entry.value);
+    return replaced;
 }
 
 void config_edit_members(struct slice text, const char *dynamic,
@@ -75,7 +70,7 @@ void config_edit_members(struct slice text, const char *dynamic,
         bool is_comment = !continues && config_line_is_comment(line);
 
         if (!continues) {
-            dropped = !is_comment && should_drop_line(line, own, all);
+            dropped = !is_comment && should_drop_setting(whole, own, all);
         }
         continues = !is_comment && config_line_continues(line);
         if (!dropped) {

@@ -163,13 +163,26 @@ static bool parse_key(struct slice *s, struct buf *key)
     return true;
 }
 
-/* Adds an entry. The key and the value are trimmed, as in ZooKeeper's
+/* Splits a logical line into its key and its value. Returns false for an
+ * invalid \u escape. */
+static bool parse_key_and_value(struct slice line, struct buf *key,
+                                struct buf *value)
+{
+    bool ok = parse_key(&line, key);
+
+    while (ok && line.len > 0) {
+        ok = unescape_char(&line, value);
+    }
+    return ok;
+}
+
+/* Returns a new entry. The key and the value are trimmed, as in ZooKeeper's
  * QuorumPeerConfig. */
-static void add_entry(struct config_parser *parser, const struct buf *key,
-                      const struct buf *value, size_t line)
+static struct config_entry make_entry(const struct buf *key,
+                                      const struct buf *value)
 {
     static const char prefix[] = "zookeeper.";
-    struct config_entry entry = {.file = parser->name, .line = line};
+    struct config_entry entry = {0};
     char *name = text_copy(slice_trim(buf_bytes(key)));
     bool prefixed = strncmp(name, prefix, sizeof(prefix) - 1) == 0;
 
@@ -177,6 +190,16 @@ static void add_entry(struct config_parser *parser, const struct buf *key,
     entry.prefixed = prefixed;
     mem_free(name);
     entry.value = text_copy(slice_trim(buf_bytes(value)));
+    return entry;
+}
+
+static void add_entry(struct config_parser *parser, const struct buf *key,
+                      const struct buf *value, size_t line)
+{
+    struct config_entry entry = make_entry(key, value);
+
+    entry.file = parser->name;
+    entry.line = line;
     parser->entries = mem_grow(parser->entries, &parser->entries_capacity,
                                parser->entries_count + 1, sizeof(entry));
     parser->entries[parser->entries_count++] = entry;
@@ -211,13 +234,9 @@ static void report_unprintable_key(struct config_parser *parser, size_t line,
 static void parse_entry(struct config_parser *parser,
                         const struct logical_line *logical)
 {
-    struct slice rest = buf_bytes(&logical->text);
     struct buf key = {0}, value = {0};
-    bool ok = parse_key(&rest, &key);
+    bool ok = parse_key_and_value(buf_bytes(&logical->text), &key, &value);
 
-    while (ok && rest.len > 0) {
-        ok = unescape_char(&rest, &value);
-    }
     if (!ok) {
         config_error(parser, logical->line,
                      "invalid escape sequence: \\u must be followed by four "
@@ -275,6 +294,22 @@ void config_text_split(struct config_parser *parser, struct slice text)
         parse_entry(parser, &logical);
     }
     buf_deinit(&logical.text);
+}
+
+struct config_entry config_text_first_entry(struct slice text)
+{
+    struct properties_reader reader = {.rest = text};
+    struct logical_line logical = {{0}, 0};
+    struct buf key = {0}, value = {0};
+    struct config_entry entry;
+
+    (void)read_logical_line(&reader, &logical);
+    (void)parse_key_and_value(buf_bytes(&logical.text), &key, &value);
+    entry = make_entry(&key, &value);
+    buf_wipe(&logical.text);
+    buf_wipe(&value);
+    buf_deinit(&key);
+    return entry;
 }
 
 void config_text_print(const char *key, struct slice text, struct buf *out)

@@ -309,6 +309,10 @@ Test(server_config_ensemble, a_dynamic_file_takes_the_place_of_server_lines)
         {"a=C:\\\\\nserver.1=a:1:2\n", "a=C:\\\\\n"},
         {"a=1,\\\nserver.1\n", "a=1,\\\nserver.1\n"},
         {"a=1\\", "a=1\\\n\n"},
+        /* Keys are recognized in every spelling that the parser accepts. */
+        {"\fserver.1=a:1:2\nserver\\.2=b:1:2\nser\\\n ver.3=c:1:2\n", ""},
+        {"\\u0070eerType\fobserver\nclientPort\\\n=2181\npeerTypes=1\n",
+         "peerTypes=1\n"},
     };
 
     struct server_line own = {0};
