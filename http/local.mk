@@ -23,6 +23,7 @@ http_libgateway_a_SOURCES = \
 	http/gateway/children.c \
 	http/gateway/conditions.c \
 	http/gateway/ensemble.c \
+	http/gateway/etag.c http/gateway/etag.h \
 	http/gateway/fences.c \
 	http/gateway/find.c \
 	http/gateway/gateway.c http/gateway/gateway.h \

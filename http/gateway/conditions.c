@@ -12,20 +12,11 @@
  * weaken tags when they compress a response, but the tags still identify the
  * content. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "client-lib/reason.h"
+#include "http/gateway/etag.h"
 #include "http/gateway/gateway_internal.h"
-
-enum { ETAG_NUMBERS = 4 };
-
-struct etag {
-    int64_t numbers[ETAG_NUMBERS];
-    /* how many entries of numbers are set, or 0 if the tag is not in the
-     * gateway's format */
-    size_t count;
-};
 
 static struct etag etag_from_stat(enum etag_subject what,
                                   const struct corral_stat *stat)
@@ -48,61 +39,6 @@ void call_add_etag(struct call *call, enum etag_subject what,
                    (long long)tag.numbers[0], (long long)tag.numbers[1],
                    (long long)tag.numbers[2], (long long)tag.numbers[3]);
     http_add_header(call->request, "ETag", text);
-}
-
-/* Parses the hyphen-separated numbers between text and end into tag. Sets
- * tag->count to 0 if the text has another format. */
-static void parse_etag_numbers(const char *text, const char *end,
-                               struct etag *tag)
-{
-    tag->count = 0;
-    for (size_t count = 0; count < ETAG_NUMBERS; count++) {
-        size_t digits = strspn(text, "0123456789");
-
-        if (digits == 0 || digits > 18) {
-            return;
-        }
-        tag->numbers[count] = strtoll(text, NULL, 10);
-        text += digits;
-        if (text == end) {
-            tag->count = count + 1;
-            return;
-        }
-        if (*text++ != '-') {
-            return;
-        }
-    }
-}
-
-/* Parses the next entity tag of a comma-separated list, and advances *list past
- * it. Returns false at the end of the list or on a syntax error. After a syntax
- * error, *list is not at the end of the string. */
-static bool parse_next_etag(const char **list, struct etag *tag)
-{
-    const char *at = *list + strspn(*list, ", \t"), *end;
-
-    *list = at;
-    at += strncmp(at, "W/", 2) == 0 ? 2 : 0;
-    end = *at == '"' ? strchr(at + 1, '"') : NULL;
-    if (end == NULL) {
-        return false;
-    }
-    parse_etag_numbers(at + 1, end, tag);
-    *list = end + 1;
-    /* strchr() also matches the terminating NUL. */
-    return strchr(", \t", **list) != NULL;
-}
-
-static bool is_valid_etag_list(const char *list)
-{
-    struct etag tag;
-
-    if (strcmp(list, "*") == 0) {
-        return true;
-    }
-    while (parse_next_etag(&list, &tag)) {
-    }
-    return *list == '\0';
 }
 
 /* Returns true if tag matches current, the znode's current entity tag. Compares
@@ -134,7 +70,7 @@ static bool header_matches_etag(const struct call *call, const char *header,
         if (strcmp(list, "*") == 0) {
             return true;
         }
-        while (parse_next_etag(&list, &tag)) {
+        while (etag_parse_next(&list, &tag)) {
             if (etag_matches(&tag, current, compare_all)) {
                 return true;
             }
@@ -159,7 +95,7 @@ static bool validate_condition_headers(struct call *call)
         for (size_t i = 0;
              (list = http_header_at(call->request, headers[h], i)) != NULL;
              i++) {
-            if (!is_valid_etag_list(list)) {
+            if (!etag_list_is_valid(list)) {
                 http_error(call->request, 400, "BAD_ARGUMENTS",
                            "invalid %s header: expected * or a list of quoted "
                            "versions or entity tags, such as \"3\"",
@@ -235,7 +171,7 @@ static bool parse_version_parameter(struct call *call, struct etag *tag)
     if (text == NULL || strcmp(text, "-1") == 0) {
         return true;
     }
-    parse_etag_numbers(text, text + strlen(text), tag);
+    etag_parse_numbers(text, text + strlen(text), tag);
     if (tag->count == 0 || tag->numbers[0] > INT32_MAX) {
         call_refuse(call, 400, "BAD_ARGUMENTS",
                     "invalid value for parameter version: expected an integer "
@@ -261,7 +197,7 @@ static bool conditions_to_version(const struct call *call,
     if (match == NULL || strcmp(match, "*") == 0) {
         return true;
     }
-    if (wanted->count == 0 && parse_next_etag(&match, &tag) && *match == '\0' &&
+    if (wanted->count == 0 && etag_parse_next(&match, &tag) && *match == '\0' &&
         tag.count == 1 && tag.numbers[0] <= INT32_MAX &&
         http_header_at(call->request, "If-Match", 1) == NULL) {
         *version = (int32_t)tag.numbers[0];
