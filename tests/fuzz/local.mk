@@ -37,11 +37,12 @@ fuzz_config_libs = server/libserver.a $(import_libs) $(threads_libs) \
 # objects of the command-line tool, which has no library.
 fuzz_parsers_sources = \
 	tests/fuzz/parsers/base_text.c \
-	tests/fuzz/parsers/cli_files.c \
+	tests/fuzz/parsers/cli_input.c \
 	tests/fuzz/parsers/cli_text.c \
 	tests/fuzz/parsers/client_text.c \
 	tests/fuzz/parsers/migration.c \
 	tests/fuzz/parsers/sasl.c \
+	tests/fuzz/parsers/server_text.c \
 	tests/fuzz/parsers/store_files.c \
 	tests/fuzz/parsers/targets.c tests/fuzz/parsers/targets.h \
 	tests/fuzz/parsers/targets.def \
@@ -52,13 +53,14 @@ fuzz_parsers_libs = \
 	tools/corral-security_options.$(OBJEXT) \
 	tools/corral/backup/corral-backup_file.$(OBJEXT) \
 	tools/corral/backup/corral-export_format.$(OBJEXT) \
+	tools/corral/corral-args.$(OBJEXT) \
 	tools/corral/corral-names.$(OBJEXT) \
 	tools/corral/corral-settings.$(OBJEXT) \
 	tools/corral/corral-text.$(OBJEXT) \
 	tools/corral/corral-text_file.$(OBJEXT) \
 	tools/corral/corral-user_files.$(OBJEXT) \
 	tools/corral/migrate/corral-log.$(OBJEXT) \
-	tools/container/libcontainer.a $(server_libs)
+	tools/container/libcontainer.a tools/guard/libguard.a $(server_libs)
 EXTRA_DIST += tests/fuzz/README
 
 if UNIT_TESTS

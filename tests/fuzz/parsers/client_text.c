@@ -1,9 +1,11 @@
-/* Fuzzes the parsers of the client library and of the administration code. */
+/* Fuzzes the parsers of the client library, the guard and the administration
+ * code. */
 #include <cJSON.h>
 #include <inttypes.h>
 #include <time.h>
 
 #include "base/array_size.h"
+#include "base/bytes.h"
 #include "base/parse.h"
 #include "client-lib/admin/diagnose.h"
 #include "client-lib/admin/fence_list.h"
@@ -16,6 +18,7 @@
 #include "proto/path.h"
 #include "proto/session_file.h"
 #include "tests/fuzz/parsers/targets.h"
+#include "tools/guard/frames.h"
 
 #define NOW_MS INT64_C(1769869800000)
 
@@ -168,6 +171,46 @@ const struct fuzz_target fuzz_session_file = {
     .texts = FUZZ_TEXTS(
         "corral sessions 1\ninode 7\nboot 0a-1b\ncommand a b\nprocess 12 34\n"
         "port 2\nsession 0x1f 00112233445566778899aabbccddeeff 4000\r\nend\n")};
+
+/* ---- The guard must find the head of every frame that it relays. The first
+ * byte selects the size of the pieces in which the stream arrives. */
+
+static void run_guard_frames(struct slice input)
+{
+    size_t piece_size = 1 + (size_t)fuzz_take_byte(&input);
+    struct frames frames = {0};
+    uint64_t next = 0; /* The offset of the next frame. */
+
+    for (size_t at = 0; at < input.len; at += piece_size) {
+        struct slice piece =
+            slice_make(input.ptr + at, min_size(piece_size, input.len - at));
+
+        while (frames_next_head(&frames, &piece)) {
+            struct slice head = frames_head(&frames);
+            uint32_t len;
+
+            CHECK(next + 4 + head.len <= input.len);
+            len = bytes_load32(input.ptr + next);
+            CHECK(head.len == min_size(len, FRAMES_HEAD_MAX - 4));
+            CHECK(
+                slice_starts_with(slice_after(input, (size_t)next + 4), head));
+            next += 4 + (uint64_t)len;
+        }
+        CHECK(piece.len == 0);
+    }
+    CHECK(frames_at_boundary(&frames) == (next == input.len));
+}
+
+static void seed_guard_frames(fuzz_seed_fn *give, void *arg)
+{
+    /* Frames of 70, 0 and 2 bytes. */
+    static const uint8_t input[85] = {2, [4] = 70, [82] = 2};
+
+    give(arg, slice_make(input, sizeof(input)));
+}
+
+const struct fuzz_target fuzz_guard_frames = {.run = run_guard_frames,
+                                              .seeds = seed_guard_frames};
 
 /* ---- The replies of three servers to four-letter commands, separated by "|",
  * must yield a consistent diagnosis. */

@@ -1,6 +1,8 @@
-/* Fuzzes the readers of the files and the script output that the command-line
- * tool processes. This file replaces the tool's error reporting, so that the
- * targets can check that each failure is reported exactly once. */
+/* Fuzzes the parsers of the arguments, files and script output that the
+ * command-line tool processes. This file replaces the tool's output and its
+ * global options, so that the targets can check that each failure is reported
+ * exactly once, and so that no input makes the tool open a file. */
+#include <limits.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <zlib.h>
@@ -18,6 +20,7 @@
 #include "tools/corral/migrate/migrate.h"
 #include "tools/corral/output.h"
 #include "tools/corral/settings.h"
+#include "tools/corral/text.h"
 
 static unsigned errors_reported;
 
@@ -39,6 +42,102 @@ int cli_error_about(const struct cli *cli, int status, const char *text,
 {
     return cli_error(cli, status, "%s: %s", text, about);
 }
+
+void cli_notice(const struct cli *cli, const char *format, ...)
+{
+    (void)cli;
+    CHECK(format[0] != '\0');
+}
+
+bool cli_wants_json(const struct cli *cli)
+{
+    return cli->json;
+}
+
+void cli_print_usage(const struct cli *cli, const struct cli_command *command,
+                     FILE *file)
+{
+    CHECK(!cli->json && command != NULL && file == stderr);
+}
+
+void cli_help(const struct cli *cli, const struct cli_command *command)
+{
+    (void)cli;
+    CHECK(command != NULL);
+}
+
+/* ---- The options and arguments of a command must satisfy its definition. */
+
+const struct cli_option cli_global_options[] = {
+    {CLI_OPTION_GLOBAL + 'h', "help", .value = NULL},
+    {CLI_OPTION_GLOBAL + 'j', "json", .value = NULL},
+    {CLI_OPTION_GLOBAL + 's', "servers", .value = "HOSTS"},
+    {0}};
+
+int cli_apply_global_option(struct cli *cli, int id, char *value)
+{
+    CHECK((id == CLI_OPTION_GLOBAL + 's') == (value != NULL));
+    cli->hosts = value != NULL ? value : cli->hosts;
+    cli->json |= id == CLI_OPTION_GLOBAL + 'j';
+    return CLI_OK;
+}
+
+static const struct cli_option sample_options[] = {
+    CLI_CREATE_OPTIONS,
+    CLI_VERSION_OPTION("znode"),
+    CLI_WAIT_OPTION(""),
+    CLI_AT_OPTION,
+    {'l', "list", "A,B", .type = CLI_LIST},
+    {'z', "size", "N", .type = CLI_SIZE_LIMIT},
+    {'k', "kind", "KIND", CLI_CHOICE, .choices = FUZZ_TEXTS("a", "b")},
+    {0}};
+
+static void check_arguments(const struct cli_args *args)
+{
+    CHECK(args->count >= 1 && args->count <= 2);
+    CHECK(args->command == NULL || args->command[0] != NULL);
+    CHECK(!cli_has_opt(args, 'e') || !cli_has_opt(args, 't'));
+    CHECK(cli_opt_number(args, 't', 1) >= 1);
+    CHECK(cli_opt_number(args, 't', 1) <= CLI_TTL_MAX_MS);
+    CHECK(cli_opt_number(args, 'v', 0) >= -1);
+    CHECK(cli_opt_number(args, 'v', 0) <= INT_MAX);
+    CHECK(cli_opt_number(args, 'k', 0) <= 1);
+    CHECK(cli_opt_number(args, 'z', 0) >= 0 && args->wait_ms >= -1);
+}
+
+static void run_arguments(char *text)
+{
+    static const struct cli_command command = {.name = "sample",
+                                               .options = sample_options,
+                                               .words_min = 1,
+                                               .words_max = 2,
+                                               .flags = CLI_RUNS};
+    struct cli cli = {0};
+    struct cli_words words;
+    struct cli_args args;
+    const char *reason;
+    int status, used;
+
+    if (cli_words_split(text, &words, &reason) != 0) {
+        return;
+    }
+    errors_reported = 0;
+    status = cli_globals_parse(&cli, words.items, words.count, &used);
+    if (status == CLI_OK) {
+        status = cli_args_parse(&cli, &command, words.items + used,
+                                words.count - used, &args);
+    }
+    CHECK(errors_reported == (status == CLI_USAGE));
+    if (status == CLI_OK) {
+        check_arguments(&args);
+    }
+    cli_words_deinit(&words);
+}
+
+const struct fuzz_target fuzz_arguments = {
+    .run_text = run_arguments,
+    .texts = FUZZ_TEXTS("-s h /a -est1s --json -v -1 -5 --wait=30d -- ls -l",
+                        "/a --at 4294967297 -l a --size 1k -ka -z 0x1")};
 
 /* ---- The per-user configuration file must yield usable settings. It is
  * applied without credentials, so that no other file is opened. */
