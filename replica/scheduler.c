@@ -11,8 +11,8 @@ bool scheduler_has_work(const struct replica *r)
             from_learners_queue_is_ready(r)) ||
            role_can_begin(r) || members_change_needs_finalizing(r) ||
            r->conns.unwatched.count > 0 || !list_empty(&r->conns.job_waiters) ||
-           linear_round_due(r) || admin_query_due(r) ||
-           r->scheduler.cleanup_due ||
+           !list_empty(&r->conns.read_waiters) || linear_round_due(r) ||
+           admin_query_due(r) || r->scheduler.cleanup_due ||
            (r->checkpoint.dirty_since_ms != 0 && checkpoint_due(r));
 }
 
@@ -125,8 +125,11 @@ static bool task_is_ready(const struct replica *r, enum task task)
         case TASK_CLEANUP:
             return r->scheduler.cleanup_due;
         case TASK_LEARNERS:
-            return from_learners_queue_is_ready(r);
+            return from_learners_queue_is_ready(r) &&
+                   !(r->scheduler.inboxes_first && r->conns.inboxes_wake);
         case TASK_READS:
+            return !list_empty(&r->conns.read_waiters);
+        case TASK_NEXT_JOB:
             return !list_empty(&r->conns.job_waiters) && job_may_begin(r);
         case TASK_INBOXES:
             return r->conns.inboxes_wake;
@@ -162,11 +165,18 @@ static void run_task(struct replica *r, enum task task)
             break;
         case TASK_LEARNERS:
             from_learners_process_queue(r);
+            r->scheduler.inboxes_first = !propose_accepts_requests(r);
             break;
         case TASK_READS:
+            replies_resume_deferred_reads(r);
+            break;
+        case TASK_NEXT_JOB:
             replies_resume_next_conn(r);
             break;
         case TASK_INBOXES:
+            if (r->scheduler.inboxes_first && propose_accepts_requests(r)) {
+                r->scheduler.inboxes_first = false;
+            }
             admit_waiting_frames(r);
             break;
         case TASK_LINEAR:

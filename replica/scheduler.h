@@ -23,6 +23,7 @@ enum task {
     TASK_CLEANUP,   /* expires sessions and deletes containers */
     TASK_LEARNERS,  /* handles requests that other servers have forwarded */
     TASK_READS,     /* resumes reads that had to wait */
+    TASK_NEXT_JOB,  /* begins a long read that had to wait */
     TASK_INBOXES,   /* handles frames that had to wait */
     TASK_LINEAR,    /* begins a round of linearizable reads */
     TASK_UNWATCH,   /* removes the watches of closed connections */
@@ -39,6 +40,11 @@ struct scheduler {
      * prepared. TASK_CLEANUP must then run the periodic cleanup later, because
      * the cleanup proposes transactions. */
     bool cleanup_due;
+    /* True if forwarded requests have filled the leader's capacity for
+     * proposals. The leader's own clients are then served first when there is
+     * capacity again. Otherwise they could wait forever, because TASK_COMMITTED
+     * frees the capacity and TASK_LEARNERS precedes TASK_INBOXES. */
+    bool inboxes_first;
 };
 
 /* Returns true if any task may have work. The check is cheap enough to follow

@@ -12,6 +12,7 @@ void conns_init(struct replica *r, uint64_t seed)
     list_init(&r->conns.inboxes);
     list_init(&r->conns.writers);
     list_init(&r->conns.paused);
+    list_init(&r->conns.read_waiters);
     list_init(&r->conns.job_waiters);
     list_init(&r->linear.waiters);
     list_init(&r->admin_queries.waiters);
@@ -203,6 +204,12 @@ struct reply_queue *conn_reply_queue(struct replica *r, struct conn *conn)
 }
 
 void conn_defer_reads(struct replica *r, struct conn *conn)
+{
+    list_remove(&conn->in_waiters);
+    list_push_back(&r->conns.read_waiters, &conn->in_waiters);
+}
+
+void conn_wait_for_job(struct replica *r, struct conn *conn)
 {
     list_remove(&conn->in_waiters);
     list_push_back(&r->conns.job_waiters, &conn->in_waiters);

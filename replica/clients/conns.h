@@ -111,8 +111,9 @@ struct conn {
     struct list in_inboxes;
     /* Links the connection into conns.paused while PAUSE_OUTSTANDING is set. */
     struct list in_paused;
-    /* Links the connection into conns.job_waiters, linear.waiters or
-     * admin_queries.waiters while its next read is waiting. */
+    /* Links the connection into conns.read_waiters, conns.job_waiters,
+     * linear.waiters or admin_queries.waiters while its next read is waiting.
+     */
     struct list in_waiters;
     struct reply_queue *replies; /* NULL until the first reply is queued. */
     /* The client's session, valid in state CONN_OPEN. If attachment is 0, it is
@@ -287,8 +288,10 @@ struct conns {
      * writes. */
     struct list writers;
     struct list paused; /* connections with PAUSE_OUTSTANDING */
-    /* Connections whose next read had to wait for other work, such as a long
-     * read or a transaction. */
+    /* Connections whose next read had to wait for a transaction, for the leader
+     * or for the budget of the next step. They do not wait for the job. */
+    struct list read_waiters;
+    /* Connections whose next read is long, and must wait to become the job. */
     struct list job_waiters;
     /* The connection from job_waiters whose reads are being resumed, or
      * NULL. */
@@ -412,9 +415,11 @@ static inline bool conn_reply_queue_is_empty(const struct conn *conn)
 {
     return conn->replies == NULL || reply_queue_empty(conn->replies);
 }
-/* Adds the connection to conns.job_waiters, so that its queued reads resume
- * when no job (a long read or a checkpoint) is running. */
+/* Makes the scheduler resume the connection's queued reads. */
 void conn_defer_reads(struct replica *r, struct conn *conn);
+/* Makes the scheduler resume the connection's queued reads when no job (a long
+ * read or a checkpoint) is running. */
+void conn_wait_for_job(struct replica *r, struct conn *conn);
 void conn_clear_long_reads(struct replica *r, struct conn *conn);
 void conn_inc_outstanding(struct replica *r, struct conn *conn);
 void conn_dec_outstanding(struct replica *r, struct conn *conn);
@@ -526,6 +531,8 @@ void replies_flush(struct replica *r, struct conn *conn);
 /* Returns true if the connection may not write until its queued reads have been
  * answered. */
 bool replies_must_delay_write(const struct replica *r, const struct conn *conn);
+/* Resumes the reads of the first connection in read_waiters. */
+void replies_resume_deferred_reads(struct replica *r);
 /* Resumes the reads of the first connection in job_waiters. */
 void replies_resume_next_conn(struct replica *r);
 /* Resumes a connection after its client has consumed the pending output. */

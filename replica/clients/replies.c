@@ -112,7 +112,7 @@ static bool run_queued_read(struct replica *r, struct conn *conn,
     if (may_begin_job(r, conn)) {
         read_job_begin(r, conn, &frame, held);
     } else {
-        conn_defer_reads(r, conn);
+        conn_wait_for_job(r, conn);
     }
     return false;
 }
@@ -149,6 +149,15 @@ void replies_flush(struct replica *r, struct conn *conn)
     if (conn->state == CONN_CLOSING && reply_queue_empty(conn->replies)) {
         conn_close(r, conn, "session closed by its client");
     }
+}
+
+void replies_resume_deferred_reads(struct replica *r)
+{
+    struct conn *conn =
+        LIST_ENTRY(r->conns.read_waiters.next, struct conn, in_waiters);
+
+    list_remove(&conn->in_waiters);
+    replies_flush(r, conn);
 }
 
 void replies_resume_next_conn(struct replica *r)

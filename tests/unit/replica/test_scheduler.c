@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "replica/replica_internal.h"
-#include "tests/unit/replica/rig.h"
+#include "tests/unit/replica/peers.h"
 
 /* With this budget, a list of CHILDREN names takes about ten steps. */
 #define UNITS 40
@@ -95,6 +95,54 @@ Test(replica_scheduler, long_reads_do_not_starve_waiting_writes)
         one_step();
         cr_assert_lt(++steps, STEPS_MAX);
     }
+}
+
+Test(replica_scheduler, a_deferred_short_read_does_not_wait_for_long_reads)
+{
+    int steps = 0, steps_after_write = 0;
+
+    /* Applying the multi exhausts the budget, so the read is deferred. */
+    rig_send(&rig, writer, large_multi(request_set("/n000", "", -1)));
+    rig_send(&rig, writer, request_watch(ZK_OP_GET_DATA, "/n000", false));
+    while (writer->asked_count > 0) {
+        for (size_t i = 0; i < 4; i++) {
+            keep_busy(readers[i], 1, list("/p"));
+        }
+        steps_after_write += writer->asked_count == 1;
+        one_step();
+        cr_assert_lt(++steps, STEPS_MAX);
+    }
+    cr_assert_geq(steps_after_write, 1);
+    cr_assert_leq(steps_after_write, 3);
+}
+
+Test(replica_scheduler, forwarded_writes_do_not_starve_the_leaders_clients)
+{
+    static struct peers peers;
+    struct test_client *local;
+    const struct znode *own, *forwarded;
+    uint64_t session;
+    char path[32];
+
+    peers_init(&peers, 1, 3, 0);
+    peers.rig.config.zab.proposals_inflight_max = 1;
+    peers_lead(&peers);
+    session = peers_session(&peers, 2, 1);
+    local = rig_connect(&peers.rig);
+    peers_by_hand(&peers);
+    for (unsigned i = 0; i < 10; i++) {
+        snprintf(path, sizeof(path), "/forwarded%u", i);
+        peers_request(&peers, 2, session, 1, 2 + i,
+                      request_create(path, "", ZK_PERSISTENT));
+    }
+    rig_send(&peers.rig, local, request_create("/own", "", ZK_PERSISTENT));
+    peers_settle(&peers);
+    own = tree_find(peers.rig.replica->tree, SLICE_LITERAL("/own"));
+    forwarded =
+        tree_find(peers.rig.replica->tree, SLICE_LITERAL("/forwarded3"));
+    cr_assert(own != NULL && forwarded != NULL);
+    cr_assert_lt(znode_czxid(own), znode_czxid(forwarded));
+    peers_finish(&peers);
 }
 
 Test(replica_scheduler, writes_do_not_starve_a_long_read)
