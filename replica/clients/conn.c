@@ -72,6 +72,13 @@ void conn_dec_outstanding(struct replica *r, struct conn *conn)
     CHECK(conn->outstanding > 0);
     conn->outstanding--;
     r->conns.outstanding--;
+    /* Resume a connection that has received all its replies, because another
+     * identity can keep the total above the threshold indefinitely. */
+    if (conn->outstanding == 0 && (conn->pauses & PAUSE_OUTSTANDING) != 0 &&
+        fair_queue_active(r)) {
+        list_remove(&conn->in_paused);
+        conn_resume(r, conn, PAUSE_OUTSTANDING);
+    }
     if (r->conns.outstanding > r->config.outstanding_max / 2) {
         return;
     }

@@ -346,6 +346,23 @@ Test(replica_turns, the_limit_of_all_requests_spares_a_quiet_connection)
     cr_assert(!quiet->paused);
 }
 
+Test(replica_turns, the_limit_of_all_requests_releases_an_answered_connection)
+{
+    rig->config.outstanding_max = 10;
+    serve();
+    begin_turns();
+    set(quiet, 1);
+    set(loud[0], 1);
+    get(loud[0], 20);
+    get(quiet, 1);
+    cr_assert(quiet->paused);
+    cr_assert(rig_disk(rig)); /* Completes only the first write. */
+    work_without_disk();
+    cr_assert_eq(quiet->asked_count, 0);
+    cr_assert(loud[0]->paused);
+    cr_assert(!quiet->paused);
+}
+
 Test(replica_turns, turns_end_when_one_identity_is_left)
 {
     serve();
