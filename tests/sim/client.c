@@ -40,16 +40,19 @@ struct clients *clients_create(struct sim *sim,
     clients->upgrades = options->local_upgrades;
     clients->sasl = options->sasl;
     clients->syncs_much = options->syncs_much;
+    clients->features = options->features;
+    clients->history = options->history_dir != NULL;
     clients->items = MEM_ARRAY(struct client, clients->count);
     clients->arena = arena_create(16384);
-    memset(clients->padding, 'x', sizeof(clients->padding));
     for (unsigned i = 0; i < clients->count; i++) {
         struct client *client = &clients->items[i];
 
         client->index = i;
         client->idle = options->clients_idle;
         prng_init(&client->prng, prng_next(&seeds));
+        client->watches.read_ids_count = 1;
         draw_habits(client);
+        generated_init(clients, client);
         if (!client->idle) {
             client_later(clients, client, SIM_SECOND);
         }
@@ -65,6 +68,11 @@ void clients_destroy(struct clients *clients)
     for (unsigned i = 0; i < clients->count; i++) {
         struct client *client = &clients->items[i];
 
+        for (size_t k = 0; k < ASKS_MAX; k++) {
+            arena_destroy(client->asks[k].arena);
+        }
+        watches_deinit(&client->watches);
+        buf_deinit(&client->follow_up);
         buf_deinit(&client->inbox);
         buf_deinit(&client->queued);
         buf_deinit(&client->lines);
@@ -80,6 +88,26 @@ void clients_attach(struct clients *clients, struct model *model)
 {
     clients->model = model;
     model_listen(model, linear_committed, clients);
+}
+
+void clients_note_low_disk(struct clients *clients)
+{
+    clients->disk_was_low = true;
+}
+
+const char *clients_reply_counter(const struct clients *clients, size_t row,
+                                  uint64_t *count)
+{
+    static const char *const names[] = {
+#define OP(name, number, text, ...) "replies to " text,
+#include "proto/client_ops.def"
+    };
+
+    if (row >= CLIENT_OPS_COUNT) {
+        return NULL;
+    }
+    *count = clients->replies[row];
+    return names[row];
 }
 
 void clients_outlive(struct clients *clients, struct model *model)
@@ -161,19 +189,17 @@ static void go_down(struct clients *clients, struct client *client,
     client->state = CLIENT_DOWN;
     client->conn_id = 0;
     for (uint32_t i = 0; i < client->asks_count; i++) {
-        if (client_op_find(ask_at(client, i)->op)->kind == ZK_OP_WRITE) {
+        const struct client_op *op =
+            client_op_find(ask_at(client, i)->request.op);
+
+        if (op != NULL && op->kind == ZK_OP_WRITE) {
             client->wrote_to = client->server;
         }
     }
     client->asks_count = 0;
     buf_clear(&client->inbox);
-    for (size_t i = 0; i < WATCHES_MAX; i++) {
-        if (client->watches[i].state == WATCH_TOLD) {
-            client->watches[i].state = WATCH_FREE;
-        } else if (client->watches[i].state == WATCH_SETTING) {
-            client->watches[i].state = WATCH_ARMED;
-        }
-    }
+    buf_clear(&client->follow_up);
+    watches_save(clients, client);
     if (client->wound == WIND_ASKED) {
         client->wound = WIND_NOT;
     }
@@ -200,7 +226,7 @@ static void new_process(struct client *client)
 {
     client->xid = 0;
     client->zxid_process = 0;
-    memset(client->watches, 0, sizeof(client->watches));
+    watches_clear(&client->watches);
 }
 
 /* Returns false if the client continues as before. */
@@ -237,7 +263,7 @@ static bool misbehave(struct clients *clients, struct client *client)
             if (!client_draw(client, 4) || client->asks_count == ASKS_MAX) {
                 return false;
             }
-            work_close(clients, client);
+            send_close(clients, client);
             client_say(clients, client);
             client_later(clients, client, timeout_us(clients, client));
             return true;
@@ -284,7 +310,7 @@ static void open_wake(struct clients *clients, struct client *client)
         work_draw(clients, client);
     }
     if (now_us - client->said_us > patience_us / 2 && client->pings == 0) {
-        work_ping(clients, client);
+        send_ping(clients, client);
     }
     client_say(clients, client);
     if (clients->winding || client->idle) {
@@ -428,9 +454,6 @@ void clients_check_tree(struct clients *clients, const struct tree *tree)
 {
     const char *wrong;
 
-    if (clients->model == NULL) {
-        return;
-    }
     /* Each reply was compared with the model when it arrived. */
     wrong = model_compare(clients->model, tree);
     if (wrong != NULL) {
@@ -449,6 +472,22 @@ void client_connect_to(struct clients *clients, unsigned index, unsigned server)
 }
 
 /* ---- for other files */
+
+struct model_view client_view(const struct clients *clients,
+                              const struct client *client, zxid_t zxid,
+                              size_t ids_count)
+{
+    return (struct model_view){.model = clients->model,
+                               .zxid = zxid,
+                               .features = &clients->features,
+                               .session_id = client->session_id,
+                               .local =
+                                   model_session_is_local(client->session_id) &&
+                                   !clients->upgrades,
+                               .ids = client->ids.items,
+                               .ids_count = ids_count,
+                               .arena = clients->arena};
+}
 
 void client_say(struct clients *clients, struct client *client)
 {
@@ -473,7 +512,7 @@ void client_session_ended(struct client *client)
     client->session_id = 0;
     client->wrote_to = 0;
     memset(client->password, 0, sizeof(client->password));
-    memset(client->watches, 0, sizeof(client->watches));
+    watches_clear(&client->watches);
     client->zxid_process = client->zxid;
     client->ends = client->lost = false;
 }
@@ -505,17 +544,13 @@ void client_opened(struct clients *clients, struct client *client)
     client->first = 0;
     client->passed = 0;
     client->pings = 0;
-    client->auths = 0;
-    client->user[0] = '\0';
     client->said_us = sim_now_us(clients->sim);
     client->steady_us = client->touched_us = client->said_us;
     buf_clear(&clients->out);
-    if (clients->sasl) {
-        work_log_in(clients, client);
-    }
-    work_set_watches(clients, client);
+    auth_begin(clients, client);
+    watches_restore(clients, client);
     if (client->notes_pings && client->asks_count > 0) {
-        work_ping(clients, client);
+        send_ping(clients, client);
     }
     client_say(clients, client);
     if (client->idle) {

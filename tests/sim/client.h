@@ -3,8 +3,8 @@
  * resume sessions (also from a "new process", with xids from 1), are silent for
  * longer than their time-out, set watches again, sync and read, own ephemerals,
  * create sequential nodes, update counters by version, provoke refusals between
- * writes, close their sessions and open new ones. The seed determines what they
- * do. */
+ * writes, close their sessions and open new ones. They also send every other
+ * operation (request_gen.h). The seed determines what they do. */
 #ifndef CORRAL_TESTS_SIM_CLIENT_H
 #define CORRAL_TESTS_SIM_CLIENT_H
 
@@ -26,6 +26,15 @@ typedef void clients_listener(void *context, uint64_t session_id, int32_t xid,
                               struct slice who);
 void clients_listen(struct clients *clients, clients_listener *listener,
                     void *context);
+/* Tells the listener, if there is one, about a request of another client. */
+void clients_report_author(struct clients *clients, uint64_t session_id,
+                           int32_t xid, struct slice who);
+/* Allows the servers to reject writes that add data from now on. */
+void clients_note_low_disk(struct clients *clients);
+/* Returns a counter's name and the number of replies that the clients have
+ * received for a row of client_ops. Returns NULL after the last row. */
+const char *clients_reply_counter(const struct clients *clients, size_t row,
+                                  uint64_t *count);
 
 /* Input from the network and from timers. */
 void client_connected(struct clients *clients, unsigned client,

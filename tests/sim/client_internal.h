@@ -1,10 +1,6 @@
-/* Inside of the model clients, for client*.c, checker_linear.c and
- * checker_watches.c.
- *
- * client.c: connections, sessions, timers; client_work.c: random requests;
- * client_take.c: replies, in order; checker_linear.c and checker_watches.c:
- * comparison of replies with the model; client_text.c: requests of
- * scenarios. */
+/* The state of the simulated clients, for client*.c, checker_linear.c,
+ * checker_replies.c and checker_watches.c. The comments above the declarations
+ * at the end of this file describe the job of each file. */
 #ifndef CORRAL_TESTS_SIM_CLIENT_INTERNAL_H
 #define CORRAL_TESTS_SIM_CLIENT_INTERNAL_H
 
@@ -13,56 +9,111 @@
 #include "base/prng.h"
 #include "proto/client.h"
 #include "tests/sim/client.h"
-#include "tests/sim/model.h"
+#include "tests/sim/model_read.h"
+#include "tests/sim/request_gen.h"
 
 #define ASKS_MAX 32U /* a power of two */
 #define PARTS_MAX 4U
 #define PATH_SIZE 64U
-#define WATCHES_MAX 8U
+#define IDS_MAX 12U
+#define AUTHS_MAX 8U
 #define NAMES_MAX 4U
 #define REGISTERS 6U
 #define EPHEMERALS 3U
 
 /* A request that was sent on the current connection and is not answered yet. */
-struct ask_part {
-    enum zk_op op;
-    int32_t version;
-    uint64_t data; /* model_hash() */
-    char path[PATH_SIZE];
-};
 struct ask {
-    int32_t xid;
-    enum zk_op op;
-    uint64_t serial; /* number among all requests of this client */
+    struct client_request request;
+    struct arena *arena; /* owns the memory of request and expected */
+    uint64_t serial;     /* number among all requests of this client */
     uint64_t sent_us;
-    /* Highest zxid that any client had seen when it was sent. */
-    zxid_t seen;
-    zxid_t relative;  /* zxid in a setWatches */
+    /* The highest zxids that any client and this client had seen when the
+     * request was sent. */
+    zxid_t seen, seen_here;
+    size_t ids_count; /* the number of the connection's IDs at that time */
     zxid_t committed; /* zxid of its txn; 0: none so far */
+    /* The encoded reply that the model predicts for the committed request. */
+    struct slice expected;
     /* Committed may belong to another request with the same xid. */
     bool doubtful;
-    bool watch, by_hand, last; /* last: the final write of a run */
-    int32_t flags;             /* flags of a create */
-    struct ask_part one;
-    struct ask_part parts[PARTS_MAX];
-    size_t parts_count;
+    bool by_hand, last; /* last: the final write of a run */
+    bool malformed;     /* the server cannot decode the request */
+    bool follows_up;    /* the request asks for the next page of a result */
 };
 
-enum watch_state {
-    WATCH_FREE,
-    WATCH_ARMED,
-    WATCH_SETTING, /* in a pending setWatches */
-    /* Fired by the reply to a pending setWatches. */
-    WATCH_TOLD,
+enum watch_bit {
+    WATCH_BIT_DATA = 1,
+    WATCH_BIT_CHILD = 2,
+    WATCH_BIT_PERSISTENT = 4,
+    WATCH_BIT_RECURSIVE = 8,
 };
+
+/* A client's watches on one path. */
 struct watch {
-    enum watch_state state;
-    enum model_watch kind;
-    /* The node did not exist: the watch goes to the exist list of
-     * setWatches. */
-    bool absent;
-    zxid_t since;
-    char path[PATH_SIZE];
+    struct slice path; /* owned by the watch */
+    unsigned set; /* the watches that the server has, as watch_bit values */
+    /* The watches that the server may or may not have, for example because it
+     * sets them only once a subtree ACL allows it. */
+    unsigned possible;
+    /* The event types that a subtree ACL has withheld, with one bit each. */
+    unsigned owed;
+    /* The watches of an earlier connection that must be set again. */
+    unsigned saved;
+    bool absent;  /* the znode did not exist when the watches were saved */
+    zxid_t since; /* the saved watches must report changes after this zxid */
+};
+
+/* An event that the server must or may send for the current transaction. */
+struct due_event {
+    enum zk_event_type type;
+    struct slice path;
+    bool optional, received;
+    size_t watch; /* the index of the watch with the one-shot bits `fired` */
+    unsigned fired;
+};
+
+/* An event without a zxid, which the server sends for setWatches or after a
+ * subtree ACL has withheld it. */
+struct late_event {
+    enum zk_event_type type;
+    size_t watch; /* the index of the watch with the event's path */
+};
+
+struct watches {
+    struct watch *items;
+    size_t count, capacity;
+    /* The index of the first transaction that has not been examined, and the
+     * zxid up to which all events have been received. */
+    size_t next_txn;
+    zxid_t complete;
+    bool started; /* the connection has received a header */
+    /* The transaction whose events are arriving, or 0. */
+    zxid_t current;
+    bool unordered;
+    struct due_event *due;
+    size_t due_count, due_capacity;
+    struct late_event *late;
+    size_t late_count, late_capacity;
+    /* The zxid and the number of IDs at the last reply to a read. */
+    zxid_t read_zxid;
+    size_t read_ids_count;
+};
+
+/* The IDs of a connection. Auth packets overtake queued reads, so a read may
+ * run with more IDs than the connection had when the read was sent. */
+struct identity_list {
+    struct zk_auth items[IDS_MAX];
+    char texts[IDS_MAX][48];
+    size_t sent, confirmed; /* the number of IDs after these auth packets */
+    /* The expected results of the unanswered auth packets, oldest first. */
+    struct {
+        enum client_op_row row;
+        enum zk_code code;
+        size_t count;
+    } pending[AUTHS_MAX];
+    size_t pending_count;
+    unsigned sasl_tokens;
+    bool sasl_done;
 };
 
 enum client_state { CLIENT_DOWN, CLIENT_DIALING, CLIENT_SHAKING, CLIENT_OPEN };
@@ -103,9 +154,13 @@ struct client {
     struct ask asks[ASKS_MAX]; /* a ring buffer */
     uint32_t asks_first, asks_count;
     uint64_t serial;
-    uint32_t pings, auths; /* not answered yet */
-    char user[8];          /* of this connection's digest; or empty */
-    struct watch watches[WATCHES_MAX];
+    uint32_t pings; /* not answered yet */
+    struct identity_list ids;
+    struct watches watches;
+    struct request_gen gen;
+    struct model_walk walk;
+    /* The encoded request for the next page of a result, or empty. */
+    struct buf follow_up;
     int32_t versions[REGISTERS]; /* last versions seen */
     /* Sequential nodes that this client has created. */
     char names[NAMES_MAX][PATH_SIZE];
@@ -125,6 +180,7 @@ struct client {
     uint64_t pace_us;
     uint32_t depth;
     bool watches_much, writes_much, large;
+    const char *credentials; /* that most connections send first, or NULL */
     /* Also records the zxids of pings as seen, as some clients do. */
     bool notes_pings;
 
@@ -138,8 +194,8 @@ struct client {
 
 struct clients {
     struct sim *sim;
-    /* NULL: replies are compared with one another only. */
     struct model *model;
+    struct sim_features features;
     struct client *items;
     unsigned count;
     int32_t timeout_ms;
@@ -152,7 +208,9 @@ struct clients {
     void *context;
     struct buf out;
     struct arena *arena;
-    uint8_t padding[4096];
+    bool history;      /* the run checks the servers' histories */
+    bool disk_was_low; /* a server has reported a nearly full disk */
+    uint64_t replies[CLIENT_OPS_COUNT];
 };
 
 static inline struct ask *ask_at(struct client *client, uint32_t index)
@@ -160,7 +218,11 @@ static inline struct ask *ask_at(struct client *client, uint32_t index)
     return &client->asks[(client->asks_first + index) % ASKS_MAX];
 }
 
-/* ---- client.c */
+/* ---- client.c: connections, sessions and timers */
+/* Returns the client's view of the model with the first ids_count IDs. */
+struct model_view client_view(const struct clients *clients,
+                              const struct client *client, zxid_t zxid,
+                              size_t ids_count);
 void client_say(struct clients *clients, struct client *client); /* sends out */
 void client_hang_up(struct clients *clients, struct client *client);
 void client_session_ended(struct client *client);
@@ -171,30 +233,49 @@ void client_dial(struct clients *clients, struct client *client,
 void client_opened(struct clients *clients, struct client *client);
 bool client_draw(struct client *client, uint64_t one_in);
 
-/* ---- client_work.c: all of them append to clients->out */
-void work_draw(struct clients *clients, struct client *client);
-void work_ping(struct clients *clients, struct client *client);
-/* SASL authentication. */
-void work_log_in(struct clients *clients, struct client *client);
-void work_close(struct clients *clients, struct client *client);
-void work_set_watches(struct clients *clients, struct client *client);
-void work_wind_up(struct clients *clients, struct client *client);
-/* Returns the next free entry, which the caller fills in and sends. */
-struct ask *work_ask(struct clients *clients, struct client *client,
-                     enum zk_op op);
-void work_path(struct ask_part *part, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
-void work_send(struct clients *clients, struct client *client, struct ask *ask,
-               struct slice data);
+/* ---- client_send.c: encodes requests into clients->out and records them */
+/* Returns the empty arena of the next request. Call this function before
+ * building each request. */
+struct arena *send_begin(struct client *client);
+/* Assigns the next xid unless the request has one, and sends the request. */
+struct ask *send_request(struct clients *clients, struct client *client,
+                         const struct client_request *request);
+/* Sends a generated request, which may be malformed or have any opcode. */
+struct ask *send_generated(struct clients *clients, struct client *client,
+                           const struct client_request *request);
+void send_ping(struct clients *clients, struct client *client);
+void send_close(struct clients *clients, struct client *client);
 
-/* ---- client_take.c */
+/* ---- client_auth.c: authentication */
+/* Resets the IDs for a new connection, and sends its first credentials. */
+void auth_begin(struct clients *clients, struct client *client);
+/* Sends an auth packet or a SASL token, unless its effect on a pending read
+ * would be unpredictable. */
+void auth_send(struct clients *clients, struct client *client,
+               const struct client_request *request);
+void auth_take_reply(struct clients *clients, struct client *client,
+                     int32_t code);
+/* Returns the author that the server must record for a write (proto/txn.h). */
+struct slice auth_author(const struct client *client, struct arena *arena);
+
+/* ---- client_work.c: the mix of requests, and simple reads and writes */
+void work_draw(struct clients *clients, struct client *client);
+void work_wind_up(struct clients *clients, struct client *client);
+
+/* ---- client_generated.c: requests from request_gen.h */
+void generated_init(struct clients *clients, struct client *client);
+void generated_draw(struct clients *clients, struct client *client);
+/* Prepares the request for the next page, if the reply has a cursor. */
+void generated_take_reply(struct client *client, const struct ask *ask,
+                          const struct client_reply *reply);
+
+/* ---- client_take.c: matches replies to requests */
 void take_packet(struct clients *clients, struct client *client,
                  struct slice frame);
 
-/* ---- checker_linear.c */
+/* ---- checker_linear.c: the order of replies, writes and sessions */
+/* Records that a request that was sent at sent_us has been answered. */
 void linear_attended(struct clients *clients, struct client *client,
-                     /* The time when a request that was answered had been
-                      * sent. */
                      uint64_t sent_us);
 void linear_committed(void *clients, zxid_t zxid, const struct txn *txn);
 void linear_handshake(struct clients *clients, struct client *client,
@@ -202,23 +283,47 @@ void linear_handshake(struct clients *clients, struct client *client,
 /* Checks any header except that of an auth packet. */
 void linear_header(struct clients *clients, struct client *client,
                    const struct zk_reply_header *header);
-void linear_answer(struct clients *clients, struct client *client,
-                   const struct ask *ask, const struct client_reply *reply);
 
-/* ---- checker_watches.c */
-/* Called before a reply with this zxid is checked. */
+/* ---- checker_replies.c: the contents of replies */
+/* Reports a finding about a request. */
+void replies_fail(struct clients *clients, const struct client *client,
+                  const struct ask *ask, zxid_t zxid, const char *what);
+/* Returns true if the model predicts this transaction for the write, and then
+ * stores the predicted reply in ask->expected. */
+bool replies_predict(struct clients *clients, const struct client *client,
+                     struct ask *ask, zxid_t zxid, const struct txn *txn);
+/* Checks a reply. frame is the encoded reply without its length prefix. */
+void replies_check(struct clients *clients, struct client *client,
+                   const struct ask *ask, const struct client_reply *reply,
+                   struct slice frame);
+
+/* ---- client_watches.c: the client's table of watches */
+/* Returns the index of the path's entry, or SIZE_MAX. */
+size_t watches_find(const struct watches *watches, struct slice path);
+/* Returns the path's entry, and adds it if necessary. */
+struct watch *watches_add(struct watches *watches, struct slice path);
+void watches_drop_unused(struct watches *watches);
+void watches_clear(struct watches *watches);
+void watches_deinit(struct watches *watches);
+/* Returns the kinds of watches that report an event on their own path. */
+unsigned watches_triggered_by(enum zk_event_type type);
+/* Saves the watches of a connection that has been lost. */
+void watches_save(struct clients *clients, struct client *client);
+/* Sends a setWatches request for the saved watches, if there are any. */
+void watches_restore(struct clients *clients, struct client *client);
+
+/* ---- checker_watches.c: watch events */
+/* Checks that all events up to the zxid of a reply have been received. */
 void watches_header(struct clients *clients, struct client *client,
                     zxid_t zxid);
-/* A setWatches was answered. */
-void watches_set_again(struct clients *clients, struct client *client,
-                       const struct ask *ask, zxid_t zxid);
 void watches_event(struct clients *clients, struct client *client, zxid_t zxid,
                    const struct zk_watcher_event *event);
-/* A reply has set a watch. */
-void watches_arm(struct clients *clients, struct client *client,
-                 const struct ask *ask, const struct client_reply *reply);
+/* Applies the effect of a read on the watches, and checks the reply if the read
+ * concerns only watches. Returns false for other reads. */
+bool watches_take_read(struct clients *clients, struct client *client,
+                       const struct ask *ask, const struct client_reply *reply);
 
-/* ---- client_text.c */
+/* ---- client_text.c: the requests and replies of scenarios */
 void text_flush(struct clients *clients, struct client *client);
 void text_answer(struct client *client, const struct ask *ask,
                  const struct client_reply *reply);

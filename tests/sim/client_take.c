@@ -72,43 +72,32 @@ static void take_event(struct clients *clients, struct client *client,
     }
 }
 
-/* Replies to pings and auth packets are not in the order of the requests. */
-static bool take_passing(struct clients *clients, struct client *client,
-                         const struct zk_reply_header *header)
+static void take_ping(struct clients *clients, struct client *client,
+                      const struct zk_reply_header *header)
 {
-    uint32_t *asked = header->xid == ZK_XID_PING   ? &client->pings
-                      : header->xid == ZK_XID_AUTH ? &client->auths
-                                                   : NULL;
-
-    if (asked == NULL) {
-        return false;
-    }
-    if (*asked == 0 || header->err != ZK_OK) {
+    if (client->pings == 0 || header->err != ZK_OK) {
         sim_fail(clients->sim,
-                 "Clients: client %u gets an answer %d to xid %d, %u were "
-                 "asked",
-                 client->index, header->err, header->xid, *asked);
-    }
-    *asked -= *asked > 0;
-    if (header->xid == ZK_XID_PING) {
-        linear_attended(clients, client, client->ping_us);
-    }
-    return true;
-}
-
-static void learn_version(struct client *client, const struct ask *ask,
-                          const struct client_reply *reply)
-{
-    const char *path = ask->one.path;
-    size_t reg = (size_t)(path[1] == '\0' ? 99 : path[2] - '0');
-
-    if (path[0] != '/' || path[1] != 'r' || reg >= REGISTERS) {
+                 "Clients: client %u gets code %d for a ping, with %u pings "
+                 "pending",
+                 client->index, header->err, client->pings);
         return;
     }
-    if (ask->op == ZK_OP_GET_DATA) {
-        client->versions[reg] = reply->data.stat.version;
-    } else if (ask->op == ZK_OP_SET_DATA || ask->op == ZK_OP_EXISTS) {
-        client->versions[reg] = reply->stat.version;
+    client->pings--;
+    clients->replies[CLIENT_OP_PING]++;
+    linear_attended(clients, client, client->ping_us);
+}
+
+static void learn_version(struct client *client,
+                          const struct client_request *request,
+                          const struct client_reply *reply)
+{
+    const struct zk_stat *stat =
+        request->op == ZK_OP_GET_DATA ? &reply->data.stat : &reply->stat;
+    struct slice path = request->path.path;
+
+    if (path.len == 3 && path.ptr[1] == 'r' &&
+        (size_t)(path.ptr[2] - '0') < REGISTERS) {
+        client->versions[path.ptr[2] - '0'] = stat->version;
     }
 }
 
@@ -116,7 +105,8 @@ static void learn_version(struct client *client, const struct ask *ask,
 static void clear_up(struct client *client, const struct ask *ask,
                      const struct zk_strings_response *names)
 {
-    if (names->names_count < NAMES_MANY || strcmp(ask->one.path, "/q") != 0) {
+    if (names->names_count < NAMES_MANY ||
+        !slice_equal_text(ask->request.path.path, "/q")) {
         return;
     }
     for (size_t i = 0; client->names_count < NAMES_MAX && i < 2; i++) {
@@ -130,35 +120,42 @@ static void clear_up(struct client *client, const struct ask *ask,
     }
 }
 
-/* Remembers versions and names for later requests. */
+static void learn_created(struct client *client, const struct ask *ask,
+                          const struct client_reply *reply)
+{
+    struct slice prefix = ask->request.create.path;
+    bool queued = slice_equal_text(prefix, "/q/s-");
+
+    if (reply->code == ZK_NO_NODE) {
+        client->need_parents |= queued || slice_equal_text(prefix, "/l/n-");
+    } else if (reply->code == ZK_OK && queued && !ask->by_hand &&
+               client->names_count < NAMES_MAX) {
+        /* The replies to create and create2 both begin with the path. */
+        (void)snprintf(client->names[client->names_count++], PATH_SIZE, "%.*s",
+                       (int)reply->path.path.len,
+                       (const char *)reply->path.path.ptr);
+    }
+}
+
+/* Remembers versions, names and cursors for later requests. */
 static void learn(struct clients *clients, struct client *client,
                   const struct ask *ask, const struct client_reply *reply)
 {
-    struct slice path;
+    enum zk_op op = ask->request.op;
 
-    if (reply->code == ZK_NO_NODE &&
-        (ask->op == ZK_OP_CREATE || ask->op == ZK_OP_CREATE2) &&
-        ask->flags >= ZK_PERSISTENT_SEQUENTIAL) {
-        client->need_parents = true;
-    }
-    if (reply->code != ZK_OK) {
+    if (op == ZK_OP_CREATE || op == ZK_OP_CREATE2) {
+        learn_created(client, ask, reply);
+    } else if (reply->code != ZK_OK) {
         return;
-    }
-    learn_version(client, ask, reply);
-    if (ask->op == ZK_OP_CREATE || ask->op == ZK_OP_CREATE2) {
-        path =
-            ask->op == ZK_OP_CREATE ? reply->path.path : reply->path_stat.path;
-        if (ask->flags == ZK_PERSISTENT_SEQUENTIAL && !ask->by_hand &&
-            client->names_count < NAMES_MAX && path.len < PATH_SIZE) {
-            char *name = client->names[client->names_count++];
-
-            memcpy(name, path.ptr, path.len);
-            name[path.len] = '\0';
-        }
-    } else if (ask->op == ZK_OP_GET_CHILDREN && !client->idle) {
+    } else if (op == ZK_OP_GET_DATA || op == ZK_OP_SET_DATA ||
+               op == ZK_OP_EXISTS) {
+        learn_version(client, &ask->request, reply);
+    } else if (op == ZK_OP_GET_CHILDREN && !client->idle) {
         clear_up(client, ask, &reply->names);
-    } else if (ask->op == ZK_OP_SYNC || ask->op == ZK_OP_MULTI) {
-        sim_count(clients->sim, ask->op == ZK_OP_SYNC ? "syncs" : "multis");
+    } else if (op == ZK_OP_SYNC || op == ZK_OP_MULTI) {
+        sim_count(clients->sim, op == ZK_OP_SYNC ? "syncs" : "multis");
+    } else {
+        generated_take_reply(client, ask, reply);
     }
 }
 
@@ -168,24 +165,27 @@ static void take_answer(struct clients *clients, struct client *client,
 {
     struct client_reply reply;
     struct ask *ask = ask_at(client, 0);
-    bool closed;
+    enum zk_op op = ask->request.op;
+    const struct client_op *row = client_op_find(op);
 
-    if (client->asks_count == 0 || ask->xid != header->xid) {
+    if (client->asks_count == 0 || ask->request.xid != header->xid) {
         sim_fail(clients->sim,
                  "Order: client %u gets an answer to xid %d, it waits for %d",
                  client->index, header->xid,
-                 client->asks_count == 0 ? 0 : ask->xid);
+                 client->asks_count == 0 ? 0 : ask->request.xid);
         return;
     }
-    if (client_reply_decode(frame, ask->op, clients->arena, &reply) != 0) {
+    if (client_reply_decode(frame, op, clients->arena, &reply) != 0) {
         sim_fail(clients->sim, "Clients: client %u gets half an answer to %d",
-                 client->index, ask->op);
+                 client->index, op);
         return;
     }
     sim_count(clients->sim, "requests answered");
     linear_attended(clients, client, ask->sent_us);
-    linear_answer(clients, client, ask, &reply);
-    watches_arm(clients, client, ask, &reply);
+    if (row != NULL) {
+        clients->replies[row - client_ops]++;
+    }
+    replies_check(clients, client, ask, &reply, frame);
     learn(clients, client, ask, &reply);
     if (ask->by_hand) {
         text_answer(client, ask, &reply);
@@ -193,10 +193,9 @@ static void take_answer(struct clients *clients, struct client *client,
     if (ask->last && client->wound == WIND_ASKED) {
         client->wound = WIND_DONE;
     }
-    closed = ask->op == ZK_OP_CLOSE_SESSION;
     client->asks_first = (client->asks_first + 1) % ASKS_MAX;
     client->asks_count--;
-    if (closed) {
+    if (op == ZK_OP_CLOSE_SESSION) {
         sim_count(clients->sim, "sessions closed");
         client_session_ended(client);
         client_hang_up(clients, client);
@@ -222,10 +221,15 @@ void take_packet(struct clients *clients, struct client *client,
         take_event(clients, client, &header, frame);
         return;
     }
-    if (header.xid != ZK_XID_AUTH) {
-        linear_header(clients, client, &header);
+    /* Replies to auth packets and pings overtake other replies. */
+    if (header.xid == ZK_XID_AUTH) {
+        auth_take_reply(clients, client, header.err);
+        return;
     }
-    if (!take_passing(clients, client, &header)) {
+    linear_header(clients, client, &header);
+    if (header.xid == ZK_XID_PING) {
+        take_ping(clients, client, &header);
+    } else {
         take_answer(clients, client, frame, &header);
     }
 }

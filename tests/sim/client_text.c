@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "tests/sim/client_internal.h"
+#include "tests/sim/request_fields.h"
 
 #define WORDS_MAX 6
 
@@ -18,37 +19,46 @@ static void ask_write(struct clients *clients, struct client *client,
                     : strcmp(words[0], "set") == 0    ? ZK_OP_SET_DATA
                     : strcmp(words[0], "delete") == 0 ? ZK_OP_DELETE
                                                       : ZK_OP_ERROR;
-    struct ask *ask = work_ask(clients, client, op);
-    size_t version = op == ZK_OP_DELETE ? 2 : 3;
-    size_t at = 1;
+    struct arena *arena = send_begin(client);
+    struct client_request request = {.op = op};
+    size_t at = 1, version_at = op == ZK_OP_DELETE ? 2 : 3;
+    int32_t flags = 0, version = -1;
+    struct slice path, data = {0};
 
     CHECK(op != ZK_OP_ERROR);
-    ask->by_hand = true;
     while (op == ZK_OP_CREATE && at < count && words[at][0] == '-') {
-        ask->flags |=
-            words[at][1] == 'e' ? ZK_EPHEMERAL : ZK_PERSISTENT_SEQUENTIAL;
+        flags |= words[at][1] == 'e' ? ZK_EPHEMERAL : ZK_PERSISTENT_SEQUENTIAL;
         at++;
     }
-    CHECK(at < count && strlen(words[at]) < PATH_SIZE - 10);
-    work_path(&ask->one, "%s", words[at]);
-    if (op != ZK_OP_CREATE && version < count) {
-        ask->one.version = (int32_t)strtol(words[version], NULL, 10);
+    CHECK(at < count);
+    path = arena_copy(arena, slice_from_text(words[at]));
+    if (at + 1 < count) {
+        data = arena_copy(arena, slice_from_text(words[at + 1]));
     }
-    work_send(clients, client, ask,
-              op != ZK_OP_DELETE && at + 1 < count
-                  ? slice_from_text(words[at + 1])
-                  : (struct slice){0});
+    if (op != ZK_OP_CREATE && version_at < count) {
+        version = (int32_t)strtol(words[version_at], NULL, 10);
+    }
+    if (op == ZK_OP_CREATE) {
+        request.create = (struct zk_create_ttl_request){
+            path, data, &gen_open_acl, 1, flags, 0};
+    } else if (op == ZK_OP_SET_DATA) {
+        request.set_data = (struct zk_set_data_request){path, data, version};
+    } else {
+        request.path_version = (struct zk_path_version){path, version};
+    }
+    send_request(clients, client, &request)->by_hand = true;
 }
 
 static void ask_path(struct clients *clients, struct client *client,
                      enum zk_op op, char **words, size_t count)
 {
-    struct ask *ask = work_ask(clients, client, op);
+    struct client_request request = {
+        .op = op,
+        .path_watch = {
+            arena_copy(send_begin(client), slice_from_text(words[1])),
+            count > 2 && strcmp(words[2], "w") == 0}};
 
-    ask->by_hand = true;
-    ask->watch = count > 2 && strcmp(words[2], "w") == 0;
-    work_path(&ask->one, "%s", words[1]);
-    work_send(clients, client, ask, (struct slice){0});
+    send_request(clients, client, &request)->by_hand = true;
 }
 
 static size_t split(char *line, char **words)
@@ -84,11 +94,11 @@ static void ask_line(struct clients *clients, struct client *client, char *line)
     CHECK(count > 0);
     CHECK(client->asks_count < ASKS_MAX);
     if (strcmp(words[0], "ping") == 0) {
-        work_ping(clients, client);
+        send_ping(clients, client);
         return;
     }
     if (strcmp(words[0], "close") == 0) {
-        work_close(clients, client);
+        send_close(clients, client);
         ask_at(client, client->asks_count - 1)->by_hand = true;
         return;
     }
@@ -169,17 +179,18 @@ static void add_names(struct buf *text, const struct slice *names, size_t count)
 void text_answer(struct client *client, const struct ask *ask,
                  const struct client_reply *reply)
 {
-    const struct client_op *row = client_op_find(ask->op);
+    const struct client_op *row = client_op_find(ask->request.op);
     struct buf *lines = &client->lines;
 
-    buf_printf(lines, "%s %s", row->name, ask->one.path);
+    buf_printf(lines, "%s ", row->name);
+    buf_append(lines, ask->request.path.path);
     if (reply->code != ZK_OK) {
         buf_printf(lines, ": %s\n", zk_code_text(reply->code));
         return;
     }
-    switch ((int)ask->op) {
+    switch ((int)ask->request.op) {
         case ZK_OP_CREATE:
-            if (ask->flags >= ZK_PERSISTENT_SEQUENTIAL) {
+            if (ask->request.create.flags >= ZK_PERSISTENT_SEQUENTIAL) {
                 buf_printf(lines, " %.*s", (int)reply->path.path.len,
                            (const char *)reply->path.path.ptr);
             }

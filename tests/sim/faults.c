@@ -133,6 +133,7 @@ void sim_options_draw(uint64_t seed, struct sim_options *options)
     draw_changes(~seed, options);
     disk_draw_options(options);
     operators_draw_options(options);
+    features_draw(options);
 }
 
 /* ---- kinds of fault */

@@ -12,12 +12,19 @@ tests_sim_libsim_a_SOURCES = \
 	tests/sim/checker_members.c \
 	tests/sim/checker_peer.c \
 	tests/sim/checker_recovery.c \
+	tests/sim/checker_replies.c \
 	tests/sim/checker_session.c \
 	tests/sim/checker_watches.c \
 	tests/sim/client.c tests/sim/client.h tests/sim/client_internal.h \
+	tests/sim/client_auth.c \
+	tests/sim/client_generated.c \
+	tests/sim/client_send.c \
 	tests/sim/client_take.c \
 	tests/sim/client_text.c \
+	tests/sim/client_watches.c \
 	tests/sim/client_work.c \
+	tests/sim/feature_set.c tests/sim/feature_set.h \
+	tests/sim/inspection.c tests/sim/inspection.h \
 	tests/sim/disk.c \
 	tests/sim/faults.c \
 	tests/sim/history.c tests/sim/history_internal.h \
@@ -27,8 +34,15 @@ tests_sim_libsim_a_SOURCES = \
 	tests/sim/history_work.c \
 	tests/sim/members_model.c tests/sim/members_model.h \
 	tests/sim/mirror.c tests/sim/mirror.h \
-	tests/sim/model.c tests/sim/model.h \
+	tests/sim/model.c tests/sim/model.h tests/sim/model_internal.h \
+	tests/sim/model_access.c tests/sim/model_access.h \
+	tests/sim/model_apply.c \
+	tests/sim/model_find.c \
 	tests/sim/model_quota.c tests/sim/model_quota.h \
+	tests/sim/model_read.c tests/sim/model_read.h \
+	tests/sim/model_report.c \
+	tests/sim/model_tree.c \
+	tests/sim/model_write.c tests/sim/model_write.h \
 	tests/sim/net.c \
 	tests/sim/operator.c tests/sim/operator.h \
 	tests/sim/operator_internal.h \

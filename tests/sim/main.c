@@ -336,6 +336,13 @@ static int print_total(const struct work *work)
             missing = true;
         }
     }
+    /* Only the counters of replies can be 0, because they always exist. */
+    for (size_t i = 0; i < total->counters_count; i++) {
+        if (total->counters[i].count == 0) {
+            (void)printf("not passed: %s\n", total->counters[i].name);
+            missing = true;
+        }
+    }
     if (!knows_most(work)) {
         (void)printf("History: most earlier states are unknown\n");
         return 129;

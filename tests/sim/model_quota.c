@@ -32,7 +32,7 @@ void model_quotas_change(struct model_quotas *quotas, struct slice path,
             quota->bytes += bytes;
         } else if (slice_equal_text(path, limits)) {
             quota->limited = count >= 0;
-            if (quota->limited) {
+            if (quota->limited && data.len > 0) {
                 read_limits(quota, data);
             }
         }

@@ -6,9 +6,11 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/mem.h"
+#include "proto/history.h"
 #include "replica/inspect.h"
 #include "replica/replica_internal.h"
 #include "tests/sim/members_model.h"
+#include "tests/sim/request_gen.h"
 #include "tests/sim/sim_internal.h"
 #include "zab/zab_internal.h"
 
@@ -19,6 +21,7 @@
 #define DUE_US_MAX 3000
 #define RESIGN_US_MAX (2 * SIM_SECOND)
 #define SASL_US_MAX (5 * SIM_MS)
+#define HISTORY_US_MAX (5 * SIM_MS)
 
 void server_init(struct sim *sim, unsigned id)
 {
@@ -148,6 +151,15 @@ static bool is_read_only(const struct server *server)
     return seen.read_only;
 }
 
+static enum replica_sasl_outcome verify_token(struct slice token)
+{
+    if (token.len == 0) {
+        return REPLICA_SASL_CONTINUE;
+    }
+    return slice_equal_text(token, GEN_SASL_PASSWORD) ? REPLICA_SASL_DONE
+                                                      : REPLICA_SASL_FAILED;
+}
+
 /* Executes one effect. False: the process ends. */
 static bool carry_out_one(struct sim *sim, struct server *server, size_t index)
 {
@@ -165,8 +177,12 @@ static bool carry_out_one(struct sim *sim, struct server *server, size_t index)
             break;
         case REPLICA_PAUSE_CLIENT: /* look_ahead() has done it */
         case REPLICA_RESUME_CLIENT:
+            break;
         case REPLICA_LOG:
-        case REPLICA_AUDIT: /* the audit log is off */
+            inspections_check_line(sim, e->log.text);
+            break;
+        case REPLICA_AUDIT:
+            inspections_check_line(sim, e->frame);
             break;
         case REPLICA_SEND_PEER:
             if (e->feeds && e->message.type == PEER_UP_TO_DATE) {
@@ -202,11 +218,15 @@ static bool carry_out_one(struct sim *sim, struct server *server, size_t index)
             if (!slice_is_absent(e->token)) {
                 sim_schedule(
                     sim, sim->now_us + prng_below(&server->prng, SASL_US_MAX),
-                    EVENT_SASL, server->id, e->token.len > 0, e->conn_id);
+                    EVENT_SASL, server->id, verify_token(e->token), e->conn_id);
             }
             break;
-        case REPLICA_QUERY_HISTORY: /* simulated clients do not */
-            UNREACHABLE();
+        case REPLICA_QUERY_HISTORY:
+            sim_schedule(
+                sim, sim->now_us + prng_below(&server->prng, HISTORY_US_MAX),
+                EVENT_HISTORY, server->id, bytes_load32(e->question->frame.ptr),
+                e->question->conn_id);
+            break;
         case REPLICA_FATAL:
             return false;
     }
@@ -376,6 +396,9 @@ void server_input(struct sim *sim, struct server *server,
     input->now_ms = (int64_t)(us / 1000);
     input->wall_ms = server_wall_ms(sim, server);
     trace_input(sim, server, input);
+    if (input->type == REPLICA_DISK_SPACE && input->disk.low) {
+        clients_note_low_disk(sim->clients);
+    }
     if (sleeps_through(server->replica, input, &ack)) {
         step_asleep(sim, server, input, &ack);
     } else {
@@ -474,9 +497,9 @@ void server_start(struct sim *sim, struct server *server)
     server->up = true;
     server->started_us = sim->now_us;
     server->version = PEER_VERSION_MAX;
-    /* Runs with histories have fences, which shut older releases out. */
+    /* Subtree ACLs shut older releases out. */
     if (!sim->options.clients_idle && !sim->options.fed &&
-        sim->histories == NULL && prng_below(&server->prng, 3) == 0) {
+        !sim->options.features.fences && prng_below(&server->prng, 3) == 0) {
         /* The membership can change only if all servers support that. */
         uint32_t oldest =
             sim->options.spares > 0 ? PEER_VERSION_MEMBERS : PEER_VERSION_MIN;
@@ -623,16 +646,36 @@ static void authenticated(struct sim *sim, struct server *server,
     struct replica_input input = {.type = REPLICA_AUTHENTICATED,
                                   .conn_id = event->stamp};
 
-    input.authenticated.outcome =
-        event->part == 1 ? REPLICA_SASL_DONE : REPLICA_SASL_CONTINUE;
+    input.authenticated.outcome = (enum replica_sasl_outcome)event->part;
     input.authenticated.token = SLICE_LITERAL("token");
-    input.authenticated.id = SLICE_LITERAL("user");
+    input.authenticated.id = SLICE_LITERAL(GEN_SASL_ID);
+    server_input(sim, server, &input);
+}
+
+/* Answers a client's query as a server without a history does. The checks in
+ * history.c query the histories directly. */
+static void answer_history_query(struct sim *sim, struct server *server,
+                                 const struct event *event)
+{
+    struct client_reply reply = {.xid = (int32_t)event->part,
+                                 .op = ZK_OP_HISTORY,
+                                 .zxid = sim_zxid(sim, server->id),
+                                 .history = {.outcome = ZK_HISTORY_OFF}};
+    uint8_t packet[128];
+    struct replica_input input = {
+        .type = REPLICA_HISTORY_ANSWER,
+        .conn_id = event->stamp,
+        .frame = slice_make(packet, client_reply_size(&reply))};
+
+    CHECK(input.frame.len <= sizeof(packet));
+    client_reply_write(&reply, packet);
     server_input(sim, server, &input);
 }
 
 void server_event(struct sim *sim, const struct event *event)
 {
     struct server *server = server_of(sim, event->index);
+    bool for_conn = event->kind == EVENT_SASL || event->kind == EVENT_HISTORY;
 
     if (event->kind == EVENT_DISK_END) {
         disk_set_low(server->disk, false);
@@ -642,10 +685,10 @@ void server_event(struct sim *sim, const struct event *event)
         server_start(sim, server);
         return;
     }
-    if (event->kind == EVENT_SASL && !server->up) {
+    if (for_conn && !server->up) {
         return;
     }
-    if (event->kind != EVENT_DISK && event->kind != EVENT_SASL &&
+    if (event->kind != EVENT_DISK && !for_conn &&
         event->stamp != server->incarnation) {
         return;
     }
@@ -671,5 +714,7 @@ void server_event(struct sim *sim, const struct event *event)
         disk_event(sim, server, event->stamp);
     } else if (event->kind == EVENT_SASL) {
         authenticated(sim, server, event);
+    } else if (event->kind == EVENT_HISTORY) {
+        answer_history_query(sim, server, event);
     }
 }

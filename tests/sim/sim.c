@@ -106,21 +106,17 @@ static void config_make(struct sim *sim)
         .session_timeout_ms_min = 40,
         .session_timeout_ms_max = 60000,
         .frame_size_max = 1024 * 1024,
-        .reply_size_max = 16 * 1024 * 1024,
         .outstanding_max = 1000,
         .reads_held_max = 64,
-        .ephemerals_max = 1000,
         .output_mark = 64 * 1024,
         .read_only = options->read_only,
         .local_sessions = options->local_sessions,
         .local_upgrades = options->local_upgrades,
         .linearizable_reads = options->linear_reads,
         .sasl = options->sasl,
-        .ttl_nodes = true,
         .hard_quotas = true,
         .digest_enabled = true,
         .container_check_ms = 1000,
-        .container_never_used_ms = 5000,
         .container_max_per_minute = 10000,
         .slice_units = options->slice_units,
         .checkpoint_records = options->checkpoint_records == 0
@@ -135,6 +131,7 @@ static void config_make(struct sim *sim)
         config->reconfig = options->reconfig && options->spares > 0;
         config->standalone_enabled = options->standalone_enabled;
     }
+    features_apply(&sim->options, config);
     sim->pipe_bytes_max = (size_t)16 * 1024 * 1024;
     sim->bytes_per_ms = 100000;
     if (!options->clients_idle) {
@@ -158,6 +155,7 @@ struct sim *sim_create_scripted(const struct sim_options *options,
     sim->servers_count = options->voters + options->observers + options->spares;
     prng_init(&seeds, options->seed);
     prng_init(&sim->changes, ~options->seed);
+    prng_init(&sim->inspections.prng, options->seed + 3);
     for (int i = 0; i < PRNGS_COUNT; i++) {
         prng_init(&sim->prngs[i], prng_next(&seeds));
     }
@@ -167,7 +165,7 @@ struct sim *sim_create_scripted(const struct sim_options *options,
     checker_founded(sim->checker, sim->members,
                     options->voters +
                         (options->unnamed ? 0 : options->observers));
-    sim->clients = clients_create(sim, options, prng_next(&seeds));
+    sim->clients = clients_create(sim, &sim->options, prng_next(&seeds));
     clients_attach(sim->clients, checker_model(sim->checker));
     change_init(sim);
     sim->operators = operators_create(sim);
@@ -221,6 +219,7 @@ static void dispatch(struct sim *sim, const struct event *event)
         case EVENT_DISK:
         case EVENT_DISK_END:
         case EVENT_SASL:
+        case EVENT_HISTORY:
             server_event(sim, event);
             break;
         case EVENT_PIPE:
@@ -245,6 +244,7 @@ static void dispatch(struct sim *sim, const struct event *event)
             break;
         case EVENT_FAULTS:
             faults_tick(sim);
+            inspections_tick(sim);
             if (sim->histories != NULL) {
                 histories_tick(sim->histories);
             }
@@ -521,7 +521,8 @@ const char *sim_mark(const struct sim *sim, size_t index, uint64_t *count)
 const char *sim_counter(const struct sim *sim, size_t index, uint64_t *count)
 {
     if (index >= sim->counters_count) {
-        return NULL;
+        return clients_reply_counter(sim->clients, index - sim->counters_count,
+                                     count);
     }
     *count = sim->counters[index].count;
     return sim->counters[index].name;
@@ -536,7 +537,7 @@ void sim_count(struct sim *sim, const char *name)
             return;
         }
     }
-    CHECK(sim->counters_count < COUNTERS_MAX);
+    CHECK(sim->counters_count + CLIENT_OPS_COUNT < COUNTERS_MAX);
     sim->counters[sim->counters_count++] = (struct counter){name, 1};
 }
 
@@ -611,6 +612,10 @@ static bool settled(struct sim *sim, char *why, size_t why_size)
     }
     if (leaders != 1) {
         (void)snprintf(why, why_size, "there are %u leaders", leaders);
+        return false;
+    }
+    if (!slice_is_absent(inspections_find_expired(sim))) {
+        (void)snprintf(why, why_size, "an expired znode is not deleted");
         return false;
     }
     if (!clients_settled(sim->clients)) {

@@ -15,6 +15,7 @@
 #include "base/slice.h"
 #include "proto/members.h"
 #include "replica/replica.h"
+#include "tests/sim/feature_set.h"
 
 struct sim;
 
@@ -75,6 +76,7 @@ struct sim_options {
     /* With two voters and no spares, the quorum oracle favors one voter. */
     bool oracle;
     struct sim_faults faults;
+    struct sim_features features;
     uint32_t link_us_min, link_us_max; /* delay of a message */
     uint32_t disk_us_min, disk_us_max; /* of a batch of ops */
     uint32_t checkpoint_records;       /* small: snapshots are frequent */

@@ -11,12 +11,13 @@
 #include "base/ring.h"
 #include "tests/sim/checker.h"
 #include "tests/sim/client.h"
+#include "tests/sim/inspection.h"
 #include "tests/sim/operator.h"
 #include "tests/sim/sim.h"
 
 #define TICK_US (20 * SIM_MS)
 #define CLIENTS_MAX 64
-#define COUNTERS_MAX 160
+#define COUNTERS_MAX 256
 #define LINE_MAX 512
 
 enum event_kind {
@@ -38,7 +39,11 @@ enum event_kind {
     EVENT_CLIENT,   /* client: its timer */
     EVENT_FAULTS,   /* draws the faults of this tick */
     EVENT_DISK_END, /* server: its disk is fast again, or has space */
-    EVENT_SASL,     /* server, part: 1 when the client (stamp) is known */
+    /* server: the result (part) for a SASL token of a connection (stamp). */
+    EVENT_SASL,
+    /* server: the answer to a history query (xid in part) of a connection
+     * (stamp). */
+    EVENT_HISTORY,
 };
 
 struct event {
@@ -217,6 +222,7 @@ struct sim {
     struct replica_config config; /* common to all servers */
     struct clients *clients;
     struct checker *checker;
+    struct inspections inspections;
     struct operators *operators;
     struct histories *histories; /* NULL without options.history_dir */
     /* The stamps of the timers. Operators are numbered from CLIENTS_MAX. */

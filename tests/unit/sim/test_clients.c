@@ -78,14 +78,8 @@ static void answer_sync(int32_t xid, zxid_t zxid)
 
 static struct zk_stat stat_of(const char *path, zxid_t zxid)
 {
-    const struct model_state *state =
-        model_at(checker_model(rig.checker), slice_from_text(path), zxid);
-
-    return (struct zk_stat){.czxid = state->czxid,
-                            .mzxid = state->mzxid,
-                            .pzxid = state->pzxid,
-                            .version = state->version,
-                            .num_children = (int32_t)state->children_count};
+    return model_stat(
+        model_at(checker_model(rig.checker), slice_from_text(path), zxid));
 }
 
 static void answer_data(int32_t xid, zxid_t zxid, const char *data)

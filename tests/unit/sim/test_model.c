@@ -58,24 +58,34 @@ Test(sim_model, keeps_the_states_of_a_path)
     cr_assert_not(at("/unknown", 6)->exists);
 }
 
+/* Checks one watch event of the transaction at zxid. */
+static void expect_event(zxid_t zxid, size_t index, enum zk_event_type type,
+                         const char *path)
+{
+    const struct model_txn *txn =
+        model_txn(model, model_txns_upto(model, zxid) - 1);
+
+    cr_assert_lt(index, txn->events_count);
+    cr_assert_eq(txn->events[index].type, type);
+    cr_assert(slice_equal_text(txn->events[index].node->path, path));
+}
+
 Test(sim_model, knows_what_a_watch_must_tell)
 {
-    struct slice path = SLICE_LITERAL("/a");
-
     cr_assert_null(apply(1, rig_session(&rig, SESSION)));
     cr_assert_null(apply(2, rig_create(&rig, SESSION, 1, "/a", "x")));
     cr_assert_null(apply(3, rig_create(&rig, SESSION, 2, "/a/b", "z")));
     cr_assert_null(apply(4, rig_set(&rig, SESSION, 3, "/a", "y", 1)));
-    cr_assert_eq(model_fires(model, path, MODEL_WATCH_DATA, 1, 4), 2);
-    cr_assert_eq(model_fires(model, path, MODEL_WATCH_DATA, 2, 4), 4);
-    cr_assert_eq(model_fires(model, path, MODEL_WATCH_DATA, 2, 3), 0);
-    cr_assert_eq(model_fires(model, path, MODEL_WATCH_CHILD, 2, 4), 3);
-    cr_assert(model_changed(model, path, ZK_EVENT_CHILDREN_CHANGED, 3));
-    cr_assert_not(model_changed(model, path, ZK_EVENT_DATA_CHANGED, 3));
+    expect_event(2, 0, ZK_EVENT_CREATED, "/a");
+    expect_event(2, 1, ZK_EVENT_CHILDREN_CHANGED, "/");
+    expect_event(3, 0, ZK_EVENT_CREATED, "/a/b");
+    expect_event(3, 1, ZK_EVENT_CHILDREN_CHANGED, "/a");
+    expect_event(4, 0, ZK_EVENT_DATA_CHANGED, "/a");
+    cr_assert_eq(model_txn(model, 0)->events_count, 0);
+    cr_assert_eq(model_txn(model, 3)->events_count, 1);
 }
 
-/* What is older than its memory is not known, and not guessed. */
-Test(sim_model, does_not_guess_what_it_forgot)
+Test(sim_model, keeps_old_states)
 {
     cr_assert_null(apply(1, rig_session(&rig, SESSION)));
     cr_assert_null(apply(2, rig_create(&rig, SESSION, 1, "/a", "x")));
@@ -88,7 +98,7 @@ Test(sim_model, does_not_guess_what_it_forgot)
 
         cr_assert_null(model_apply(model, (zxid_t)(2 + i), &txn));
     }
-    cr_assert_null(at("/a", 5));
+    cr_assert_eq(at("/a", 5)->version, 3);
     cr_assert_eq(at("/a", 1000)->version, 998);
 }
 

@@ -1,0 +1,390 @@
+/* Checks the replies to reads of znodes, children and ACLs. */
+#include "tests/sim/model_read.h"
+
+#include <string.h>
+
+#include "base/check.h"
+#include "proto/history.h"
+
+/* An upper bound for the fixed part of a reply or of a result in a multiRead.
+ * Whether a reply within this distance of the size limit is rejected depends on
+ * how the server builds the reply. */
+#define OVERHEAD_MAX 100U
+#define LENGTH_SIZE 4U
+#define PART_HEADER_SIZE 9U
+
+/* The check of one reply. */
+struct read {
+    const struct model_view *view;
+    size_t size;  /* the expected size of the body, apart from fixed fields */
+    bool differs; /* the body is wrong */
+};
+
+bool model_stat_matches(const struct model_state *state,
+                        const struct zk_stat *stat)
+{
+    struct zk_stat own = model_stat(state);
+
+    return own.czxid == stat->czxid && own.mzxid == stat->mzxid &&
+           own.pzxid == stat->pzxid && own.ctime == stat->ctime &&
+           own.mtime == stat->mtime && own.version == stat->version &&
+           own.cversion == stat->cversion && own.aversion == stat->aversion &&
+           own.ephemeral_owner == stat->ephemeral_owner &&
+           own.data_length == stat->data_length &&
+           own.num_children == stat->num_children;
+}
+
+bool model_value_matches(const struct model_state *state, struct slice value)
+{
+    return value.len == state->data_len && model_hash(value) == state->data &&
+           (value.len > 0 || slice_is_absent(value) == (state->value == NULL));
+}
+
+const struct model_path *model_lookup(const struct model_view *view,
+                                      struct slice path)
+{
+    return model_find(view->model, path.len == 0 ? SLICE_LITERAL("/") : path);
+}
+
+static const struct model_state *state_of(const struct model_view *view,
+                                          struct slice path)
+{
+    return model_visible_state(view->model, model_lookup(view, path),
+                               view->zxid, view->arena);
+}
+
+static enum zk_code access_code(const struct model_view *view,
+                                struct slice path,
+                                const struct model_state *state,
+                                enum zk_perm perm)
+{
+    if (slice_is_absent(path)) {
+        return ZK_MARSHALLING_ERROR;
+    }
+    if (!model_fences_allow(view, path, ZK_PERM_READ)) {
+        return ZK_NO_AUTH;
+    }
+    if (!state->exists) {
+        return ZK_NO_NODE;
+    }
+    return model_acl_allows(view, state->acl, perm) ? ZK_OK : ZK_NO_AUTH;
+}
+
+enum zk_code model_read_code(const struct model_view *view, struct slice path)
+{
+    return access_code(view, path, state_of(view, path), ZK_PERM_READ);
+}
+
+static uint64_t hash_names(const struct slice *names, size_t count)
+{
+    uint64_t sum = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        sum += model_hash(names[i]);
+    }
+    return sum;
+}
+
+/* Returns the part of a digest ID that precedes the password hash. */
+static struct slice user_name(struct slice scheme, struct slice id)
+{
+    const uint8_t *colon = id.len == 0 ? NULL : memchr(id.ptr, ':', id.len);
+
+    return colon == NULL || !slice_equal_text(scheme, "digest")
+               ? id
+               : slice_make(id.ptr, (size_t)(colon - id.ptr));
+}
+
+/* ---- Operations. Each function returns the expected error code. It compares
+ * the body of the reply unless `reply` is NULL, as it is for an error. */
+
+static enum zk_code check_exists(struct read *read, struct slice path,
+                                 const struct client_reply *reply)
+{
+    const struct model_state *state = state_of(read->view, path);
+    enum zk_code code = access_code(read->view, path, state, ZK_PERM_READ);
+
+    if (slice_equal_text(path, ZK_HISTORY_PROBE)) {
+        /* The mzxid must not precede the last change to the subtree ACLs. */
+        const struct model_state *fences =
+            model_state(model_fences(read->view->model), read->view->zxid);
+
+        read->differs =
+            reply != NULL &&
+            (reply->stat.mzxid > read->view->zxid ||
+             (fences->sequence > 0 && reply->stat.mzxid < fences->pzxid));
+        return ZK_OK;
+    }
+    if (code == ZK_NO_NODE && memchr(path.ptr, '\0', path.len) != NULL) {
+        return ZK_BAD_ARGUMENTS;
+    }
+    read->differs = reply != NULL && !model_stat_matches(state, &reply->stat);
+    return code;
+}
+
+static enum zk_code check_data(struct read *read, struct slice path,
+                               const struct client_reply *reply)
+{
+    const struct model_state *state = state_of(read->view, path);
+    enum zk_code code = access_code(read->view, path, state, ZK_PERM_READ);
+
+    read->size += code == ZK_OK ? LENGTH_SIZE + state->data_len : 0;
+    read->differs |=
+        reply != NULL && !(model_stat_matches(state, &reply->data.stat) &&
+                           model_value_matches(state, reply->data.data));
+    return code;
+}
+
+static enum zk_code check_children(struct read *read, struct slice path,
+                                   const struct client_reply *reply)
+{
+    const struct model_state *state = state_of(read->view, path);
+    enum zk_code code = access_code(read->view, path, state, ZK_PERM_READ);
+
+    if (code == ZK_OK) {
+        read->size += state->names_len +
+                      (size_t)LENGTH_SIZE * (state->children_count + 1);
+    }
+    if (reply == NULL) {
+        return code;
+    }
+    /* The replies to getChildren and getChildren2 both begin with the names. */
+    read->differs |= reply->names.names_count != state->children_count ||
+                     hash_names(reply->names.names, reply->names.names_count) !=
+                         state->children ||
+                     (reply->op == ZK_OP_GET_CHILDREN2 &&
+                      !model_stat_matches(state, &reply->children2.stat));
+    return code;
+}
+
+/* A page must be sorted, and must contain every child from request->after to
+ * its own last name. */
+static bool page_matches(const struct model_view *view,
+                         const struct zk_page_request *request,
+                         const struct zk_page_response *page)
+{
+    const struct model_path *parent = model_lookup(view, request->path);
+    const struct model_path *child = NULL;
+    struct slice last = request->after;
+    uint64_t sum = 0;
+    int32_t left = 0;
+
+    for (size_t i = 0; i < page->names_count; i++) {
+        if (slice_compare(last, page->names[i]) >= 0) {
+            return false;
+        }
+        last = page->names[i];
+    }
+    while ((child = model_next_child(parent, child, view->zxid)) != NULL) {
+        if (slice_compare(child->name, last) > 0) {
+            left++;
+        } else if (slice_compare(child->name, request->after) > 0) {
+            sum += child->name_hash;
+        }
+    }
+    return sum == hash_names(page->names, page->names_count) &&
+           left == page->left && (left == 0 || page->names_count > 0) &&
+           model_stat_matches(state_of(view, request->path), &page->stat);
+}
+
+static bool entry_matches(const struct zk_acl *own, const struct zk_acl *shown,
+                          bool masked)
+{
+    struct slice user = user_name(own->id.scheme, own->id.id);
+
+    if (own->perms != shown->perms ||
+        !slice_equal(own->id.scheme, shown->id.scheme)) {
+        return false;
+    }
+    if (!masked || user.len == own->id.id.len) {
+        return slice_equal(own->id.id, shown->id.id);
+    }
+    return slice_starts_with(shown->id.id, user) &&
+           slice_equal_text(slice_after(shown->id.id, user.len), ":x");
+}
+
+static enum zk_code check_acl(struct read *read, struct slice path,
+                              const struct client_reply *reply)
+{
+    const struct model_view *view = read->view;
+    const struct model_state *state = state_of(view, path);
+    enum zk_code code = access_code(view, path, state, ZK_PERM_ADMIN);
+    bool masked =
+        code != ZK_OK || !model_fences_allow(view, path, ZK_PERM_ADMIN);
+
+    if (code != ZK_OK) {
+        code = access_code(view, path, state, ZK_PERM_READ);
+    }
+    if (code != ZK_OK) {
+        return code;
+    }
+    read->differs =
+        reply != NULL && (reply->acl.acl_count != state->acl->count ||
+                          !model_stat_matches(state, &reply->acl.stat));
+    for (size_t i = 0; i < state->acl->count && !read->differs; i++) {
+        const struct zk_acl *own = &state->acl->entries[i];
+        size_t user_len = user_name(own->id.scheme, own->id.id).len;
+
+        read->size += (size_t)3 * LENGTH_SIZE + own->id.scheme.len +
+                      (masked && user_len < own->id.id.len ? user_len + 2
+                                                           : own->id.id.len);
+        read->differs =
+            reply != NULL && !entry_matches(own, &reply->acl.acl[i], masked);
+    }
+    return ZK_OK;
+}
+
+static enum zk_code check_ephemerals(struct read *read, struct slice prefix,
+                                     const struct client_reply *reply)
+{
+    const struct model_view *view = read->view;
+    const struct model_session *session =
+        model_session(view->model, view->session_id);
+    uint64_t sum = 0;
+
+    if (slice_trim(prefix).len == 0) {
+        prefix.len = 0;
+    }
+    for (size_t i = 0; session != NULL && i < session->ephemerals_count; i++) {
+        const struct model_ephemeral *ephemeral = &session->ephemerals[i];
+        struct slice path = ephemeral->node->path;
+
+        if (ephemeral->created <= view->zxid &&
+            ephemeral->deleted > view->zxid &&
+            slice_starts_with(path, prefix) &&
+            model_fences_allow(view, path, ZK_PERM_READ)) {
+            sum += model_hash(path);
+            read->size += LENGTH_SIZE + path.len;
+        }
+    }
+    read->differs =
+        reply != NULL &&
+        hash_names(reply->names.names, reply->names.names_count) != sum;
+    return ZK_OK;
+}
+
+/* Counts descendants. A znode that a subtree ACL hides is counted, because its
+ * parent lists it, but its descendants are not. */
+static int32_t count_descendants(const struct model_view *view,
+                                 const struct model_path *node)
+{
+    const struct model_path *child = NULL;
+    int32_t count = 0;
+
+    while ((child = model_next_child(node, child, view->zxid)) != NULL) {
+        count++;
+        if (model_state(child, view->zxid)->children_count > 0 &&
+            model_fences_allow(view, child->path, ZK_PERM_READ)) {
+            count += count_descendants(view, child);
+        }
+    }
+    return count;
+}
+
+static enum zk_code check_multi_read(struct read *read,
+                                     const struct client_request *request,
+                                     const struct client_reply *reply)
+{
+    if (reply != NULL && reply->multi.count != request->multi.count) {
+        read->differs = true;
+        return ZK_OK;
+    }
+    for (size_t i = 0; i < request->multi.count; i++) {
+        const struct client_request *op = &request->multi.ops[i];
+        const struct client_reply *part =
+            reply == NULL ? NULL : &reply->multi.parts[i];
+        const struct client_reply *body =
+            part != NULL && part->op == op->op ? part : NULL;
+        bool data = op->op == ZK_OP_GET_DATA;
+        enum zk_code code = data ? check_data(read, op->path.path, body)
+                                 : check_children(read, op->path.path, body);
+
+        read->size += PART_HEADER_SIZE + (code != ZK_OK ? LENGTH_SIZE
+                                          : data        ? ZK_STAT_SIZE
+                                                        : 0);
+        read->differs |= part != NULL && (part->code != code ||
+                                          (code == ZK_OK && body == NULL));
+    }
+    return ZK_OK;
+}
+
+static bool identities_match(const struct model_view *view,
+                             const struct zk_who_am_i_response *response)
+{
+    for (size_t i = 0; i < min_size(view->ids_count, response->infos_count);
+         i++) {
+        const struct zk_auth *id = &view->ids[i];
+
+        if (!slice_equal(response->infos[i].scheme, id->scheme) ||
+            !slice_equal(response->infos[i].user,
+                         user_name(id->scheme, id->id))) {
+            return false;
+        }
+    }
+    return response->infos_count == view->ids_count;
+}
+
+static enum zk_code check_operation(struct read *read,
+                                    const struct client_request *request,
+                                    const struct client_reply *reply)
+{
+    const struct model_view *view = read->view;
+    struct slice path = request->path.path;
+
+    switch ((int)request->op) {
+        case ZK_OP_EXISTS:
+            return check_exists(read, path, reply);
+        case ZK_OP_GET_DATA:
+            return check_data(read, path, reply);
+        case ZK_OP_GET_CHILDREN:
+        case ZK_OP_GET_CHILDREN2:
+            return check_children(read, path, reply);
+        case ZK_OP_GET_ACL:
+            return check_acl(read, path, reply);
+        case ZK_OP_GET_EPHEMERALS:
+            return check_ephemerals(read, path, reply);
+        case ZK_OP_MULTI_READ:
+            return check_multi_read(read, request, reply);
+        case ZK_OP_CHILDREN_PAGE:
+            read->differs = reply != NULL &&
+                            !page_matches(view, &request->page, &reply->page);
+            return model_read_code(view, path);
+        case ZK_OP_GET_ALL_CHILDREN_NUMBER:
+            read->differs =
+                reply != NULL &&
+                reply->value.value !=
+                    count_descendants(view, model_lookup(view, path));
+            return model_read_code(view, path);
+        case ZK_OP_WHO_AM_I:
+            read->differs =
+                reply != NULL && !identities_match(view, &reply->infos);
+            return ZK_OK;
+        default:
+            UNREACHABLE(); /* The model lacks a rule for this read. */
+    }
+}
+
+const char *model_check_read(const struct model_view *view,
+                             const struct client_request *request,
+                             const struct client_reply *reply)
+{
+    struct read read = {.view = view};
+    size_t max = features_reply_size_max(view->features);
+    enum zk_code code =
+        check_operation(&read, request, reply->code == ZK_OK ? reply : NULL);
+    enum zk_code too_large = request->op == ZK_OP_MULTI_READ
+                                 ? ZK_CONNECTION_LOSS
+                                 : ZK_MARSHALLING_ERROR;
+
+    if (code == ZK_OK && reply->code == too_large &&
+        read.size + OVERHEAD_MAX > max) {
+        return NULL;
+    }
+    if (reply->code != code) {
+        return "the error code differs from the model";
+    }
+    if (code == ZK_OK && read.size > max) {
+        return "the reply exceeds the size limit";
+    }
+    return read.differs ? "the result differs from the model" : NULL;
+}
