@@ -36,6 +36,7 @@ include $(srcdir)/tests/fuzz/local.mk
 include $(srcdir)/tests/harness/local.mk
 include $(srcdir)/tests/real/local.mk
 include $(srcdir)/tests/lint/local.mk
+include $(srcdir)/tests/model/local.mk
 include $(srcdir)/tests/runner/local.mk
 
 # Assertions take long to optimise and no time to run: what only has tests is

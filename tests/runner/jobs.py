@@ -205,6 +205,8 @@ class Table:
                  targets=['tests/corral-sim'])
         self.program('every-order', 'tests/exhaust', self.size('', '--long'),
                      background=True)
+        self.add('model', 'tests/model/check.py' + self.size('', ' --long'),
+                 background=True)
         # Some deliberate bugs are found by unit tests, which have timeouts,
         # so this is not a background job.
         self.script('sim-mutants', 'tests/sim/mutants.py --build {build} ' +

@@ -1,0 +1,125 @@
+"""The configurations of members.pml and the result that each must have."""
+
+import dataclasses
+from typing import Dict, List, NamedTuple, Sequence
+
+
+@dataclasses.dataclass(frozen=True)
+class Configuration:
+    """The parameters that members.pml describes. A list is a string of server
+    IDs, such as '012'. If `first` or `second` is empty, every list is tried.
+    """
+
+    machines: int = 5
+    founders: str = '012'
+    join_list: str = '234'
+    # The server ID that the last machine takes over, if any.
+    replaces: str = ''
+    first: str = '034'
+    second: str = '234'
+    recorded: bool = False
+    data_ids: bool = False
+    same_disk: bool = False
+    interrupts: bool = False
+    early_promise: bool = False
+    changes: int = 2
+    writes: int = 0
+    epochs: int = 2
+    wipes: int = 1
+
+    def macros(self) -> Dict[str, int]:
+        """Returns the values of the model's macros."""
+        values = dataclasses.asdict(self)
+        shared_id = int(values.pop('replaces') or self.machines - 1)
+        macros = {name.upper(): (sum(1 << int(digit) for digit in value)
+                                 if isinstance(value, str) else int(value))
+                  for name, value in values.items()}
+        return {**macros, 'SHARED_ID': shared_id}
+
+
+class Search(NamedTuple):
+    name: str
+    configuration: Configuration
+    # The names of the GOALs that the search must reach.
+    goals: Sequence[str] = ()
+    # The rule to remove.
+    without: str = ''
+    # True if the search must find a counterexample.
+    violation: bool = False
+
+
+BASIC = Configuration()
+THREE_EPOCHS = Configuration(same_disk=True, epochs=3)
+WRITE = Configuration(same_disk=True, writes=1)
+INTERRUPTED = Configuration(same_disk=True, interrupts=True)
+GROW_AND_SHRINK = Configuration(first='01234', recorded=True, data_ids=True)
+FIVE_VOTERS = Configuration(founders='01234', changes=0, writes=1,
+                            early_promise=True)
+EVERY_LIST = Configuration(machines=3, founders='01', join_list='12', first='',
+                           second='', same_disk=True, interrupts=True)
+EVERY_LIST_OF_FOUR = Configuration(machines=4, join_list='23', first='',
+                                   second='', same_disk=True)
+REPLACEMENT = Configuration(machines=4, join_list='012', replaces='2',
+                            first='012', second='012', recorded=True,
+                            data_ids=True, interrupts=True)
+SINGLE_FOUNDER = Configuration(machines=3, founders='0', join_list='012',
+                               first='012', second='12', interrupts=True,
+                               writes=1, epochs=3, wipes=0)
+
+CHANGES_COMMIT = ['all_changes_commit', 'next_leader_completes_change',
+                  'joined_server_leads', 'stored_change_is_withdrawn']
+EMPTIED_LEADS = ['emptied_server_leads', 'emptied_server_completes_changes']
+STALE_ACKS = ['commit_needs_ack_of_emptied_disk', 'deposed_leader_commits']
+
+
+def removal(rule: str, configuration: Configuration,
+            violation: bool = True) -> Search:
+    """Returns the search without a rule. Another search must check the same
+    configuration with all rules."""
+    return Search('without-' + rule, configuration, (), rule, violation)
+
+
+SEARCHES: List[Search] = [
+    Search('basic', BASIC, CHANGES_COMMIT + EMPTIED_LEADS + STALE_ACKS),
+    Search('three-epochs', THREE_EPOCHS, CHANGES_COMMIT + STALE_ACKS),
+    Search('write', WRITE, CHANGES_COMMIT + STALE_ACKS),
+    Search('interrupted', INTERRUPTED, CHANGES_COMMIT + STALE_ACKS),
+    Search('grow-and-shrink', GROW_AND_SHRINK,
+           CHANGES_COMMIT + EMPTIED_LEADS + STALE_ACKS),
+    Search('five-voters', FIVE_VOTERS, ['emptied_server_leads'] + STALE_ACKS),
+    Search('every-list', EVERY_LIST, CHANGES_COMMIT + STALE_ACKS),
+    Search('every-list-of-four', EVERY_LIST_OF_FOUR,
+           CHANGES_COMMIT + STALE_ACKS),
+    Search('replacement', REPLACEMENT,
+           CHANGES_COMMIT + EMPTIED_LEADS + ['replacement_leads']),
+    Search('single-founder', SINGLE_FOUNDER, CHANGES_COMMIT),
+
+    removal('OwnLog', BASIC),
+    removal('JointQuorum', BASIC),
+    removal('OneRecordAtATime', BASIC),
+    removal('Carried', BASIC),
+    removal('NotAlone', SINGLE_FOUNDER),
+    removal('Leaver', EVERY_LIST),
+    removal('Recovering', FIVE_VOTERS),
+    removal('BlankWaits', FIVE_VOTERS),
+    removal('BlankObserverWaits', BASIC),
+    removal('ConfirmPromises', FIVE_VOTERS),
+    removal('NewerHistory', BASIC),
+    removal('OwnData', REPLACEMENT),
+    removal('Joining', BASIC),
+    removal('Founders', EVERY_LIST),
+    removal('KeepCommitted', BASIC),
+    # The README explains why this removal has no counterexample.
+    removal('TakenBack', REPLACEMENT, violation=False),
+
+    # Each of these searches breaks an assumption that the README states.
+    Search('replacement-without-data-id',
+           dataclasses.replace(REPLACEMENT, recorded=False, wipes=0),
+           violation=True),
+    Search('single-founder-emptied',
+           dataclasses.replace(SINGLE_FOUNDER, epochs=1, wipes=1),
+           violation=True),
+]
+
+# The searches of a run without arguments.
+DEFAULT = ['basic', 'without-BlankWaits']
