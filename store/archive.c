@@ -73,6 +73,11 @@ static int find_oldest_segment(struct archive *archive, struct archive_job *job)
             store_fs_join_path(job->from, archive->log_dir, name);
         }
     }
+    if (file_check_listing(&job->fs, archive->log_dir) != 0) {
+        (void)snprintf(archive->error, sizeof(archive->error), "%s",
+                       job->fs.failure);
+        return ERR_IO;
+    }
     return archive->waiting > 0;
 }
 
@@ -82,14 +87,14 @@ static int find_oldest_segment(struct archive *archive, struct archive_job *job)
 static int check_segment_end(struct archive_job *job, enum log_item item)
 {
     struct log_walk *walk = &job->walk;
-    const char *what = item == LOG_BAD
-                           ? walk->reason
-                           : "log records are missing at this offset";
+    const char *what = item == LOG_BAD ? walk->reason : LOG_RECORDS_MISSING;
     uint64_t at = walk->item;
     bool dirty;
     int err = log_walk_skip_to_next_batch(walk, &dirty);
 
-    job->corrupt = err == 0 || item == LOG_BAD || job->first == 0;
+    /* A torn write can leave a segment with batch headers but no records. */
+    job->corrupt = err == 0 || item == LOG_BAD ||
+                   (job->first == 0 && (dirty || !walk->linked));
     if (job->corrupt) {
         (void)store_fs_report_corruption(&job->fs, job->from, at, what);
     }

@@ -153,7 +153,7 @@ void chapter_path(const char *dir, uint64_t number, char *path)
 int chapters_list(const char *dir, struct chapter_head **heads, size_t *count)
 {
     DIR *listing = opendir(dir);
-    int failed = listing == NULL && errno != ENOENT ? ERR_IO : 0;
+    int failed = 0;
     size_t capacity = 0;
     const char *name;
 
@@ -177,6 +177,9 @@ int chapters_list(const char *dir, struct chapter_head **heads, size_t *count)
         } else {
             failed = err;
         }
+    }
+    if (errno != 0 && errno != ENOENT) {
+        failed = ERR_IO; /* The directory could not be opened or read. */
     }
     if (*count > 0) {
         qsort(*heads, *count, sizeof(**heads), compare_heads);

@@ -202,8 +202,9 @@ void checkpoint_install_snapshot(struct checkpoint *checkpoint);
 /* Deletes a few checkpoint files of obsolete generations, if any remain. */
 int checkpoint_collect_garbage(struct checkpoint *checkpoint);
 /* Writes the path of a generation's checkpoint directory to dir. The directory
- * need not exist. */
-void checkpoint_dir_path(const struct store_fs *fs, uint32_t generation,
+ * need not exist. Returns false and sets errno if an error prevents determining
+ * the path. */
+bool checkpoint_dir_path(const struct store_fs *fs, uint32_t generation,
                          char *dir);
 /* Returns true if name is the name of a checkpoint directory. */
 bool checkpoint_is_dir_name(const char *name);

@@ -97,6 +97,10 @@ static int list_runs(struct store_fs *fs, const char *dir,
             names->items[names->count++] = found;
         }
     }
+    if (file_check_listing(fs, dir) != 0) {
+        names->count = 0;
+        return ERR_IO;
+    }
     if (names->count == 0) {
         return 0;
     }
@@ -288,7 +292,7 @@ int checkpoint_remove_stray_files(const struct checkpoint_files *part,
             err = file_unlink(fs, path);
         }
     }
-    return err;
+    return err != 0 ? err : file_check_listing(fs, part->dir);
 }
 
 int checkpoint_remove_runs(struct store_fs *fs, const char *dir)
@@ -310,5 +314,6 @@ int checkpoint_remove_runs(struct store_fs *fs, const char *dir)
             err = file_unlink(fs, path);
         }
     }
+    err = err != 0 ? err : file_check_listing(fs, dir);
     return err != 0 ? err : file_sync_dir(fs, dir);
 }

@@ -54,13 +54,18 @@ static void generation_dir_path(const struct store_fs *fs, uint32_t generation,
 /* Writes the path of a generation's checkpoint directory to dir. Falls back to
  * the directory whose name has no generation number, which holds a server's
  * first generation. */
-void checkpoint_dir_path(const struct store_fs *fs, uint32_t generation,
+bool checkpoint_dir_path(const struct store_fs *fs, uint32_t generation,
                          char *dir)
 {
     generation_dir_path(fs, generation, dir);
-    if (access(dir, F_OK) != 0) {
-        store_fs_join_path(dir, fs->data_dir, DIR_PREFIX);
+    if (access(dir, F_OK) == 0) {
+        return true;
     }
+    if (errno != ENOENT) {
+        return false;
+    }
+    store_fs_join_path(dir, fs->data_dir, DIR_PREFIX);
+    return true;
 }
 
 int checkpoint_stage_begin_in_dir(struct checkpoint *checkpoint,
@@ -93,7 +98,7 @@ static int find_highest_generation(const struct checkpoint *checkpoint,
         *generation = found > *generation ? found : *generation;
     }
     CHECK(*generation < UINT32_MAX);
-    return 0;
+    return file_check_listing(checkpoint->fs, dir);
 }
 
 void checkpoint_stage_abort(struct checkpoint *checkpoint)

@@ -143,22 +143,24 @@ static int report_pending_quarantine(struct store *store)
         "the data");
 }
 
-static bool has_data_files(const struct store *store)
+static int find_data_files(struct store *store, bool *found)
 {
     const char *const dirs[] = {store->fs.data_dir, store->fs.log_dir};
-    bool found = false;
+    int err = 0;
 
-    for (size_t i = 0; i < 2; i++) {
+    *found = false;
+    for (size_t i = 0; i < 2 && err == 0; i++) {
         DIR *dir = opendir(dirs[i]);
         const char *name;
 
         while ((name = file_next_dir_entry(&dir)) != NULL) {
-            found = found || checkpoint_is_dir_name(name) ||
-                    (strncmp(name, "log.", 4) == 0 &&
-                     strcmp(name, "log.next") != 0);
+            *found = *found || checkpoint_is_dir_name(name) ||
+                     (strncmp(name, "log.", 4) == 0 &&
+                      strcmp(name, "log.next") != 0);
         }
+        err = file_check_listing(&store->fs, dirs[i]);
     }
-    return found;
+    return err;
 }
 
 /* Handles missing state files. Initializes a new store if the directories
@@ -166,9 +168,13 @@ static bool has_data_files(const struct store *store)
 static int handle_missing_state(struct store *store)
 {
     char path[STORE_PATH_SIZE];
-    int err;
+    bool found;
+    int err = find_data_files(store, &found);
 
-    if (has_data_files(store)) {
+    if (err != 0) {
+        return err;
+    }
+    if (found) {
         store_fs_join_path(path, store->fs.data_dir, "state.0");
         return store_fs_report_corruption(&store->fs, path, 0,
                                           "state files are missing or empty, "
@@ -221,8 +227,10 @@ int store_verify_files(struct store *store)
          * or release, or there is no valid state file to check it against. */
         return err;
     }
-    checkpoint_dir_path(&store->fs, store->state.generation,
-                        store->checkpoint_dir);
+    if (!checkpoint_dir_path(&store->fs, store->state.generation,
+                             store->checkpoint_dir)) {
+        return store_fs_report_errno(&store->fs, "open", store->checkpoint_dir);
+    }
     next = log_scan(&store->log, &store->fs, &store->state);
     err = more_serious_error(err, next);
     if (err == 0) {

@@ -227,14 +227,47 @@ static int start_new_segment(struct log *log, zxid_t first, uint64_t size)
     return file_sync_dir(log->fs, log->fs->log_dir);
 }
 
+/* Prepares the last segment for a record if a torn write has left it without
+ * any. The segment is still named after the lost record. If it were left like
+ * that, a later segment could get the same name or one that sorts before it. */
+static int reuse_empty_segment(struct log *log, struct segment *last,
+                               zxid_t first, uint64_t size)
+{
+    char path[STORE_PATH_SIZE];
+
+    if (last->end + size > last->size) {
+        int err = file_allocate(log->fs, log->fd, log->path, last->end + size);
+
+        if (err != 0) {
+            log->disk_full = log->disk_full || err == ERR_BUSY;
+            return err;
+        }
+        last->size = last->end + size;
+    }
+    log->began_ms = clock_monotonic_ms();
+    if (last->first == first) {
+        return 0;
+    }
+    log_reset_cursors(log);
+    log_segment_path(log, last, path);
+    last->first = first;
+    log_segment_path(log, last, log->path);
+    return rename(path, log->path) != 0
+               ? store_fs_report_errno(log->fs, "rename", path)
+               : file_sync_dir(log->fs, log->fs->log_dir);
+}
+
 /* Ensures that a record of `size` bytes fits into the current batch and
  * segment. Writes the pending batch and starts a new segment if necessary. */
 static int ensure_record_fits(struct log *log, zxid_t zxid, size_t size)
 {
-    const struct segment *last = last_segment(log);
+    struct segment *last = last_segment(log);
     uint64_t need = LOG_HEADER_SIZE + size + EMPTY_BATCH_SPACE;
     int err;
 
+    if (last != NULL && log->fd >= 0 && last->before == log->staged) {
+        return reuse_empty_segment(log, last, zxid, need);
+    }
     if (log->staging.len > 0 && log->staging.len + size > STAGING_MAX) {
         err = log_commit(log);
         if (err != 0) {
@@ -329,12 +362,13 @@ int log_preallocate_segment(struct log *log)
     return err == ERR_BUSY ? 0 : err;
 }
 
-/* Truncates the segment after the last record whose zxid is at most zxid. The
- * tail of the file is deallocated and allocated again, so that no valid record
- * remains after the new end. */
-static int truncate_segment(struct log *log, struct segment *segment,
-                            zxid_t zxid)
+/* Moves the end of the segment to just after the last record whose zxid is at
+ * most zxid, without modifying the file. Verifies the batch that will become
+ * the last one, because a later start would mistake corruption in that batch
+ * for a torn write. */
+static int find_new_end(struct log *log, struct segment *segment, zxid_t zxid)
 {
+    uint64_t old_end = segment->end;
     struct log_walk walk;
     enum log_item item = LOG_BATCH;
     int err;
@@ -355,7 +389,7 @@ static int truncate_segment(struct log *log, struct segment *segment,
         log->number = walk.number;
         log->chain = walk.chain;
         segment->end = walk.offset;
-        item = log_walk_next(&walk);
+        item = log_walk_next_until(&walk, old_end);
     } while ((item == LOG_BATCH && walk.header.before < zxid) ||
              (item == LOG_RECORD && walk.zxid <= zxid));
     if (item == LOG_FAILED) {
@@ -365,12 +399,7 @@ static int truncate_segment(struct log *log, struct segment *segment,
                                          walk.reason);
     }
     log_walk_close(&walk);
-    if (err != 0) {
-        return err;
-    }
-    log->batch_open = true;
-    log->cut_at = segment->end;
-    return log_open(log, log->segment_size);
+    return err;
 }
 
 void log_restart(struct log *log, uint32_t generation, zxid_t base)
@@ -395,6 +424,9 @@ void log_restart(struct log *log, uint32_t generation, zxid_t base)
 
 int log_truncate(struct log *log, zxid_t zxid)
 {
+    size_t kept = log->count;
+    int err;
+
     CHECK(log->staging.len == 0);
     if (zxid >= log->last) {
         return 0;
@@ -408,11 +440,16 @@ int log_truncate(struct log *log, zxid_t zxid)
     log->last = zxid;
     log->staged = zxid;
     close_last_segment(log);
+    while (kept > 0 && log->segments[kept - 1].before >= zxid) {
+        kept--;
+    }
+    err = kept == 0 ? 0 : find_new_end(log, &log->segments[kept - 1], zxid);
+    if (err != 0) {
+        return err;
+    }
     /* Delete the segments from newest to oldest and sync after each one, so
      * that a power failure cannot leave a gap in the log. */
-    while (log->count > 0 && last_segment(log)->before >= zxid) {
-        int err;
-
+    while (log->count > kept) {
         log_segment_path(log, last_segment(log), log->path);
         err = file_unlink(log->fs, log->path);
         if (err == 0) {
@@ -427,7 +464,11 @@ int log_truncate(struct log *log, zxid_t zxid)
         log_restart(log, log->generation, zxid);
         return 0;
     }
-    return truncate_segment(log, last_segment(log), zxid);
+    /* log_open() deallocates the tail of the file and allocates it again, so
+     * that no valid record remains after the new end. */
+    log->batch_open = true;
+    log->cut_at = last_segment(log)->end;
+    return log_open(log, log->segment_size);
 }
 
 size_t log_count_segments_after(const struct log *log, zxid_t zxid)

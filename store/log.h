@@ -92,6 +92,9 @@ struct log {
     bool garbage;
     /* True if the last segment contains no complete record or batch header. */
     bool drop_last;
+    /* During the scan, true if the unused part of the preceding segment
+     * contains nonzero bytes. */
+    bool previous_tail_dirty;
     int64_t archive_ms; /* A copy of store_options.archive_ms. */
     /* The monotonic time at which the last segment was started. */
     int64_t began_ms;

@@ -75,7 +75,7 @@ static int read_segment(struct log *log, const struct segment *segment,
                                  .offset = walk.offset,
                                  .number = walk.number,
                                  .chain = walk.chain};
-        item = log_walk_next(&walk);
+        item = log_walk_next_until(&walk, segment->end);
         if (item == LOG_RECORD && walk.zxid > *zxid) {
             if (list->len > 0 && list->len + walk.payload.len > size_max) {
                 err = ERR_TOO_BIG;

@@ -55,6 +55,9 @@ static int list_segments(struct log *log)
             log->garbage = true;
         }
     }
+    if (file_check_listing(log->fs, log->fs->log_dir) != 0) {
+        return ERR_IO;
+    }
     if (log->count > 0) {
         qsort(log->segments, log->count, sizeof(*log->segments),
               compare_segments);
@@ -108,6 +111,20 @@ static void note_scanned_record(struct log *log, zxid_t zxid,
     log->epoch_ends_count++;
 }
 
+/* Reports corruption in a segment whose valid data is followed by zeros and
+ * then by other bytes. The first batch header of the next segment normally
+ * shows whether records are missing, but a crash has left that segment
+ * empty. */
+static int report_incomplete_segment(struct log *log,
+                                     const struct segment *segment)
+{
+    char path[STORE_PATH_SIZE];
+
+    log_segment_path(log, segment, path);
+    return store_fs_report_corruption(log->fs, path, segment->end,
+                                      LOG_RECORDS_MISSING);
+}
+
 /* Decides whether the valid data of a segment stops at its normal end, at a
  * torn write or at corruption. Returns ERR_NOT_FOUND if the segment ends here,
  * and ERR_CORRUPT after corruption. If all corruption is to be reported
@@ -119,9 +136,7 @@ static int classify_segment_end(struct log *log, size_t index,
 {
     bool is_last = index + 1 == log->count;
     uint64_t at = walk->item;
-    const char *reason = item == LOG_BAD
-                             ? walk->reason
-                             : "log records are missing at this offset";
+    const char *reason = item == LOG_BAD ? walk->reason : LOG_RECORDS_MISSING;
     bool dirty;
     int err = log_walk_skip_to_next_batch(walk, &dirty);
 
@@ -144,11 +159,15 @@ static int classify_segment_end(struct log *log, size_t index,
         }
         return err;
     }
-    if (is_last && end == 0) {
+    if (!is_last) {
+        log->previous_tail_dirty = dirty;
+    } else if (end == 0 && log->previous_tail_dirty) {
+        return report_incomplete_segment(log, &log->segments[index - 1]);
+    } else if (end == 0) {
         log->drop_last = true;
         store_fs_report_note(log->fs, walk->path, at,
                              "log segment contains no complete record");
-    } else if (is_last && dirty) {
+    } else if (dirty) {
         log->cut_at = end;
         store_fs_report_note(log->fs, walk->path, at,
                              "incomplete write at the end of the log");
@@ -172,6 +191,11 @@ static int scan_segment_items(struct log *log, size_t index,
                 end = walk->offset;
                 break;
             case LOG_RECORD:
+                if (segment->index_count == 0) {
+                    return store_fs_report_corruption(
+                        log->fs, walk->path, walk->item,
+                        "a log record appears where a header was expected");
+                }
                 if (segment->end == LOG_HEADER_SIZE &&
                     walk->zxid < segment->first) {
                     return store_fs_report_corruption(
@@ -230,6 +254,9 @@ static int scan_segment(struct log *log, size_t index, struct log_walk *walk)
     if (err != 0) {
         walk->window = before.window;
         return err;
+    }
+    if (index + 1 == log->count) {
+        file_drop_cache(walk->fd); /* Its last sync may have failed. */
     }
     walk->window = before.window;
     walk->salt = log->salt;
@@ -348,7 +375,7 @@ int log_open(struct log *log, uint64_t segment_size)
         /* Evict the file from the page cache. The scan cached it in large
          * folios (groups of pages), which inflate the write accounting of small
          * appends; see prewrite_zeros() in log.c. */
-        (void)posix_fadvise(log->fd, 0, 0, POSIX_FADV_DONTNEED);
+        file_drop_cache(log->fd);
     }
     return file_sync_dir(log->fs, log->fs->log_dir);
 }

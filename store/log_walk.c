@@ -203,6 +203,15 @@ enum log_item log_walk_next(struct log_walk *walk)
     return parse_record(walk, len);
 }
 
+enum log_item log_walk_next_until(struct log_walk *walk, uint64_t end)
+{
+    enum log_item item = log_walk_next(walk);
+
+    return item == LOG_END && walk->offset < end
+               ? reject_item(walk, LOG_RECORDS_MISSING)
+               : item;
+}
+
 /* Searches for the next valid batch header at offsets that are multiples of 8,
  * because headers are aligned. A client cannot forge a header in a znode's
  * data, because the header's CRC is seeded with the log's secret salt. */

@@ -30,6 +30,8 @@ struct log_header {
 
 enum log_item { LOG_BATCH, LOG_RECORD, LOG_END, LOG_BAD, LOG_FAILED };
 
+#define LOG_RECORDS_MISSING "log records are missing at this offset"
+
 struct log_walk {
     struct store_fs *fs;
     const char *path;
@@ -68,6 +70,9 @@ void log_walk_close(struct log_walk *walk);
 /* Reads and verifies the next item. Returns LOG_END at the end of the data,
  * LOG_BAD for an invalid item, and LOG_FAILED after an I/O error. */
 enum log_item log_walk_next(struct log_walk *walk);
+/* Like log_walk_next(), for a segment whose data is known to extend to the
+ * offset `end`. Returns LOG_BAD if the data ends earlier. */
+enum log_item log_walk_next_until(struct log_walk *walk, uint64_t end);
 /* Searches for a valid batch header with a higher sequence number after LOG_BAD
  * or LOG_END, ignoring the CRC chain. Returns 0 if the walk can continue at
  * such a header, ERR_NOT_FOUND if there is none, or ERR_IO. Sets *dirty to true

@@ -58,7 +58,8 @@ struct store *store_create(const struct store_options *options)
     (void)snprintf(store->fs.data_dir, STORE_PATH_SIZE, "%s",
                    options->data_dir);
     (void)snprintf(store->fs.log_dir, STORE_PATH_SIZE, "%s", options->log_dir);
-    checkpoint_dir_path(&store->fs, 1, store->checkpoint_dir);
+    /* store_verify_files() determines the path again, and reports errors. */
+    (void)checkpoint_dir_path(&store->fs, 1, store->checkpoint_dir);
     if (!options->read_only) {
         store_fs_join_path(store->copy_dir, options->data_dir,
                            "checkpoint.copy");
@@ -150,6 +151,13 @@ static int prepare_for_writing(struct store *store)
      * valid again once the format is upgraded. */
     if (err == 0 && store->leveldb.exists) {
         err = checkpoint_remove_runs(fs, store->checkpoint_dir);
+    }
+    /* Make the directories themselves durable before they receive any data. A
+     * killed process or the operator may have created them without a sync. */
+    for (size_t i = 0; i < store->dirs_count && store->log.count == 0; i++) {
+        const char *dir = i == 0 ? fs->data_dir : fs->log_dir;
+
+        err = err != 0 ? err : file_sync_ancestors(fs, dir);
     }
     /* Write the state files first, because data without state files is treated
      * as corrupt. */

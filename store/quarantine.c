@@ -201,6 +201,7 @@ int store_move_files(struct store *store, const char *dir, const char *kept)
             err = store_fs_report_errno(fs, "rename", from);
         }
     }
+    err = err != 0 ? err : file_check_listing(fs, dir);
     err = err != 0 ? err : file_sync_dir(fs, kept);
     return err != 0 ? err : file_sync_dir(fs, dir);
 }

@@ -56,6 +56,7 @@ static int read_state_file(struct store_fs *fs, int slot, enum state_slot *kind,
     if (fd < 0) {
         return store_fs_report_errno(fs, "open", path);
     }
+    file_drop_cache(fd);
     err = file_read(fs, fd, path, bytes, sizeof(bytes), 0, &len);
     (void)close(fd); /* Nothing was written, so ignore errors. */
     if (err != 0) {

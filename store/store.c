@@ -181,8 +181,9 @@ static int run_log_op(struct store *store, const struct store_op *op)
     if (op->type == STORE_APPEND) {
         return append_record(store, op);
     }
-    return op->type == STORE_EPOCHS ? write_epochs(store, op)
-                                    : truncate_log(store, op);
+    return op->type == STORE_EPOCHS
+               ? write_epochs(store, op)
+               : store_handle_corruption(store, truncate_log(store, op));
 }
 
 static int purge_log(struct store *store, const struct store_op *op)

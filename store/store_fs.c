@@ -256,6 +256,43 @@ int file_sync_dir(struct store_fs *fs, const char *path)
     return err;
 }
 
+static int sync_ancestor(struct store_fs *fs, const char *path)
+{
+    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int err = 0;
+
+    if ((fd < 0 || fsync(fd) != 0) && errno != EACCES && errno != EPERM &&
+        errno != EINVAL && errno != EROFS && errno != ENOTSUP) {
+        err = store_fs_report_errno(fs, "sync", path);
+    }
+    if (fd >= 0) {
+        (void)close(fd); /* Nothing was written, so ignore errors. */
+    }
+    return err;
+}
+
+int file_sync_ancestors(struct store_fs *fs, const char *path)
+{
+    char dir[STORE_PATH_SIZE];
+    char *slash;
+    int err = 0;
+
+    if (!fs->sync) {
+        return 0;
+    }
+    (void)snprintf(dir, sizeof(dir), "%s", path);
+    while (err == 0 && (slash = strrchr(dir, '/')) != NULL && slash != dir) {
+        *slash = '\0';
+        err = sync_ancestor(fs, dir);
+    }
+    return err != 0 ? err : sync_ancestor(fs, path[0] == '/' ? "/" : ".");
+}
+
+void file_drop_cache(int fd)
+{
+    (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+}
+
 int file_unlink(struct store_fs *fs, const char *path)
 {
     if (unlink(path) != 0 && errno != ENOENT) {
@@ -273,12 +310,23 @@ const char *file_next_dir_entry(DIR **dir)
     }
     /* readdir() is safe here, because only the thread that opened the directory
      * reads it. */
+    errno = 0;
     entry = readdir(*dir); // NOLINT(concurrency-mt-unsafe)
     if (entry == NULL) {
+        int error = errno;
+
         (void)closedir(*dir);
         *dir = NULL;
+        errno = error;
     }
     return entry == NULL ? NULL : entry->d_name;
+}
+
+int file_check_listing(struct store_fs *fs, const char *path)
+{
+    return errno == 0 || errno == ENOENT
+               ? 0
+               : store_fs_report_errno(fs, "read directory", path);
 }
 
 void file_remove_dir(const char *path)

@@ -87,6 +87,14 @@ int file_start_writeback(struct store_fs *fs, int fd, const char *path,
 /* Syncs the file's data and metadata with fsync(). */
 int file_sync_all(struct store_fs *fs, int fd, const char *path);
 int file_sync_dir(struct store_fs *fs, const char *path);
+/* Syncs all directories above path, so that a power failure cannot make path
+ * unreachable. Skips directories that are unreadable or cannot be synced. */
+int file_sync_ancestors(struct store_fs *fs, const char *path);
+/* Evicts a file's clean pages from the page cache. After a failed sync, Linux
+ * keeps the unwritten pages in the cache and marks them as clean. Recovery must
+ * therefore call this function before it reads a file whose last sync may have
+ * failed, or it would mistake those pages for durable data. */
+void file_drop_cache(int fd);
 /* Deletes a file. A missing file is not an error. */
 int file_unlink(struct store_fs *fs, const char *path);
 /* Deletes a directory and the files in it. Errors are ignored. */
@@ -98,8 +106,13 @@ int file_make_dir(struct store_fs *fs, const char *path);
 int file_allocate(struct store_fs *fs, int fd, const char *path, uint64_t size);
 /* Returns the name of the next entry in a directory, which is valid until the
  * next call. After the last entry, closes the directory, sets *dir to NULL and
- * returns NULL. If *dir is already NULL, the directory is treated as empty. */
+ * returns NULL. It then sets errno to 0, unless reading has failed. If *dir is
+ * already NULL, the directory is treated as empty and errno is unchanged. */
 const char *file_next_dir_entry(DIR **dir);
+/* Returns ERR_IO and records an error message if a listing has ended because of
+ * an error. Call it directly after file_next_dir_entry() has returned NULL,
+ * whenever an incomplete listing could be mistaken for missing files. */
+int file_check_listing(struct store_fs *fs, const char *path);
 /* Returns the free space of the file system that contains dir, or UINT64_MAX if
  * it is unknown. */
 uint64_t file_free_bytes(const char *dir);

@@ -33,6 +33,9 @@ static int handle_missing_current_file(struct store_fs *fs, const char *dir,
 
         tables = tables || (len > 4 && strcmp(name + len - 4, ".ldb") == 0);
     }
+    if (file_check_listing(fs, dir) != 0) {
+        return ERR_IO;
+    }
     if (tables) {
         store_fs_join_path(scan->manifest.path, dir, "CURRENT");
         return store_fs_report_corruption(fs, scan->manifest.path, 0,
@@ -74,7 +77,7 @@ static int find_current_manifest(struct store_fs *fs, const char *dir,
     }
     again[strlen(again) - 1] = '\0';
     store_fs_join_path(manifest, dir, again);
-    if (access(manifest, F_OK) != 0) {
+    if (access(manifest, F_OK) != 0 && errno == ENOENT) {
         return store_fs_report_corruption(
             fs, path, 0, "file refers to a missing LevelDB manifest");
     }
@@ -136,6 +139,9 @@ static int list_logs(struct store_fs *fs, const char *dir, uint64_t from,
             buf_append(numbers, slice_make(&number, sizeof(number)));
         }
     }
+    if (file_check_listing(fs, dir) != 0) {
+        return ERR_IO;
+    }
     if (numbers->len > 0) {
         qsort(numbers->data, numbers->len / sizeof(uint64_t), sizeof(uint64_t),
               compare_numbers);
@@ -184,7 +190,8 @@ int leveldb_scan(struct store_fs *fs, const char *dir,
     *scan = (struct leveldb_scan){0};
     store_fs_join_path(current, dir, "CURRENT");
     if (access(current, F_OK) != 0) {
-        return handle_missing_current_file(fs, dir, scan);
+        return errno == ENOENT ? handle_missing_current_file(fs, dir, scan)
+                               : store_fs_report_errno(fs, "open", current);
     }
     scan->exists = true;
     err = find_current_manifest(fs, dir, scan->manifest.path);

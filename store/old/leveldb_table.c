@@ -1,4 +1,5 @@
 /* Verifies the blocks of a LevelDB table. */
+#include <errno.h>
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -37,7 +38,7 @@ static int read_table(struct store_fs *fs, const char *path, uint64_t size,
     int fd;
     int err;
 
-    if (access(path, F_OK) != 0) {
+    if (access(path, F_OK) != 0 && errno == ENOENT) {
         return store_fs_report_corruption(fs, path, 0,
                                           "LevelDB table is missing");
     }

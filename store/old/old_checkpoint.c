@@ -212,6 +212,7 @@ static int copy_database(struct store_fs *fs, const char *from, const char *to)
             err = copy_or_link_file(fs, source, target);
         }
     }
+    err = err != 0 ? err : file_check_listing(fs, from);
     if (err == 0) {
         err = leveldb_scan(fs, to, &scan);
     }

@@ -3,11 +3,14 @@
 if UNIT_TESTS
 check_PROGRAMS += tests/unit-sim
 TESTS += tests/unit-sim
-tests_unit_sim_SOURCES = \
+tests_unit_sim_SOURCES = $(simfs_sources) \
 	tests/unit/sim/rig.c tests/unit/sim/rig.h \
 	tests/unit/sim/test_checkers.c \
 	tests/unit/sim/test_clients.c \
-	tests/unit/sim/test_model.c
+	tests/unit/sim/test_model.c \
+	tests/unit/sim/test_simfs.c \
+	tests/unit/sim/test_store_faults.c
+tests_unit_sim_LDFLAGS = $(AM_LDFLAGS) $(simfs_ldflags)
 tests_unit_sim_CFLAGS = $(test_cflags)
 tests_unit_sim_LDADD = $(sim_libs) $(unit_libs)
 endif

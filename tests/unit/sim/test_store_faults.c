@@ -1,0 +1,277 @@
+/* Regression tests for storage faults that store/ must survive. */
+#include <criterion/criterion.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "store/archive.h"
+#include "store/store_internal.h"
+#include "tests/sim/simfs.h"
+
+#define DATA_DIR SIMFS_ROOT "/corral/data"
+#define E1 (UINT64_C(1) << 32)
+#define E2 (UINT64_C(2) << 32)
+#define FIRST_SEGMENT DATA_DIR "/log.1.100000001"
+#define SECOND_SEGMENT DATA_DIR "/log.1.100000004"
+/* A segment has space for three records of this size. Each is written as a
+ * batch of its own, which occupies two sectors. */
+enum { PAYLOAD = 960, BATCH = 1024, SEGMENT = 4096, SEEDS = 20 };
+
+static struct simfs *fs;
+static struct store_options options;
+static struct store *store;
+static char error[STORE_ERROR_SIZE];
+
+static void kill_process(void)
+{
+    simfs_status(fs)->fired = SIMFS_STOP;
+    if (store != NULL) {
+        store_destroy(store);
+        store = NULL;
+    }
+    simfs_end_process(fs);
+}
+
+static void stop(void)
+{
+    if (fs != NULL) {
+        kill_process();
+        simfs_leave();
+        simfs_destroy(fs);
+        fs = NULL;
+    }
+}
+
+TestSuite(store_faults, .fini = stop);
+
+static void create_disk(uint64_t seed)
+{
+    stop();
+    fs = simfs_create(seed, false);
+    simfs_enter(fs, UINT64_C(1000000000));
+    options = (struct store_options){.data_dir = DATA_DIR,
+                                     .log_dir = DATA_DIR,
+                                     .segment_size = SEGMENT,
+                                     .sync = true};
+}
+
+static int try_restart(void)
+{
+    kill_process();
+    return store_open(&options, &store, error, sizeof(error));
+}
+
+/* Restarts the process, and returns the last zxid in the log. */
+static zxid_t restart(void)
+{
+    cr_assert_eq(try_restart(), 0, "%s", error);
+    return store_durable_state(store)->zxid_last;
+}
+
+static zxid_t restart_after_power_failure(void)
+{
+    kill_process();
+    simfs_power_failure(fs);
+    return restart();
+}
+
+static int run(struct store_op op)
+{
+    struct store_result result;
+
+    store_run(store, &op, 1, &result);
+    store_result_release_blobs(&result);
+    blob_unref(op.payload);
+    return result.err;
+}
+
+static int append_sized(zxid_t zxid, size_t size)
+{
+    uint8_t *bytes;
+    struct blob *payload = blob_create(size, &bytes);
+
+    memset(bytes, 'x', size);
+    return run((struct store_op){
+        .type = STORE_APPEND, .zxid = zxid, .payload = payload});
+}
+
+static void append(zxid_t first, zxid_t last)
+{
+    for (zxid_t zxid = first; zxid <= last; zxid++) {
+        cr_assert_eq(append_sized(zxid, PAYLOAD), 0, "%s",
+                     store_failure(store));
+    }
+}
+
+/* Creates a store whose log has `count` records. */
+static void create_log(uint64_t seed, unsigned count)
+{
+    create_disk(seed);
+    (void)restart();
+    append(E1 + 1, E1 + count);
+}
+
+static void set_trap(enum simfs_fault fault, unsigned calls, unsigned skip)
+{
+    simfs_set_trap(fs, (struct simfs_trap){fault, calls, calls, skip});
+}
+
+static int replace_with_snapshot(zxid_t zxid)
+{
+    struct buf list = {0};
+    int err;
+
+    cr_assert_eq(run((struct store_op){.type = STORE_SNAP_BEGIN}), 0);
+    record_put_marker(&list, &(struct marker_record){.zxid = zxid});
+    err = run((struct store_op){.type = STORE_SNAP_CHUNK,
+                                .payload = blob_copy(buf_bytes(&list))});
+    buf_deinit(&list);
+    return err != 0 ? err
+                    : run((struct store_op){.type = STORE_SNAP_END,
+                                            .zxid = zxid,
+                                            .zxid_committed = zxid});
+}
+
+Test(store_faults, a_restart_does_not_trust_the_cache_after_a_failed_sync)
+{
+    for (uint64_t seed = 0; seed < SEEDS; seed++) {
+        zxid_t recovered;
+
+        create_log(seed, 1);
+        set_trap(SIMFS_EIO, SIMFS_SYNC, 0);
+        cr_assert_eq(append_sized(E1 + 2, PAYLOAD), ERR_IO);
+        recovered = restart();
+        cr_assert_eq(restart_after_power_failure(), recovered);
+    }
+}
+
+Test(store_faults, a_state_file_is_repaired_after_a_failed_sync)
+{
+    for (uint64_t seed = 0; seed < SEEDS; seed++) {
+        create_log(seed, 0);
+        set_trap(SIMFS_EIO, SIMFS_SYNC, 1); /* The sync of state.1. */
+        cr_assert_eq(
+            run((struct store_op){.type = STORE_EPOCHS, .epoch_accepted = 7}),
+            ERR_IO);
+        (void)restart();
+        simfs_corrupt(fs, DATA_DIR "/state.0", 24, 0);
+        (void)restart_after_power_failure();
+        cr_assert_eq(store_durable_state(store)->epoch_accepted, 7);
+    }
+}
+
+Test(store_faults, directories_that_were_never_synced_become_durable)
+{
+    for (uint64_t seed = 0; seed < SEEDS; seed++) {
+        create_disk(seed);
+        cr_assert_eq(mkdir(SIMFS_ROOT "/corral", 0700), 0);
+        cr_assert_eq(mkdir(DATA_DIR, 0700), 0);
+        (void)restart();
+        append(E1 + 1, E1 + 1);
+        cr_assert_eq(restart_after_power_failure(), E1 + 1);
+    }
+}
+
+/* Leaves three records, followed by a segment that is named after the zxid
+ * `lost` and contains only a batch header. */
+static void create_segment_without_records(zxid_t lost)
+{
+    create_log(1, 3);
+    append(lost, lost);
+    simfs_corrupt(fs, store->log.path, SIMFS_SECTOR, SIMFS_SECTOR);
+}
+
+Test(store_faults, a_segment_without_records_is_not_replaced_by_its_successor)
+{
+    create_segment_without_records(E1 + 4);
+    cr_assert_eq(restart(), E1 + 3);
+    cr_assert_eq(append_sized(E1 + 4, 2 * SEGMENT), 0);
+    cr_assert_eq(restart_after_power_failure(), E1 + 4);
+}
+
+Test(store_faults, a_segment_without_records_accepts_a_lower_zxid)
+{
+    create_segment_without_records(E2 + 1);
+    cr_assert_eq(restart(), E1 + 3);
+    append(E1 + 4, E1 + 9);
+    cr_assert_eq(restart_after_power_failure(), E1 + 9);
+}
+
+Test(store_faults, the_archive_accepts_a_segment_without_records)
+{
+    struct archive archive = {
+        .data_dir = DATA_DIR, .log_dir = DATA_DIR, .dir = "/tmp"};
+
+    create_segment_without_records(E1 + 4);
+    options.archive_ms = 1000;
+    cr_assert_eq(restart(), E1 + 3);
+    cr_assert_eq(replace_with_snapshot(E2 + 1), 0);
+    cr_assert_eq(archive_next_segment(&archive), 1, "%s", archive.error);
+    cr_assert_eq(archive_next_segment(&archive), 1, "%s", archive.error);
+    cr_assert_eq(archive_next_segment(&archive), 0);
+}
+
+Test(store_faults, a_read_does_not_skip_records_after_a_zeroed_sector)
+{
+    create_log(1, 5);
+    simfs_corrupt(fs, FIRST_SEGMENT, BATCH, SIMFS_SECTOR);
+    cr_assert_eq(
+        run((struct store_op){.type = STORE_READ_LOG, .size_max = UINT32_MAX}),
+        ERR_IO);
+    cr_assert_not_null(strstr(store_failure(store), "corruption in"));
+}
+
+/* If the truncation deleted the second segment first, the next start would
+ * mistake the corrupt record for a torn write. */
+Test(store_faults, a_truncation_does_not_hide_corruption)
+{
+    for (int quarantine = 0; quarantine < 2; quarantine++) {
+        for (size_t zeros = 0; zeros <= SIMFS_SECTOR; zeros += SIMFS_SECTOR) {
+            create_log(1, 5);
+            options.quarantine = quarantine;
+            (void)restart();
+            simfs_corrupt(fs, FIRST_SEGMENT, 2 * BATCH, zeros);
+            cr_assert_eq(
+                run((struct store_op){.type = STORE_TRUNCATE, .zxid = E1 + 3}),
+                ERR_IO);
+            cr_assert_eq(try_restart(), quarantine ? 0 : ERR_CORRUPT);
+            cr_assert(!quarantine || store_durable_state(store)->recovering);
+        }
+    }
+}
+
+Test(store_faults, corruption_before_an_empty_last_segment_is_detected)
+{
+    create_log(1, 3);
+    set_trap(SIMFS_STOP, SIMFS_WRITE, 0);
+    cr_assert_eq(append_sized(E1 + 4, PAYLOAD), ERR_IO);
+    kill_process();
+    cr_assert_eq(access(SECOND_SEGMENT, F_OK), 0);
+    simfs_corrupt(fs, FIRST_SEGMENT, 2 * BATCH, SIMFS_SECTOR);
+    cr_assert_eq(try_restart(), ERR_CORRUPT);
+}
+
+/* Fails each system call of a start in turn. The error must neither hide files
+ * nor cause a quarantine. */
+Test(store_faults, an_io_error_at_startup_loses_nothing)
+{
+    for (int snapshot = 0; snapshot < 2; snapshot++) {
+        bool fired = true;
+
+        for (unsigned call = 0; fired; call++) {
+            create_log(call, 1);
+            cr_assert_eq(snapshot ? replace_with_snapshot(E1 + 1) : 0, 0);
+            append(E1 + 2, E1 + 9);
+            kill_process();
+            options.quarantine = true;
+            set_trap(SIMFS_EIO, SIMFS_ANY_CALL, call);
+            if (store_open(&options, &store, error, sizeof(error)) == 0) {
+                cr_assert_eq(store_durable_state(store)->zxid_last, E1 + 9,
+                             "call %u", call);
+            }
+            fired = !simfs_has_trap(fs);
+            cr_assert_eq(restart(), E1 + 9, "call %u", call);
+        }
+    }
+}
