@@ -1,4 +1,4 @@
-/* Runs one simulation in a separate process. */
+/* Runs one simulation, and each of its branches, in a separate process. */
 #include "tests/sim/forked.h"
 
 #include <malloc.h>
@@ -11,12 +11,23 @@
 #include <unistd.h>
 
 #include "base/check.h"
-#include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "store/remove_tree.h"
 
 #define CPU_SECONDS_MAX 600 /* of one seed: more means that it hangs */
+
+/* The state of the process that executes a run or a branch. */
+struct run {
+    struct plan plan;
+    struct shared *shared;
+    struct sim *sim;
+    uint64_t end_us;         /* The faults are healed at this virtual time. */
+    unsigned points_entered; /* of plan.path */
+    bool is_branch;
+    uint64_t first_event; /* Earlier events belong to the parent process. */
+    struct observer observer;
+};
 
 struct shared *shared_create(void)
 {
@@ -53,6 +64,133 @@ static void fill_report(const struct sim *sim, struct report *report)
     }
 }
 
+/* Waits for a run or a branch, and reports a crash as a finding. Returns the
+ * CPU time that the process and its own branches have used. */
+static uint64_t wait_for(pid_t pid, struct report *report)
+{
+    struct rusage usage;
+    int status;
+
+    CHECK(wait4(pid, &status, 0, &usage) == pid);
+    if (!WIFEXITED(status) || WEXITSTATUS(status) != EXIT_SUCCESS ||
+        !report->finished) {
+        (void)snprintf(report->finding, sizeof(report->finding),
+                       "crash: signal %d, status %d",
+                       WIFSIGNALED(status) ? WTERMSIG(status) : 0,
+                       WIFEXITED(status) ? WEXITSTATUS(status) : 0);
+        report->crashed = true;
+        report->finished = true;
+    }
+    return (uint64_t)((usage.ru_utime.tv_sec + usage.ru_stime.tv_sec) *
+                          1000000 +
+                      usage.ru_utime.tv_usec + usage.ru_stime.tv_usec);
+}
+
+/* Turns a forked process into a short branch that begins at the current time.
+ */
+static void become_branch(struct run *run, uint32_t copy)
+{
+    struct plan *plan = &run->plan;
+    uint64_t now_us = sim_now_us(run->sim);
+
+    plan->path.points[plan->path.depth++] =
+        (struct branch_point){(uint32_t)(now_us / SIM_MS), copy};
+    plan->seconds = (int)(now_us / SIM_SECOND) + 1 + BRANCH_SECONDS;
+    run->end_us = (uint64_t)plan->seconds * SIM_SECOND;
+    run->is_branch = true;
+    run->first_event = sim_events(run->sim);
+    run->observer.print = false;
+    run->shared->running = *plan;
+}
+
+/* Runs the branches one after another. This function returns in each branch,
+ * and finally in the caller's process. If a branch fails, that process exits
+ * instead, which leaves the branch's results in the shared memory. */
+static void fork_branches(struct run *run)
+{
+    struct shared *shared = run->shared;
+    const struct report report = shared->report;
+    const uint32_t faults = shared->script.count;
+
+    for (uint32_t copy = 1; copy <= BRANCH_COPIES; copy++) {
+        pid_t pid;
+
+        (void)fflush(NULL);
+        pid = fork();
+        CHECK(pid >= 0);
+        if (pid == 0) {
+            become_branch(run, copy);
+            return;
+        }
+        (void)wait_for(pid, &shared->report);
+        if (shared->report.finding[0] != '\0') {
+            _exit(EXIT_SUCCESS);
+        }
+        shared->report = report;
+        shared->script.count = faults;
+        shared->running = run->plan;
+    }
+}
+
+static uint64_t last_event; /* the value of --until */
+
+static bool is_at_last_event(struct sim *sim)
+{
+    return sim_events(sim) >= last_event;
+}
+
+/* Advances the run by one sampling interval. Returns false if it must stop. */
+static bool run_interval(struct run *run)
+{
+    struct sim *sim = run->sim;
+    uint64_t end_us = sim_now_us(sim) + BRANCH_SAMPLE_MS * SIM_MS;
+
+    last_event = run->plan.until;
+    if (last_event != 0 &&
+        sim_run_until(sim, is_at_last_event, end_us - sim_now_us(sim))) {
+        return false;
+    }
+    return sim_run(sim, end_us - sim_now_us(sim));
+}
+
+/* Runs the part of the simulation in which faults occur. */
+static void run_with_faults(struct run *run)
+{
+    const struct branch_path *path = &run->plan.path;
+
+    run->observer.print = run->plan.print_states;
+    while (sim_now_us(run->sim) < run->end_us && run_interval(run)) {
+        bool is_rare =
+            (run->plan.branching || run->plan.print_states) &&
+            branch_observe(&run->observer, &run->shared->campaign, run->sim);
+
+        if (is_rare && run->plan.branching &&
+            run->points_entered == path->depth &&
+            path->depth < BRANCH_DEPTH_MAX) {
+            fork_branches(run);
+        }
+        /* A forked branch and its replay both begin here. */
+        if (run->points_entered < path->depth &&
+            path->points[run->points_entered].ms * SIM_MS ==
+                sim_now_us(run->sim)) {
+            branch_enter(run->sim, path->points[run->points_entered++]);
+        }
+    }
+}
+
+static void add_to_campaign(const struct run *run)
+{
+    struct campaign *campaign = &run->shared->campaign;
+
+    if (run->is_branch) {
+        campaign->branches++;
+        campaign->branch_events += sim_events(run->sim) - run->first_event;
+    } else if (run->plan.branching) {
+        campaign->seeds++;
+        campaign->seed_events += sim_events(run->sim);
+    }
+}
+
 static void child(const struct plan *plan, struct shared *shared,
                   const char *dir)
 {
@@ -61,7 +199,7 @@ static void child(const struct plan *plan, struct shared *shared,
     struct prng prng;
     struct sim *sim;
     uint64_t for_us;
-    int64_t began_us;
+    struct run *run;
     void *shift;
 
     (void)setrlimit(RLIMIT_CPU, &limit);
@@ -100,14 +238,13 @@ static void child(const struct plan *plan, struct shared *shared,
     shared->report.observers = options.observers;
     shared->report.clients = options.clients;
     shared->report.spares = options.spares;
-    began_us = clock_thread_cpu_us();
     sim = sim_create_scripted(&options, &shared->script);
-    while (sim_now_us(sim) < for_us && sim_finding(sim) == NULL) {
-        if (plan->until != 0 && sim_events(sim) >= plan->until) {
-            break;
-        }
-        (void)(plan->until != 0 ? sim_step(sim) : sim_run(sim, SIM_SECOND));
-    }
+    run = MEM_NEW(struct run);
+    run->plan = *plan;
+    run->shared = shared;
+    run->sim = sim;
+    run->end_us = for_us;
+    run_with_faults(run);
     if (plan->until == 0 && sim_finding(sim) == NULL) {
         /* A machine that was added later must not found another ensemble. */
         if (sim_must_settle(sim) && options.lose_all && options.spares == 0) {
@@ -115,9 +252,10 @@ static void child(const struct plan *plan, struct shared *shared,
             (void)sim_must_settle(sim);
         }
     }
-    shared->report.cpu_us = (uint64_t)(clock_thread_cpu_us() - began_us);
+    add_to_campaign(run);
     fill_report(sim, &shared->report);
     sim_destroy(sim);
+    mem_free(run);
     mem_free(shift);
     (void)fflush(NULL);
     shared->report.finished = true;
@@ -136,13 +274,13 @@ static void make_dir(char *dir, size_t size)
     CHECK(mkdtemp(dir) != NULL);
 }
 
-enum outcome forked_run(const struct plan *plan, struct shared *shared)
+enum outcome forked_run(struct plan *plan, struct shared *shared)
 {
     char dir[200];
-    int status;
     pid_t pid;
 
     memset(&shared->report, 0, sizeof(shared->report));
+    shared->running = *plan;
     if (!shared->script.replay) {
         shared->script.count = 0;
     }
@@ -156,20 +294,17 @@ enum outcome forked_run(const struct plan *plan, struct shared *shared)
         child(plan, shared, dir);
         exit(EXIT_SUCCESS); // NOLINT(concurrency-mt-unsafe)
     }
-    CHECK(waitpid(pid, &status, 0) == pid);
+    shared->report.cpu_us = wait_for(pid, &shared->report);
     if (plan->history) {
         remove_tree(dir);
     }
-    if (!WIFEXITED(status) || WEXITSTATUS(status) != EXIT_SUCCESS ||
-        !shared->report.finished) {
-        (void)snprintf(shared->report.finding, sizeof(shared->report.finding),
-                       "crash: signal %d, status %d",
-                       WIFSIGNALED(status) ? WTERMSIG(status) : 0,
-                       WIFEXITED(status) ? WEXITSTATUS(status) : 0);
-        return OUTCOME_CRASH;
-    }
     if (shared->report.finding[0] == '\0') {
         return OUTCOME_OK;
+    }
+    *plan = shared->running;
+    plan->branching = false;
+    if (shared->report.crashed) {
+        return OUTCOME_CRASH;
     }
     return strncmp(shared->report.finding, "Liveness", 8) == 0
                ? OUTCOME_LIVENESS

@@ -3,7 +3,7 @@
 #ifndef CORRAL_TESTS_FORKED_H
 #define CORRAL_TESTS_FORKED_H
 
-#include "tests/sim/sim_internal.h"
+#include "tests/sim/branch.h"
 
 /* Options of a run; the seed determines the rest. */
 struct plan {
@@ -16,13 +16,16 @@ struct plan {
     bool trace;
     uint64_t trace_from;
     int perturb; /* byte that malloc fills memory with */
+    struct branch_path path;
+    bool branching; /* The run forks further branches at rare states. */
+    bool print_states;
 };
 
 enum outcome { OUTCOME_OK, OUTCOME_CRASH, OUTCOME_LIVENESS, OUTCOME_WRONG };
 
 /* In memory shared by both processes; names are static text. */
 struct report {
-    bool finished;
+    bool finished, crashed;
     char finding[1024];
     uint64_t events, hash, virtual_us, cpu_us;
     unsigned voters, observers, clients, spares;
@@ -34,12 +37,15 @@ struct report {
 struct shared {
     struct script script;
     struct report report;
+    struct campaign campaign;
+    struct plan running; /* the plan of the run or branch in progress */
 };
 
 struct shared *shared_create(void);
 /* Runs the plan: with the faults of shared->script if it says so; otherwise the
- * script is recorded. */
-enum outcome forked_run(const struct plan *plan, struct shared *shared);
+ * script is recorded. After a finding, the plan, the script and the report
+ * describe only the run or branch that failed. */
+enum outcome forked_run(struct plan *plan, struct shared *shared);
 /* Returns only the invariant's name, or "crash". */
 void finding_name(const struct report *report, enum outcome outcome, char *name,
                   size_t size);

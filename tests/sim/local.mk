@@ -81,6 +81,7 @@ simfs_ldflags = $(simfs_wrapped:%=-Wl,--wrap=%)
 
 check_PROGRAMS += tests/corral-sim
 tests_corral_sim_SOURCES = $(simfs_sources) \
+	tests/sim/branch.c tests/sim/branch.h \
 	tests/sim/forked.c tests/sim/forked.h \
 	tests/sim/main.c \
 	tests/sim/shrink.c
@@ -88,9 +89,11 @@ tests_corral_sim_LDFLAGS = $(AM_LDFLAGS) -rdynamic $(simfs_ldflags)
 tests_corral_sim_LDADD = $(sim_libs)
 TESTS += tests/sim/intercepted.py
 dist_check_SCRIPTS += tests/sim/intercepted.py
-TESTS += tests/sim/seeds.sh tests/sim/findings.sh
-dist_check_SCRIPTS += tests/sim/seeds.sh tests/sim/findings.sh
-EXTRA_DIST += tests/sim/findings/subscriber_on_lagging_server.faults
+TESTS += tests/sim/seeds.sh tests/sim/corpus.py
+dist_check_SCRIPTS += tests/sim/seeds.sh tests/sim/corpus.py tests/sim/findings.sh
+EXTRA_DIST += tests/sim/findings/subscriber_on_lagging_server.faults \
+	tests/sim/campaign.py tests/sim/corpus.txt tests/sim/coverage_report.py \
+	tests/sim/never_entered.txt tests/sim/test_sim_tools.py
 
 # Every order of events in a small world, without replica/. exhaust_region.c
 # stands in for base/mem.c, which is not taken out of its archive then.

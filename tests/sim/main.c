@@ -38,6 +38,9 @@ enum option_id {
     OPT_UNTIL,
     OPT_VERBOSE_FROM,
     OPT_TRACE,
+    OPT_BRANCHING,
+    OPT_BRANCH,
+    OPT_STATES,
     OPT_SHRINK,
     OPT_TWICE,
     OPT_EACH,
@@ -61,6 +64,9 @@ static const struct option options[] = {
     {"until", required_argument, NULL, OPT_UNTIL},
     {"verbose-from", required_argument, NULL, OPT_VERBOSE_FROM},
     {"trace", no_argument, NULL, OPT_TRACE},
+    {"branching", no_argument, NULL, OPT_BRANCHING},
+    {"branch", required_argument, NULL, OPT_BRANCH},
+    {"states", no_argument, NULL, OPT_STATES},
     {"shrink", no_argument, NULL, OPT_SHRINK},
     {"twice", no_argument, NULL, OPT_TWICE},
     {"each", no_argument, NULL, OPT_EACH},
@@ -86,6 +92,10 @@ static const char usage[] =
     "  --trace           every event as a line\n"
     "  --verbose-from N  ... from event N on\n"
     "  --until N         stop at event N\n"
+    "  --branching       fork short branches at rare states (incompatible\n"
+    "                    with --history, --trace and --until)\n"
+    "  --branch MS:N,... replay the branch that a finding names\n"
+    "  --states          print each state when a run first reaches it\n"
     "  --twice           each seed twice: the hashes must be equal\n"
     "  --each            a line for each seed\n"
     "  --shrink          make a finding small\n"
@@ -146,6 +156,14 @@ static bool parse(struct work *work, int argc, char **argv)
         } else if (option == OPT_TRACE || option == OPT_VERBOSE_FROM) {
             plan->trace = true;
             plan->trace_from = option == OPT_TRACE ? plan->trace_from : number;
+        } else if (option == OPT_BRANCHING) {
+            plan->branching = true;
+        } else if (option == OPT_BRANCH) {
+            if (!branch_path_parse(optarg, &plan->path)) {
+                return false;
+            }
+        } else if (option == OPT_STATES) {
+            plan->print_states = true;
         } else if (option == OPT_SHRINK) {
             work->shrink = true;
         } else if (option == OPT_TWICE) {
@@ -165,6 +183,10 @@ static bool parse(struct work *work, int argc, char **argv)
         } else {
             return false;
         }
+    }
+    /* Branches would share the files of a history, and mix their traces. */
+    if (plan->branching && (plan->history || plan->trace || plan->until != 0)) {
+        return false;
     }
     return optind == argc && plan->voters + plan->observers <= SIM_SERVERS_MAX;
 }
@@ -231,6 +253,7 @@ static void print_replay(const struct work *work, const char *again)
     if (plan->spares >= 0) {
         (void)printf(" --spares %d", plan->spares);
     }
+    branch_path_print(&plan->path);
     if (plan->seconds > 0) {
         (void)printf(" --seconds %d", plan->seconds);
     }
@@ -259,10 +282,12 @@ static int run_one(struct work *work)
     }
     if (outcome == OUTCOME_OK && work->twice) {
         uint64_t hash = shared->report.hash;
+        struct plan again = work->plan;
 
-        work->plan.perturb = PERTURB_AGAIN;
-        (void)forked_run(&work->plan, shared);
-        work->plan.perturb = 0;
+        /* This also verifies that branches do not affect their parent. */
+        again.branching = false;
+        again.perturb = PERTURB_AGAIN;
+        (void)forked_run(&again, shared);
         if (hash != shared->report.hash) {
             (void)printf("Determinism: seed %" PRIu64 " gives %016" PRIx64
                          ", then %016" PRIx64 "\n",
@@ -273,7 +298,7 @@ static int run_one(struct work *work)
     if (outcome == OUTCOME_OK) {
         return 0;
     }
-    print_replay(work, "");
+    print_replay(work, work->faults_in == NULL ? "" : work->faults_in);
     if (work->shrink) {
         unsigned runs = shrink(&work->plan, shared, outcome);
 
@@ -342,6 +367,11 @@ static int print_total(const struct work *work)
             (void)printf("not passed: %s\n", total->counters[i].name);
             missing = true;
         }
+    }
+    if (work->plan.branching) {
+        (void)printf("%" PRIu64 " branches with %" PRIu64 " further events\n",
+                     work->shared->campaign.branches,
+                     work->shared->campaign.branch_events);
     }
     if (!knows_most(work)) {
         (void)printf("History: most earlier states are unknown\n");
