@@ -1,0 +1,135 @@
+#!/usr/bin/python3
+"""Runs fresh seeds on all cores for a given amount of CPU time.
+
+    scripts/testbuild.sh gcc tests/corral-sim
+    scripts/testbuild.sh asan tests/corral-sim
+    tests/sim/campaign.py --minutes 240
+
+A tenth of the time runs under ASan, and another tenth with --history. The
+campaign continues after a finding. It saves the output, which includes the
+command to replay the finding, and the faults. The exit status is 1 if there
+was a finding.
+"""
+
+import argparse
+import concurrent.futures
+import dataclasses
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+from pathlib import Path
+from typing import List, NamedTuple
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'runner'))
+from job import OUT  # noqa: E402
+from jobs import SANITIZER_ENV  # noqa: E402
+
+# A part gives up after this many findings, which probably have one cause.
+FINDINGS_MAX = 5
+SEEDS_PER_PART = 10 ** 6
+
+
+class Mode(NamedTuple):
+    name: str
+    build: str
+    options: List[str]
+    tenths: int  # The share of the CPU time.
+
+
+MODES = [Mode('asan', 'asan', [], 1), Mode('history', 'gcc', ['--history'], 1),
+         Mode('branching', 'gcc', ['--branching'], 4),
+         Mode('plain', 'gcc', [], 4)]
+
+
+@dataclasses.dataclass
+class Part:
+    """The work of one process at a time, with its own range of seeds."""
+
+    mode: Mode
+    first_seed: int
+    seeds: int = 0
+    minutes: float = 0
+    findings: int = 0
+
+    def simulate(self, directory: Path, minutes: float) -> None:
+        """Runs until the first finding, or until the time is used up."""
+        seed = self.first_seed + self.seeds
+        log = directory / ('%s-%d.log' % (self.mode.name, seed))
+        with open(log, 'w') as output:
+            process = subprocess.Popen(
+                [str(directory / ('corral-sim-' + self.mode.build)), '--each',
+                 '--seed', str(seed), '--minutes', str(minutes), '--save',
+                 str(log.with_suffix('.faults')), *self.mode.options],
+                env={**os.environ, **SANITIZER_ENV.get(self.mode.build, {})},
+                stdout=output, stderr=output)
+        _, status, usage = os.wait4(process.pid, 0)
+        process.returncode = os.waitstatus_to_exitcode(status)
+        text = log.read_text(errors='replace')
+        self.seeds += len(re.findall(r'^seed \d+: ', text, re.M))
+        self.minutes += (usage.ru_utime + usage.ru_stime) / 60
+        if process.returncode != 0:
+            self.findings += 1
+            print('finding: %s' % log, *text.splitlines()[-2:], sep='\n',
+                  flush=True)
+
+
+def print_total(name: str, parts: List[Part]) -> None:
+    print('%-10s %7d seeds %7.1f CPU minutes %3d findings' % (
+        name, sum(part.seeds for part in parts),
+        sum(part.minutes for part in parts),
+        sum(part.findings for part in parts)))
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(
+        description=__doc__,
+        formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument('--minutes', type=float, required=True,
+                        help='the CPU time of the whole campaign')
+    parser.add_argument('--jobs', type=int,
+                        default=len(os.sched_getaffinity(0)),
+                        help='the number of processes (default: all cores)')
+    parser.add_argument('--builds', type=Path, default=OUT,
+                        help='the directory with the builds gcc and asan')
+    options = parser.parse_args()
+    if options.minutes <= 0 or options.jobs <= 0:
+        parser.error('--minutes and --jobs must be positive')
+    programs = {mode.build: options.builds / mode.build / 'tests/corral-sim'
+                for mode in MODES}
+    for build, program in programs.items():
+        if not program.exists():
+            sys.exit('cannot find %s (run scripts/testbuild.sh %s '
+                     'tests/corral-sim)' % (program, build))
+    # Keep copies of the programs, because a rebuild can change what seeds do.
+    directory = Path(tempfile.mkdtemp(prefix='campaign-', dir=options.builds))
+    for build, program in programs.items():
+        shutil.copy(program, directory / ('corral-sim-' + build))
+    print('the programs and their logs are in %s' % directory, flush=True)
+
+    def run(part: Part) -> None:
+        minutes = options.minutes * part.mode.tenths / 10 / options.jobs
+        while part.minutes < minutes and part.findings < FINDINGS_MAX:
+            part.simulate(directory, minutes - part.minutes)
+
+    first = int(time.time()) * SEEDS_PER_PART * 1000
+    modes = [mode for mode in MODES for _ in range(options.jobs)]
+    parts = [Part(mode, first + index * SEEDS_PER_PART)
+             for index, mode in enumerate(modes)]
+    with concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
+        try:
+            list(pool.map(run, parts))
+        except KeyboardInterrupt:
+            print('interrupted')
+            options.minutes = 0
+    for mode in MODES:
+        print_total(mode.name, [part for part in parts if part.mode is mode])
+    print_total('total', parts)
+    return 1 if any(part.findings for part in parts) else 0
+
+
+if __name__ == '__main__':
+    sys.exit(main())

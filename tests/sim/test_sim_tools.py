@@ -1,0 +1,117 @@
+#!/usr/bin/python3
+"""Tests branching, the regression corpus and the coverage report.
+
+The tests must not depend on what a particular seed does, because that changes
+with the simulator. CORRAL_BUILD names the build directory.
+"""
+
+import contextlib
+import io
+import os
+import re
+import tempfile
+import unittest
+from pathlib import Path
+from typing import List, Tuple
+
+import corpus
+import coverage_report
+
+BUILD = Path(os.environ.get('CORRAL_BUILD', corpus.ROOT / 'build-tests/gcc'))
+PROGRAM = BUILD.resolve() / 'tests/corral-sim'
+SMALL = '--servers 3 --observers 0 --clients 1 --seconds 3'
+
+
+class BranchTest(unittest.TestCase):
+    def output(self, options: str) -> str:
+        result = corpus.simulate(PROGRAM, SMALL + ' --each ' + options)
+        self.assertEqual(result.status, 0, result.output)
+        return result.output
+
+    def hashes(self, options: str) -> List[str]:
+        return re.findall(r'hash (\w+)', self.output(options))
+
+    def test_branch_points_determine_a_run(self) -> None:
+        paths = ['', '--branch 500:1', '--branch 500:2', '--branch 505:1',
+                 '--branch 500:1,1000:1']
+        hashes = {self.hashes('--twice ' + path)[0] for path in paths}
+        self.assertEqual(len(hashes), len(paths))
+
+    def test_branches_do_not_affect_their_parent(self) -> None:
+        output = self.output('--seeds 12 --branching')
+        self.assertRegex(output, r'\n[1-9]\d* branches ')
+        self.assertEqual(re.findall(r'hash (\w+)', output),
+                         self.hashes('--seeds 12'))
+
+    def test_invalid_options_are_rejected(self) -> None:
+        for options in ('--branch 5', '--branch 5:', '--branch 5:1,',
+                        '--branch 7:1', '--branch 0:1', '--branch 10:1,5:1',
+                        '--branch 5:1,10:1,15:1,20:1', '--branch 5:-1',
+                        '--branching --history', '--branching --trace'):
+            self.assertEqual(corpus.simulate(PROGRAM, options).status,
+                             corpus.USAGE_ERROR, options)
+
+
+class CorpusTest(unittest.TestCase):
+    def replay(self, program: Path, entry: corpus.Entry) -> Tuple[int, str]:
+        with contextlib.redirect_stdout(io.StringIO()) as output:
+            return corpus.replay(program, [entry]), output.getvalue()
+
+    def test_a_stale_entry_is_reported_but_passes(self) -> None:
+        for entry in (corpus.Entry(SMALL, ['a mark that was removed']),
+                      corpus.Entry('--removed-option')):
+            status, output = self.replay(PROGRAM, entry)
+            self.assertEqual(status, 0)
+            self.assertIn('1 stale', output)
+            self.assertIn('corpus.py --refresh', output)
+
+    def test_a_failed_run_fails_the_replay(self) -> None:
+        status, output = self.replay(Path('/bin/false'), corpus.Entry(SMALL))
+        self.assertEqual(status, 1)
+        self.assertIn('FAILED: ' + SMALL, output)
+
+    def test_the_selection_prefers_rare_states_within_the_budget(self) -> None:
+        candidates = [corpus.Candidate('common', {'a'}, 1),
+                      corpus.Candidate('rare', {'a', 'b'}, 2),
+                      corpus.Candidate('expensive', {'c'}, 4)]
+        with contextlib.redirect_stdout(io.StringIO()):
+            entries = corpus.select(candidates, {'a': .1, 'b': 1, 'c': 1}, 5)
+        self.assertEqual(entries, [corpus.Entry('rare', ['b', 'a'])])
+
+    def test_a_refresh_keeps_findings_and_leaves_nothing_stale(self) -> None:
+        finding = corpus.Entry(SMALL, found=['A bug.'])
+        with tempfile.TemporaryDirectory() as directory:
+            path = Path(directory) / 'corpus.txt'
+            corpus.write_corpus(path, [finding])
+            with contextlib.redirect_stdout(io.StringIO()) as output:
+                self.assertEqual(
+                    corpus.refresh(PROGRAM, path, range(1, 2), 1000), 0)
+                entries = corpus.read_corpus(path)
+                self.assertEqual(corpus.replay(PROGRAM, entries), 0)
+        self.assertEqual(entries[0], finding)
+        self.assertTrue(entries[1].reaches)
+        self.assertIn('0 failed, 0 stale', output.getvalue())
+
+
+class CoverageTest(unittest.TestCase):
+    def test_only_check_statements_are_omitted(self) -> None:
+        source = ('if (a > CHECK_TICKS) {\n'
+                  '    CHECK(a &&\n'
+                  '          b);\n'
+                  '}\n')
+        self.assertEqual(coverage_report.check_lines(source), {2, 3})
+
+    def test_every_function_that_is_not_entered_needs_a_reason(self) -> None:
+        files = {'zab/a.c': coverage_report.FileCoverage(
+            functions={'entered': True, 'listed': False, 'missed': False})}
+        listed = coverage_report.parse_reasons(
+            ['# A comment.', 'zab/a.c listed removed: A reason.'])
+        self.assertEqual(coverage_report.check_functions(files, listed), [
+            'never entered, and no reason is listed: zab/a.c missed',
+            'listed, but does not exist: zab/a.c removed'])
+        with self.assertRaises(SystemExit):
+            coverage_report.parse_reasons(['zab/a.c listed:'])
+
+
+if __name__ == '__main__':
+    unittest.main()
