@@ -68,6 +68,13 @@ def is_measured(path: str) -> bool:
             not path.startswith(EXCLUDED) and (ROOT / path).exists())
 
 
+def split_seeds(start: int, stop: int) -> List[List[str]]:
+    """Returns the options of the processes that run this range of seeds."""
+    return [['--seed', str(seed),
+             '--seeds', str(min(SEEDS_PER_PROCESS, stop - seed))]
+            for seed in range(start, stop, SEEDS_PER_PROCESS)]
+
+
 def run_seeds(build: Path, data: Path, first: int, seeds: int) -> bool:
     """Runs the seeds on all cores. Returns false if one of them fails."""
     environment = {**os.environ, 'GCOV_PREFIX': str(data),
@@ -83,12 +90,8 @@ def run_seeds(build: Path, data: Path, first: int, seeds: int) -> bool:
 
     end = first + seeds
     history = end - seeds // 10
-    batches = [
-        ['--seed', str(seed), '--seeds',
-         str(min(SEEDS_PER_PROCESS, stop - seed)), *options]
-        for start, stop, options in ((history, end, ['--history']),
-                                     (first, history, []))
-        for seed in range(start, stop, SEEDS_PER_PROCESS)]
+    batches = [[*batch, '--history'] for batch in split_seeds(history, end)]
+    batches += split_seeds(first, history)
     shutil.rmtree(data, ignore_errors=True)
     with concurrent.futures.ThreadPoolExecutor(
             len(os.sched_getaffinity(0))) as pool:
