@@ -476,7 +476,9 @@ void members_apply_oracle(struct zab *zab)
         return;
     }
     peer = &zab->peers[__builtin_ctzll(other)];
-    here = peer->up[PEER_LINK_ELECTION];
+    /* A voter that has lost its data cannot take part in an election. */
+    here = peer->up[PEER_LINK_ELECTION] &&
+           !(peer->known && peer->vote.recovering && !zab_is_recovering(zab));
     if (zab_is_established(zab)) {
         here = peer->sync.stage >= LEARNER_ACKED &&
                zab->ticks - peer->received_tick <=

@@ -47,7 +47,19 @@ static void restore_log_state(struct zab *zab,
     zab->committed = committed < zab->logged ? committed : zab->logged;
 }
 
+static bool has_other_configured_voter(const struct zab_config *config)
+{
+    for (size_t i = 0; i < config->members_count; i++) {
+        if (config->members[i].id != config->self_id &&
+            config->members[i].weight > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void restore_durable_state(struct zab *zab,
+                                  const struct zab_config *config,
                                   const struct durable_state *durable)
 {
     bool voter = zab->peers[zab->self].voter;
@@ -72,7 +84,11 @@ static void restore_durable_state(struct zab *zab,
         zab->refusal = "the files state.0 and state.1 in dataDir are older "
                        "than the transaction log (check whether they were "
                        "restored from a backup without the matching log)";
-    } else if (durable->recovering && voter && members_has_single_voter(zab)) {
+    } else if (durable->recovering && voter && members_has_single_voter(zab) &&
+               !has_other_configured_voter(config)) {
+        /* The membership record alone is not decisive. An interrupted
+         * synchronization can end at an old record, from a time at which this
+         * server was the only voter. */
         zab->refusal = "the data is incomplete, and there is no other voter to "
                        "resynchronize from";
     }
@@ -96,7 +112,7 @@ struct zab *zab_create(const struct zab_config *config,
     prng_init(&zab->prng, config->seed);
     zab->arena = arena_create(4096);
     zab->refusal = members_init(zab, config, durable);
-    restore_durable_state(zab, durable);
+    restore_durable_state(zab, config, durable);
     proposal_cache_init(&zab->proposal_cache, zab->logged);
     proposal_cache_init(&zab->snap.held, 0);
     ring_init(&zab->disk.log_ops, sizeof(struct zab_log_op));

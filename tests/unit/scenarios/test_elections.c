@@ -258,3 +258,28 @@ Test(scenario_45, a_crash_while_the_epoch_changes_in_place_loses_nothing)
         scenario_finish(sim);
     }
 }
+
+/* The other voter is connected but cannot vote, so it counts as unavailable. */
+Test(scenario_oracle, the_favored_voter_leads_if_the_other_has_lost_its_data)
+{
+    struct sim_options options;
+    struct sim *sim;
+    unsigned favored, other;
+
+    scenario_options(&options, 2, 0, 1);
+    options.oracle = true;
+    favored = 1 + (unsigned)(options.seed % 2);
+    other = 3 - favored;
+    sim = scenario_start_with(&options);
+    scenario_connect(sim, 0, favored);
+    scenario_create_znodes(sim, 0, "/n", 10);
+    sim_crash(sim, favored);
+    sim_crash(sim, other);
+    sim_wipe(sim, other);
+    sim_restart(sim, other);
+    sim_restart(sim, favored);
+    scenario_wait_serving(sim, other);
+    scenario_connect(sim, 0, other);
+    scenario_expect_znodes(sim, 0, "/n", 10);
+    scenario_finish(sim);
+}

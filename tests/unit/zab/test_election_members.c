@@ -4,7 +4,7 @@
 
 #include "base/mem.h"
 #include "proto/txn.h"
-#include "zab/zab.h"
+#include "zab/zab_internal.h"
 
 #define SELF 3
 
@@ -168,4 +168,46 @@ Test(zab_election_members, a_known_record_prevents_a_first_election)
     cr_assert_eq(first_vote(false, 0), SELF);
     cr_assert_eq(first_vote(true, 0), 0);
     cr_assert_eq(first_vote(false, zxid_make(2, 8)), 0);
+}
+
+/* Starts a recovering server whose log ends with a membership record in which
+ * it is the only voter. Returns true if the server refuses to start. */
+static bool refuses_with_configured_voters(size_t count)
+{
+    struct member members[] = {{.id = SELF, .weight = 1},
+                               {.id = SELF + 1, .weight = 1}};
+    struct zab_config config = {.self_id = SELF,
+                                .members = members,
+                                .members_count = count,
+                                .ticks_init_max = 1000,
+                                .ticks_sync_max = 500,
+                                .ticks_heartbeat = 5,
+                                .ticks_leader_timeout = 35,
+                                .proposals_inflight_max = 16,
+                                .members_change = true};
+    struct store_members record = {.zxid = zxid_make(1, 1)};
+    struct durable_state durable = {.epoch_accepted = 5,
+                                    .zxid_first = record.zxid,
+                                    .zxid_last = record.zxid,
+                                    .recovering = true,
+                                    .members = &record,
+                                    .members_count = 1};
+    struct buf bytes = {0};
+    bool refuses;
+
+    members_encode(&(struct members){.now = {members, 1}}, &bytes);
+    record.payload = blob_copy(buf_bytes(&bytes));
+    zab = zab_create(&config, &durable);
+    refuses = zab->refusal != NULL;
+    cr_assert_not(zab_may_vote(zab));
+    zab_destroy(zab);
+    blob_unref(record.payload);
+    buf_deinit(&bytes);
+    return refuses;
+}
+
+Test(zab_election_members, an_old_record_does_not_stop_a_resynchronization)
+{
+    cr_assert(refuses_with_configured_voters(1));
+    cr_assert_not(refuses_with_configured_voters(2));
 }
