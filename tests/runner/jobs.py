@@ -43,7 +43,7 @@ SLOW = [
 # What --quick runs: the lints, the unit tests, a short simulation, and a short
 # end-to-end test of each major component.
 QUICK = [
-    'lint', 'unit', 'sim-determinism', 'sim-findings', 'powercut-kills',
+    'lint', 'unit', 'sim-determinism', 'sim-corpus', 'powercut-kills',
     'server-smoke', 'ensemble-members', 'cli-corral', 'http-http',
     'security-secure_ensemble', 'guard-guard_commands', 'interop-clients',
     'interop-recipes',
@@ -200,9 +200,11 @@ class Table:
             '--seeds 10 --seconds 10', '--seeds 1000'))
         simulate('sim-an-hour', '--minutes 60 --marks-required',
                  long_only=True)
-        self.add('sim-findings', 'tests/sim/findings.sh', background=True,
-                 env={'builddir': os.path.join(OUT, 'gcc')},
-                 targets=['tests/corral-sim'])
+        simulate('sim-branching', '--minutes 10 --branching', long_only=True)
+        self.script('sim-corpus', 'tests/sim/corpus.py --build {build}',
+                    targets=['tests/corral-sim'], background=True)
+        self.script('sim-tools', 'tests/sim/test_sim_tools.py', cases='',
+                    targets=['tests/corral-sim'], background=True)
         self.program('every-order', 'tests/exhaust', self.size('', '--long'),
                      background=True)
         self.add('model', 'tests/model/check.py' + self.size('', ' --long'),
