@@ -13,7 +13,7 @@ import sys
 import tempfile
 from typing import List, Sequence
 
-from searches import DEFAULT, SEARCHES, Search
+from searches import DEFAULT, LOST_TRANSACTION, SEARCHES, Search
 
 MODEL = 'members.pml'
 SKIPPED = 77
@@ -37,6 +37,7 @@ def build_verifier(search: Search, megabytes: int, directory: str) -> None:
     """Generates the verifier, and compiles it to DIRECTORY/pan."""
     macros = ['-D%s=%d' % item
               for item in search.configuration.macros().items()]
+    macros.append('-DCHECK_EPOCHS=%d' % (search.violation != LOST_TRANSACTION))
     shutil.copy(os.path.join(os.path.dirname(__file__), MODEL), directory)
     run(['spin', *macros, '-DWITHOUT=%s' % (search.without or 0), '-a', MODEL],
         directory)
@@ -74,9 +75,10 @@ def check(search: Search, options: argparse.Namespace, directory: str) -> str:
     violated = re.search(r'assertion violated (\w+)', output)
     if violated:
         result = 'violates %s (%s)' % (violated[1], size)
-        if options.trace or not search.violation:
+        expected = violated[1] == search.violation
+        if options.trace or not expected:
             result += '\n' + counterexample(directory)
-        if not search.violation:
+        if not expected:
             raise Failure(result)
         return result
     require_complete(output)

@@ -23,6 +23,8 @@
  * WRITES          1 if a leader can propose one ordinary write.
  * EPOCHS          The highest epoch.
  * WIPES           1 if the disk of any one machine can be emptied.
+ * CHECK_EPOCHS    0 to skip epoch_has_one_leader, which would otherwise end a
+ *                 search before it has shown the loss of a transaction.
  * WITHOUT         The rule to remove, or 0. */
 
 #define OwnLog 1
@@ -39,8 +41,7 @@
 #define OwnData 12
 #define Joining 13
 #define Founders 14
-#define TakenBack 15
-#define KeepCommitted 16
+#define KeepCommitted 15
 #define RULE(name) (WITHOUT != name)
 
 /* ---- State */
@@ -262,7 +263,7 @@ inline check_possible_elections()
                        CONTAINS(machine[i].last, commit_point));
             find_supporters(i, top_epoch);
             IF_ELECTED(i, epoch_has_one_leader,
-                       machine[i].accepted >= top_epoch)
+                       !CHECK_EPOCHS || machine[i].accepted >= top_epoch)
         :: machine[i].phase == DISCOVERY ->
             /* ConfirmPromises: ping_to_confirm_promises(). The machine that
              * promised has been emptied, so it sends no PONG. */
@@ -559,12 +560,14 @@ inline begin_change(l)
 
 /* Steps down and removes the entry `target` and all later entries. If that
  * entry is a JOINT record, this is TakenBack (withdraw_membership_change()).
- * Otherwise, the leader crashes before it has stored what it has sent. */
+ * Otherwise, the leader crashes before it has stored what it has sent. A crash
+ * that loses a JOINT record needs no case of its own, because `withdrew` only
+ * adds supporters. */
 inline step_down_and_truncate(l)
 {
     printf("%d steps down and loses entry %d\n", l, target);
     machine[l].last = entry[target].parent;
-    machine[l].withdrew = RULE(TakenBack) && entry[target].kind == JOINT;
+    machine[l].withdrew = entry[target].kind == JOINT;
     GOAL(stored_change_is_withdrawn, machine[l].withdrew && entry[target].acks);
     stop_leading(l)
 }

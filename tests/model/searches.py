@@ -3,6 +3,11 @@
 import dataclasses
 from typing import Dict, List, NamedTuple, Sequence
 
+# The properties in members.pml.
+LOST_TRANSACTION = 'committed_transactions_survive'
+TWO_LEADERS = 'epoch_has_one_leader'
+SECOND_ENSEMBLE = 'no_second_ensemble'
+
 
 @dataclasses.dataclass(frozen=True)
 class Configuration:
@@ -44,8 +49,8 @@ class Search(NamedTuple):
     goals: Sequence[str] = ()
     # The rule to remove.
     without: str = ''
-    # True if the search must find a counterexample.
-    violation: bool = False
+    # The property for which the search must find a counterexample, if any.
+    violation: str = ''
 
 
 BASIC = Configuration()
@@ -73,7 +78,7 @@ STALE_ACKS = ['commit_needs_ack_of_emptied_disk', 'deposed_leader_commits']
 
 
 def removal(rule: str, configuration: Configuration,
-            violation: bool = True) -> Search:
+            violation: str = LOST_TRANSACTION) -> Search:
     """Returns the search without a rule. Another search must check the same
     configuration with all rules."""
     return Search('without-' + rule, configuration, (), rule, violation)
@@ -106,19 +111,17 @@ SEARCHES: List[Search] = [
     removal('ConfirmPromises', FIVE_VOTERS),
     removal('NewerHistory', BASIC),
     removal('OwnData', REPLACEMENT),
-    removal('Joining', BASIC),
-    removal('Founders', EVERY_LIST),
+    removal('Joining', BASIC, TWO_LEADERS),
+    removal('Founders', EVERY_LIST, SECOND_ENSEMBLE),
     removal('KeepCommitted', BASIC),
-    # The README explains why this removal has no counterexample.
-    removal('TakenBack', REPLACEMENT, violation=False),
 
     # Each of these searches breaks an assumption that the README states.
     Search('replacement-without-data-id',
            dataclasses.replace(REPLACEMENT, recorded=False, wipes=0),
-           violation=True),
+           violation=LOST_TRANSACTION),
     Search('single-founder-emptied',
            dataclasses.replace(SINGLE_FOUNDER, epochs=1, wipes=1),
-           violation=True),
+           violation=SECOND_ENSEMBLE),
 ]
 
 # The searches of a run without arguments.
