@@ -71,6 +71,9 @@ struct role {
     /* The server to transfer leadership to when the membership change
      * completes, or 0 for none in particular. */
     uint64_t successor;
+    /* The zxid of the last proposed membership record or redaction. A restore
+     * copies both from the applied state, so it must wait for this zxid. */
+    zxid_t preserved_zxid;
     /* The time of the last attempt to transfer leadership because the disk was
      * nearly full, or 0. */
     int64_t left_full_disk_ms;

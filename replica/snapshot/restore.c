@@ -236,6 +236,11 @@ static enum frame_outcome commit_restore(struct replica *r, struct conn *conn,
     struct buf list = {0};
     zxid_t zxid;
 
+    if (r->zxid_delivered < r->role.preserved_zxid) {
+        /* Wait, because the new tree would otherwise undo a membership change
+         * or a redaction that commits before the restore. */
+        return FRAME_DEFERRED;
+    }
     zxid = zab_next_zxid(r->zab);
     if (zxid_epoch(zxid) <= skipped) {
         /* Skip ahead to a later epoch, because the source ensemble may have

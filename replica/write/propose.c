@@ -1,6 +1,8 @@
 /* Runs on the leader, and either converts each request into a transaction for
  * zab or rejects it. */
 #include "base/check.h"
+#include "proto/path.h"
+#include "proto/redaction.h"
 #include "replica/replica_internal.h"
 #include "znode/queue_lock.h"
 
@@ -76,12 +78,28 @@ void propose_init_context(const struct replica *r, const struct origin *origin,
     };
 }
 
+/* Returns true for the multi that replicates a redaction (redactions.c). */
+static bool records_redaction(const struct txn *txn)
+{
+    const struct txn *last;
+
+    if (txn->op != ZK_OP_MULTI || txn->multi.count == 0) {
+        return false;
+    }
+    last = &txn->multi.ops[txn->multi.count - 1];
+    return last->op == ZK_OP_CREATE &&
+           path_is_within(last->create.path, SLICE_LITERAL(REDACTIONS_PATH));
+}
+
 void propose_txn_with_members(struct replica *r, const struct members *members,
                               const struct txn *txn)
 {
     struct blob *proposal;
     uint64_t waits = 0;
 
+    if (members != NULL || records_redaction(txn)) {
+        r->role.preserved_zxid = zab_next_zxid(r->zab);
+    }
     buf_clear(&r->proposals.txn_bytes);
     if (members != NULL) {
         members_encode(members, &r->proposals.txn_bytes);

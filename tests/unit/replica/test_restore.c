@@ -4,6 +4,7 @@
 
 #include "proto/backup.h"
 #include "proto/record.h"
+#include "proto/redaction.h"
 #include "replica/replica_internal.h"
 #include "tests/unit/replica/peers.h"
 
@@ -195,6 +196,51 @@ Test(replica_restore, another_tree_takes_the_place_of_ours)
     cr_assert(strstr((const char *)client->text.data, "old") == NULL);
     rig_restart(&rig);
     cr_assert_not(rig.fatal);
+}
+
+/* Stages an empty tree in an epoch that is high enough for the restore. */
+static void stage_empty_tree(void)
+{
+    cr_assert_str_eq(answer(restore(ZK_RESTORE_BEGIN)), "");
+    rig_send(&rig, client, restore(ZK_RESTORE_END));
+    rig_pass(&rig, 1000);
+    client = rig_connect(&rig);
+    cr_assert_str_eq(answer(restore(ZK_RESTORE_BEGIN)), "");
+}
+
+Test(replica_restore, a_concurrent_membership_change_is_kept)
+{
+    struct test_client *other;
+
+    stage_empty_tree();
+    other = rig_connect(&rig);
+    rig_send(&rig, other,
+             (struct client_request){
+                 .op = ZK_OP_MEMBERS,
+                 .members = {.action = ZK_MEMBERS_UPGRADE, .config_id = -1}});
+    rig_send(&rig, client, restore(ZK_RESTORE_END));
+    rig_pass(&rig, 1000);
+    cr_assert_eq(rig_view(&rig).sessions, 0, "the restore took place");
+    rig_restart(&rig);
+    cr_assert_not_null(zab_members(rig.replica->zab).payload);
+}
+
+Test(replica_restore, a_concurrent_redaction_is_kept)
+{
+    struct txn ops[] = {rig_txn_create(REDACTIONS_PATH),
+                        rig_txn_create(REDACTIONS_PATH "/r-0000000000")};
+    struct txn multi = {
+        .op = ZK_OP_MULTI, .request_op = ZK_OP_MULTI, .multi = {ops, 2}};
+
+    ops[0].create.acl = redaction_parent_acl;
+    ops[0].create.acl_count = REDACTION_PARENT_ACL_COUNT;
+    stage_empty_tree();
+    rig.replica->out = &rig.effects;
+    propose_txn(rig.replica, &multi);
+    rig_send(&rig, client, restore(ZK_RESTORE_END));
+    rig_pass(&rig, 1000);
+    cr_assert_eq(rig_view(&rig).sessions, 0, "the restore took place");
+    cr_assert_not_null(tree_find(rig.replica->tree, ops[1].create.path));
 }
 
 Test(replica_restore, what_is_no_tree_changes_nothing)
