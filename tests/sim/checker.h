@@ -79,8 +79,10 @@ void checker_listen(struct checker *checker, checker_listener *listener,
 /* Takes ownership of the tree that a leader installs at this zxid. */
 void checker_restores(struct checker *checker, zxid_t zxid, struct tree *tree);
 
-/* Keeps committed transactions, which checker_recovery_begin() replays. */
-void checker_keep_history(struct checker *checker);
+/* Advances *zxid to the next committed transaction, which is valid until the
+ * next call of a checker. Returns false at the end or at a restore. */
+bool checker_next_txn(struct checker *checker, zxid_t *zxid, struct txn *txn);
+
 /* Returns the highest epoch that has had a leader. */
 uint32_t checker_highest_epoch(const struct checker *checker);
 /* These functions follow corrald --new-ensemble on a stopped server. The first

@@ -23,10 +23,10 @@
 struct entry {
     uint64_t hash; /* of the payload */
     uint64_t tree_digest, session_digest;
-    struct blob *payload; /* until it is committed */
-    bool digested;        /* a server's digest was seen at this zxid */
-    bool replaces;        /* a restore replaced the tree here */
-    struct tree *tree;    /* the restored tree, or NULL */
+    struct blob *payload;
+    bool digested;     /* a server's digest was seen at this zxid */
+    bool replaces;     /* a restore replaced the tree here */
+    struct tree *tree; /* the restored tree, or NULL */
 };
 
 /* An epoch: one leader, in one process. */
@@ -122,7 +122,6 @@ struct checker {
     uint64_t reign_last;
     struct map sessions;
     unsigned oracle; /* the server that the quorum oracle favors, or 0 */
-    bool keeps_history;
     checker_listener *listener; /* may be NULL */
     void *listener_context;
     /* The highest epoch and the survivor's members before a recovery. */

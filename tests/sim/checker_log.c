@@ -199,6 +199,10 @@ bool checker_log_apply(struct checker *c, zxid_t zxid,
         txn->session_id = 0;
         txn->origin_request = 0;
     }
+    if (entry->tree != NULL) {
+        model_restore(c->model, zxid, entry->tree);
+        return true;
+    }
     wrong = model_apply(c->model, zxid, txn);
     if (wrong != NULL) {
         sim_fail(c->sim, "Fold: %s", wrong);
@@ -214,7 +218,7 @@ static bool commit(struct checker *c, unsigned server, zxid_t zxid)
     struct reign *reign;
     struct txn txn;
 
-    if (entry == NULL || entry->payload == NULL) {
+    if (entry == NULL) {
         sim_fail(c->sim, "Integrity: nobody proposed 0x%llx",
                  (unsigned long long)zxid);
         return false;
@@ -254,12 +258,6 @@ static bool commit(struct checker *c, unsigned server, zxid_t zxid)
     }
     if (c->listener != NULL) {
         c->listener(c->listener_context, zxid, &txn);
-    }
-    if (!c->keeps_history) {
-        blob_unref(entry->payload);
-        entry->payload = NULL;
-        tree_destroy(entry->tree);
-        entry->tree = NULL;
     }
     return true;
 }
@@ -312,6 +310,8 @@ void checker_log_replaced(struct checker *c, unsigned server,
     struct buf bytes = {0};
     struct entry *entry;
 
+    /* The same step may have committed the last proposals of the old log. */
+    checker_log_committed(c, server, view->committed);
     txn_encode(&txn, &bytes);
     op.payload = blob_copy(buf_bytes(&bytes));
     checker_log_append(c, server, view, &op, now_ms);
@@ -456,7 +456,16 @@ void checker_listen(struct checker *c, checker_listener *listener,
     c->listener_context = context;
 }
 
-void checker_keep_history(struct checker *c)
+bool checker_next_txn(struct checker *c, zxid_t *zxid, struct txn *txn)
 {
-    c->keeps_history = true;
+    zxid_t next = runs_next(&c->committed, *zxid);
+    const struct entry *entry = checker_log_entry(c, next);
+
+    if (entry == NULL || entry->replaces) {
+        return false;
+    }
+    *zxid = next;
+    arena_reset(c->arena);
+    CHECK(txn_decode(blob_bytes(entry->payload), c->arena, txn) == 0);
+    return true;
 }

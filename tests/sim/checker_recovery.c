@@ -16,7 +16,7 @@ static void recommit(struct checker *c, zxid_t zxid)
     struct entry *entry = checker_log_entry(c, zxid);
     struct txn txn;
 
-    CHECK(entry != NULL && entry->payload != NULL);
+    CHECK(entry != NULL);
     (void)runs_append(&c->committed, zxid);
     (void)checker_log_apply(c, zxid, entry, &txn);
 }
@@ -27,7 +27,6 @@ void checker_recovery_begin(struct checker *c, unsigned server,
     const struct runs *log = &c->servers[server].asked;
     struct runs before = c->committed;
 
-    CHECK(c->keeps_history);
     checker_started(c, server, durable);
     c->committed = (struct runs){0};
     model_destroy(c->model);

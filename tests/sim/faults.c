@@ -9,6 +9,7 @@
 #include "zab/zab_internal.h"
 
 #define MILLION 1000000
+#define LAG_PURGE_US (400 * SIM_MS)
 #define DAY_MS INT64_C(86400000)
 /* Another fault often follows while one is being repaired. */
 #define BURST 10
@@ -384,6 +385,28 @@ static void disk_fault(struct sim *sim, struct prng *prng, bool full)
     }
 }
 
+static void lag(struct sim *sim, struct prng *prng)
+{
+    struct server *server = any(sim, prng, true);
+
+    if (server != NULL && server->id != sim_leader(sim)) {
+        server_die(sim, server, true);
+        sim->lagging = server->id;
+        sim->events++;
+    }
+}
+
+/* Makes the leader choose a DIFF of records that its slow purge then deletes.
+ */
+void faults_purge(struct sim *sim, struct server *server)
+{
+    if (sim->lagging != 0 && !sim->calm && server->id == sim_leader(sim)) {
+        disk_slow(server->disk, sim->now_us + LAG_PURGE_US);
+        sim_schedule(sim, sim->now_us, EVENT_START, sim->lagging, 0, 0);
+        sim->lagging = 0;
+    }
+}
+
 static void fault_do(struct sim *sim, const struct fault *fault)
 {
     struct prng prng;
@@ -459,6 +482,9 @@ static void fault_do(struct sim *sim, const struct fault *fault)
             break;
         case FAULT_SYNCS:
             operators_start(sim->operators, TASK_SYNCS, &prng);
+            break;
+        case FAULT_LAG:
+            lag(sim, &prng);
             break;
         case FAULT_NEW_ENSEMBLE:
             recovery_new_ensemble(sim, &prng);
@@ -624,6 +650,7 @@ static uint32_t rate_of(const struct sim_faults *faults, enum fault_kind kind)
         [FAULT_BACKUP] = faults->backup,
         [FAULT_END_SESSION] = faults->end_session,
         [FAULT_SYNCS] = faults->syncs,
+        [FAULT_LAG] = faults->lag,
         [FAULT_NEW_ENSEMBLE] = faults->new_ensemble,
         [FAULT_STORAGE] = faults->storage,
     };

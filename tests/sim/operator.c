@@ -32,7 +32,7 @@ void operators_draw_options(struct sim_options *options)
     faults->syncs = prng_below(&prng, 3) == 0 ? draw_rate(&prng, 2000) : 0;
     faults->new_ensemble =
         prng_below(&prng, 3) == 0 ? draw_rate(&prng, 8000) : 0;
-    faults->restore = faults->end_session = 0; /* The model lacks both. */
+    faults->lag = prng_below(&prng, 6) == 0 ? draw_rate(&prng, 2000) : 0;
     options->reconfig = prng_below(&prng, 8) != 0;
     options->standalone_enabled = prng_below(&prng, 4) == 0;
     options->oracle = prng_below(&prng, 4) != 0;
@@ -59,7 +59,8 @@ static void report_author(const struct task *task)
 
     buf_printf(&who, "10.0.0.%u%s", CLIENTS_MAX + task->index + 1,
                task->authorized ? " digest:super" : "");
-    /*AUTHOR*/
+    clients_report_author(task->sim->clients, task->session_id, task->xid,
+                          buf_bytes(&who));
     buf_deinit(&who);
 }
 
@@ -450,7 +451,8 @@ static void start_task(struct task *task, enum operator_task kind,
 void operators_start(struct operators *all, enum operator_task kind,
                      struct prng *prng)
 {
-    if (kind == TASK_CHANGE && all->sim->options.spares == 0) {
+    if ((kind == TASK_CHANGE && all->sim->options.spares == 0) ||
+        (kind == TASK_RESTORE && all->sim->histories != NULL)) {
         return;
     }
     for (unsigned i = 0; i < OPERATORS; i++) {
@@ -494,6 +496,7 @@ void operators_reset(struct operators *all)
         task_abandon(&all->tasks[i]);
     }
     all->changes_count = 0;
+    all->backup_zxid = 0;
     all->has_final_backup = false;
     checker_listen(all->sim->checker, on_committed, all);
 }
@@ -509,9 +512,6 @@ struct operators *operators_create(struct sim *sim)
         all->tasks[i] = (struct task){.all = all, .sim = sim, .index = i};
     }
     operators_reset(all);
-    if (recovery_is_possible(sim)) {
-        checker_keep_history(sim->checker);
-    }
     return all;
 }
 

@@ -1,6 +1,7 @@
 /* Takes backups and restores them through the client protocol. A backup must
  * equal the committed state at its zxid, and a restored tree must consist of
  * the records that an authorized operator has sent. */
+#include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "proto/backup.h"
@@ -8,6 +9,7 @@
 #include "proto/record.h"
 #include "proto/recovery.h"
 #include "proto/redaction.h"
+#include "replica/snapshot/builder.h"
 #include "session/session.h"
 #include "tests/sim/model.h"
 #include "tests/sim/operator_internal.h"
@@ -121,28 +123,62 @@ static bool parse_backup(struct slice file, struct backup_head *head,
     return len == 0 && file.len == 0 && head->kind == BACKUP_TREE;
 }
 
-static bool znodes_match_model(struct task *task, const struct tree *tree,
-                               zxid_t zxid)
+/* Adds the znodes and sessions of a backup to a snapshot builder. */
+static void add_to_builder(struct snapshot_builder *builder, struct slice list,
+                           struct arena *arena)
 {
-    const struct model *model = checker_model(task->sim->checker);
-    const struct znode *root = tree_find(tree, SLICE_LITERAL("/"));
+    struct session_record session;
+    struct znode_record znode;
+    struct record_entry entry;
 
-    for (const struct znode *node = root; node != NULL;
-         node = znode_walk_next(root, node)) {
-        struct slice path = znode_path(node, task->all->arena);
-        const struct model_state *state = model_at(model, path, zxid);
-        struct zk_stat stat;
-
-        znode_stat(node, &stat);
-        if (state != NULL && !slice_equal_text(path, "/zookeeper") &&
-            (!state->exists || state->czxid != stat.czxid ||
-             state->mzxid != stat.mzxid || state->pzxid != stat.pzxid ||
-             state->children_count != (uint32_t)stat.num_children ||
-             state->data != model_hash(znode_data(node)))) {
-            return false;
+    while (record_next(&list, &entry) == 0) {
+        if (entry.key.ptr[0] == 'n') {
+            CHECK(record_get_znode(&entry, arena, &znode) == 0);
+            CHECK(snapshot_builder_add_znode(builder, &znode) == 0);
+        } else if (entry.key.ptr[0] == 's') {
+            CHECK(record_get_session(&entry, &session) == 0);
+            CHECK(snapshot_builder_add_session(builder, &session) == 0);
         }
     }
-    return true;
+    snapshot_builder_end_records(builder);
+}
+
+/* Replays the committed transactions over the previous backup, as a migration
+ * does over a snapshot. Returns false if the result differs from the new
+ * backup. */
+static bool follows_previous_backup(struct operators *all,
+                                    const struct marker_record *marker)
+{
+    struct snapshot_builder *builder = snapshot_builder_create(1);
+    zxid_t zxid = all->backup_zxid;
+    struct buf list = {0}, chunk = {0};
+    struct snapshot built;
+    bool last = false, equal = true;
+    struct txn txn;
+
+    add_to_builder(builder, buf_bytes(&all->backup), all->arena);
+    while (zxid < marker->zxid &&
+           checker_next_txn(all->sim->checker, &zxid, &txn)) {
+        snapshot_builder_apply_txn(builder, zxid, &txn);
+    }
+    /* The replay stops early at a restore. */
+    if (zxid == marker->zxid) {
+        while (!last) {
+            buf_clear(&chunk);
+            last = snapshot_builder_next_chunk(builder, zxid, &chunk);
+            buf_append(&list, buf_bytes(&chunk));
+        }
+        equal = load_snapshot(buf_bytes(&list), all->arena, &built) &&
+                tree_digest(built.tree) == marker->tree_digest &&
+                session_digest(built.sessions) == marker->session_digest;
+        tree_destroy(built.tree);
+        session_table_destroy(built.sessions);
+        sim_count(all->sim, "backups rebuilt from the previous backup");
+    }
+    buf_deinit(&chunk);
+    buf_deinit(&list);
+    snapshot_builder_destroy(builder);
+    return equal;
 }
 
 /* Returns what is wrong with the contents of a backup, or NULL. */
@@ -164,30 +200,36 @@ static const char *compare_backup(struct task *task,
         return "the backup does not match its marker";
     }
     if (!checker_state_matches(checker, zxid, tree, sessions) ||
-        !znodes_match_model(task, backup->tree, zxid) ||
         backup->members_zxid != members_zxid) {
         return "the backup differs from the committed state at its zxid";
     }
-    return NULL;
+    if (task->all->backup_zxid != 0 && task_draw(task, 8) == 0 &&
+        !follows_previous_backup(task->all, &backup->marker)) {
+        return "the backup differs from a replay over the previous backup";
+    }
+    return model_compare_at(checker_model(checker), backup->tree, zxid);
 }
 
 static void check_backup(struct task *task, const struct client_reply *reply)
 {
-    struct buf *records = &task->all->backup;
+    struct operators *all = task->all;
     const char *problem = "the backup is corrupt";
-    struct backup_head head;
+    struct backup_head head = {0};
+    struct buf records = {0};
     struct snapshot backup;
 
-    buf_clear(records);
-    if (parse_backup(buf_bytes(&task->bytes), &head, records)) {
-        if (load_snapshot(buf_bytes(records), task->all->arena, &backup)) {
+    if (parse_backup(buf_bytes(&task->bytes), &head, &records)) {
+        if (load_snapshot(buf_bytes(&records), all->arena, &backup)) {
             problem = compare_backup(task, &backup, head.zxid);
         }
         tree_destroy(backup.tree);
         session_table_destroy(backup.sessions);
     }
     (void)task_require(task, problem == NULL, reply, problem);
-    task->all->has_final_backup |= task->is_final;
+    buf_deinit(&all->backup);
+    all->backup = records;
+    all->backup_zxid = head.zxid;
+    all->has_final_backup |= task->is_final;
     sim_count(task->sim, "backups compared");
 }
 
@@ -329,12 +371,6 @@ static void end_restore(struct task *task)
     send_step(task, ZK_RESTORE_END, (struct slice){0}, on_restore_end);
 }
 
-static bool other_restore_may_be_active(const struct task *task)
-{
-    /* The leader may not have noticed that an earlier operator has left. */
-    return task->all->restores_begun > 1;
-}
-
 static void on_restore_step(struct task *task, const struct client_reply *reply)
 {
     struct slice rest = slice_after(buf_bytes(&task->bytes), task->sent);
@@ -343,7 +379,8 @@ static void on_restore_step(struct task *task, const struct client_reply *reply)
     if (!task->authorized) {
         valid = reply->code == ZK_NO_AUTH;
     } else if (reply->code == ZK_THROTTLED_OP) {
-        valid = task->sent == 0 && other_restore_may_be_active(task);
+        /* The leader may not have noticed that an earlier operator left. */
+        valid = task->sent == 0 && task->all->restores_begun > 1;
     } else if (reply->code == ZK_QUOTA_EXCEEDED) {
         valid = task->sim->options.faults.disk_full != 0;
     } else if (reply->code == ZK_BAD_ARGUMENTS) {
@@ -398,8 +435,13 @@ static const char *check_staged(const struct operators *all,
                                 const struct snapshot *staged, zxid_t zxid)
 {
     const struct znode *config = tree_find(staged->tree, CONFIG_PATH);
+    zxid_t members_zxid;
     struct zk_stat stat;
 
+    (void)checker_members_at(all->sim->checker, zxid, &members_zxid);
+    if (staged->members_zxid != members_zxid) {
+        return "does not keep the last membership record";
+    }
     znode_stat(config, &stat);
     if (stat.czxid != zxid || session_count(staged->sessions) != 0) {
         return "keeps sessions or does not recreate /zookeeper/config";

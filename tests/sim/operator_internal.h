@@ -73,7 +73,8 @@ struct operators {
     uint64_t *ended;
     size_t ended_count, ended_capacity;
 
-    struct buf backup; /* the records of the latest backup */
+    struct buf backup;  /* the records of the latest backup */
+    zxid_t backup_zxid; /* 0 if the backup is not from the current history */
     uint64_t restores_begun;
     /* The hashes of the restores that an authorized operator has completed. */
     uint64_t *restores;

@@ -523,9 +523,5 @@ void members_task_begin(struct task *task)
     struct client_request request = {.op = ZK_OP_GET_DATA,
                                      .path_watch.path = CONFIG_PATH};
 
-    if (task->sim->histories != NULL) { /* The author is not reported yet. */
-        task_finish(task);
-        return;
-    }
     task_send(task, &request, on_config);
 }

@@ -116,19 +116,13 @@ static struct server *draw_survivor(struct sim *sim, struct prng *prng)
     return chosen;
 }
 
-bool recovery_is_possible(const struct sim *sim)
-{
-    return sim->options.faults.new_ensemble != 0 && sim->options.spares > 0 &&
-           sim->options.history_dir == NULL;
-}
-
 void recovery_new_ensemble(struct sim *sim, struct prng *prng)
 {
     struct recovery recovery = {.sim = sim, .prng = prng};
     uint8_t cluster_id[CLUSTER_ID_SIZE];
     struct server *survivor;
 
-    if (!recovery_is_possible(sim)) {
+    if (sim->options.spares == 0 || sim->histories != NULL) {
         return;
     }
     sim->events++;

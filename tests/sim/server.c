@@ -203,6 +203,9 @@ static bool carry_out_one(struct sim *sim, struct server *server, size_t index)
         case REPLICA_MEMBERS:
             break;
         case REPLICA_STORE:
+            if (e->store.type == STORE_PURGE) {
+                faults_purge(sim, server);
+            }
             operators_on_store_op(sim->operators, server->id, &e->store);
             server->ops = mem_grow(server->ops, &server->ops_capacity,
                                    server->ops_count + 1, sizeof(*server->ops));

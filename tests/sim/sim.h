@@ -59,6 +59,8 @@ struct sim_faults {
     /* A majority is lost, and one survivor forms a new ensemble. This requires
      * spares and is not supported with histories. */
     uint32_t new_ensemble;
+    /* A learner crashes, and returns while the leader is purging its log. */
+    uint32_t lag;
     /* The real store crashes in a system call, gets EIO, or reads corrupt
      * data. */
     uint32_t storage;

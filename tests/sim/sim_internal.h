@@ -171,6 +171,7 @@ enum fault_kind {
     FAULT_END_SESSION,
     FAULT_SYNCS,
     FAULT_NEW_ENSEMBLE,
+    FAULT_LAG,
     FAULT_STORAGE,
     FAULT_KINDS_COUNT,
 };
@@ -250,6 +251,8 @@ struct sim {
     uint64_t burst_until_us;
     enum peer_msg_type trap; /* 0: none */
     uint64_t trap_draw;
+    /* The stopped server that returns when the leader purges its log, or 0. */
+    unsigned lagging;
     bool lie_due; /* the next digest is wrong */
     /* The trap is a power failure of all servers. */
     bool power_cut_due;
@@ -421,7 +424,6 @@ void disk_set_low(struct disk *disk, bool low);
 bool disk_is_low(const struct disk *disk);
 
 /* ---- recovery.c */
-bool recovery_is_possible(const struct sim *sim);
 /* Stops all servers, and forms a new ensemble from the data of one. */
 void recovery_new_ensemble(struct sim *sim, struct prng *prng);
 
@@ -458,6 +460,8 @@ void faults_power_cut(struct sim *sim);
 void faults_break_links(struct sim *sim, unsigned leader);
 void faults_digest(struct sim *sim, const struct server *server,
                    struct peer_msg *msg);
+/* Called before a server submits a purge of its log. */
+void faults_purge(struct sim *sim, struct server *server);
 /* Called before an arriving message is stepped. */
 void faults_message(struct sim *sim, struct wire *wire, unsigned part,
                     enum peer_msg_type type);
