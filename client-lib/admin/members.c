@@ -9,6 +9,7 @@
 
 #include "base/array_size.h"
 #include "base/check.h"
+#include "base/text_file.h"
 #include "client-lib/hosts.h"
 
 /* Returns the length of the line's prefix "server.", "group." or "weight.", or
@@ -306,12 +307,25 @@ bool members_contain_address(const char *text, const char *address)
     return false;
 }
 
+static bool has_line_with_prefix(struct slice text, const char *prefix)
+{
+    struct slice line;
+
+    while (text_next_line(&text, &line)) {
+        if (slice_starts_with(line, slice_from_text(prefix))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 size_t members_count_voters(const char *text)
 {
     size_t voters = 0;
     struct client_endpoint end;
 
-    if (strstr(text, "group.") != NULL || strstr(text, "weight.") != NULL) {
+    if (has_line_with_prefix(slice_from_text(text), "group.") ||
+        has_line_with_prefix(slice_from_text(text), "weight.")) {
         return 0;
     }
     while (parse_next_server(&text, &end)) {
