@@ -198,15 +198,12 @@ static void check_log(void)
     check_result(&fs, err);
     verify_log(&state, err);
     if (err == 0) {
-        bool dropped = log.drop_last;
-
         CHECK(log.floor <= log.last && log.committed <= log.last);
         read_log(&log, SIZE_MAX, &before);
         CHECK(log_open(&log, 4096) == 0);
         log_close(&log);
         CHECK(log_scan(&log, &fs, &state) == 0);
-        /* The scan looks for a torn tail only in the last segment. */
-        CHECK((dropped || log.cut_at == 0) && !log.drop_last);
+        CHECK(log.cut_at == 0 && !log.drop_last);
         read_log(&log, 1, &after);
         CHECK(slice_equal(buf_bytes(&before), buf_bytes(&after)));
     }
@@ -262,6 +259,9 @@ static void seed_log(fuzz_seed_fn *give, void *arg)
         }
         put_batch(&input, number);
     }
+    give(arg, buf_bytes(&input));
+    /* End the log with a segment that has a record but no batch header. */
+    input.data[1] = (uint8_t)((input.len - log_record_size(3)) / 8);
     give(arg, buf_bytes(&input));
     buf_deinit(&input);
 }
