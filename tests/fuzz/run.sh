@@ -20,9 +20,16 @@ fi
 mkdir -p "$corpus"
 cd "$corpus" || exit 1
 
+# The replica has so many coverage features that libFuzzer's entropic schedule
+# would take more than half of the CPU time.
+case $program in
+    */fuzz-replica) entropic=0 ;;
+    *) entropic=1 ;;
+esac
+
 "$program" -seed="${CORRAL_TEST_SEED:-1}" -max_total_time="$seconds" -reload=0 \
     -rss_limit_mb=2048 -timeout=10 -max_len=65536 -print_final_stats=1 \
-    -artifact_prefix="$name-" . >"$name.log" 2>&1
+    -entropic=$entropic -artifact_prefix="$name-" . >"$name.log" 2>&1
 status=$?
 tail -n 40 "$name.log"
 grep number_of_executed_units "$name.log"
