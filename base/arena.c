@@ -4,6 +4,23 @@
 #include "base/check.h"
 #include "base/mem.h"
 
+/* AddressSanitizer reports any access to the unallocated part of a chunk. */
+#if defined(__SANITIZE_ADDRESS__)
+#define POISONING_ENABLED
+#elif defined(__has_feature)
+#if __has_feature(address_sanitizer)
+#define POISONING_ENABLED
+#endif
+#endif
+#ifdef POISONING_ENABLED
+#include <sanitizer/asan_interface.h>
+#define POISON(at, size) ASAN_POISON_MEMORY_REGION(at, size)
+#define UNPOISON(at, size) ASAN_UNPOISON_MEMORY_REGION(at, size)
+#else
+#define POISON(at, size) ((void)(at), (void)(size))
+#define UNPOISON(at, size) ((void)(at), (void)(size))
+#endif
+
 /* Maximum bytes that arena_reset() retains in addition to the first chunk. */
 #define KEPT_MAX ((size_t)256 * 1024)
 /* Chunks stop growing at this size, so that a chunk and its header stay below
@@ -33,6 +50,11 @@ struct arena {
     struct adopted_block *taken;
 };
 
+static uint8_t *chunk_bytes(struct chunk *chunk)
+{
+    return (uint8_t *)chunk + HEADER;
+}
+
 static struct chunk *chunk_create(size_t size)
 {
     struct chunk *chunk;
@@ -41,6 +63,7 @@ static struct chunk *chunk_create(size_t size)
     chunk = mem_alloc(HEADER + size);
     chunk->next = NULL;
     chunk->size = size;
+    POISON(chunk_bytes(chunk), size);
     return chunk;
 }
 
@@ -79,12 +102,22 @@ void arena_destroy(struct arena *arena)
     mem_free(arena);
 }
 
+static void poison_used_chunks(struct arena *arena)
+{
+    for (struct chunk *chunk = arena->first; chunk != arena->current;
+         chunk = chunk->next) {
+        POISON(chunk_bytes(chunk), chunk->size);
+    }
+    POISON(chunk_bytes(arena->current), arena->used);
+}
+
 void arena_reset(struct arena *arena)
 {
     struct chunk *last = arena->first;
     size_t kept = 0;
 
     free_adopted_blocks(arena);
+    poison_used_chunks(arena);
     /* Keep the leading chunks for reuse, up to a total of KEPT_MAX bytes, and
      * free the remaining chunks. */
     while (last->next != NULL && kept + last->next->size <= KEPT_MAX) {
@@ -123,11 +156,6 @@ static void advance_to_next_chunk(struct arena *arena, size_t size)
     arena->used = 0;
 }
 
-static uint8_t *chunk_bytes(struct chunk *chunk)
-{
-    return (uint8_t *)chunk + HEADER;
-}
-
 void *arena_alloc(struct arena *arena, size_t size, size_t align)
 {
     size_t at = (arena->used + align - 1) & ~(align - 1);
@@ -137,6 +165,7 @@ void *arena_alloc(struct arena *arena, size_t size, size_t align)
         at = 0;
     }
     arena->used = at + size;
+    UNPOISON(chunk_bytes(arena->current) + at, size);
     return chunk_bytes(arena->current) + at;
 }
 
