@@ -131,6 +131,7 @@ void sim_options_draw(uint64_t seed, struct sim_options *options)
     options->local_upgrades = prng_below(&prng, 4) != 0;
     options->fed = prng_below(&prng, 2) == 0;
     options->unnamed = options->fed && prng_below(&prng, 2) == 0;
+    options->load = load_is_in_seed(seed);
     draw_changes(~seed, options);
     disk_draw_options(options);
     operators_draw_options(options);

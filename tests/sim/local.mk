@@ -6,6 +6,7 @@ tests_sim_libsim_a_SOURCES = \
 	tests/sim/archive_check.c tests/sim/archive_check.h \
 	tests/sim/change.c \
 	tests/sim/checker.c tests/sim/checker.h tests/sim/checker_internal.h \
+	tests/sim/checker_cost.c tests/sim/checker_cost.h \
 	tests/sim/checker_lazy.c \
 	tests/sim/checker_linear.c \
 	tests/sim/checker_log.c \
@@ -33,6 +34,9 @@ tests_sim_libsim_a_SOURCES = \
 	tests/sim/history_feed.c \
 	tests/sim/history_work.c \
 	tests/sim/members_model.c tests/sim/members_model.h \
+	tests/sim/load.c tests/sim/load.h \
+	tests/sim/load_requests.c tests/sim/load_requests.h \
+	tests/sim/meter.c tests/sim/meter.h tests/sim/meter_wrap.c \
 	tests/sim/mirror.c tests/sim/mirror.h \
 	tests/sim/model.c tests/sim/model.h tests/sim/model_internal.h \
 	tests/sim/model_access.c tests/sim/model_access.h \
@@ -79,13 +83,19 @@ simfs_wrapped = $(simfs_large) $(simfs_large:%=%64) \
 	sync_file_range unlink usleep write
 simfs_ldflags = $(simfs_wrapped:%=-Wl,--wrap=%)
 
+# Redirects the functions that meter_wrap.c measures.
+meter_ldflags = -Wl,--wrap=memcmp,--wrap=memcpy,--wrap=memmove \
+	-Wl,--wrap=hash_bytes,--wrap=pool_alloc,--wrap=pool_free \
+	-Wl,--wrap=mem_alloc,--wrap=mem_zalloc,--wrap=mem_realloc,--wrap=mem_free
+
 check_PROGRAMS += tests/corral-sim
 tests_corral_sim_SOURCES = $(simfs_sources) \
 	tests/sim/branch.c tests/sim/branch.h \
 	tests/sim/forked.c tests/sim/forked.h \
 	tests/sim/main.c \
 	tests/sim/shrink.c
-tests_corral_sim_LDFLAGS = $(AM_LDFLAGS) -rdynamic $(simfs_ldflags)
+tests_corral_sim_LDFLAGS = $(AM_LDFLAGS) -rdynamic $(simfs_ldflags) \
+	$(meter_ldflags)
 tests_corral_sim_LDADD = $(sim_libs)
 TESTS += tests/sim/intercepted.py
 dist_check_SCRIPTS += tests/sim/intercepted.py
@@ -107,3 +117,29 @@ tests_exhaust_SOURCES = \
 	tests/sim/exhaust_table.c tests/sim/exhaust_table.h \
 	tests/sim/exhaust_world.c
 tests_exhaust_LDADD = $(text_libs) $(zab_libs)
+
+# The fuzz target over three replicas, which shares the simulator's generators
+# and its checker of costs. See tests/fuzz/fuzz.h.
+fuzz_replica_sources = tests/fuzz/fuzz_replica.c \
+	tests/fuzz/fuzz_replica_ensemble.c tests/fuzz/fuzz_replica_ensemble.h \
+	tests/sim/checker_cost.c tests/sim/load_requests.c \
+	tests/sim/meter.c tests/sim/meter_wrap.c \
+	tests/sim/request_fields.c tests/sim/request_gen.c \
+	tests/support/disk_model.c tests/support/fake_disk.c tests/support/lanes.c
+if UNIT_TESTS
+check_PROGRAMS += tests/unit-fuzz-replica
+TESTS += tests/unit-fuzz-replica
+tests_unit_fuzz_replica_SOURCES = $(fuzz_replica_sources) $(fuzz_replay)
+tests_unit_fuzz_replica_LDFLAGS = $(AM_LDFLAGS) $(meter_ldflags)
+tests_unit_fuzz_replica_LDADD = $(replica_libs)
+endif
+if FUZZ
+fuzz_programs += tests/fuzz-replica
+tests_fuzz_replica_SOURCES = $(fuzz_replica_sources) $(fuzz_libfuzzer)
+tests_fuzz_replica_LDFLAGS = $(fuzz_ldflags) $(meter_ldflags) \
+	-Wl,--wrap=__sanitizer_cov_trace_cmp1,--wrap=__sanitizer_cov_trace_const_cmp1 \
+	-Wl,--wrap=__sanitizer_cov_trace_cmp2,--wrap=__sanitizer_cov_trace_const_cmp2 \
+	-Wl,--wrap=__sanitizer_cov_trace_cmp4,--wrap=__sanitizer_cov_trace_const_cmp4 \
+	-Wl,--wrap=__sanitizer_cov_trace_cmp8,--wrap=__sanitizer_cov_trace_const_cmp8
+tests_fuzz_replica_LDADD = $(replica_libs)
+endif

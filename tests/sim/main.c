@@ -18,6 +18,7 @@ struct work {
     double minutes;
     bool shrink, twice, marks_required, each;
     const char *store; /* the value of --store, or NULL */
+    bool load_only;
     const char *faults_in, *faults_out;
     uint64_t base; /* the first seed of --minutes */
     struct shared *shared;
@@ -49,6 +50,7 @@ enum option_id {
     OPT_MARKS,
     OPT_HISTORY,
     OPT_STORE,
+    OPT_LOAD,
     OPT_HELP,
 };
 
@@ -75,6 +77,7 @@ static const struct option options[] = {
     {"marks-required", no_argument, NULL, OPT_MARKS},
     {"history", no_argument, NULL, OPT_HISTORY},
     {"store", required_argument, NULL, OPT_STORE},
+    {"load", no_argument, NULL, OPT_LOAD},
     {"help", no_argument, NULL, OPT_HELP},
     {NULL, 0, NULL, 0},
 };
@@ -89,6 +92,7 @@ static const char usage[] =
     "  --seconds N       of virtual time before all is healed\n"
     "  --history         each machine keeps a real history, which is checked\n"
     "  --store real|model   always the real store, or always the disk model\n"
+    "  --load            skip the seeds that have no heavy client\n"
     "  --trace           every event as a line\n"
     "  --verbose-from N  ... from event N on\n"
     "  --until N         stop at event N\n"
@@ -178,6 +182,8 @@ static bool parse(struct work *work, int argc, char **argv)
             work->marks_required = true;
         } else if (option == OPT_STORE) {
             work->store = optarg;
+        } else if (option == OPT_LOAD) {
+            work->load_only = true;
         } else if (option == OPT_HISTORY) {
             plan->history = true;
         } else {
@@ -402,6 +408,9 @@ static int run_all(struct work *work)
                 ? (double)work->total.cpu_us / 60e6 >= work->minutes
                 : i >= work->seeds) {
             break;
+        }
+        while (work->load_only && !load_is_in_seed(first + i)) {
+            first++;
         }
         work->plan.seed = first + i;
         status = run_one(work);

@@ -442,6 +442,8 @@ void sim_conn_up(struct sim *sim, struct wire *wire, unsigned part)
         if (wire->parts[0] >= CLIENTS_MAX) {
             operator_connected(sim->operators, wire->parts[0] - CLIENTS_MAX,
                                wire->stamp);
+        } else if (sim->load != NULL) {
+            load_connected(sim->load, wire->parts[0], wire->stamp);
         } else {
             client_connected(sim->clients, wire->parts[0], wire->stamp);
         }
@@ -486,6 +488,8 @@ void sim_conn_down(struct sim *sim, struct wire *wire, unsigned part)
         if (client >= CLIENTS_MAX) {
             operator_closed(sim->operators, client - CLIENTS_MAX,
                             input.conn_id);
+        } else if (sim->load != NULL) {
+            load_closed(sim->load, client, input.conn_id);
         } else {
             client_closed(sim->clients, client, input.conn_id);
         }
@@ -504,6 +508,8 @@ void sim_conn_bytes(struct sim *sim, struct wire *wire, unsigned part,
     if (wire->parts[0] >= CLIENTS_MAX) {
         operator_bytes(sim->operators, wire->parts[0] - CLIENTS_MAX,
                        wire->stamp, bytes);
+    } else if (sim->load != NULL) {
+        load_bytes(sim->load, wire->parts[0], wire->stamp, bytes);
     } else {
         client_bytes(sim->clients, wire->parts[0], wire->stamp, bytes);
     }

@@ -46,7 +46,7 @@ void server_init(struct sim *sim, unsigned id)
 void server_finish(struct sim *sim, struct server *server)
 {
     (void)sim;
-    replica_destroy(server->replica);
+    cost_destroy_replica(&server->cost, server->replica);
     replica_effects_deinit(&server->effects);
     disk_destroy(server->disk);
     mem_free(server->ops);
@@ -301,6 +301,7 @@ static void wake_later(struct sim *sim, struct server *server)
             delay_us *= 20;
         }
     }
+    delay_us += load_busy_us(sim->load, server->id);
     server->wake_scheduled = true;
     sim_schedule(sim, sim->now_us + delay_us, EVENT_WAKE, server->id, 0,
                  server->incarnation);
@@ -339,6 +340,21 @@ static void stepped(struct sim *sim, struct server *server,
     }
 }
 
+static void step(struct sim *sim, struct server *server,
+                 const struct replica_input *input)
+{
+    const char *finding =
+        cost_step(&server->cost, server->replica, input, &server->effects);
+
+    if (finding != NULL) {
+        sim_fail(sim, "%s", finding);
+    }
+    if (sim->load != NULL) {
+        load_note_step(sim->load, server->id, server->cost.counted,
+                       server->cost.moved_bytes);
+    }
+}
+
 /* Would corrald's loop sleep on after this result (server/early_ack.c)? ack:
  * what its disk thread sends then; of type 0 if nothing. */
 static bool sleeps_through(const struct replica *replica,
@@ -368,7 +384,7 @@ static void step_asleep(struct sim *sim, struct server *server,
     size_t from = server->effects.count;
     bool wrong;
 
-    replica_step(server->replica, input, &server->effects);
+    step(sim, server, input);
     wrong = zab->committed != committed || zab->delivered != delivered;
     for (size_t i = from; i < server->effects.count; i++) {
         const struct replica_effect *e = &server->effects.items[i];
@@ -405,7 +421,7 @@ void server_input(struct sim *sim, struct server *server,
     if (sleeps_through(server->replica, input, &ack)) {
         step_asleep(sim, server, input, &ack);
     } else {
-        replica_step(server->replica, input, &server->effects);
+        step(sim, server, input);
     }
     stepped(sim, server, input, from);
 }
@@ -453,7 +469,8 @@ static void wake(struct sim *sim, struct server *server)
         replica_has_work(server->replica)) {
         server->wake_scheduled = true;
         sim_schedule(sim,
-                     sim->now_us + draw(sim, PRNG_SCHEDULE, 0, WORK_US_MAX),
+                     sim->now_us + load_busy_us(sim->load, server->id) +
+                         draw(sim, PRNG_SCHEDULE, 0, WORK_US_MAX),
                      EVENT_WAKE, server->id, 0, incarnation);
     }
 }
@@ -536,7 +553,7 @@ void server_start(struct sim *sim, struct server *server)
               zxid_epoch(durable.zxid_checkpoint),
               zxid_counter(durable.zxid_checkpoint),
               zxid_epoch(durable.zxid_last), zxid_counter(durable.zxid_last));
-    server->replica = replica_create(&config, &durable);
+    server->replica = cost_create_replica(&server->cost, &config, &durable);
     server->role_traced = ZAB_LOOKING;
     checker_is(sim->checker, server->id, server->number, server->data_id);
     checker_started(sim->checker, server->id, &durable);
@@ -587,7 +604,7 @@ void server_die(struct sim *sim, struct server *server, bool polite)
     server->crash_at = SIZE_MAX;
     server->held_count = 0;
     replica_effects_clear(&server->effects);
-    replica_destroy(server->replica);
+    cost_destroy_replica(&server->cost, server->replica);
     server->replica = NULL;
     close_wires(sim, server, polite);
     memset(server->slots, 0, sizeof(server->slots));

@@ -151,6 +151,11 @@ struct sim *sim_create_scripted(const struct sim_options *options,
           SIM_SERVERS_MAX);
     CHECK(options->clients <= CLIENTS_MAX);
     sim->options = *options;
+    sim->options.load = options->load && options->history_dir == NULL;
+    if (sim->options.load) {
+        load_adjust_options(&sim->options);
+    }
+    options = &sim->options;
     sim->script = script;
     sim->servers_count = options->voters + options->observers + options->spares;
     prng_init(&seeds, options->seed);
@@ -161,6 +166,9 @@ struct sim *sim_create_scripted(const struct sim_options *options,
     }
     sim->arena = arena_create(ARENA_SIZE);
     config_make(sim);
+    if (options->load) {
+        sim->load = load_create(sim, &sim->config);
+    }
     sim->checker = checker_create(sim, sim->servers_count);
     checker_founded(sim->checker, sim->members,
                     options->voters +
@@ -196,6 +204,7 @@ void sim_destroy(struct sim *sim)
         histories_destroy(sim->histories);
     }
     clients_destroy(sim->clients);
+    load_destroy(sim->load);
     operators_destroy(sim->operators);
     checker_destroy(sim->checker);
     wires_finish(sim);
@@ -237,6 +246,8 @@ static void dispatch(struct sim *sim, const struct event *event)
                 trace_mix(sim, EVENT_CLIENT, event->index);
                 if (event->index >= CLIENTS_MAX) {
                     operator_wake(sim->operators, event->index - CLIENTS_MAX);
+                } else if (sim->load != NULL) {
+                    load_wake(sim->load, event->index);
                 } else {
                     client_wake(sim->clients, event->index);
                 }

@@ -115,6 +115,7 @@ struct sim_options {
     bool real_store;
     /* Each machine keeps a real history below this directory; or NULL. */
     const char *history_dir;
+    bool load; /* A heavy and a light client replace the others (load.h). */
     bool keep_lines;     /* for sim_expect() */
     FILE *trace;         /* every event, readable; or NULL */
     uint64_t trace_from; /* the first event to be printed */

@@ -10,8 +10,10 @@
 #include "base/prng.h"
 #include "base/ring.h"
 #include "tests/sim/checker.h"
+#include "tests/sim/checker_cost.h"
 #include "tests/sim/client.h"
 #include "tests/sim/inspection.h"
+#include "tests/sim/load.h"
 #include "tests/sim/operator.h"
 #include "tests/sim/sim.h"
 
@@ -128,6 +130,7 @@ struct server {
     uint32_t version; /* highest protocol version of this process */
     struct replica *replica;
     struct replica_effects effects;
+    struct cost_checker cost;
     struct disk *disk;
     struct store_op *ops;
     size_t ops_count, ops_capacity;
@@ -222,6 +225,7 @@ struct sim {
     struct member members[SIM_SERVERS_MAX];
     struct replica_config config; /* common to all servers */
     struct clients *clients;
+    struct load *load; /* NULL without options.load */
     struct checker *checker;
     struct inspections inspections;
     struct operators *operators;
