@@ -1,5 +1,6 @@
 /* Decides which client frames are processed now and which stay in the inbox of
  * their connection. */
+#include "base/array_size.h"
 #include "replica/replica_internal.h"
 #include "replica/stats/activity.h"
 
@@ -260,15 +261,37 @@ static void serve_waiting_inboxes(struct replica *r)
     }
 }
 
+static void serve_queued_writes(struct replica *r)
+{
+    serve_fair_queues(r, QUEUE_WRITES);
+}
+
+/* Serves each group of inboxes once. If a group exhausts the budget, the next
+ * call begins with the following group, so that none of them starves. */
+static void serve_inbox_groups(struct replica *r)
+{
+    static void (*const groups[])(struct replica *) = {
+        serve_waiting_writers, serve_waiting_inboxes, serve_queued_writes};
+    size_t next = r->conns.first_inbox_group;
+
+    r->conns.first_inbox_group = 0;
+    for (size_t i = 0; i < ARRAY_SIZE(groups); i++) {
+        groups[next](r);
+        next = (next + 1) % ARRAY_SIZE(groups);
+        if (budget_exhausted(&r->budget)) {
+            r->conns.first_inbox_group = (unsigned)next;
+            return;
+        }
+    }
+}
+
 void admit_waiting_frames(struct replica *r)
 {
     r->conns.inboxes_wake = false;
     if (!any_inbox_has_frames(r) || frames_must_wait(r)) {
         return;
     }
-    serve_waiting_writers(r);
-    serve_waiting_inboxes(r);
-    serve_fair_queues(r, QUEUE_WRITES);
+    serve_inbox_groups(r);
     /* The budget may have run out in the middle of an inbox, so schedule
      * another pass. */
     if (budget_exhausted(&r->budget) && any_inbox_has_frames(r)) {

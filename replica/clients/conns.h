@@ -309,6 +309,8 @@ struct conns {
     /* True if the inboxes should be retried, because a waiting frame may now be
      * able to proceed. */
     bool inboxes_wake;
+    /* The group of inboxes that admit_waiting_frames() serves first. */
+    unsigned first_inbox_group;
     struct handshakes handshakes;
 };
 

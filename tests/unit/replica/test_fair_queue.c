@@ -363,6 +363,33 @@ Test(replica_turns, the_limit_of_all_requests_releases_an_answered_connection)
     cr_assert(!quiet->paused);
 }
 
+Test(replica_turns, an_inbox_of_expensive_reads_does_not_starve_queued_writes)
+{
+    rig->config.slice_units = 40;
+    rig->config.output_mark = UINT32_MAX;
+    serve();
+    /* Listing this many children uses the whole budget of a step. */
+    for (int i = 0; i < 90; i++) {
+        rig_ask(rig, loud[0],
+                request_create("/n", "", ZK_PERSISTENT_SEQUENTIAL));
+    }
+    begin_turns();
+    rig->hold = true;
+    set(quiet, 3);
+    inspect_freeze_state(rig->replica);
+    for (int i = 0; i < 50; i++) {
+        rig_send(rig, loud[0], request_watch(ZK_OP_GET_CHILDREN, "/", false));
+    }
+    inspect_unfreeze_state(rig->replica);
+    rig_flush(rig);
+    rig->hold = false;
+    while (quiet->answers < 3) {
+        (void)rig_disk(rig);
+        rig_continue(rig);
+        cr_assert_lt(loud[0]->answers, 25);
+    }
+}
+
 Test(replica_turns, turns_end_when_one_identity_is_left)
 {
     serve();
