@@ -335,10 +335,12 @@ bool replies_run_earlier_reads(struct replica *r, struct conn *conn)
 {
     struct reply_queue_head head;
 
-    if (r->job.type != JOB_NONE && r->job.conn == conn) {
+    if (r->job.type != JOB_NONE &&
+        (r->job.conn == conn || r->delivery.waits_for_job)) {
         replies_continue_job(r);
         return false;
     }
+    r->delivery.waits_for_job = false;
     while (conn->state != CONN_DISCONNECTED &&
            reply_queue_head(conn->replies, &head) &&
            head.type != REPLY_QUEUE_WAITING) {
@@ -353,9 +355,9 @@ bool replies_run_earlier_reads(struct replica *r, struct conn *conn)
                 if (r->job.type == JOB_NONE) {
                     read_job_begin(r, conn, &frame, head.bytes);
                 } else {
-                    /* Advance the other connection's job, so that this read can
-                     * start when the job finishes. */
-                    replies_continue_job(r);
+                    /* Finish the other connection's job before trying this read
+                     * again, because each attempt can use a whole budget. */
+                    r->delivery.waits_for_job = true;
                 }
                 return false;
             }

@@ -24,6 +24,9 @@ struct queued_effect {
 struct delivery {
     struct arena *arena;
     bool active, reads_done, applied, fired;
+    /* True if an earlier read of the client is long, and is waiting for the job
+     * of another connection to finish. */
+    bool waits_for_job;
     zxid_t zxid;
     struct blob *payload;
     struct txn txn;

@@ -50,6 +50,7 @@ void deliver_begin(struct replica *r, zxid_t zxid, struct blob *payload)
     arena_reset(r->delivery.arena);
     d->active = true;
     d->reads_done = false;
+    d->waits_for_job = false;
     d->applied = false;
     d->fired = false;
     d->more = false;

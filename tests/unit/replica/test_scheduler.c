@@ -145,6 +145,24 @@ Test(replica_scheduler, forwarded_writes_do_not_starve_the_leaders_clients)
     peers_finish(&peers);
 }
 
+Test(replica_scheduler, a_waiting_read_leaves_the_budget_to_the_running_job)
+{
+    struct client_request read =
+        large_multi(request_watch(ZK_OP_GET_DATA, "/p", false));
+    int steps = 0;
+
+    /* Applying the write waits for the multiRead, which waits for the list. */
+    read.op = ZK_OP_MULTI_READ;
+    writer->quiet = true;
+    keep_busy(readers[0], 1, list("/p"));
+    rig_send(&rig, writer, read);
+    rig_send(&rig, writer, request_set("/n000", "", -1));
+    while (writer->asked_count > 0) {
+        one_step();
+        cr_assert_lt(++steps, CHILDREN / 8);
+    }
+}
+
 Test(replica_scheduler, writes_do_not_starve_a_long_read)
 {
     int steps = 0;
