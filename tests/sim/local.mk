@@ -100,7 +100,7 @@ tests_corral_sim_LDADD = $(sim_libs)
 TESTS += tests/sim/intercepted.py
 dist_check_SCRIPTS += tests/sim/intercepted.py
 TESTS += tests/sim/seeds.sh tests/sim/corpus.py
-dist_check_SCRIPTS += tests/sim/seeds.sh tests/sim/corpus.py tests/sim/findings.sh
+dist_check_SCRIPTS += tests/sim/seeds.sh tests/sim/corpus.py
 EXTRA_DIST += tests/sim/findings/subscriber_on_lagging_server.faults \
 	tests/sim/campaign.py tests/sim/corpus.txt tests/sim/coverage_report.py \
 	tests/sim/never_entered.txt tests/sim/test_sim_tools.py
