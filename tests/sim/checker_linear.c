@@ -174,13 +174,16 @@ void linear_handshake(struct clients *clients, struct client *client,
         }
         return;
     }
-    if ((client->outlives || client->lost) && client->session_id != 0) {
+    session = model_session(clients->model, response->session_id);
+    /* A read-only server may still show the state before a recovery closed the
+     * sessions that had survived. */
+    if ((client->outlives || client->lost) && client->session_id != 0 &&
+        !(client->read_only && session != NULL)) {
         sim_fail(clients->sim,
                  "Outlived: client %u resumes 0x%llx where less is known than "
                  "it has seen",
                  client->index, (unsigned long long)client->session_id);
     }
-    session = model_session(clients->model, response->session_id);
     if (client->read_only && client->session_id == 0) {
         if (session != NULL) {
             sim_fail(clients->sim,

@@ -182,7 +182,8 @@ static const char *check_unauthorized(const struct clients *clients,
         /* As in ZooKeeper, the permission is checked after the arguments. */
         correct |= code == ZK_RECONFIG_DISABLED || code == ZK_UNIMPLEMENTED ||
                    code == ZK_RECONFIG_IN_PROGRESS || code == ZK_BAD_VERSION ||
-                   code == ZK_BAD_ARGUMENTS || code == ZK_NEW_CONFIG_NO_QUORUM;
+                   code == ZK_MARSHALLING_ERROR || code == ZK_BAD_ARGUMENTS ||
+                   code == ZK_NEW_CONFIG_NO_QUORUM;
     } else if (request->op == ZK_OP_END_SESSION) {
         /* The leader may run an older release. */
         correct |= code == ZK_UNIMPLEMENTED && !clients->features.fences;

@@ -22,9 +22,6 @@ void features_draw(struct sim_options *options)
     struct prng prng;
     struct gen_source source = {.prng = &prng};
 
-    if (options->seed != UINT64_MAX) {
-        return; /* The features are switched off. */
-    }
     prng_init(&prng, options->seed ^ UINT64_C(0x6665617475726573));
     features->generated_percent = percents[gen_below(&source, 8)];
     features->omitted = request_gen_draw_omitted(&source);

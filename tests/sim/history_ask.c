@@ -185,6 +185,10 @@ static bool is_same(struct slice a, struct slice b)
 static bool has_data(const struct question *q,
                      const struct zk_history_entry *entry, struct slice data)
 {
+    if (past_is_computed(entry->path)) {
+        return (entry->flags & ZK_HISTORY_NOT_RECORDED) != 0 &&
+               slice_is_absent(entry->data);
+    }
     return (entry->flags & ZK_HISTORY_DATA_LOST) != 0
                ? mirror_of(q)->damaged && slice_is_absent(entry->data)
                : is_same(entry->data, data);

@@ -94,15 +94,9 @@ const struct model_state *model_state(const struct model_path *path,
     return low == 0 ? &absent : &node->states[low - 1];
 }
 
-const struct model_state *model_at(const struct model *model, struct slice path,
-                                   zxid_t zxid)
-{
-    return model_state(model_find(model, path), zxid);
-}
-
 const struct model_state *model_visible_state(const struct model *model,
                                               const struct model_path *node,
-                                              zxid_t zxid, struct arena *arena)
+                                              zxid_t zxid)
 {
     const struct slice root = SLICE_LITERAL(MODEL_QUOTA_ROOT);
     const struct model_state *state = model_state(node, zxid), *limited;
@@ -119,13 +113,19 @@ const struct model_state *model_visible_state(const struct model *model,
     (void)snprintf(text, sizeof(text), "count=%lld,bytes=%lld",
                    (long long)limited->subtree_count,
                    (long long)limited->subtree_bytes);
-    value = arena_copy(arena, slice_from_text(text));
-    visible = ARENA_NEW(arena, struct model_state, 1);
+    value = arena_copy(model->arena, slice_from_text(text));
+    visible = ARENA_NEW(model->arena, struct model_state, 1);
     *visible = *state;
     visible->value = value.ptr;
     visible->data_len = (uint32_t)value.len;
     visible->data = model_hash(value);
     return visible;
+}
+
+const struct model_state *model_at(const struct model *model, struct slice path,
+                                   zxid_t zxid)
+{
+    return model_visible_state(model, model_find(model, path), zxid);
 }
 
 struct zk_stat model_stat(const struct model_state *state)

@@ -106,16 +106,17 @@ zxid_t model_zxid(const struct model *model); /* of the last transaction */
 /* Returns NULL if the path has never existed. */
 const struct model_path *model_find(const struct model *model,
                                     struct slice path);
-/* Return the state after the transaction at zxid. node may be NULL. */
+/* Returns the state that the transactions up to zxid have written. node may be
+ * NULL. */
 const struct model_state *model_state(const struct model_path *node,
                                       zxid_t zxid);
-const struct model_state *model_at(const struct model *model, struct slice path,
-                                   zxid_t zxid);
-/* Returns the state as clients see it, which differs from model_state() for the
+/* Return the state as clients see it, which differs from model_state() for the
  * znodes in which the servers report the usage of a quota. */
 const struct model_state *model_visible_state(const struct model *model,
                                               const struct model_path *node,
-                                              zxid_t zxid, struct arena *arena);
+                                              zxid_t zxid);
+const struct model_state *model_at(const struct model *model, struct slice path,
+                                   zxid_t zxid);
 struct zk_stat model_stat(const struct model_state *state);
 /* Iterates over the children that existed at zxid, starting with a child of
  * NULL. Returns NULL at the end. parent may be NULL. */

@@ -15,8 +15,7 @@
 const struct model_state *model_view_state(const struct model_view *view,
                                            struct slice path)
 {
-    return model_visible_state(view->model, model_find(view->model, path),
-                               view->zxid, view->arena);
+    return model_at(view->model, path, view->zxid);
 }
 
 /* ---- Validation of ACLs */

@@ -54,7 +54,7 @@ static void visit(struct search *search, const struct model_path *node,
 {
     const struct model_view *view = search->view;
     const struct model_state *state =
-        model_visible_state(view->model, node, view->zxid, view->arena);
+        model_visible_state(view->model, node, view->zxid);
     struct model_find_totals *totals = &search->totals;
     bool readable = is_readable(view, node->path, state);
     const struct model_path *child = NULL;

@@ -50,7 +50,7 @@ static const struct model_state *state_of(const struct model_view *view,
                                           struct slice path)
 {
     return model_visible_state(view->model, model_lookup(view, path),
-                               view->zxid, view->arena);
+                               view->zxid);
 }
 
 static enum zk_code access_code(const struct model_view *view,

@@ -48,8 +48,7 @@ const char *model_compare_at(struct model *model, const struct tree *tree,
     for (const struct znode *znode = root; znode != NULL && wrong == NULL;
          znode = znode_walk_next(root, znode)) {
         struct slice path = full_path(znode, arena);
-        const struct model_state *state =
-            model_visible_state(model, model_find(model, path), zxid, arena);
+        const struct model_state *state = model_at(model, path, zxid);
 
         wrong = find_difference(tree, znode, state);
         if (wrong != NULL) {

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "proto/fence.h"
 #include "proto/path.h"
+#include "tests/sim/model.h"
 #include "znode/acl.h"
 #include "znode/tree.h"
 
@@ -44,6 +45,11 @@ const struct was *past_find(const struct moment *moment, struct slice path)
     return found == NULL ? NULL : *found;
 }
 
+bool past_is_computed(struct slice path)
+{
+    return slice_ends_with(path, SLICE_LITERAL("/zookeeper_stats"));
+}
+
 /* A node that has not changed shares its state with the moment before. */
 static const struct was *keep(struct past *past, const struct moment *before,
                               const struct znode *node)
@@ -56,6 +62,9 @@ static const struct was *keep(struct past *past, const struct moment *before,
     struct was *was;
 
     znode_stat(node, &stat);
+    if (past_is_computed(path)) {
+        stat.data_length = 0;
+    }
     if (old != NULL && old->stat.mzxid == stat.mzxid &&
         old->stat.pzxid == stat.pzxid && old->stat.aversion == stat.aversion) {
         return old;
@@ -238,6 +247,10 @@ static bool passes_fences(const struct moment *moment, struct slice path,
     }
     if (path_is_within(path, SLICE_LITERAL(FENCES_PATH))) {
         return acl_auth_is_superuser(identity->auth, 2);
+    }
+    /* The znodes of a quota are protected like the subtree that it limits. */
+    if (path_is_within(path, SLICE_LITERAL(MODEL_QUOTA_ROOT))) {
+        path = slice_after(path, strlen(MODEL_QUOTA_ROOT));
     }
     arena = arena_create(256);
     for (; passes && path.len > 1; path = path_parent(path)) {

@@ -79,4 +79,7 @@ enum past_right past_right(const struct moment *then, const struct moment *now,
                            struct slice top, struct slice path,
                            const struct identity_of *identity);
 
+/* Returns true for the usage of a quota, which no transaction records. */
+bool past_is_computed(struct slice path);
+
 #endif

@@ -73,7 +73,7 @@ static struct slice draw_name(struct request_gen *gen)
 {
     static const char *const names[] = {
         "/a",  "/a",       "/a",     "/b",          "/b",
-        "/a-", "/entries", "/taken", "/\xc3\xa9 %", "/\xe2\x82\xac\"\\",
+        "/a!", "/entries", "/taken", "/\xc3\xa9 %", "/\xe2\x82\xac\"\\",
         "/..."};
     uint8_t *name;
 
