@@ -29,13 +29,14 @@ void packet_send_copy(struct replica *r, struct conn *conn, struct slice packet)
 
 /* Turns an oversized reply to a read into an error. Replies to writes are never
  * rejected, because the write has already been applied and the size of the
- * request bounds the size of the reply. */
+ * request bounds the size of the reply. Nor are the parts of a backup, whose
+ * size the server chooses. */
 void reply_reject_oversized(struct replica *r, struct conn *conn, size_t size,
                             struct client_reply *reply)
 {
     const struct client_op *op = client_op_find(reply->op);
 
-    if (op != NULL && op->kind == ZK_OP_WRITE) {
+    if (op != NULL && (op->kind == ZK_OP_WRITE || op->op == ZK_OP_BACKUP)) {
         return;
     }
     /* ZooKeeper sends a multiRead reply of any size, and its client then closes
