@@ -52,7 +52,8 @@ static bool predict_auth(const struct clients *clients,
                          const struct zk_auth_request *request)
 {
     if (slice_equal_text(request->scheme, "digest") &&
-        !slice_is_absent(request->auth)) {
+        !slice_is_absent(request->auth) &&
+        request->auth.len <= GEN_CREDENTIALS_MAX) {
         add_digest(ids, request->auth);
         return true;
     }
@@ -148,6 +149,11 @@ void auth_begin(struct clients *clients, struct client *client)
     add_id(&client->ids, "ip", slice_from_text(address));
     if (clients->sasl) {
         auth_send(clients, client, &request);
+        if (clients->features.generated_percent > 0 &&
+            client_draw(client, 16)) {
+            request.token.token = SLICE_LITERAL("wrong");
+            auth_send(clients, client, &request);
+        }
         request.token.token = SLICE_LITERAL(GEN_SASL_PASSWORD);
         auth_send(clients, client, &request);
         sim_count(clients->sim, "logins by SASL");
@@ -162,7 +168,7 @@ void auth_begin(struct clients *clients, struct client *client)
 }
 
 /* Appends the names of all IDs of one scheme. No name in the simulator contains
- * valid multibyte characters, which the server would not escape. */
+ * printable multibyte characters, which the server would not escape. */
 static void append_names(struct buf *text, const struct identity_list *ids,
                          const char *scheme)
 {

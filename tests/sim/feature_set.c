@@ -54,6 +54,7 @@ void features_apply(struct sim_options *options, struct replica_config *config)
         features->fences = true;
     }
     config->super_digest = SLICE_LITERAL(GEN_SUPER_ID);
+    config->x509_super = SLICE_LITERAL(FEATURES_X509_SUPER);
     config->skip_acl = features->skip_acl;
     config->ttl_nodes = !features->no_ttl;
     config->container_never_used_ms = MODEL_UNUSED_CONTAINER_MS;
@@ -70,7 +71,7 @@ void features_apply(struct sim_options *options, struct replica_config *config)
         config->audit_user = SLICE_LITERAL("corral");
     }
     if (features->named_ensemble) {
-        config->ensemble_name = SLICE_LITERAL(GEN_ENSEMBLE);
+        config->ensemble_name = SLICE_LITERAL("alias, " GEN_ENSEMBLE);
     }
     if (features->administrators) {
         config->administrators = SLICE_LITERAL("digest:" GEN_BOB_ID "\n");

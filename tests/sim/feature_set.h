@@ -10,6 +10,7 @@
 struct replica_config;
 struct sim_options;
 
+#define FEATURES_X509_SUPER "CN=root"
 #define FEATURES_EPHEMERALS_MAX 1000U
 #define FEATURES_REPLY_SIZE_MAX (16U * 1024 * 1024)
 

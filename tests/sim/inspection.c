@@ -2,6 +2,7 @@
  * returns NULL, or a description of the difference. */
 #include "tests/sim/inspection.h"
 
+#include "base/utf8.h"
 #include "proto/record.h"
 #include "proto/redaction.h"
 #include "replica/inspect.h"
@@ -139,6 +140,15 @@ static const char *check_connections(const struct inspection *inspection)
                : "the number of local sessions is wrong";
 }
 
+static bool may_migrate(const struct model_view *view)
+{
+    const struct model_state *root = model_view_state(view, SLICE_LITERAL("/"));
+
+    return model_is_administrator(view) ||
+           (!view->features->administrators &&
+            model_acl_allows(view, root->acl, ZK_PERM_ALL));
+}
+
 static const char *check_administrators(const struct inspection *inspection)
 {
     static const char *const users[][2] = {{GEN_ALICE, GEN_ALICE_ID},
@@ -156,6 +166,12 @@ static const char *check_administrators(const struct inspection *inspection)
     if (inspect_may_administer(inspection->replica, &who) != ZK_AUTH_FAILED) {
         return "a missing certificate is accepted";
     }
+    /* The second ID of this certificate is the superuser's. */
+    who.certificate =
+        SLICE_LITERAL("CN=a" UTF8_INVALID_BYTE FEATURES_X509_SUPER);
+    if (inspect_may_administer(inspection->replica, &who) != ZK_OK) {
+        return "the superuser's certificate is rejected";
+    }
     who.scheme = SLICE_LITERAL("digest");
     view.ids = ids;
     view.ids_count = 2;
@@ -167,6 +183,12 @@ static const char *check_administrators(const struct inspection *inspection)
             (model_is_administrator(&view) ? ZK_OK : ZK_NO_AUTH)) {
             return "the administrators differ from the model";
         }
+        who.migrates = true;
+        if ((inspect_may_administer(inspection->replica, &who) == ZK_OK) !=
+            may_migrate(&view)) {
+            return "the permission to migrate differs from the model";
+        }
+        who.migrates = false;
     }
     return NULL;
 }
@@ -197,6 +219,8 @@ static const char *check_ensemble(const struct inspection *inspection)
     uint8_t cluster_id[PEER_CLUSTER_ID_SIZE];
     struct inspect_learner learner;
     struct wait_reason reason;
+    struct slice text;
+    zxid_t changed;
     unsigned up = 0;
 
     for (size_t i = 0; i < summary->members; i++) {
@@ -209,6 +233,15 @@ static const char *check_ensemble(const struct inspection *inspection)
             summary->members ||
         (count > 0 && digests[count - 1].zxid > summary->zxid)) {
         return "the members or the digests are inconsistent";
+    }
+    if (inspect_last_members_change(replica, &changed, &text) &&
+        model_hash(text) != model_view_state(&inspection->view,
+                                             SLICE_LITERAL("/zookeeper/config"))
+                                ->data) {
+        return "the last membership change differs from the model";
+    }
+    if (summary->leader_id != 0 && inspect_voters_are_missing(replica)) {
+        return "a server that knows its leader waits for voters";
     }
     inspect_not_serving_reason(replica, &reason);
     return reason.code == WAIT_CODE_NONE &&

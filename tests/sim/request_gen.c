@@ -333,7 +333,7 @@ static void draw_auth(struct request_gen *gen, struct client_request *request)
 {
     static const char *const accepted[][2] = {
         {"digest", GEN_ALICE}, {"digest", GEN_BOB},
-        {"digest", GEN_SUPER}, {"digest", "a,b%\x01\xff:c"},
+        {"digest", GEN_SUPER}, {"digest", "a,b%\x01\xff\xc2\x85:c"},
         {"digest", ""},        {"ip", "10.0.0.99"}};
     /* The server may reject these credentials and close the connection. */
     static const char *const doubtful[][2] = {{"ensemble", GEN_ENSEMBLE},
@@ -348,6 +348,12 @@ static void draw_auth(struct request_gen *gen, struct client_request *request)
 
     request->auth.scheme = gen_text(pair[0]);
     request->auth.auth = gen_text(pair[1]);
+    if (one_in(gen, 64)) {
+        uint8_t *text = ARENA_NEW(gen->arena, uint8_t, GEN_CREDENTIALS_MAX + 1);
+
+        memset(text, 'p', GEN_CREDENTIALS_MAX + 1);
+        request->auth.auth = slice_make(text, GEN_CREDENTIALS_MAX + 1);
+    }
 }
 
 static void draw_sasl(struct request_gen *gen, struct client_request *request)

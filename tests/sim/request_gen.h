@@ -22,6 +22,7 @@
 #define GEN_BOB_ID "bob:1Yu1ryCXOIF7lyFzbmQ5J+MJOZc="
 #define GEN_SUPER "super:simulated"
 #define GEN_SUPER_ID "super:zrXrxaZP8CK5kY02I8ZGDJ9brAs="
+#define GEN_CREDENTIALS_MAX 4096U /* the server rejects longer credentials */
 /* A value for the server's ensemble_name. */
 #define GEN_ENSEMBLE "simulated"
 /* The SASL token that completes an exchange, and the resulting ID. The test's

@@ -443,3 +443,66 @@ Test(sim_clients, an_event_of_set_watches_for_nothing_is_found)
     answer_code(ZK_XID_SET_WATCHES, ZK_OP_SET_WATCHES, Z(2), ZK_OK);
     cr_assert(rig_found(&rig, "Watches"));
 }
+
+Test(sim_clients, a_wrong_time_in_a_stat_is_found)
+{
+    struct client_reply reply = {.xid = 1, .op = ZK_OP_EXISTS, .zxid = Z(2)};
+
+    client_submit(rig.clients, 0, "exists /a");
+    reply.stat = stat_of("/a", Z(2));
+    reply.stat.mtime++;
+    answer(&reply);
+    cr_assert(rig_found(&rig, "Read"));
+}
+
+/* Commits an ACL for /a that excludes the clients. */
+static void commit_closed_acl(zxid_t zxid)
+{
+    const struct zk_acl acl = {
+        ZK_PERM_ALL, {SLICE_LITERAL("ip"), SLICE_LITERAL("192.0.2.1")}};
+
+    rig_commit(&rig, zxid,
+               rig_txn(&rig, &(struct txn){.op = ZK_OP_SET_ACL,
+                                           .request_op = ZK_OP_SET_ACL,
+                                           .set_acl = {SLICE_LITERAL("/a"),
+                                                       &acl, 1, 1}}));
+}
+
+Test(sim_clients, a_read_that_the_acl_denies_is_found)
+{
+    commit_closed_acl(Z(3));
+    client_submit(rig.clients, 0, "get /a");
+    answer_code(1, ZK_OP_GET_DATA, Z(3), ZK_NO_AUTH);
+    cr_assert_str_empty(rig.sim.finding);
+    client_submit(rig.clients, 0, "get /a");
+    answer_data(2, Z(3), "x");
+    cr_assert(rig_found(&rig, "Read"));
+}
+
+Test(sim_clients, a_write_that_the_acl_denies_is_found)
+{
+    commit_closed_acl(Z(3));
+    client_submit(rig.clients, 0, "set /a y");
+    answer_code(1, ZK_OP_SET_DATA, Z(3), ZK_NO_AUTH);
+    cr_assert_str_empty(rig.sim.finding);
+    client_submit(rig.clients, 0, "set /a z");
+    commit_set(Z(4), 2, "z", 1);
+    cr_assert(rig_found(&rig, "Committed"));
+}
+
+Test(sim_clients, an_event_that_the_acl_denies_is_found)
+{
+    client_submit(rig.clients, 0, "get /a w");
+    answer_data(1, Z(2), "x");
+    commit_closed_acl(Z(3));
+    commit_foreign(Z(4), 1);
+    tell(ZK_EVENT_DATA_CHANGED, Z(4));
+    cr_assert(rig_found(&rig, "Watches"));
+}
+
+Test(sim_clients, a_quota_error_without_a_quota_is_found)
+{
+    client_submit(rig.clients, 0, "set /a y");
+    answer_code(1, ZK_OP_SET_DATA, Z(2), ZK_QUOTA_EXCEEDED);
+    cr_assert(rig_found(&rig, "Refused"));
+}

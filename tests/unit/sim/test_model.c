@@ -164,3 +164,24 @@ Test(sim_model, finds_the_difference_between_itself_and_a_tree)
     cr_assert_not_null(model_compare(model, tree)); /* one too many */
     tree_destroy(tree);
 }
+
+Test(sim_model, a_ttl_znode_expires_only_after_its_ttl)
+{
+    struct txn create = {.op = ZK_OP_CREATE,
+                         .request_op = ZK_OP_CREATE_TTL,
+                         .time_ms = 1000,
+                         .create = {.path = SLICE_LITERAL("/t"),
+                                    .ephemeral_owner = zk_owner_from_ttl(50)}};
+    struct txn expire = {.op = ZK_OP_DELETE,
+                         .request_op = ZK_OP_DELETE_CONTAINER,
+                         .time_ms = 1050,
+                         .remove = {SLICE_LITERAL("/t")}};
+
+    cr_assert_null(model_apply(model, 1, &create));
+    cr_assert_null(model_find_expired(model, 1050));
+    cr_assert_not_null(model_find_expired(model, 1051));
+    cr_assert_not_null(model_apply(model, 2, &expire));
+    expire.time_ms++;
+    cr_assert_null(model_apply(model, 3, &expire));
+    cr_assert_null(model_find_expired(model, 1051));
+}
