@@ -125,32 +125,39 @@ static void write_crash(zxid_t zxid, enum crash_cause cause)
     (void)!pwrite(record.fd, bytes, sizeof(bytes), AT_CRASH);
 }
 
-/* Records a crash if a transaction is being applied. */
-static void note_crash(enum crash_cause cause)
+/* Returns the transaction that is being applied, or 0. */
+static zxid_t read_marker(void)
 {
-    zxid_t zxid =
-        record.fd >= 0 ? __atomic_load_n(marker(), __ATOMIC_RELAXED) : 0;
+    return record.fd >= 0 ? __atomic_load_n(marker(), __ATOMIC_ACQUIRE) : 0;
+}
 
-    if (zxid != 0 && !atomic_exchange(&record.crash_written, true)) {
+/* Records a crash. zxid is 0 if no transaction is responsible for it. */
+static void note_crash(zxid_t zxid, enum crash_cause cause)
+{
+    if (record.fd >= 0 && !atomic_exchange(&record.crash_written, true)) {
         write_crash(zxid, cause);
     }
 }
 
 void crash_record_set_hung(bool hung)
 {
-    if (hung) {
-        note_crash(CRASH_HANG);
-    } else if (atomic_exchange(&record.crash_written, false)) {
+    zxid_t zxid = read_marker();
+
+    if (hung && zxid != 0) {
+        note_crash(zxid, CRASH_HANG);
+    } else if (!hung && atomic_exchange(&record.crash_written, false)) {
         write_crash(0, CRASH_NONE);
     }
 }
 
 void crash_record_note_signal(int signal_number)
 {
-    /* Ignore other threads, because they do not apply transactions. */
-    if (portable_gettid() == record.loop_tid) {
-        note_crash(signal_number == SIGABRT ? CRASH_ABORT : CRASH_FAULT);
-    }
+    /* Only the event loop applies transactions. Record the crash of another
+     * thread without a zxid, so that it is not mistaken for an OOM kill. */
+    bool is_loop = record.fd >= 0 && portable_gettid() == record.loop_tid;
+
+    note_crash(is_loop ? read_marker() : 0,
+               signal_number == SIGABRT ? CRASH_ABORT : CRASH_FAULT);
 }
 
 /* Records the crash and passes the signal on to its previous action, which is
@@ -304,6 +311,7 @@ static struct crash_series evaluate_record(const uint8_t *bytes,
                                            const struct durable_state *durable)
 {
     zxid_t crashed = bytes_load64(bytes + AT_CRASH), applying;
+    enum crash_cause cause = bytes[AT_CRASH + sizeof(crashed)];
     struct header previous;
 
     if (!decode_header(bytes, &previous) ||
@@ -312,8 +320,9 @@ static struct crash_series evaluate_record(const uint8_t *bytes,
     }
     memcpy(&applying, bytes + AT_MARKER, sizeof(applying));
     if (crashed != 0) {
-        add_crash(&previous.series, crashed, bytes[AT_CRASH + sizeof(crashed)]);
-    } else if (oom_kill_is_likely(&previous, &record.header)) {
+        add_crash(&previous.series, crashed, cause);
+    } else if (cause == CRASH_NONE &&
+               oom_kill_is_likely(&previous, &record.header)) {
         if (previous.phase != PHASE_MAPPED) {
             /* If a transaction caused the kill, the replay will reach that
              * transaction and reveal its zxid. */
@@ -454,7 +463,8 @@ static void unmap_file(void)
     zxid_t applying = *marker();
 
     CHECK(map_page(-1));
-    __atomic_store_n(marker(), applying, __ATOMIC_RELAXED);
+    /* Order the new mapping before the watchdog's reads of the marker. */
+    __atomic_store_n(marker(), applying, __ATOMIC_RELEASE);
 }
 
 void crash_record_caught_up(void)

@@ -28,6 +28,9 @@
 /* A disk thread that has consumed CPU time of at least 1/WORK_SHARE of the
  * watchdog timeout is considered to be making progress. */
 #define WORK_SHARE 25
+/* Counted work is progress only during this many timeouts of one wake-up. An
+ * endless loop that charges its budget is thus reported one timeout later. */
+#define WORKING_TIMEOUTS_MAX 9
 /* The number of fields from the state to utime in /proc/PID/stat. */
 #define STATE_TO_UTIME 11
 
@@ -80,9 +83,9 @@ struct watchdog {
     pthread_cond_t stop;
     bool stopping; /* protected by the mutex */
     atomic_uint_fast64_t loop_moves, stalls;
-    /* Only the watchdog thread uses wakeup_ms, loop_watched and
+    /* Only the watchdog thread uses wakeup, loop_watched and
      * disk_watched. */
-    int64_t wakeup_ms; /* duration of the event loop's current wake-up */
+    struct stall wakeup; /* the event loop's current wake-up */
     struct watched_thread loop_watched;
     struct watched_thread disk_watched[DISK_THREADS_COUNT];
     struct watched_client_thread clients[CLIENT_THREADS_MAX];
@@ -147,6 +150,12 @@ static void extend_stall(struct stall *stall, int tid, int64_t period_ms)
     stall->last = state;
 }
 
+/* Returns the duration of a stall without the time spent waiting for a CPU. */
+static int64_t stall_own_ms(const struct stall *stall)
+{
+    return stall->blocked_ms + stall->spinning_ms;
+}
+
 static const char *describe_stall(const struct stall *stall)
 {
     if (!stall->last.known) {
@@ -203,7 +212,7 @@ static void check_thread_progress(struct watchdog *watchdog,
         return;
     }
     extend_stall(stall, tid, watchdog->limit_ms / CHECKS);
-    hung_ms = stall->blocked_ms + stall->spinning_ms;
+    hung_ms = stall_own_ms(stall);
     if (hung_ms >= watchdog->limit_ms) {
         report_stall(watchdog, watched);
     } else if (report_is_due(watchdog, stall->elapsed_ms) &&
@@ -215,24 +224,28 @@ static void check_thread_progress(struct watchdog *watchdog,
 static void check_event_loop(struct watchdog *watchdog)
 {
     struct watched_thread *loop = &watchdog->loop_watched;
-    const struct progress_sample now = {
+    struct stall *wakeup = &watchdog->wakeup;
+    struct progress_sample now = {
         .moves =
             atomic_load_explicit(&watchdog->loop_moves, memory_order_relaxed),
         .work = budget_sample_spent(watchdog->loop_work)};
     bool was_hung = loop->stall.reported;
 
     if (now.moves != loop->seen.moves) {
-        watchdog->wakeup_ms = 0;
+        *wakeup = (struct stall){0};
     } else {
-        watchdog->wakeup_ms += watchdog->limit_ms / CHECKS;
+        extend_stall(wakeup, watchdog->loop_tid, watchdog->limit_ms / CHECKS);
+    }
+    if (stall_own_ms(wakeup) > WORKING_TIMEOUTS_MAX * watchdog->limit_ms) {
+        now.work = loop->seen.work;
     }
     check_thread_progress(watchdog, loop, watchdog->loop_tid, &now);
     if (was_hung && !loop->stall.reported) {
         crash_record_set_hung(false);
     }
-    if (report_is_due(watchdog, watchdog->wakeup_ms) && !loop->stall.reported &&
+    if (report_is_due(watchdog, wakeup->elapsed_ms) && !loop->stall.reported &&
         loop->stall.elapsed_ms < watchdog->limit_ms / 2) {
-        report_busy(loop, watchdog->wakeup_ms, "working");
+        report_busy(loop, wakeup->elapsed_ms, "working");
     }
 }
 
@@ -305,8 +318,6 @@ static void *watchdog_thread_main(void *arg)
         CHECK(pthread_mutex_unlock(&watchdog->mutex) == 0);
         if (!stopping) {
             check_all_threads(watchdog);
-        }
-        if (!stopping && !watchdog->loop_watched.stall.reported) {
             notify_send_keepalive();
         }
     }

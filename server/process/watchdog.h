@@ -9,15 +9,17 @@
  * A thread is hung if it is blocked, or spins, for the whole timeout without
  * making progress. The event loop makes progress when it completes a wake-up or
  * charges work to its budget. A wake-up that exceeds the timeout but keeps
- * charging work is only logged as busy. A disk operation may take any length of
- * time as long as it reads, writes or computes.
+ * charging work is logged as busy, and counts as hung only after ten timeouts.
+ * A disk operation may take any length of time as long as it reads, writes or
+ * computes.
  *
  * Time counts only while the watchdog itself runs, so a stopped process or a
  * suspended machine is not considered hung. The time that a thread spends
  * waiting for a CPU does not count either.
  *
- * The watchdog also sends the keep-alive notifications to systemd, except while
- * the event loop is hung. */
+ * The watchdog also sends the keep-alive notifications to systemd. They
+ * continue during a stall, so that systemd does not terminate a standalone
+ * server. */
 #ifndef CORRAL_SERVER_PROCESS_WATCHDOG_H
 #define CORRAL_SERVER_PROCESS_WATCHDOG_H
 

@@ -20,6 +20,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdbool.h>
@@ -52,6 +53,12 @@ static int overflow_stack(const volatile char *caller, unsigned long depth)
     return depth == ULONG_MAX ? 0 : overflow_stack(frame, depth + 1) + frame[0];
 }
 
+static void *abort_thread(void *arg)
+{
+    (void)arg;
+    abort();
+}
+
 /* Fails in the way that POISON selects. Returns true if the allocation must
  * fail, which makes one of the server's own CHECKs fail. */
 static bool fail(void)
@@ -65,6 +72,12 @@ static bool fail(void)
         (void)overflow_stack("", 0);
     } else if (variable_is("POISON", "kill")) {
         (void)raise(SIGKILL);
+    } else if (variable_is("POISON", "thread")) {
+        pthread_t thread;
+
+        if (pthread_create(&thread, NULL, abort_thread, NULL) == 0) {
+            (void)pthread_join(thread, NULL);
+        }
     } else if (variable_is("POISON", "slow")) {
         (void)usleep(600 * 1000);
     }

@@ -3,7 +3,7 @@
  *
  * A blocked or spinning thread must abort an ensemble member, and must only be
  * logged on a standalone server. A busy or starved thread and a stopped process
- * must not be treated as hung. */
+ * must not be treated as hung, unless one wake-up never ends. */
 #include <fcntl.h>
 #include <pthread.h>
 #include <sched.h>
@@ -302,6 +302,12 @@ static void a_working_loop_is_busy(void)
                               "state=working") == 0);
 }
 
+static void an_endlessly_working_loop_is_hung(void)
+{
+    CHECK(repeat_until_logged(do_counted_work, "event=stalled what=loop",
+                              "state=") >= 2);
+}
+
 static void a_spinning_loop_is_hung(void)
 {
     CHECK(repeat_until_logged(spin, "event=stalled what=loop",
@@ -352,6 +358,7 @@ int main(void)
     CHECK(ended_by(write_slowly) == 0);
     CHECK(ended_by(compute_for_long) == 0);
     CHECK(ended_by(a_working_loop_is_busy) == 0);
+    CHECK(ended_by(an_endlessly_working_loop_is_hung) == 0);
     CHECK(ended_by(a_spinning_loop_is_hung) == 0);
     CHECK(ended_by(a_blocked_loop_is_hung) == 0);
     CHECK(ended_by(a_starved_loop_is_busy) == 0);

@@ -28,7 +28,10 @@ WATCHDOG = 'tickTime=1000\nsyncLimit=5\n'
 
 
 def script_fixture() -> Iterator[None]:
-    if re.search(rb'__[at]san_init', Path(CORRALD).read_bytes()):
+    program = Path(CORRALD).read_bytes()
+    if b'GLIBC_' not in program:
+        raise named_tests.Skip('poison.so requires glibc')
+    if re.search(rb'__[at]san_init', program):
         raise named_tests.Skip('sanitizers do not allow replacing malloc()')
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
     yield
@@ -160,6 +163,18 @@ def test_sigkill_and_power_failures_are_not_diagnosed() -> None:
         equal(diagnoses(server), [])
 
 
+def test_crashes_in_other_threads_are_not_diagnosed() -> None:
+    """Another thread aborts in the middle of the same transaction, while the
+    kernel keeps killing other processes for lack of memory."""
+    with standalone('thread') as (server, kernel):
+        send_poison(server)
+        equal(server.wait_exit(), -signal.SIGABRT)
+        for kills in 1, 2, 3:
+            kernel.set_oom_kills(kills)
+            crash_at_startup(server, signal.SIGABRT)
+        equal(diagnoses(server), [])
+
+
 def test_an_unusable_record_does_not_prevent_startup() -> None:
     for disk, warning in (('full', 'No space left'), ('sigbus', None),
                           ('read-only', 'Read-only file system')):
@@ -193,18 +208,13 @@ def test_invalid_records_are_ignored() -> None:
         equal(len(diagnoses(server)), 1)
 
 
-def keepalive_arrives(manager: Manager, wait_s: float) -> bool:
+def wait_for_new_keepalive(manager: Manager) -> None:
     """Discards the queued messages, and waits for a new keep-alive."""
     with contextlib.suppress(BlockingIOError):
         manager.socket.setblocking(False)
         while manager.socket.recv(4096):
             pass
-    with contextlib.suppress(TimeoutError):
-        manager.socket.settimeout(wait_s)
-        while manager.socket.recv(4096) != b'WATCHDOG=1':
-            pass
-        return True
-    return False
+    manager.wait_for('WATCHDOG=1')
 
 
 def test_a_busy_loop_is_not_hung() -> None:
@@ -219,18 +229,19 @@ def test_a_busy_loop_is_not_hung() -> None:
             ('setData', {'path': path, 'data': POISON, 'version': -1})
             for path in paths])
         server.wait_log('event=busy what=loop ms=5000 state=working', 60)
-        assert keepalive_arrives(manager, 60)
+        wait_for_new_keepalive(manager)
         equal(server.corral('get', paths[-1]).strip(), POISON.decode())
         assert 'event=stalled' not in server.log_text()
 
 
-def test_a_hung_standalone_server_stops_its_keepalives() -> None:
+def test_a_hung_standalone_server_keeps_running() -> None:
     with Manager(watchdog_us=30000000) as manager, \
             standalone('block', **manager.env) as (server, _):
         zxid = send_poison(server)
         stalled = 'event=stalled what=loop ms=5000 state=blocked'
         server.wait_log(stalled, 60)
-        assert not keepalive_arrives(manager, 1.5)  # three periods
+        for _ in range(2):
+            wait_for_new_keepalive(manager)
         # The hang is recorded, no matter which signal ends the process.
         equal(server.signal(signal.SIGABRT), -signal.SIGABRT)
         server.start(wait=False)
