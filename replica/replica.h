@@ -126,7 +126,7 @@ struct replica_config {
      * limit. */
     uint64_t checkpoint_log_bytes;
     /* Where the replica keeps the zxid of the transaction that it is applying,
-     * or 0 between transactions, so that a crash can be attributed to the
+     * or 0 while any other code runs, so that a crash can be attributed to the
      * transaction. The replica never reads the value. May be NULL. */
     zxid_t *applying_zxid;
 };

@@ -25,7 +25,6 @@ static void set_applying_zxid(const struct replica *r, zxid_t zxid)
 
 static void release_delivery(struct replica *r)
 {
-    set_applying_zxid(r, 0);
     blob_unref(r->delivery.payload);
     r->delivery.payload = NULL;
     blob_unref(r->delivery.audit.kept);
@@ -63,6 +62,7 @@ void deliver_begin(struct replica *r, zxid_t zxid, struct blob *payload)
             r, "reason=\"log record is not a valid transaction\" zxid=0x%llx",
             (unsigned long long)zxid);
     }
+    set_applying_zxid(r, 0);
 }
 
 /* Runs any reads that the client sent before this write, because they must not
@@ -392,7 +392,7 @@ static void complete_delivery(struct replica *r)
     release_delivery(r);
 }
 
-bool deliver_continue(struct replica *r)
+static bool advance_delivery(struct replica *r)
 {
     struct delivery *d = &r->delivery;
 
@@ -425,4 +425,16 @@ bool deliver_continue(struct replica *r)
     }
     complete_delivery(r);
     return true;
+}
+
+bool deliver_continue(struct replica *r)
+{
+    bool done;
+
+    set_applying_zxid(r, r->delivery.zxid);
+    done = advance_delivery(r);
+    /* Clear the zxid even if the delivery is unfinished, because unrelated code
+     * runs before the next step. */
+    set_applying_zxid(r, 0);
+    return done;
 }

@@ -144,6 +144,31 @@ static void send_large_multi(void)
     cr_assert(rig->replica->multi.preparing);
 }
 
+/* Other inputs are handled between the steps, so a crash there must not be
+ * attributed to the transaction. */
+Test(replica_budget, no_transaction_is_marked_between_steps)
+{
+    static zxid_t applying = 1;
+    int interruptions = 0;
+
+    lead();
+    rig->replica->config.applying_zxid = &applying;
+    send_large_multi();
+    while (client->asked_count > 0) {
+        if (replica_has_work(rig->replica)) {
+            rig_continue(rig);
+        } else {
+            cr_assert(rig_disk(rig) || peers_next(&peers));
+        }
+        if (rig->replica->delivery.active) {
+            cr_assert_eq(applying, 0);
+            interruptions++;
+        }
+    }
+    cr_assert_gt(interruptions, 0);
+    cr_assert_eq(applying, 0);
+}
+
 Test(replica_budget, a_multi_outlives_its_connection)
 {
     lead();
