@@ -203,6 +203,9 @@ class Table:
         simulate('sim-branching', '--minutes 10 --branching', long_only=True)
         self.script('sim-corpus', 'tests/sim/corpus.py --build {build}',
                     targets=['tests/corral-sim'], background=True)
+        self.add('sim-intercepted', 'tests/sim/intercepted.py',
+                 env={'builddir': os.path.join(OUT, 'gcc')},
+                 targets=['tests/corral-sim'], background=True)
         self.script('sim-tools', 'tests/sim/test_sim_tools.py', cases='',
                     targets=['tests/corral-sim'], background=True)
         self.program('every-order', 'tests/exhaust', self.size('', '--long'),
