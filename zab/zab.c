@@ -505,9 +505,25 @@ static void dispatch_input(struct zab *zab, const struct zab_input *input,
     }
 }
 
+/* Starts a new election if the oracle has just made this server a quorum by
+ * itself while it is establishing its leadership. It would otherwise wait
+ * forever for the other voter's reply. */
+static void reelect_if_left_alone(struct zab *zab, bool was_alone,
+                                  struct zab_effects *effects)
+{
+    members_apply_oracle(zab);
+    if (!was_alone && zab->quorum.one_of_two && zab_is_leader(zab) &&
+        !zab_is_established(zab)) {
+        zab_return_to_election(zab, "the other voter became unavailable",
+                               effects);
+    }
+}
+
 void zab_step(struct zab *zab, const struct zab_input *input,
               struct zab_effects *effects)
 {
+    bool was_alone = zab->quorum.one_of_two;
+
     if (zab->phase == ZAB_PHASE_DAMAGED) {
         return;
     }
@@ -518,6 +534,9 @@ void zab_step(struct zab *zab, const struct zab_input *input,
         members_free_unused_slots(zab, effects);
     }
     dispatch_input(zab, input, effects);
+    if (zab->oracle) {
+        reelect_if_left_alone(zab, was_alone, effects);
+    }
     election_send_vote(zab, effects);
     /* Update the quorum now, because the caller queries it between steps. */
     if (zab->oracle) {

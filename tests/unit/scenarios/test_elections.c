@@ -283,3 +283,26 @@ Test(scenario_oracle, the_favored_voter_leads_if_the_other_has_lost_its_data)
     scenario_expect_znodes(sim, 0, "/n", 10);
     scenario_finish(sim);
 }
+
+Test(scenario_oracle, the_favored_voter_leads_if_the_other_fails_in_discovery)
+{
+    struct sim_options options;
+    struct sim *sim;
+
+    scenario_options(&options, 2, 0, 1);
+    options.oracle = true;
+    options.seed |= 1; /* Favors server 2, which wins an election of equals. */
+    sim = scenario_start_with(&options);
+    sim_crash(sim, 1);
+    sim_crash(sim, 2);
+    sim_restart(sim, 1);
+    scenario_run_ms(sim, 100);
+    sim_disk_hold(sim, 2, true);
+    sim_restart(sim, 2);
+    scenario_run_ms(sim, 100); /* The servers connect before 2 has loaded. */
+    sim_disk_hold(sim, 2, false);
+    scenario_wait_phase(sim, 2, "discovery");
+    sim_crash(sim, 1);
+    scenario_wait_serving(sim, 2);
+    scenario_finish(sim);
+}
