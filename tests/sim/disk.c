@@ -1,8 +1,10 @@
 /* The disk of a simulated server. Waiting operations run in two queues, as
- * proto/store_op.h describes. Depending on the seed, either the disk model or
- * the real store (real_store.h) executes them. After a crash, some of the
- * waiting operations are durable, in a permitted order, and the rest are
- * lost. */
+ * proto/store_op.h describes. After a crash, some of the waiting operations are
+ * durable, in a permitted order, and the rest are lost.
+ *
+ * Seeds normally execute the operations on the real store (real_store.h), with
+ * the disk model as the oracle. Scenarios and runs with a history execute them
+ * on the model alone. */
 #include "base/check.h"
 #include "base/mem.h"
 #include "tests/sim/real_store.h"
@@ -17,8 +19,6 @@
  * the server. */
 #define MAINTENANCE_STAMP (UINT64_C(1) << 63)
 #define RESTART_US_MAX SIM_SECOND
-/* When the seed chooses, one seed in this many runs the real store. */
-#define REAL_STORE_ONE_IN 3
 
 struct disk {
     struct disk_model *model;
@@ -46,25 +46,22 @@ struct disk {
     size_t results_capacity;
 };
 
-static enum disk_store chosen_store = DISK_STORE_MODEL;
+static bool uses_real_store;
 
-void disk_choose_store(enum disk_store store)
+void disk_use_real_store(void)
 {
-    chosen_store = store;
+    uses_real_store = true;
 }
 
-/* Uses a separate generator, so that the other options of a seed do not depend
- * on the choice. */
+/* Uses a separate generator, so that the other options of a seed are the same
+ * with the disk model. */
 void disk_draw_options(struct sim_options *options)
 {
     struct prng prng;
-    bool drawn;
 
     prng_init(&prng, options->seed ^ UINT64_C(0x73746f7265));
-    drawn = prng_below(&prng, REAL_STORE_ONE_IN) == 0;
-    options->real_store = chosen_store == DISK_STORE_REAL ||
-                          (chosen_store == DISK_STORE_EITHER && drawn);
-    if (options->real_store && prng_below(&prng, 8) != 0) {
+    options->real_store = uses_real_store;
+    if (options->real_store && prng_below(&prng, 2) == 0) {
         /* One fault in 0.25 to 4 seconds, on average. */
         options->faults.storage = UINT32_C(5000) << prng_below(&prng, 5);
     }

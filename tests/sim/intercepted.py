@@ -9,6 +9,7 @@ import os
 import re
 import subprocess
 import sys
+from typing import List, Tuple
 
 # These objects do not run in the simulator: store/old/ and remove_tree.c.
 NOT_SIMULATED = re.compile(
@@ -20,14 +21,14 @@ HARMLESS = re.compile(
     r'__errno_location|__stack_chk_\w+|__cxa_\w+')
 
 
-def symbols(path, *options):
+def symbols(path: str, *options: str) -> List[Tuple[str, str]]:
     """Returns the (archive member, symbol) pairs that nm prints."""
     output = subprocess.run(['nm', '-A', '-P', *options, path], check=True,
                             stdout=subprocess.PIPE, text=True).stdout
     return re.findall(r'^.*?(?:\[(.*)\])?: ([^ @]+)', output, flags=re.M)
 
 
-def main():
+def main() -> int:
     build = os.environ.get('builddir', '.')
     program = os.path.join(build, 'tests/corral-sim')
     defined = {name for _, name in symbols(program, '--defined-only')}

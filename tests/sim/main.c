@@ -91,7 +91,7 @@ static const char usage[] =
     "  --spares N        machines that may become members; 0: none change\n"
     "  --seconds N       of virtual time before all is healed\n"
     "  --history         each machine keeps a real history, which is checked\n"
-    "  --store real|model   always the real store, or always the disk model\n"
+    "  --store model     the disk model instead of the real store (\"real\")\n"
     "  --load            skip the seeds that have no heavy client\n"
     "  --trace           every event as a line\n"
     "  --verbose-from N  ... from event N on\n"
@@ -118,15 +118,16 @@ static void take_signal(int number)
  * the disk model, because it mirrors the model to real files for LevelDB. */
 static bool choose_store(const struct work *work)
 {
-    bool real = work->store != NULL && strcmp(work->store, "real") == 0;
+    const char *store = work->store;
 
-    if (work->store == NULL && !work->plan.history) {
-        disk_choose_store(DISK_STORE_MODEL);
+    if (store == NULL) {
+        store = work->plan.history ? "model" : "real";
+    }
+    if (strcmp(store, "real") == 0 && !work->plan.history) {
+        disk_use_real_store();
         return true;
     }
-    disk_choose_store(real ? DISK_STORE_REAL : DISK_STORE_MODEL);
-    return real ? !work->plan.history
-                : work->store == NULL || strcmp(work->store, "model") == 0;
+    return strcmp(store, "model") == 0;
 }
 
 static bool parse(struct work *work, int argc, char **argv)

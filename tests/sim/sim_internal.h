@@ -396,10 +396,9 @@ void sim_conns_serving(struct sim *sim, struct server *server);
 bool sim_conn_blocked(const struct wire *wire, unsigned part);
 
 /* ---- disk.c */
-enum disk_store { DISK_STORE_MODEL, DISK_STORE_REAL, DISK_STORE_EITHER };
-/* Selects the implementation that sim_options_draw() chooses in this process.
- * The default is the model, which needs no special linker flags. */
-void disk_choose_store(enum disk_store store);
+/* Makes sim_options_draw() select the real store in this process. The program
+ * must be linked with simfs_ldflags. */
+void disk_use_real_store(void);
 void disk_draw_options(struct sim_options *options);
 /* Opens the store for a process that is starting. */
 void disk_open(struct sim *sim, struct server *server);
