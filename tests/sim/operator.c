@@ -451,8 +451,7 @@ static void start_task(struct task *task, enum operator_task kind,
 void operators_start(struct operators *all, enum operator_task kind,
                      struct prng *prng)
 {
-    if ((kind == TASK_CHANGE && all->sim->options.spares == 0) ||
-        (kind == TASK_RESTORE && all->sim->histories != NULL)) {
+    if (kind == TASK_CHANGE && all->sim->options.spares == 0) {
         return;
     }
     for (unsigned i = 0; i < OPERATORS; i++) {

@@ -295,6 +295,30 @@ static bool has_change(const struct moment *moment, struct slice path,
     return false;
 }
 
+/* Returns true if a restore after `then` has removed the znode, brought it
+ * back, or changed its ACL. The history has no record of such a change. */
+static bool restore_has_changed(const struct moment *then,
+                                const struct moment *now, struct slice path,
+                                const struct identity_of *identity)
+{
+    for (const struct moment *at = then + 1; at <= now; at++) {
+        const struct was *before, *after;
+
+        if (at->is_txn) {
+            continue;
+        }
+        before = past_find(at - 1, path);
+        after = past_find(at, path);
+        if (before == NULL || after == NULL
+                ? before != after
+                : before->stat.czxid != after->stat.czxid ||
+                      allows(before, identity) != allows(after, identity)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* The rule for one node, which could be read then. */
 static enum past_right right_now(const struct moment *then,
                                  const struct moment *now, struct slice path,
@@ -315,8 +339,15 @@ static enum past_right right_now(const struct moment *then,
     while (past_find(now, living) == NULL) {
         living = path_parent(living);
     }
-    if (!allows(last, identity) || !past_may_get(now, living, identity) ||
+    if (!past_may_get(now, living, identity) ||
         !passes_fences(now, path, identity)) {
+        return PAST_HIDDEN;
+    }
+    if (restore_has_changed(then, now, path, identity)) {
+        /* The last ACL depends on the chapters that the server has. */
+        return PAST_EITHER;
+    }
+    if (!allows(last, identity)) {
         return PAST_HIDDEN;
     }
     return created_again && living.len < path.len ? PAST_EITHER : PAST_SHOWN;
