@@ -448,9 +448,30 @@ static void start_task(struct task *task, enum operator_task kind,
               task->index, (int)task->kind);
 }
 
+/* Requires that exactly the servers without a role explain what they are
+ * waiting for, as corral status shows it. */
+static void check_wait_reasons(struct sim *sim)
+{
+    struct wait_reason reason;
+
+    for (unsigned id = 1; id <= sim->servers_count; id++) {
+        const struct zab *zab = server_zab(server_of(sim, id));
+
+        if (zab == NULL) {
+            continue;
+        }
+        zab_get_wait_reason(zab, &reason);
+        if ((reason.code != WAIT_CODE_NONE) != (zab_role(zab) == ZAB_LOOKING)) {
+            sim_fail(sim, "Operator: server %u reports wait reason %d", id,
+                     (int)reason.code);
+        }
+    }
+}
+
 void operators_start(struct operators *all, enum operator_task kind,
                      struct prng *prng)
 {
+    check_wait_reasons(all->sim);
     if (kind == TASK_CHANGE && all->sim->options.spares == 0) {
         return;
     }

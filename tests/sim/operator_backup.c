@@ -340,9 +340,11 @@ static void send_step(struct task *task, int32_t step, struct slice records,
 static void on_restore_end(struct task *task, const struct client_reply *reply)
 {
     uint32_t skipped = zxid_epoch(task->zxid_min) + RECOVERY_SKIPPED_EPOCHS;
+    /* A server that has lost its leadership names the new leader instead. */
+    bool redirected = reply->code == ZK_OK && !reply->restore.done;
 
-    if (!task_require(task, reply->code == task->expect_code, reply,
-                      "wrong result of the last step of a restore")) {
+    if (!task_require(task, redirected || reply->code == task->expect_code,
+                      reply, "wrong result of the last step of a restore")) {
         return;
     }
     if (reply->code == ZK_OK && reply->restore.done) {
