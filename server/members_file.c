@@ -289,7 +289,9 @@ static void format_dynamic_config(struct slice text,
         buf_append(out, buf_bytes(&key));
         server_line_print(self, "0.0.0.0:", out);
         buf_append_text(out, "\n");
-        if (memmem(text.ptr, text.len, "group.", 6) != NULL) {
+        /* Match the start of a line, because "group." can be part of a host
+         * name. The group lines always follow the server lines. */
+        if (memmem(text.ptr, text.len, "\ngroup.", 7) != NULL) {
             buf_printf(out, "weight.%" PRIu64 "=0\n", server_number(self->id));
         }
     }

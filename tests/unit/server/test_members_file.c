@@ -313,7 +313,7 @@ Test(server_members_file, survive_a_crash_between_any_two_of_them)
 static struct member draw_member(struct prng *prng, uint64_t id, bool voter,
                                  struct arena *arena)
 {
-    static const char *const hosts[] = {"a", "b.example", "10.0.0.5",
+    static const char *const hosts[] = {"a", "b.group.example", "10.0.0.5",
                                         "[fe80::1]", "[2001:db8::2]"};
     static const char *const clients[] = {
         "",           ";2181",          ";0.0.0.0:2182",
