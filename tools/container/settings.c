@@ -345,14 +345,16 @@ void settings_apply_variable(struct settings *settings, const char *name,
                              const char *key)
 {
     const char *value = settings_get_variable(settings, name, "");
+    size_t len = strcspn(value, "\r\n");
 
-    if (strpbrk(value, "\r\n") != NULL) {
+    if (value[len] != '\0') {
         settings_report_error(
             settings, text_printf("%s must not contain a line break", name));
-        return;
     }
+    /* Set the key even after an error, because callers rely on the presence of
+     * keys such as dataDir and clientPort. */
     settings->given = true;
-    settings_set_text(settings, key, value);
+    settings_set(settings, key, slice_make(value, len));
 }
 
 void settings_apply_mappings(struct settings *settings,
