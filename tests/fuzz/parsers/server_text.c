@@ -2,7 +2,7 @@
  * text that fuzz_config.c does not reach. */
 #include <inttypes.h>
 
-#include "base/utf8.h"
+#include "base/text_file.h"
 #include "http/csrf.h"
 #include "http/gateway/etag.h"
 #include "server/config/config.h"
@@ -81,15 +81,20 @@ static void run_config_edit(struct slice input)
 {
     const struct server_line own = {.client_port = 2181};
     struct config before = {0}, after = {0};
-    struct buf edited = {0};
+    struct buf text = {0}, edited = {0};
+    const char *why;
 
-    if (utf8_is_text(input) && parse_config(input, &before) &&
+    /* Decode the file before editing it, as the server does. */
+    if (text_decode(input, &text, &why) == 0 && parse_config(input, &before) &&
         before.servers_count > 1) {
-        config_edit_members(input, "/dynamic.1", &own, true, &edited);
+        config_edit_members(buf_bytes(&text), "/dynamic.1", &own, true,
+                            &edited);
         if (!parse_config(buf_bytes(&edited), &after)) {
-            /* Supply the port that the dynamic file would contain. */
+            /* The dynamic file is not read, so supply the client port that it
+             * would contain, and do not require its servers. */
             config_deinit(&after);
-            buf_append_text(&edited, "clientPort=2181\n");
+            buf_append_text(&edited,
+                            "clientPort=2181\nstandaloneEnabled=true\n");
             CHECK(parse_config(buf_bytes(&edited), &after));
         }
         CHECK(after.servers_count == 0);
@@ -98,13 +103,16 @@ static void run_config_edit(struct slice input)
     }
     config_deinit(&before);
     config_deinit(&after);
+    buf_deinit(&text);
     buf_deinit(&edited);
 }
 
 const struct fuzz_target fuzz_config_edit = {
     .run = run_config_edit,
-    .texts = FUZZ_TEXTS("server.1=a:1:2\r\n# c\\\n\fserver\\.2 : b\\\n:1:2\n"
-                        "clientPort=3\ninitLimit=1\nsyncLimit=1\ndataDir=/d")};
+    .texts = FUZZ_TEXTS(
+        "\xef\xbb\xbfserver.1=a:1:2\r\n# c\\\n\fserver\\.2 : b\\\n:1:2\n"
+        "clientPort=3\ninitLimit=1\nsyncLimit=1\ndataDir=/d\n"
+        "standaloneEnabled=false")};
 
 /* ---- The secrets of an ensemble must have a valid length, and must not appear
  * in error messages. */

@@ -61,7 +61,7 @@ const char *fuzz_dir(void)
         const char *parent = getenv("TMPDIR");
 
         (void)snprintf(directory, sizeof(directory), "%s/corral-fuzz-XXXXXX",
-                       parent != NULL ? parent : "/tmp");
+                       parent != NULL && *parent != '\0' ? parent : "/tmp");
         CHECK(mkdtemp(directory) != NULL);
         CHECK(atexit(remove_directory) == 0);
     }
