@@ -337,13 +337,33 @@ static void send_step(struct task *task, int32_t step, struct slice records,
     task_send(task, &request, on_reply);
 }
 
+/* Returns the number of elections that the operator's server has started, or
+ * UINT64_MAX if the server is down. */
+static uint64_t count_elections(const struct task *task)
+{
+    const struct zab *zab = server_zab(server_of(task->sim, task->server));
+
+    return zab == NULL ? UINT64_MAX : zab_counts(zab)->looks;
+}
+
+/* Returns true if the server rejects a step because it lost its leadership,
+ * and with it the staged tree, before it was elected again. */
+static bool was_aborted(const struct task *task,
+                        const struct client_reply *reply)
+{
+    return reply->code == ZK_BAD_ARGUMENTS &&
+           count_elections(task) != task->elections;
+}
+
 static void on_restore_end(struct task *task, const struct client_reply *reply)
 {
     uint32_t skipped = zxid_epoch(task->zxid_min) + RECOVERY_SKIPPED_EPOCHS;
     /* A server that has lost its leadership names the new leader instead. */
     bool redirected = reply->code == ZK_OK && !reply->restore.done;
 
-    if (!task_require(task, redirected || reply->code == task->expect_code,
+    if (!task_require(task,
+                      redirected || was_aborted(task, reply) ||
+                          reply->code == task->expect_code,
                       reply, "wrong result of the last step of a restore")) {
         return;
     }
@@ -386,7 +406,8 @@ static void on_restore_step(struct task *task, const struct client_reply *reply)
     } else if (reply->code == ZK_QUOTA_EXCEEDED) {
         valid = task->sim->options.faults.disk_full != 0;
     } else if (reply->code == ZK_BAD_ARGUMENTS) {
-        valid = task->expect_code == ZK_BAD_ARGUMENTS && task->sent > 0;
+        valid = task->sent > 0 && (task->expect_code == ZK_BAD_ARGUMENTS ||
+                                   was_aborted(task, reply));
     }
     if (!task_require(task, valid, reply, "wrong result of a restore step")) {
         return;
@@ -429,6 +450,7 @@ void restore_task_begin(struct task *task)
         task->expect_code = ZK_BAD_ARGUMENTS;
     }
     task->all->restores_begun++;
+    task->elections = count_elections(task);
     send_step(task, ZK_RESTORE_BEGIN, (struct slice){0}, on_restore_step);
 }
 
