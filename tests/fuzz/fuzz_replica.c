@@ -26,7 +26,7 @@
 #define WORK_PER_STEP 16
 #define BYTES_PER_UNIT 64
 #define SEEDS 2
-#define SEED_SIZE 96
+#define SEED_SIZE 256
 
 #define INPUT_TYPES (REPLICA_HISTORY_CHANGES + 1)
 #define MAGNITUDES 64

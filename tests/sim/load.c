@@ -146,6 +146,11 @@ struct load *load_create(struct sim *sim, struct replica_config *config)
     load_requests_init(&load->requests, scale, &load->source);
     load_scale_config(load->requests.scale, config);
     config->children_max = config->children_bytes_max = 0;
+    /* The load is too short for the default interval between checkpoints. */
+    config->checkpoint_ms = 500 + (uint32_t)below(load, 4000);
+    if (below(load, 2) == 0) {
+        config->checkpoint_records = 10000;
+    }
     sim->bytes_per_ms = 1000000;
     load->arena = arena_create(65536);
     load->directory = (unsigned)below(load, LOAD_DIRECTORIES);
@@ -328,11 +333,16 @@ static void plan_heavy_conn(struct load *load, struct load_conn *conn,
 
     conn->server = server;
     load_stream_init(&load->requests, &conn->stream, directory, fills);
-    conn->pipeline = load_choose_size(&load->requests, PIPELINE_MAX);
     conn->lifetime_us = 0;
-    if (!fills && below(load, 3) == 0) {
-        conn->lifetime_us = (10 + below(load, 300)) * SIM_MS;
+    if (!fills && below(load, 2) == 0) {
+        conn->lifetime_us = (10 + below(load, 200)) * SIM_MS;
     }
+    /* A server notices a disconnect late if it has stopped reading a deep
+     * pipeline, so most short-lived connections send little at a time. */
+    conn->pipeline = load_choose_size(
+        &load->requests, conn->lifetime_us != 0 && below(load, 4) != 0
+                             ? BURST_MAX
+                             : PIPELINE_MAX);
     wake_in(load, conn, below(load, SIM_MS));
 }
 

@@ -245,7 +245,7 @@ static void choose_contents(struct load_requests *load,
         series->data_size = load_choose_size(
             load, one_in(load, 4) ? max : max / series->count + 1);
     }
-    if (series->op == ZK_OP_SET_ACL || (creates && one_in(load, 4))) {
+    if (series->op == ZK_OP_SET_ACL || (creates && one_in(load, 3))) {
         series->acl_entries = load_choose_size(load, scaled(load, ACL_ENTRIES));
         series->own_acl = one_in(load, 2);
     }
