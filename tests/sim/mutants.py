@@ -12,7 +12,8 @@ that need a longer chain of events than seeds draw in that time, or are outside
 of the simulator, must fail other tests instead (BY_TESTS). A mutation is found
 if the median of its tries is below the limit; with --any, if one try finds it,
 which is then the last. `--mutations sample` uses CORRAL_TEST_SEED to choose
-three. Exit status 1: one was not found.
+three. It omits the bugs in SLOW, which have their own limit and number of
+tries. Exit status 1: one was not found.
 """
 import argparse
 import os
@@ -41,7 +42,15 @@ BY_TESTS = {
     **dict.fromkeys((71, 76, 77, 78, 92, 93),
                     ('unit-history', 'history_files/*')),
 }
-WITH_HISTORY = range(69, 96)
+# The options of corral-sim for the bugs that ordinary seeds rarely reach.
+OPTIONS = {
+    **dict.fromkeys(range(69, 96), ['--history']),
+    **dict.fromkeys(range(96, 101), ['--load']),
+}
+# The bugs that usually take more than 20 CPU seconds to detect.
+SLOW = (97, 99)
+SLOW_LIMIT = 600
+SLOW_TRIES = 3
 FOUND = {127: 'crash', 128: 'liveness', 129: 'correctness'}
 
 
@@ -57,12 +66,11 @@ def cpu_s():
     return usage.ru_utime + usage.ru_stime
 
 
-def one_try(args, program, seed, more):
+def one_try(program, seed, limit, more):
     """(CPU seconds, what was found or None, the line that says it)"""
     before = cpu_s()
     run = subprocess.run(
-        [program, '--seed', str(seed), '--minutes', '%g' % (args.limit / 60),
-         *more],
+        [program, '--seed', str(seed), '--minutes', '%g' % (limit / 60), *more],
         stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
         errors='replace')
     lines = run.stdout.splitlines()
@@ -98,32 +106,35 @@ def main():
     args.build = os.path.abspath(args.build)
     numbers = numbers_here()
     if args.mutations == 'sample':
-        numbers = sorted(random.Random(SEED).sample(numbers, 3))
+        quick = [number for number in numbers if number not in SLOW]
+        numbers = sorted(random.Random(SEED).sample(quick, 3))
     elif args.mutations != 'all':
         numbers = [int(n) for n in args.mutations.split(',')]
     missed = []
     for number in numbers:
         tries, found = [], []
         name, which = BY_TESTS.get(number, ('corral-sim', ''))
-        most = 1 if which else args.tries
+        most, limit = 1 if which else args.tries, args.limit
+        if number in SLOW:
+            most, limit = min(most, SLOW_TRIES), SLOW_LIMIT
         with mutant.built(args.build, number, ['tests/' + name],
                           args.cc) as directory:
             program = os.path.join(directory, name)
             while len(tries) < most and not (args.any and found):
                 tries.append(
                     tests(program, which) if which else
-                    one_try(args, program, args.seed + 100000 * len(tries),
-                            ['--history'] if number in WITH_HISTORY else []))
+                    one_try(program, args.seed + 100000 * len(tries), limit,
+                            OPTIONS.get(number, [])))
                 found = [t for t in tries if t[1]]
         median = statistics.median(
             t[0] if t[1] else float('inf') for t in tries)
         kinds = sorted({t[1] for t in found})
         print('| %d | %d of %d | %s | %s | %s |' % (
             number, len(found), len(tries),
-            '%.1f' % median if median < args.limit else '> limit',
+            '%.1f' % median if median < limit else '> limit',
             ', '.join(kinds), found[0][2][:90] if found else ''),
             flush=True)
-        if not found if args.any else median >= args.limit:
+        if not found if args.any else median >= limit:
             missed.append(number)
     if missed:
         print('not found: %s' % ', '.join(map(str, missed)))
