@@ -70,7 +70,8 @@ def one_try(program, seed, limit, more):
     """(CPU seconds, what was found or None, the line that says it)"""
     before = cpu_s()
     run = subprocess.run(
-        [program, '--seed', str(seed), '--minutes', '%g' % (limit / 60), *more],
+        [program, '--seed', str(seed), '--minutes', '%g' % (limit / 60),
+         *more],
         stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
         errors='replace')
     lines = run.stdout.splitlines()
