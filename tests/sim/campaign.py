@@ -9,20 +9,25 @@ A tenth of the time runs under ASan, and another tenth with --history. The
 campaign continues after a finding. It saves the output, which includes the
 command to replay the finding, and the faults. The exit status is 1 if there
 was a finding.
+
+SIGINT or SIGTERM stops the campaign after the current seeds. If there was no
+finding, the exit status is then 128 plus the number of the signal.
 """
 
 import argparse
 import concurrent.futures
+import contextlib
 import dataclasses
 import os
 import re
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
 import time
 from pathlib import Path
-from typing import List, NamedTuple
+from typing import List, NamedTuple, Set
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'runner'))
 from job import OUT  # noqa: E402
@@ -46,6 +51,30 @@ MODES = [Mode('asan', 'asan', [], 1), Mode('history', 'gcc', ['--history'], 1),
 
 
 @dataclasses.dataclass
+class Interruption:
+    """Passes a request to stop on to the running simulators."""
+
+    number: int = 0  # The first signal that was received.
+    pids: Set[int] = dataclasses.field(default_factory=set)
+
+    def handle(self, number: int, _frame: object) -> None:
+        if not self.number:
+            self.number = number
+            for pid in self.pids.copy():
+                self.forward(pid)
+
+    def forward(self, pid: int) -> None:
+        # A simulator abandons its seed if it receives the same signal twice,
+        # and the first signal may have reached the whole process group.
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, signal.SIGTERM if self.number == signal.SIGINT
+                    else signal.SIGINT)
+
+    def caused(self, status: int) -> bool:
+        return self.number != 0 and -status in (signal.SIGINT, signal.SIGTERM)
+
+
+@dataclasses.dataclass
 class Part:
     """The work of one process at a time, with its own range of seeds."""
 
@@ -55,7 +84,8 @@ class Part:
     minutes: float = 0
     findings: int = 0
 
-    def simulate(self, directory: Path, minutes: float) -> None:
+    def simulate(self, directory: Path, minutes: float,
+                 interruption: Interruption) -> None:
         """Runs until the first finding, or until the time is used up."""
         seed = self.first_seed + self.seeds
         log = directory / ('%s-%d.log' % (self.mode.name, seed))
@@ -66,12 +96,16 @@ class Part:
                  str(log.with_suffix('.faults')), *self.mode.options],
                 env={**os.environ, **SANITIZER_ENV.get(self.mode.build, {})},
                 stdout=output, stderr=output)
+        interruption.pids.add(process.pid)
+        if interruption.number:
+            interruption.forward(process.pid)
         _, status, usage = os.wait4(process.pid, 0)
+        interruption.pids.remove(process.pid)
         process.returncode = os.waitstatus_to_exitcode(status)
         text = log.read_text(errors='replace')
         self.seeds += len(re.findall(r'^seed \d+: ', text, re.M))
         self.minutes += (usage.ru_utime + usage.ru_stime) / 60
-        if process.returncode != 0:
+        if process.returncode and not interruption.caused(process.returncode):
             self.findings += 1
             print('finding: %s' % log, *text.splitlines()[-2:], sep='\n',
                   flush=True)
@@ -109,26 +143,30 @@ def main() -> int:
     for build, program in programs.items():
         shutil.copy(program, directory / ('corral-sim-' + build))
     print('the programs and their logs are in %s' % directory, flush=True)
+    interruption = Interruption()
+    signal.signal(signal.SIGINT, interruption.handle)
+    signal.signal(signal.SIGTERM, interruption.handle)
 
     def run(part: Part) -> None:
         minutes = options.minutes * part.mode.tenths / 10 / options.jobs
-        while part.minutes < minutes and part.findings < FINDINGS_MAX:
-            part.simulate(directory, minutes - part.minutes)
+        while (part.minutes < minutes and part.findings < FINDINGS_MAX and
+               not interruption.number):
+            part.simulate(directory, minutes - part.minutes, interruption)
 
     first = int(time.time()) * SEEDS_PER_PART * 1000
     modes = [mode for mode in MODES for _ in range(options.jobs)]
     parts = [Part(mode, first + index * SEEDS_PER_PART)
              for index, mode in enumerate(modes)]
     with concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
-        try:
-            list(pool.map(run, parts))
-        except KeyboardInterrupt:
-            print('interrupted')
-            options.minutes = 0
+        list(pool.map(run, parts))
     for mode in MODES:
         print_total(mode.name, [part for part in parts if part.mode is mode])
     print_total('total', parts)
-    return 1 if any(part.findings for part in parts) else 0
+    if interruption.number:
+        print('the campaign was interrupted before its time was used up')
+    if any(part.findings for part in parts):
+        return 1
+    return 128 + interruption.number if interruption.number else 0
 
 
 if __name__ == '__main__':

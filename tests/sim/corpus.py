@@ -4,9 +4,10 @@
     tests/sim/corpus.py                  replay the corpus
     tests/sim/corpus.py --refresh 500    select runs from it and 500 new seeds
 
-Every run of a correct server passes, so a replay fails only if it finds a bug.
+Every run of a correct server passes, so a run fails only if it finds a bug.
 However, a change to the simulator or the server can change what a seed does. A
-run that misses its recorded states is reported as stale, but does not fail.
+run that misses its recorded states is reported as stale, but does not fail. An
+entry that the simulator cannot run at all fails, because it tests nothing.
 """
 
 import argparse
@@ -98,14 +99,17 @@ def simulate(program: Path, options: str) -> Result:
 
 
 def replay(program: Path, entries: List[Entry]) -> int:
+    if not entries:
+        print('FAILED: the corpus is empty (use --refresh to fill it)')
+        return 1
     failed = stale = 0
     for entry in entries:
         result = simulate(program, entry.options)
         missed = [name for name in entry.reaches if name not in result.states]
         if result.status == USAGE_ERROR:
-            stale += 1
-            print('stale: %s: the simulator rejects these options; correct '
-                  'or remove the entry' % entry.options)
+            failed += 1
+            print('FAILED: %s: the simulator rejects these options or cannot '
+                  'read the faults; correct the entry' % entry.options)
         elif result.status != 0:
             failed += 1
             print('FAILED: %s\n%s' % (entry.options, result.output))
@@ -184,9 +188,9 @@ def main() -> int:
     parser = argparse.ArgumentParser(
         description=__doc__,
         formatter_class=argparse.RawDescriptionHelpFormatter)
-    # "make check" sets builddir.
-    parser.add_argument('--build', type=Path, default=os.environ.get(
-        'builddir', ROOT / 'build-tests/gcc'))
+    # "make check" sets srcdir, and runs each test in the build directory.
+    parser.add_argument('--build', type=Path, default=(
+        Path.cwd() if 'srcdir' in os.environ else ROOT / 'build-tests/gcc'))
     parser.add_argument('--corpus', type=Path,
                         default=ROOT / 'tests/sim/corpus.txt')
     parser.add_argument('--refresh', type=int, metavar='SEEDS',

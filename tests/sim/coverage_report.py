@@ -228,6 +228,9 @@ def main() -> int:
     listed = parse_reasons((ROOT / REASONS).read_text().splitlines())
     passed = options.reuse or run_seeds(build, data, options.seed,
                                         options.seeds)
+    if not data.exists():
+        sys.exit('cannot find the counters in %s (run the seeds without '
+                 '--reuse)' % data)
     files = read_coverage(build, data)
     for path, file in sorted(files.items()):
         if path.startswith(tuple(options.uncovered)):

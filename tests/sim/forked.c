@@ -86,21 +86,26 @@ static uint64_t wait_for(pid_t pid, struct report *report)
                       usage.ru_utime.tv_usec + usage.ru_stime.tv_usec);
 }
 
-/* Turns a forked process into a short branch that begins at the current time.
- */
-static void become_branch(struct run *run, uint32_t copy)
+/* Returns the plan of a short branch that begins at the current time. */
+static struct plan plan_branch(const struct run *run, uint32_t copy)
 {
-    struct plan *plan = &run->plan;
+    struct plan plan = run->plan;
     uint64_t now_us = sim_now_us(run->sim);
 
-    plan->path.points[plan->path.depth++] =
+    plan.path.points[plan.path.depth++] =
         (struct branch_point){(uint32_t)(now_us / SIM_MS), copy};
-    plan->seconds = (int)(now_us / SIM_SECOND) + 1 + BRANCH_SECONDS;
-    run->end_us = (uint64_t)plan->seconds * SIM_SECOND;
+    plan.seconds = (int)(now_us / SIM_SECOND) + 1 + BRANCH_SECONDS;
+    return plan;
+}
+
+/* Turns a forked process into the branch that the shared memory describes. */
+static void become_branch(struct run *run)
+{
+    run->plan = run->shared->running;
+    run->end_us = (uint64_t)run->plan.seconds * SIM_SECOND;
     run->is_branch = true;
     run->first_event = sim_events(run->sim);
     run->observer.print = false;
-    run->shared->running = *plan;
 }
 
 /* Runs the branches one after another. This function returns in each branch,
@@ -115,11 +120,12 @@ static void fork_branches(struct run *run)
     for (uint32_t copy = 1; copy <= BRANCH_COPIES; copy++) {
         pid_t pid;
 
+        shared->running = plan_branch(run, copy);
         (void)fflush(NULL);
         pid = fork();
         CHECK(pid >= 0);
         if (pid == 0) {
-            become_branch(run, copy);
+            become_branch(run);
             return;
         }
         (void)wait_for(pid, &shared->report);

@@ -273,7 +273,7 @@ static void print_replay(const struct work *work, const char *again)
     if (again[0] != '\0') {
         (void)printf(" --faults %s", again);
     }
-    (void)printf(" --trace\n");
+    (void)printf("%s --trace\n", work->twice ? " --twice" : "");
     (void)fflush(stdout);
 }
 
@@ -294,8 +294,11 @@ static int run_one(struct work *work)
         /* This also verifies that branches do not affect their parent. */
         again.branching = false;
         again.perturb = PERTURB_AGAIN;
-        (void)forked_run(&again, shared);
-        if (hash != shared->report.hash) {
+        outcome = forked_run(&again, shared);
+        if (outcome != OUTCOME_OK) {
+            (void)printf("The second run of --twice failed:\n");
+            print_seed(work);
+        } else if (hash != shared->report.hash) {
             (void)printf("Determinism: seed %" PRIu64 " gives %016" PRIx64
                          ", then %016" PRIx64 "\n",
                          work->plan.seed, hash, shared->report.hash);

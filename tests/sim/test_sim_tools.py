@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Tests branching, the regression corpus and the coverage report.
+"""Tests branching, the regression corpus, campaigns and the coverage report.
 
 The tests must not depend on what a particular seed does, because that changes
 with the simulator. CORRAL_BUILD names the build directory.
@@ -9,6 +9,8 @@ import contextlib
 import io
 import os
 import re
+import signal
+import subprocess
 import tempfile
 import unittest
 from pathlib import Path
@@ -20,6 +22,13 @@ import coverage_report
 BUILD = Path(os.environ.get('CORRAL_BUILD', corpus.ROOT / 'build-tests/gcc'))
 PROGRAM = BUILD.resolve() / 'tests/corral-sim'
 SMALL = '--servers 3 --observers 0 --clients 1 --seconds 3'
+
+
+def children(pid: int) -> List[int]:
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+        path = Path('/proc/%d/task/%d/children' % (pid, pid))
+        return [int(word) for word in path.read_text().split()]
+    return []
 
 
 class BranchTest(unittest.TestCase):
@@ -43,6 +52,26 @@ class BranchTest(unittest.TestCase):
         self.assertEqual(re.findall(r'hash (\w+)', output),
                          self.hashes('--seeds 12'))
 
+    @unittest.skipUnless(os.path.exists('/proc/thread-self/children'),
+                         'the kernel does not list child processes')
+    def test_a_crash_in_a_branch_is_a_finding(self) -> None:
+        # The two given points leave room for only one level of branches.
+        options = SMALL + ' --seeds 500 --branching --branch 5:2,10:2'
+        with subprocess.Popen([str(PROGRAM), *options.split()],
+                              stdout=subprocess.PIPE, text=True) as process:
+            while process.poll() is None:
+                for run in children(process.pid):
+                    for branch in children(run):
+                        with contextlib.suppress(ProcessLookupError):
+                            os.kill(branch, signal.SIGABRT)
+                with contextlib.suppress(subprocess.TimeoutExpired):
+                    process.wait(0.002)
+            output = process.communicate()[0]
+        self.assertEqual(process.returncode, 127, output)
+        self.assertRegex(
+            output, r'crash: signal 6.*\nto replay: .* 5:2,10:2,\d+:\d ')
+        self.assertEqual(output.count('to replay'), 1)
+
     def test_invalid_options_are_rejected(self) -> None:
         for options in ('--branch 5', '--branch 5:', '--branch 5:1,',
                         '--branch 7:1', '--branch 0:1', '--branch 10:1,5:1',
@@ -58,12 +87,19 @@ class CorpusTest(unittest.TestCase):
             return corpus.replay(program, [entry]), output.getvalue()
 
     def test_a_stale_entry_is_reported_but_passes(self) -> None:
-        for entry in (corpus.Entry(SMALL, ['a mark that was removed']),
-                      corpus.Entry('--removed-option')):
-            status, output = self.replay(PROGRAM, entry)
-            self.assertEqual(status, 0)
-            self.assertIn('1 stale', output)
-            self.assertIn('corpus.py --refresh', output)
+        status, output = self.replay(
+            PROGRAM, corpus.Entry(SMALL, ['a mark that was removed']))
+        self.assertEqual(status, 0)
+        self.assertIn('1 stale', output)
+        self.assertIn('corpus.py --refresh', output)
+
+    def test_a_corpus_that_runs_nothing_fails(self) -> None:
+        for options in ('--removed-option', '--faults missing.faults'):
+            status, output = self.replay(PROGRAM, corpus.Entry(options))
+            self.assertEqual(status, 1)
+            self.assertIn('FAILED: ' + options, output)
+        with contextlib.redirect_stdout(io.StringIO()):
+            self.assertEqual(corpus.replay(PROGRAM, []), 1)
 
     def test_a_failed_run_fails_the_replay(self) -> None:
         status, output = self.replay(Path('/bin/false'), corpus.Entry(SMALL))
@@ -91,6 +127,34 @@ class CorpusTest(unittest.TestCase):
         self.assertEqual(entries[0], finding)
         self.assertTrue(entries[1].reaches)
         self.assertIn('0 failed, 0 stale', output.getvalue())
+
+
+class CampaignTest(unittest.TestCase):
+    def campaign(self, simulator: str) -> Tuple[int, str]:
+        """Runs a campaign in which a shell command replaces the simulator."""
+        with tempfile.TemporaryDirectory() as directory:
+            for build in ('gcc', 'asan'):
+                program = Path(directory, build, 'tests/corral-sim')
+                program.parent.mkdir(parents=True)
+                program.write_text('#!/bin/sh\n' + simulator)
+                program.chmod(0o755)
+            result = subprocess.run(
+                [str(corpus.ROOT / 'tests/sim/campaign.py'), '--minutes', '9',
+                 '--jobs', '1', '--builds', directory],
+                stdout=subprocess.PIPE, text=True, timeout=120)
+        return result.returncode, result.stdout
+
+    def test_a_killed_simulator_is_a_finding(self) -> None:
+        status, output = self.campaign('kill -KILL $$')
+        self.assertEqual(status, 1)
+        self.assertRegex(output, r'total .* 20 findings')
+
+    def test_a_signal_stops_the_campaign(self) -> None:
+        for number in (signal.SIGINT, signal.SIGTERM):
+            status, output = self.campaign(
+                'kill -%d $PPID; exec sleep 150' % number)
+            self.assertEqual(status, 128 + number)
+            self.assertRegex(output, r'total .* 0 findings\n.*interrupted')
 
 
 class CoverageTest(unittest.TestCase):
