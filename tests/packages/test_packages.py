@@ -174,7 +174,10 @@ def serves_and_is_upgraded(tree: Debian, before: str, after: str) -> None:
                 install(tree, packages, *SERVICE)
                 service.stop()
             service.start()
-            assert session.ask('stat /here', 'children') == stat
+            # If the server was down for several seconds, the shell first
+            # reports that it was waiting for the server.
+            output = session.ask('stat /here', 'children')
+            assert output.endswith(stat), (output, stat)
             print(what + ' keeps sessions')
         install(tree, after, 'libcorral-zookeeper2')
         tree.apt('install', 'zookeeper-bin')
