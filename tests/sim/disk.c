@@ -2,9 +2,9 @@
  * proto/store_op.h describes. After a crash, some of the waiting operations are
  * durable, in a permitted order, and the rest are lost.
  *
- * Seeds normally execute the operations on the real store (real_store.h), with
- * the disk model as the oracle. Scenarios and runs with a history execute them
- * on the model alone. */
+ * Some seeds execute the operations on the real store (real_store.h), with the
+ * disk model as the oracle. The other seeds, the scenarios and all runs with a
+ * history execute them on the model alone. */
 #include "base/check.h"
 #include "base/mem.h"
 #include "tests/sim/real_store.h"
@@ -19,6 +19,8 @@
  * the server. */
 #define MAINTENANCE_STAMP (UINT64_C(1) << 63)
 #define RESTART_US_MAX SIM_SECOND
+/* The real store makes a seed about 1.7 times as expensive. */
+#define REAL_STORE_ONE_IN 3
 
 struct disk {
     struct disk_model *model;
@@ -46,11 +48,12 @@ struct disk {
     size_t results_capacity;
 };
 
-static bool uses_real_store;
+/* One seed in this many runs the real store. If it is 0, no seed does. */
+static uint64_t real_store_one_in;
 
-void disk_use_real_store(void)
+void disk_use_real_store(bool always)
 {
-    uses_real_store = true;
+    real_store_one_in = always ? 1 : REAL_STORE_ONE_IN;
 }
 
 /* Uses a separate generator, so that the other options of a seed are the same
@@ -60,8 +63,9 @@ void disk_draw_options(struct sim_options *options)
     struct prng prng;
 
     prng_init(&prng, options->seed ^ UINT64_C(0x73746f7265));
-    options->real_store = uses_real_store;
-    if (options->real_store && prng_below(&prng, 2) == 0) {
+    options->real_store =
+        real_store_one_in != 0 && prng_next(&prng) % real_store_one_in == 0;
+    if (options->real_store && prng_below(&prng, 4) != 0) {
         /* One fault in 0.25 to 4 seconds, on average. */
         options->faults.storage = UINT32_C(5000) << prng_below(&prng, 5);
     }

@@ -91,7 +91,7 @@ static const char usage[] =
     "  --spares N        machines that may become members; 0: none change\n"
     "  --seconds N       of virtual time before all is healed\n"
     "  --history         each machine keeps a real history, which is checked\n"
-    "  --store model     the disk model instead of the real store (\"real\")\n"
+    "  --store KIND      real or model, instead of what the seed draws\n"
     "  --load            skip the seeds that have no heavy client\n"
     "  --trace           every event as a line\n"
     "  --verbose-from N  ... from event N on\n"
@@ -124,7 +124,7 @@ static bool choose_store(const struct work *work)
         store = work->plan.history ? "model" : "real";
     }
     if (strcmp(store, "real") == 0 && !work->plan.history) {
-        disk_use_real_store();
+        disk_use_real_store(work->store != NULL);
         return true;
     }
     return strcmp(store, "model") == 0;

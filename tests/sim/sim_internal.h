@@ -396,9 +396,9 @@ void sim_conns_serving(struct sim *sim, struct server *server);
 bool sim_conn_blocked(const struct wire *wire, unsigned part);
 
 /* ---- disk.c */
-/* Makes sim_options_draw() select the real store in this process. The program
- * must be linked with simfs_ldflags. */
-void disk_use_real_store(void);
+/* Makes sim_options_draw() select the real store for all seeds, or only for
+ * some of them. The program must be linked with simfs_ldflags. */
+void disk_use_real_store(bool always);
 void disk_draw_options(struct sim_options *options);
 /* Opens the store for a process that is starting. */
 void disk_open(struct sim *sim, struct server *server);
