@@ -67,15 +67,16 @@ static void start_draining_proposals(struct zab *zab)
 }
 
 /* Returns true if the leadership transfer should wait for the requested
- * successor, which may acknowledge the last proposals slightly later than the
- * quorum. */
+ * successor, which may acknowledge the last proposals or a new epoch slightly
+ * later than the quorum. */
 static bool must_wait_for_successor(const struct zab *zab)
 {
     size_t successor = zab_member_index(zab, zab->successor);
 
     return successor != SIZE_MAX && zab->peers[successor].sync.voting &&
-           zab->peers[successor].sync.stage == LEARNER_SYNCED &&
-           zab->peers[successor].sync.acked < zab->logged &&
+           (zab->peers[successor].sync.in_place ||
+            (zab->peers[successor].sync.stage == LEARNER_SYNCED &&
+             zab->peers[successor].sync.acked < zab->logged)) &&
            zab->ticks - zab->leader.resigned_at < SUCCESSOR_TICKS;
 }
 
@@ -95,7 +96,6 @@ static void finish_resign(struct zab *zab, struct zab_effects *effects)
     if (!zab->peers[zab->self].voter) {
         ZAB_MARK(zab, MEMBERS_LEADER_LEFT);
     }
-    zab->successor = 0;
     zab_return_to_election(zab, "resigned", effects);
 }
 
@@ -489,7 +489,9 @@ void leader_on_tick(struct zab *zab, struct zab_effects *effects)
 void leader_transfer_leadership(struct zab *zab, uint64_t successor,
                                 struct zab_effects *effects)
 {
-    if (zab->phase == ZAB_PHASE_LEADING) {
+    /* Accept the request during an in-place epoch change too, because a client
+     * may already have been told that it succeeded. */
+    if (zab->role == ZAB_LEADING && zab->leader.resigned_to == 0) {
         zab->successor = successor;
         leader_advance(zab, effects);
     }
@@ -615,4 +617,5 @@ void leader_end(struct zab *zab, const char *why, struct zab_effects *effects)
     withdraw_membership_change(zab, effects);
     zab->discovery = (struct zab_discovery){0};
     zab->leader = (struct zab_leader){0};
+    zab->successor = 0;
 }

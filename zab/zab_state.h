@@ -435,8 +435,8 @@ struct zab {
     /* True after ZAB_IN_RESIGN without a successor. The server never leads
      * again. */
     bool resigning;
-    /* ID of the server to transfer leadership to, or 0. Cleared after the
-     * transfer. */
+    /* ID of the server to transfer leadership to, or 0. Cleared when the
+     * leadership ends. */
     uint64_t successor;
     /* The epoch that this server uses as leader, from the time it is chosen. */
     uint32_t epoch;

@@ -154,8 +154,8 @@ static void resign_for_full_disk(struct replica *r)
     uint64_t with_space = zab_synced_learners(r->zab) & ~r->status.disks_low;
     uint64_t successor = first_voter(r, with_space);
 
-    /* Repeat the leadership transfer at intervals, because zab ignores the
-     * request while it is changing the epoch. */
+    /* Do not request and log the transfer on every tick while it is still in
+     * progress. */
     if (r->role.left_full_disk_ms != 0 &&
         r->now_ms - r->role.left_full_disk_ms < FULL_DISK_MS) {
         return;

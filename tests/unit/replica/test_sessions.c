@@ -580,7 +580,7 @@ Test(replica_sessions, a_leader_with_a_full_disk_hands_over_to_one_with_room)
     cr_expect_eq(peers.last[PEER_RESIGN].type, PEER_RESIGN);
 }
 
-Test(replica_sessions, a_handover_that_meets_an_epoch_change_is_repeated)
+Test(replica_sessions, a_handover_that_meets_an_epoch_change_completes)
 {
     struct zab_input raise = {.type = ZAB_IN_RAISE, .epoch = 100};
 
@@ -592,7 +592,5 @@ Test(replica_sessions, a_handover_that_meets_an_epoch_change_is_repeated)
     rig_tick(rig, 0);
     rig_expect_log(rig, "disk_low_hand_over to=2");
     peers_pass(&peers, 1000);
-    cr_expect_eq(peers.last[PEER_RESIGN].type, 0);
-    peers_pass(&peers, 4200);
     cr_expect_eq(peers.last[PEER_RESIGN].type, PEER_RESIGN);
 }

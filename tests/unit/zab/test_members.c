@@ -4,6 +4,7 @@
 #include <criterion/criterion.h>
 
 #include "tests/unit/zab/fixture_leader.h"
+#include "zab/zab_internal.h"
 
 static struct fixture f;
 
@@ -296,4 +297,73 @@ Test(zab_members, one_of_two_goes_on_if_the_oracle_says_so)
     zxid = fixture_propose(&f, 10);
     fixture_write_all(&f);
     cr_assert_lt(zab_committed(f.zab), zxid);
+}
+
+static void request_transfer(uint64_t successor)
+{
+    fixture_input(
+        &f, &(struct zab_input){.type = ZAB_IN_RESIGN, .peer_id = successor});
+}
+
+static void raise_epoch(void)
+{
+    fixture_input(&f, &(struct zab_input){.type = ZAB_IN_RAISE, .epoch = 9});
+}
+
+static void acknowledge_new_epoch(uint64_t id)
+{
+    struct learner_history has = fixture_history(&f);
+
+    fixture_write_all(&f);
+    peer_ack_epoch(&f, id, &has);
+    fixture_write_all(&f);
+    peer_ack_new_leader(&f, id, has.last);
+}
+
+static void expect_successor(uint64_t id)
+{
+    const struct fixture_event *resign = fixture_sent(&f, PEER_RESIGN, id);
+
+    cr_assert_not_null(resign);
+    cr_assert_eq(resign->msg.resign.successor, id);
+}
+
+Test(zab_members, a_transfer_takes_precedence_over_a_pending_epoch_change)
+{
+    zxid_t zxid;
+
+    lead(3, 0, BIT(2) | BIT(3));
+    zxid = fixture_propose(&f, 10);
+    raise_epoch();
+    request_transfer(3);
+    fixture_write_all(&f);
+    peer_ack(&f, 3, zxid);
+    expect_successor(3);
+}
+
+Test(zab_members, a_transfer_follows_an_epoch_change_that_has_begun)
+{
+    lead(3, 0, BIT(2) | BIT(3));
+    raise_epoch();
+    cr_assert(fixture_in_phase(&f, "discovery"));
+    request_transfer(3);
+    acknowledge_new_epoch(2);
+    cr_assert_not(zab_can_propose(f.zab));
+    cr_assert_null(fixture_sent(&f, PEER_RESIGN, 2), "the leader waits for 3");
+    acknowledge_new_epoch(3);
+    fixture_tick(&f, 1);
+    expect_successor(3);
+}
+
+Test(zab_members, an_unfinished_transfer_ends_with_the_leadership)
+{
+    lead(3, 0, BIT(2) | BIT(3));
+    (void)fixture_propose(&f, 10);
+    fixture_write_all(&f);
+    request_transfer(3);
+    peer_connect(&f, 2, false);
+    peer_connect(&f, 3, false);
+    fixture_tick(&f, 1);
+    cr_assert(fixture_in_phase(&f, "election"));
+    cr_assert_eq(f.zab->successor, 0);
 }
