@@ -218,10 +218,27 @@ static bool find_ready_task(struct replica *r)
     return false;
 }
 
+/* Begins a round of linearizable reads that has waited for capacity. Only such
+ * a round has priority, so rounds and writes take turns at the limit. */
+static void begin_delayed_round(struct replica *r)
+{
+    if (r->linear.out || list_empty(&r->linear.waiters)) {
+        r->scheduler.round_first = false;
+    } else if (!to_leader_can_send(r)) {
+        r->scheduler.round_first = true;
+    } else if (r->scheduler.round_first && !r->delivery.active) {
+        r->scheduler.round_first = false;
+        linear_begin_round(r);
+    }
+}
+
 void scheduler_run(struct replica *r)
 {
     r->server.work_left = false;
     while (!r->server.fatal && r->server.inspections == 0) {
+        /* Begin the round even if the budget is exhausted, because a new write
+         * could take the capacity before the scheduler runs again. */
+        begin_delayed_round(r);
         if (budget_exhausted(&r->budget)) {
             r->server.work_left = true;
             return;

@@ -45,6 +45,10 @@ struct scheduler {
      * capacity again. Otherwise they could wait forever, because TASK_COMMITTED
      * frees the capacity and TASK_LEARNERS precedes TASK_INBOXES. */
     bool inboxes_first;
+    /* True if a round of linearizable reads has had to wait because the leader
+     * could accept no more requests. The round then begins as soon as there is
+     * capacity, before any task can use that capacity for a write. */
+    bool round_first;
 };
 
 /* Returns true if any task may have work. The check is cheap enough to follow

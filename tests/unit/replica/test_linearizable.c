@@ -293,3 +293,56 @@ Test(replica_linear, nor_does_a_plain_read)
         expect_reads_before_writes(units);
     }
 }
+
+Test(replica_linear, writes_and_rounds_take_turns_at_the_outstanding_limit)
+{
+    struct test_client *reader, *writer;
+    struct txn txn;
+
+    rig->config.outstanding_max = 1;
+    peers_follow(&peers, 2);
+    reader = peers_connect(&peers, 8);
+    writer = peers_connect(&peers, 9);
+    rig_send(rig, writer, request_create("/a", "", ZK_PERSISTENT));
+    txn = peers_create(&peers, "/a");
+    rig_send(rig, writer, request_create("/b", "", ZK_PERSISTENT));
+    rig_send(rig, reader, exists("/a"));
+    expect_rounds(0);
+    peers_deliver(&peers, &txn);
+    expect_rounds(1);
+
+    /* This read needs another round, which must follow the waiting write. */
+    rig_send(rig, reader, exists("/b"));
+    answer_round(peers_last(&peers));
+    cr_assert_eq(reader->asked_count, 1);
+    expect_rounds(0);
+    txn = peers_create(&peers, "/b");
+    peers_deliver(&peers, &txn);
+    cr_assert_eq(writer->asked_count, 0);
+    expect_rounds(1);
+    answer_round(peers_last(&peers));
+    cr_assert_eq(reader->asked_count, 0);
+}
+
+Test(replica_linear, forwarded_writes_do_not_starve_the_leaders_reads)
+{
+    struct test_client *reader;
+    uint64_t session;
+    char path[] = "/0";
+
+    rig->config.zab.proposals_inflight_max = 1;
+    peers_lead(&peers);
+    session = peers_session(&peers, 2, 1);
+    reader = rig_connect(rig);
+    peers_by_hand(&peers);
+    for (unsigned i = 0; i < 10; i++) {
+        path[1] = (char)('0' + i);
+        peers_request(&peers, 2, session, 1, 2 + i,
+                      request_create(path, "", ZK_PERSISTENT));
+    }
+    rig_send(rig, reader, exists("/8"));
+    peers_settle(&peers);
+    cr_assert_eq(reader->asked_count, 0);
+    *buf_extend(&reader->text, 1) = '\0';
+    cr_assert_not_null(strstr((const char *)reader->text.data, " -101\n"));
+}
