@@ -368,8 +368,10 @@ static void on_restore_end(struct task *task, const struct client_reply *reply)
         return;
     }
     if (reply->code == ZK_OK && reply->restore.done) {
+        /* Compare with the server's own zxid, because a deposed leader can
+         * acknowledge a restore that is never committed. */
         (void)task_require(task,
-                           reply->restore.zxid > task->sent_at &&
+                           reply->restore.zxid > reply->zxid &&
                                zxid_epoch(reply->restore.zxid) > skipped,
                            reply, "the restore does not skip enough epochs");
     }
