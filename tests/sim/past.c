@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "base/check.h"
 #include "base/mem.h"
 #include "proto/fence.h"
 #include "proto/path.h"
@@ -319,6 +320,31 @@ static bool restore_has_changed(const struct moment *then,
     return false;
 }
 
+/* Returns true if a restore after `then` has removed the znode, and no znode
+ * has had the path since. Only the superuser may read such a znode. */
+static bool restore_has_removed(const struct moment *then,
+                                const struct moment *now, struct slice path)
+{
+    const struct was *first = past_find(then, path);
+    const struct moment *at = then;
+
+    CHECK(first != NULL);
+    for (; at <= now; at++) {
+        const struct was *node = past_find(at, path);
+
+        if (node == NULL || node->stat.czxid != first->stat.czxid) {
+            break;
+        }
+    }
+    if (at > now || at->is_txn) {
+        return false;
+    }
+    while (at <= now && past_find(at, path) == NULL) {
+        at++;
+    }
+    return at > now;
+}
+
 /* The rule for one node, which could be read then. */
 static enum past_right right_now(const struct moment *then,
                                  const struct moment *now, struct slice path,
@@ -340,7 +366,8 @@ static enum past_right right_now(const struct moment *then,
         living = path_parent(living);
     }
     if (!past_may_get(now, living, identity) ||
-        !passes_fences(now, path, identity)) {
+        !passes_fences(now, path, identity) ||
+        restore_has_removed(then, now, path)) {
         return PAST_HIDDEN;
     }
     if (restore_has_changed(then, now, path, identity)) {
