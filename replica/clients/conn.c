@@ -66,7 +66,7 @@ void conn_resume(struct replica *r, struct conn *conn, enum conn_pause why)
 /* Counts one of the connection's requests as answered. Connections that were
  * paused by the server-wide limit on outstanding requests all resume when the
  * total drops to half of that limit. Resuming them one by one would cost a
- * pause and a resume for every reply. */
+ * pause and a resume for every reply, so only fair queuing does that. */
 void conn_dec_outstanding(struct replica *r, struct conn *conn)
 {
     CHECK(conn->outstanding > 0);
@@ -75,7 +75,7 @@ void conn_dec_outstanding(struct replica *r, struct conn *conn)
     /* Resume a connection that has received all its replies, because another
      * identity can keep the total above the threshold indefinitely. */
     if (conn->outstanding == 0 && (conn->pauses & PAUSE_OUTSTANDING) != 0 &&
-        fair_queue_active(r)) {
+        conn->state != CONN_DISCONNECTED && fair_queue_active(r)) {
         list_remove(&conn->in_paused);
         conn_resume(r, conn, PAUSE_OUTSTANDING);
     }

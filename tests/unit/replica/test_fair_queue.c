@@ -363,6 +363,18 @@ Test(replica_turns, the_limit_of_all_requests_releases_an_answered_connection)
     cr_assert(!quiet->paused);
 }
 
+Test(replica_turns, a_closed_connection_is_not_resumed)
+{
+    rig->config.outstanding_max = 10;
+    serve();
+    begin_turns();
+    set(loud[0], 1);
+    get(loud[0], 20);
+    cr_assert(loud[0]->paused);
+    rig_hang_up(rig, loud[0]);
+    cr_assert(loud[0]->paused);
+}
+
 Test(replica_turns, an_inbox_of_expensive_reads_does_not_starve_queued_writes)
 {
     rig->config.slice_units = 40;
