@@ -161,6 +161,16 @@ static inline bool frames_must_wait(const struct replica *r)
              may_read_after_removal(r));
 }
 
+/* Returns true if the connection has been sent a watch event of a transaction
+ * that may have further events. No reply may carry that transaction's zxid yet:
+ * if the connection broke, the client would restore its watches from that zxid
+ * and never receive the remaining events. */
+static inline bool conn_awaits_events(const struct replica *r,
+                                      const struct conn *conn)
+{
+    return r->delivery.active && conn->zxid_sent == r->delivery.zxid;
+}
+
 /* Returns true if this server must not accept clients while it is the leader
  * (leaderServes=no). */
 static inline bool leader_rejects_clients(const struct replica *r)

@@ -127,7 +127,7 @@ struct conn {
      * ID, it identifies the connection to the leader. It is 0 if the leader
      * does not know the session. */
     uint64_t attachment;
-    zxid_t zxid_sent; /* The highest zxid sent in a reply header. */
+    zxid_t zxid_sent; /* The highest zxid sent in a reply or event. */
     /* The highest zxid that the client saw on earlier connections of its
      * session. */
     zxid_t zxid_seen;

@@ -130,6 +130,10 @@ void replies_flush(struct replica *r, struct conn *conn)
     if (conn->replies == NULL) {
         return;
     }
+    if (conn_awaits_events(r, conn)) {
+        conn_defer_reads(r, conn);
+        return;
+    }
     while (reply_queue_head(conn->replies, &head) &&
            head.type != REPLY_QUEUE_WAITING) {
         if (head.type == REPLY_QUEUE_REPLY) {
@@ -209,7 +213,7 @@ void replies_complete_request(struct replica *r, uint64_t origin_request,
     count_reply(r, conn, wait->op, wait->xid, wait->received_ms);
     if (reply_queue_head(conn->replies, &head) &&
         head.type == REPLY_QUEUE_WAITING &&
-        head.origin_request == origin_request) {
+        head.origin_request == origin_request && !conn_awaits_events(r, conn)) {
         reply_send(r, conn, reply);
         reply_queue_pop(conn->replies);
     } else {

@@ -53,9 +53,14 @@ void reply_reject_oversized(struct replica *r, struct conn *conn, size_t size,
 
 /* Returns the zxid to put in a reply header, which is never lower than one sent
  * before. An event can overtake a reply with a lower zxid, and clients
- * overwrite their last seen zxid with every header. */
-static zxid_t monotonic_reply_zxid(struct conn *conn, zxid_t zxid)
+ * overwrite their last seen zxid with every positive one. Returns 0 between the
+ * events of a transaction, when only pings are answered. */
+static zxid_t monotonic_reply_zxid(const struct replica *r, struct conn *conn,
+                                   zxid_t zxid)
 {
+    if (conn_awaits_events(r, conn)) {
+        return 0;
+    }
     if (zxid > conn->zxid_sent) {
         conn->zxid_sent = zxid;
     }
@@ -72,7 +77,7 @@ void reply_send(struct replica *r, struct conn *conn,
         reply_reject_oversized(r, conn, size, reply);
         size = client_reply_size(reply);
     }
-    reply->zxid = monotonic_reply_zxid(conn, reply->zxid);
+    reply->zxid = monotonic_reply_zxid(r, conn, reply->zxid);
     packet = packet_alloc(r, size);
     client_reply_write(reply, packet);
     packet_send(r, conn, slice_make(packet, size));
@@ -97,8 +102,9 @@ struct blob *reply_encode_blob(struct replica *r, struct conn *conn,
 static void send_with_monotonic_zxid(struct replica *r, struct conn *conn,
                                      uint8_t *packet, size_t size)
 {
-    bytes_store64(packet + ZXID_AT,
-                  monotonic_reply_zxid(conn, bytes_load64(packet + ZXID_AT)));
+    bytes_store64(
+        packet + ZXID_AT,
+        monotonic_reply_zxid(r, conn, bytes_load64(packet + ZXID_AT)));
     packet_send(r, conn, slice_make(packet, size));
 }
 

@@ -99,6 +99,19 @@ enum frame_outcome history_query_start(struct replica *r, struct conn *conn,
     return FRAME_DEFERRED;
 }
 
+/* Sends the reply to a query, or queues it until the connection has been sent
+ * all events of the transaction that is being applied. */
+static void send_or_queue_reply(struct replica *r, struct conn *conn,
+                                struct slice packet)
+{
+    if (conn_awaits_events(r, conn)) {
+        reply_queue_push_reply(conn_reply_queue(r, conn), blob_copy(packet));
+        conn_defer_reads(r, conn);
+    } else {
+        reply_send_packet(r, conn, packet);
+    }
+}
+
 void history_query_complete(struct replica *r, struct conn *conn,
                             struct slice packet)
 {
@@ -113,11 +126,15 @@ void history_query_complete(struct replica *r, struct conn *conn,
         return;
     }
     if (packet.len > r->config.reply_size_max) {
+        struct blob *error;
+
         r->reading = (struct slice){NULL, 0};
         reply_reject_oversized(r, conn, packet.len, &reply);
-        reply_send(r, conn, &reply);
+        error = reply_encode_blob(r, conn, &reply);
+        send_or_queue_reply(r, conn, blob_bytes(error));
+        blob_unref(error);
     } else {
-        reply_send_packet(r, conn, packet);
+        send_or_queue_reply(r, conn, packet);
     }
     /* Count the reply with zero latency, because slow history queries would
      * distort the server's statistics. */

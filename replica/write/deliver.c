@@ -130,8 +130,8 @@ static bool send_event_to_watchers(struct replica *r,
                                    d->conn_at <=
                                        watch_fired_one_shot_count(r->watches));
         } else {
-            /* Raise the connection's zxid now, because a ping reply may be sent
-             * before the transaction's remaining events. */
+            /* Record the event's zxid, so that no later reply has a lower one
+             * and conn_awaits_events() holds back the replies. */
             if (d->zxid > conn->zxid_sent) {
                 conn->zxid_sent = d->zxid;
             }

@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "proto/find.h"
+#include "proto/history.h"
 #include "replica/replica_internal.h"
 #include "tests/unit/replica/rig.h"
 
@@ -13,14 +14,20 @@
 static struct rig rig;
 static struct test_client *client, *other;
 
-static void begin(void)
+static void begin_with_administrators(struct slice administrators)
 {
     rig_init(&rig);
+    rig.config.administrators = administrators;
     rig.config.frame_size_max = 8 * 1024 * 1024;
     rig_serve(&rig);
     client = rig_connect(&rig);
     other = rig_connect(&rig);
     client->quiet = true;
+}
+
+static void begin(void)
+{
+    begin_with_administrators((struct slice){0});
 }
 
 static void end(void)
@@ -103,26 +110,90 @@ Test(replica_slices, questions_take_a_tenth_of_the_time)
     cr_assert_eq(client->asked_count, 0);
 }
 
-/* Clients take what they have seen from every header, and say it when they
- * connect again: to another server, perhaps, that has not seen the event. */
-Test(replica_slices, no_ping_is_older_than_the_events_before_it)
+/* Prepares a transaction with 20,000 events for the other client. */
+static void watch_many_ephemerals(void)
 {
     fill("", 20000, ZK_EPHEMERAL);
     rig_pass(&rig, 1500);
     rig_ask(&rig, other, request_type(ZK_OP_ADD_WATCH, "/", 1));
     buf_clear(&other->text);
     other->quiet = true;
-    rig_send(&rig, client, request_plain(ZK_OP_CLOSE_SESSION));
-    rig_disk(&rig);
+}
+
+/* Applies that transaction until the first of its events have been sent. */
+static void send_first_events(void)
+{
     while (other->events == 0) {
         rig_continue(&rig);
     }
-    cr_assert(replica_has_work(rig.replica));
+    cr_assert_lt(other->events, 20000);
+}
+
+/* Clients record the last positive zxid of a header. After a lower zxid than
+ * that of the events, a client could reconnect to a server that has not applied
+ * the transaction. After the same zxid, it would miss the remaining events. */
+Test(replica_slices, a_ping_between_the_events_of_a_transaction_has_no_zxid)
+{
+    watch_many_ephemerals();
+    rig_send(&rig, client, request_plain(ZK_OP_CLOSE_SESSION));
+    rig_disk(&rig);
+    send_first_events();
+    other->quiet = false;
+    rig_send(&rig, other, request_plain(ZK_OP_PING));
+    rig_expect(other, "-2 ping z0\n");
+    other->quiet = true;
+    rig_settle(&rig);
     other->quiet = false;
     rig_send(&rig, other, request_plain(ZK_OP_PING));
     rig_expect(other, "-2 ping z20003\n");
-    other->quiet = true;
-    rig_settle(&rig);
+}
+
+/* Checks that the other client's pending request is answered after the last
+ * event, and with the transaction's zxid. */
+static void expect_reply_after_events(void)
+{
+    while (other->events < 20000) {
+        cr_assert_eq(other->asked_count, 1);
+        rig_continue(&rig);
+    }
+    (void)go_on();
+    cr_assert_eq(other->asked_count, 0);
+    cr_assert_eq(zxid_counter(other->zxid), 20003);
+}
+
+Test(replica_slices, a_history_reply_waits_for_the_events_of_a_transaction)
+{
+    struct client_reply reply = {.xid = 2, .op = ZK_OP_HISTORY};
+    struct buf packet = {0};
+
+    watch_many_ephemerals();
+    rig_ask(&rig, other,
+            (struct client_request){.op = ZK_OP_HISTORY,
+                                    .history = {.question = ZK_HISTORY_LOG,
+                                                .path = SLICE_LITERAL("/")}});
+    rig_send(&rig, client, request_plain(ZK_OP_CLOSE_SESSION));
+    rig_disk(&rig);
+    send_first_events();
+    client_reply_write(&reply, buf_extend(&packet, client_reply_size(&reply)));
+    rig_step(&rig, &(struct replica_input){.type = REPLICA_HISTORY_ANSWER,
+                                           .conn_id = other->conn_id,
+                                           .frame = buf_bytes(&packet)});
+    buf_deinit(&packet);
+    expect_reply_after_events();
+}
+
+Test(replica_slices, a_backup_reply_waits_for_the_events_of_a_transaction)
+{
+    end();
+    begin_with_administrators(SLICE_LITERAL("ip:127.0.0.1\n"));
+    watch_many_ephemerals();
+    rig_send(&rig, client, request_plain(ZK_OP_CLOSE_SESSION));
+    rig_send(&rig, other,
+             (struct client_request){.op = ZK_OP_BACKUP, .backup.number = 1});
+    rig_disk(&rig);
+    send_first_events();
+    cr_assert(rig_disk(&rig));
+    expect_reply_after_events();
 }
 
 /* Caches watch the data and the children of a node: a delete sends a connection
