@@ -357,12 +357,11 @@ Test(replica_limits, the_reply_size_limit_does_not_prevent_a_backup)
     rig.config.administrators = SLICE_LITERAL("ip:127.0.0.1\n");
     client = serve();
     rig_make(&rig, client, "/a", "1");
-    buf_clear(&client->text);
-    rig_send(&rig, client,
-             (struct client_request){.op = ZK_OP_BACKUP, .backup.number = 1});
     rig_pass(&rig, 2000);
-    cr_assert_eq(client->asked_count, 0);
-    buf_append(&client->text, slice_make("", 1));
-    cr_assert_not_null(strstr((const char *)client->text.data, "backup"));
-    cr_assert_null(strstr((const char *)client->text.data, "marshalling"));
+    buf_clear(&client->text);
+    rig.bytes_max = 0;
+    rig_ask(&rig, client,
+            (struct client_request){.op = ZK_OP_BACKUP, .backup.number = 1});
+    rig_expect(client, "2 backup z2\n");
+    cr_assert_gt(rig.bytes_max, rig.config.reply_size_max);
 }
