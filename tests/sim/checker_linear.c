@@ -177,8 +177,9 @@ void linear_handshake(struct clients *clients, struct client *client,
     session = model_session(clients->model, response->session_id);
     /* A read-only server may still show the state before a recovery closed the
      * sessions that had survived. */
-    if ((client->outlives || client->lost) && client->session_id != 0 &&
-        !(client->read_only && session != NULL)) {
+    if (client->session_id != 0 &&
+        (client->outlives ||
+         (client->lost && !(client->read_only && session != NULL)))) {
         sim_fail(clients->sim,
                  "Outlived: client %u resumes 0x%llx where less is known than "
                  "it has seen",
@@ -232,7 +233,7 @@ void linear_header(struct clients *clients, struct client *client,
     zxid_t zxid = header->zxid;
 
     if (header->xid == ZK_XID_PING && zxid == 0) {
-        return; /* as before the first other reply */
+        return; /* Clients do not record this zxid. */
     }
     if (zxid < client->zxid || zxid < client->passed) {
         sim_fail(clients->sim,
@@ -256,17 +257,13 @@ void linear_header(struct clients *clients, struct client *client,
     }
     client->before =
         client->zxid > client->passed ? client->zxid : client->passed;
+    watches_header(clients, client, zxid);
     if (header->xid == ZK_XID_PING) {
-        /* A ping may be answered between the events of one transaction. */
-        if (zxid != client->watches.current) {
-            watches_header(clients, client, zxid);
-        }
         client->passed = zxid;
         if (client->notes_pings) {
             client->zxid_process = zxid;
         }
     } else {
-        watches_header(clients, client, zxid);
         client->zxid = zxid;
         client->zxid_process = zxid;
     }

@@ -241,6 +241,7 @@ static enum zk_code check_ephemerals(struct read *read, struct slice prefix,
     const struct model_session *session =
         model_session(view->model, view->session_id);
     uint64_t sum = 0;
+    size_t count = 0;
 
     if (slice_trim(prefix).len == 0) {
         prefix.len = 0;
@@ -254,12 +255,14 @@ static enum zk_code check_ephemerals(struct read *read, struct slice prefix,
             slice_starts_with(path, prefix) &&
             model_fences_allow(view, path, ZK_PERM_READ)) {
             sum += model_hash(path);
+            count++;
             read->size += LENGTH_SIZE + path.len;
         }
     }
     read->differs =
         reply != NULL &&
-        hash_names(reply->names.names, reply->names.names_count) != sum;
+        (reply->names.names_count != count ||
+         hash_names(reply->names.names, reply->names.names_count) != sum);
     return ZK_OK;
 }
 

@@ -14,9 +14,8 @@
 /* The simulator's leader never has this many transactions that it has proposed
  * but not applied. */
 #define IN_FLIGHT_MAX 2000
-#define NAME_SIZE_MAX                                      \
-    320 /* an upper bound for a name in a list of children \
-         */
+/* An upper bound for the size of a name in a list of children. */
+#define NAME_SIZE_MAX 320
 
 /* A znode as the earlier operations of the request have left it. */
 struct draft {
@@ -104,6 +103,7 @@ static void charge_subtree(struct write *w, struct slice path, int64_t count,
     const struct model_state *limits = model_view_state(
         view, join(w, MODEL_QUOTA_ROOT, path, "/zookeeper_limits"));
     struct charge *charge = w->charges;
+    int64_t count_max, bytes_max;
     const char *text;
 
     if (limits->value == NULL) {
@@ -122,16 +122,19 @@ static void charge_subtree(struct write *w, struct slice path, int64_t count,
     text = (const char *)join(w, "",
                               slice_make(limits->value, limits->data_len), "")
                .ptr;
-    if (!exceeds(used->subtree_count, charge->count,
-                 parse_limit(text, "countHardLimit=")) &&
-        !exceeds(used->subtree_bytes, charge->bytes,
-                 parse_limit(text, "byteHardLimit="))) {
+    count_max = parse_limit(text, "countHardLimit=");
+    bytes_max = parse_limit(text, "byteHardLimit=");
+    if (!exceeds(used->subtree_count, charge->count, count_max) &&
+        !exceeds(used->subtree_bytes, charge->bytes, bytes_max)) {
         charge->over_since = NONE;
     } else if (charge->over_since == NONE) {
         charge->over_since = w->index;
     }
-    /* The leader counts an expired znode until its deletion is applied. */
-    if (used->expired != 0 &&
+    /* The leader counts an expired znode until its deletion is applied. That
+     * matters only if the request increases a total that has a hard limit. */
+    if (((count_max >= 0 && charge->count > 0) ||
+         (bytes_max >= 0 && charge->bytes > 0)) &&
+        used->expired != 0 &&
         model_txns_upto(view->model, view->zxid) <
             model_txns_upto(view->model, used->expired) + IN_FLIGHT_MAX) {
         w->outcome->may_exceed_quota = true;

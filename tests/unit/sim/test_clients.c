@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 
 #include "base/bytes.h"
+#include "tests/sim/request_fields.h"
 #include "tests/unit/sim/rig.h"
 
 #define SESSION UINT64_C(0x0100000100000001)
@@ -505,4 +506,32 @@ Test(sim_clients, a_quota_error_without_a_quota_is_found)
     client_submit(rig.clients, 0, "set /a y");
     answer_code(1, ZK_OP_SET_DATA, Z(2), ZK_QUOTA_EXCEEDED);
     cr_assert(rig_found(&rig, "Refused"));
+}
+
+Test(sim_clients, a_ping_between_the_events_of_a_transaction_is_found)
+{
+    struct txn set_and_create[] = {
+        {.op = ZK_OP_SET_DATA,
+         .request_op = ZK_OP_SET_DATA,
+         .set_data = {SLICE_LITERAL("/a"), SLICE_LITERAL("y"), 1}},
+        {.op = ZK_OP_CREATE,
+         .request_op = ZK_OP_CREATE,
+         .create = {SLICE_LITERAL("/a/b"), SLICE_LITERAL("z"), 0, 1,
+                    &gen_open_acl, 1}}};
+
+    client_submit(rig.clients, 0, "get /a w");
+    answer_data(1, Z(2), "x");
+    client_submit(rig.clients, 0, "exists /a/b w");
+    answer_code(2, ZK_OP_EXISTS, Z(2), ZK_NO_NODE);
+    rig_commit(&rig, Z(3),
+               rig_txn(&rig, &(struct txn){.op = ZK_OP_MULTI,
+                                           .request_op = ZK_OP_MULTI,
+                                           .multi = {set_and_create, 2}}));
+    tell(ZK_EVENT_DATA_CHANGED, Z(3));
+    client_submit(rig.clients, 0, "ping");
+    answer_code(ZK_XID_PING, ZK_OP_PING, 0, ZK_OK);
+    cr_assert_str_empty(rig.sim.finding);
+    client_submit(rig.clients, 0, "ping");
+    answer_code(ZK_XID_PING, ZK_OP_PING, Z(3), ZK_OK);
+    cr_assert(rig_found(&rig, "Watches"));
 }
