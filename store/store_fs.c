@@ -256,13 +256,16 @@ int file_sync_dir(struct store_fs *fs, const char *path)
     return err;
 }
 
+/* Reports only the errors of a failed write. A directory outside the store may
+ * be unreadable, or on a file system that cannot sync directories, and file
+ * systems and sandboxes use many different error codes for that. */
 static int sync_ancestor(struct store_fs *fs, const char *path)
 {
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     int err = 0;
 
-    if ((fd < 0 || fsync(fd) != 0) && errno != EACCES && errno != EPERM &&
-        errno != EINVAL && errno != EROFS && errno != ENOTSUP) {
+    if ((fd < 0 || fsync(fd) != 0) &&
+        (errno == EIO || errno == ENOSPC || errno == EDQUOT)) {
         err = store_fs_report_errno(fs, "sync", path);
     }
     if (fd >= 0) {
