@@ -153,7 +153,7 @@ void chapter_path(const char *dir, uint64_t number, char *path)
 int chapters_list(const char *dir, struct chapter_head **heads, size_t *count)
 {
     DIR *listing = opendir(dir);
-    int failed = 0;
+    int error = 0;
     size_t capacity = 0;
     const char *name;
 
@@ -175,16 +175,17 @@ int chapters_list(const char *dir, struct chapter_head **heads, size_t *count)
         } else if (err == ERR_CORRUPT) {
             chapter_remove_leftovers(path);
         } else {
-            failed = err;
+            error = errno;
         }
     }
     if (errno != 0 && errno != ENOENT) {
-        failed = ERR_IO; /* The directory could not be opened or read. */
+        error = errno; /* The directory could not be opened or read. */
     }
     if (*count > 0) {
         qsort(*heads, *count, sizeof(**heads), compare_heads);
     }
-    return failed;
+    errno = error;
+    return error != 0 ? ERR_IO : 0;
 }
 
 /* Returns the zxid in the name of the newest retained segment of this log's
@@ -243,15 +244,23 @@ void chapters_init(struct chapters *chapters, const char *data_dir,
     store_fs_join_path(chapters->log_dir, log_dir, CHAPTERS_DIR);
 }
 
-void chapters_open(struct chapters *chapters, const struct state *state,
-                   const struct log *log, uint64_t data_reserve,
-                   uint64_t log_reserve)
+int chapters_open(struct chapters *chapters, const struct state *state,
+                  const struct log *log, uint64_t data_reserve,
+                  uint64_t log_reserve)
 {
     const struct chapter_head *last = NULL;
     struct chapter_head *heads;
     size_t count;
+    int err = chapters_list(chapters->data_dir, &heads, &count);
 
-    if (chapters_list(chapters->data_dir, &heads, &count) == 0 && count > 0) {
+    /* Do not delete the history after an I/O error, which may be temporary. */
+    if (err != 0 && errno == EIO) {
+        err = store_fs_report_errno(log->fs, "read directory",
+                                    chapters->data_dir);
+        mem_free(heads);
+        return err;
+    }
+    if (err == 0 && count > 0) {
         last = &heads[count - 1];
     }
     /* Check that the history belongs to this data. Either the log's salt or the
@@ -278,6 +287,7 @@ void chapters_open(struct chapters *chapters, const struct state *state,
     atomic_store(&chapters->wanted, last == NULL || !history_continues_into_log(
                                                         chapters, last, log));
     mem_free(heads);
+    return 0;
 }
 
 /* Publishes the size of the tree and the space needed for a merge to the

@@ -110,10 +110,11 @@ void chapters_init(struct chapters *chapters, const char *data_dir,
                    const char *log_dir);
 /* Enables the retention of files. Deletes the existing history if it belongs to
  * other data or is ahead of the log. A zeroed struct that is never opened
- * retains nothing. */
-void chapters_open(struct chapters *chapters, const struct state *state,
-                   const struct log *log, uint64_t data_reserve,
-                   uint64_t log_reserve);
+ * retains nothing. Returns ERR_IO if an I/O error interrupts the listing of the
+ * chapters. */
+int chapters_open(struct chapters *chapters, const struct state *state,
+                  const struct log *log, uint64_t data_reserve,
+                  uint64_t log_reserve);
 /* Publishes the checkpoint's size to the history thread, and requests a new
  * chapter if the current chapter's log has reached chapter_bytes. Must not be
  * called while a checkpoint operation is running. */
@@ -135,8 +136,8 @@ void chapters_retain_segment(struct chapters *chapters, const char *path,
 /* ---- Functions that both the disk thread and the history thread call. */
 
 /* Lists the chapters in a history directory, oldest first, and deletes chapters
- * that have no valid head file. Returns ERR_IO if the list may be incomplete.
- * The caller must free *heads. */
+ * that have no valid head file. Returns ERR_IO and sets errno if the list may
+ * be incomplete. The caller must free *heads. */
 int chapters_list(const char *dir, struct chapter_head **heads, size_t *count);
 void chapter_path(const char *dir, uint64_t number, char *path);
 /* Returns true if this errno from open() indicates a temporary shortage of

@@ -367,9 +367,12 @@ int store_open(const struct store_options *options, struct store **store,
     made->checkpoint.fs = &made->checkpoint_fs;
     made->log.chapters = &made->chapters;
     if (options->history) {
-        chapters_open(&made->chapters, &made->state, &made->log,
-                      made->reserves[0].size,
-                      made->reserves[made->dirs_count - 1].size);
+        err = chapters_open(&made->chapters, &made->state, &made->log,
+                            made->reserves[0].size,
+                            made->reserves[made->dirs_count - 1].size);
+        if (err != 0) {
+            return store_abort_open(made, err, error, error_size);
+        }
         store_begin_chapter_if_due(made);
     }
     fill_durable_state(made);

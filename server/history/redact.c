@@ -567,12 +567,12 @@ static bool search_store_for_redacted_values(const struct redactor *redactor,
     struct eraser *eraser;
     bool has;
 
-    if (live == NULL) {
+    if (live == NULL ||
+        !checkpoint_dir_path(retention->fs, live->head.generation, dir)) {
         return true;
     }
     eraser = eraser_create(redactor, retention, &live->head);
     eraser->marks = marks;
-    checkpoint_dir_path(retention->fs, live->head.generation, dir);
     has = erase_values_in_checkpoint(eraser, dir, false) != 0 || eraser->found;
     for (size_t i = 0; i < retention->segments.count && !has; i++) {
         const struct known_segment *segment = &retention->segments.items[i];

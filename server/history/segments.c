@@ -27,11 +27,11 @@ static int compare_segments(const void *a, const void *b)
     return (int)right->retained - (int)left->retained;
 }
 
+/* Returns false if an error may have hidden some segments. */
 static bool list_segments_in_dir(struct segments *segments, bool retained)
 {
     DIR *listing =
         opendir(retained ? segments->retained_dir : segments->live_dir);
-    bool listed = listing != NULL || errno == ENOENT;
     struct known_segment found = {.retained = retained};
     const char *name;
 
@@ -42,7 +42,7 @@ static bool list_segments_in_dir(struct segments *segments, bool retained)
             segments->items[segments->count++] = found;
         }
     }
-    return listed;
+    return errno == 0 || errno == ENOENT;
 }
 
 /* Lists the segments in both directories, and removes duplicates. The active

@@ -84,13 +84,26 @@ static int list_files_with_prefix(const char *dir, const char *prefix,
                        errno_text(errno));
         return ERR_IO;
     }
-    /* NOLINTNEXTLINE(concurrency-mt-unsafe): nobody else reads this dir */
-    while ((entry = readdir(listing)) != NULL) {
+    for (;;) {
+        errno = 0;
+        /* NOLINTNEXTLINE(concurrency-mt-unsafe): nobody else reads this dir */
+        entry = readdir(listing);
+        if (entry == NULL) {
+            break;
+        }
         if (parse_file_zxid(entry->d_name, prefix, &zxid)) {
             *names = mem_grow(*names, &capacity, *count + 1, sizeof(**names));
             (*names)[(*count)++] = (struct apache_name){
                 text_printf("%s/%s", dir, entry->d_name), zxid};
         }
+    }
+    /* Fail after an incomplete listing, because nothing else would reveal that
+     * the newest log is missing. */
+    if (errno != 0) {
+        (void)snprintf(text, APACHE_TEXT_SIZE, "%s: %s", dir,
+                       errno_text(errno));
+        (void)closedir(listing);
+        return ERR_IO;
     }
     (void)closedir(listing);
     if (*count > 0) {

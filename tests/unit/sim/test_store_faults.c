@@ -1,10 +1,14 @@
-/* Regression tests for storage faults that store/ must survive. */
+/* Regression tests for storage faults that store/ and the other readers of data
+ * directories must survive. */
 #include <criterion/criterion.h>
+#include <fcntl.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/err.h"
+#include "server/history/segments.h"
+#include "server/import/files/directory.h"
 #include "store/archive.h"
 #include "store/store_internal.h"
 #include "tests/sim/simfs.h"
@@ -274,4 +278,50 @@ Test(store_faults, an_io_error_at_startup_loses_nothing)
             cr_assert_eq(restart(), E1 + 9, "call %u", call);
         }
     }
+}
+
+Test(store_faults, a_failed_listing_at_startup_does_not_delete_the_history)
+{
+    bool fired = true;
+
+    for (unsigned call = 0; fired; call++) {
+        create_disk(call);
+        options.history = true;
+        (void)restart();
+        cr_assert_eq(replace_with_snapshot(E1 + 1), 0);
+        kill_process();
+        set_trap(SIMFS_EIO, SIMFS_LIST, call);
+        (void)store_open(&options, &store, error, sizeof(error));
+        fired = !simfs_has_trap(fs);
+        (void)restart();
+        cr_assert(chapter_has_head(DATA_DIR "/history/2"), "call %u", call);
+    }
+}
+
+Test(store_faults, the_history_reports_a_failed_listing_of_the_segments)
+{
+    struct segments segments = {.live_dir = DATA_DIR,
+                                .retained_dir = DATA_DIR "/history"};
+
+    create_log(1, 5);
+    set_trap(SIMFS_EIO, SIMFS_LIST, 1);
+    cr_assert_eq(segments_list(&segments), ERR_IO);
+    cr_assert_eq(segments_list(&segments), 0);
+    cr_assert_eq(segments.count, 2);
+    segments_deinit(&segments);
+}
+
+Test(store_faults, an_import_reports_a_failed_listing_of_zookeeper_files)
+{
+    struct apache_directory directory;
+    char text[APACHE_TEXT_SIZE];
+
+    create_disk(1);
+    cr_assert_eq(close(open(SIMFS_ROOT "/log.1", O_WRONLY | O_CREAT, 0600)), 0);
+    set_trap(SIMFS_EIO, SIMFS_LIST, 1);
+    cr_assert_eq(apache_directory_read(SIMFS_ROOT, NULL, &directory, text),
+                 ERR_IO);
+    cr_assert_eq(apache_directory_read(SIMFS_ROOT, NULL, &directory, text), 0);
+    cr_assert_eq(directory.logs_count, 1);
+    apache_directory_deinit(&directory);
 }
