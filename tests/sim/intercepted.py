@@ -18,7 +18,7 @@ NOT_SIMULATED = re.compile(
 HARMLESS = re.compile(
     r'(__isoc\d\d_|__)?(bcmp|mem(chr|cmp|cpy|move|set)|qsort|snprintf|sscanf|'
     r'str(chr|cmp|cpy|len|ncmp|rchr|spn|str|tol|toul|toull))(_chk)?|'
-    r'__errno_location|__stack_chk_\w+|__cxa_\w+')
+    r'__errno_location|__stack_chk_\w+|__cxa_\w+|__(a|t|ub)san_\w+')
 
 
 def symbols(path: str, *options: str) -> List[Tuple[str, str]]:
