@@ -6,10 +6,11 @@ AM_CPPFLAGS = $(corral_includes) -D_GNU_SOURCE $(CORRAL_FORTIFY) \
 	$(EVENT_CFLAGS) $(PROTOBUF_C_CFLAGS) $(SSL_CFLAGS) $(ZLIB_CFLAGS)
 # These flags apply to every object, whereas the strict warnings do not apply to
 # tests or generated code.
-corral_code_cflags = $(CORRAL_CODE) $(CORRAL_SANITIZE) $(CORRAL_COVERAGE) \
-	$(CORRAL_FUZZ)
+corral_code_cflags = $(CORRAL_CODE) $(CORRAL_HARDEN_CFLAGS) \
+	$(CORRAL_SANITIZE) $(CORRAL_COVERAGE) $(CORRAL_FUZZ)
 AM_CFLAGS = $(corral_code_cflags) $(CORRAL_WARNINGS) $(CORRAL_WERROR)
-AM_LDFLAGS = $(CORRAL_SANITIZE) $(CORRAL_COVERAGE) $(CORRAL_NO_LTO)
+corral_ldflags = $(CORRAL_HARDEN_LDFLAGS) $(CORRAL_SANITIZE) $(CORRAL_COVERAGE)
+AM_LDFLAGS = $(corral_ldflags) $(CORRAL_NO_LTO)
 test_cflags = $(corral_code_cflags) -Wall -Wextra $(CORRAL_WERROR) \
 	$(CRITERION_CFLAGS)
 

@@ -70,8 +70,7 @@ CORRAL_CHECK_CFLAGS([CORRAL_WARNINGS], [ \
     -Wformat=2 -Wimplicit-fallthrough -Wnull-dereference -Wdouble-promotion \
     -Wlogical-op -Wduplicated-cond -Wduplicated-branches])
 CORRAL_CHECK_CFLAGS([CORRAL_CODE], [ \
-    -std=c11 -fno-common -fno-strict-aliasing -fno-omit-frame-pointer \
-    -fstack-protector-strong])
+    -std=c11 -fno-common -fno-strict-aliasing -fno-omit-frame-pointer])
 AS_IF([test "x$enable_werror" = xyes], [CORRAL_WERROR=-Werror])
 AC_SUBST([CORRAL_WERROR])
 
@@ -80,7 +79,8 @@ AS_IF([test -n "$enable_sanitize" && test "x$enable_sanitize" != xno], [
     sanitized=yes], [sanitized=no])
 AS_IF([test "x$enable_coverage" = xyes], [CORRAL_COVERAGE="--coverage"])
 AS_IF([test "x$sanitized" = xno && test "x$enable_coverage" != xyes],
-    [CORRAL_FORTIFY="-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2"])
+    [fortify=yes], [fortify=no])
+CORRAL_HARDENING([$fortify])
 # Only corrald uses link-time optimization. The objects also contain regular
 # code ("fat" objects), so that other programs link quickly without it. Clang
 # does not support such objects.
@@ -101,7 +101,6 @@ AC_SUBST([CORRAL_LTO])
 AC_SUBST([CORRAL_NO_LTO])
 AC_SUBST([CORRAL_SANITIZE])
 AC_SUBST([CORRAL_COVERAGE])
-AC_SUBST([CORRAL_FORTIFY])
 AM_CONDITIONAL([SANITIZED], [test "x$sanitized" = xyes])
 AM_CONDITIONAL([SANITIZE_THREAD],
     [AS_CASE([$enable_sanitize], [*thread*], [true], [false])])

@@ -71,7 +71,7 @@ dist_man_MANS += docs/man/corrald.8
 endif
 corrald_SOURCES = server/main.c
 corrald_LDADD = $(server_libs)
-corrald_LDFLAGS = $(CORRAL_SANITIZE) $(CORRAL_COVERAGE) $(CORRAL_LTO)
+corrald_LDFLAGS = $(corral_ldflags) $(CORRAL_LTO)
 # Automake distributes a conditional man page only if the condition is true.
 EXTRA_DIST += server/README docs/man/corrald.8
 EXTRA_DIST += server/log/README server/maintenance/README server/process/README

@@ -17,7 +17,8 @@ for lib in base proto proto/apache zab znode session replica; do
     # layers.
     nm -A "$archive" 2>/dev/null |
         grep -v -E '(clock|log|check|portable|text_file)\.o:|pb-c\.o:' >"$build/purity.tmp"
-    if grep -E " U ($banned)\$" "$build/purity.tmp"; then
+    # With _FORTIFY_SOURCE, the names can also be __read_chk, __open_2 and so on.
+    if grep -E " U (__)?($banned)(_chk|_2)?\$" "$build/purity.tmp"; then
         echo "$lib/: calls into the world"
         failed=1
     fi

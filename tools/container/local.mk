@@ -21,5 +21,5 @@ corral_container_SOURCES = \
 	tools/container/program.c tools/container/program.h \
 	tools/container/volumes.c tools/container/volumes.h
 corral_container_LDADD = tools/container/libcontainer.a $(server_libs)
-corral_container_LDFLAGS = $(CORRAL_SANITIZE) $(CORRAL_COVERAGE) $(CORRAL_LTO)
+corral_container_LDFLAGS = $(corral_ldflags) $(CORRAL_LTO)
 EXTRA_DIST += tools/container/.clang-tidy tools/container/README tools/container/image.py
