@@ -253,8 +253,8 @@ int chapters_open(struct chapters *chapters, const struct state *state,
     size_t count;
     int err = chapters_list(chapters->data_dir, &heads, &count);
 
-    /* Do not delete the history after an I/O error, which may be temporary. */
-    if (err != 0 && errno == EIO) {
+    /* Do not delete the history after an error that may be temporary. */
+    if (err != 0 && (errno == EIO || chapters_error_is_transient(errno))) {
         err = store_fs_report_errno(log->fs, "read directory",
                                     chapters->data_dir);
         mem_free(heads);

@@ -110,8 +110,8 @@ void chapters_init(struct chapters *chapters, const char *data_dir,
                    const char *log_dir);
 /* Enables the retention of files. Deletes the existing history if it belongs to
  * other data or is ahead of the log. A zeroed struct that is never opened
- * retains nothing. Returns ERR_IO if an I/O error interrupts the listing of the
- * chapters. */
+ * retains nothing. Returns ERR_IO if an I/O error or a shortage of resources
+ * interrupts the listing of the chapters. */
 int chapters_open(struct chapters *chapters, const struct state *state,
                   const struct log *log, uint64_t data_reserve,
                   uint64_t log_reserve);
