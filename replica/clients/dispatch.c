@@ -4,9 +4,9 @@
 #include "replica/replica_internal.h"
 
 /* Replies to a ping immediately, even ahead of earlier requests. A reply that
- * overtakes others carries zxid 0, because old C clients record any positive
- * zxid as seen, and their next setWatches would then miss the changes before
- * it. */
+ * overtakes others only repeats the highest zxid already sent, because old C
+ * clients record any positive zxid as seen. With a newer zxid, their next
+ * setWatches would miss the changes before it. */
 void client_reply_to_ping(struct replica *r, struct conn *conn)
 {
     bool passes = !conn_reply_queue_is_empty(conn) || !list_empty(&conn->inbox);
