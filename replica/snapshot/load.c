@@ -12,6 +12,8 @@
  * lookup would otherwise miss the CPU cache. */
 #define EXPECTED_AHEAD 8
 
+#define SCRATCH_SIZE ((size_t)4 * 1024)
+
 /* Returns the czxid of /zookeeper/config, which is the zxid at which the tree
  * was last restored from a backup (see restore.c). */
 static zxid_t last_restore_zxid(const struct replica *r)
@@ -51,7 +53,8 @@ void load_begin(struct replica *r)
     session_load_begin(r->sessions);
 }
 
-static int load_entry(struct replica *r, const struct record_entry *entry)
+static int load_entry(struct replica *r, const struct record_entry *entry,
+                      struct arena *scratch)
 {
     struct znode_record znode;
     struct session_record session;
@@ -62,7 +65,7 @@ static int load_entry(struct replica *r, const struct record_entry *entry)
     }
     switch (entry->key.ptr[0]) {
         case 'n':
-            err = record_get_znode(entry, r->arena, &znode);
+            err = record_get_znode(entry, scratch, &znode);
             return err != 0 ? err : tree_load(r->tree, &znode);
         case 's':
             err = record_get_session(entry, &session);
@@ -88,6 +91,9 @@ void load_chunk(struct replica *r, struct blob *payload)
 {
     struct slice list = blob_bytes(payload);
     struct slice ahead = list;
+    /* Do not use the step's arena, which would accumulate the decoded ACL of
+     * every znode in every chunk that the step loads. */
+    struct arena *scratch = arena_create(SCRATCH_SIZE);
     struct record_entry entry, later;
     int err;
 
@@ -101,11 +107,13 @@ void load_chunk(struct replica *r, struct blob *payload)
         if (record_next(&ahead, &later) == 0) {
             tree_prefetch(r->tree, slice_after(later.key, 1));
         }
-        err = load_entry(r, &entry);
+        arena_reset(scratch);
+        err = load_entry(r, &entry, scratch);
         if (err != 0) {
             break;
         }
     }
+    arena_destroy(scratch);
     if (err != ERR_NOT_FOUND) {
         replica_fatal(
             r, "reason=\"checkpoint is corrupt: cannot load a record: %s\"",
