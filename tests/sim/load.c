@@ -1,7 +1,9 @@
 /* Runs the heavy and the light client of a load seed (see load.h).
  *
  * The load consists of phases. The first phase fills a directory, and each
- * later phase sends a random mix of requests on new connections. */
+ * later phase sends a random mix of requests on new connections. In a
+ * contention phase, all connections read and modify that directory with small
+ * requests, so that long reads and writes often have to wait for each other. */
 #include "tests/sim/load.h"
 
 #include <string.h>
@@ -12,6 +14,7 @@
 #include "proto/frame.h"
 #include "replica/costs.h"
 #include "tests/sim/load_requests.h"
+#include "tests/sim/load_traps.h"
 #include "tests/sim/sim_internal.h"
 
 #define SEEDS_PER_LOAD_SEED 16
@@ -38,6 +41,7 @@
 #define STEP_NS_MAX ((uint64_t)20 * 1000000)
 
 #define PIPELINE_MAX 500
+#define CONTENDER_PIPELINE_MAX 4
 #define BURST_MAX 8
 #define SESSION_TIMEOUT_MS 8000
 #define LIGHT_PATH "/light"
@@ -73,6 +77,7 @@ struct load {
     struct prng prng;
     struct gen_source source;
     struct load_requests requests;
+    struct load_traps *traps;
     struct arena *arena;
     struct buf output;
     struct load_conn conns[CONNS];
@@ -80,6 +85,7 @@ struct load {
 
     unsigned phase; /* 0 before the first phase. */
     uint64_t phase_end_us, phase_units;
+    bool phase_has_traps;
     bool finished;
     uint64_t busy_until_ns[SIM_SERVERS_MAX + 1];
 };
@@ -152,6 +158,7 @@ struct load *load_create(struct sim *sim, struct replica_config *config)
         config->checkpoint_records = 10000;
     }
     sim->bytes_per_ms = 1000000;
+    load->traps = load_traps_create(sim, &load->prng, LIGHT_CONNS, HEAVY_CONNS);
     load->arena = arena_create(65536);
     load->directory = (unsigned)below(load, LOAD_DIRECTORIES);
     load->light_count = (unsigned)min_size(LIGHT_CONNS, sim->servers_count);
@@ -175,6 +182,7 @@ void load_destroy(struct load *load)
     }
     buf_deinit(&load->output);
     arena_destroy(load->arena);
+    mem_free(load->traps);
     mem_free(load);
 }
 
@@ -190,6 +198,9 @@ void load_note_step(struct load *load, unsigned server, uint64_t units,
     *until_ns = (*until_ns > now_ns ? *until_ns : now_ns) +
                 (ns < STEP_NS_MAX ? ns : STEP_NS_MAX);
     load->phase_units += 1 + units + moved_bytes / MOVED_BYTES_PER_UNIT;
+    if (load->phase_has_traps) {
+        load_traps_note_step(load->traps, server);
+    }
 }
 
 uint64_t load_busy_us(const struct load *load, unsigned server)
@@ -346,6 +357,19 @@ static void plan_heavy_conn(struct load *load, struct load_conn *conn,
     wake_in(load, conn, below(load, SIM_MS));
 }
 
+/* Plans a connection of a contention phase. Its pipeline is short, because a
+ * server does not propose a write that follows several unanswered long
+ * reads. */
+static void plan_contender(struct load *load, struct load_conn *conn,
+                           unsigned server)
+{
+    conn->server = server;
+    load_stream_init_contender(&load->requests, &conn->stream, load->directory);
+    conn->lifetime_us = 0;
+    conn->pipeline = 1 + (size_t)below(load, CONTENDER_PIPELINE_MAX);
+    wake_in(load, conn, below(load, SIM_MS));
+}
+
 /* ---- Phases */
 
 static unsigned random_server(struct load *load)
@@ -359,17 +383,24 @@ static void begin_phase(struct load *load)
     unsigned target =
         leader != 0 && below(load, 2) == 0 ? leader : random_server(load);
     bool uniform = below(load, 3) == 0;
+    bool contention = load->phase > 0 && below(load, 3) == 0;
     struct load_conn *heavy = &load->conns[LIGHT_CONNS];
 
     load->phase++;
     load->phase_units = 0;
+    load->phase_has_traps = load->phase > 1 && below(load, 4) != 0;
     load->phase_end_us =
         load->sim->now_us + (load->phase == 1 ? FILL_US : PHASE_US);
     load->heavy_count =
         load->phase == 1 ? 1 : 1 + (unsigned)below(load, HEAVY_CONNS);
     for (unsigned i = 0; i < load->heavy_count; i++) {
-        plan_heavy_conn(load, &heavy[i],
-                        below(load, 8) == 0 ? random_server(load) : target);
+        unsigned server = below(load, 8) == 0 ? random_server(load) : target;
+
+        if (contention) {
+            plan_contender(load, &heavy[i], server);
+            continue;
+        }
+        plan_heavy_conn(load, &heavy[i], server);
         if (uniform) {
             heavy[i].stream = heavy[0].stream;
         }

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/array_size.h"
 #include "replica/costs.h"
 
 /* The real limits, which are divided by the scale. */
@@ -103,6 +104,15 @@ void load_stream_init(struct load_requests *load, struct load_stream *stream,
             stream->kinds |= 1U << choose(load, KINDS_COUNT);
         }
     }
+}
+
+void load_stream_init_contender(struct load_requests *load,
+                                struct load_stream *stream, unsigned directory)
+{
+    *stream =
+        (struct load_stream){.directory = directory,
+                             .contends = true,
+                             .write_percent = 25 * (unsigned)choose(load, 5)};
 }
 
 /* ---- Fields */
@@ -391,6 +401,35 @@ static void make_read(struct load_requests *load,
     }
 }
 
+/* Generates a read of the directory, the deletion of a random child, or the
+ * creation of the child that the previous request deleted. */
+static void make_contending(struct load_requests *load,
+                            struct load_stream *stream, struct arena *arena,
+                            struct client_request *request)
+{
+    /* Pages are preferred, because they are long reads in small directories
+     * too. */
+    static const enum kind reads[] = {KIND_LIST, KIND_PAGE, KIND_PAGE,
+                                      KIND_SCAN};
+    struct load_series *series = &stream->series;
+
+    if (series->op == ZK_OP_DELETE) {
+        series->op = ZK_OP_CREATE;
+        series->next--;
+    } else if (choose(load, 100) < stream->write_percent) {
+        *series =
+            (struct load_series){.op = ZK_OP_DELETE,
+                                 .batch = choose_batch(load, stream, true),
+                                 .acl_entries = 1};
+        series->next = choose(load, series->batch->count);
+    } else {
+        make_read(load, stream, reads[choose(load, ARRAY_SIZE(reads))], arena,
+                  request);
+        return;
+    }
+    next_op(load, stream, arena, request);
+}
+
 /* Generates the first requests of a connection, which authenticate it and
  * create the directories above and including its own. Returns false once they
  * have all been sent. */
@@ -426,6 +465,10 @@ size_t load_stream_next(struct load_requests *load, struct load_stream *stream,
     size_t kind;
 
     if (make_preamble(load, stream, stream->sent++, arena, request)) {
+        return client_request_size(request);
+    }
+    if (stream->contends) {
+        make_contending(load, stream, arena, request);
         return client_request_size(request);
     }
     if (stream->series.next < stream->series.count) {

@@ -49,6 +49,10 @@ struct load_stream {
     uint32_t kinds; /* The kinds of requests to choose from, one bit each. */
     unsigned directory;
     struct load_series series; /* In progress while next is below count. */
+    /* True if the stream only reads its directory and replaces single children.
+     * write_percent is the proportion of replacements. */
+    bool contends;
+    unsigned write_percent;
 };
 
 /* Reduces the budget and the size limits of a server to the scale. */
@@ -63,6 +67,11 @@ size_t load_choose_size(struct load_requests *load, size_t max);
  * ACLs. */
 void load_stream_init(struct load_requests *load, struct load_stream *stream,
                       unsigned directory, bool fills);
+/* Initializes a stream that contends with others for one directory, like a
+ * client of a lock or a queue: it alternates at random between reading the
+ * directory and replacing one child. */
+void load_stream_init_contender(struct load_requests *load,
+                                struct load_stream *stream, unsigned directory);
 /* Generates the next request, which points into the arena. The caller must set
  * the xid. Returns the approximate size of the request, including the IDs that
  * the server will add to its ACL. */

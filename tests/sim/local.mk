@@ -36,6 +36,7 @@ tests_sim_libsim_a_SOURCES = \
 	tests/sim/members_model.c tests/sim/members_model.h \
 	tests/sim/load.c tests/sim/load.h \
 	tests/sim/load_requests.c tests/sim/load_requests.h \
+	tests/sim/load_traps.c tests/sim/load_traps.h \
 	tests/sim/meter.c tests/sim/meter.h tests/sim/meter_wrap.c \
 	tests/sim/mirror.c tests/sim/mirror.h \
 	tests/sim/model.c tests/sim/model.h tests/sim/model_internal.h \
