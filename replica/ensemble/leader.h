@@ -190,6 +190,9 @@ void learner_queue_send_replies(struct replica *r, uint64_t number,
  * checkpoints include it. Takes ownership of payload, which is NULL if there is
  * no record. */
 void members_record_set(struct replica *r, zxid_t zxid, struct blob *payload);
+/* Derives r->standalone from the last applied membership record, or from the
+ * configuration if there is no record. */
+void members_update_standalone(struct replica *r);
 int members_record_load(struct replica *r, const struct record_entry *entry);
 /* Emits REPLICA_MEMBERS and refreshes the accepted operator digests after the
  * member table has changed. */

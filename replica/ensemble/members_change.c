@@ -62,6 +62,20 @@ static bool has_unreachable_address(struct replica *r,
     return member != NULL;
 }
 
+/* Returns true if a request must be validated as on a standalone server. This
+ * is already the case while the FINAL record that leaves a single member is
+ * committed but not yet applied, because the request is ordered after it. */
+static bool is_standalone_for_request(struct replica *r)
+{
+    struct member_list now;
+
+    if (!r->members.joint || !zab_can_change_members(r->zab)) {
+        return r->standalone;
+    }
+    members_get_current(r, &now);
+    return members_are_standalone(r, now.count);
+}
+
 /* ---- reconfig ---- */
 
 /* Returns true if the line's server number is too high for Corral. ZooKeeper
@@ -235,7 +249,7 @@ void members_handle_reconfig(struct replica *r, const struct origin *origin,
     members_get_current(r, &now);
     if (!r->config.reconfig) {
         code = ZK_RECONFIG_DISABLED;
-    } else if (r->standalone && r->config.standalone_enabled) {
+    } else if (r->config.standalone_enabled && is_standalone_for_request(r)) {
         code = ZK_UNIMPLEMENTED;
     } else if (!zab_can_change_members(r->zab)) {
         code = ZK_RECONFIG_IN_PROGRESS;
@@ -378,7 +392,7 @@ static enum zk_code apply_server_list(struct replica *r,
                    members_find(next, member.id) == NULL) {
             return ZK_NO_NODE;
         } else {
-            if (member.id == r->self_id && r->standalone) {
+            if (member.id == r->self_id && is_standalone_for_request(r)) {
                 /* A standalone server always becomes a voter. */
                 members_text_set_role(&member, false, r->arena);
             }

@@ -3,6 +3,19 @@
 #include "proto/members.h"
 #include "replica/replica_internal.h"
 
+void members_update_standalone(struct replica *r)
+{
+    struct blob *payload = r->members.record.payload;
+    struct members members;
+
+    if (payload == NULL) {
+        r->standalone = members_are_standalone(r, r->config.zab.members_count);
+    } else if (members_decode(blob_bytes(payload), r->arena, &members) == 0) {
+        r->standalone = !members_are_joint(&members) &&
+                        members_are_standalone(r, members.now.count);
+    }
+}
+
 void members_record_set(struct replica *r, zxid_t zxid, struct blob *payload)
 {
     struct members members;
@@ -14,8 +27,7 @@ void members_record_set(struct replica *r, zxid_t zxid, struct blob *payload)
     if (payload != NULL &&
         members_decode(blob_bytes(payload), r->arena, &members) == 0) {
         r->members.joint = members_are_joint(&members);
-        r->standalone =
-            !r->members.joint && members_are_standalone(r, members.now.count);
+        members_update_standalone(r);
         r->members.removed =
             !r->members.joint && members_find(&members.now, r->self_id) == NULL;
     }

@@ -62,6 +62,8 @@ static void start_leading(struct replica *r)
     r->role.leading = true;
     r->role.leading_since_ms = r->now_ms;
     r->role.leader_id = r->self_id;
+    /* A JOINT record that ended standalone mode may have been discarded. */
+    members_update_standalone(r);
     if (leader_rejects_clients(r)) {
         close_clients(r);
     }

@@ -209,6 +209,44 @@ Test(replica_members_change, only_one_change_of_a_version_is_accepted)
                        buf_text(&other->text));
 }
 
+/* The leader may have committed the removal without having applied it. */
+Test(replica_members_change, reconfig_is_rejected_right_after_the_last_removal)
+{
+    struct client_request removal = {
+        .op = ZK_OP_MEMBERS, .members = {ZK_MEMBERS_REMOVE, given("2"), ANY}};
+    struct client_request addition = {
+        .op = ZK_OP_RECONFIG,
+        .reconfig = {.joining = given("3=c:1:2;3"), .config_id = ANY}};
+    struct client_request sets[50];
+    struct test_client *other;
+
+    for (size_t i = 0; i < 50; i++) {
+        sets[i] = request_set("/a", "x", -1);
+    }
+    rig.config.slice_units = 16;
+    rig.config.standalone_enabled = true;
+    serve();
+    become_super();
+    other = rig_connect(&rig);
+    rig_ask(&rig, other, request_auth("digest", "super:test"));
+    rig_make(&rig, client, "/a", "");
+    cr_assert_eq(change(ZK_MEMBERS_ADD, "2=b:1:2:observer;3"), ZK_OK);
+
+    rig_send(&rig, client, removal);
+    rig_send(&rig, client, request_multi(ZK_OP_MULTI, sets, 50));
+    rig_send(&rig, client, request_multi(ZK_OP_MULTI, sets, 50));
+    run_without_disk();
+    cr_assert(rig_disk(&rig)); /* commits the JOINT record */
+    run_without_disk();
+    while (rig_disk(&rig)) {
+        /* The FINAL record is committed, and waits for the multis. */
+    }
+    buf_clear(&other->text);
+    rig_ask(&rig, other, addition);
+    cr_assert_not_null(strstr(buf_text(&other->text), " -6\n"), "%s",
+                       buf_text(&other->text));
+}
+
 /* Observers from this number on, beside the voter. */
 static int reconfig_to(unsigned from, unsigned count)
 {
@@ -359,6 +397,33 @@ Test(replica_members_change, who_is_left_alone_records_that_a_session_moves)
     rig_resume(&rig, client);
     rig_settle(&rig);
     cr_expect_eq(rig_view(&rig).zxid, zxid_make(2, 1));
+}
+
+/* The only voter discards a JOINT record that the new voter never confirms. */
+Test(replica_members_change, a_failed_addition_restores_standalone_mode)
+{
+    struct peers peers;
+
+    peers_init(&peers, 1, 2, 0);
+    configure(&peers.rig.config);
+    peers.rig.config.standalone_enabled = true;
+    peers.rig.config.members_text = given("server.1=a:1:2\nserver.2=b:1:2");
+    peers.version = PEER_VERSION_MEMBERS;
+    peers.peer[2].data = 21;
+    peers_lead(&peers);
+    client = rig_connect(&peers.rig);
+    rig_ask(&peers.rig, client, request_auth("digest", "super:test"));
+    ask_leader(&peers, ZK_MEMBERS_REMOVE, "2");
+    cr_assert(rig_view(&peers.rig).standalone);
+
+    peers_mute(&peers, true);
+    add(&peers, "2=b:1:2");
+    cr_assert_not(rig_view(&peers.rig).standalone);
+    peers_cut(&peers, 2);
+    peers_pass(&peers, 20000);
+    cr_assert(peers.rig.serving);
+    cr_expect(rig_view(&peers.rig).standalone);
+    peers_finish(&peers);
 }
 
 /* Else a machine that was replaced would have its vote again. */
