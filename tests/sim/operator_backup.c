@@ -243,10 +243,13 @@ static void request_part(struct task *task, task_step *on_reply)
         task->zxid_min = task->zxid;
     }
     if (!task->is_final && task_draw(task, 16) == 0) {
-        task->step++;
+        /* Skip a part. In place of part 1, request part 0, because the server
+         * may still have the previous backup, in which part 2 comes next. */
+        request.backup.number = task->step == 0 ? 0 : (int32_t)task->step + 2;
         task->expect_code = ZK_BAD_ARGUMENTS;
+    } else {
+        request.backup.number = (int32_t)++task->step;
     }
-    request.backup.number = (int32_t)++task->step;
     task_send(task, &request, on_reply);
 }
 
