@@ -8,15 +8,18 @@
 #include "zab/zab_internal.h"
 
 /* Returns true if the peer is an observer connected to one of our followers.
- * This is inferred from its VOTE, because it has no quorum link to us. */
+ * This is inferred from its VOTE, because it has no quorum link to us. If the
+ * peer is synchronized with us directly, the VOTE is outdated, and may even
+ * come from a previous machine with the same server ID. */
 static bool observes_through_follower(const struct zab *zab,
                                       const struct zab_peer *peer)
 {
     size_t feeder = zab_member_index(zab, peer->vote.candidate);
+    uint64_t synced = zab_synced_learners(zab);
 
     return !peer->voter && peer->known && peer->vote.state == PEER_FOLLOWING &&
-           feeder != SIZE_MAX &&
-           (zab_synced_learners(zab) & zab_bit(feeder)) != 0;
+           feeder != SIZE_MAX && (synced & zab_bit(feeder)) != 0 &&
+           (synced & zab_bit((size_t)(peer - zab->peers))) == 0;
 }
 
 bool zab_get_learner_status(const struct zab *zab, size_t index,

@@ -426,6 +426,29 @@ Test(replica_members_change, a_failed_addition_restores_standalone_mode)
     peers_finish(&peers);
 }
 
+/* The election link to the previous machine can outlive that machine. */
+Test(replica_members_change, a_promotion_ignores_the_previous_machines_vote)
+{
+    struct peer_msg vote;
+    struct peers peers;
+
+    lead(&peers);
+    add(&peers, "3=c:1:2:observer");
+    rig_expect(client, "1 members z4\n");
+    vote = peers.last[PEER_VOTE];
+    vote.vote.state = PEER_FOLLOWING;
+    vote.vote.candidate = 2;
+    vote.vote.data = 33;
+    rig_step(&peers.rig, &(struct replica_input){.type = REPLICA_PEER_MESSAGE,
+                                                 .peer_id = 3,
+                                                 .link = PEER_LINK_ELECTION,
+                                                 .message = &vote});
+    add(&peers, "3=c:1:2");
+    rig_expect(client, "2 members z6\n");
+    cr_expect_eq(named(&peers, 3).data, 31);
+    peers_finish(&peers);
+}
+
 /* Else a machine that was replaced would have its vote again. */
 Test(replica_members_change, zookeepers_lists_leave_the_data_named)
 {
