@@ -143,6 +143,13 @@ int run_write_end_temporary(struct run_writer *writer, struct run **run)
     if (err != 0) {
         return err;
     }
+    /* The removal must succeed, because the next temporary run uses the same
+     * name and would otherwise overwrite this run. */
+    err = file_unlink(writer->fs, writer->path);
+    if (err != 0) {
+        (void)close(fd); /* Nothing was written, so ignore errors. */
+        return err;
+    }
     *run = MEM_NEW(struct run);
     **run = (struct run){.refs = 1,
                          .fd = fd,
@@ -150,6 +157,8 @@ int run_write_end_temporary(struct run_writer *writer, struct run **run)
                          .size = writer->at,
                          .records = writer->records,
                          .path = mem_copy_text(writer->path)};
+    (void)close(writer->fd); /* Later reads verify the checksums. */
+    writer->fd = -1;
     run_write_discard(writer);
     return 0;
 }

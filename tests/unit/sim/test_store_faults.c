@@ -256,6 +256,22 @@ Test(store_faults, corruption_before_an_empty_last_segment_is_detected)
     cr_assert_eq(try_restart(), ERR_CORRUPT);
 }
 
+/* If the store continued, the next spill file would overwrite this one. */
+Test(store_faults, a_spill_file_that_cannot_be_removed_stops_the_store)
+{
+    struct buf list = {0};
+
+    create_log(1, 1);
+    store->checkpoint.spill_bytes = 1;
+    record_delete_znode(&list, SLICE_LITERAL("/a"));
+    set_trap(SIMFS_EIO, SIMFS_REMOVE, 0);
+    cr_assert_eq(checkpoint_write_part(&store->checkpoint, buf_bytes(&list)),
+                 ERR_IO);
+    cr_assert_not_null(strstr(store_failure(store), "delta.0.new"));
+    buf_deinit(&list);
+    cr_assert_eq(restart(), E1 + 1);
+}
+
 /* Fails each system call of a start in turn. The error must neither hide files
  * nor cause a quarantine. */
 Test(store_faults, an_io_error_at_startup_loses_nothing)
