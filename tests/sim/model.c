@@ -316,7 +316,8 @@ struct model_node *model_create_node(struct model *model, struct slice path,
                                   .owner = owner,
                                   .acl = model->open_acl,
                                   .value = SLICE_LITERAL("").ptr,
-                                  .expired = state->expired};
+                                  .expired = state->expired,
+                                  .children_closed = state->children_closed};
     node->sequence_seen = 0;
     if (kind == ZK_NODE_CONTAINER || kind == ZK_NODE_TTL) {
         list_push_back(&model->expirable, &node->in_expirable);
@@ -343,8 +344,9 @@ void model_delete_node(struct model *model, struct model_node *node)
     model_quotas_change(&model->quotas, node->base.path, -1, -bytes,
                         (struct slice){0});
     state = model_change(model, node);
-    *state =
-        (struct model_state){.zxid = model->zxid, .expired = state->expired};
+    *state = (struct model_state){.zxid = model->zxid,
+                                  .expired = state->expired,
+                                  .children_closed = state->children_closed};
     list_remove(&node->in_expirable);
     if (node->parent != NULL) {
         state = model_change(model, node->parent);

@@ -48,6 +48,9 @@ struct model_state {
     /* The last zxid at which a znode in the subtree expired or was deleted with
      * its session. This field remains set after the znode is deleted. */
     zxid_t expired;
+    /* The number of children that were ever deleted with their session. This
+     * field also remains set after the znode is deleted. */
+    uint32_t children_closed;
 };
 
 /* A path that exists or has existed. It is valid as long as the model. */

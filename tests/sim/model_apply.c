@@ -126,6 +126,7 @@ static const char *delete_znode(struct model *model, struct slice path,
         model_find_owner(model, state->owner)
             ->session.ephemerals[node->ephemeral_index]
             .deleted = model->zxid;
+        model_change(model, node->parent)->children_closed += expires;
     }
     /* The ACL of a znode that defines a subtree ACL applies to the subtree. */
     add_event(model, ZK_EVENT_DELETED, node,

@@ -216,13 +216,34 @@ static bool has_too_many_ephemerals(const struct write *w)
     return count >= max;
 }
 
-static bool has_too_many_children(const struct write *w,
+/* Returns the number of children that were deleted with their session so
+ * recently that the leader may not have applied the deletion. */
+static uint32_t count_closing_children(const struct model_view *view,
+                                       struct slice path)
+{
+    size_t count = model_txns_upto(view->model, view->zxid);
+    uint32_t closed = model_at(view->model, path, view->zxid)->children_closed;
+    zxid_t applied;
+
+    if (closed == 0 || count <= IN_FLIGHT_MAX) {
+        return closed;
+    }
+    applied = model_txn(view->model, count - IN_FLIGHT_MAX - 1)->zxid;
+    return closed - model_at(view->model, path, applied)->children_closed;
+}
+
+static bool has_too_many_children(const struct write *w, struct slice path,
                                   const struct model_state *parent)
 {
     const struct sim_features *features = w->view->features;
 
     if (features->children_bytes_max != 0 &&
         (parent->sequence + 2) * NAME_SIZE_MAX > features->children_bytes_max) {
+        w->outcome->may_exceed_quota = true;
+    }
+    if (features->children_max != 0 &&
+        parent->children_count + count_closing_children(w->view, path) >=
+            features->children_max) {
         w->outcome->may_exceed_quota = true;
     }
     return features->children_max != 0 &&
@@ -379,7 +400,7 @@ static enum zk_code create(struct write *w,
         return ZK_NO_CHILDREN_FOR_EPHEMERALS;
     }
     if ((ephemeral && has_too_many_ephemerals(w)) ||
-        has_too_many_children(w, parent)) {
+        has_too_many_children(w, path_parent(path), parent)) {
         return ZK_QUOTA_EXCEEDED;
     }
     *node = (struct model_state){.exists = true,
