@@ -235,14 +235,15 @@ static bool is_alone(const struct checker *c, unsigned server)
     return voters == 1 && !members_are_joint(members);
 }
 
-/* An elected leader commits nothing before a quorum has made its epoch
- * current. */
+/* An elected leader commits nothing before a quorum has made its epoch current.
+ * `led` is true if the server was the established leader when the step began,
+ * because a leader can commit and then step down within one step. */
 static void told_more(struct checker *c, unsigned server,
-                      const struct checker_view *view)
+                      const struct checker_view *view, bool led)
 {
     if (view->committed > runs_last(&c->committed) &&
         view->leader_id == c->servers[server].identity.number &&
-        view->role != ZAB_LEADING && !is_alone(c, server) &&
+        view->role != ZAB_LEADING && !led && !is_alone(c, server) &&
         !checker_log_is_tentative(c, view->committed)) {
         sim_fail(c->sim, "Leadership: server %u commits 0x%llx before it leads",
                  server, (unsigned long long)view->committed);
@@ -363,12 +364,13 @@ void checker_look(struct checker *c, unsigned server,
                   const struct replica_effect *effects, size_t count)
 {
     struct server *s = &c->servers[server];
+    bool led = s->role == ZAB_LEADING && s->epoch == view->epoch;
 
     if (view->role != s->role || view->epoch != s->epoch) {
         role_changed(c, server, view, input);
     }
     if (view->committed > s->told) {
-        told_more(c, server, view);
+        told_more(c, server, view, led);
     }
     if (view->role == ZAB_LEADING) {
         checker_session_input(c, server, view, input);

@@ -80,6 +80,21 @@ Test(sim_checkers, commits_of_one_that_does_not_lead_yet_are_found)
     cr_assert(rig_found(&rig, "Leadership"));
 }
 
+Test(sim_checkers, a_leader_may_commit_only_in_the_step_that_ends_its_role)
+{
+    rig_lead(&rig, 1, 1);
+    rig_log(&rig, 1, Z(1, 1), rig_session(&rig, SESSION), 3);
+    rig_log(&rig, 1, Z(1, 2), rig_create(&rig, SESSION, 1, "/a", "x"), 3);
+    rig.views[1].role = ZAB_LOOKING;
+    rig.views[1].leader_id = 1;
+    rig.views[1].committed = Z(1, 1);
+    rig_step(&rig, 1, true);
+    cr_assert_str_empty(rig.sim.finding);
+    rig.views[1].committed = Z(1, 2);
+    rig_step(&rig, 1, true);
+    cr_assert(rig_found(&rig, "Leadership"));
+}
+
 Test(sim_checkers, following_an_epoch_below_the_promise_is_found)
 {
     rig_lead(&rig, 1, 1);
