@@ -186,19 +186,10 @@ static bool has_taken_up(const void *question, unsigned server, bool wiped)
 bool checker_log_apply(struct checker *c, zxid_t zxid,
                        const struct entry *entry, struct txn *txn)
 {
-    const struct model_session *session;
     const char *wrong;
 
     arena_reset(c->arena);
     CHECK(txn_decode(blob_bytes(entry->payload), c->arena, txn) == 0);
-    /* A membership change completes even if the session that requested it has
-     * been closed since the JOINT record. */
-    session = model_session(c->model, txn->session_id);
-    if (txn->request_op == ZK_OP_RECONFIG && session != NULL &&
-        session->closed != 0) {
-        txn->session_id = 0;
-        txn->origin_request = 0;
-    }
     if (entry->tree != NULL) {
         model_restore(c->model, zxid, entry->tree);
         return true;

@@ -275,7 +275,10 @@ static const char *check_session(struct model *model, const struct txn *txn)
         return wrong_session(model, txn->session_id,
                              "belongs to an unknown session");
     }
-    if (session != NULL && session->closed != 0) {
+    /* A membership change completes even if the session that requested it has
+     * been closed since the JOINT record. */
+    if (session != NULL && session->closed != 0 &&
+        txn->request_op != ZK_OP_RECONFIG) {
         return wrong_session(model, txn->session_id,
                              "belongs to a closed session");
     }
