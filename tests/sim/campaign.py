@@ -158,7 +158,13 @@ def main() -> int:
     parts = [Part(mode, first + index * SEEDS_PER_PART)
              for index, mode in enumerate(modes)]
     with concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
-        list(pool.map(run, parts))
+        futures = [pool.submit(run, part) for part in parts]
+        # Wake up regularly, because only the main thread runs signal handlers,
+        # and a signal that reaches another thread does not interrupt its wait.
+        while concurrent.futures.wait(futures, timeout=0.2).not_done:
+            pass
+        for future in futures:
+            future.result()
     for mode in MODES:
         print_total(mode.name, [part for part in parts if part.mode is mode])
     print_total('total', parts)
