@@ -256,7 +256,8 @@ static int scan_segment(struct log *log, size_t index, struct log_walk *walk)
         return err;
     }
     if (index + 1 == log->count) {
-        file_drop_cache(walk->fd); /* Its last sync may have failed. */
+        /* The last sync of this segment may have failed. */
+        file_drop_cache(walk->fd);
     }
     walk->window = before.window;
     walk->salt = log->salt;

@@ -506,8 +506,8 @@ static void dispatch_input(struct zab *zab, const struct zab_input *input,
 }
 
 /* Starts a new election if the oracle has just made this server a quorum by
- * itself while it is establishing its leadership. It would otherwise wait
- * forever for the other voter's reply. */
+ * itself while the server is establishing leadership. The server would
+ * otherwise wait forever for the other voter's reply. */
 static void reelect_if_left_alone(struct zab *zab, bool was_alone,
                                   struct zab_effects *effects)
 {

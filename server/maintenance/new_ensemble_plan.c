@@ -1,7 +1,7 @@
 /* The data gets a new cluster id and a membership record in which this server
  * is the only voter. The other servers remain in the record as observers. This
- * server therefore keeps connecting to them, and any that comes back learns
- * that its ensemble has been replaced (server/peers/hello.c).
+ * server therefore keeps connecting to them, and any server that comes back
+ * learns that its ensemble has been replaced (server/peers/hello.c).
  *
  * All sessions are closed, because any session may have lost an ephemeral
  * znode, and its client would otherwise still believe that it holds a lock. */

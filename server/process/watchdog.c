@@ -28,8 +28,9 @@
 /* A disk thread that has consumed CPU time of at least 1/WORK_SHARE of the
  * watchdog timeout is considered to be making progress. */
 #define WORK_SHARE 25
-/* Counted work is progress only during this many timeouts of one wake-up. An
- * endless loop that charges its budget is thus reported one timeout later. */
+/* Within one wake-up, work charged to the budget counts as progress for at most
+ * this many timeout periods. An endless loop that keeps charging work is
+ * therefore reported one period after this limit. */
 #define WORKING_TIMEOUTS_MAX 9
 /* The number of fields from the state to utime in /proc/PID/stat. */
 #define STATE_TO_UTIME 11

@@ -17,7 +17,7 @@
 #define LENGTH_PREFIX 4
 #define STATES_KEPT 64
 
-/* An event that has not reached its end of a link yet. */
+/* An event that is queued for delivery at one end of a link. */
 struct link_event {
     enum replica_input_type type;
     /* The connection that the event belongs to, or 0 for a failure to

@@ -36,8 +36,9 @@ void ensemble_input(struct ensemble *ensemble, unsigned id,
                     struct replica_input input);
 
 /* Each of these functions runs one step of the server, and returns false if
- * there was nothing to do. They continue its waiting work, complete a disk
- * operation, and deliver the next event on its links to another server. */
+ * there was nothing to do. They respectively continue pending work, complete a
+ * disk operation, and deliver the next event queued on a link with server
+ * `from`. */
 bool ensemble_continue(struct ensemble *ensemble, unsigned id);
 bool ensemble_complete_disk_op(struct ensemble *ensemble, unsigned id);
 bool ensemble_deliver(struct ensemble *ensemble, unsigned id, unsigned from);
@@ -47,7 +48,8 @@ bool ensemble_run_round(struct ensemble *ensemble);
 /* Advances the time by a number of ticks, and restores the election links. */
 void ensemble_tick(struct ensemble *ensemble, uint32_t ticks);
 
-/* Terminates the server. Its first `kept` waiting disk operations complete. */
+/* Terminates the server. The first `kept` pending disk operations still
+ * complete. */
 void ensemble_crash(struct ensemble *ensemble, unsigned id, size_t kept);
 /* Starts the server, unless it is running. */
 void ensemble_start(struct ensemble *ensemble, unsigned id);

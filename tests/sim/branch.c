@@ -61,7 +61,8 @@ static bool reach(struct observer *observer, struct campaign *campaign,
                campaign->seed_events * rarity->budget_percent;
 }
 
-/* Records a mark that has just increased, and its pairs with recent marks. */
+/* Records a mark that has just increased, both alone and paired with each
+ * recent mark. */
 static bool reach_mark(struct observer *observer, struct campaign *campaign,
                        const struct sim *sim, size_t mark)
 {
@@ -107,9 +108,10 @@ bool branch_observe(struct observer *observer, struct campaign *campaign,
     return rare;
 }
 
-/* The new numbers do not depend on the old ones, so a branch keeps its meaning
- * when shrinking removes earlier faults. Clients keep their generators, but
- * their requests meet different schedules, delays and faults. */
+/* The new random numbers do not depend on the old ones, so a branch uses the
+ * same numbers even when shrinking removes earlier faults. Clients keep their
+ * generators, but their requests meet different schedules, delays and
+ * faults. */
 void branch_enter(struct sim *sim, struct branch_point point)
 {
     struct prng seeds;

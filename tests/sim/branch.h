@@ -29,11 +29,12 @@ struct branch_path {
     } points[BRANCH_DEPTH_MAX];
 };
 
-/* What a campaign has seen so far. All its processes share this memory. */
+/* What a campaign has seen so far. All processes in the campaign share this
+ * memory. */
 struct campaign {
     uint64_t seeds, seed_events;
     uint64_t branches, branch_events;
-    /* The number of runs that reached each state, indexed by its hash. */
+    /* The number of runs that reached each state, indexed by state hash. */
     uint32_t runs[STATES_MAX];
 };
 

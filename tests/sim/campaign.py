@@ -76,7 +76,7 @@ class Interruption:
 
 @dataclasses.dataclass
 class Part:
-    """The work of one process at a time, with its own range of seeds."""
+    """A separate range of seeds, run by one process at a time."""
 
     mode: Mode
     first_seed: int
@@ -160,7 +160,8 @@ def main() -> int:
     with concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
         futures = [pool.submit(run, part) for part in parts]
         # Wake up regularly, because only the main thread runs signal handlers,
-        # and a signal that reaches another thread does not interrupt its wait.
+        # and a signal that reaches another thread does not wake the main
+        # thread.
         while concurrent.futures.wait(futures, timeout=0.2).not_done:
             pass
         for future in futures:

@@ -89,7 +89,8 @@ bool sim_is_member(const struct sim *sim, unsigned id)
 {
     const struct members *members = checker_members(sim->checker);
 
-    /* A member without a data id is the machine that answers to its number. */
+    /* A member without a data ID is identified with the machine that currently
+     * uses that server number. */
     if (change_machine(sim, sim->servers[id].number) != id &&
         !sim->options.clients_idle) {
         const struct member *member =

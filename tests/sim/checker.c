@@ -235,9 +235,9 @@ static bool is_alone(const struct checker *c, unsigned server)
     return voters == 1 && !members_are_joint(members);
 }
 
-/* An elected leader commits nothing before a quorum has made its epoch current.
- * `led` is true if the server was the established leader when the step began,
- * because a leader can commit and then step down within one step. */
+/* An elected leader commits nothing until a quorum has made that leader's epoch
+ * current. `led` is true if the server was the established leader when the step
+ * began, because a leader can commit and then step down within one step. */
 static void told_more(struct checker *c, unsigned server,
                       const struct checker_view *view, bool led)
 {

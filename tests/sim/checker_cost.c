@@ -28,8 +28,8 @@
 #define RECORD_BYTES ((size_t)128)
 /* An empty server, and the chunks that its arenas keep for reuse. */
 #define FIXED_BYTES (2 * MB)
-/* The factor by which a decoded request, with its transaction and its result,
- * can exceed its encoded size. */
+/* The maximum size of a decoded request, including the transaction and the
+ * result, as a multiple of the encoded request size. */
 #define DECODED_FACTOR 48
 /* The same factor for requests and transactions that wait in a queue. It covers
  * the leader's record of pending changes. */

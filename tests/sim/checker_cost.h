@@ -6,15 +6,16 @@
  * work that a meter (meter.h) has measured, so that a missing charge does not
  * hide a long step.
  *
- * Memory: the server has allocated at most twice the largest size that its tree
- * has had, plus the buffers and queues that its limits allow. */
+ * Memory: the server has allocated at most twice the peak size of the data
+ * tree, plus the buffers and queues that the configured limits allow. */
 #ifndef CORRAL_TESTS_SIM_CHECKER_COST_H
 #define CORRAL_TESTS_SIM_CHECKER_COST_H
 
 #include "replica/replica.h"
 #include "tests/sim/meter.h"
 
-/* A zeroed checker is valid. It must not move while its replica exists. */
+/* A zeroed checker is valid. The checker must not be moved while the replica
+ * that it checks exists. */
 struct cost_checker {
     struct meter meter;
     /* The work of the last step, in the units of base/budget.h. Only `counted`

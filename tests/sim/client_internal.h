@@ -247,7 +247,8 @@ void send_ping(struct clients *clients, struct client *client);
 void send_close(struct clients *clients, struct client *client);
 
 /* ---- client_auth.c: authentication */
-/* Resets the IDs for a new connection, and sends its first credentials. */
+/* Resets the IDs for a new connection, and sends the client's initial
+ * credentials. */
 void auth_begin(struct clients *clients, struct client *client);
 /* Sends an auth packet or a SASL token, unless its effect on a pending read
  * would be unpredictable. */
@@ -305,7 +306,8 @@ struct watch *watches_add(struct watches *watches, struct slice path);
 void watches_drop_unused(struct watches *watches);
 void watches_clear(struct watches *watches);
 void watches_deinit(struct watches *watches);
-/* Returns the kinds of watches that report an event on their own path. */
+/* Returns the kinds of watches that fire when an event of this type occurs on
+ * the watched path itself. */
 unsigned watches_triggered_by(enum zk_event_type type);
 /* Saves the watches of a connection that has been lost. */
 void watches_save(struct clients *clients, struct client *client);

@@ -29,7 +29,8 @@ HEADER = """\
 # run that found a bug, add it by hand with a line "found: DESCRIPTION".
 """
 USAGE_ERROR = 2
-# The time for which each seed is tried with faults, and its shorter versions.
+# Each seed runs with faults for the first of these durations. The others
+# are the durations of the shorter candidates derived from that run.
 SECONDS = [40, 20, 10, 5, 2]
 # The estimated cost of starting and healing a run, in virtual seconds.
 OVERHEAD_SECONDS = 3

@@ -26,7 +26,7 @@ struct disk {
     struct disk_model *model;
     struct real_store *real; /* NULL if the model executes the operations */
     uint64_t active_us;      /* the time at which the last batch completed */
-    /* The last batch. Its payloads belong to the lanes. */
+    /* The last batch of operations. The lanes own the payloads. */
     struct store_op *batch;
     size_t batch_capacity;
     /* True if the real store has stopped or failed. interrupted_count is then
@@ -441,7 +441,8 @@ static void restart_real_store(struct sim *sim, struct server *server,
         report_durable(sim, server, &disk->batch[i]);
     }
     if (recovery.quarantined) {
-        /* Unlike a new disk, the server keeps its data ID and its files. */
+        /* Unlike a disk replacement, a quarantine preserves the server's data
+         * ID and files. */
         sim_trace(sim, server->id, "! quarantined");
         sim_count(sim, "quarantines");
         checker_wiped(sim->checker, server->id);

@@ -397,8 +397,8 @@ static void lag(struct sim *sim, struct prng *prng)
     }
 }
 
-/* Makes the leader choose a DIFF of records that its slow purge then deletes.
- */
+/* Slows the leader's purge and restarts the lagging server, so that the leader
+ * chooses a DIFF of records that the purge then deletes. */
 void faults_purge(struct sim *sim, struct server *server)
 {
     if (sim->lagging != 0 && !sim->calm && server->id == sim_leader(sim)) {

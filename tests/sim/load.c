@@ -357,7 +357,7 @@ static void plan_heavy_conn(struct load *load, struct load_conn *conn,
     wake_in(load, conn, below(load, SIM_MS));
 }
 
-/* Plans a connection of a contention phase. Its pipeline is short, because a
+/* Plans a connection of a contention phase. The pipeline is short, because a
  * server does not propose a write that follows several unanswered long
  * reads. */
 static void plan_contender(struct load *load, struct load_conn *conn,

@@ -1,9 +1,9 @@
 /* Load seeds, in which a heavy and a light client replace the ordinary clients.
  *
  * The heavy client keeps several connections busy with the requests of
- * load_requests.h, and disconnects in the middle of its pipelines. The light
- * client has another identity, and sends a few small requests at a time. The
- * work of the servers takes virtual time.
+ * load_requests.h, and disconnects while requests are still pipelined. The
+ * light client has another identity, and sends a few small requests at a time.
+ * The work of the servers takes virtual time.
  *
  * Fairness: until faults begin, every request of the light client is answered
  * within one virtual second.

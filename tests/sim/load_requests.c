@@ -262,8 +262,9 @@ static void choose_contents(struct load_requests *load,
     series->ephemeral = creates && one_in(load, 8);
 }
 
-/* Begins a series. Generates all of it as one multi if that is possible and
- * chosen, and otherwise its first request. Returns the size of the request. */
+/* Begins a series. Generates the whole series as one multi if that is possible
+ * and chosen, and otherwise only the first request. Returns the size of the
+ * request. */
 static size_t begin_series(struct load_requests *load,
                            struct load_stream *stream, struct arena *arena,
                            struct client_request *request)
@@ -430,9 +431,9 @@ static void make_contending(struct load_requests *load,
     next_op(load, stream, arena, request);
 }
 
-/* Generates the first requests of a connection, which authenticate it and
- * create the directories above and including its own. Returns false once they
- * have all been sent. */
+/* Generates the first requests of a connection, which authenticate the client
+ * and create the stream's directory and the directories above it. Returns false
+ * once all of these requests have been sent. */
 static bool make_preamble(struct load_requests *load,
                           const struct load_stream *stream, size_t index,
                           struct arena *arena, struct client_request *request)

@@ -74,7 +74,7 @@ void load_stream_init_contender(struct load_requests *load,
                                 struct load_stream *stream, unsigned directory);
 /* Generates the next request, which points into the arena. The caller must set
  * the xid. Returns the approximate size of the request, including the IDs that
- * the server will add to its ACL. */
+ * the server will add to the ACL. */
 size_t load_stream_next(struct load_requests *load, struct load_stream *stream,
                         struct arena *arena, struct client_request *request);
 

@@ -120,7 +120,7 @@ tests_exhaust_SOURCES = \
 tests_exhaust_LDADD = $(text_libs) $(zab_libs)
 
 # The fuzz target over three replicas, which shares the simulator's generators
-# and its checker of costs. See tests/fuzz/fuzz.h.
+# and cost checker. See tests/fuzz/fuzz.h.
 fuzz_replica_sources = tests/fuzz/fuzz_replica.c \
 	tests/fuzz/fuzz_replica_ensemble.c tests/fuzz/fuzz_replica_ensemble.h \
 	tests/sim/checker_cost.c tests/sim/load_requests.c \

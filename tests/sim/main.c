@@ -114,8 +114,9 @@ static void take_signal(int number)
     (void)signal(number, SIG_DFL); /* a second signal ends it at once */
 }
 
-/* Applies --store. Returns false if its value is invalid. --history requires
- * the disk model, because it mirrors the model to real files for LevelDB. */
+/* Applies --store. Returns false if the option's value is invalid. --history
+ * requires the disk model, because it mirrors the model to real files for
+ * LevelDB. */
 static bool choose_store(const struct work *work)
 {
     const char *store = work->store;

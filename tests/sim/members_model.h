@@ -28,7 +28,7 @@ enum change_form {
 struct change_spec {
     enum change_form form;
     struct member_list joining; /* the server lines of the request */
-    struct member_list leaving; /* its server numbers */
+    struct member_list leaving; /* the server numbers in the request */
     int64_t version;            /* the required version, or -1 */
     bool authorized;
     /* The error that a deliberate defect in the text must cause, or ZK_OK. */

@@ -9,8 +9,8 @@
 #define COMPARISON_TICKS 4   /* 0.5 ns */
 #define CALL_TICKS 64        /* 8 ns */
 #define ALLOCATION_TICKS 256 /* 30 ns */
-/* A comparison usually ends at the first bytes, so only this fraction of its
- * length counts. */
+/* A comparison usually ends within the first few bytes, so only a fraction of
+ * the compared length is charged. */
 #define COMPARED_BYTES_PER_TICK 4
 
 /* The runtimes of the sanitizers copy memory before they are initialized. */

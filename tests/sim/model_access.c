@@ -76,8 +76,8 @@ static bool id_is_valid(const struct model_view *view, struct zk_id id)
         return view->features->optional_schemes && is_principal(id.id);
     }
     if (slice_equal_text(id.scheme, "x509")) {
-        /* The generator labels its invalid names, so the model needs no parser
-         * for X.500. */
+        /* The generator puts "invalid" in every invalid name, so the model
+         * needs no parser for X.500. */
         return view->features->optional_schemes &&
                memmem(id.id.ptr, id.id.len, "invalid", 7) == NULL;
     }

@@ -32,7 +32,7 @@ bool model_acl_allows(const struct model_view *view,
 bool model_fences_allow(const struct model_view *view, struct slice path,
                         enum zk_perm perm);
 /* Returns the result of the checks that precede a write and that depend only on
- * its path. */
+ * the path being written. */
 enum zk_code model_authorize_write(const struct model_view *view,
                                    struct slice path, enum zk_perm perm);
 

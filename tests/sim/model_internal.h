@@ -61,7 +61,7 @@ struct model_owner *model_find_owner(const struct model *model, uint64_t id);
 const struct model_state *model_latest(const struct model_node *node);
 /* Returns the latest state for modification. */
 struct model_state *model_change(struct model *model, struct model_node *node);
-/* Creates a znode with an empty value and an open ACL. Its parent must exist.
+/* Creates a znode with an empty value and an open ACL. The parent must exist.
  * This function and model_delete_node() do not set the parent's pzxid. */
 struct model_node *model_create_node(struct model *model, struct slice path,
                                      uint64_t owner);

@@ -158,7 +158,7 @@ static enum zk_code check_children(struct read *read, struct slice path,
 }
 
 /* A page must be sorted, and must contain every child from request->after to
- * its own last name. */
+ * the last name on the page. */
 static bool page_matches(const struct model_view *view,
                          const struct zk_page_request *request,
                          const struct zk_page_response *page)
@@ -266,8 +266,8 @@ static enum zk_code check_ephemerals(struct read *read, struct slice prefix,
     return ZK_OK;
 }
 
-/* Counts descendants. A znode that a subtree ACL hides is counted, because its
- * parent lists it, but its descendants are not. */
+/* Counts descendants. A znode hidden by a subtree ACL is counted because the
+ * parent lists it, but the znodes below the hidden znode are not counted. */
 static int32_t count_descendants(const struct model_view *view,
                                  const struct model_path *node)
 {

@@ -47,7 +47,7 @@ const char *model_check_find(const struct model_view *view,
 /* ---- model_report.c */
 
 /* Checks the error code of a sessions, load or history request, and the
- * structure of its result. */
+ * structure of the result. */
 const char *model_check_report(const struct model_view *view,
                                const struct client_request *request,
                                const struct client_reply *reply);

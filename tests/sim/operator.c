@@ -230,8 +230,9 @@ static void check_ending_was_requested(const struct operators *all, zxid_t zxid,
 
 /* ---- syncs */
 
-/* Sends syncs without waiting for the replies. Each one starts another round of
- * pings, so the leader's barriers accumulate until its disk completes. */
+/* Sends syncs without waiting for the replies. Each sync starts another round
+ * of pings, so barriers accumulate on the leader until the pending disk I/O
+ * completes. */
 static void send_next_sync(struct task *task)
 {
     struct client_request request = {

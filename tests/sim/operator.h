@@ -1,7 +1,7 @@
 /* Simulated operators. An operator is an administrative client that performs
  * one task at a time, with a connection and a session of its own, as the corral
- * command does. A fault starts each task and determines all of its choices, so
- * tasks are recorded and replayed like other faults. */
+ * command does. A fault starts each task and determines every choice that the
+ * task makes, so tasks are recorded and replayed like other faults. */
 #ifndef CORRAL_TESTS_SIM_OPERATOR_H
 #define CORRAL_TESTS_SIM_OPERATOR_H
 

@@ -1,6 +1,6 @@
 /* Takes backups and restores them through the client protocol. A backup must
- * equal the committed state at its zxid, and a restored tree must consist of
- * the records that an authorized operator has sent. */
+ * equal the committed state at the backup's zxid, and a restored tree must
+ * consist of the records that an authorized operator has sent. */
 #include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
@@ -349,8 +349,8 @@ static uint64_t count_elections(const struct task *task)
     return zab == NULL ? UINT64_MAX : zab_counts(zab)->looks;
 }
 
-/* Returns true if the server rejects a step because it lost its leadership,
- * and with it the staged tree, before it was elected again. */
+/* Returns true if the server rejects a step because the staged tree was
+ * discarded when the server lost leadership, before being elected again. */
 static bool was_aborted(const struct task *task,
                         const struct client_reply *reply)
 {

@@ -23,7 +23,7 @@ struct change_request {
     /* The members that result if no other change comes first. The list is empty
      * if the request must be rejected. */
     struct member_list planned;
-    zxid_t joint; /* the zxid of its committed JOINT record, or 0 */
+    zxid_t joint; /* the zxid of this request's committed JOINT record, or 0 */
     bool rejected;
 };
 
@@ -221,7 +221,8 @@ const struct member_list *operators_next_request(const struct operators *all,
 
 /* ---- replies */
 
-/* Returns true if the rejection is correct at its position in the history. */
+/* Returns true if the rejection is correct for the committed state at the
+ * reply's zxid. */
 static bool rejection_is_valid(const struct task *task,
                                const struct client_reply *reply)
 {

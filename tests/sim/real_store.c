@@ -535,7 +535,7 @@ bool real_store_maintain(struct real_store *real, bool idle)
 
 /* ---- Faults */
 
-/* Chooses a file of the store. Returns the length of its part in which the
+/* Chooses a file of the store. Returns the length of the region in which the
  * store must detect any corruption. This excludes the last batch of the log,
  * where corruption cannot be distinguished from a torn write. */
 static uint64_t choose_file(const struct store *store, struct prng *prng,

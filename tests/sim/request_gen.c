@@ -181,8 +181,9 @@ static void draw_part(struct request_gen *gen, enum zk_op multi,
     request_gen_draw_op(gen, rows[below(gen, count)], part);
 }
 
-/* Generates an operation that depends on an earlier operation of its multi: it
- * changes or deletes the same znode, creates it again, or adds a child. */
+/* Generates an operation that depends on an earlier operation in the same
+ * multi. The new operation changes or deletes the same znode, creates it again,
+ * or adds a child. */
 static void draw_dependent_part(struct request_gen *gen, struct slice path,
                                 struct client_request *part)
 {
@@ -489,7 +490,7 @@ static void draw_end_session(struct request_gen *gen,
 
 /* ---- The table of generators */
 
-/* Each operation has a relative frequency and a function that fills in its
+/* Each operation has a relative frequency and a function that fills in the
  * request. The table below does not compile if an operation is missing. */
 #define GENERATE_MOVE_SESSION 1, draw_nothing
 #define GENERATE_CREATE_SESSION 1, draw_nothing

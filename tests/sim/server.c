@@ -488,8 +488,8 @@ static bool observes(const struct server *server)
     return false;
 }
 
-/* Returns the member list in the server's files. Its version varies, so that
- * new leaders often have to publish their list. */
+/* Returns the member list in the server's files. The version of the list
+ * varies, so that new leaders often have to publish their list. */
 static struct slice members_text(struct sim *sim, struct server *server)
 {
     struct member_list files = {server->files, server->files_count};

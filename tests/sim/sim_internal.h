@@ -412,7 +412,8 @@ void disk_submit(struct sim *sim, struct server *server,
                  const struct store_op *ops, size_t count);
 /* Executes operations on the disk of a stopped server, as a maintenance command
  * does. The operations become durable without faults, and the checkers are not
- * notified. The caller keeps its payloads and must release the results. */
+ * notified. The caller retains ownership of the payloads and must release the
+ * results. */
 void disk_run_stopped(struct sim *sim, struct server *server,
                       const struct store_op *ops, size_t count,
                       struct store_result *results);
@@ -498,8 +499,9 @@ bool change_may_lead(const struct server *server);
 /* At the end of a run: a machine that has not got a member's place stops, and
  * the replaced one starts again. */
 void change_heal(struct sim *sim);
-/* After that, in scenarios: a member that has lost its data is recorded with
- * its new data id. In random runs, the leader must do that by itself. */
+/* Records the new data ID of a member that has lost its data. Scenarios do this
+ * after change_heal(). In random runs, the leader must record the ID by
+ * itself. */
 void change_restore_members(struct sim *sim);
 
 /* ---- trace.c */

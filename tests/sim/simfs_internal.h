@@ -94,8 +94,9 @@ struct simfs *simfs_current(void);
 enum simfs_fault simfs_begin_call(struct simfs *fs, enum simfs_call call);
 uint64_t simfs_free_bytes(const struct simfs *fs);
 
-/* Resolves an absolute path. Stores its last component in *name and its inode,
- * or NULL, in *node. Returns an errno value if the parent does not exist. */
+/* Resolves an absolute path. Stores the last component in *name and the
+ * corresponding inode, or NULL, in *node. Returns an errno value if the parent
+ * does not exist. */
 int simfs_resolve(struct simfs *fs, const char *path, struct simfs_name *name,
                   struct simfs_node **node);
 struct simfs_node *simfs_find(const struct simfs_node *dir, const char *name);

@@ -355,7 +355,7 @@ static void apply_unacknowledged(struct store_oracle *oracle,
 }
 
 /* Applies what the store has recovered of the interrupted batch. A truncation
- * or a purge may have removed only some of its records. */
+ * or a purge may have removed only some of the records that it covers. */
 static const char *follow_recovery(struct store_oracle *oracle,
                                    const struct store *store,
                                    const struct store_op *ops, size_t count,

@@ -6,7 +6,7 @@
  * then makes the model follow it.
  *
  * The checking functions return NULL if the store is correct, and otherwise a
- * description of its error. */
+ * description of the error. */
 #ifndef CORRAL_TESTS_SIM_STORE_ORACLE_H
 #define CORRAL_TESTS_SIM_STORE_ORACLE_H
 
@@ -31,8 +31,8 @@ const char *store_oracle_check_batch(struct store_oracle *oracle,
                                      size_t count);
 /* Checks that a newly opened store contains exactly the acknowledged data and a
  * prefix of `ops`, the batch that was interrupted. Stores the length of that
- * prefix in *recovered. If the store has quarantined its data, checks instead
- * that it is empty and has kept its accepted epoch. */
+ * prefix in *recovered. If the data was quarantined, checks instead that the
+ * store is empty and has kept the accepted epoch. */
 const char *store_oracle_check_recovery(struct store_oracle *oracle,
                                         struct store *store, bool quarantined,
                                         const struct store_op *ops,

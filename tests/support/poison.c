@@ -1,7 +1,7 @@
 /* A preload library that makes corrald fail while it applies a transaction.
  *
  * When the server applies a write of a large value, it allocates exactly the
- * size of the value. Its other copies of the value include a header. A test can
+ * size of the value. All other copies of the value include a header. A test can
  * therefore make a transaction fail, both after the commit and during every
  * replay, by writing a value of POISON_SIZE bytes.
  *
@@ -16,7 +16,7 @@
  *              copy-on-write file system.
  *
  * The library requires glibc. */
-#undef _FORTIFY_SOURCE /* its inline functions conflict with these */
+#undef _FORTIFY_SOURCE /* fortified inlines conflict with our wrappers */
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -140,7 +140,8 @@ ssize_t pwrite(int fd, const void *bytes, size_t len, off_t offset)
         return -1;
     }
     if (fd == record_fd && variable_is("POISON_DISK", "sigbus")) {
-        /* Leave the file empty, so that the mapped page is beyond its end. */
+        /* Leave the file empty, so that the mapped page is beyond the end of
+         * the file. */
         return ftruncate(fd, 0) == 0 ? (ssize_t)len : -1;
     }
     return syscall(SYS_pwrite64, fd, bytes, len, offset);

@@ -1,7 +1,7 @@
 /* Fuzzes the parsers of the arguments, files and script output that the
- * command-line tool processes. This file replaces the tool's output and its
- * global options, so that the targets can check that each failure is reported
- * exactly once, and so that no input makes the tool open a file. */
+ * command-line tool processes. This file replaces the tool's output and global
+ * options, so that the targets can check that each failure is reported exactly
+ * once, and so that no input makes the tool open a file. */
 #include <limits.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -66,7 +66,7 @@ void cli_help(const struct cli *cli, const struct cli_command *command)
     CHECK(command != NULL);
 }
 
-/* ---- The options and arguments of a command must satisfy its definition. */
+/* ---- Options and arguments must satisfy the command's definition. */
 
 const struct cli_option cli_global_options[] = {
     {CLI_OPTION_GLOBAL + 'h', "help", .value = NULL},

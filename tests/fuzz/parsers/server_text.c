@@ -91,7 +91,7 @@ static void run_config_edit(struct slice input)
                             &edited);
         if (!parse_config(buf_bytes(&edited), &after)) {
             /* The dynamic file is not read, so supply the client port that it
-             * would contain, and do not require its servers. */
+             * would contain, and do not require a server list. */
             config_deinit(&after);
             buf_append_text(&edited,
                             "clientPort=2181\nstandaloneEnabled=true\n");

@@ -39,8 +39,8 @@ static void repair_trailing_crc(uint8_t *bytes, size_t len)
     }
 }
 
-/* Copies the input into two files. Its first byte is the size of the first
- * file, in units of the given size. */
+/* Copies the input into two files. The first input byte is the size of the
+ * first file, in units of the given size. */
 static void split_files(struct slice input, size_t unit, struct buf files[2])
 {
     size_t len = fuzz_take_byte(&input) * unit;

@@ -70,7 +70,7 @@ def standalone(failure: str, **more: str) -> Iterator[Tuple[Any, Kernel]]:
 
 
 def send_poison(server: Any, path: str = '/poison') -> int:
-    """Sends the failing write without waiting for it. Returns its zxid."""
+    """Sends the failing write and returns its zxid. Does not await a reply."""
     conn = zkwire.open_session(server.address)
     zxid = conn.ask('create', path=path, data=b'').zxid
     conn.send_request(conn.next_xid(), 'setData', path=path, data=POISON,
@@ -340,7 +340,7 @@ def test_recovery_of_all_servers() -> None:
         for server in ensemble.servers:
             shutil.move(server.data_dir, server.data_dir + '.crashed')
             Path(server.log_path).unlink()
-        ensemble.start()  # Each server gets a new directory with its myid.
+        ensemble.start()  # Each server gets a new directory and myid file.
         ensemble.wait_serving()
         ensemble.leader().corral('restore', '--yes', '--min-zxid', hex(zxid),
                                  backup)
