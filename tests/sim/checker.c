@@ -380,7 +380,7 @@ void checker_look(struct checker *c, unsigned server,
             look_at_store(c, server, view, &effects[i].store, input->now_ms);
         }
     }
-    if (view->role == ZAB_LEADING) {
+    if (view->role == ZAB_LEADING || led) {
         /* Clients receive events of a txn while it is half applied. */
         checker_log_committed(c, server, view->committed);
     }
