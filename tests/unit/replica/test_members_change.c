@@ -171,6 +171,26 @@ static void run_without_disk(void)
     }
 }
 
+/* Commits a membership change, and delays the application of the FINAL record
+ * with two multis that update /a. */
+static void commit_without_applying(struct client_request request)
+{
+    struct client_request sets[50];
+
+    for (size_t i = 0; i < 50; i++) {
+        sets[i] = request_set("/a", "x", -1);
+    }
+    rig_send(&rig, client, request);
+    rig_send(&rig, client, request_multi(ZK_OP_MULTI, sets, 50));
+    rig_send(&rig, client, request_multi(ZK_OP_MULTI, sets, 50));
+    run_without_disk();
+    cr_assert(rig_disk(&rig)); /* commits the JOINT record */
+    run_without_disk();
+    while (rig_disk(&rig)) {
+        /* The FINAL record is committed, and waits for the multis. */
+    }
+}
+
 /* The leader may have committed the first change without having applied it. */
 Test(replica_members_change, only_one_change_of_a_version_is_accepted)
 {
@@ -178,12 +198,8 @@ Test(replica_members_change, only_one_change_of_a_version_is_accepted)
         .op = ZK_OP_RECONFIG, .reconfig.joining = given("2=b:1:2:observer;3")};
     struct client_request second = {
         .op = ZK_OP_RECONFIG, .reconfig.joining = given("3=c:1:2:observer;3")};
-    struct client_request sets[50];
     struct test_client *other;
 
-    for (size_t i = 0; i < 50; i++) {
-        sets[i] = request_set("/a", "x", -1);
-    }
     rig.config.slice_units = 16;
     serve();
     become_super();
@@ -194,15 +210,7 @@ Test(replica_members_change, only_one_change_of_a_version_is_accepted)
     first.reconfig.config_id = (int64_t)client->zxid;
     second.reconfig.config_id = (int64_t)client->zxid;
 
-    rig_send(&rig, client, first);
-    rig_send(&rig, client, request_multi(ZK_OP_MULTI, sets, 50));
-    rig_send(&rig, client, request_multi(ZK_OP_MULTI, sets, 50));
-    run_without_disk();
-    cr_assert(rig_disk(&rig)); /* commits the JOINT record */
-    run_without_disk();
-    while (rig_disk(&rig)) {
-        /* The FINAL record is committed, and waits for the multis. */
-    }
+    commit_without_applying(first);
     buf_clear(&other->text);
     rig_ask(&rig, other, second);
     cr_assert_not_null(strstr(buf_text(&other->text), " -103\n"), "%s",
@@ -217,12 +225,8 @@ Test(replica_members_change, reconfig_is_rejected_right_after_the_last_removal)
     struct client_request addition = {
         .op = ZK_OP_RECONFIG,
         .reconfig = {.joining = given("3=c:1:2;3"), .config_id = ANY}};
-    struct client_request sets[50];
     struct test_client *other;
 
-    for (size_t i = 0; i < 50; i++) {
-        sets[i] = request_set("/a", "x", -1);
-    }
     rig.config.slice_units = 16;
     rig.config.standalone_enabled = true;
     serve();
@@ -232,15 +236,7 @@ Test(replica_members_change, reconfig_is_rejected_right_after_the_last_removal)
     rig_make(&rig, client, "/a", "");
     cr_assert_eq(change(ZK_MEMBERS_ADD, "2=b:1:2:observer;3"), ZK_OK);
 
-    rig_send(&rig, client, removal);
-    rig_send(&rig, client, request_multi(ZK_OP_MULTI, sets, 50));
-    rig_send(&rig, client, request_multi(ZK_OP_MULTI, sets, 50));
-    run_without_disk();
-    cr_assert(rig_disk(&rig)); /* commits the JOINT record */
-    run_without_disk();
-    while (rig_disk(&rig)) {
-        /* The FINAL record is committed, and waits for the multis. */
-    }
+    commit_without_applying(removal);
     buf_clear(&other->text);
     rig_ask(&rig, other, addition);
     cr_assert_not_null(strstr(buf_text(&other->text), " -6\n"), "%s",
