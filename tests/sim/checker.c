@@ -380,7 +380,8 @@ void checker_look(struct checker *c, unsigned server,
             look_at_store(c, server, view, &effects[i].store, input->now_ms);
         }
     }
-    if (view->role == ZAB_LEADING || led) {
+    if (view->role == ZAB_LEADING ||
+        (led && !checker_log_is_tentative(c, view->committed))) {
         /* Clients receive events of a txn while it is half applied. */
         checker_log_committed(c, server, view->committed);
     }
