@@ -82,9 +82,13 @@ int api_build_create_request(const struct corral *client,
                              struct client_request *request,
                              struct acl_copy *acl)
 {
-    const struct corral_acl_list *list =
-        options->acl == NULL ? &corral_acl_open : options->acl;
+    struct corral_acl_list list;
+    int code = client_check_usable(client);
 
+    if (code != CORRAL_OK) {
+        return code;
+    }
+    list = options->acl != NULL ? *options->acl : client_default_acl(client);
     *request = (struct client_request){.op = ZK_OP_CREATE2};
     switch (options->kind) {
         case CORRAL_PERSISTENT:
@@ -106,7 +110,7 @@ int api_build_create_request(const struct corral *client,
                 (int)options->kind);
     }
     request->create.flags = (int32_t)options->kind;
-    return acl_copy_init(acl, client, list, &request->create.acl,
+    return acl_copy_init(acl, client, &list, &request->create.acl,
                          &request->create.acl_count);
 }
 

@@ -72,6 +72,7 @@ static void set_options(struct corral *client,
     mine->sasl = mine->sasl_user = mine->sasl_password = NULL;
     mine->sasl_service = mine->sasl_keytab = NULL;
     mine->state_file = mine->helper = NULL;
+    mine->default_acl = NULL;
     if (mine->timeout_ms <= 0) {
         mine->timeout_ms = TIMEOUT_DEFAULT_MS;
     }
@@ -121,6 +122,32 @@ static int init_session_cleanup(struct corral *client,
     return code;
 }
 
+static int check_default_acl(const struct corral_acl_list *acl)
+{
+    if (acl == NULL) {
+        return CORRAL_OK;
+    }
+    if (acl->count == 0 || acl->items == NULL) {
+        return reason_bad_arguments(
+            "invalid default_acl: the ACL has no entries");
+    }
+    for (size_t i = 0; i < acl->count; i++) {
+        if (acl->items[i].scheme == NULL || acl->items[i].id == NULL) {
+            return reason_bad_arguments("invalid default_acl: the scheme and "
+                                        "id of an entry must not be NULL");
+        }
+    }
+    return CORRAL_OK;
+}
+
+struct corral_acl_list client_default_acl(const struct corral *client)
+{
+    const struct corral_result *copy = client->default_acl;
+
+    return copy == NULL ? corral_acl_open
+                        : (struct corral_acl_list){copy->acl, copy->acl_count};
+}
+
 int client_create(const struct corral_options *options, enum driver driver,
                   struct corral **client)
 {
@@ -153,7 +180,10 @@ int client_create(const struct corral_options *options, enum driver driver,
         mem_free(made);
         return reason_bad_arguments("%s", reason);
     }
-    code = secure_create(options, &secure);
+    code = check_default_acl(options->default_acl);
+    if (code == CORRAL_OK) {
+        code = secure_create(options, &secure);
+    }
     if (code == CORRAL_OK) {
         code = sasl_user_create(options, &user);
     }
@@ -172,6 +202,11 @@ int client_create(const struct corral_options *options, enum driver driver,
         hosts_destroy(hosts);
         mem_free(made);
         return code;
+    }
+    if (options->default_acl != NULL) {
+        made->default_acl = result_copy(
+            &(struct corral_result){.acl = options->default_acl->items,
+                                    .acl_count = options->default_acl->count});
     }
     made->chroot_len = hosts_chroot(hosts).len;
     made->chroot = mem_zalloc(made->chroot_len + 1);
@@ -219,6 +254,7 @@ void client_destroy(struct corral *client)
     (void)pthread_mutex_destroy(&client->lock);
     close_fds(client);
     explicit_bzero(&client->session, sizeof(client->session));
+    corral_result_free(client->default_acl);
     mem_free(client->chroot);
     mem_free(client);
 }

@@ -129,6 +129,9 @@ struct corral {
     /* A copy of the options, in which all pointers except the callbacks and
      * their arguments are NULL. */
     struct corral_options options;
+    /* Holds a copy of options.default_acl in its acl field, or is NULL if the
+     * option was not set. */
+    struct corral_result *default_acl;
     char *chroot; /* "" if there is no chroot */
     size_t chroot_len;
     enum driver driver;
@@ -214,6 +217,9 @@ static inline bool client_usable(const struct corral *client)
 {
     return client != NULL && !stamp_predates_fork(client->stamp);
 }
+/* Returns the ACL of znodes that are created without an explicit ACL. The
+ * entries remain valid until the client is freed. */
+struct corral_acl_list client_default_acl(const struct corral *client);
 /* Returns the connection's phase. May be called on any thread, but the phase
  * can change at any time. */
 static inline enum conn_phase client_phase(const struct corral *client)

@@ -3,6 +3,7 @@
 #include "client-lib/make_path.h"
 
 #include "base/mem.h"
+#include "client-lib/api.h"
 #include "client-lib/client.h"
 
 /* Limits the retries in case other clients keep deleting the ancestors. */
@@ -163,27 +164,24 @@ static void on_reply(void *arg, const struct corral_result *result)
 
 static int send_next_request(struct make_path_job *job)
 {
-    static const struct zk_acl open_to_all = {
-        .perms = ZK_PERM_ALL,
-        .id = {{(const uint8_t *)"world", 5}, {(const uint8_t *)"anyone", 6}},
-    };
     struct completion asked = {.done = on_reply, .arg = job};
     struct slice path = slice_make(job->path, job->len);
-    struct client_request request = {.op = ZK_OP_CREATE2};
+    struct corral_create_options options = {
+        .kind = job->len > job->top ? job->kind : CORRAL_PERSISTENT};
+    struct client_request request = {.op = ZK_OP_EXISTS,
+                                     .path_watch.path = path};
+    struct acl_copy acl;
+    int code;
 
     if (job->looking) {
-        request.op = ZK_OP_EXISTS;
-        request.path_watch.path = path;
-        request.path_watch.watch = false;
-    } else {
-        if (job->kind == CORRAL_CONTAINER && job->len > job->top) {
-            request.op = ZK_OP_CREATE_CONTAINER;
-            request.create.flags = CORRAL_CONTAINER;
-        }
+        return client_submit(job->client, &request, &asked);
+    }
+    code = api_build_create_request(job->client, &options, &request, &acl);
+    if (code == CORRAL_OK) {
         request.create.path = path;
         request.create.data = slice_make("", 0);
-        request.create.acl = &open_to_all;
-        request.create.acl_count = 1;
+        code = client_submit(job->client, &request, &asked);
+        acl_copy_deinit(&acl);
     }
-    return client_submit(job->client, &request, &asked);
+    return code;
 }

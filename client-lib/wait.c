@@ -34,8 +34,10 @@ static int wait_until_connected(struct corral *client, int timeout_ms)
             state == CORRAL_STATE_READ_ONLY) {
             return code;
         }
-        if (pthread_cond_timedwait(&client->changed, &client->lock, &until) ==
-            ETIMEDOUT) {
+        if (timeout_ms == CORRAL_WAIT_FOREVER) {
+            (void)pthread_cond_wait(&client->changed, &client->lock);
+        } else if (pthread_cond_timedwait(&client->changed, &client->lock,
+                                          &until) == ETIMEDOUT) {
             return CORRAL_OPERATION_TIMEOUT;
         }
     }
@@ -56,7 +58,9 @@ int corral_connect_wait(struct corral *client, int timeout_ms)
         client_copy_failure_to_reason(client);
     }
     if (code == CORRAL_OPERATION_TIMEOUT && corral_reason()[0] == '\0') {
-        reason_set("no server responded within the timeout");
+        reason_set(timeout_ms < 0 ? "the client is not connected yet (to wait "
+                                    "without a limit, pass CORRAL_WAIT_FOREVER)"
+                                  : "no server responded within the timeout");
     }
     return code;
 }
@@ -71,14 +75,17 @@ static void close_client(void *arg)
 
 int corral_connect(const char *hosts, int timeout_ms, struct corral **client)
 {
-    struct corral_options options = {.hosts = hosts, .timeout_ms = timeout_ms};
+    const bool forever = timeout_ms == CORRAL_WAIT_FOREVER;
+    struct corral_options options = {.hosts = hosts,
+                                     .timeout_ms = forever ? 0 : timeout_ms};
     volatile int code = corral_open(&options, client);
 
     if (code != CORRAL_OK) {
         return code;
     }
     pthread_cleanup_push(close_client, client);
-    code = corral_connect_wait(*client, corral_timeout_ms(*client));
+    code = corral_connect_wait(*client, forever ? CORRAL_WAIT_FOREVER
+                                                : corral_timeout_ms(*client));
     pthread_cleanup_pop(code != CORRAL_OK);
     return code == CORRAL_OPERATION_TIMEOUT ? CORRAL_CONNECTION_LOSS : code;
 }

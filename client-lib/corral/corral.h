@@ -51,8 +51,7 @@
  *
  * Compatibility. New releases may append fields to structs named ..._options,
  * and 0 in a new field selects the previous behavior. No other struct that
- * callers fill in, copy or index will change. See docs/develop/c-library.md,
- * which also explains how to call the library from other languages. */
+ * callers fill in, copy or index changes. See docs/develop/c-library.md. */
 #ifndef CORRAL_CORRAL_H
 #define CORRAL_CORRAL_H
 
@@ -200,7 +199,7 @@ enum corral_kind {
 struct corral_create_options {
     enum corral_kind kind;
     int64_t ttl_ms;                    /* used only by the TTL kinds */
-    const struct corral_acl_list *acl; /* NULL selects corral_acl_open */
+    const struct corral_acl_list *acl; /* NULL selects the default ACL */
 };
 
 /* The result of a request. Each function documents which fields it sets, and
@@ -245,9 +244,6 @@ enum corral_state {
     CORRAL_STATE_CLOSED
 };
 
-/* Returns the name of a state, such as "connected", as a static string. */
-CORRAL_API const char *corral_state_text(enum corral_state state);
-
 enum corral_event_type {
     CORRAL_EVENT_SESSION = -1, /* the client's state changed; path is NULL */
     CORRAL_EVENT_CREATED = 1,
@@ -260,7 +256,8 @@ enum corral_event_type {
     CORRAL_EVENT_PERSISTENT_WATCH_REMOVED = 7
 };
 
-/* Returns the name of an event type, such as "created", as a static string. */
+/* Return a name, such as "connected" or "created", as a static string. */
+CORRAL_API const char *corral_state_text(enum corral_state state);
 CORRAL_API const char *corral_event_text(enum corral_event_type type);
 
 struct corral_event {
@@ -367,14 +364,16 @@ struct corral_options {
     const char *sasl_keytab; /* GSSAPI keytab; NULL to use kinit's tickets */
     /* An optional file in which the client records its session. Before
      * connecting, the client closes any sessions that a previous run left in
-     * this file, which releases the locks of a crashed process. See
-     * docs/develop/c-library.md. */
+     * this file, which releases the locks of a crashed process. */
     const char *state_file;
     /* The path of the `corral` program, which is started as a helper that
      * closes the session as soon as this process and its children have exited.
      * If NULL, `corral` is looked up in PATH when state_file is set, and no
      * helper is started otherwise. "" disables the helper. */
     const char *helper;
+    /* The ACL of every znode that the client creates without an explicit ACL,
+     * including the znodes of recipes. NULL selects corral_acl_open. */
+    const struct corral_acl_list *default_acl;
 };
 
 /* Creates a client and starts connecting in the background. *client is set
@@ -385,16 +384,20 @@ struct corral_options {
 CORRAL_SIZED int corral_open(const struct corral_options *options,
                              struct corral **client);
 
+/* Removes the time limit of a call. Every function that takes a time limit, as
+ * wait_ms or timeout_ms or in options->wait_ms, accepts this value. */
+#define CORRAL_WAIT_FOREVER INT32_MIN
+
 /* Opens a client with the session timeout timeout_ms, and waits up to
- * timeout_ms for the client to connect. timeout_ms must not be negative. On
- * error, sets *client to NULL. Errors include CONNECTION_LOSS (no server
- * replied in time), AUTH_FAILED, and SESSION_EXPIRED (of a resumed session). */
+ * timeout_ms for a connection. WAIT_FOREVER uses the default session timeout,
+ * and other negative values are invalid. On error, sets *client to NULL. Errors
+ * include CONNECTION_LOSS (no server replied in time) and AUTH_FAILED. */
 CORRAL_API int corral_connect(const char *hosts, int timeout_ms,
                               struct corral **client);
 
 /* Waits up to timeout_ms until the state is CONNECTED, or READ_ONLY if
- * options.read_only is set. Returns OK, OPERATION_TIMEOUT, SESSION_EXPIRED,
- * AUTH_FAILED or WOULD_DEADLOCK. */
+ * options.read_only is set. Negative values except WAIT_FOREVER act like 0.
+ * Errors: OPERATION_TIMEOUT, SESSION_EXPIRED, AUTH_FAILED, WOULD_DEADLOCK. */
 CORRAL_API int corral_connect_wait(struct corral *client, int timeout_ms);
 
 /* Closes the session and frees the client. Accepts NULL. Outstanding requests
@@ -403,8 +406,7 @@ CORRAL_API int corral_connect_wait(struct corral *client, int timeout_ms);
  *
  * In a callback, or on an event_base, this function returns immediately, and
  * the client finishes closing after the current callback. An event_base must
- * keep running until the client is closed. To find out when that happens, call
- * corral_close_notify() instead of this function. */
+ * keep running until the client is closed (see corral_close_notify()). */
 CORRAL_API void corral_close(struct corral *client);
 
 /* Like corral_close(), but never blocks. If closed is not NULL, it is called as
@@ -431,9 +433,8 @@ CORRAL_API int corral_timeout_ms(const struct corral *client);
 CORRAL_API void corral_server(const struct corral *client, char *text,
                               size_t size);
 
-/* Returns the milliseconds that remain before the state becomes LOST, assuming
- * that no server replies. Returns 0 or less if the state is already LOST or
- * there is no session. Recipes and fencing tokens rely on this value. */
+/* Returns the milliseconds until the state becomes LOST if no server replies.
+ * Returns 0 or less if the state is already LOST or there is no session. */
 CORRAL_API int corral_time_left_ms(const struct corral *client);
 
 /* Replaces the list of servers, and disconnects from the current server if it
@@ -475,9 +476,9 @@ CORRAL_API bool corral_on_thread(const struct corral *client);
  * chroot, and are validated by ZooKeeper's rules before they are sent. A
  * version of -1 matches any version. */
 
-/* Creates a znode. If options is NULL, the znode is persistent and has an open
- * ACL. The result contains path, which includes any sequence number. It also
- * contains stat if the server supports create2 (ZooKeeper 3.5 and later). */
+/* Creates a znode. If options is NULL, the znode is persistent and has the
+ * default ACL. The result contains path, which includes any sequence number,
+ * and stat if the server supports create2 (ZooKeeper 3.5 and later). */
 CORRAL_SIZED int corral_create(struct corral *client, const char *path,
                                const void *data, size_t len,
                                const struct corral_create_options *options,
@@ -573,8 +574,7 @@ enum corral_members_action {
 /* Like corral_reconfig(), but supports more actions, and requires a Corral
  * server and superuser credentials. `servers` is a comma-separated list. It
  * contains zoo.cfg server lines for ADD and REPLACE, and server IDs for other
- * actions. ADD can also update the line of an existing server. The result
- * contains data and stat. The `corral server` commands use this function. */
+ * actions. ADD can also update the line of an existing server. */
 CORRAL_API int corral_change_members(struct corral *client,
                                      enum corral_members_action action,
                                      const char *servers, corral_done_fn *done,
@@ -714,8 +714,8 @@ CORRAL_API int corral_remove_watches_wait(struct corral *client,
                                           const char *path, int kind,
                                           const struct corral_watch *watch);
 
-/* Creates path and any missing parents as persistent znodes with an open ACL.
- * Succeeds if path already exists. */
+/* Creates path and any missing parents as persistent znodes with the default
+ * ACL. Succeeds if path already exists. */
 CORRAL_API int corral_make_path(struct corral *client, const char *path,
                                 corral_done_fn *done, void *arg);
 CORRAL_API int corral_make_path_wait(struct corral *client, const char *path);

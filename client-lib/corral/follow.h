@@ -77,7 +77,7 @@ struct corral_follow_options {
     void *arg;
     int mark_ms; /* the bookmark interval (default 15 s, at most 30 s) */
     /* How long to wait for the server's history index to catch up before the
-     * feed fails with OPERATION_TIMEOUT. 0 means no limit. */
+     * feed fails with OPERATION_TIMEOUT. 0 selects CORRAL_WAIT_FOREVER. */
     int wait_ms;
 };
 

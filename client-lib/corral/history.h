@@ -88,7 +88,8 @@ struct corral_history_options {
     const char *next;
     int limit; /* the maximum number of entries; 0 for as many as fit */
     /* How long the client retries the query while the server's index is
-     * catching up, before failing with OPERATION_TIMEOUT. 0 means no limit. */
+     * catching up, before failing with OPERATION_TIMEOUT. 0 selects
+     * CORRAL_WAIT_FOREVER. */
     int wait_ms;
 };
 

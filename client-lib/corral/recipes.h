@@ -34,9 +34,12 @@
  * again. The recipe deletes any leftover znodes as soon as a server is
  * reachable.
  *
- * Timeouts. wait_ms is the maximum time to wait. A negative value waits
- * indefinitely, and 0 makes a single attempt. A call that fails with
- * CORRAL_OPERATION_TIMEOUT leaves no znodes behind.
+ * Timeouts. wait_ms is the maximum time to wait, and 0 makes a single attempt.
+ * Any negative value has the same effect as CORRAL_WAIT_FOREVER. A call that
+ * fails with CORRAL_OPERATION_TIMEOUT leaves no znodes behind.
+ *
+ * ACLs. Unless a recipe's options specify an ACL, its znodes get the ACL in the
+ * client's default_acl option. The parents that it creates always get that ACL.
  *
  * Parent znodes. Missing parents are created as containers, which the servers
  * delete once they are empty, or as persistent znodes if the server does not
@@ -86,7 +89,7 @@ struct corral_claim_options {
      * Use "" to store no data. */
     const void *data;
     size_t data_len;
-    const struct corral_acl_list *acl; /* NULL selects an open ACL */
+    const struct corral_acl_list *acl; /* NULL selects the default ACL */
     /* An optional callback that reports events while the lock is held:
      *
      * - CORRAL_LOST: the lock was lost (see "Loss of ownership" above).
@@ -171,6 +174,18 @@ CORRAL_API int corral_claim_revoke_wait(struct corral *client,
  * the caller must pass *lock to corral_unlock(). */
 CORRAL_API int corral_lock(struct corral *client, const char *path,
                            struct corral_claim **lock);
+
+/* Like corral_lock(), but waits at most wait_ms, and reports the loss of the
+ * lock. Returns the same codes as corral_claim_acquire_wait(), and sets *lock
+ * to NULL on error.
+ *
+ * If the lock is lost while it is held, the optional `lost` callback is called
+ * once with CORRAL_LOST, possibly before this function returns. The caller must
+ * still pass *lock to corral_unlock(). Requests from corral_claim_revoke() are
+ * ignored. */
+CORRAL_API int corral_lock_timed(struct corral *client, const char *path,
+                                 int wait_ms, corral_code_fn *lost, void *arg,
+                                 struct corral_claim **lock);
 
 /* Releases and frees a lock. Returns LOST if the lock had already been lost.
  * Does not wait for the servers when called on the client's thread. */
@@ -417,7 +432,7 @@ struct corral_partition_options {
     const char *const *names;
     const void *data; /* znode data that identifies this member to operators */
     size_t data_len;
-    const struct corral_acl_list *acl; /* NULL selects an open ACL */
+    const struct corral_acl_list *acl; /* NULL selects the default ACL */
     corral_share_fn *changed;
     /* An optional callback that is called once if the membership fails
      * permanently, with an error such as SESSION_EXPIRED or NO_AUTH. It is

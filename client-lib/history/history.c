@@ -83,7 +83,7 @@ static void on_page(void *arg, const struct corral_result *result)
     if (result->code != CORRAL_OK) {
         fail_query(question, result->code);
     } else if (response->outcome == ZK_HISTORY_BUSY &&
-               (question->wait_ms == 0 ||
+               (question->wait_ms <= 0 ||
                 clock_boot_ms() - question->sent_ms < question->wait_ms)) {
         submit_request(question, &question->request, on_page);
     } else {
@@ -295,9 +295,11 @@ static int make_request(const struct corral_history_options *options,
             "depth)",
             options->depth);
     }
-    if (options->since_zxid < 0 || options->limit < 0 || options->wait_ms < 0) {
+    if (options->since_zxid < 0 || options->limit < 0 ||
+        (options->wait_ms < 0 && options->wait_ms != CORRAL_WAIT_FOREVER)) {
         return reason_bad_arguments(
-            "since_zxid, limit and wait_ms must not be negative");
+            "since_zxid, limit and wait_ms must not be negative (wait_ms may "
+            "be CORRAL_WAIT_FOREVER)");
     }
     if (options->user != NULL) {
         request->user = arena_copy(arena, slice_from_text(options->user));

@@ -167,7 +167,7 @@ static void notify_revoked(struct corral_claim *claim)
 {
     if (claim->state == CLAIM_HELD && claim->revoked) {
         claim->revoked = false;
-        if (claim->changed != NULL) {
+        if (claim->changed != NULL && !claim->ignores_revocation) {
             claim->changed(claim->changed_arg, CORRAL_REVOKED);
         }
     }

@@ -61,6 +61,7 @@ struct corral_claim {
     bool default_data;
     corral_code_fn *changed;
     void *changed_arg;
+    bool ignores_revocation; /* changed is called only for a loss */
     struct claim_shared shared;
 
     /* The remaining fields are used only on the client's thread. */

@@ -289,18 +289,29 @@ static void destroy_lock(void *arg)
     *lock = NULL;
 }
 
-int corral_lock(struct corral *client, const char *path,
-                struct corral_claim **lock)
+int corral_lock_timed(struct corral *client, const char *path, int wait_ms,
+                      corral_code_fn *lost, void *arg,
+                      struct corral_claim **lock)
 {
-    volatile int code = corral_claim_create(client, path, NULL, lock);
+    const struct corral_claim_options options = {.changed = lost,
+                                                 .changed_arg = arg};
+    volatile int code = corral_claim_create(client, path, &options, lock);
 
     if (code != CORRAL_OK) {
         return code;
     }
+    (*lock)->ignores_revocation = true;
     pthread_cleanup_push(destroy_lock, lock);
-    code = corral_claim_acquire_wait(*lock, -1);
+    code = corral_claim_acquire_wait(*lock, wait_ms);
     pthread_cleanup_pop(code != CORRAL_OK);
     return code;
+}
+
+int corral_lock(struct corral *client, const char *path,
+                struct corral_claim **lock)
+{
+    return corral_lock_timed(client, path, CORRAL_WAIT_FOREVER, NULL, NULL,
+                             lock);
 }
 
 static int release_lock(struct corral_claim *lock)

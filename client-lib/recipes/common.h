@@ -195,8 +195,8 @@ struct recipe_node_options {
     bool optional_data; /* Omit the data if it would exceed a quota. */
 };
 
-/* Returns a copy of the data and ACL for a new znode. A NULL acl selects an
- * open ACL. The caller must free the result with corral_result_free().
+/* Returns a copy of the data and ACL for a new znode. A NULL acl selects the
+ * default ACL. The caller must free the result with corral_result_free().
  * Thread-safe. */
 struct corral_result *recipe_copy_contents(const void *data, size_t len,
                                            const struct corral_acl_list *acl);

@@ -207,7 +207,7 @@ static void handle_page(struct corral_follower *subscriber,
         case FEED_REFUSED:
             if (recipe_may_retry(page->code) &&
                 (page->code != CORRAL_OPERATION_TIMEOUT ||
-                 subscriber->options.wait_ms == 0)) {
+                 subscriber->options.wait_ms <= 0)) {
                 schedule_retry(subscriber);
             } else {
                 end_subscription(subscriber, page->code, page->reason);
@@ -428,9 +428,10 @@ static int check_options(const struct corral_follow_options *options)
             "the options `id` and `moment` are mutually exclusive");
     }
     if (options->mark_ms < 0 || options->mark_ms > BOOKMARK_MAX_MS ||
-        options->wait_ms < 0) {
+        (options->wait_ms < 0 && options->wait_ms != CORRAL_WAIT_FOREVER)) {
         return reason_bad_arguments(
-            "mark_ms must be from 0 to %d, and wait_ms must not be negative",
+            "mark_ms must be from 0 to %d, and wait_ms must not be negative "
+            "unless it is CORRAL_WAIT_FOREVER",
             BOOKMARK_MAX_MS);
     }
     return client_history_validate_time(options->moment, options->at);

@@ -254,8 +254,9 @@ def test_cancellation() -> None:
     names = canceled(CORRAL)
     assert 'corral_get_wait' in names and 'corral_lock' in names, names
     for name in names:
-        assert re.search(r'_(wait(_sized)?|connect|lock|unlock|next)$',
-                         name), name
+        assert re.search(
+            r'_(wait(_sized)?|connect|lock(_timed)?|unlock|next)$',
+            name), name
 
 
 def test_dropin_null_arguments() -> None:
