@@ -29,3 +29,12 @@ EXTRA_DIST += tests/bench/backup.py tests/bench/client.py tests/bench/guard.py t
 	tests/bench/monitoring_cost.py
 EXTRA_DIST += tests/bench/history_costs.py tests/bench/noisy_neighbour.py
 EXTRA_DIST += tests/bench/README tests/bench/benchlib.py
+
+# The drivers of recipes.py. The tests run the one for libcorral.
+check_PROGRAMS += tests/recipes-driver
+tests_recipes_driver_SOURCES = tests/bench/recipes_drivers/libcorral_driver.c
+tests_recipes_driver_CFLAGS = $(AM_CFLAGS)
+tests_recipes_driver_LDADD = libcorral.la -lpthread
+EXTRA_DIST += tests/bench/recipes.py \
+	tests/bench/recipes_drivers/CuratorDriver.java \
+	tests/bench/recipes_drivers/kazoo_driver.py

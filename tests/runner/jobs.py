@@ -246,6 +246,10 @@ class Table:
             test(script_name(path) + '-threads', path, CLIENT_THREADS='2')
         test('differential', DIFFERENTIAL + self.size(
             ' --seeds 4 --requests 1250', ' --seeds 20 --requests 5000'))
+        test('bench-recipes',
+             'tests/bench/recipes.py --clients libcorral --rounds 1 '
+             '--seconds 0.1 --lock 2,20 --queue 1500 --membership 5 '
+             '--barrier 5')
 
         for release in 12, 13:
             self.add('debian-%d-packages' % release,

@@ -1,0 +1,389 @@
+/* Runs the workloads of tests/bench/recipes.py with libcorral. That script
+ * describes the workloads and the commands on the standard input.
+ *
+ * Usage: recipes-driver HOST:PORT... */
+#include <corral/recipes.h>
+#include <pthread.h>
+#include <semaphore.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+enum {
+    SESSION_TIMEOUT_MS = 30000,
+    ITEM_SIZE = 100,
+    PRIORITY = 100,
+    PATH_SIZE = 128,
+    NO_LIMIT = -1
+};
+
+/* The state of one command, which all of its threads share. */
+struct run {
+    char recipe[16], path[PATH_SIZE];
+    int size, sessions_count;
+    long first_item;
+    double warmup_s, measure_s;
+    struct corral **sessions;
+
+    /* Only one thread at a time calls count_operation(). */
+    long total, total_at_start;
+    double warm_at, started_at;
+    atomic_bool stopped;
+
+    atomic_int holders;
+    atomic_long entering, leaving;
+    pthread_barrier_t all_inside;
+    sem_t seen_joined, seen_left, seen_all;
+};
+
+struct worker {
+    struct run *run;
+    struct corral *session;
+    int index;
+    pthread_t thread;
+};
+
+static void say(const char *line)
+{
+    puts(line);
+    fflush(stdout);
+}
+
+static void must(int code, const char *operation)
+{
+    if (code != CORRAL_OK) {
+        printf("error %s: %s %s\n", operation, corral_code_text(code),
+               corral_reason());
+        fflush(stdout);
+        _exit(1);
+    }
+}
+
+static void must_have(bool success, const char *resource)
+{
+    must(success ? CORRAL_OK : CORRAL_SYSTEM_ERROR, resource);
+}
+
+static void verify(bool condition, const char *violation)
+{
+    if (!condition) {
+        printf("violation %s\n", violation);
+        fflush(stdout);
+        _exit(1);
+    }
+}
+
+static double now_s(void)
+{
+    struct timespec now;
+
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return (double)now.tv_sec + (double)now.tv_nsec / 1e9;
+}
+
+static void wait_for_go(void)
+{
+    char line[16];
+
+    say("ready");
+    if (fgets(line, sizeof(line), stdin) == NULL) {
+        _exit(1);
+    }
+}
+
+/* Counts a completed operation, and starts or stops the measurement. */
+static void count_operation(struct run *run)
+{
+    double now = now_s();
+
+    if (++run->total == 1) {
+        run->warm_at = now + run->warmup_s;
+        say("first");
+    }
+    if (run->total_at_start == 0) {
+        if (now >= run->warm_at) {
+            run->total_at_start = run->total;
+            run->started_at = now;
+            say("start");
+        }
+    } else if (now - run->started_at >= run->measure_s) {
+        run->stopped = true;
+        printf("stop %ld %f\n", run->total - run->total_at_start,
+               now - run->started_at);
+        fflush(stdout);
+    }
+}
+
+static struct worker *start_workers(struct run *run, void *(*work)(void *))
+{
+    struct worker *workers = calloc((size_t)run->size, sizeof(*workers));
+
+    must_have(workers != NULL, "allocate the workers");
+    for (int i = 0; i < run->size; i++) {
+        struct worker *worker = &workers[i];
+
+        worker->run = run;
+        worker->session = run->sessions[i % run->sessions_count];
+        worker->index = i;
+        must_have(pthread_create(&worker->thread, NULL, work, worker) == 0,
+                  "create a thread");
+    }
+    return workers;
+}
+
+static void join_workers(const struct run *run, struct worker *workers)
+{
+    for (int i = 0; i < run->size; i++) {
+        pthread_join(workers[i].thread, NULL);
+    }
+    free(workers);
+}
+
+static void wait_for_children(struct corral *session, const char *path,
+                              int wanted)
+{
+    for (;;) {
+        struct corral_result *result;
+        int count;
+
+        must(corral_exists_wait(session, path, NULL, &result), "exists");
+        count = result->stat->children_count;
+        corral_result_free(result);
+        if (count == wanted) {
+            return;
+        }
+        usleep(10000);
+    }
+}
+
+static void *contend(void *arg)
+{
+    const struct worker *worker = arg;
+    struct run *run = worker->run;
+    struct corral_claim *lock;
+
+    must(corral_claim_create(worker->session, run->path, NULL, &lock),
+         "create a lock");
+    while (!run->stopped) {
+        must(corral_claim_acquire_wait(lock, NO_LIMIT), "acquire");
+        verify(++run->holders == 1, "two contenders hold the lock");
+        if (!run->stopped) {
+            count_operation(run);
+        }
+        sched_yield(); /* Give a second holder a chance to be detected. */
+        run->holders--;
+        must(corral_claim_release_wait(lock), "release");
+    }
+    corral_claim_destroy(lock);
+    return NULL;
+}
+
+static void run_lock(struct run *run)
+{
+    struct corral_claim *gate;
+    struct worker *workers;
+
+    must(corral_lock(run->sessions[0], run->path, &gate), "acquire");
+    run->holders = 1;
+    workers = start_workers(run, contend);
+    wait_for_children(run->sessions[0], run->path, run->size + 1);
+    wait_for_go();
+    run->holders--;
+    must(corral_unlock(gate), "release");
+    join_workers(run, workers);
+}
+
+static void format_item(char item[ITEM_SIZE + 1], long number)
+{
+    snprintf(item, ITEM_SIZE + 1, "%0*ld", ITEM_SIZE, number);
+}
+
+static void run_queue(struct run *run)
+{
+    struct corral_queue *queue;
+
+    must(corral_queue_create(run->sessions[0], run->path, &queue),
+         "create a queue");
+    wait_for_go();
+    while (!run->stopped) {
+        char text[ITEM_SIZE + 1];
+        struct corral_item *item;
+        const void *data;
+        size_t len;
+
+        format_item(text, run->first_item + run->total + run->size);
+        must(corral_queue_put_wait(queue, text, ITEM_SIZE, PRIORITY), "put");
+        must(corral_queue_take_wait(queue, NO_LIMIT, &item), "take");
+        data = corral_item_data(item, &len);
+        format_item(text, run->first_item + run->total);
+        verify(len == ITEM_SIZE && memcmp(data, text, len) == 0,
+               "an item was skipped or taken twice");
+        must(corral_item_finish_wait(item), "finish");
+        count_operation(run);
+    }
+    corral_queue_destroy(queue);
+}
+
+static void observe(void *arg, enum corral_member_change change,
+                    const char *name, const void *data, size_t len)
+{
+    struct run *run = arg;
+
+    (void)data;
+    (void)len;
+    if (change == CORRAL_MEMBERS_KNOWN) {
+        sem_post(&run->seen_all);
+    } else if (strcmp(name, "visitor") == 0) {
+        verify(change != CORRAL_MEMBER_CHANGED, "a member changed");
+        sem_post(change == CORRAL_MEMBER_JOINED ? &run->seen_joined
+                                                : &run->seen_left);
+    } else {
+        verify(change == CORRAL_MEMBER_JOINED, "a resident member left");
+    }
+}
+
+static void observation_failed(void *arg, int code)
+{
+    (void)arg;
+    must(code, "watch the group");
+}
+
+static struct corral_member *join(struct corral *session, const char *path,
+                                  const char *name)
+{
+    struct corral_member *member;
+
+    must(corral_member_join(session, path, name, name, strlen(name), NULL, NULL,
+                            &member),
+         "join");
+    must(corral_member_wait(member, NO_LIMIT), "join");
+    return member;
+}
+
+static void run_membership(struct run *run)
+{
+    struct corral_member **residents =
+        calloc((size_t)run->size, sizeof(struct corral_member *));
+    struct corral_group *group;
+
+    must_have(residents != NULL, "allocate the members");
+    sem_init(&run->seen_joined, 0, 0);
+    sem_init(&run->seen_left, 0, 0);
+    sem_init(&run->seen_all, 0, 0);
+    for (int i = 0; i < run->size; i++) {
+        char name[32];
+
+        snprintf(name, sizeof(name), "resident-%d", i);
+        residents[i] = join(run->sessions[2], run->path, name);
+    }
+    must(corral_group_subscribe(run->sessions[1], run->path, observe,
+                                observation_failed, run, &group),
+         "watch the group");
+    sem_wait(&run->seen_all);
+    wait_for_go();
+    while (!run->stopped) {
+        struct corral_member *visitor =
+            join(run->sessions[0], run->path, "visitor");
+
+        sem_wait(&run->seen_joined);
+        verify(sem_trywait(&run->seen_left) != 0, "a member left too early");
+        corral_member_leave(visitor);
+        sem_wait(&run->seen_left);
+        verify(sem_trywait(&run->seen_joined) != 0, "a member joined twice");
+        count_operation(run);
+    }
+    corral_group_destroy(group);
+    for (int i = 0; i < run->size; i++) {
+        corral_member_leave(residents[i]);
+    }
+    free(residents);
+}
+
+static void *pass_barriers(void *arg)
+{
+    const struct worker *worker = arg;
+    struct run *run = worker->run;
+
+    for (long round = 1; !run->stopped; round++) {
+        struct corral_double_barrier *barrier;
+        char path[PATH_SIZE + 32];
+
+        snprintf(path, sizeof(path), "%s/%ld", run->path, round);
+        must(corral_double_barrier_create(worker->session, path, run->size,
+                                          &barrier),
+             "create a barrier");
+        run->entering++;
+        must(corral_double_barrier_enter_wait(barrier, NO_LIMIT), "enter");
+        verify(run->entering >= round * run->size, "a member entered early");
+        if (worker->index == 0) {
+            count_operation(run);
+        }
+        pthread_barrier_wait(&run->all_inside);
+        run->leaving++;
+        must(corral_double_barrier_leave_wait(barrier, NO_LIMIT), "leave");
+        verify(run->leaving >= round * run->size, "a member left early");
+        corral_double_barrier_destroy(barrier);
+    }
+    return NULL;
+}
+
+static void run_barrier(struct run *run)
+{
+    pthread_barrier_init(&run->all_inside, NULL, (unsigned)run->size);
+    wait_for_go();
+    join_workers(run, start_workers(run, pass_barriers));
+    pthread_barrier_destroy(&run->all_inside);
+}
+
+static void run_command(struct run *run, char **hosts, int hosts_count)
+{
+    run->sessions =
+        calloc((size_t)run->sessions_count, sizeof(struct corral *));
+    must_have(run->sessions != NULL, "allocate the sessions");
+    for (int i = 0; i < run->sessions_count; i++) {
+        must(corral_connect(hosts[i % hosts_count], SESSION_TIMEOUT_MS,
+                            &run->sessions[i]),
+             "connect");
+    }
+    if (strcmp(run->recipe, "lock") == 0) {
+        run_lock(run);
+    } else if (strcmp(run->recipe, "queue") == 0) {
+        run_queue(run);
+    } else if (strcmp(run->recipe, "membership") == 0) {
+        run_membership(run);
+    } else if (strcmp(run->recipe, "barrier") == 0) {
+        run_barrier(run);
+    } else {
+        must(CORRAL_BAD_ARGUMENTS, run->recipe);
+    }
+    for (int i = 0; i < run->sessions_count; i++) {
+        corral_close(run->sessions[i]);
+    }
+    free(run->sessions);
+    printf("done %ld\n", run->total);
+    fflush(stdout);
+}
+
+int main(int argc, char **argv)
+{
+    char line[256];
+
+    if (argc < 2) {
+        fputs("usage: recipes-driver HOST:PORT...\n", stderr);
+        return 2;
+    }
+    while (fgets(line, sizeof(line), stdin) != NULL) {
+        struct run run = {0};
+
+        if (sscanf(line, "%15s %127s %d %d %ld %lf %lf", run.recipe, run.path,
+                   &run.size, &run.sessions_count, &run.first_item,
+                   &run.warmup_s, &run.measure_s) != 7) {
+            must(CORRAL_BAD_ARGUMENTS, "parse the command");
+        }
+        run_command(&run, argv + 1, argc - 1);
+    }
+    return 0;
+}
