@@ -25,6 +25,11 @@ tests_guarded_client_SOURCES = tests/client/guarded_client.c
 tests_guarded_client_CFLAGS = $(access_cflags)
 tests_guarded_client_LDADD = libcorral.la
 
+check_PROGRAMS += tests/busy-writer
+tests_busy_writer_SOURCES = tests/client/busy_writer.c
+tests_busy_writer_CFLAGS = $(access_cflags)
+tests_busy_writer_LDADD = libcorral.la -lpthread
+
 # The scripts are distributed by directory. These directories must contain no C
 # sources, because Automake would also distribute their objects.
 EXTRA_DIST += tests/harness tests/system tests/interop tests/packages
