@@ -139,8 +139,8 @@ static int report_pending_quarantine(struct store *store)
     store_fs_join_path(path, store->fs.data_dir, "state.0");
     return store_fs_report_corruption(
         &store->fs, path, 0,
-        "an earlier run found corruption but stopped before it had quarantined "
-        "the data");
+        "an earlier run marked the data for quarantine, because it was corrupt "
+        "or its ensemble had been replaced");
 }
 
 static int find_data_files(struct store *store, bool *found)

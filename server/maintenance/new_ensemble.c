@@ -198,22 +198,44 @@ static void print_plan(struct recovery_run *recovery)
     }
 }
 
+/* Prints heading and a promote command for each other server that was a voter,
+ * or for each that was an observer. Prints nothing if there is no such server.
+ */
 static void print_promote_commands(const struct recovery_run *recovery,
-                                   const char *head)
+                                   bool voters, const char *heading)
 {
-    bool any = false;
-
     for (size_t i = 0; i < recovery->plan.members.count; i++) {
         const struct member *member = &recovery->plan.members.items[i];
 
-        if (member->id != recovery->config->my_id && member->weight > 0) {
+        if (member->id != recovery->config->my_id &&
+            (member->weight > 0) == voters) {
             (void)printf("%s    corral --auth-file %s/operator.auth server "
                          "promote %" PRIu64 "\n",
-                         any ? "" : head, recovery->config->data_dir,
+                         heading, recovery->config->data_dir,
                          server_number(member->id));
-            any = true;
+            heading = "";
         }
     }
+}
+
+static void print_next_steps(const struct recovery_run *recovery)
+{
+    (void)printf("Done. Start corrald as usual.\n");
+    if (recovery->plan.members.count > 1) {
+        (void)printf("\nThis server is the only voter. When it is serving, "
+                     "start the other servers that\n"
+                     "are available, which join as observers. If a server "
+                     "exits because its data\n"
+                     "belongs to the old ensemble, start that server again.\n");
+    }
+    print_promote_commands(
+        recovery, false,
+        "\nIf the observers are to replace lost voters, as in a failover to a "
+        "standby\n"
+        "region, promote each observer once it is running:\n");
+    print_promote_commands(recovery, true,
+                           "\nPromote a former voter only once it is running "
+                           "again and should vote:\n");
 }
 
 /* Asks the operator for confirmation. With --yes, fails instead if any other
@@ -292,10 +314,7 @@ int new_ensemble_run(const struct config *config,
     store_close(recovery.store);
     as_owner_end();
     if (err == 0) {
-        (void)printf("Done. Start corrald as usual.\n");
-        print_promote_commands(&recovery,
-                               "When this server is serving and the others are "
-                               "running, promote them to voters:\n");
+        print_next_steps(&recovery);
     }
     arena_destroy(recovery.plan.arena);
     return err == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
