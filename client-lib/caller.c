@@ -59,6 +59,11 @@ int client_check_usable(const struct corral *client)
                                               : CORRAL_OK;
 }
 
+bool client_has_chroot(const struct corral *client)
+{
+    return client->chroot_len > 0;
+}
+
 void client_warn(const struct corral *client, const char *what,
                  const char *path, int code)
 {

@@ -32,6 +32,9 @@ int client_check_usable(const struct corral *client);
  * through fork(), and returns INVALID_STATE. */
 int fail_inherited_handle(void);
 
+/* Returns true if the client's connection string includes a chroot. */
+bool client_has_chroot(const struct corral *client);
+
 /* Logs the warning "WHAT PATH: CODE" for an error that no callback can report
  * to the caller. */
 void client_warn(const struct corral *client, const char *what,

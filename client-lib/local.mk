@@ -56,6 +56,7 @@ client_sources = \
 	client-lib/thread.c \
 	client-lib/wait.c client-lib/wait.h client-lib/waiter.c \
 	client-lib/result.c client-lib/result.h client-lib/result_copy.c \
+	client-lib/walk.c client-lib/walk.h \
 	client-lib/watch_audit.h \
 	client-lib/watches.c client-lib/watches.h \
 	client-lib/four_letter.c client-lib/four_letter.h

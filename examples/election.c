@@ -47,7 +47,8 @@ static void on_leadership_change(void *arg, int code)
 
 static void campaign(void)
 {
-    int code = corral_claim_acquire(candidate, -1, on_campaign_result, NULL);
+    int code = corral_claim_acquire(candidate, CORRAL_WAIT_FOREVER,
+                                    on_campaign_result, NULL);
     if (code)
         on_campaign_result(NULL, code);
 }

@@ -8,7 +8,7 @@
 #include <corral/history.h>
 
 #include "client-lib/admin/json.h"
-#include "client-lib/admin/walk.h"
+#include "client-lib/walk.h"
 
 /* The JSON key in the header line whose value is the format version. */
 #define EXPORT_MARK "corral_export"

@@ -17,8 +17,7 @@ client_lib_admin_libadmin_a_SOURCES = \
 	client-lib/admin/reports.c client-lib/admin/reports.h \
 	client-lib/admin/server_client.c client-lib/admin/server_client.h \
 	client-lib/admin/servers.c client-lib/admin/servers.h \
-	client-lib/admin/session_list.c client-lib/admin/session_list.h \
-	client-lib/admin/walk.c client-lib/admin/walk.h
+	client-lib/admin/session_list.c client-lib/admin/session_list.h
 client_lib_admin_libadmin_a_CFLAGS = $(AM_CFLAGS) $(EVENT_CFLAGS) \
 	$(CJSON_CFLAGS)
 admin_libs = client-lib/admin/libadmin.a $(client_libs) proto/libproto.a \

@@ -499,6 +499,28 @@ CORRAL_API int corral_counter_add_wait(struct corral *client, const char *path,
                                        enum corral_layout layout, int64_t add,
                                        int64_t *value);
 
+/* ---- recursive delete ---------------------------------------------------- */
+
+/* Deletes a znode and all of its descendants, including znodes that other
+ * clients create during the call. The deletion is not atomic, so part of the
+ * subtree may remain after an error. It continues after a connection loss.
+ *
+ * The result's `number` is the count of deleted znodes, excluding those for
+ * which the reply was lost. After an error, the result's `path` is the znode at
+ * which the first error occurred. Errors include:
+ *
+ * - NO_NODE: the subtree did not exist.
+ * - NO_AUTH: the client may not list or delete a znode. Nothing is deleted
+ *   until the whole subtree has been listed.
+ * - NOT_EMPTY: other clients still created znodes after 100 attempts.
+ * - CONNECTION_LOSS: the client's state became LOST, or a list of children
+ *   exceeds the client's reply_size_max.
+ * - BAD_ARGUMENTS: the path is "/", or "/zookeeper" without a chroot. */
+CORRAL_API int corral_delete_tree(struct corral *client, const char *path,
+                                  corral_done_fn *done, void *arg);
+CORRAL_API int corral_delete_tree_wait(struct corral *client, const char *path,
+                                       struct corral_result **result);
+
 /* ---- subtree cache ------------------------------------------------------- */
 
 /* A cache is an in-memory copy of a subtree, kept up to date by a persistent

@@ -16,6 +16,8 @@ recipes_sources = \
 	client-lib/recipes/common_node.c \
 	client-lib/recipes/common_read.c \
 	client-lib/recipes/counter.c \
+	client-lib/recipes/delete_tree.c \
+	client-lib/recipes/delete_tree.h \
 	client-lib/recipes/double_barrier.c \
 	client-lib/recipes/subscription.c \
 	client-lib/recipes/gather.c \

@@ -7,7 +7,7 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "client-lib/admin/export_json.h"
-#include "client-lib/admin/walk.h"
+#include "client-lib/walk.h"
 #include "http/gateway/gateway_internal.h"
 
 enum {

@@ -1,6 +1,7 @@
 """What the tests of libcorral's claims share: servers of both kinds, and a
 contest of many for one claim."""
 
+import os
 import threading
 
 from harness import apache_server, named_tests
@@ -59,11 +60,16 @@ class Server:
                         '%d children of %s' % (count, path))
 
 
-def each_server(test):
+def each_server_if_long(test):
+    """Like each_server(), but omits Apache's server unless LONG is set."""
+    return each_server(test, None if os.environ.get('LONG') else ['corral'])
+
+
+def each_server(test, kinds=None):
     """A test for both servers, which start once for all tests."""
 
     def run():
-        for kind in KINDS:
+        for kind in kinds or KINDS:
             try:
                 test(servers(kind))
             except Exception as e:

@@ -9,10 +9,31 @@ from harness.programs import LIBRARIES
 OK, CONNECTION_LOSS, MARSHALLING_ERROR, TIMEOUT, BAD_ARGUMENTS = \
     0, -4, -5, -7, -8
 NO_AUTH, EXPIRED, QUOTA, LOST = -102, -112, -125, -1003
+NO_NODE, NOT_EMPTY, INVALID_ACL, CLOSING = -101, -111, -114, -116
+WAIT_FOREVER = -2 ** 31
 
 Handle = ctypes.c_void_p
 CodeFn = ctypes.CFUNCTYPE(None, Handle, ctypes.c_int)
 ChangeFn = ctypes.CFUNCTYPE(None, Handle, ctypes.c_int)  # ignores the rest
+
+
+class Options(ctypes.Structure):
+    """struct corral_options. Arrays stand in for fields that no test sets."""
+    _fields_ = [('hosts', ctypes.c_char_p), ('timeout_ms', ctypes.c_int),
+                ('listener_to_base', Handle * 3), ('flags', ctypes.c_bool * 4),
+                ('resume', Handle), ('outstanding_max', ctypes.c_size_t),
+                ('outstanding_bytes_max', ctypes.c_size_t),
+                ('reply_size_max', ctypes.c_uint32),
+                ('request_size_max', ctypes.c_uint32), ('log', Handle * 2),
+                ('log_level', ctypes.c_int), ('tls', ctypes.c_int),
+                ('tls_ca_to_helper', Handle * 11), ('default_acl', Handle)]
+
+
+class Result(ctypes.Structure):
+    """The leading fields of struct corral_result."""
+    _fields_ = [('code', ctypes.c_int), ('zxid', ctypes.c_int64),
+                ('path', ctypes.c_char_p), ('data_to_acl_count', Handle * 7),
+                ('number', ctypes.c_int32)]
 
 
 class ClaimOptions(ctypes.Structure):
@@ -77,11 +98,19 @@ def create(name: str, *args: Any) -> Handle:
 
 
 class Client:
-    """A session that destroys its recipes before it is closed."""
+    """A session that destroys its recipes before it is closed. The keyword
+    arguments in `options` are fields of Options."""
 
     def __init__(self, hosts: str, credentials: str = '',
-                 timeout_ms: int = 30000) -> None:
-        self.handle = create('connect', hosts, timeout_ms)
+                 timeout_ms: int = 30000, **options: Any) -> None:
+        if options:
+            given = Options(hosts.encode(), timeout_ms, **options)
+            self.handle = Handle()
+            check('open_sized', ctypes.byref(given), ctypes.byref(self.handle),
+                  ctypes.sizeof(given))
+            check('connect_wait', self.handle, timeout_ms)
+        else:
+            self.handle = create('connect', hosts, timeout_ms)
         self.recipes: List[Any] = []
         if credentials:
             check('add_auth_wait', self.handle, 'digest', credentials,

@@ -1,5 +1,4 @@
-/* Pipelines requests, and uses the pipeline to delete a subtree or set its
- * ACLs. */
+/* Pipelines requests, and uses the pipeline to set the ACLs of a subtree. */
 #include "tools/corral/pipeline.h"
 
 #include <inttypes.h>
@@ -94,6 +93,19 @@ bool cli_pipeline_record_result(struct cli_pipeline *pipe, int code,
     return go;
 }
 
+bool cli_pipeline_set_progress(struct cli_pipeline *pipe, uint64_t done,
+                               uint64_t total)
+{
+    bool go;
+
+    (void)pthread_mutex_lock(&pipe->mutex);
+    pipe->done = done;
+    pipe->total = total;
+    go = !pipe->stop;
+    (void)pthread_mutex_unlock(&pipe->mutex);
+    return go;
+}
+
 void cli_pipeline_complete_request(struct cli_pipeline *pipe, int code,
                                    const char *path, size_t bytes)
 {
@@ -134,7 +146,7 @@ int cli_pipeline_wait_and_deinit(struct cli_pipeline *pipe)
     if (pipe->failed > 0) {
         reason_set(pipe->reason);
         status = cli_fail(cli, pipe->code, pipe->what, pipe->path);
-        if (pipe->lost > 0 && !pipe->reads) {
+        if (pipe->lost > 0 && !pipe->ignores_lost) {
             cli_notice(
                 cli,
                 "%s: %" PRIu64 " request(s) received no reply and may have "
@@ -202,8 +214,8 @@ static bool remove_system_paths(const struct cli *cli, const char *top,
     return kept < count;
 }
 
-int cli_change_subtree(struct cli *cli, struct corral *client, const char *path,
-                       const struct cli_change *how)
+int cli_set_subtree_acl(struct cli *cli, struct corral *client,
+                        const char *path, const struct corral_acl_list *acl)
 {
     struct cli_paths paths = {0};
     struct cli_pipeline pipe;
@@ -223,17 +235,15 @@ int cli_change_subtree(struct cli *cli, struct corral *client, const char *path,
         cli_notice(cli,
                    "subtree ACLs were not changed (see corral fence list)");
     }
-    cli_pipeline_init(&pipe, cli, how->what);
+    cli_pipeline_init(&pipe, cli, "setacl");
     pipe.total = paths.count;
     for (size_t i = paths.count; i-- > 0 && cli_pipeline_reserve(&pipe, 0);) {
         struct change_request *change = MEM_NEW(struct change_request);
         int code;
 
         *change = (struct change_request){&pipe, paths.items[i]};
-        code = how->acl == NULL ? corral_delete(client, change->path, -1,
-                                                on_change_reply, change)
-                                : corral_set_acl(client, change->path, how->acl,
-                                                 -1, on_change_reply, change);
+        code = corral_set_acl(client, change->path, acl, -1, on_change_reply,
+                              change);
         if (code != CORRAL_OK) {
             on_change_reply(change, &(struct corral_result){.code = code});
         }
@@ -241,9 +251,9 @@ int cli_change_subtree(struct cli *cli, struct corral *client, const char *path,
     status = cli_pipeline_wait_and_deinit(&pipe);
     cli_paths_deinit(&paths);
     if (cli->json) {
-        cli_print_number(cli, path, how->done, (int64_t)pipe.done);
+        cli_print_number(cli, path, "changed", (int64_t)pipe.done);
     } else {
-        cli_notice(cli, "znodes %s: %" PRIu64, how->done, pipe.done);
+        cli_notice(cli, "znodes changed: %" PRIu64, pipe.done);
     }
     return status;
 }

@@ -1,12 +1,12 @@
 /* Pipelines requests while limiting how many are outstanding. The main thread
  * sends the requests, and callbacks on the client's thread record the replies.
- * Imports and recursive changes work this way. A subtree traversal sends its
- * requests from the client's thread instead, and uses the pipeline only for
+ * Imports and setacl -R work this way. Traversals and deleteall send their
+ * requests from the client's thread instead, and use the pipeline only for
  * progress, errors and signals. */
 #ifndef CORRAL_TOOLS_CORRAL_PIPELINE_H
 #define CORRAL_TOOLS_CORRAL_PIPELINE_H
 
-#include "client-lib/admin/walk.h"
+#include "client-lib/walk.h"
 #include "tools/corral/output.h"
 
 #define CLI_PIPELINE_WINDOW \
@@ -26,7 +26,9 @@ struct cli_pipeline {
     uint64_t failed;
     /* Failed requests that got no reply and may have been applied. */
     uint64_t lost;
-    bool reads; /* True if the requests only read. */
+    /* True if lost requests are not reported, because they only read or are not
+     * counted individually. */
+    bool ignores_lost;
     int code;   /* Result code of the first failure. */
     char *path; /* Path of the first failure. */
     char reason[REASON_SIZE];
@@ -54,6 +56,10 @@ void cli_pipeline_release(struct cli_pipeline *pipe, size_t bytes);
 /* Returns true after an interruption or a fatal error. May be called from any
  * thread. */
 bool cli_pipeline_is_stopped(struct cli_pipeline *pipe);
+/* Sets the progress of an operation that counts as a single request. Returns
+ * false if the caller must stop. May be called from any thread. */
+bool cli_pipeline_set_progress(struct cli_pipeline *pipe, uint64_t done,
+                               uint64_t total);
 /* Records the outcome of one part of a request that remains outstanding.
  * Returns false if the caller must stop. May be called from any thread. */
 bool cli_pipeline_record_result(struct cli_pipeline *pipe, int code,
@@ -88,16 +94,9 @@ int cli_collect_subtree_paths(struct cli *cli, struct corral *client,
 void cli_paths_add(struct cli_paths *paths, struct slice text);
 void cli_paths_deinit(struct cli_paths *paths);
 
-/* Describes a change that cli_change_subtree() applies to every znode in a
- * subtree, children before their parents. */
-struct cli_change {
-    /* Operation name and its past participle, such as "deleteall" and
-     * "deleted". */
-    const char *what, *done;
-    /* ACL to set, or NULL to delete the znodes. */
-    const struct corral_acl_list *acl;
-};
-int cli_change_subtree(struct cli *cli, struct corral *client, const char *path,
-                       const struct cli_change *how);
+/* Sets the ACL of every znode in a subtree, children before their parents.
+ * Returns the exit status. */
+int cli_set_subtree_acl(struct cli *cli, struct corral *client,
+                        const char *path, const struct corral_acl_list *acl);
 
 #endif

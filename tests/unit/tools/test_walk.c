@@ -32,7 +32,7 @@ static int record_request(struct corral *client, const char *path,
 #define walk_resume tested_walk_resume
 #define walk_stop tested_walk_stop
 #define walk_sorted_names tested_walk_sorted_names
-#include "client-lib/admin/walk.c" /* NOLINT(bugprone-suspicious-include) */
+#include "client-lib/walk.c" /* NOLINT(bugprone-suspicious-include) */
 
 static void count_visit(void *arg, const struct walk_node *node)
 {

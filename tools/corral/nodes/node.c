@@ -452,8 +452,7 @@ static int set_acl(struct cli *cli, const struct cli_args *args,
         return status;
     }
     if (cli_has_opt(args, 'R')) {
-        return cli_change_subtree(
-            cli, client, path, &(struct cli_change){"setacl", "changed", acl});
+        return cli_set_subtree_acl(cli, client, path, acl);
     }
     status = report_update(cli,
                            corral_set_acl_wait(client, path, acl, version,

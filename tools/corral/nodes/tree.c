@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "client-lib/recipes/delete_tree.h"
 #include "proto/path.h"
 #include "tools/corral/history/read_at.h"
 #include "tools/corral/pipeline.h"
@@ -335,9 +336,48 @@ static int run_tree(struct cli *cli, const struct cli_args *args)
 static const struct cli_option deleteall_options[] = {{'b', .value = "SIZE"},
                                                       {0}};
 
+static bool on_deletion_progress(void *pipe, size_t deleted, size_t total)
+{
+    return cli_pipeline_set_progress(pipe, deleted, total);
+}
+
+static void on_subtree_deleted(void *pipe, const struct corral_result *result)
+{
+    /* CLOSING results from an interruption, which the pipeline reports. */
+    if (result->code != CORRAL_OK && result->code != CORRAL_CLOSING) {
+        (void)cli_pipeline_record_result(pipe, result->code, result->path);
+    }
+    cli_pipeline_release(pipe, 0);
+}
+
+static int delete_subtree(struct cli *cli, struct corral *client,
+                          const char *path)
+{
+    struct cli_pipeline pipe;
+    int code, status;
+
+    cli_pipeline_init(&pipe, cli, "deleteall");
+    pipe.ignores_lost = true;
+    (void)cli_pipeline_reserve(&pipe, 0);
+    code = delete_tree_start(client, path, on_deletion_progress,
+                             on_subtree_deleted, &pipe);
+    if (code != CORRAL_OK) {
+        cli_pipeline_complete_request(&pipe, code, path, 0);
+    }
+    status = cli_pipeline_wait_and_deinit(&pipe);
+    if (pipe.total == 0) {
+        return status; /* The subtree could not be listed. */
+    }
+    if (cli->json) {
+        cli_print_number(cli, path, "deleted", (int64_t)pipe.done);
+    } else {
+        cli_notice(cli, "znodes deleted: %" PRIu64, pipe.done);
+    }
+    return status;
+}
+
 static int run_deleteall(struct cli *cli, const struct cli_args *args)
 {
-    static const struct cli_change deletion = {"deleteall", "deleted", NULL};
     int status;
     struct corral *client;
 
@@ -347,9 +387,8 @@ static int run_deleteall(struct cli *cli, const struct cli_args *args)
                          "subtree, such as /app)");
     }
     client = cli_get_client(cli, &status);
-    return client == NULL
-               ? status
-               : cli_change_subtree(cli, client, args->words[0], &deletion);
+    return client == NULL ? status
+                          : delete_subtree(cli, client, args->words[0]);
 }
 
 /* ---- count, ephemerals, sync --------------------------------------------- */

@@ -72,7 +72,7 @@ int cli_walk(struct cli *cli, struct corral *client,
                  .arg = &walker}};
 
     cli_pipeline_init(&walker.pipe, cli, walk->what);
-    walker.pipe.reads = true;
+    walker.pipe.ignores_lost = true;
     (void)cli_pipeline_reserve(&walker.pipe, 0);
     walk_init(&walker.walk, walk->path);
     corral_post(client, 0, walk_resume, &walker.walk);

@@ -1,5 +1,5 @@
 /* Implements the subtree traversal. See walk.h for the design. */
-#include "client-lib/admin/walk.h"
+#include "client-lib/walk.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,5 @@
-/* Traverses a subtree with ordinary read requests, for the CLI and the HTTP
- * API.
+/* Traverses a subtree with ordinary read requests, for the recursive delete,
+ * the CLI and the HTTP API.
  *
  * The traversal is breadth-first. Paths wait in a queue, and a limited number
  * of znodes are read concurrently. Because a client receives replies in request
@@ -7,8 +7,8 @@
  * name order. Znodes that are deleted during the traversal are skipped.
  *
  * After walk_init(), all functions and callbacks run on the client's thread. */
-#ifndef CORRAL_CLIENT_LIB_ADMIN_WALK_H
-#define CORRAL_CLIENT_LIB_ADMIN_WALK_H
+#ifndef CORRAL_CLIENT_WALK_H
+#define CORRAL_CLIENT_WALK_H
 
 #include <corral/corral.h>
 
@@ -56,7 +56,8 @@ struct walk {
     bool stopped;
 };
 
-/* Prepares a traversal of path. walk_resume() starts it. */
+/* Prepares a traversal of path. walk_resume() starts it. The `failed` callback
+ * may call this function again to retry a path. */
 void walk_init(struct walk *walk, const char *path);
 /* Requests as many znodes as the window allows, or calls done if no work
  * remains. arg is the struct walk. Must not be called after done. */

@@ -1,0 +1,353 @@
+/* Deletes a subtree. Each pass lists the subtree and then deletes the listed
+ * znodes in reverse order, so that children precede their parents. Another pass
+ * follows if other clients have created znodes in the meantime.
+ *
+ * After a transient error, the deletion pauses until a sync request succeeds,
+ * and then repeats the failed requests. The sync waits for a connection, and
+ * ensures that the listing does not come from a server that is lagging. */
+#include "client-lib/recipes/delete_tree.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "client-lib/recipes/retry.h"
+#include "client-lib/wait.h"
+#include "client-lib/walk.h"
+
+enum {
+    WINDOW = 2000, /* the maximum number of outstanding requests */
+    /* Limits the passes in case other clients keep creating znodes. */
+    PASSES_MAX = 100,
+    /* Limits the consecutive pauses between which no request succeeded, because
+     * an oversized reply breaks the connection every time. */
+    PAUSES_MAX = 5
+};
+
+struct deletion {
+    struct corral *client;
+    char *path;
+    delete_tree_progress_fn *progress;
+    corral_done_fn *done;
+    void *arg;
+
+    struct walk walk;
+    bool listing; /* the walk has not finished */
+    bool syncing; /* the deletion is paused until the sync completes */
+    bool stopped; /* no further requests may be sent */
+    int passes, pauses;
+    size_t listed; /* the number of znodes that this pass has listed */
+    size_t deleted, total;
+
+    struct buf paths; /* NUL-terminated paths; parents precede their children */
+    /* The lengths of the prefixes of paths for which no delete request has been
+     * sent, and for which no final reply has arrived. */
+    size_t unsent, unanswered;
+    size_t outstanding; /* the number of delete requests without a reply */
+    bool must_resend;   /* a delete request failed with a transient error */
+    bool root_not_empty;
+
+    /* These fields describe the first permanent error. */
+    int code;
+    char *failed_path;
+    char reason[REASON_SIZE];
+};
+
+static void send_deletes(struct deletion *job);
+
+/* ---- errors -------------------------------------------------------------- */
+
+static void record_error(struct deletion *job, int code, const char *path)
+{
+    if (job->code == CORRAL_OK) {
+        job->code = code;
+        job->failed_path = mem_copy_text(path);
+        (void)snprintf(job->reason, REASON_SIZE, "%s", corral_reason());
+    }
+}
+
+static void stop_with_error(struct deletion *job, int code, const char *path)
+{
+    record_error(job, code, path);
+    job->stopped = true;
+    walk_stop(&job->walk);
+}
+
+static void report_progress(struct deletion *job)
+{
+    if (job->progress != NULL &&
+        !job->progress(job->arg, job->deleted, job->total)) {
+        stop_with_error(job, CORRAL_CLOSING, job->path);
+    }
+}
+
+static int send_sync(void *arg, corral_done_fn *done, void *done_arg)
+{
+    const struct deletion *job = arg;
+
+    return corral_sync(job->client, job->path, done, done_arg);
+}
+
+/* Continues the pass. Replies arrive in order, so all earlier requests have
+ * completed. Other errors than those checked here, such as NO_AUTH, are left
+ * for the listing to report. */
+static void on_synced(void *arg, const struct corral_result *result)
+{
+    struct deletion *job = arg;
+
+    job->syncing = false;
+    if (recipe_may_retry(result->code) || recipe_session_ended(result->code)) {
+        stop_with_error(job, result->code, job->path);
+    }
+    if (job->must_resend) {
+        job->unsent = job->unanswered;
+        job->must_resend = false;
+    }
+    if (job->listing) {
+        walk_resume(&job->walk);
+    } else {
+        send_deletes(job);
+    }
+}
+
+static void start_sync(struct deletion *job)
+{
+    job->syncing = true;
+    retry_until_session_lost(job->client, send_sync, on_synced, job);
+}
+
+/* Pauses the deletion after the transient error `code`. */
+static void pause_deletion(struct deletion *job, int code, const char *path)
+{
+    if (job->syncing || job->stopped) {
+        return;
+    }
+    if (job->pauses++ < PAUSES_MAX) {
+        start_sync(job);
+    } else {
+        stop_with_error(job, code, path);
+    }
+}
+
+/* ---- listing ------------------------------------------------------------- */
+
+static void add_path(void *arg, const struct walk_node *node)
+{
+    struct deletion *job = arg;
+
+    buf_append(&job->paths, slice_make(node->path, strlen(node->path) + 1));
+    job->listed++;
+}
+
+static void on_children_listed(void *arg, const char *path)
+{
+    struct deletion *job = arg;
+
+    (void)path;
+    job->pauses = 0;
+    report_progress(job);
+}
+
+static void on_listing_failed(void *arg, int code, const char *path,
+                              bool listing)
+{
+    struct deletion *job = arg;
+
+    (void)listing;
+    if (recipe_may_retry(code)) {
+        pause_deletion(job, code, path);
+        if (!job->stopped) {
+            walk_init(&job->walk, path);
+        }
+    } else if (code == CORRAL_UNIMPLEMENTED) {
+        reason_set("the list of children does not fit in one reply, and the "
+                   "server cannot list them in pages");
+        stop_with_error(job, CORRAL_MARSHALLING_ERROR, path);
+    } else if (code != CORRAL_NO_NODE || job->passes == 1) {
+        stop_with_error(job, code, path);
+    }
+}
+
+static bool is_paused(void *arg)
+{
+    const struct deletion *job = arg;
+
+    return job->syncing;
+}
+
+static void on_listing_done(void *arg)
+{
+    struct deletion *job = arg;
+
+    job->listing = false;
+    job->unsent = job->unanswered = job->paths.len;
+    if (!job->stopped) {
+        job->total = job->deleted + job->listed;
+    }
+    send_deletes(job);
+}
+
+static void start_pass(void *arg)
+{
+    struct deletion *job = arg;
+
+    job->walk = (struct walk){.client = job->client,
+                              .reads = WALK_PATHS,
+                              .window = WINDOW,
+                              .visit = add_path,
+                              .failed = on_listing_failed,
+                              .paused = is_paused,
+                              .queued = on_children_listed,
+                              .done = on_listing_done,
+                              .arg = job};
+    walk_init(&job->walk, job->path);
+    job->listing = true;
+    job->root_not_empty = false;
+    job->paths.len = 0;
+    job->listed = 0;
+    job->passes++;
+    start_sync(job);
+}
+
+/* ---- deleting ------------------------------------------------------------ */
+
+static void complete_deletion(struct deletion *job)
+{
+    const struct corral_result result = {
+        .code = job->code,
+        .path = job->failed_path,
+        .number = (int32_t)min_size(job->deleted, INT32_MAX)};
+
+    reason_set(job->reason);
+    if (job->done != NULL) {
+        job->done(job->arg, &result);
+    }
+    buf_deinit(&job->paths);
+    mem_free(job->failed_path);
+    mem_free(job->path);
+    mem_free(job);
+}
+
+static void finish_pass(struct deletion *job)
+{
+    if (job->root_not_empty && job->code == CORRAL_OK) {
+        if (job->passes < PASSES_MAX) {
+            start_pass(job);
+            return;
+        }
+        reason_set("other clients keep creating znodes in the subtree");
+        record_error(job, CORRAL_NOT_EMPTY, job->path);
+    }
+    complete_deletion(job);
+}
+
+/* Returns the last path in the first len bytes of job->paths. */
+static const char *last_path(const struct deletion *job, size_t len)
+{
+    const char *paths = (const char *)job->paths.data;
+    const char *previous_end = memrchr(paths, '\0', len - 1);
+
+    return previous_end == NULL ? paths : previous_end + 1;
+}
+
+/* Handles the reply to the oldest delete request that has no final reply. */
+static void handle_delete_reply(struct deletion *job, int code)
+{
+    const char *path = last_path(job, job->unanswered);
+
+    if (recipe_may_retry(code)) {
+        job->must_resend = true;
+        pause_deletion(job, code, path);
+        return;
+    }
+    job->pauses = 0;
+    job->unanswered -= strlen(path) + 1;
+    if (code == CORRAL_NOT_EMPTY) {
+        /* If a descendant remains, the root cannot be deleted either. */
+        job->root_not_empty = job->unanswered == 0;
+    } else if (code == CORRAL_NO_AUTH) {
+        record_error(job, code, path);
+    } else if (code != CORRAL_OK && code != CORRAL_NO_NODE) {
+        stop_with_error(job, code, path);
+    }
+}
+
+static void on_deleted(void *arg, const struct corral_result *result)
+{
+    struct deletion *job = arg;
+
+    job->outstanding--;
+    job->deleted += result->code == CORRAL_OK;
+    if (!job->must_resend) {
+        handle_delete_reply(job, result->code);
+    }
+    report_progress(job);
+    send_deletes(job);
+}
+
+/* Sends as many delete requests as the window allows, and finishes the pass if
+ * no work remains. */
+static void send_deletes(struct deletion *job)
+{
+    while (job->unsent > 0 && job->outstanding < WINDOW && !job->syncing &&
+           !job->stopped) {
+        const char *path = last_path(job, job->unsent);
+        int code = corral_delete(job->client, path, -1, on_deleted, job);
+
+        if (code == CORRAL_OK) {
+            job->unsent -= strlen(path) + 1;
+            job->outstanding++;
+        } else if (!recipe_may_retry(code)) {
+            stop_with_error(job, code, path);
+        } else if (job->outstanding == 0) {
+            pause_deletion(job, code, path);
+        } else {
+            break; /* The next reply makes room for another request. */
+        }
+    }
+    if (job->outstanding == 0 && !job->syncing) {
+        finish_pass(job);
+    }
+}
+
+/* ---- starting ------------------------------------------------------------ */
+
+int delete_tree_start(struct corral *client, const char *path,
+                      delete_tree_progress_fn *progress, corral_done_fn *done,
+                      void *arg)
+{
+    struct deletion *job;
+    int code = recipe_check_client_path(client, path);
+
+    if (code != CORRAL_OK) {
+        return code;
+    }
+    /* Servers refuse to delete these two znodes, but only after the descendants
+     * have been deleted, which include the quotas and subtree ACLs. */
+    if (strcmp(path, "/") == 0 ||
+        (strcmp(path, "/zookeeper") == 0 && !client_has_chroot(client))) {
+        return reason_bad_arguments(
+            "%s cannot be deleted (specify a subtree, such as /app)", path);
+    }
+    job = MEM_NEW(struct deletion);
+    job->client = client;
+    job->path = mem_copy_text(path);
+    job->progress = progress;
+    job->done = done;
+    job->arg = arg;
+    corral_post(client, 0, start_pass, job);
+    return CORRAL_OK;
+}
+
+int corral_delete_tree(struct corral *client, const char *path,
+                       corral_done_fn *done, void *arg)
+{
+    return delete_tree_start(client, path, NULL, done, arg);
+}
+
+int corral_delete_tree_wait(struct corral *client, const char *path,
+                            struct corral_result **result)
+{
+    WAIT_FOR(result, corral_delete_tree(client, path,
+                                        waiter_complete_with_result, waiting));
+}

@@ -1,0 +1,178 @@
+#!/usr/bin/python3
+"""Tests corral_delete_tree() on both Corral and Apache ZooKeeper."""
+
+import contextlib
+import ctypes
+import queue
+from typing import Any, Callable, List, Optional, Tuple
+
+from kazoo.security import make_acl
+
+from harness import libcorral, named_tests, zkwire
+from harness.checks import equal
+from harness.claim_servers import Server, each_server_if_long
+from harness.corral_cli import Cli
+from harness.libcorral import (BAD_ARGUMENTS, CLOSING, CONNECTION_LOSS,
+                               NO_AUTH, NO_NODE, NOT_EMPTY, OK, Client, Handle,
+                               Result, call, check)
+from harness.proxy import Proxy
+
+DoneFn = ctypes.CFUNCTYPE(None, Handle, ctypes.POINTER(Result))
+Outcome = Tuple[int, int, Optional[str]]
+
+
+def outcome_of(result: Result) -> Outcome:
+    return result.code, result.number, result.path and result.path.decode()
+
+
+def delete_tree(client: Client, path: str) -> Outcome:
+    """Returns the code, the number of deleted znodes and the failed path."""
+    result = ctypes.POINTER(Result)()
+    code = call('delete_tree_wait', client.handle, path, ctypes.byref(result))
+    outcome = outcome_of(result.contents) if result else (code, 0, None)
+    equal(outcome[0], code)
+    call('result_free', result)
+    return outcome
+
+
+def create_tree(s: Server, names: List[str]) -> str:
+    """Creates a new znode with the given descendants, and returns its path."""
+    top = s.path()
+    paths = [top] + [top + '/' + name for name in names]
+    with Client(s.hosts) as client:
+        for path in paths:
+            check('create', client.handle, path, '', 0, None, None, None)
+        check('exists_wait', client.handle, paths[-1], None, None)
+    return top
+
+
+def branches(count: int) -> List[str]:
+    return [name % i for i in range(count) for name in ('%d', '%d/a', '%d/b')]
+
+
+class Interfering(Proxy):
+    """Calls interfere() before it forwards a request to delete path."""
+
+    def __init__(self, s: Server, path: str,
+                 interfere: Callable[[], None]) -> None:
+        self.request = zkwire.request(0, 'delete', path=path, version=-1)[8:]
+        self.interfere = interfere
+        super().__init__(s.address)
+
+    def _pass(self, data: bytes, sink: Any, way: str) -> bool:
+        if way == 'up' and self.request in data:
+            self.interfere()
+        return super()._pass(data, sink, way)
+
+
+@each_server_if_long
+def test_wide_and_deep_trees(s: Server) -> None:
+    wide = ['%d' % i for i in range(4500)]  # more than two request windows
+    deep = ['/'.join('d' * depth) for depth in range(1, 500)]
+    with Client(s.hosts) as client:
+        for names in ([], wide, deep):
+            top = create_tree(s, names)
+            s.zk.ensure_path(top + '-sibling')
+            equal(delete_tree(client, top), (OK, len(names) + 1, None))
+            assert not s.zk.exists(top) and s.zk.exists(top + '-sibling')
+        equal(delete_tree(client, top), (NO_NODE, 0, top))
+
+
+@each_server_if_long
+def test_system_znodes_and_chroots(s: Server) -> None:
+    top = create_tree(s, ['zookeeper', 'zookeeper/a', 'kept'])
+    with Client(s.hosts) as client, Client(s.hosts + top) as chrooted:
+        for path in ('/', '/zookeeper', 'relative'):
+            equal(delete_tree(client, path)[0], BAD_ARGUMENTS, path)
+        equal(delete_tree(chrooted, '/')[0], BAD_ARGUMENTS)
+        equal(delete_tree(chrooted, '/zookeeper'), (OK, 2, None))
+    equal(s.children(top), ['kept'])
+
+
+@each_server_if_long
+def test_denied_access(s: Server) -> None:
+    top = create_tree(s, branches(3))
+    with Client(s.hosts) as client:
+        s.zk.set_acls(top + '/1', [make_acl('world', 'anyone', admin=True)])
+        equal(delete_tree(client, top), (NO_AUTH, 0, top + '/1'))
+        equal(len(s.children(top + '/2')), 2)
+        s.zk.set_acls(top + '/1', [make_acl('world', 'anyone', read=True)])
+        equal(delete_tree(client, top), (NO_AUTH, 6, top + '/1/b'))
+    equal(s.children(top), ['1'])
+
+
+@each_server_if_long
+def test_client_limits(s: Server) -> None:
+    for limit in (1, 7):
+        with Client(s.hosts, outstanding_max=limit) as client:
+            equal(delete_tree(client, create_tree(s, branches(15))),
+                  (OK, 46, None), limit)
+
+
+@each_server_if_long
+def test_a_list_that_does_not_fit_in_a_reply(s: Server) -> None:
+    top = create_tree(s, ['%d%s' % (i, 'x' * 20000) for i in range(120)])
+    with Client(s.hosts, reply_size_max=2 << 20) as client:
+        equal(delete_tree(client, top), (CONNECTION_LOSS, 0, top))
+        assert "exceeds the client's limit" in libcorral.reason()
+    with Client(s.hosts) as client:
+        equal(delete_tree(client, top), (OK, 121, None))
+
+
+@each_server_if_long
+def test_concurrent_changes(s: Server) -> None:
+    top = create_tree(s, branches(3))
+    changes = [lambda: (s.zk.create(top + '/1/a/new/x', makepath=True),
+                        s.zk.delete(top + '/0/a')),
+               lambda: s.zk.create(top + '/late')]
+    proxy = Interfering(s, top, lambda: changes and changes.pop(0)())
+    with contextlib.closing(proxy), Client(proxy.hosts) as client:
+        equal(delete_tree(client, top), (OK, 12, None))
+    assert not changes and not s.zk.exists(top)
+
+
+@each_server_if_long
+def test_a_writer_that_never_stops(s: Server) -> None:
+    top = create_tree(s, [])
+    proxy = Interfering(s, top, lambda: s.zk.create(top + '/n', sequence=True))
+    with contextlib.closing(proxy), Client(proxy.hosts) as client:
+        equal(delete_tree(client, top), (NOT_EMPTY, 99, top))
+
+
+@each_server_if_long
+def test_lost_connections(s: Server) -> None:
+    """Cuts the connection at points throughout the listing and deletion."""
+    with contextlib.closing(Proxy(s.address)) as proxy:
+        for way in ('up', 'down'):
+            for count in range(1, 100000, 173):
+                top, cuts = create_tree(s, branches(4)), proxy.cuts
+                with Client(proxy.hosts) as client:
+                    proxy.cut_after(count, way)
+                    equal(delete_tree(client, top)[0], OK, (way, count))
+                    proxy.cut_after(None, way)
+                assert not s.zk.exists(top)
+                if proxy.cuts == cuts:
+                    break
+        assert proxy.cuts > 10, proxy.cuts
+        top = create_tree(s, branches(30))
+        proxy.cut_after(3500, 'up')
+        Cli(proxy.hosts)('deleteall', top)
+        assert proxy.left['up'] is None and not s.zk.exists(top)
+
+
+@each_server_if_long
+def test_an_unreachable_server_or_a_closed_client(s: Server) -> None:
+    top = create_tree(s, branches(2))
+    outcomes: 'queue.Queue[Outcome]' = queue.Queue()
+    done = DoneFn(lambda _, result: outcomes.put(outcome_of(result.contents)))
+    proxy = Interfering(s, top, lambda: proxy.refuse())
+    with contextlib.closing(proxy), \
+            Client(proxy.hosts, timeout_ms=4000) as client:
+        equal(delete_tree(client, top)[0], CONNECTION_LOSS)
+        check('delete_tree', client.handle, top, done, None)
+    equal(outcomes.get_nowait(), (CLOSING, 0, top))
+    assert outcomes.empty() and s.zk.exists(top)
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())
