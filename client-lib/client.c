@@ -217,6 +217,7 @@ int client_create(const struct corral_options *options, enum driver driver,
     list_init(&made->work.due);
     list_init(&made->audit.watches);
     list_init(&made->audit.removals);
+    list_init(&made->audit.shared_nodes);
     conn_init(&made->conn, hosts, random_seed());
     made->conn.secure = secure;
     made->conn.user = user;

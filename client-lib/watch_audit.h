@@ -1,14 +1,18 @@
 /* Per-client lists of the watches and deletions that recipes must check or
  * retry periodically, because an ACL change can make the server drop watch
- * events or deny a deletion. */
+ * events or deny a deletion. Also contains the state that a client's lock
+ * handles share. */
 #ifndef CORRAL_CLIENT_WATCH_AUDIT_H
 #define CORRAL_CLIENT_WATCH_AUDIT_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "base/list.h"
 
 struct corral;
+
+enum { LONG_QUEUE_HINTS = 64 };
 
 struct watch_audit {
     /* the watches that recipes/common_read.c checks for dropped events */
@@ -16,6 +20,10 @@ struct watch_audit {
     bool scheduled;
     /* the denied deletions that recipes/owned_delete.c retries */
     struct list removals;
+    /* for recipes/long_queue.c: the znodes with shared names that are in use,
+     * and the hashes of the paths of long wait queues */
+    struct list shared_nodes;
+    uint64_t long_queues[LONG_QUEUE_HINTS];
 };
 
 /* Returns the client's lists of watches and deletions to check. The result may

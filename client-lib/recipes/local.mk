@@ -5,6 +5,8 @@ recipes_sources = \
 	client-lib/recipes/cache_feed.c \
 	client-lib/recipes/cache_nodes.c \
 	client-lib/recipes/cache_read.c \
+	client-lib/recipes/child_watch.c \
+	client-lib/recipes/child_watch.h \
 	client-lib/recipes/claim.c \
 	client-lib/recipes/claim.h \
 	client-lib/recipes/claim_api.c \
@@ -25,6 +27,8 @@ recipes_sources = \
 	client-lib/recipes/group.c \
 	client-lib/recipes/identity.c \
 	client-lib/recipes/identity.h \
+	client-lib/recipes/long_queue.c \
+	client-lib/recipes/long_queue.h \
 	client-lib/recipes/member.c \
 	client-lib/recipes/members.c \
 	client-lib/recipes/owned_delete.c \
