@@ -88,8 +88,8 @@ SETTINGS = """\
 - Sessions have a timeout of 30 s, and are assigned to the two followers and
   the leader in turn.
 - Each contender and each member of a barrier has a separate session, except
-  that kazoo uses at most {kazoo} sessions, because each costs three threads in
-  one interpreter.
+  that Curator and kazoo share at most {sessions} sessions, because each
+  session costs them three or more threads.
 - The versions are ZooKeeper {zookeeper}, Curator {curator} and kazoo
   {version}."""
 
@@ -282,10 +282,9 @@ class Benchmark(contextlib.ExitStack):
         return self.queues[case]
 
     def sessions(self, case: Case) -> int:
-        count = {'queue': 1, 'membership': 3}.get(case.recipe, case.size)
-        if case.client == 'kazoo' and case.recipe in ('lock', 'barrier'):
-            return min(count, self.args.kazoo_sessions)
-        return count
+        limit = (case.size if case.client == 'libcorral' else
+                 min(case.size, self.args.max_sessions))
+        return {'queue': 1, 'membership': 3}.get(case.recipe, limit)
 
     def measure(self, case: Case, seconds: float) -> Sample:
         path, head = self.prepare(case)
@@ -416,7 +415,7 @@ def print_targets(bench: Benchmark, cases: Sequence[Case]) -> bool:
 
 def print_settings(args: argparse.Namespace, zookeeper: str) -> None:
     print(SETTINGS.format(
-        heap=HEAP, buffer=JUTE_MAXBUFFER, kazoo=args.kazoo_sessions,
+        heap=HEAP, buffer=JUTE_MAXBUFFER, sessions=args.max_sessions,
         zookeeper=zookeeper, version=kazoo.version.__version__,
         curator=holders.CURATOR.rpartition(':')[2]))
 
@@ -438,8 +437,8 @@ def parse_arguments() -> argparse.Namespace:
                             ' %s)' % (UNITS[recipe][1],
                                       ','.join(map(str, sizes))))
     parser.add('warm', 10.0, 'the seconds of each load that warms up the JVMs')
-    parser.add('kazoo-sessions', 200, 'the most sessions that kazoo opens')
-    parser.add('deadline', 120.0, 'the seconds after which a step of a run '
+    parser.add('max-sessions', 200, 'the session limit of Curator and kazoo')
+    parser.add('deadline', 180.0, 'the seconds after which a step of a run '
                'counts as "cannot run"')
     parser.add('directory', os.path.join(rig.ROOT, 'build-tests', 'recipes'),
                'where to install ZooKeeper and Curator')
@@ -471,8 +470,10 @@ def main() -> int:
     print_rates(bench, cases)
     print()
     print_details(bench, cases)
-    print()
-    all_met = print_targets(bench, cases)
+    all_met = True
+    if 'libcorral' in args.clients:
+        print()
+        all_met = print_targets(bench, cases)
     if args.clients != ['libcorral']:
         print()
         print_settings(args, info['Zookeeper version'].partition('-')[0])
