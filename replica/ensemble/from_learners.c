@@ -96,12 +96,12 @@ static uint64_t request_id_of(const struct peer_msg *msg)
     }
 }
 
-/* Returns true if an observer's request is stale, and otherwise records its ID.
- * After an observer switches to another observer master, its new requests can
- * overtake those still in transit through the old one. The observer no longer
- * waits for the old requests, and they must not be executed out of order.
- * Request IDs increase within a process, and their upper half identifies the
- * process. */
+/* Returns true if a request is stale, and otherwise records its ID. After an
+ * observer switches to or from an observer master, its new requests can
+ * overtake those still in transit on the old path. The old requests must not be
+ * executed, because the observer resends them under new IDs or has given up on
+ * them. Request IDs increase within a process, and their upper half identifies
+ * the process. */
 static bool is_stale_request(struct replica *r, uint64_t server_id,
                              const struct peer_msg *msg)
 {
@@ -111,7 +111,7 @@ static bool is_stale_request(struct replica *r, uint64_t server_id,
     if (number == 0) {
         return false;
     }
-    if (msg->observer != 0 && number >> 32 == *last >> 32 && number <= *last) {
+    if (number >> 32 == *last >> 32 && number <= *last) {
         return true;
     }
     *last = number;

@@ -258,9 +258,11 @@ static void handle_observer_message(struct replica *r,
         peer_drop_link(
             r, PEER_LINK_LEARNER, input->peer_id,
             "the observer sent a request before it was synchronized");
-    } else if (zab_peer_synced(r->zab, zab_leader_id(r->zab))) {
-        /* Forward the message only while the leader is reachable. If the leader
-         * has been lost, the observer's link is about to be closed anyway. */
+    } else if (r->route.ends_queued == 0 &&
+               zab_peer_synced(r->zab, zab_leader_id(r->zab))) {
+        /* Forward nothing once the leader has been lost, because the next
+         * leader could not tell that the observer has resent the request
+         * elsewhere. The observer's link is about to be closed anyway. */
         forward_to_leader(r, input->peer_id, msg);
     }
 }

@@ -216,6 +216,48 @@ Test(replica_feed, the_leader_answers_by_the_follower_that_asked)
     peers_expect(&peers, "");
 }
 
+/* The observer has moved from a direct link to follower 2, and may have resent
+ * request 51 there. */
+Test(replica_feed, a_delayed_request_on_a_direct_link_is_ignored)
+{
+    struct peer_msg barrier = {.type = PEER_SYNC_REQUEST, .observer = OBSERVER};
+
+    peers_lead(&peers);
+    peers_join(&peers, OBSERVER);
+    peers_settle(&peers);
+    barrier.sync_request.origin_request = 52;
+    peers_say(&peers, 2, &barrier);
+    peers_settle(&peers);
+    peers_forget(&peers);
+    peers_request(&peers, OBSERVER, 0x99, 0, 51,
+                  request_create("/a", "", ZK_PERSISTENT));
+    peers_settle(&peers);
+    peers_expect_order(&peers, "");
+    peers_request(&peers, OBSERVER, 0x99, 0, 53,
+                  request_create("/a", "", ZK_PERSISTENT));
+    peers_settle(&peers);
+    cr_assert_eq(zab_last_logged_zxid(inspect_zab(rig->replica)),
+                 zxid_make(2, 1));
+}
+
+Test(replica_feed, a_request_for_a_lost_leader_does_not_reach_the_next_leader)
+{
+    peers_follow(&peers, 3);
+    synchronize();
+    inspect_freeze_state(rig->replica); /* Delays the end of the role. */
+    peers_cut(&peers, 3);
+    peers.epoch++;
+    for (int i = 0; i < 100 && !peers.peer[3].synced; i++) {
+        peers_pass(&peers, 20);
+        peers_vote(&peers);
+    }
+    cr_assert(peers.peer[3].synced);
+    peers_forget(&peers);
+    ask(50);
+    peers_expect(&peers, "");
+    inspect_unfreeze_state(rig->replica);
+}
+
 Test(replica_feed, nobody_speaks_for_a_voter)
 {
     struct peer_msg msg = {.type = PEER_OPEN_SESSION, .observer = 1};
