@@ -74,6 +74,8 @@ replica_libreplica_a_SOURCES = \
 	replica/ensemble/to_peers.c \
 	replica/tenants/fair_queue.c replica/tenants/fair_queue.h \
 	replica/write/forwarded.c \
+	replica/write/lost_replies.c \
+	replica/write/resend.c replica/write/resend.h \
 	replica/write/write.c
 EXTRA_DIST += replica/README
 # zab, znode, session and apache do not depend on one another. The libraries

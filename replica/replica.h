@@ -103,6 +103,9 @@ struct replica_config {
     /* True if this server's data directory was created by a release that
      * supports membership records. */
     bool data_is_new;
+    /* True to close every connection that has a request in flight when the
+     * leader is lost. The simulator sets this to imitate release 0.3.0. */
+    bool never_resends;
     /* The latency above which a request is logged, or 0 to log none. */
     uint32_t slow_request_ms;
     int64_t container_check_ms, container_never_used_ms;

@@ -36,6 +36,7 @@
 #include "replica/stats/counts.h"
 #include "replica/tenants/fair_queue.h"
 #include "replica/tenants/fences.h"
+#include "replica/write/resend.h"
 #include "znode/acl.h"
 #include "znode/watch.h"
 
@@ -123,6 +124,7 @@ struct replica {
 
     /* Requests and replies exchanged between the leader and learners. */
     struct forwarded_requests waits;
+    struct resend resend;
     struct proposals proposals;
     struct learner_queue learners;
     /* Replies from the leader that are not yet due (struct ordered_reply). */

@@ -9,6 +9,7 @@ bool scheduler_has_work(const struct replica *r)
            (r->ordered_replies.count > 0 && from_leader_reply_due(r)) ||
            (r->learners.requests.count > 0 &&
             from_learners_queue_is_ready(r)) ||
+           (r->resend.phase != RESEND_IDLE && resend_is_due(r)) ||
            role_can_begin(r) || members_change_needs_finalizing(r) ||
            r->conns.unwatched.count > 0 || !list_empty(&r->conns.job_waiters) ||
            !list_empty(&r->conns.read_waiters) || linear_round_due(r) ||
@@ -120,6 +121,8 @@ static bool task_is_ready(const struct replica *r, enum task task)
             return committed_work_is_ready(r);
         case TASK_ROLE:
             return role_can_begin(r) && is_caught_up(r);
+        case TASK_RESEND:
+            return r->resend.phase != RESEND_IDLE && resend_is_due(r);
         case TASK_MEMBERS:
             return members_change_needs_finalizing(r) && is_caught_up(r);
         case TASK_CLEANUP:
@@ -156,6 +159,9 @@ static void run_task(struct replica *r, enum task task)
             break;
         case TASK_ROLE:
             role_begin(r);
+            break;
+        case TASK_RESEND:
+            resend_continue(r);
             break;
         case TASK_MEMBERS:
             members_finalize_change(r);

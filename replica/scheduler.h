@@ -19,6 +19,7 @@ enum task {
     TASK_JOB,       /* continues a long read or a checkpoint */
     TASK_COMMITTED, /* applies committed transactions, starts checkpoints */
     TASK_ROLE,      /* begins to lead or to follow */
+    TASK_RESEND,    /* resends the requests that survived a leader change */
     TASK_MEMBERS,   /* completes a membership change */
     TASK_CLEANUP,   /* expires sessions and deletes containers */
     TASK_LEARNERS,  /* handles requests that other servers have forwarded */

@@ -229,3 +229,28 @@ bool reply_queue_set_reply(struct reply_queue *queue, uint64_t origin_request,
     queue->answer_from = position + 1;
     return true;
 }
+
+void reply_queue_renumber(struct reply_queue *queue, uint64_t old_id,
+                          uint64_t new_id)
+{
+    uint64_t position = 0;
+
+    CHECK(find_waiting(queue, old_id, &position));
+    item_at(queue, position)->origin_request = new_id;
+    queue->answer_from = position + 1;
+}
+
+bool reply_queue_next_placeholder(const struct reply_queue *queue,
+                                  size_t *index, uint64_t *origin_request)
+{
+    while (*index < reply_queue_count(queue)) {
+        const struct reply_queue_item *item =
+            item_at(queue, queue->first + (*index)++);
+
+        if (item->type == REPLY_QUEUE_WAITING) {
+            *origin_request = item->origin_request;
+            return true;
+        }
+    }
+    return false;
+}

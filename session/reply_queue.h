@@ -63,5 +63,13 @@ void reply_queue_pop(struct reply_queue *queue);
  * first. */
 bool reply_queue_set_reply(struct reply_queue *queue, uint64_t origin_request,
                            struct blob *packet);
+/* Changes the request ID of an existing placeholder. Renumbering all
+ * placeholders in order takes linear time in total. */
+void reply_queue_renumber(struct reply_queue *queue, uint64_t old_id,
+                          uint64_t new_id);
+/* Iterates over the placeholders in order. *index must initially be 0. Returns
+ * false after the last placeholder. */
+bool reply_queue_next_placeholder(const struct reply_queue *queue,
+                                  size_t *index, uint64_t *origin_request);
 
 #endif

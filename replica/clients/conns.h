@@ -19,6 +19,8 @@
 #include "session/session.h"
 #include "znode/fence.h"
 
+struct barrier;
+
 enum conn_state {
     CONN_NEW,       /* No frame has been processed yet. */
     CONN_HANDSHAKE, /* The ConnectRequest has not been answered yet. */
@@ -207,6 +209,8 @@ enum forwarded_kind {
     /* A barrier shared by the linearizable reads of many connections
      * (linearizable.c). */
     WAIT_READS,
+    /* The barrier that precedes the resending of requests (resend.c). */
+    WAIT_RESEND,
     WAIT_NEW_SESSION,
     WAIT_UPGRADE, /* The upgrade of a local session to a global one. */
     WAIT_RESUME,
@@ -219,7 +223,7 @@ struct forwarded_request {
     int64_t received_ms;
     /* For WAIT_RESUME, the highest zxid that the client has seen. */
     zxid_t zxid_seen;
-    /* For WAIT_SYNC, the request frame, whose path is echoed in the reply. */
+    /* The frame of a write or sync, or NULL if no client sent the frame. */
     struct blob *frame;
     /* For WAIT_WRITE with auditing enabled, the result of audit_save_request().
      */
@@ -232,6 +236,8 @@ struct forwarded_request {
     uint32_t sent_ms, weight;
     int32_t xid;
     uint32_t bytes; /* The size of the request. */
+    /* The number of IDs that the connection had when it sent the request. */
+    uint32_t auth_count;
     enum zk_op op;
     enum forwarded_kind kind;
 };
@@ -357,6 +363,11 @@ uint64_t forwarded_add(struct replica *r, const struct forwarded_request *wait);
  * it. The pointer is valid until the table is next modified. */
 const struct forwarded_request *forwarded_find(const struct replica *r,
                                                uint64_t origin_request);
+/* Returns the ID that the next request will get. */
+uint64_t forwarded_next_id(const struct replica *r);
+/* Moves an existing entry to the end of the table, and returns its new ID. The
+ * request keeps counting once toward all limits. */
+uint64_t forwarded_renumber(struct replica *r, uint64_t origin_request);
 /* Returns true if this process assigned the request ID. */
 bool forwarded_id_is_ours(const struct replica *r, uint64_t origin_request);
 /* Removes a pending request and copies it to *wait. The caller then owns its
@@ -371,9 +382,9 @@ struct blob *forwarded_take_audit(struct replica *r, uint64_t origin_request);
  * the leader. Call forwarded_record_rule_change() after sending one. */
 bool forwarded_rule_change_allowed(const struct replica *r);
 void forwarded_record_rule_change(struct replica *r, uint64_t origin_request);
-/* Discards all pending requests, and audits the writes among them with an
- * unknown outcome. */
-void forwarded_drop_all(struct replica *r);
+/* Discards a pending request, if it exists. A write is audited with an unknown
+ * outcome. */
+void forwarded_discard(struct replica *r, uint64_t origin_request);
 
 /* ---- inbox.c */
 static inline struct client_frame frame_decode(struct slice bytes,
@@ -520,6 +531,10 @@ void replies_complete_request(struct replica *r, uint64_t origin_request,
                               struct client_reply *reply);
 void replies_complete_sync(struct replica *r, uint64_t origin_request,
                            const struct forwarded_request *wait);
+/* Replies to a write with the error in `rejection`. */
+void replies_complete_rejection(struct replica *r, uint64_t origin_request,
+                                const struct forwarded_request *wait,
+                                const struct barrier *rejection);
 /* Runs a read immediately if possible, and otherwise adds it to the
  * connection's reply queue. */
 void replies_run_or_queue_read(struct replica *r, struct conn *conn,

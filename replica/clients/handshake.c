@@ -300,6 +300,7 @@ close_session_of_ahead_client(struct replica *r, struct conn *conn,
         .session_id = conn->session_id,
         .session_closing = session_closing(find_session(r, conn->session_id)),
     };
+    struct blob *frame;
 
     if (!to_leader_can_send(r)) {
         /* The session cannot be closed without the leader, so disconnect the
@@ -320,8 +321,9 @@ close_session_of_ahead_client(struct replica *r, struct conn *conn,
                                        .kind = WAIT_END});
     buf_clear(&r->scratch);
     client_request_encode(&request, &r->scratch);
-    to_leader_send_write(r, &origin, &request,
-                         slice_after(buf_bytes(&r->scratch), 4));
+    frame = blob_copy(slice_after(buf_bytes(&r->scratch), 4));
+    to_leader_send_write(r, &origin, &request, frame);
+    blob_unref(frame);
 }
 
 void handshake_complete(struct replica *r, const struct forwarded_request *wait,

@@ -240,6 +240,44 @@ void replies_complete_sync(struct replica *r, uint64_t origin_request,
     replies_complete_request(r, origin_request, wait, &reply);
 }
 
+/* Builds the reply to a failed multi in ZooKeeper's format. The header reports
+ * success, and each operation has its own code: ZK_OK before the failed
+ * operation, and ZK_RUNTIME_INCONSISTENCY after it. */
+static void build_failed_multi_reply(struct replica *r,
+                                     const struct barrier *barrier,
+                                     struct client_reply *reply)
+{
+    struct client_reply *parts =
+        ARENA_NEW(r->arena, struct client_reply, barrier->parts_count);
+
+    for (uint32_t i = 0; i < barrier->parts_count; i++) {
+        parts[i].op = ZK_OP_ERROR;
+        parts[i].code = i < barrier->part_failed    ? ZK_OK
+                        : i == barrier->part_failed ? (int32_t)barrier->code
+                                                    : ZK_RUNTIME_INCONSISTENCY;
+    }
+    reply->code = ZK_OK;
+    reply->multi.parts = parts;
+    reply->multi.count = barrier->parts_count;
+}
+
+void replies_complete_rejection(struct replica *r, uint64_t origin_request,
+                                const struct forwarded_request *wait,
+                                const struct barrier *rejection)
+{
+    struct client_reply reply = {
+        .xid = wait->xid,
+        .op = wait->op,
+        .zxid = r->zxid_delivered,
+        .code = rejection->code,
+    };
+
+    if (rejection->parts_count > 0) {
+        build_failed_multi_reply(r, rejection, &reply);
+    }
+    replies_complete_request(r, origin_request, wait, &reply);
+}
+
 static void enqueue_read(struct replica *r, struct conn *conn,
                          const struct client_frame *frame)
 {

@@ -58,49 +58,17 @@ bool from_leader_reply_due(const struct replica *r)
                    ->zxid <= r->zxid_delivered;
 }
 
-/* Builds the reply to a failed multi in ZooKeeper's format. The header reports
- * success, and each operation has its own code: ZK_OK before the failed
- * operation, and ZK_RUNTIME_INCONSISTENCY after it. */
-static void build_failed_multi_reply(struct replica *r,
-                                     const struct barrier *barrier,
-                                     struct client_reply *reply)
-{
-    struct client_reply *parts =
-        ARENA_NEW(r->arena, struct client_reply, barrier->parts_count);
-
-    for (uint32_t i = 0; i < barrier->parts_count; i++) {
-        parts[i].op = ZK_OP_ERROR;
-        parts[i].code = i < barrier->part_failed    ? ZK_OK
-                        : i == barrier->part_failed ? (int32_t)barrier->code
-                                                    : ZK_RUNTIME_INCONSISTENCY;
-    }
-    reply->code = ZK_OK;
-    reply->multi.parts = parts;
-    reply->multi.count = barrier->parts_count;
-}
-
-static void send_rejection_reply(struct replica *r,
-                                 const struct barrier *barrier,
-                                 const struct forwarded_request *wait)
-{
-    struct client_reply reply = {
-        .xid = wait->xid,
-        .op = wait->op,
-        .zxid = r->zxid_delivered,
-        .code = barrier->code,
-    };
-
-    if (barrier->parts_count > 0) {
-        build_failed_multi_reply(r, barrier, &reply);
-    }
-    replies_complete_request(r, barrier->origin_request, wait, &reply);
-}
-
 static void complete_barrier_request(struct replica *r,
                                      const struct barrier *barrier)
 {
     struct forwarded_request wait;
 
+    /* An observer master may return these errors ahead of the results of
+     * earlier requests. They do not depend on the order of requests. */
+    if (barrier->code != ZK_UNIMPLEMENTED &&
+        barrier->code != ZK_MARSHALLING_ERROR) {
+        lost_replies_before_barrier(r, barrier->origin_request);
+    }
     if (!forwarded_take_request(r, barrier->origin_request, &wait)) {
         return;
     }
@@ -114,11 +82,15 @@ static void complete_barrier_request(struct replica *r,
             if (barrier->kind == BARRIER_SYNC) {
                 replies_complete_sync(r, barrier->origin_request, &wait);
             } else {
-                send_rejection_reply(r, barrier, &wait);
+                replies_complete_rejection(r, barrier->origin_request, &wait,
+                                           barrier);
             }
             break;
         case WAIT_READS:
             linear_end_round(r, barrier->kind == BARRIER_SYNC);
+            break;
+        case WAIT_RESEND:
+            resend_on_barrier_done(r);
             break;
         case WAIT_NEW_SESSION:
         case WAIT_UPGRADE:
@@ -171,7 +143,7 @@ static void handle_sync_reply(struct replica *r, const struct peer_msg *msg)
         return;
     }
     if (wait->kind != WAIT_SYNC && wait->kind != WAIT_READS &&
-        wait->kind != WAIT_RESUME) {
+        wait->kind != WAIT_RESEND && wait->kind != WAIT_RESUME) {
         drop_leader_link(
             r, "the leader sent a sync reply to a request of another type");
         return;

@@ -134,14 +134,20 @@ bool status_disk_low(const struct replica *r);
 void leader_handle_request(struct replica *r, const struct origin *origin,
                            const struct client_request *request,
                            struct slice frame);
-/* Returns true if a request can be submitted now, either because this server is
- * the leader and accepts requests or because its link to the leader has
- * capacity. */
+/* Returns true if this server is the leader and accepts requests, or has a
+ * working link to the leader. */
+bool to_leader_is_ready(const struct replica *r);
+/* Returns true if a new request can be submitted now. The leader must be ready,
+ * the pending requests must be within their limits, and no retained request may
+ * be waiting to be resent, because the new request would overtake it. */
 bool to_leader_can_send(const struct replica *r);
-/* Submits a write to the leader. frame is the request as the client sent it. */
+/* Returns false if a request frame is too large for the link to the leader. */
+bool leader_accepts_frame_size(const struct replica *r, size_t size);
+/* Submits a write to the leader. frame is the request as the client sent it.
+ * The caller keeps its reference to the frame. */
 void to_leader_send_write(struct replica *r, const struct origin *origin,
                           const struct client_request *request,
-                          struct slice frame);
+                          struct blob *frame);
 void to_leader_send_sync(struct replica *r, const struct origin *origin);
 
 /* ---- digests.c */

@@ -1,7 +1,7 @@
 /* Starts and ends the server's role as leader or learner, and handles the
- * effect on connected clients. While there is no leader, their requests wait. A
- * client with a request in flight is disconnected when the role ends, because
- * the outcome of the request is unknown. */
+ * effect on connected clients. While there is no leader, their requests wait.
+ * Requests that are in flight when a role ends are retained for the next role
+ * (write/resend.h). */
 #include "base/bytes.h"
 #include "replica/replica_internal.h"
 
@@ -156,25 +156,8 @@ static void stop_leading(struct replica *r)
     containers_clear_candidates(r);
 }
 
-static void close_conns_with_requests(struct replica *r)
-{
-    for (size_t i = 0; i < r->waits.entries.count; i++) {
-        const struct forwarded_request *wait = ring_at(&r->waits.entries, i);
-        struct conn *conn = NULL;
-
-        if (wait->kind != WAIT_NONE) {
-            conn = conn_find(r, wait->conn_id);
-        }
-        if (conn != NULL) {
-            conn_close(r, conn,
-                       "lost the leader while a request was in flight");
-        }
-    }
-    forwarded_drop_all(r);
-}
-
-/* Ends the current role and stops serving. Requests from the old epoch are
- * dropped even if a new leader has already been elected. */
+/* Ends the current role and stops serving, even if a new leader has already
+ * been elected. */
 void role_end(struct replica *r)
 {
     bool led = r->role.leading;
@@ -187,8 +170,8 @@ void role_end(struct replica *r)
         stop_leading(r);
     }
     observer_master_stop(r, "the observer master has lost its leader");
-    close_conns_with_requests(r);
     local_sessions_stop_serving(r);
+    resend_retain_requests(r);
     linear_abandon_round(r);
     status_reset(r);
     replica_log(r, r->members.removed ? REPLICA_WARN : REPLICA_INFO,
@@ -258,4 +241,7 @@ void role_tick(struct replica *r)
     read_only_tick(r);
     close_stalled_handshakes(r);
     close_leaderless_conns(r);
+    if (r->resend.phase == RESEND_BARRIER_DUE) {
+        resend_discard_orphans(r);
+    }
 }

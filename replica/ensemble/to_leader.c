@@ -3,24 +3,31 @@
 #include "base/check.h"
 #include "replica/replica_internal.h"
 
-/* Returns true if this learner can forward another request. It limits its own
- * outstanding requests, because the leader drops the link of a learner that has
- * too many. */
-static bool can_forward_to_leader(const struct replica *r)
+bool to_leader_is_ready(const struct replica *r)
 {
+    if (r->role.leading) {
+        return propose_accepts_requests(r);
+    }
     return r->service.serving && r->route.ends_queued == 0 &&
            r->role.leader_id != 0 && r->role.leader_id != r->self_id &&
            zab_leader_id(r->zab) == r->role.leader_id &&
-           zab_peer_synced(r->zab, r->role.leader_id) &&
-           r->waits.entries.count < r->config.outstanding_max &&
-           r->waits.bytes < WAITS_BYTES_MAX;
+           zab_peer_synced(r->zab, r->role.leader_id);
 }
 
+/* A learner limits the number of its outstanding requests, because the leader
+ * drops the link of a learner that has too many. */
 bool to_leader_can_send(const struct replica *r)
 {
-    return r->role.leading
-               ? propose_accepts_requests(r) && r->waits.bytes < WAITS_BYTES_MAX
-               : can_forward_to_leader(r);
+    return r->resend.phase == RESEND_IDLE && r->waits.bytes < WAITS_BYTES_MAX &&
+           (r->role.leading ||
+            r->waits.entries.count < r->config.outstanding_max) &&
+           to_leader_is_ready(r);
+}
+
+bool leader_accepts_frame_size(const struct replica *r, size_t size)
+{
+    return r->role.leading ||
+           size <= peer_frame_max(r->status.version) - PEER_HEADER_RESERVE;
 }
 
 void leader_handle_request(struct replica *r, const struct origin *origin,
@@ -42,12 +49,12 @@ void leader_handle_request(struct replica *r, const struct origin *origin,
 
 void to_leader_send_write(struct replica *r, const struct origin *origin,
                           const struct client_request *request,
-                          struct slice frame)
+                          struct blob *frame)
 {
     struct peer_msg *msg;
 
     if (r->role.leading) {
-        leader_handle_request(r, origin, request, frame);
+        leader_handle_request(r, origin, request, blob_bytes(frame));
         return;
     }
     msg = peer_send(r, r->role.leader_id, PEER_REQUEST);
@@ -59,7 +66,7 @@ void to_leader_send_write(struct replica *r, const struct origin *origin,
     msg->request.auth =
         auth_copy(origin->auth, origin->auth_count, r->out->bytes);
     msg->request.auth_count = (uint32_t)origin->auth_count;
-    peer_attach_payload(r, msg, blob_copy(frame));
+    peer_attach_payload(r, msg, blob_ref(frame));
 }
 
 void to_leader_send_sync(struct replica *r, const struct origin *origin)

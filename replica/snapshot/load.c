@@ -33,6 +33,7 @@ void load_begin(struct replica *r)
             conn_close(r, conn, "server is reloading its data");
         }
     }
+    resend_discard_orphans(r);
     read_only_end(r);
     ring_clear(&r->ordered_replies);
     r->load.active = true;

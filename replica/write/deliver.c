@@ -65,16 +65,20 @@ void deliver_begin(struct replica *r, zxid_t zxid, struct blob *payload)
     set_applying_zxid(r, 0);
 }
 
-/* Runs any reads that the client sent before this write, because they must not
- * see its effect. Returns false if some are still pending. */
-static bool run_reads_before_write(struct replica *r, const struct txn *txn)
+/* Answers the requests that the client sent before this write, because they
+ * must not see its effect. Returns false if some are still pending. */
+static bool answer_earlier_requests(struct replica *r, const struct txn *txn)
 {
-    const struct forwarded_request *entry = NULL;
+    const struct forwarded_request *entry;
     struct conn *conn = NULL;
 
-    if (txn->origin_id == r->self_id) {
-        entry = forwarded_find(r, txn->origin_request);
+    if (txn->origin_id != r->self_id) {
+        return true;
     }
+    if (!lost_replies_before_txn(r, txn->origin_request)) {
+        return false;
+    }
+    entry = forwarded_find(r, txn->origin_request);
     if (entry != NULL && entry->kind == WAIT_WRITE) {
         conn = conn_find(r, entry->conn_id);
     }
@@ -320,6 +324,7 @@ static void reply_to_client(struct replica *r, const struct txn *txn,
         fill_reply(r, result, &reply);
     }
     replies_complete_request(r, txn->origin_request, &wait, &reply);
+    blob_unref(wait.frame);
 }
 
 /* Removes a closed session. A client that sent closeSession receives its reply
@@ -396,7 +401,7 @@ static bool advance_delivery(struct replica *r)
 {
     struct delivery *d = &r->delivery;
 
-    if (!d->reads_done && !run_reads_before_write(r, &d->txn)) {
+    if (!d->reads_done && !answer_earlier_requests(r, &d->txn)) {
         return false;
     }
     d->reads_done = true;

@@ -25,6 +25,11 @@ uint64_t forwarded_add(struct replica *r, const struct forwarded_request *wait)
     return r->waits.first + r->waits.entries.count - 1;
 }
 
+uint64_t forwarded_next_id(const struct replica *r)
+{
+    return r->waits.first + r->waits.entries.count;
+}
+
 const struct forwarded_request *forwarded_find(const struct replica *r,
                                                uint64_t origin_request)
 {
@@ -119,10 +124,39 @@ bool forwarded_take_request(struct replica *r, uint64_t origin_request,
     return true;
 }
 
-static void free_all_requests(struct replica *r)
+uint64_t forwarded_renumber(struct replica *r, uint64_t origin_request)
 {
-    r->waits.bytes = 0;
-    while (r->waits.entries.count > 0) {
+    struct forwarded_request *entry =
+        ring_at(&r->waits.entries, (size_t)(origin_request - r->waits.first));
+    struct forwarded_request moved = *entry;
+    uint64_t id = forwarded_next_id(r);
+
+    *entry = (struct forwarded_request){.kind = WAIT_NONE};
+    pop_completed_requests(r);
+    *(struct forwarded_request *)ring_push(&r->waits.entries) = moved;
+    if (origin_request == r->waits.rules_request) {
+        r->waits.rules_request = id;
+    }
+    return id;
+}
+
+void forwarded_discard(struct replica *r, uint64_t origin_request)
+{
+    struct forwarded_request wait;
+
+    if (!forwarded_take_request(r, origin_request, &wait)) {
+        return;
+    }
+    if (wait.audit != NULL) {
+        audit_log_reply(r, wait.audit, NULL);
+    }
+    blob_unref(wait.audit);
+    blob_unref(wait.frame);
+}
+
+void forwarded_deinit(struct replica *r)
+{
+    for (; r->waits.entries.count > 0; ring_pop(&r->waits.entries)) {
         struct forwarded_request *entry = ring_at(&r->waits.entries, 0);
 
         if (entry->kind != WAIT_NONE && entry->identity != NULL) {
@@ -130,25 +164,6 @@ static void free_all_requests(struct replica *r)
         }
         blob_unref(entry->frame);
         blob_unref(entry->audit);
-        ring_pop(&r->waits.entries);
-        r->waits.first++;
     }
-}
-
-void forwarded_drop_all(struct replica *r)
-{
-    for (size_t i = 0; i < r->waits.entries.count; i++) {
-        const struct forwarded_request *entry = ring_at(&r->waits.entries, i);
-
-        if (entry->audit != NULL) {
-            audit_log_reply(r, entry->audit, NULL);
-        }
-    }
-    free_all_requests(r);
-}
-
-void forwarded_deinit(struct replica *r)
-{
-    free_all_requests(r);
     ring_deinit(&r->waits.entries);
 }

@@ -45,7 +45,7 @@ void multi_propose(struct replica *r, const struct origin *origin,
 }
 
 /* Returns true if the peer link was closed or this server is no longer the
- * leader. The client is disconnected in both cases, as it is with any other
+ * leader. In both cases the client's server resends the multi, like any other
  * write in flight. */
 static bool is_abandoned(const struct replica *r)
 {

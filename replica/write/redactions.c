@@ -158,6 +158,7 @@ static void send_multi(struct replica *r, struct conn *conn,
     struct zk_auth *auth =
         ARENA_NEW(r->arena, struct zk_auth, origin.auth_count);
     struct buf frame = {0};
+    struct blob *copy;
 
     for (size_t i = 0; i < origin.auth_count; i++) {
         auth[i] = origin.auth[i];
@@ -177,8 +178,9 @@ static void send_multi(struct replica *r, struct conn *conn,
     reply_queue_push_placeholder(conn_reply_queue(r, conn), origin.request);
     conn_inc_outstanding(r, conn);
     conn->redaction->attempts++;
-    to_leader_send_write(r, &origin, &multi,
-                         slice_after(buf_bytes(&frame), sizeof(int32_t)));
+    copy = blob_copy(slice_after(buf_bytes(&frame), sizeof(int32_t)));
+    to_leader_send_write(r, &origin, &multi, copy);
+    blob_unref(copy);
     buf_deinit(&frame);
 }
 

@@ -45,27 +45,33 @@ static bool handle_end_local_session(struct replica *r, struct conn *conn,
 }
 
 /* Registers a pending request, through which the leader's result will reach the
- * client, and reserves its position in the connection's reply queue. */
-static void register_pending_request(struct replica *r, struct conn *conn,
-                                     const struct client_frame *frame,
-                                     enum forwarded_kind kind,
-                                     struct origin *origin)
+ * client, and reserves its position in the connection's reply queue. Returns
+ * the request's copy of the frame, which the pending request owns. */
+static struct blob *register_pending_request(struct replica *r,
+                                             struct conn *conn,
+                                             const struct client_frame *frame,
+                                             enum forwarded_kind kind,
+                                             struct origin *origin)
 {
     struct forwarded_request wait = {.conn_id = conn_id(conn),
                                      .received_ms = frame->received_ms,
+                                     .frame = blob_copy(frame->bytes),
                                      .xid = frame->header.xid,
                                      .bytes = (uint32_t)frame->bytes.len,
+                                     .auth_count = (uint32_t)conn->auth.count,
                                      .op = frame->op->op,
                                      .kind = kind};
 
-    /* A forwarded write carries a copy of the connection's credentials. */
-    if (kind == WAIT_WRITE && !r->role.leading) {
+    /* A forwarded write carries a copy of the connection's credentials. The
+     * leader counts them too, because it forwards the write after a leader
+     * change. */
+    if (kind == WAIT_WRITE) {
         wait.bytes += (uint32_t)conn->auth_bytes;
+    }
+    if (kind == WAIT_WRITE && !r->role.leading) {
         budget_charge_bytes(&r->budget, conn->auth_bytes);
     }
-    if (kind == WAIT_SYNC) {
-        wait.frame = blob_copy(frame->bytes);
-    } else if (!slice_is_absent(r->config.audit_user)) {
+    if (kind == WAIT_WRITE && !slice_is_absent(r->config.audit_user)) {
         wait.audit = audit_save_request(r, conn, frame->bytes);
     }
     if (fair_queue_active(r)) {
@@ -74,6 +80,7 @@ static void register_pending_request(struct replica *r, struct conn *conn,
     origin->request = forwarded_add(r, &wait);
     reply_queue_push_placeholder(conn_reply_queue(r, conn), origin->request);
     conn_inc_outstanding(r, conn);
+    return wait.frame;
 }
 
 enum frame_outcome write_handle_request(struct replica *r, struct conn *conn,
@@ -81,15 +88,14 @@ enum frame_outcome write_handle_request(struct replica *r, struct conn *conn,
 {
     struct client_request request;
     struct origin origin = conn_request_origin(r, conn);
+    struct blob *copy;
     bool changes_rules;
 
     if (!to_leader_can_send(r) || replies_must_delay_write(r, conn)) {
         return FRAME_DEFERRED;
     }
     if (request_decode(r, frame->bytes, &request) != 0 ||
-        (!r->role.leading &&
-         frame->bytes.len >
-             peer_frame_max(r->status.version) - PEER_HEADER_RESERVE)) {
+        !leader_accepts_frame_size(r, frame->bytes.len)) {
         reply_malformed_request(r, conn, frame);
         return FRAME_HANDLED;
     }
@@ -123,13 +129,13 @@ enum frame_outcome write_handle_request(struct replica *r, struct conn *conn,
         /* The session has moved, so its connection has been closed. */
         return FRAME_HANDLED;
     }
-    register_pending_request(r, conn, frame, WAIT_WRITE, &origin);
+    copy = register_pending_request(r, conn, frame, WAIT_WRITE, &origin);
     if (changes_rules) {
         forwarded_record_rule_change(r, origin.request);
     }
     origin.cxid = request.xid;
     conn->close_received = request.op == ZK_OP_CLOSE_SESSION;
-    to_leader_send_write(r, &origin, &request, frame->bytes);
+    to_leader_send_write(r, &origin, &request, copy);
     return FRAME_HANDLED;
 }
 
@@ -146,7 +152,7 @@ enum frame_outcome sync_handle_request(struct replica *r, struct conn *conn,
         reply_malformed_request(r, conn, frame);
         return FRAME_HANDLED;
     }
-    register_pending_request(r, conn, frame, WAIT_SYNC, &origin);
+    (void)register_pending_request(r, conn, frame, WAIT_SYNC, &origin);
     to_leader_send_sync(r, &origin);
     return FRAME_HANDLED;
 }

@@ -68,12 +68,12 @@ static bool reach_mark(struct observer *observer, struct campaign *campaign,
 {
     static const char *const names[] = {
 #define X(name, text) text,
-        ZAB_MARK_MAP(X)
+        SIM_MARK_MAP(X)
 #undef X
     };
     bool rare = reach(observer, campaign, sim, NULL, names[mark]);
 
-    for (size_t i = 0; i < ZAB_MARKS_COUNT; i++) {
+    for (size_t i = 0; i < SIM_MARKS_COUNT; i++) {
         if (i != mark && observer->marks[i] > 0 &&
             sim->now_us - observer->mark_us[i] <= PAIR_US) {
             rare |= reach(observer, campaign, sim, names[i], names[mark]);
@@ -85,14 +85,14 @@ static bool reach_mark(struct observer *observer, struct campaign *campaign,
 bool branch_observe(struct observer *observer, struct campaign *campaign,
                     const struct sim *sim)
 {
-    uint64_t marks[ZAB_MARKS_COUNT];
+    uint64_t marks[SIM_MARKS_COUNT];
     bool rare = false;
 
     memcpy(marks, sim->marks, sizeof(marks));
     for (unsigned id = 1; id <= sim->servers_count; id++) {
         server_add_marks(&sim->servers[id], marks);
     }
-    for (size_t i = 0; i < ZAB_MARKS_COUNT; i++) {
+    for (size_t i = 0; i < SIM_MARKS_COUNT; i++) {
         if (marks[i] > observer->marks[i]) {
             rare |= reach_mark(observer, campaign, sim, i);
             observer->marks[i] = marks[i];

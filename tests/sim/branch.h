@@ -41,7 +41,7 @@ struct campaign {
 /* What one run has seen so far. It must be zeroed initially. */
 struct observer {
     bool print; /* Prints each state when the run first reaches it. */
-    uint64_t marks[ZAB_MARKS_COUNT], mark_us[ZAB_MARKS_COUNT];
+    uint64_t marks[SIM_MARKS_COUNT], mark_us[SIM_MARKS_COUNT];
     bool counted[COUNTERS_MAX];
     bool reached[STATES_MAX];
 };

@@ -151,6 +151,10 @@ static const char *check_rejected(const struct clients *clients,
     if (ask->committed != 0) {
         return "Refused: it was done all the same";
     }
+    /* The rejection must follow the earlier writes of the connection. */
+    if (oldest < client->written) {
+        oldest = client->written;
+    }
     if (code == ZK_QUOTA_EXCEEDED && clients->disk_was_low &&
         adds_data(&ask->request)) {
         return NULL;

@@ -548,6 +548,7 @@ void client_opened(struct clients *clients, struct client *client)
     client->until_us = 0;
     client->first = 0;
     client->passed = 0;
+    client->written = 0;
     client->pings = 0;
     client->said_us = sim_now_us(clients->sim);
     client->steady_us = client->touched_us = client->said_us;

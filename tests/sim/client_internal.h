@@ -150,6 +150,8 @@ struct client {
     zxid_t passed;
     /* Number of the last request that became a txn. */
     uint64_t committed_serial;
+    /* The zxid of the last write that this connection has seen succeed. */
+    zxid_t written;
 
     struct ask asks[ASKS_MAX]; /* a ring buffer */
     uint32_t asks_first, asks_count;

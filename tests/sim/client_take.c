@@ -186,6 +186,9 @@ static void take_answer(struct clients *clients, struct client *client,
         clients->replies[row - client_ops]++;
     }
     replies_check(clients, client, ask, &reply, frame);
+    if (ask->committed != 0 && !ask->doubtful) {
+        client->written = ask->committed;
+    }
     learn(clients, client, ask, &reply);
     if (ask->by_hand) {
         text_answer(client, ask, &reply);

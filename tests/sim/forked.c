@@ -47,7 +47,7 @@ static void fill_report(const struct sim *sim, struct report *report)
     report->events = sim_events(sim);
     report->hash = sim_hash(sim);
     report->virtual_us = sim_now_us(sim);
-    for (size_t i = 0; i < ZAB_MARKS_COUNT; i++) {
+    for (size_t i = 0; i < SIM_MARKS_COUNT; i++) {
         struct counter *mark = &report->marks[report->marks_count];
 
         mark->name = sim_mark(sim, i, &mark->count);

@@ -29,7 +29,7 @@ struct report {
     char finding[1024];
     uint64_t events, hash, virtual_us, cpu_us;
     unsigned voters, observers, clients, spares;
-    struct counter marks[ZAB_MARKS_COUNT];
+    struct counter marks[SIM_MARKS_COUNT];
     struct counter counters[COUNTERS_MAX];
     size_t marks_count, counters_count;
 };

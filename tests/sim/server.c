@@ -85,6 +85,9 @@ void server_add_marks(const struct server *server, uint64_t *marks)
         for (int i = 0; i < ZAB_MARKS_COUNT; i++) {
             marks[i] += own[i];
         }
+        for (int i = 0; i < RESEND_MARKS_COUNT; i++) {
+            marks[ZAB_MARKS_COUNT + i] += server->replica->resend.marks[i];
+        }
     }
 }
 
@@ -537,6 +540,14 @@ void server_start(struct sim *sim, struct server *server)
     server->fed = sim->options.fed && observes(server);
     config.zab.fed = server->fed;
     config.zab.seed = prng_next(&server->prng);
+    /* Release 0.3.0 has the current peer version, but like all earlier releases
+     * it closes the connections that have a request in flight. */
+    config.never_resends = server->version < PEER_VERSION_MAX;
+    if (!config.never_resends && !sim->options.clients_idle &&
+        config.zab.seed % 5 == 0) {
+        config.never_resends = true;
+        sim_count(sim, "servers started as release 0.3.0");
+    }
     for (size_t i = 0; i < sizeof(config.entropy); i += 8) {
         bytes_store64(config.entropy + i, prng_next(&server->prng));
     }

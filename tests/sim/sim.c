@@ -513,12 +513,12 @@ const char *sim_mark(const struct sim *sim, size_t index, uint64_t *count)
 {
     static const char *const texts[] = {
 #define X(name, text) text,
-        ZAB_MARK_MAP(X)
+        SIM_MARK_MAP(X)
 #undef X
     };
-    uint64_t marks[ZAB_MARKS_COUNT];
+    uint64_t marks[SIM_MARKS_COUNT];
 
-    if (index >= ZAB_MARKS_COUNT) {
+    if (index >= SIM_MARKS_COUNT) {
         return NULL;
     }
     memcpy(marks, sim->marks, sizeof(marks));

@@ -9,6 +9,7 @@
 #include "base/buf.h"
 #include "base/prng.h"
 #include "base/ring.h"
+#include "replica/write/resend.h"
 #include "tests/sim/checker.h"
 #include "tests/sim/checker_cost.h"
 #include "tests/sim/client.h"
@@ -21,6 +22,9 @@
 #define CLIENTS_MAX 64
 #define COUNTERS_MAX 256
 #define LINE_MAX 512
+/* The coverage marks of zab, followed by those of the replica. */
+#define SIM_MARK_MAP(X) ZAB_MARK_MAP(X) RESEND_MARK_MAP(X)
+#define SIM_MARKS_COUNT ((size_t)ZAB_MARKS_COUNT + RESEND_MARKS_COUNT)
 
 enum event_kind {
     EVENT_TICK,   /* server */
@@ -118,6 +122,8 @@ struct server {
     unsigned number;
     uint64_t data_id; /* data id of its disk */
     uint64_t arrived_us;
+    /* The membership record under which the machine was replaced, or 0. */
+    zxid_t replaced_under;
     /* The machine is not used yet, or was switched off. */
     bool spare;
     struct member files[MEMBERS_MAX]; /* members in its configuration files */
@@ -271,7 +277,7 @@ struct sim {
     bool failed;
     char finding[1024];
     struct buf lines;                /* for sim_expect() */
-    uint64_t marks[ZAB_MARKS_COUNT]; /* marks of processes that have ended */
+    uint64_t marks[SIM_MARKS_COUNT]; /* marks of processes that have ended */
     struct counter counters[COUNTERS_MAX];
     size_t counters_count;
 };

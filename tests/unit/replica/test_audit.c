@@ -62,10 +62,25 @@ Test(replica_audit, a_change_is_written_though_its_client_has_gone)
                "result=success\n");
 }
 
+Test(replica_audit, a_resent_write_has_one_line_with_the_result)
+{
+    rig_send(rig, client, request_delete("/a", -1));
+    peers_change_leader(&peers, 2);
+    peers_sync_reply(&peers, peers.asked, peers_last(&peers));
+    rig_settle(rig);
+    expect("");
+    peers_refuse(&peers, peers.asked, ZK_NO_NODE, peers_last(&peers));
+    rig_settle(rig);
+    expect(WHO "operation=delete\tznode=/a\tresult=failure\n");
+}
+
 Test(replica_audit, without_its_leader_the_result_is_not_known)
 {
     rig_send(rig, client, request_delete("/a", -1));
     peers_lose_leader(&peers);
+    expect("");
+    peers_pass(&peers, 5200);
+    cr_assert(client->closed);
     expect(WHO "operation=delete\tznode=/a\tresult=invoked\n");
 }
 
@@ -105,6 +120,7 @@ Test(replica_audit, each_operation_that_writes_has_a_line)
         follow();
         cr_assert_not_null(sample, "client_samples.c lacks %s", op->name);
         rig_send(rig, client, *sample);
+        rig_hang_up(rig, client);
         peers_lose_leader(&peers);
         cr_expect_gt(rig->audit.len, 0, "replica/clients/audit.c lacks %s",
                      op->name);

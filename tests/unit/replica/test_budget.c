@@ -185,10 +185,18 @@ Test(replica_budget, a_multi_is_dropped_with_the_leadership)
     lead();
     send_large_multi();
     rig_step(rig, &(struct replica_input){.type = REPLICA_RESIGN});
+    peers_lose_leader(&peers);
     peers_pass(&peers, 1000);
-    cr_assert(client->closed);
+    cr_assert_eq(client->asked_count, 1);
     cr_assert_eq(prep_pending_count(rig->replica->prep), 0);
     cr_assert_null(tree_find(rig->replica->tree, SLICE_LITERAL("/n0")));
+    /* The next leader receives the multi after the barrier. */
+    peers_gain_leader(&peers, 2);
+    peers_forget(&peers);
+    peers_sync_reply(&peers, peers.asked, peers_last(&peers));
+    rig_settle(rig);
+    peers_expect_order(&peers, "2 request\n");
+    cr_assert_not(client->closed);
 }
 
 Test(replica_budget, a_multi_may_check_one_large_acl_many_times)

@@ -192,9 +192,10 @@ Test(replica_forward, a_refusal_that_cannot_be_ends_the_link)
         msg.refused.part_failed = bad[i].part_failed;
         peers_say(&peers, 3, &msg);
         cr_assert_not(peers.peer[3].up);
-        /* Until a leader is found again what became of it is not known. */
+        /* The client keeps waiting for a valid result. */
         peers_pass(&peers, 200);
-        cr_assert(client->closed);
+        rig_expect(client, "");
+        cr_assert_not(client->closed);
         cr_assert(rig->serving);
         end();
         begin();
@@ -275,8 +276,13 @@ Test(replica_forward, what_the_old_leader_answered_is_void_with_its_link)
     rig_send(rig, client, request_delete("/x", -1));
     peers_refuse(&peers, asked(), ZK_NO_NODE, z(9));
     peers_change_leader(&peers, 3);
-    cr_assert(client->closed);
+    rig_expect(client, "");
     cr_assert_not(other->closed);
+    /* The delete is resent after the barrier, and has another result. */
+    peers_sync_reply(&peers, peers.asked, peers_last(&peers));
+    peers_settle(&peers);
+    peers_refuse(&peers, asked(), ZK_NO_AUTH, peers_last(&peers));
+    rig_expect(client, "1 delete z2 -102\n");
     /* Its place is passed under the next one. */
     rig_send(rig, other, request_create("/a", "", ZK_PERSISTENT));
     txn = peers_create(&peers, "/a");

@@ -117,7 +117,8 @@ Test(replica_guests, a_write_is_not_answered_like_a_resume)
     say_revalidated(peers.asked, peers_last(&peers), true);
     rig_settle(rig);
     cr_assert_eq(rig_view(rig).role, ZAB_LOOKING);
-    cr_assert(client->closed);
+    rig_expect(client, "");
+    cr_assert_eq(rig_view(rig).outstanding, 1); /* The write is retained. */
 }
 
 Test(replica_guests, with_half_a_password_it_is_nobodys_session)

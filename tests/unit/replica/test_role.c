@@ -117,7 +117,7 @@ Test(replica_role, a_change_that_is_over_when_it_is_noticed)
                          " request=1 bytes=49\n");
 }
 
-Test(replica_role, who_has_a_request_under_way_is_sent_away)
+Test(replica_role, only_a_handshake_in_flight_closes_a_connection)
 {
     struct test_client *idle, *writes, *syncs, *opens;
 
@@ -131,17 +131,20 @@ Test(replica_role, who_has_a_request_under_way_is_sent_away)
     rig_send(rig, syncs, request_path(ZK_OP_SYNC, "/"));
     peers_lose_leader(&peers);
     cr_assert_not(idle->closed);
-    cr_assert(writes->closed);
-    cr_assert(syncs->closed);
-    cr_assert(opens->closed);
-    cr_assert_eq(rig_view(rig).outstanding, 0);
+    cr_assert_not(writes->closed);
+    cr_assert_not(syncs->closed);
+    cr_assert_str_eq(opens->why, "lost the leader during the handshake");
+    cr_assert_eq(rig_view(rig).outstanding, 2);
     peers_forget(&peers);
     peers_gain_leader(&peers, 3);
-    peers_expect(&peers, "3 reclaim bytes=20 (0x100000000000001 0 10000)\n");
+    peers_expect(&peers, "3 reclaim bytes=60 (0x100000000000001 0 10000)"
+                         " (0x100000000000002 1 10000)"
+                         " (0x100000000000003 2 10000)\n"
+                         "3 sync-request session=0x100000000000002"
+                         " attachment=1 request=6\n");
 }
 
-/* Its answer is on its way to the leader that is gone. */
-Test(replica_role, an_answer_of_the_last_leader_is_nobodys)
+Test(replica_role, a_reply_to_an_old_request_id_is_ignored)
 {
     struct test_client *client;
     uint64_t asked;
@@ -151,6 +154,8 @@ Test(replica_role, an_answer_of_the_last_leader_is_nobodys)
     rig_send(rig, client, request_create("/a", "", ZK_PERSISTENT));
     asked = peers.asked;
     peers_change_leader(&peers, 3);
+    peers_sync_reply(&peers, peers.asked, rig_view(rig).zxid);
+    rig_settle(rig);
     peers_refuse(&peers, asked, ZK_NODE_EXISTS, rig_view(rig).zxid);
     rig_settle(rig);
     rig_expect(client, "");
@@ -235,7 +240,9 @@ Test(replica_role, a_leader_that_loses_its_quorum_gives_up_what_it_proposed)
     peers.peer[3].mute = false;
     peers_lose_leader(&peers);
     cr_assert_not(idle->closed);
-    cr_assert(writes->closed);
+    cr_assert_not(writes->closed);
+    rig_expect(writes, "");
+    rig_hang_up(rig, writes);
     cr_assert_eq(deadline(), 0);
     cr_assert_eq(rig_view(rig).role, ZAB_LOOKING);
     peers_gain_leader(&peers, 2);

@@ -104,6 +104,19 @@ static void expect_new_tree(void)
     cr_assert_eq(rig_view(rig).tree_digest, digest);
 }
 
+/* The snapshot may contain the write, and it has no request IDs. */
+Test(replica_snap, a_retained_write_is_not_resent)
+{
+    rig_send(rig, client, request_create("/new", "", ZK_PERSISTENT));
+    come_back();
+    cr_assert_not(client->closed);
+    peers_forget(&peers);
+    peers_pass(&peers, 200);
+    cr_assert_str_eq(client->why, "server is reloading its data");
+    peers_expect(&peers, "3 status\n");
+    peers_connect(&peers, 9);
+}
+
 Test(replica_snap, no_checkpoint_of_the_old_tree_behind_its_end)
 {
     come_back();

@@ -228,6 +228,8 @@ Test(scenario_12, a_lone_leaders_tail_is_cut)
     leader = scenario_wait_other_leader(sim, old);
     scenario_connect(sim, 1, leader);
     scenario_request(sim, 1, "create /b y", "create /b\n");
+    /* Move the writer, because its server would otherwise resend the write. */
+    scenario_connect(sim, 0, leader);
     sim_heal_all(sim);
     scenario_wait_serving(sim, old);
     scenario_connect(sim, 1, old);
@@ -315,6 +317,8 @@ Test(scenario_16, a_branch_that_was_cut_is_never_handed_on)
     scenario_send(sim, 0, "create /x1 x\ncreate /x2 x");
     leader = scenario_wait_other_leader(sim, old);
     third = scenario_other_server(sim, old, leader);
+    /* Move the writer, because its server would otherwise resend the writes. */
+    scenario_connect(sim, 0, leader);
     sim_heal_all(sim);
     scenario_wait_serving(sim, old);
     sim_crash(sim, third);

@@ -1,0 +1,107 @@
+#!/usr/bin/python3
+"""Tests that a leader change is invisible to the clients of the servers that
+keep running. While the clients write continuously, the leadership is moved by
+command, and leaders are terminated and killed. No connection may be closed,
+and every write must be applied exactly once and in order.
+
+    [CORRALD_RELEASED=PATH] test_leader_change.py
+
+If CORRALD_RELEASED names the corrald of an older release, one server runs that
+release. That server has no clients, but leads in turn."""
+
+import contextlib
+import os
+from typing import Callable, List
+
+from harness import named_tests, zkwire
+from harness.background import Background
+from harness.checks import equal, wait_for
+from harness.ensemble import Ensemble, Member
+
+RELEASED = os.environ.get('CORRALD_RELEASED')
+
+
+class Writer(Background):
+    """Repeatedly sends a batch of requests without waiting for the replies.
+    The batch has `sets` sets, whose versions prove that each set is applied
+    once. If `rejected` is true, a create that fails precedes each set."""
+
+    def __init__(self, member: Member, sets: int, rejected: bool) -> None:
+        self.conn = zkwire.open_session(member.address, timeout=30000)
+        self.path = '/writer-%x' % self.conn.session
+        self.conn.must('create', path=self.path)
+        self.batch = (['create'] * rejected + ['setData']) * sets
+        self.version = 0
+        super().__init__(self.write_batch)
+
+    def write_batch(self) -> None:
+        for op in self.batch:
+            self.conn.send_request(self.conn.next_xid(), op, path=self.path)
+        for op in self.batch:
+            reply = self.conn.read_reply()
+            assert reply is not None, 'the server closed the connection'
+            if op == 'create':
+                equal(reply.err, zkwire.NODE_EXISTS, 'the result of create')
+            else:
+                self.version += 1
+                equal(reply.err, 0, 'the result of setData')
+                equal(reply.body['stat']['version'], self.version, self.path)
+
+    def finish(self) -> None:
+        self.stop()
+        self.conn.must('sync', path=self.path)
+        stat = self.conn.must('exists', path=self.path, watch=False).body
+        equal(stat['stat']['version'], self.version, self.path)
+
+    def close(self) -> None:
+        self.stopping.set()
+        self.conn.close()
+
+
+def write_during(members: List[Member], change: Callable[[], object]) -> None:
+    """Runs three kinds of writer on each server while the leader changes."""
+    with contextlib.ExitStack() as stack:
+        writers = [
+            stack.enter_context(contextlib.closing(Writer(member, *kind)))
+            for member in members if member.binary is None
+            for kind in ((1, False), (8, False), (4, True)) * 2]
+        for writer in writers:
+            writer.wait_progress()
+        change()
+        for writer in writers:
+            writer.wait_progress()
+        for writer in writers:
+            writer.finish()
+
+
+def move_leadership(e: Ensemble, target: Member) -> None:
+    e.leader().corral('leader', 'move', str(target.id))
+    wait_for(lambda: e.leader() is target, '%r to lead' % target)
+    e.wait_serving()
+
+
+def stop_leader(e: Ensemble, stop: Callable[[Member], object]) -> None:
+    leader = e.leader()
+    write_during([member for member in e.servers if member is not leader],
+                 lambda: (stop(leader), e.leader()))
+    leader.start().wait_serving()
+
+
+def test_writers_survive_leader_changes() -> None:
+    with Ensemble(servers=3, observers=1) as e:
+        if RELEASED:
+            e.servers[0].binary = os.path.abspath(RELEASED)
+        e.start().wait_serving()
+        for target in e.voters:
+            if target is not e.leader():
+                write_during(e.servers, lambda: move_leadership(e, target))
+        for stop in Member.stop, Member.kill:
+            stop_leader(e, stop)
+            if RELEASED:
+                if e.leader() is not e.servers[0]:
+                    move_leadership(e, e.servers[0])
+                stop_leader(e, stop)
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())
