@@ -54,7 +54,7 @@ class Interfering(Proxy):
     """Calls interfere() before it forwards a request to delete path."""
 
     def __init__(self, s: Server, path: str,
-                 interfere: Callable[[], None]) -> None:
+                 interfere: Callable[[], object]) -> None:
         self.request = zkwire.request(0, 'delete', path=path, version=-1)[8:]
         self.interfere = interfere
         super().__init__(s.address)
@@ -70,7 +70,7 @@ def test_wide_and_deep_trees(s: Server) -> None:
     wide = ['%d' % i for i in range(4500)]  # more than two request windows
     deep = ['/'.join('d' * depth) for depth in range(1, 500)]
     with Client(s.hosts) as client:
-        for names in ([], wide, deep):
+        for names in (['leaf'], wide, deep):
             top = create_tree(s, names)
             s.zk.ensure_path(top + '-sibling')
             equal(delete_tree(client, top), (OK, len(names) + 1, None))
