@@ -15,9 +15,12 @@
  * A contender watches its own znode as soon as it knows the znode's name,
  * because deleting that znode means that the lock is lost. For a semaphore, the
  * wait queue controls access to the leases: the first contender counts the
- * leases, creates its own when one is free, and then leaves the queue. */
+ * leases, creates its own when one is free, and then leaves the queue.
+ *
+ * long_queue.h describes how contenders avoid listing a long wait queue. */
 #include "client-lib/recipes/claim.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -27,6 +30,9 @@
 #include "base/slice.h"
 #include "client-lib/reason.h"
 #include "client-lib/recipes/claim_queue.h"
+#include "client-lib/recipes/long_queue.h"
+
+enum { NAME_SIZE = 80 };
 
 /* ---- releasing and losing the lock --------------------------------------- */
 
@@ -40,6 +46,20 @@ static void on_node_removed(void *arg, int code)
     recipe_unref(&claim->recipe);
 }
 
+/* Starts deleting a znode of the contender. Hands the lock over only if the
+ * successor may conclude that all earlier contenders have left, which is not
+ * the case for a reader or for a contender that is still waiting. */
+static void delete_node(struct corral_claim *claim, struct recipe_node *node,
+                        corral_code_fn *done)
+{
+    if (node == claim->queue_node && claim->long_queue && claim->first &&
+        claim->kind != CORRAL_READ_LOCK) {
+        recipe_node_hand_over(node, done, claim);
+    } else {
+        recipe_node_remove(node, done, claim);
+    }
+}
+
 /* Starts deleting the znode *node, if there is one. claim->removed stays BUSY
  * until the deletion completes. */
 static void remove_node(struct corral_claim *claim, struct recipe_node **node)
@@ -48,7 +68,7 @@ static void remove_node(struct corral_claim *claim, struct recipe_node **node)
         claim->removing++;
         settled_set_result(&claim->removed, CORRAL_BUSY);
         recipe_ref(&claim->recipe);
-        recipe_node_remove(*node, on_node_removed, claim);
+        delete_node(claim, *node, on_node_removed);
         *node = NULL;
     }
 }
@@ -100,6 +120,7 @@ static void abandon_lock_with_cause(struct corral_claim *claim, int code,
     recipe_unwatch(&claim->revoke);
     recipe_unwatch(&claim->size);
     recipe_unwatch(&claim->vacancy);
+    recipe_unwatch(&claim->handover);
     remove_node(claim, &claim->lease);
     remove_node(claim, &claim->queue_node);
     if (!held && request.done != NULL) {
@@ -230,7 +251,7 @@ static void complete_acquire(struct corral_claim *claim)
     recipe_unwatch(&claim->queue_watch);
     recipe_unwatch(&claim->size);
     if (claim->lease != NULL) {
-        recipe_node_remove(claim->queue_node, NULL, NULL);
+        delete_node(claim, claim->queue_node, NULL);
         claim->queue_node = NULL;
     }
     recipe_ref(&claim->recipe);
@@ -247,6 +268,11 @@ static void on_own_node_stat(void *arg, const struct corral_result *result)
 
     if (result->code != CORRAL_OK) {
         handle_node_error(claim, result->code);
+        return;
+    }
+    if (claim->czxid != 0 && claim->czxid != result->stat->czxid) {
+        /* Another znode with the same name has replaced this contender's. */
+        handle_node_error(claim, CORRAL_NO_NODE);
         return;
     }
     claim->czxid = result->stat->czxid;
@@ -276,31 +302,46 @@ static void watch_own_node(struct corral_claim *claim)
                  on_own_node_stat, claim);
 }
 
-/* Creates a znode under parent, with a name that consists of a unique ID and
- * the given suffix in the format of the claim's layout. */
-static struct recipe_node *create_contender_node(struct corral_claim *claim,
-                                                 const char *parent,
-                                                 const char *suffix,
-                                                 corral_code_fn *done)
+/* Writes a znode name, without the sequence number, that consists of an ID and
+ * a suffix in the format of the claim's layout. */
+static void format_name(const struct corral_claim *claim, const char *id,
+                        const char *suffix, char name[NAME_SIZE])
+{
+    if (claim->layout == CORRAL_LAYOUT_CURATOR) {
+        snprintf(name, NAME_SIZE, "_c_%.8s-%.4s-%.4s-%.4s-%.12s-%s", id, id + 8,
+                 id + 12, id + 16, id + 20, suffix);
+    } else {
+        snprintf(name, NAME_SIZE, "%s%s", id, suffix);
+    }
+}
+
+/* Creates a znode under parent. The name contains a unique ID, unless
+ * long_queue is not NULL, in which case long_queue is the stat of parent and
+ * the name contains the shared ID. */
+static struct recipe_node *
+create_contender_node(struct corral_claim *claim, const char *parent,
+                      const char *suffix, const struct corral_stat *long_queue,
+                      corral_code_fn *done)
 {
     struct recipe_node_options options = {.parent = parent,
                                           .kind = CORRAL_EPHEMERAL_SEQUENTIAL,
                                           .contents = claim->contents,
                                           .optional_data = claim->default_data};
-    char id[RECIPE_UUID_SIZE];
-    char name[80];
+    char id[RECIPE_ID_SIZE];
+    char name[NAME_SIZE], shared_name[NAME_SIZE];
 
-    if (claim->layout == CORRAL_LAYOUT_CURATOR) {
-        recipe_generate_uuid(id);
-        snprintf(name, sizeof(name), "_c_%s-%s", id, suffix);
-    } else {
-        recipe_generate_id(id);
-        snprintf(name, sizeof(name), "%s%s", id, suffix);
-        if (*suffix == '\0') { /* kazoo's lease znodes are not sequential */
-            options.kind = CORRAL_EPHEMERAL;
-        }
-    }
+    recipe_generate_id(id);
+    format_name(claim, id, suffix, name);
     options.name = name;
+    if (*suffix == '\0') { /* kazoo's lease znodes are not sequential */
+        options.kind = CORRAL_EPHEMERAL;
+    }
+    if (long_queue != NULL) {
+        long_queue_shared_id(long_queue, id);
+        format_name(claim, id, suffix, shared_name);
+        options.shared_name = shared_name;
+        options.shared_after_zxid = long_queue->pzxid;
+    }
     return recipe_node_create(claim->recipe.client, &options, done, claim);
 }
 
@@ -354,21 +395,60 @@ static void on_lease_created(void *arg, int code)
     claim->state = CLAIM_SETTLING;
 }
 
+static void create_lease(struct corral_claim *claim)
+{
+    bool kazoo = claim->layout == CORRAL_LAYOUT_KAZOO;
+
+    claim->state = CLAIM_LEASING;
+    recipe_unwatch(&claim->queue_watch);
+    claim->lease =
+        create_contender_node(claim, claim->lease_path, kazoo ? "" : "lease-",
+                              NULL, on_lease_created);
+}
+
 /* Creates a lease if the list of existing leases shows that one is free. */
 static void on_lease_list(void *arg, const struct corral_result *result)
 {
     struct corral_claim *claim = arg;
-    bool kazoo = claim->layout == CORRAL_LAYOUT_KAZOO;
 
     if (result->code != CORRAL_OK && result->code != CORRAL_NO_NODE) {
         abandon_lock(claim, result->code);
     } else if (result->names_count < (size_t)claim->leases) {
-        claim->state = CLAIM_LEASING;
-        recipe_unwatch(&claim->queue_watch);
-        claim->lease = create_contender_node(
-            claim, claim->lease_path, kazoo ? "" : "lease-", on_lease_created);
+        create_lease(claim);
     } else if (claim->request.wait_ms == 0) {
         abandon_lock(claim, CORRAL_OPERATION_TIMEOUT);
+    }
+}
+
+static void watch_leases(struct corral_claim *claim)
+{
+    recipe_watch(&claim->queue_watch, claim->recipe.client, RECIPE_CHILDREN,
+                 claim->lease_path, on_lease_list, claim);
+}
+
+static void on_lease_count(void *arg, const struct corral_result *result)
+{
+    struct corral_claim *claim = arg;
+
+    if (result->code == CORRAL_OK &&
+        result->stat->children_count < claim->leases) {
+        create_lease(claim);
+    } else {
+        watch_leases(claim);
+    }
+}
+
+/* Waits for a free lease. If there may be many leases, first reads only their
+ * number, because the listing is needed only to set the watch. */
+static void count_leases(struct corral_claim *claim)
+{
+    claim->state = CLAIM_COUNTING;
+    recipe_unwatch(&claim->vacancy);
+    if (claim->leases >= LONG_QUEUE_MIN) {
+        recipe_read(&claim->queue_watch, claim->recipe.client, RECIPE_EXISTS,
+                    claim->lease_path, on_lease_count, claim);
+    } else {
+        watch_leases(claim);
     }
 }
 
@@ -412,21 +492,87 @@ static void watch_free_leases(struct corral_claim *claim)
 
 static void read_wait_queue(struct corral_claim *claim);
 
-static void on_predecessor_stat(void *arg, const struct corral_result *result)
+/* Takes the lock or, for a semaphore, starts counting the leases. */
+static void handle_front_of_queue(struct corral_claim *claim)
 {
-    if (result->code == CORRAL_NO_NODE) {
-        read_wait_queue(arg);
-    } else if (result->code != CORRAL_OK) {
-        abandon_lock(arg, result->code);
+    claim->first = true;
+    recipe_unwatch(&claim->handover);
+    if (claim->lease_path != NULL) {
+        count_leases(claim);
+    } else {
+        complete_acquire(claim);
     }
 }
 
-/* Examines the wait queue. Watches the contender's predecessor if there is one.
- * Otherwise, takes the lock or, for a semaphore, starts counting the leases. */
+/* Returns true if one transaction has written and deleted the predecessor's
+ * znode. Also requires the watch on this contender's znode to be set. That
+ * watch would have reported an earlier deletion, which otherwise only a listing
+ * detects. */
+static bool was_handed_over(const struct corral_claim *claim)
+{
+    int64_t zxid =
+        recipe_watch_event_zxid(claim->queue_watch, CORRAL_EVENT_DELETED);
+
+    return claim->handover != NULL && zxid > 0 &&
+           zxid ==
+               recipe_watch_event_zxid(claim->handover, CORRAL_EVENT_DATA) &&
+           recipe_watch_has_result(claim->own);
+}
+
+static void on_predecessor_read(void *arg, const struct corral_result *result)
+{
+    struct corral_claim *claim = arg;
+
+    if (result->code == CORRAL_NO_NODE && was_handed_over(claim)) {
+        handle_front_of_queue(claim);
+    } else if (result->code == CORRAL_NO_NODE) {
+        read_wait_queue(claim);
+    } else if (result->code == CORRAL_NO_AUTH && claim->handover != NULL) {
+        /* Try an exists request instead, for which ZooKeeper before 3.9
+         * requires no permission. */
+        claim->handover_denied = true;
+        read_wait_queue(claim);
+    } else if (result->code != CORRAL_OK) {
+        abandon_lock(claim, result->code);
+    }
+}
+
+static void ignore_result(void *arg, const struct corral_result *result)
+{
+    (void)arg;
+    (void)result;
+}
+
+static void watch_predecessor(struct corral_claim *claim, const char *name)
+{
+    struct corral *client = claim->recipe.client;
+    char *path = recipe_join_path(claim->queue_path, name);
+    enum recipe_watch_kind kind = RECIPE_EXISTS;
+
+    if (claim->long_queue && !claim->handover_denied) {
+        recipe_watch(&claim->handover, client, RECIPE_GET, path, ignore_result,
+                     NULL);
+        recipe_watch_disable_polling(claim->handover);
+        recipe_watch_disable_renewal(claim->handover);
+        kind = RECIPE_CHILDREN;
+    }
+    recipe_watch(&claim->queue_watch, client, kind, path, on_predecessor_read,
+                 claim);
+    mem_free(path);
+}
+
+static void record_queue_length(struct corral_claim *claim, size_t length)
+{
+    claim->long_queue = length >= LONG_QUEUE_MIN;
+    long_queue_remember(claim->recipe.client, claim->queue_path,
+                        claim->long_queue);
+}
+
+/* Examines the wait queue, and watches the contender's predecessor if there is
+ * one. */
 static void on_wait_queue_listed(void *arg, const struct corral_result *result)
 {
     struct corral_claim *claim = arg;
-    struct corral *client = claim->recipe.client;
     const char *before;
     bool found;
 
@@ -434,47 +580,61 @@ static void on_wait_queue_listed(void *arg, const struct corral_result *result)
         handle_node_error(claim, result->code);
         return;
     }
+    record_queue_length(claim, result->names_count);
     before =
         lock_queue_predecessor(result->names, result->names_count,
                                recipe_node_name(claim->queue_node), &found);
     if (!found) {
         handle_node_error(claim, CORRAL_NO_NODE);
-    } else if (before != NULL && claim->request.wait_ms == 0 &&
-               claim->lease_path == NULL) {
+    } else if (before == NULL) {
+        handle_front_of_queue(claim);
+    } else if (claim->request.wait_ms == 0 && claim->lease_path == NULL) {
         abandon_lock(claim, CORRAL_OPERATION_TIMEOUT);
-    } else if (before != NULL) {
-        char *path = recipe_join_path(claim->queue_path, before);
-
-        recipe_watch(&claim->queue_watch, client, RECIPE_EXISTS, path,
-                     on_predecessor_stat, claim);
-        mem_free(path);
+    } else {
+        watch_predecessor(claim, before);
         if (claim->request.wait_ms == 0 && claim->vacancy == NULL) {
             watch_free_leases(claim);
         }
-    } else if (claim->lease_path != NULL) {
-        claim->state = CLAIM_COUNTING;
-        recipe_unwatch(&claim->vacancy);
-        recipe_watch(&claim->queue_watch, client, RECIPE_CHILDREN,
-                     claim->lease_path, on_lease_list, claim);
-    } else {
-        complete_acquire(claim);
     }
 }
 
 static void read_wait_queue(struct corral_claim *claim)
 {
     claim->state = CLAIM_LOOKING;
+    recipe_unwatch(&claim->handover);
     recipe_read(&claim->queue_watch, claim->recipe.client, RECIPE_CHILDREN,
                 claim->queue_path, on_wait_queue_listed, claim);
 }
 
+/* Watches the znode that has the same name as this contender's and the previous
+ * sequence number. If no such znode exists, on_predecessor_read() lists the
+ * queue. */
+static void guess_predecessor(struct corral_claim *claim)
+{
+    const char *own = recipe_node_name(claim->queue_node);
+    int64_t number = lock_queue_parse_name(own).number;
+    int digits = snprintf(NULL, 0, "%010" PRId64, number);
+    char name[NAME_SIZE];
+
+    snprintf(name, sizeof(name), "%.*s%010" PRId64, (int)strlen(own) - digits,
+             own, number - 1);
+    claim->state = CLAIM_LOOKING;
+    watch_predecessor(claim, name);
+}
+
 static void on_queue_node_created(void *arg, int code)
 {
-    if (code == CORRAL_OK) {
-        watch_own_node(arg);
-        read_wait_queue(arg);
+    struct corral_claim *claim = arg;
+
+    if (code != CORRAL_OK) {
+        abandon_lock(claim, code);
+        return;
+    }
+    watch_own_node(claim);
+    if (claim->long_queue) {
+        guess_predecessor(claim);
     } else {
-        abandon_lock(arg, code);
+        read_wait_queue(claim);
     }
 }
 
@@ -495,6 +655,43 @@ static const char *node_name_suffix(const struct corral_claim *claim)
             return curator ? "latch-" : "__lock__";
     }
     return NULL;
+}
+
+static void create_queue_node(struct corral_claim *claim,
+                              const struct corral_stat *long_queue)
+{
+    claim->queue_node =
+        create_contender_node(claim, claim->queue_path, node_name_suffix(claim),
+                              long_queue, on_queue_node_created);
+}
+
+/* Treats an error like a short queue, because the create request either repairs
+ * or reports the error. */
+static void on_queue_stat(void *arg, const struct corral_result *result)
+{
+    struct corral_claim *claim = arg;
+
+    record_queue_length(claim, result->code == CORRAL_OK
+                                   ? (size_t)result->stat->children_count
+                                   : 0);
+    create_queue_node(claim, claim->long_queue ? result->stat : NULL);
+}
+
+/* Joins the wait queue, with a shared name if the queue is long. A reader and a
+ * single attempt always use a unique name, because they need a listing to find
+ * out whether they must wait. */
+static void join_wait_queue(struct corral_claim *claim)
+{
+    struct corral *client = claim->recipe.client;
+
+    claim->long_queue = claim->handover_denied = claim->first = false;
+    if (claim->kind != CORRAL_READ_LOCK && claim->request.wait_ms != 0 &&
+        long_queue_expected(client, claim->queue_path)) {
+        recipe_read(&claim->queue_watch, client, RECIPE_EXISTS,
+                    claim->queue_path, on_queue_stat, claim);
+    } else {
+        create_queue_node(claim, NULL);
+    }
 }
 
 /* ---- calls from the public API ------------------------------------------- */
@@ -523,9 +720,7 @@ void claim_handle_acquire(void *arg)
         recipe_read(&claim->size, client, RECIPE_GET, claim->lease_path,
                     on_lease_limit, claim);
     }
-    claim->queue_node =
-        create_contender_node(claim, claim->queue_path, node_name_suffix(claim),
-                              on_queue_node_created);
+    join_wait_queue(claim);
 }
 
 /* Handles a release call on the client's thread. The call completes only after

@@ -76,6 +76,14 @@ struct corral_claim {
     /* Watches a semaphore's leases while an acquire call with wait_ms 0 is in
      * the wait queue. */
     struct recipe_watch *vacancy;
+    /* In a long wait queue, watches the predecessor's data to recognize a
+     * handover (see long_queue.h). */
+    struct recipe_watch *handover;
+    bool long_queue; /* the wait queue was long when it was last examined */
+    /* True if a predecessor's znode was unreadable, which rules out the watches
+     * that a handover needs. */
+    bool handover_denied;
+    bool first;    /* no contender that this one must wait for remains */
     int64_t czxid; /* the czxid of the contender's znode, or 0 if unknown */
     /* the last known data version of the contender's znode */
     int32_t version_seen;

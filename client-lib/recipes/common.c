@@ -59,15 +59,6 @@ void recipe_generate_id(char id[RECIPE_ID_SIZE])
                    recipe_random(), recipe_random());
 }
 
-void recipe_generate_uuid(char uuid[RECIPE_UUID_SIZE])
-{
-    char id[RECIPE_ID_SIZE];
-
-    recipe_generate_id(id);
-    snprintf(uuid, RECIPE_UUID_SIZE, "%.8s-%.4s-%.4s-%.4s-%.12s", id, id + 8,
-             id + 12, id + 16, id + 20);
-}
-
 char *recipe_join_path(const char *parent, const char *name)
 {
     size_t parent_len = strcmp(parent, "/") == 0 ? 0 : strlen(parent);

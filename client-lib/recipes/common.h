@@ -21,16 +21,14 @@
 
 /* ---- names and error codes (thread-safe) --------------------------------- */
 
-#define RECIPE_ID_SIZE 33   /* 32 hex digits and a NUL terminator */
-#define RECIPE_UUID_SIZE 37 /* an ID in Curator's format, with dashes */
+#define RECIPE_ID_SIZE 33 /* 32 hex digits and a NUL terminator */
 
 /* Returns a random number. It is also used to seed hash tables whose keys other
  * clients control. */
 uint64_t recipe_random(void);
 
-/* Generate a unique ID from 16 random bytes, as plain hex or in UUID format. */
+/* Generates a unique ID from 16 random bytes. */
 void recipe_generate_id(char id[RECIPE_ID_SIZE]);
-void recipe_generate_uuid(char uuid[RECIPE_UUID_SIZE]);
 
 /* Joins a parent path and a child name, so that "/a" and "b" become "/a/b". The
  * caller must free the result with mem_free(). */
@@ -183,8 +181,9 @@ void recipe_timer_stop(struct recipe_timer *timer);
  *
  * The name of such a znode contains a unique ID from recipe_generate_id(). If
  * the reply to the create request is lost, the parent's children are searched
- * for that ID before the request is repeated. Missing parents are created
- * automatically. */
+ * for that ID before the request is repeated. A znode with a shared name is
+ * deleted instead, and the repeated request uses the unique name. Missing
+ * parents are created automatically. */
 
 struct recipe_node;
 struct recipe_node_options {
@@ -193,6 +192,11 @@ struct recipe_node_options {
     enum corral_kind kind;
     const struct corral_result *contents;
     bool optional_data; /* Omit the data if it would exceed a quota. */
+    /* If not NULL, the first attempt uses this name, which other contenders for
+     * a lock share (see long_queue.h). shared_after_zxid is the pzxid of the
+     * parent, which the caller has read beforehand. */
+    const char *shared_name;
+    int64_t shared_after_zxid;
 };
 
 /* Returns a copy of the data and ACL for a new znode. A NULL acl selects the
@@ -227,6 +231,11 @@ const char *recipe_node_path(const struct recipe_node *node);
  * background. */
 void recipe_node_remove(struct recipe_node *node, corral_code_fn *done,
                         void *arg);
+
+/* Like recipe_node_remove(), but first tries to write and delete the znode in
+ * one multi, which hands a lock over to the successor (see long_queue.h). */
+void recipe_node_hand_over(struct recipe_node *node, corral_code_fn *done,
+                           void *arg);
 
 /* ---- watched reads ------------------------------------------------------- */
 
@@ -268,6 +277,15 @@ void recipe_read(struct recipe_watch **slot, struct corral *client,
  * watch that was just started. The check stays disabled when the watch is
  * renewed after a change. */
 void recipe_watch_disable_polling(struct recipe_watch *watch);
+
+/* Makes a watch that was just started end at the first change, without reading
+ * the znode again. */
+void recipe_watch_disable_renewal(struct recipe_watch *watch);
+
+/* Returns the zxid of the event that ended a watch, if the event has the given
+ * type. Otherwise, or if the server omitted the zxid, returns -1. */
+int64_t recipe_watch_event_zxid(const struct recipe_watch *watch,
+                                enum corral_event_type type);
 
 /* Returns true once the watch's current read has succeeded, which includes
  * NO_NODE for RECIPE_EXISTS. Returns false while the znode is being read,

@@ -7,6 +7,7 @@
 #include "base/slice.h"
 #include "client-lib/make_path.h"
 #include "client-lib/reason.h"
+#include "client-lib/recipes/long_queue.h"
 #include "client-lib/recipes/owned_delete.h"
 #include "client-lib/recipes/retry.h"
 
@@ -50,6 +51,11 @@ struct recipe_node {
     bool may_exist; /* a create request may have succeeded without a reply */
     char *parent, *prefix; /* prefix is the name without a sequence number */
     char *path;            /* NULL until the znode is known to exist */
+    /* The name to use instead of prefix, or NULL after an attempt has failed.
+     */
+    char *shared_prefix;
+    int64_t shared_after_zxid;
+    struct shared_node shared;
     enum corral_kind kind;
     struct corral_result *contents;
     bool optional_data;
@@ -96,7 +102,9 @@ int recipe_send_create(struct corral *client, const char *path,
 
 static void node_free(struct recipe_node *node)
 {
+    list_remove(&node->shared.link);
     corral_result_free(node->contents);
+    mem_free(node->shared_prefix);
     mem_free(node->parent);
     mem_free(node->prefix);
     mem_free(node->path);
@@ -161,7 +169,9 @@ static int send_state_request(const struct recipe_node *node,
 
     switch (node->state) {
         case NODE_CREATING:
-            path = recipe_join_path(node->parent, node->prefix);
+            path = recipe_join_path(node->parent, node->shared_prefix != NULL
+                                                      ? node->shared_prefix
+                                                      : node->prefix);
             code = recipe_send_create(node->client, path, node->kind,
                                       node->contents, done, arg);
             mem_free(path);
@@ -210,11 +220,11 @@ static void restart_search(void *node)
     enter_state(node, NODE_SYNCING);
 }
 
-static void remove_node(struct recipe_node *node)
+static void remove_node(struct recipe_node *node, bool sure)
 {
     struct owned_node owned = {.path = node->path};
 
-    owned_node_remove(node->client, &owned, true, node->done, node->arg);
+    owned_node_remove(node->client, &owned, sure, node->done, node->arg);
     node_free(node);
 }
 
@@ -224,8 +234,11 @@ static void handle_node_exists(struct recipe_node *node, char *path)
 {
     node->state = NODE_CREATED;
     node->path = path;
+    if (node->shared_prefix != NULL) {
+        long_queue_register(node->client, &node->shared, path);
+    }
     if (node->remove_requested) {
-        remove_node(node);
+        remove_node(node, true);
     } else {
         node->done(node->arg, CORRAL_OK);
     }
@@ -261,16 +274,12 @@ static bool is_request_too_large(const struct recipe_node *node)
                CLIENT_REQUEST_SIZE - REQUEST_OVERHEAD;
 }
 
-static void search_children(struct recipe_node *node,
-                            const struct corral_result *result)
+/* Continues after an attempt that has left no znode behind. Later attempts use
+ * the unique name. */
+static void handle_node_missing(struct recipe_node *node)
 {
-    for (size_t i = 0; i < result->names_count; i++) {
-        if (is_own_name(node, result->names[i])) {
-            handle_node_exists(
-                node, recipe_join_path(node->parent, result->names[i]));
-            return;
-        }
-    }
+    mem_free(node->shared_prefix);
+    node->shared_prefix = NULL;
     node->may_exist = false;
     if (node->remove_requested) {
         report_znode_failure(node, CORRAL_NO_NODE);
@@ -282,6 +291,37 @@ static void search_children(struct recipe_node *node,
     }
 }
 
+static void on_orphans_deleted(void *node, int code)
+{
+    if (code == CORRAL_OK) {
+        handle_node_missing(node);
+    } else {
+        report_znode_failure(node, code);
+    }
+}
+
+static void search_children(struct recipe_node *node,
+                            const struct corral_result *result)
+{
+    if (node->shared_prefix != NULL) {
+        struct shared_create create = {.parent = node->parent,
+                                       .prefix = node->shared_prefix,
+                                       .after_zxid = node->shared_after_zxid};
+
+        long_queue_delete_orphans(node->client, &create, result,
+                                  on_orphans_deleted, node);
+        return;
+    }
+    for (size_t i = 0; i < result->names_count; i++) {
+        if (is_own_name(node, result->names[i])) {
+            handle_node_exists(
+                node, recipe_join_path(node->parent, result->names[i]));
+            return;
+        }
+    }
+    handle_node_missing(node);
+}
+
 static void on_reply(void *arg, const struct corral_result *result)
 {
     struct recipe_node *node = arg;
@@ -290,6 +330,9 @@ static void on_reply(void *arg, const struct corral_result *result)
     node->sent = false;
     if (node->state == NODE_CREATING && code == CORRAL_OK) {
         handle_node_exists(node, mem_copy_text(result->path));
+    } else if (node->state == NODE_CREATING && node->shared_prefix != NULL &&
+               (code == CORRAL_NO_NODE || code == CORRAL_NODE_EXISTS)) {
+        handle_node_missing(node);
     } else if (node->state == NODE_CREATING && code == CORRAL_NO_NODE &&
                !node->remove_requested &&
                node->parents_tries++ < PARENTS_TRIES) {
@@ -322,6 +365,11 @@ recipe_node_create(struct corral *client,
     node->client = client;
     node->parent = mem_copy_text(options->parent);
     node->prefix = mem_copy_text(options->name);
+    if (options->shared_name != NULL) {
+        node->shared_prefix = mem_copy_text(options->shared_name);
+        node->shared_after_zxid = options->shared_after_zxid;
+    }
+    list_init(&node->shared.link);
     node->kind = options->kind;
     node->contents = result_copy(options->contents);
     node->optional_data = options->optional_data;
@@ -339,8 +387,39 @@ void recipe_node_remove(struct recipe_node *node, corral_code_fn *done,
     node->done = done;
     node->arg = arg;
     if (node->state == NODE_CREATED) {
-        remove_node(node);
+        remove_node(node, true);
     } else if (node->state == NODE_FAILED) {
         corral_post(node->client, 0, on_deferred_failure, node);
+    }
+}
+
+/* Falls back to a plain deletion if the multi has failed, for example because
+ * an ACL or a full disk prevents the write. */
+static void on_handed_over(void *arg, const struct corral_result *result)
+{
+    struct recipe_node *node = arg;
+
+    if (result->code != CORRAL_OK) {
+        remove_node(node, !recipe_may_retry(result->code));
+        return;
+    }
+    if (node->done != NULL) {
+        node->done(node->arg, CORRAL_OK);
+    }
+    node_free(node);
+}
+
+void recipe_node_hand_over(struct recipe_node *node, corral_code_fn *done,
+                           void *arg)
+{
+    const struct corral_op ops[] = {
+        {.type = CORRAL_OP_SET, .path = node->path, .data = "", .version = -1},
+        {.type = CORRAL_OP_DELETE, .path = node->path, .version = -1}};
+
+    CHECK(node->state == NODE_CREATED);
+    node->done = done;
+    node->arg = arg;
+    if (corral_multi(node->client, ops, 2, on_handed_over, node) != CORRAL_OK) {
+        remove_node(node, true);
     }
 }

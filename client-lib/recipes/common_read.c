@@ -21,6 +21,10 @@ struct recipe_watch {
     bool answered;
     bool watched; /* a client watch is set or being set */
     bool fired;   /* the watch has fired */
+    bool skips_renewal;
+    /* The event that fired the watch. Valid only if fired is true. */
+    enum corral_event_type event_type;
+    int64_t event_zxid;
 
     /* The state of the periodic check for dropped events. */
     /* The entry in the client's list of watches to check. Linked while the
@@ -136,11 +140,15 @@ static void on_watch_event(void *arg, const struct corral_event *event)
         return;
     }
     watch->fired = true;
+    watch->event_type = event->type;
+    watch->event_zxid = event->zxid;
     list_remove(&watch->in_audit);
     if (event->type == CORRAL_EVENT_DELETED) {
         result.code = CORRAL_NO_NODE;
     } else if (event->type != CORRAL_EVENT_CREATED) {
-        read_again(watch);
+        if (!watch->skips_renewal) {
+            read_again(watch);
+        }
         return;
     }
     watch->answer(watch->arg, &result);
@@ -148,7 +156,8 @@ static void on_watch_event(void *arg, const struct corral_event *event)
 
 static void on_watch_dropped(void *arg)
 {
-    static const struct corral_event event = {.type = CORRAL_EVENT_DATA};
+    static const struct corral_event event = {.type = CORRAL_EVENT_DATA,
+                                              .zxid = -1};
     struct recipe_watch *watch = arg;
 
     if (result_code_for_state(corral_state(watch->client)) == CORRAL_OK) {
@@ -287,6 +296,17 @@ void recipe_read(struct recipe_watch **slot, struct corral *client,
 void recipe_watch_disable_polling(struct recipe_watch *watch)
 {
     watch->skips_audit = true;
+}
+
+void recipe_watch_disable_renewal(struct recipe_watch *watch)
+{
+    watch->skips_renewal = true;
+}
+
+int64_t recipe_watch_event_zxid(const struct recipe_watch *watch,
+                                enum corral_event_type type)
+{
+    return watch->fired && watch->event_type == type ? watch->event_zxid : -1;
 }
 
 bool recipe_watch_has_result(const struct recipe_watch *watch)

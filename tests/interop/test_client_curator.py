@@ -7,13 +7,16 @@ from harness import apache_server, named_tests
 from harness.checks import equal, wait_for
 from harness.claim_servers import Contest, each_server
 from harness.java_clients import CURATOR_JARS, curator_agent, curator_new
+from harness.padding import pad
 
 TIMES = 12
 
 
-def contend(s, ours, theirs, leases=1):
+def contend(s, ours, theirs, leases=1, long_queue=False):
     """ours: (kind, layout); theirs: kinds, two of each in one process."""
     contest = Contest(s, leases)
+    if long_queue:
+        pad(s.zk, contest.path)
     with curator_agent(s.hosts) as java:
         for number, kind in enumerate(theirs):
             curator_new(java, 'c%d' % number, kind, contest.path, leases)
@@ -29,6 +32,11 @@ def contend(s, ours, theirs, leases=1):
 @each_server
 def test_our_lock_and_the_mutex(s):
     contend(s, [('lock', 'curator')] * 3, ['lock'] * 3)
+
+
+@each_server
+def test_our_lock_and_the_mutex_in_a_long_queue(s):
+    contend(s, [('lock', 'curator')] * 4, ['lock'] * 2, long_queue=True)
 
 
 @each_server
