@@ -2,7 +2,7 @@
  * application. */
 #include "base/map.h"
 #include "base/mem.h"
-#include "client-lib/recipes/common.h"
+#include "client-lib/recipes/child_watch.h"
 #include "client-lib/wait.h"
 
 enum { FIRST_READ_MS = 1000 /* the timeout of corral_group_watch() */ };
@@ -33,8 +33,8 @@ struct corral_group {
     struct recipe_timer retry;
     int errors; /* the number of consecutive failed reads */
     bool started, stopped;
-    /* Watches the group's children, or waits for the group's znode to be
-     * created. */
+    struct child_watch *members;
+    /* Waits for the group's znode to be created. */
     struct recipe_watch *watch;
     struct map entries;
     size_t first_left; /* the number of initial members not yet reported */
@@ -149,9 +149,9 @@ static void watch_entry(struct group_entry *entry)
     recipe_watch_disable_polling(entry->watch);
 }
 
-/* Records that name is in the current listing, and starts watching the member
- * if it is new. */
-static void add_listed_member(struct corral_group *group, const char *name)
+/* Starts watching a member if it is new, and returns the member's entry. */
+static struct group_entry *add_member(struct corral_group *group,
+                                      const char *name)
 {
     struct map_link *link =
         map_find_bytes(&group->entries, slice_from_text(name));
@@ -159,23 +159,34 @@ static void add_listed_member(struct corral_group *group, const char *name)
 
     if (link != NULL) {
         entry = MAP_ENTRY(link, struct group_entry, link);
-        entry->listed = true;
         if (entry->denied || group->errors > 0) {
             /* Set the member's watch again, because the earlier error may have
              * removed it. */
             watch_entry(entry);
         }
-        return;
+        return entry;
     }
     entry = MEM_NEW(struct group_entry);
     entry->group = group;
     entry->name = mem_copy_text(name);
     entry->path = recipe_join_path(group->path, name);
-    entry->listed = true;
     entry->first = !group->listed_once;
     group->first_left += entry->first;
     map_add_bytes(&group->entries, &entry->link, slice_from_text(entry->name));
     watch_entry(entry);
+    return entry;
+}
+
+/* Handles a change of one member without a listing. The watch on a member's
+ * data reports the deletion, unless an error has ended that watch. */
+static void on_member_changed(void *arg, const char *name, bool created)
+{
+    struct corral_group *group = arg;
+
+    if (created ||
+        map_find_bytes(&group->entries, slice_from_text(name)) != NULL) {
+        (void)add_member(group, name);
+    }
 }
 
 /* Adds the new members in a listing, and removes the members that are no longer
@@ -186,7 +197,7 @@ static void update_member_list(struct corral_group *group,
     struct map_link *next;
 
     for (size_t i = 0; i < result->names_count; i++) {
-        add_listed_member(group, result->names[i]);
+        add_member(group, result->names[i])->listed = true;
     }
     group->listed_once = true;
     group->errors = 0;
@@ -211,6 +222,7 @@ static void stop_group(void *recipe)
 
     group->stopped = true;
     recipe_timer_stop(&group->retry);
+    child_watch_stop(&group->members);
     recipe_unwatch(&group->watch);
     while ((link = map_first(&group->entries)) != NULL) {
         map_remove(&group->entries, link);
@@ -257,6 +269,9 @@ static void on_member_list(void *arg, const struct corral_result *result)
 {
     struct corral_group *group = arg;
 
+    if (result->code != CORRAL_OK) {
+        child_watch_stop(&group->members);
+    }
     if (result->code != CORRAL_OK && result->code != CORRAL_NO_NODE) {
         handle_group_error(group, result->code);
         return;
@@ -274,8 +289,9 @@ static void watch_member_list(void *arg)
 {
     struct corral_group *group = arg;
 
-    recipe_watch(&group->watch, group->recipe.client, RECIPE_CHILDREN,
-                 group->path, on_member_list, group);
+    recipe_unwatch(&group->watch);
+    child_watch_start(&group->members, group->recipe.client, group->path,
+                      on_member_list, on_member_changed, group);
 }
 
 /* ---- lifecycle ----------------------------------------------------------- */

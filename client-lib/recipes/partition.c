@@ -9,7 +9,6 @@
 #include "base/mem.h"
 #include "client-lib/make_path.h"
 #include "client-lib/reason.h"
-#include "client-lib/recipes/partition_plan.h"
 #include "client-lib/sized.h"
 
 enum {
@@ -74,7 +73,7 @@ static void handle_session_loss(void *partition)
  * stop counting this member when they divide the partitions. */
 static void leave_member_list(struct corral_partition *partition)
 {
-    recipe_unwatch(&partition->members);
+    child_watch_stop(&partition->members);
     unwatch_held_partitions(partition);
     if (partition->node != NULL) {
         recipe_node_remove(partition->node, NULL, NULL);
@@ -142,7 +141,7 @@ static void ask_app_to_release_excess(struct corral_partition *partition)
  * rarely compete for the same partition. */
 static void acquire_free_partitions(struct corral_partition *partition)
 {
-    size_t first = partition->before * partition->quota;
+    size_t first = partition->rank.before * partition->quota;
 
     for (size_t i = 0;
          i < partition->count && partition->have < partition->quota; i++) {
@@ -238,17 +237,9 @@ void partition_watch_held_shares(struct corral_partition *partition)
 
 static void join_member_list(void *arg);
 
-static void on_member_list(void *arg, const struct corral_result *result)
+static void set_rank(struct corral_partition *partition,
+                     struct partition_rank place)
 {
-    struct corral_partition *partition = arg;
-    struct partition_rank place;
-
-    if (result->code != CORRAL_OK && result->code != CORRAL_NO_NODE) {
-        partition_fail(partition, result->code);
-        return;
-    }
-    place = partition_member_rank(result->names, result->names_count,
-                                  recipe_node_name(partition->node));
     /* Another client has deleted this member's znode, so join again. */
     if (place.members == 0) {
         leave_member_list(partition);
@@ -256,9 +247,31 @@ static void on_member_list(void *arg, const struct corral_result *result)
         return;
     }
     partition->quota_known = true;
-    partition->before = place.before;
+    partition->rank = place;
     partition->quota = partition_quota(place, partition->count);
     partition_rebalance(partition);
+}
+
+static void on_member_list(void *arg, const struct corral_result *result)
+{
+    struct corral_partition *partition = arg;
+
+    if (result->code != CORRAL_OK && result->code != CORRAL_NO_NODE) {
+        partition_fail(partition, result->code);
+        return;
+    }
+    set_rank(partition,
+             partition_member_rank(result->names, result->names_count,
+                                   recipe_node_name(partition->node)));
+}
+
+static void on_member_changed(void *arg, const char *name, bool created)
+{
+    struct corral_partition *partition = arg;
+
+    set_rank(partition, partition_update_rank(partition->rank,
+                                              recipe_node_name(partition->node),
+                                              name, created));
 }
 
 static void on_joined(void *arg, int code)
@@ -266,9 +279,9 @@ static void on_joined(void *arg, int code)
     struct corral_partition *partition = arg;
 
     if (code == CORRAL_OK) {
-        recipe_watch(&partition->members, partition->recipe.client,
-                     RECIPE_CHILDREN, partition->members_path, on_member_list,
-                     partition);
+        child_watch_start(&partition->members, partition->recipe.client,
+                          partition->members_path, on_member_list,
+                          on_member_changed, partition);
     } else {
         partition_fail(partition, code);
     }

@@ -6,7 +6,7 @@
  *                                oldest member has the smallest number
  *     PATH/shares/NAME           an ephemeral znode for each held partition
  *
- * Each member lists the members and computes its own quota of partitions (see
+ * Each member tracks the members and computes its own quota of partitions (see
  * partition_plan.h). If it holds too many, it requests that the application
  * release some. If it holds too few, it acquires free ones. There is no
  * coordinator: partitions are exclusive because only one member can create a
@@ -21,6 +21,8 @@
 #define CORRAL_RECIPES_PARTITION_H
 
 #include "base/map.h"
+#include "client-lib/recipes/child_watch.h"
+#include "client-lib/recipes/partition_plan.h"
 #include "client-lib/recipes/retry.h"
 
 enum share_step {
@@ -65,10 +67,10 @@ struct corral_partition {
     corral_code_fn *ended;
     void *arg;
 
-    bool failed;                  /* the membership has failed permanently */
-    struct recipe_node *node;     /* this member's znode */
-    struct recipe_watch *members; /* watches the list of members */
-    size_t before;    /* the number of members that joined earlier */
+    bool failed;                 /* the membership has failed permanently */
+    struct recipe_node *node;    /* this member's znode */
+    struct child_watch *members; /* watches the list of members */
+    struct partition_rank rank;
     bool quota_known; /* the quota has been computed */
     /* The number of partitions that this member should hold, and the number
      * that it holds or is acquiring (SHARE_CREATING to SHARE_HELD). */

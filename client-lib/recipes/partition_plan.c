@@ -28,6 +28,30 @@ struct partition_rank partition_member_rank(const char *const *names,
     return found ? place : (struct partition_rank){.members = 0};
 }
 
+struct partition_rank partition_update_rank(struct partition_rank place,
+                                            const char *own, const char *name,
+                                            bool created)
+{
+    struct lock_queue_entry other = lock_queue_parse_name(name);
+    bool earlier =
+        lock_queue_is_before(other.number, lock_queue_parse_name(own).number);
+
+    if (strcmp(name, own) == 0) {
+        return created ? place : (struct partition_rank){.members = 0};
+    }
+    if (other.role == LOCK_ROLE_NONE) {
+        return place;
+    }
+    if (created) {
+        place.members++;
+        place.before += earlier;
+    } else if (earlier ? place.before > 0 : place.members > place.before + 1) {
+        place.members--;
+        place.before -= earlier;
+    }
+    return place;
+}
+
 size_t partition_quota(struct partition_rank place, size_t shares)
 {
     if (place.members == 0) {

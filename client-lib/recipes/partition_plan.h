@@ -3,6 +3,7 @@
 #ifndef CORRAL_RECIPES_PARTITION_PLAN_H
 #define CORRAL_RECIPES_PARTITION_PLAN_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 /* A member's rank by age. Members are named and ordered like the contenders for
@@ -18,6 +19,12 @@ struct partition_rank {
 /* Returns the rank of the member `own` among the znode names in names. */
 struct partition_rank partition_member_rank(const char *const *names,
                                             size_t count, const char *own);
+
+/* Returns the rank of the member `own` after the znode `name` has been created
+ * or deleted. */
+struct partition_rank partition_update_rank(struct partition_rank place,
+                                            const char *own, const char *name,
+                                            bool created);
 
 /* Returns how many of the job's partitions the given member should hold. */
 size_t partition_quota(struct partition_rank place, size_t shares);

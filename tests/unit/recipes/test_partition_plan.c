@@ -74,3 +74,30 @@ Test(partition_plan, the_place_survives_a_number_that_turns_over)
     cr_assert_eq(partition_member_rank(names, 2, names[0]).before, 0);
     cr_assert_eq(partition_member_rank(names, 2, names[1]).before, 1);
 }
+
+Test(partition_plan, an_update_gives_the_same_rank_as_a_listing)
+{
+    static const char *const names[] = {"a__lock__0000000001", "stranger",
+                                        "b__lock__0000000002",
+                                        "c__lock__0000000003"};
+    const char *own = names[2];
+    struct partition_rank all = partition_member_rank(names, 4, own);
+
+    for (size_t gone = 0; gone < 4; gone++) {
+        const char *rest[3];
+        struct partition_rank listed, updated;
+
+        for (size_t i = 0; i < 3; i++) {
+            rest[i] = names[i < gone ? i : i + 1];
+        }
+        listed = partition_member_rank(rest, 3, own);
+        updated = partition_update_rank(all, own, names[gone], false);
+        cr_assert_eq(updated.members, listed.members, "%s", names[gone]);
+        cr_assert_eq(updated.before, listed.before, "%s", names[gone]);
+        if (names[gone] != own) {
+            updated = partition_update_rank(listed, own, names[gone], true);
+            cr_assert_eq(updated.members, all.members, "%s", names[gone]);
+            cr_assert_eq(updated.before, all.before, "%s", names[gone]);
+        }
+    }
+}
