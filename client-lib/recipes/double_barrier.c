@@ -8,7 +8,8 @@
  * `ready`. A member that times out deletes its znode in a multi that checks the
  * same version, so only one of the two multis can succeed. A newer version
  * therefore proves that a member was admitted, even if `ready` has already been
- * deleted again.
+ * deleted again. An arriving member reads the number of members from the stat
+ * of the path, so normally only the last member to arrive lists the members.
  *
  * A leaving member waits only for the members that were present when it started
  * leaving, and not for members that re-enter. The member whose name sorts first
@@ -27,6 +28,10 @@
 #include "client-lib/recipes/owned_delete.h"
 #include "client-lib/recipes/retry.h"
 #include "client-lib/wait.h"
+
+/* How long a member waits for a later arrival to admit the members, before it
+ * assumes that the later member has failed. */
+enum { ADMIT_DELAY_MS = 500 };
 
 enum barrier_step {
     STEP_OUT,
@@ -60,7 +65,7 @@ struct corral_double_barrier {
     bool lost;      /* the membership was lost because the state became LOST */
     corral_code_fn *done;
     void *arg;
-    struct recipe_timer deadline;
+    struct recipe_timer deadline, admit_delay;
     struct retry *request; /* the current step's request */
     struct recipe_watch *watch, *ready_watch;
     char *node; /* the path of this member's znode, or NULL */
@@ -70,6 +75,10 @@ struct corral_double_barrier {
     void *data;
     size_t len;
     int32_t version;
+    /* The zxid that created this member's znode, or 0 if only a listing can
+     * show whether the znode exists. */
+    int64_t joined_zxid;
+    struct corral_stat stat; /* the barrier's stat after this member joined */
     /* The latest list of the barrier's children. The next three fields are
      * derived from it. */
     struct corral_result *list;
@@ -124,6 +133,7 @@ static void complete_enter_or_leave(struct corral_double_barrier *barrier,
     }
     clear_member_list(barrier);
     recipe_timer_stop(&barrier->deadline);
+    recipe_timer_stop(&barrier->admit_delay);
     barrier->done = NULL;
     if (done != NULL) {
         done(barrier->arg, code);
@@ -285,8 +295,11 @@ static enum barrier_step next_enter_step(struct corral_double_barrier *barrier,
                         : recipe_copy_bytes(result->data, result->data_len);
                 barrier->len = result->data_len;
                 barrier->version = result->stat->version;
+                /* A leftover `ready` would be the only child. */
+                return result->stat->children_count == 1 ? STEP_PEEK
+                                                         : STEP_JOIN;
             }
-            return ok ? STEP_PEEK : missing ? STEP_PARENT : STEP_OUT;
+            return missing ? STEP_PARENT : STEP_OUT;
         case STEP_PARENT:
             return ok ? STEP_READ : STEP_OUT;
         case STEP_PEEK:
@@ -303,6 +316,7 @@ static enum barrier_step next_enter_step(struct corral_double_barrier *barrier,
             /* The name is unique, so NODE_EXISTS means that an earlier attempt
              * succeeded and its reply was lost. */
             if (ok || *code == CORRAL_NODE_EXISTS) {
+                barrier->joined_zxid = ok ? result->zxid : 0;
                 return STEP_WATCH;
             }
             if (!missing && *code != CORRAL_BAD_VERSION) {
@@ -321,6 +335,7 @@ static enum barrier_step next_enter_step(struct corral_double_barrier *barrier,
             }
             /* NO_NODE means that a member has left, so count the members
              * again. */
+            barrier->joined_zxid = 0;
             return missing ? STEP_WATCH : STEP_OUT;
         case STEP_WITHDRAW:
             /* If the member's znode is missing, an earlier attempt succeeded
@@ -349,6 +364,10 @@ static enum barrier_step next_leave_step(struct corral_double_barrier *barrier,
     switch (barrier->step) {
         case STEP_LIST:
             update_member_list(barrier, result);
+            if (barrier->others_count == 0 && !barrier->has_node &&
+                !barrier->has_ready) {
+                break;
+            }
             if (barrier->others_count == 0) {
                 return STEP_LAST;
             }
@@ -357,7 +376,8 @@ static enum barrier_step next_leave_step(struct corral_double_barrier *barrier,
                        ? STEP_LEAVE
                        : STEP_AWAIT_MEMBER;
         case STEP_LEAVE:
-            return STEP_LIST;
+            barrier->has_node = false;
+            return barrier->others_count > 0 ? STEP_AWAIT_MEMBER : STEP_LIST;
         default: /* STEP_LAST */
             if (missing && barrier->has_node) {
                 /* Either this member's znode or `ready` is already gone, so
@@ -366,10 +386,11 @@ static enum barrier_step next_leave_step(struct corral_double_barrier *barrier,
                 barrier->has_node = first;
                 return first ? STEP_LEAVE : STEP_LAST;
             }
-            clear_own_path(barrier);
-            *code = CORRAL_OK;
-            return STEP_OUT;
+            break;
     }
+    clear_own_path(barrier);
+    *code = CORRAL_OK;
+    return STEP_OUT;
 }
 
 static void start_step(struct corral_double_barrier *barrier,
@@ -387,6 +408,34 @@ static void on_step_reply(void *arg, const struct corral_result *result)
     start_step(barrier, step, code);
 }
 
+/* Decides from the barrier's stat whether this member must list the members.
+ * When many members arrive together, several of them see that the barrier is
+ * full, and all but the last wait for that member to admit them. */
+static void check_arrivals(struct corral_double_barrier *barrier)
+{
+    bool joined = barrier->joined_zxid > 0;
+
+    if (joined && barrier->stat.children_count < barrier->count) {
+        start_step(barrier, barrier->timed_out ? STEP_WITHDRAW : STEP_WAIT,
+                   CORRAL_OK);
+    } else if (joined && barrier->stat.pzxid > barrier->joined_zxid &&
+               !barrier->timed_out) {
+        recipe_timer_set(&barrier->admit_delay, ADMIT_DELAY_MS);
+        start_step(barrier, STEP_WAIT, CORRAL_OK);
+    } else {
+        start_step(barrier, STEP_COUNT, CORRAL_OK);
+    }
+}
+
+static void on_admit_delay(void *arg)
+{
+    struct corral_double_barrier *barrier = arg;
+
+    if (barrier->step == STEP_WAIT) {
+        start_step(barrier, STEP_COUNT, CORRAL_OK);
+    }
+}
+
 /* Treats the creation of `ready` as admission. Members that use other libraries
  * signal admission only through `ready`, and delete it again when they
  * leave. */
@@ -394,11 +443,11 @@ static void on_ready_node_stat(void *arg, const struct corral_result *result)
 {
     int code = result->code;
 
-    start_step(arg,
-               code == CORRAL_OK        ? STEP_IN
-               : code == CORRAL_NO_NODE ? STEP_COUNT
-                                        : STEP_OUT,
-               code);
+    if (code == CORRAL_NO_NODE) {
+        check_arrivals(arg);
+    } else {
+        start_step(arg, code == CORRAL_OK ? STEP_IN : STEP_OUT, code);
+    }
 }
 
 static void on_barrier_node_read(void *arg, const struct corral_result *result)
@@ -410,6 +459,7 @@ static void on_barrier_node_read(void *arg, const struct corral_result *result)
     } else if (result->stat->version != barrier->version) {
         start_step(barrier, STEP_IN, CORRAL_OK);
     } else {
+        barrier->stat = *result->stat;
         recipe_watch(&barrier->ready_watch, barrier->recipe.client,
                      RECIPE_EXISTS, barrier->ready, on_ready_node_stat,
                      barrier);
@@ -569,6 +619,7 @@ int corral_double_barrier_create(struct corral *client, const char *path,
     made->count = count;
     recipe_init(&made->recipe, client, &type);
     recipe_timer_init(&made->deadline, &made->recipe, on_deadline);
+    recipe_timer_init(&made->admit_delay, &made->recipe, on_admit_delay);
     *barrier = made;
     return CORRAL_OK;
 }
