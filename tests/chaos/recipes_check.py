@@ -569,7 +569,7 @@ def group_differences(rows, live, tree):
     """Why the group is not yet as it must be: of the live workers those with
     an even number are in (tree: name -> data), and all see that."""
     wanted = {'w%d' % worker for worker in live if worker % 2 == 0}
-    if set(tree) != wanted:
+    if {name for name in tree if not name.startswith('pad')} != wanted:
         return 'in the tree are %s, alive and in %s' % (
             sorted(tree), sorted(wanted))
     pictures, _ = read_pictures(rows)

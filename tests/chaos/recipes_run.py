@@ -16,6 +16,7 @@ import recipes_check as check
 import recipes_faults as faults
 import recipes_proxy
 from harness.ensemble import Ensemble
+from harness.padding import PADDING
 
 STEP_S = 0.004      # of the schedule
 CALM_S = 30         # from the end of the faults until everybody gets on
@@ -234,6 +235,7 @@ class Run:
         self.layout = ('kazoo', 'curator')[drawn // 3 % 2] \
             if recipe in ('lock', 'semaphore', 'election', 'counter') and \
             not options.bug else 'kazoo'
+        self.padded = drawn // 6 % 2 == 1 or self.bug == 'false-handover'
         self.count = {'double': faults.WORKERS,
                       'partition': SHARES}.get(recipe, LEASES)
         self.notes = []
@@ -283,8 +285,22 @@ class Run:
             worker.door.reset()
         return self
 
+    def pad(self):
+        """Adds children that belong to no worker, so that eight workers
+        take the shortcuts for long wait queues and large groups."""
+        parent = self.path + {
+            ('semaphore', 'kazoo'): '-__lock__',
+            ('semaphore', 'curator'): '/locks',
+            ('partition', 'kazoo'): '/members'
+        }.get((self.recipe, self.layout), '')
+        for number in range(PADDING):
+            self.rig.ask('ensure_path', '%s/pad%d' % (parent, number))
+
     def prepare(self):
         ask = self.rig.ask
+        if self.padded and (self.recipe in CLAIMS or
+                            self.recipe in ('member', 'partition')):
+            self.pad()
         if self.recipe in CLAIMS or self.recipe == 'double':
             ask('ensure_path', self.path + '-reg')
             ask('set', self.path + '-reg', b'0')

@@ -254,6 +254,28 @@ static void revoke_sometimes(struct worker *w)
     }
 }
 
+/* A deliberate bug: joins the wait queue, and then leaves it with the multi
+ * that only a holder may send (see client-lib/recipes/long_queue.h). */
+static void bug_false_handover(struct worker *w)
+{
+    const struct corral_create_options options = {
+        .kind = CORRAL_EPHEMERAL_SEQUENTIAL};
+    struct corral_result *result = NULL;
+    char path[PATH_SIZE];
+
+    below(w, "0123456789abcdef0123456789abcdef__lock__", path);
+    if (corral_create_wait(w->client, path, "", 0, &options, &result) ==
+        CORRAL_OK) {
+        const struct corral_op ops[] = {
+            {.type = CORRAL_OP_SET, .path = result->path, .version = -1},
+            {.type = CORRAL_OP_DELETE, .path = result->path, .version = -1}};
+
+        rest_ms(w, 50);
+        (void)corral_multi_wait(w->client, ops, 2, NULL);
+    }
+    corral_result_free(result);
+}
+
 static void claim_step(struct worker *w)
 {
     struct hold hold = {.w = w, .kind = kind_of(w), .number = ++w->number};
@@ -273,6 +295,9 @@ static void claim_step(struct worker *w)
     revoke_sometimes(w);
     if (has_bug(w, "orphan")) {
         bug_orphan(w);
+    }
+    if (has_bug(w, "false-handover") && chance(w, 30)) {
+        bug_false_handover(w);
     }
     code = corral_claim_create(w->client, w->path, &options, &hold.claim);
     if (code != CORRAL_OK) {

@@ -1,0 +1,263 @@
+#!/usr/bin/python3
+"""Tests the shortcuts that libcorral's recipes take when a znode has many
+children. Most cases add children that no recipe recognizes, so that a few
+clients are enough."""
+
+import ctypes
+import re
+
+from kazoo.security import make_acl
+
+from harness import libcorral, named_tests
+from harness.checks import equal, wait_for
+from harness.claim_agent import Agent
+from harness.claim_servers import PATIENT_MS, Contest, each_server
+from harness.padding import PADDING, pad
+from harness.proxy import Proxy
+from harness.recipe_servers import OK, agent, children, on_each, proxied
+
+
+def contenders(s, path):
+    return {name for name in s.children(path) if not name.startswith('pad')}
+
+
+def settle(client):
+    """Waits until the client has handled the events that it is owed. Listing
+    a wait queue takes four round trips."""
+    client.ask('line /missing')
+
+
+def enqueue(client, name, path, kind='lock'):
+    """Returns the name of the new contender's znode."""
+    client.new(name, kind, path)
+    client.acquire(name)
+    node = client.node(name)
+    settle(client)
+    return node
+
+
+def check_waiting(client, name):
+    settle(client)
+    equal(client.held(name)[0], False, name + ' holds the lock')
+
+
+@each_server
+def test_a_waiter_that_leaves_does_not_hand_over(s):
+    path = pad(s.zk, s.path())
+    with s.agent() as a:
+        nodes = {name: enqueue(a, name, path) for name in 'hxyzw'}
+        equal(nodes['w'][:32], '%032x' % s.zk.exists(path).czxid, 'shared ID')
+        equal(a.wait('acquired h'), OK)
+        a.give('z')
+        check_waiting(a, 'w')
+        # A write and a deletion in separate transactions are no handover.
+        s.zk.set(path + '/' + nodes['y'], b'__REVOKE__')
+        s.zk.delete(path + '/' + nodes['y'])
+        check_waiting(a, 'w')
+        a.give('h')
+        equal(a.wait('acquired x'), OK)
+        check_waiting(a, 'w')
+        a.give('x')
+        equal(a.wait('acquired w'), OK)
+        equal(contenders(s, path), {nodes['w']})
+
+
+@each_server
+def test_a_reader_does_not_hand_over(s):
+    path = pad(s.zk, s.path())
+    with s.agent() as a:
+        for name in ('r1', 'r2'):
+            enqueue(a, name, path, 'read')
+            equal(a.wait('acquired ' + name), OK)
+        enqueue(a, 'w', path, 'write')
+        a.give('r2')
+        check_waiting(a, 'w')
+        a.give('r1')
+        equal(a.wait('acquired w'), OK)
+
+
+@each_server
+def test_a_holder_that_may_not_write_still_releases(s):
+    path = pad(s.zk, s.path())
+    with s.agent() as a:
+        node = enqueue(a, 'h', path)
+        enqueue(a, 'w', path)
+        s.zk.set_acls(path + '/' + node,
+                      [make_acl('world', 'anyone', read=True)])
+        a.give('h')
+        equal(a.wait('acquired w'), OK)
+
+
+@each_server
+def test_a_shared_name_that_is_taken(s):
+    path = pad(s.zk, s.path())
+    with s.agent() as a:
+        enqueue(a, 'h', path)
+        prefix = '%032x__lock__' % s.zk.exists(path).czxid
+        taken = s.zk.create('%s/%s%010d' % (path, prefix, PADDING + 2))
+        assert not enqueue(a, 'w', path).startswith(prefix)
+        s.zk.delete(taken)
+        a.give('h')
+        equal(a.wait('acquired w'), OK)
+
+
+@each_server
+def test_locks_and_kazoo_exclude_one_another(s):
+    contest = Contest(s)
+    pad(s.zk, contest.path)
+    contest.run([('write', 'kazoo')] * 3 + [('read', 'kazoo')] * 2,
+                [(lambda zk: zk.WriteLock(contest.path, 'k'), 'write')], 12)
+
+
+@each_server
+def test_semaphores_and_kazoo(s):
+    contest = Contest(s, leases=2)
+    pad(s.zk, contest.path + '-__lock__')
+    contest.run([('semaphore', 'kazoo')] * 4,
+                [(lambda zk: zk.Semaphore(contest.path, 'k', 2),
+                  'semaphore')], 8)
+
+
+@each_server
+def test_a_lost_create_reply_leaves_no_orphan(s):
+    """The search for the orphan must spare the znodes with the same shared ID
+    that another handle and another session create in the meantime."""
+    path = pad(s.zk, s.path())
+    with s.agent() as other:
+        holder = enqueue(other, 'h', path)
+        other.new('w', path=path)
+        # The first two cuts fall in the replies to the two stat requests, and
+        # the others in the replies to the two create requests.
+        for cut_at in (1, 100, 200, 300, 400):
+            proxy = Proxy(s.address)
+            with Agent(proxy.hosts, PATIENT_MS) as a:
+                nodes = {holder, enqueue(a, 'first', path)}
+                for name in 'xy':
+                    a.new(name, path=path)
+                proxy.cut_after(cut_at, 'down')
+                a.send('acquire x -1\nacquire y -1')
+                for _ in 'xy':
+                    a.answers.get(timeout=30)
+                other.acquire('w')
+                nodes |= {a.node('x'), a.node('y'), other.node('w')}
+                equal(proxy.cuts, 1)
+                equal(contenders(s, path), nodes, 'cut at %d' % cut_at)
+                equal(a.has('acquired'), False, 'a waiter has failed')
+                other.give('w')
+            proxy.close()
+
+
+@each_server
+def test_a_lost_create_reply_spares_an_earlier_handle(s):
+    """The other handle's znode is created between this handle's stat request
+    and its create request, whose reply is lost."""
+    path = pad(s.zk, s.path())
+    proxy = Proxy(s.address)
+    with Agent(proxy.hosts, PATIENT_MS) as a:
+        holder = enqueue(a, 'h', path)
+        for name in 'xy':
+            a.new(name, path=path)
+        stat_reply = 88
+        create_reply = stat_reply + 4 + len(path + '/' + holder)
+        proxy.cut_after(2 * stat_reply + create_reply + 1, 'down')
+        a.send('acquire x -1\nacquire y -1')
+        for _ in 'xy':
+            a.answers.get(timeout=30)
+        x, y = a.node('x'), a.node('y')
+        assert re.match('0{16}', x), x
+        equal(contenders(s, path), {holder, x, y})
+        a.give('h')
+        equal(a.wait('acquired x'), OK)
+    proxy.close()
+
+
+def wait_for_events(client, group, events):
+    client.wait_for(lambda: all(event in client.told(group)
+                                for event in events), repr(events))
+
+
+@on_each
+def test_large_group(address, zk, path):
+    pad(zk, path)
+    with proxied(address) as (a, proxy):
+        group = a.make('group', path)
+        wait_for_events(a, group, [['known', '-']])
+        a.ok('members', path)
+        zk.create(path + '/a', b'1')
+        zk.create(path + '/a/grandchild')
+        wait_for_events(a, group, [['joined', 'a', '1']])
+        zk.set(path + '/a', b'2')
+        zk.delete(path + '/pad0')
+        wait_for_events(a, group, [['changed', 'a', '2'], ['left', 'pad0']])
+        proxy.refuse()
+        zk.create(path + '/b', b'3')
+        zk.delete(path + '/pad1')
+        proxy.allow()
+        wait_for_events(a, group, [['joined', 'b', '3'], ['left', 'pad1']])
+        equal(len(a.told(group)), PADDING + 6)
+        # The server sends no event for a member that the client may not read.
+        zk.create(path + '/hidden',
+                  acl=[make_acl('world', 'anyone', write=True)])
+        wait_for_events(a, group, [['joined', 'hidden']])
+        zk.delete(path + '/hidden')
+        wait_for_events(a, group, [['left', 'hidden']])
+
+
+@on_each
+def test_large_group_is_deleted_and_created_again(address, zk, path):
+    pad(zk, path)
+    with agent(address) as a:
+        group = a.make('group', path)
+        wait_for_events(a, group, [['known', '-']])
+        a.ok('members', path)
+        zk.delete(path, recursive=True)
+        zk.create(path + '/a', b'1', makepath=True)
+        wait_for_events(a, group, [['joined', 'a', '1']])
+        equal(len(a.told(group)), 2 * PADDING + 2)
+
+
+@on_each
+def test_large_job_rebalances(address, zk, path):
+    def wait_for_partitions(count):
+        wait_for(lambda: len(children(zk, path + '/shares')) == count,
+                 '%d partitions' % count)
+
+    others = [zk.create(path + '/members/m__lock__', sequence=True,
+                        makepath=True) for _ in range(39)]
+    options = libcorral.PartitionOptions(
+        count=79, changed=libcorral.ChangeFn(lambda *_: None))
+    with libcorral.Client('%s:%d' % address) as client:
+        client.recipe('partition_join', 'partition_leave', path,
+                      ctypes.byref(options))
+        wait_for_partitions(1)
+        zk.delete(others.pop())
+        wait_for_partitions(2)
+        for node in others[:29]:
+            zk.delete(node)
+        wait_for_partitions(7)
+
+
+class LateMember(Proxy):
+    """Adds a member to a barrier just before the reply to the client's multi
+    arrives. The new member never admits the others."""
+
+    def __init__(self, address, zk, path):
+        self.zk, self.path = zk, path
+        super().__init__(address)
+
+    def _pass(self, data, sink, way):
+        if way == 'down' and len(children(self.zk, self.path)) == 1:
+            self.zk.create(self.path + '/late')
+        return super()._pass(data, sink, way)
+
+
+@on_each
+def test_barrier_opens_if_the_last_member_stalls(address, zk, path):
+    proxy = LateMember(address, zk, path)
+    with agent(proxy.address) as a:
+        a.ok('enter', a.make('double', path, 2), -1)
+    proxy.close()
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())

@@ -1,0 +1,285 @@
+#!/usr/bin/python3
+"""Counts the requests and reply bytes of libcorral's recipes with 10 and with
+500 participants, and prints the figures for each operation."""
+
+import contextlib
+import ctypes
+import queue
+import socket
+import struct
+from typing import Any, Callable, Dict, Iterator, List, NamedTuple, Set
+
+from harness import libcorral, named_tests
+from harness.checks import equal, wait_for
+from harness.claim_servers import Server, servers
+from harness.libcorral import Client, CodeFn, check
+from harness.proxy import Proxy
+
+FEW, MANY = 10, 500
+SESSIONS = 4
+LOCK, READ_LOCK, WRITE_LOCK, SEMAPHORE, LEADER = range(5)
+EXISTS, PING, GET_CHILDREN2 = 3, 11, 12
+JOINED, LEFT, MEMBERS_KNOWN = 0, 1, 3
+
+
+class Cost(NamedTuple):
+    requests: float
+    reply_bytes: float
+    listings: float  # replies that contain at least one name
+
+
+class Meter(Proxy):
+    """Counts requests, and the bytes of replies and events. Ignores pings and
+    exists requests without a watch, because timers send both."""
+
+    def __init__(self, server: Server) -> None:
+        self.buffers: Dict[socket.socket, bytes] = {}
+        self.connected: Set[socket.socket] = set()
+        self.opcodes: Dict[Any, int] = {}
+        self.requests = self.reply_bytes = self.listings = 0
+        super().__init__(server.address)
+
+    def count(self, frame: bytes, pair: Any, way: str) -> None:
+        xid, opcode = struct.unpack_from('>ii', frame)
+        if way == 'up':
+            if opcode != PING and (opcode != EXISTS or frame[-1]):
+                self.opcodes[pair, xid] = opcode
+                self.requests += 1
+        elif xid == -1 or (pair, xid) in self.opcodes:
+            self.reply_bytes += 4 + len(frame)
+            if self.opcodes.pop((pair, xid), None) == GET_CHILDREN2:
+                self.listings += any(frame[16:20])
+
+    def _pass(self, data: bytes, sink: socket.socket, way: str) -> bool:
+        with self.lock:
+            pair = next(pair for pair in self.pairs if sink in pair)
+            rest = self.buffers.get(sink, b'') + data
+            while len(rest) >= 4 + int.from_bytes(rest[:4], 'big'):
+                end = 4 + int.from_bytes(rest[:4], 'big')
+                if sink in self.connected:
+                    self.count(rest[4:end], pair, way)
+                else:
+                    self.connected.add(sink)
+                    sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                rest = rest[end:]
+            self.buffers[sink] = rest
+        return super()._pass(data, sink, way)
+
+
+class Run:
+    """Several sessions behind a meter, and a queue of their callbacks."""
+
+    def __init__(self, server: Server) -> None:
+        self.server = server
+        self.path = server.path()
+        self.meter = Meter(server)
+        self.clients = [Client(self.meter.hosts) for _ in range(SESSIONS)]
+        self.results: 'queue.SimpleQueue[Any]' = queue.SimpleQueue()
+        self.done = CodeFn(lambda arg, code: self.results.put((arg, code)))
+
+    def client(self, number: int) -> Client:
+        return self.clients[number % SESSIONS]
+
+    def start(self, function: str, handle: libcorral.Handle) -> None:
+        check(function, handle, -1, self.done, handle)
+
+    def completed(self) -> libcorral.Handle:
+        handle, code = self.results.get(timeout=60)
+        equal(code, libcorral.OK)
+        return libcorral.Handle(handle)
+
+    def settle(self) -> None:
+        """Waits for more round trips than any step of a recipe needs."""
+        for _ in range(6):
+            for client in self.clients:
+                check('exists_wait', client.handle, '/', None, None)
+
+    def measure(self, operations: int, work: Callable[[], None]) -> Cost:
+        meter = self.meter
+        self.settle()
+        meter.requests = meter.reply_bytes = meter.listings = 0
+        work()
+        self.settle()
+        return Cost(meter.requests / operations,
+                    meter.reply_bytes / operations,
+                    meter.listings / operations)
+
+
+@contextlib.contextmanager
+def new_run() -> Iterator[Run]:
+    run = Run(servers('corral'))
+    with contextlib.ExitStack() as stack:
+        stack.callback(run.meter.close)
+        for client in run.clients:
+            stack.enter_context(client)
+        yield run
+
+
+def compare(what: str, scenario: Callable[[Run, int], Cost]) -> List[Cost]:
+    costs = []
+    for count in (FEW, MANY):
+        with new_run() as run:
+            costs.append(scenario(run, count))
+        print('        %s, %d participants: %.1f requests, %.0f reply bytes, '
+              '%.2f listings' % (what, count, *costs[-1]))
+    return costs
+
+
+def check_constant(what: str, scenario: Callable[[Run, int], Cost]) -> None:
+    few, many = compare(what, scenario)
+    assert many.requests <= few.requests + 1, (few, many)
+    assert many.reply_bytes <= 1.25 * few.reply_bytes, (few, many)
+
+
+def handoffs(kinds: List[int], leases: int = 0,
+             layout: int = 0) -> Callable[[Run, int], Cost]:
+    """Each holder releases the lock and queues again."""
+    def scenario(run: Run, count: int) -> Cost:
+        def rotate() -> None:
+            for _ in range(50):
+                holder = run.completed()
+                check('claim_release_wait', holder)
+                run.start('claim_acquire', holder)
+
+        for number in range(count):
+            run.start('claim_acquire', run.client(number).claim(
+                run.path, kinds[number % len(kinds)], leases, layout))
+        run.settle()
+        rotate()  # The first contenders joined while the queue was short.
+        return run.measure(50, rotate)
+
+    return scenario
+
+
+def test_lock_handoff() -> None:
+    check_constant('lock handoff', handoffs([LOCK]))
+
+
+def test_election_in_curators_layout() -> None:
+    check_constant('election', handoffs([LEADER], layout=1))
+
+
+def test_semaphore_handoff() -> None:
+    check_constant('semaphore handoff', handoffs([SEMAPHORE], leases=1))
+
+
+def test_semaphore_with_many_holders() -> None:
+    def scenario(run: Run, count: int) -> Cost:
+        def cycle() -> None:
+            check('claim_release_wait', holder)
+            check('claim_acquire_wait', holder, -1)
+
+        for number in range(count):
+            holder = run.client(number).claim(run.path, SEMAPHORE, count)
+            check('claim_acquire_wait', holder, -1)
+        return run.measure(1, cycle)
+
+    check_constant('semaphore with a free lease', scenario)
+
+
+def test_writer_admits_readers_without_a_listing() -> None:
+    def scenario(run: Run, count: int) -> Cost:
+        def release() -> None:
+            check('claim_release_wait', writer)
+            for _ in range(count):
+                run.completed()
+
+        first, writer = (run.client(0).claim(run.path, WRITE_LOCK)
+                         for _ in range(2))
+        check('claim_acquire_wait', first, -1)
+        run.start('claim_acquire', writer)
+        run.settle()
+        for number in range(count):
+            run.start('claim_acquire',
+                      run.client(number).claim(run.path, READ_LOCK))
+        run.settle()
+        check('claim_release_wait', first)
+        run.completed()
+        return run.measure(count, release)
+
+    check_constant('reader admitted', scenario)
+
+
+def test_mixed_readers_and_writers() -> None:
+    """A contender next to a reader still lists the queue."""
+    _, many = compare('read-write lock', handoffs([READ_LOCK, WRITE_LOCK]))
+    assert many.listings < 2, many
+
+
+def create_members(run: Run, parent: str, count: int) -> None:
+    zk = run.server.zk
+    zk.ensure_path(parent)
+    for result in [zk.create_async(parent + '/m__lock__', sequence=True)
+                   for _ in range(count)]:
+        result.get()
+
+
+def test_group_change() -> None:
+    def scenario(run: Run, count: int) -> Cost:
+        def join_and_leave() -> None:
+            node = run.server.zk.create(run.path + '/new', ephemeral=True)
+            equal(run.results.get(timeout=60), JOINED)
+            run.server.zk.delete(node)
+            equal(run.results.get(timeout=60), LEFT)
+
+        create_members(run, run.path, count)
+        run.client(0).recipe(
+            'group_watch', 'group_destroy', run.path,
+            libcorral.ChangeFn(lambda _, change: run.results.put(change)),
+            None)
+        while run.results.get(timeout=60) != MEMBERS_KNOWN:
+            pass
+        return run.measure(2, join_and_leave)
+
+    check_constant('group change', scenario)
+
+
+def test_partition_membership_change() -> None:
+    def scenario(run: Run, count: int) -> Cost:
+        def join_and_leave() -> None:
+            node = run.server.zk.create(members + '/new__lock__', sequence=True)
+            run.settle()
+            run.server.zk.delete(node)
+
+        members = run.path + '/members'
+        options = libcorral.PartitionOptions(
+            count=1, changed=libcorral.ChangeFn(lambda *_: None))
+        create_members(run, members, count - 1)
+        run.client(0).recipe('partition_join', 'partition_leave', run.path,
+                             ctypes.byref(options))
+        wait_for(lambda: len(run.server.children(members)) == count, 'a join')
+        return run.measure(2, join_and_leave)
+
+    check_constant('partition membership change', scenario)
+
+
+def test_double_barrier() -> None:
+    leaving = {}
+
+    def scenario(run: Run, count: int) -> Cost:
+        def call_all(function: str) -> None:
+            for member in members[:-1]:
+                run.start(function, member)
+            run.settle()
+            run.start(function, members[-1])
+            for _ in members:
+                run.completed()
+
+        run.server.zk.create(run.path)
+        members = [run.client(number).recipe(
+            'double_barrier_create', 'double_barrier_destroy', run.path, count)
+            for number in range(count)]
+        cost = run.measure(count, lambda: call_all('double_barrier_enter'))
+        leaving[count] = run.measure(
+            count, lambda: call_all('double_barrier_leave'))
+        return cost
+
+    try:
+        check_constant('barrier entry', scenario)
+    finally:
+        _, many = compare('barrier exit', lambda _, count: leaving[count])
+    assert many.listings < 1.5, many
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())
