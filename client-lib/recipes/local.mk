@@ -44,7 +44,11 @@ recipes_sources = \
 	client-lib/recipes/queue_order.c \
 	client-lib/recipes/queue_order.h \
 	client-lib/recipes/queue_put.c \
+	client-lib/recipes/queue_set.c \
+	client-lib/recipes/queue_set.h \
 	client-lib/recipes/queue_take.c \
+	client-lib/recipes/queue_view.c \
+	client-lib/recipes/queue_view.h \
 	client-lib/recipes/retry.c \
 	client-lib/recipes/retry.h \
 	client-lib/recipes/settled.c \

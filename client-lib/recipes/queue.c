@@ -19,6 +19,9 @@ static void on_session_state(void *recipe, enum corral_state state)
     struct corral_queue *queue = recipe;
     int code = result_code_for_state(state);
 
+    if (state != CORRAL_STATE_CONNECTED) {
+        queue_consumer_handle_disconnect(queue);
+    }
     if (code != CORRAL_OK) {
         queue_fail_pending_puts(queue, code);
         queue_fail_pending_takes(queue, code);

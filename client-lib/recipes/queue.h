@@ -1,6 +1,7 @@
 /* Internal interface of the queue recipe. queue.c manages the handle and the
  * parent znodes, and queue_put.c adds items. queue_take.c finds items for
- * pending take calls, and queue_item.c locks, finishes and returns one item.
+ * pending take calls in a sorted view of the queue (queue_view.h), and
+ * queue_item.c locks, finishes and returns one item.
  *
  * A queue has these znodes under its path. The first two match kazoo's
  * LockingQueue.
@@ -15,6 +16,7 @@
 #ifndef CORRAL_RECIPES_QUEUE_H
 #define CORRAL_RECIPES_QUEUE_H
 
+#include "client-lib/recipes/queue_view.h"
 #include "client-lib/recipes/retry.h"
 
 /* This consumer's position in the wait queue of consumers. */
@@ -44,6 +46,7 @@ struct queue_take {
     struct list link;
     struct corral_queue *queue;
     struct corral_item *item; /* the item being locked for this call, or NULL */
+    bool needs_refresh; /* no refresh has started since it began to wait */
     int wait_ms;
     int64_t due_ms; /* the deadline, or INT64_MAX if there is none */
     int code;       /* the result to pass to done */
@@ -79,13 +82,8 @@ struct corral_queue {
     /* Consumer state. */
     struct list takes_waiting, takes_locking, takes_done;
     struct recipe_timer take_due, take_poll;
-    bool stale, listing;
-    struct recipe_watch *entries_read, *taken_read;
-    struct corral_result *entries_list; /* the latest listing of the entries */
-    /* The sorted names of the unlocked entries in entries_list. available_at is
-     * the index of the next one to try. */
-    const char **available;
-    size_t available_count, available_at;
+    struct queue_view view;
+    bool stale; /* the waiting takes need another refresh of the view */
     enum consumer_position position;
     struct corral_claim *claim;
 };
@@ -106,8 +104,11 @@ void queue_producer_shutdown(struct corral_queue *queue);
 
 void queue_consumer_init(struct corral_queue *queue);
 
-/* Advances the pending takes: assigns available entries to them, lists the
- * entries again, or joins the wait queue of consumers. */
+/* Handles any state of the client other than CONNECTED. */
+void queue_consumer_handle_disconnect(struct corral_queue *queue);
+
+/* Advances the pending takes: refreshes the view, or joins or leaves the wait
+ * queue of consumers. */
 void queue_serve_pending_takes(struct corral_queue *queue);
 
 /* Fails all pending takes with code. */

@@ -12,6 +12,17 @@ bool queue_is_entry(const char *name)
     return strncmp(name, "entry-", 6) == 0;
 }
 
+/* Returns true if two sequence numbers consist of the same number of digits, in
+ * which case they can be compared as text. */
+static bool have_same_width(const char *a, const char *b)
+{
+    while (*a >= '0' && *a <= '9' && *b >= '0' && *b <= '9') {
+        a++;
+        b++;
+    }
+    return *a == '\0' && *b == '\0';
+}
+
 int queue_compare_entries(const char *a, const char *b)
 {
     int order = strncmp(a, b, HEAD_LEN);
@@ -19,6 +30,10 @@ int queue_compare_entries(const char *a, const char *b)
 
     if (order != 0 || strlen(a) < HEAD_LEN) {
         return order;
+    }
+    /* Avoid parsing in the usual case, which dominates the cost of sorting. */
+    if (have_same_width(a + HEAD_LEN, b + HEAD_LEN)) {
+        return strcmp(a, b);
     }
     left = strtoll(a + HEAD_LEN, NULL, 10);
     right = strtoll(b + HEAD_LEN, NULL, 10);

@@ -1,52 +1,56 @@
 /* Finds entries for the pending take calls of a queue.
  *
  * The takes of one handle are served in order, and several can be in progress
- * at once. A consumer that finds no entry joins a wait queue. Only the first
- * consumer in the wait queue watches the entries, so that a put wakes one
- * process rather than all of them. The other consumers list the entries on
- * arrival and then every POLL_MS, because the first consumer may be a suspended
- * process. */
-#include <stdlib.h>
-#include <string.h>
-
+ * at once. A take is served only by a refresh of the view (queue_view.h) that
+ * started after the call, so that it sees the items that other clients have put
+ * or returned before the call. Concurrent takes share one refresh.
+ *
+ * A consumer that finds no entry joins a wait queue. Only the first consumer in
+ * the wait queue watches the entries, so that a put wakes one process rather
+ * than all of them. The other consumers list the entries on arrival and then
+ * every POLL_MS, because the first consumer may be a suspended process. */
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "client-lib/recipes/queue.h"
-#include "client-lib/recipes/queue_order.h"
 #include "client-lib/wait.h"
 
 enum { POLL_MS = 1000 };
 
-/* Assigns the available entries to the waiting corral_queue_take() calls, and
- * starts locking those entries. */
+/* Assigns the unlocked entries to the takes that the refresh covers, and starts
+ * locking those entries. */
 static void assign_entries(struct corral_queue *queue)
 {
-    while (!list_empty(&queue->takes_waiting) &&
-           queue->available_at < queue->available_count) {
-        struct queue_take *take =
-            LIST_ENTRY(queue->takes_waiting.next, struct queue_take, link);
-        const char *name = queue->available[queue->available_at++];
+    const char *name = NULL;
 
-        list_remove(&take->link);
-        list_push_back(&queue->takes_locking, &take->link);
+    LIST_EACH (&queue->takes_waiting, at, after) {
+        struct queue_take *take = LIST_ENTRY(at, struct queue_take, link);
+
+        if (take->needs_refresh) {
+            return;
+        }
+        name = queue_view_next(&queue->view, name);
+        if (name == NULL) {
+            /* An idle consumer must not be notified of every item. */
+            queue_view_unsubscribe(&queue->view);
+            return;
+        }
+        list_remove(at);
+        list_push_back(&queue->takes_locking, at);
         queue_item_try_lock(take, name);
     }
 }
 
-static void clear_available_entries(struct corral_queue *queue)
+static void on_view_refreshed(void *recipe, int code)
 {
-    mem_free(queue->available);
-    queue->available = NULL;
-    queue->available_count = 0;
-    queue->available_at = 0;
-}
+    struct corral_queue *queue = recipe;
 
-static void handle_listing_error(struct corral_queue *queue, int code)
-{
-    queue->listing = false;
-    if (code == CORRAL_NO_NODE) {
+    if (code == CORRAL_OK) {
+        assign_entries(queue);
+    }
+    if (code == CORRAL_OK || list_empty(&queue->takes_waiting)) {
+        queue_serve_pending_takes(queue);
+    } else if (code == CORRAL_NO_NODE) {
         queue->stale = true;
         queue_create_parents(queue);
     } else {
@@ -54,99 +58,20 @@ static void handle_listing_error(struct corral_queue *queue, int code)
     }
 }
 
-static int compare_entries(const void *a, const void *b)
+static void refresh_view(struct corral_queue *queue)
 {
-    return queue_compare_entries(*(const char *const *)a,
-                                 *(const char *const *)b);
-}
+    enum queue_refresh mode = QUEUE_REFRESH_TAKE;
 
-/* Builds the sorted list of available entries, which are those that have no
- * lock znode under `taken`. */
-static void compute_available_entries(struct corral_queue *queue,
-                                      const struct corral_result *taken)
-{
-    const struct corral_result *entries = queue->entries_list;
-    const char **locks = MEM_ARRAY(const char *, taken->names_count + 1);
-
-    for (size_t i = 0; i < taken->names_count; i++) {
-        locks[i] = taken->names[i];
+    if (queue->position == CONSUMER_FIRST) {
+        mode = QUEUE_REFRESH_WATCH;
+    } else if (queue->position == CONSUMER_WAITING) {
+        mode = QUEUE_REFRESH_POLL;
     }
-    qsort(locks, taken->names_count, sizeof(char *), text_compare_elements);
-    clear_available_entries(queue);
-    queue->available = MEM_ARRAY(const char *, entries->names_count + 1);
-    for (size_t i = 0; i < entries->names_count; i++) {
-        const char *name = entries->names[i];
-
-        if (queue_is_entry(name) &&
-            bsearch(&name, locks, taken->names_count, sizeof(char *),
-                    text_compare_elements) == NULL) {
-            queue->available[queue->available_count++] = name;
-        }
+    LIST_EACH (&queue->takes_waiting, at, after) {
+        LIST_ENTRY(at, struct queue_take, link)->needs_refresh = false;
     }
-    qsort(queue->available, queue->available_count, sizeof(char *),
-          compare_entries);
-    mem_free(locks);
-}
-
-/* Lists the children of path. The first consumer in the wait queue also sets a
- * watch, so that answer is called again after each change. */
-static void list_children(struct corral_queue *queue,
-                          struct recipe_watch **slot, const char *path,
-                          corral_done_fn *answer)
-{
-    (queue->position == CONSUMER_FIRST ? recipe_watch : recipe_read)(
-        slot, queue->recipe.client, RECIPE_CHILDREN, path, answer, queue);
-}
-
-static void on_locks_listed(void *arg, const struct corral_result *result)
-{
-    struct corral_queue *queue = arg;
-
-    if (result->code != CORRAL_OK) {
-        handle_listing_error(queue, result->code);
-    } else if (recipe_watch_has_result(queue->entries_read)) {
-        compute_available_entries(queue, result);
-        queue->listing = false;
-        queue_serve_pending_takes(queue);
-    }
-}
-
-static void on_entries_listed(void *arg, const struct corral_result *result)
-{
-    struct corral_queue *queue = arg;
-
-    if (result->code != CORRAL_OK) {
-        handle_listing_error(queue, result->code);
-        return;
-    }
-    clear_available_entries(queue);
-    corral_result_free(queue->entries_list);
-    queue->entries_list = result_copy(result);
-    if (result->names_count > 0) {
-        list_children(queue, &queue->taken_read, queue->taken, on_locks_listed);
-    } else {
-        queue->listing = false;
-        queue_serve_pending_takes(queue);
-    }
-}
-
-static void stop_reads(struct corral_queue *queue)
-{
-    recipe_unwatch(&queue->entries_read);
-    recipe_unwatch(&queue->taken_read);
-    clear_available_entries(queue);
-    corral_result_free(queue->entries_list);
-    queue->entries_list = NULL;
-    queue->listing = false;
-}
-
-static void list_entries(struct corral_queue *queue)
-{
-    stop_reads(queue);
     queue->stale = false;
-    queue->listing = true;
-    list_children(queue, &queue->entries_read, queue->entries,
-                  on_entries_listed);
+    queue_view_refresh(&queue->view, mode);
 }
 
 /* Handles the result of waiting to become the first consumer. */
@@ -176,6 +101,15 @@ static void on_wait_queue_change(void *arg, int code)
     }
 }
 
+/* Returns true if the consumer is in the wait queue and has no watch that
+ * reports new entries. */
+static bool must_poll(const struct corral_queue *queue)
+{
+    return queue->position == CONSUMER_WAITING ||
+           (queue->position == CONSUMER_FIRST &&
+            !queue_view_is_watching(&queue->view));
+}
+
 /* Joins the wait queue of consumers, if necessary, and polls the entries while
  * waiting. */
 static void join_wait_queue(struct corral_queue *queue)
@@ -184,7 +118,7 @@ static void join_wait_queue(struct corral_queue *queue)
                                            .changed = on_wait_queue_change,
                                            .changed_arg = queue};
 
-    if (queue->position == CONSUMER_WAITING) {
+    if (must_poll(queue)) {
         if (queue->take_poll.due_ms < 0) {
             recipe_timer_set(&queue->take_poll, POLL_MS);
         }
@@ -220,7 +154,7 @@ static void on_wait_queue_left(void *arg, int code)
 static void leave_wait_queue(struct corral_queue *queue)
 {
     recipe_timer_stop(&queue->take_poll);
-    stop_reads(queue);
+    queue_view_release(&queue->view);
     if (queue->position != CONSUMER_WAITING &&
         queue->position != CONSUMER_FIRST) {
         return;
@@ -269,12 +203,11 @@ void queue_serve_pending_takes(struct corral_queue *queue)
         return;
     }
     recipe_ref(&queue->recipe);
-    assign_entries(queue);
     if (list_empty(&queue->takes_waiting)) {
         leave_wait_queue(queue);
-    } else if (!queue->listing && queue->stale) {
-        list_entries(queue);
-    } else if (!queue->listing) {
+    } else if (!queue->view.refreshing && queue->stale) {
+        refresh_view(queue);
+    } else if (!queue->view.refreshing) {
         fail_nonblocking_takes(queue);
         if (!queue->recipe.ended && !list_empty(&queue->takes_waiting)) {
             join_wait_queue(queue);
@@ -287,7 +220,7 @@ static void on_poll_timer(void *recipe)
 {
     struct corral_queue *queue = recipe;
 
-    if (queue->position == CONSUMER_WAITING) {
+    if (must_poll(queue)) {
         queue->stale = true;
         queue_serve_pending_takes(queue);
     }
@@ -351,8 +284,20 @@ void queue_consumer_init(struct corral_queue *queue)
     list_init(&queue->takes_waiting);
     list_init(&queue->takes_locking);
     list_init(&queue->takes_done);
+    queue->view = (struct queue_view){.recipe = &queue->recipe,
+                                      .entries_path = queue->entries,
+                                      .taken_path = queue->taken,
+                                      .refreshed = on_view_refreshed};
     recipe_timer_init(&queue->take_due, &queue->recipe, expire_overdue_takes);
     recipe_timer_init(&queue->take_poll, &queue->recipe, on_poll_timer);
+}
+
+void queue_consumer_handle_disconnect(struct corral_queue *queue)
+{
+    queue_view_unsubscribe(&queue->view);
+    if (list_empty(&queue->takes_waiting)) {
+        queue_view_release(&queue->view);
+    }
 }
 
 static void handle_take(void *arg)
@@ -370,9 +315,7 @@ static void handle_take(void *arg)
         take->due_ms = clock_boot_ms() +
                        recipe_timeout_ms(queue->recipe.client, take->wait_ms);
     }
-    /* List the entries again, because another client may have put or returned
-     * an item with a higher priority. */
-    clear_available_entries(queue);
+    take->needs_refresh = true;
     queue->stale = true;
     expire_overdue_takes(queue);
 }
@@ -441,7 +384,7 @@ void queue_consumer_shutdown(struct corral_queue *queue)
 {
     recipe_timer_stop(&queue->take_due);
     recipe_timer_stop(&queue->take_poll);
-    stop_reads(queue);
+    queue_view_reset(&queue->view);
     queue->position = CONSUMER_IDLE;
     corral_claim_destroy(queue->claim);
     queue->claim = NULL;
@@ -450,7 +393,7 @@ void queue_consumer_shutdown(struct corral_queue *queue)
 
 void queue_consumer_deinit(struct corral_queue *queue)
 {
-    stop_reads(queue);
+    queue_view_reset(&queue->view);
     corral_claim_destroy(queue->claim);
 }
 
@@ -471,12 +414,11 @@ void queue_take_handle_lock_result(struct queue_take *take, int code,
     take->item = NULL;
     list_remove(&take->link);
     list_push_front(&queue->takes_waiting, &take->link);
+    take->needs_refresh = true;
+    queue->stale = true;
     if (no_parent) {
-        clear_available_entries(queue);
-        queue->stale = true;
         queue_create_parents(queue);
     } else {
-        queue->stale |= queue->available_at == queue->available_count;
         queue_serve_pending_takes(queue);
     }
 }

@@ -8,6 +8,7 @@ tests_unit_recipes_SOURCES = \
 	tests/unit/recipes/test_partition.c \
 	tests/unit/recipes/test_partition_plan.c \
 	tests/unit/recipes/test_queue_order.c \
+	tests/unit/recipes/test_queue_set.c \
 	tests/unit/recipes/test_retry.c
 tests_unit_recipes_CFLAGS = $(test_cflags)
 tests_unit_recipes_LDADD = $(client_libs) $(unit_libs)

@@ -1,0 +1,335 @@
+#!/usr/bin/python3
+"""Tests of long queues in the C client: the requests, notifications and bytes
+that a take costs, and the order of the items when the consumer's sorted view
+of the queue misses events."""
+
+import collections
+import contextlib
+import struct
+
+from kazoo.security import make_acl, make_digest_acl
+
+from harness import claim_servers, named_tests
+from harness.checks import equal, wait_for
+from harness.proxy import Proxy
+from harness.recipe_agent import Agent
+from harness.recipe_servers import (OK, PATIENT_MS, TIMEOUT, agent, check,
+                                    children, on_each)
+
+PING, REMOVE_WATCHES, ADD_WATCH, CHILDREN_PAGE = 11, 18, 106, 1001
+UNKNOWN_OPCODE = 999
+NOTIFICATION_XID = -1
+LONG = 300  # enough items for a consumer to subscribe
+
+
+class CountingProxy(Proxy):
+    """Counts the requests by opcode, and the notifications. It can also drop
+    the notifications, or make addWatch an operation that the server does not
+    know, as in ZooKeeper 3.5."""
+
+    def __init__(self, target):
+        self.requests = collections.Counter()
+        self.notifications = 0
+        self.drops_notifications = self.rejects_add_watch = False
+        self.partial = {}  # the incomplete frame for each receiving socket
+        self.established = set()  # the sockets that have had their handshake
+        super().__init__(target)
+
+    def _pass(self, data, sink, way):
+        data = self.partial.get(sink, b'') + data
+        frames = []
+        while len(data) >= 4:
+            end = 4 + int.from_bytes(data[:4], 'big')
+            if len(data) < end:
+                break
+            frames.append(self.inspect(data[:end], way)
+                          if sink in self.established else data[:end])
+            self.established.add(sink)
+            data = data[end:]
+        self.partial[sink] = data
+        return super()._pass(b''.join(frames), sink, way)
+
+    def inspect(self, frame, way):
+        """Returns the bytes to forward in place of a frame."""
+        xid, opcode = struct.unpack_from('>ii', frame, 4)
+        if way == 'down' and xid == NOTIFICATION_XID:
+            self.notifications += 1
+            return b'' if self.drops_notifications else frame
+        if way == 'up' and opcode != PING:
+            self.requests[opcode] += 1
+            if opcode == ADD_WATCH and self.rejects_add_watch:
+                return frame[:8] + struct.pack('>i', UNKNOWN_OPCODE) + \
+                    frame[12:]
+        return frame
+
+
+class Consumer:
+    """A queue handle in a client that is connected through a proxy."""
+
+    def __init__(self, client, proxy, path):
+        self.client = client
+        self.proxy = proxy
+        self.queue = client.make('queue', path)
+
+    def put(self, data, priority=100):
+        self.client.ok('put', self.queue, data, priority)
+
+    def take(self):
+        """Returns the handle and the data of the next item."""
+        call = self.client.start('take', self.queue, 20000)
+        code, words = call.result()
+        equal(code, OK, 'take')
+        return call.name, words[0].partition('=')[2]
+
+    def consume(self, count=1):
+        """Takes and finishes items, and returns their data."""
+        consumed = []
+        for _ in range(count):
+            item, data = self.take()
+            self.client.ok('finish', item)
+            consumed.append(data)
+        return consumed
+
+    def subscribe(self):
+        """Consumes two items. The second take adds the persistent watch."""
+        before = self.proxy.requests[ADD_WATCH]
+        self.consume(2)
+        equal(self.proxy.requests[ADD_WATCH], before + 1, 'addWatch requests')
+
+    def traffic(self):
+        """Returns the requests, notifications and received bytes so far. Makes
+        a round trip first, so that no notification is still in transit."""
+        self.client.ok('count', self.queue)
+        return collections.Counter(requests=sum(self.proxy.requests.values()),
+                                   notifications=self.proxy.notifications,
+                                   bytes=self.proxy.bytes['down'])
+
+
+@contextlib.contextmanager
+def consumer(address, path, chroot=''):
+    proxy = CountingProxy(address)
+    try:
+        with Agent(proxy.hosts + chroot, PATIENT_MS) as client:
+            yield Consumer(client, proxy, path)
+    finally:
+        proxy.close()
+
+
+def fill(address, path, count, prefix='item'):
+    with agent(address) as producer:
+        equal(producer.ok('put-many', producer.make('queue', path), prefix,
+                          count, 100), ['0'])
+
+
+def items(first, end):
+    return ['item%d' % number for number in range(first, end)]
+
+
+@on_each
+def test_cost_of_a_cycle_does_not_depend_on_the_length(address, zk, path):
+    cycles = 20
+    for length in LONG, 20 * LONG:
+        queue = '%s/%d' % (path, length)
+        fill(address, queue, length)
+        with consumer(address, queue) as c:
+            c.put('first')
+            c.subscribe()
+            before = c.traffic()
+            for number in range(cycles):
+                c.put('new', 50 + 100 * (number % 2))
+                equal(c.consume(), ['item%d' % (2 + number // 2)]
+                      if number % 2 else ['new'])
+            cost = c.traffic() - before
+        # traffic() itself sends one request.
+        check(cost['requests'] <= 7 * cycles + 1, cost)
+        check(cost['notifications'] <= 3 * cycles, cost)
+        check(cost['bytes'] <= 1200 * cycles, cost)
+
+
+@on_each
+def test_no_watch_for_one_take_or_a_short_queue(address, zk, path):
+    for length, takes in (LONG, 1), (20, 20):
+        queue = '%s/%d' % (path, length)
+        fill(address, queue, length)
+        with consumer(address, queue) as c:
+            equal(c.consume(takes), items(0, takes))
+            equal(c.proxy.requests[ADD_WATCH], 0, 'addWatch requests')
+
+
+@on_each
+def test_view_follows_kazoo_inside_a_chroot(address, zk, path):
+    fill(address, path + '/queue', LONG)
+    entries = path + '/queue/entries'
+    theirs = zk.LockingQueue(path + '/queue')
+    with consumer(address, '/queue', chroot=path) as c:
+        c.subscribe()
+        theirs.put(b'urgent', 1)
+        equal(c.consume(), ['urgent'])
+        equal(theirs.get(5), b'item2')
+        equal(c.consume(), ['item3'])
+        check(theirs.release(), 'kazoo could not release the item')
+        equal(c.consume(), ['item2'])
+        equal(theirs.get(5), b'item4')
+        check(theirs.consume(), 'kazoo could not consume the item')
+        zk.create(entries + '/a/entry-000-0000000000', makepath=True)
+        zk.set(entries + '/a', b'not an item')
+        equal(c.consume(2), items(5, 7))
+        equal(c.proxy.requests[ADD_WATCH], 1, 'addWatch requests')
+
+
+@on_each
+def test_item_put_while_disconnected_comes_first(address, zk, path):
+    fill(address, path, LONG)
+    with consumer(address, path) as c:
+        c.subscribe()
+        c.proxy.refuse()
+        c.client.wait_for(lambda: 'connecting' in c.client.states,
+                          'a lost connection')
+        zk.LockingQueue(path).put(b'urgent', 1)
+        c.proxy.allow()
+        equal(c.consume(4), ['urgent'] + items(2, 5))
+        equal(c.proxy.requests[ADD_WATCH], 2, 'addWatch requests')
+
+
+@on_each
+def test_missed_events_are_detected(address, zk, path):
+    """One creation and one deletion leave the number of entries unchanged."""
+    fill(address, path, LONG)
+    with consumer(address, path) as c:
+        c.subscribe()
+        c.traffic()
+        c.proxy.drops_notifications = True
+        zk.LockingQueue(path).put(b'urgent', 1)
+        zk.delete(path + '/entries/' + children(zk, path + '/entries')[-1])
+        c.traffic()
+        c.proxy.drops_notifications = False
+        equal(c.consume(2), ['urgent', 'item2'])
+
+
+@on_each
+def test_acls_are_enforced_as_in_a_listing(address, zk, path):
+    fill(address, path, LONG)
+    everyone = [make_acl('world', 'anyone', all=True)]
+    unreadable = [make_acl('world', 'anyone', admin=True),
+                  make_digest_acl('other', 'secret', all=True)]
+    with consumer(address, path) as c:
+        c.subscribe()
+        hidden = zk.create(path + '/entries/entry-001-', b'hidden',
+                           acl=unreadable, sequence=True)
+        zk.set_acls(hidden, everyone)
+        equal(c.consume(2), ['hidden', 'item2'])
+        zk.set_acls(path + '/entries', unreadable)
+        equal(c.client.call('take', c.queue, 0)[0], 'CORRAL_NO_AUTH')
+        zk.set_acls(path + '/entries', everyone)
+        equal(c.consume(), ['item3'])
+
+
+@on_each
+def test_queue_is_deleted_and_created_again(address, zk, path):
+    """The new znode reaches the cversion that the consumer expects."""
+    def delete_entries():
+        with zk.transaction() as transaction:
+            for name in children(zk, path + '/entries'):
+                transaction.delete(path + '/entries/' + name)
+            transaction.delete(path + '/entries')
+
+    fill(address, path, LONG)
+    with consumer(address, path) as c:
+        c.subscribe()
+        c.traffic()
+        c.proxy.drops_notifications = True
+        cversion = zk.exists(path + '/entries').cversion
+        delete_entries()
+        fill(address, path, cversion, 'new')
+        c.traffic()
+        c.proxy.drops_notifications = False
+        equal(c.consume(2), ['new0', 'new1'])
+        delete_entries()
+        equal(c.client.call('take', c.queue, 0)[0], TIMEOUT)
+        c.put('last')
+        equal(c.consume(), ['last'])
+
+
+@on_each
+def test_consumer_that_stops_taking_unsubscribes(address, zk, path):
+    fill(address, path, LONG)
+    with consumer(address, path) as c:
+        c.subscribe()
+        fill(address, path, LONG)
+        wait_for(lambda: c.proxy.requests[REMOVE_WATCHES], 'removeWatches')
+        c.traffic()  # ZooKeeper 3.8 needs a second removeWatches request.
+        before = c.traffic()
+        fill(address, path, LONG)
+        equal((c.traffic() - before)['notifications'], 0)
+        equal(c.consume(3), items(2, 5))
+        c.client.ok('drop-queue', c.queue)
+        c.queue = c.client.make('queue', path)
+        c.traffic()
+        before = c.traffic()
+        fill(address, path, 10)
+        equal((c.traffic() - before)['notifications'], 0)
+
+
+@on_each
+def test_idle_consumers_are_not_all_notified(address, zk, path):
+    """Every consumer is subscribed until it finds all items locked."""
+    count, new_items = 10, 3
+    fill(address, path, LONG)
+    with contextlib.ExitStack() as stack:
+        consumers = [stack.enter_context(consumer(address, path))
+                     for _ in range(count)]
+        for c in consumers:
+            c.subscribe()
+        with zk.transaction() as transaction:
+            for name in children(zk, path + '/entries'):
+                transaction.create(path + '/taken/' + name, ephemeral=True)
+        takes = [c.client.start('take', c.queue, -1) for c in consumers]
+        wait_for(lambda: len(children(zk, path + '/waiting')) == count,
+                 'all consumers to wait')
+        before = sum(c.traffic()['notifications'] for c in consumers)
+        for number in range(1, new_items + 1):
+            zk.LockingQueue(path).put(b'new')
+            wait_for(lambda: sum(not take.pending() for take in takes)
+                     == number, 'a take to complete')
+        after = sum(c.traffic()['notifications'] for c in consumers)
+        check(after - before <= 4 * new_items, after - before)
+        for c in consumers:
+            c.client.kill()
+
+
+@on_each
+def test_server_without_persistent_watches(address, zk, path):
+    fill(address, path, LONG)
+    with consumer(address, path) as c:
+        c.proxy.rejects_add_watch = True
+        equal(c.consume(20), items(0, 20))
+        # The attempts back off if the rejection is lost with the connection.
+        check(1 <= c.proxy.requests[ADD_WATCH] <= 3, c.proxy.requests)
+
+
+def test_listing_that_exceeds_the_reply_size():
+    length, path = 6000, '/queue'
+    with claim_servers.Server('corral', ['replySizeMax=65536',
+                                         'jute.maxbuffer=32768']) as server:
+        fill(server.address, path, length)
+        with consumer(server.address, path) as c:
+            c.put('urgent', 1)
+            equal(c.consume(2), ['urgent', 'item0'])
+            pages = c.proxy.requests[CHILDREN_PAGE]
+            check(pages >= 6, pages)
+            c.put('urgent', 1)
+            equal(c.consume(3), ['urgent'] + items(1, 3))
+            equal(c.proxy.requests[CHILDREN_PAGE], pages, 'pages')
+            c.client.ok('drop-queue', c.queue)
+            # The locked items fill the first page, but fit into one listing.
+            c.queue = c.client.make('queue', path)
+            for first in range(3, 2723, 160):
+                with server.zk.transaction() as transaction:
+                    for number in range(first, first + 160):
+                        transaction.create('%s/taken/entry-100-%010d' %
+                                           (path, number), ephemeral=True)
+            equal(c.consume(), ['item2723'])
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())
