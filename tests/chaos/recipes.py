@@ -42,6 +42,7 @@ BUGS = [
     ('queue', 'finish-unchecked', 'finishes what is not its own any more'),
     ('queue', 'take-unmarked', 'removes first, works then'),
     ('queue', 'put-twice', 'puts again after a lost connection'),
+    ('queue', 'stale-view', 'trusts a persistent watch after a reconnect'),
     ('priority', 'one-priority', 'puts everything in one line'),
     ('barrier', 'loss-passes', 'takes an error for the lifting'),
     ('double', 'loss-enters', 'takes the end of its wait for the entry'),

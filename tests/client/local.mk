@@ -9,7 +9,8 @@ tests_client_worker_SOURCES = \
 	tests/client/worker_claims.c \
 	tests/client/worker_group.c \
 	tests/client/worker_partition.c \
-	tests/client/worker_queue.c
+	tests/client/worker_queue.c \
+	tests/client/worker_stale_view.c
 tests_client_worker_LDADD = $(client_libs)
 
 # What tests/harness/recipe_agent.py tells what to do.

@@ -14,6 +14,10 @@ int bug_put_twice(struct worker *w, const char *item, int priority);
 int bug_finish_unchecked(struct worker *w, const char *name);
 /* Removes the first entry, then works on it. */
 void bug_take_unmarked(struct worker *w);
+/* Build a view of the entries for a new session, and take an item from that
+ * view, which is not read again after a reconnect. */
+void stale_view_begin(struct worker *w);
+void stale_view_take(struct worker *w);
 /* After a lost connection adds again. */
 int bug_add_again(struct worker *w, const char *path, int add, int64_t *value);
 

@@ -32,6 +32,9 @@ static void queue_begin(struct worker *w)
         abort();
     }
     w->state = queue;
+    if (has_bug(w, "stale-view")) {
+        stale_view_begin(w);
+    }
 }
 
 static void queue_end(struct worker *w)
@@ -143,6 +146,8 @@ static void queue_step(struct worker *w)
         rest_ms(w, draw(w, 12));
     } else if (has_bug(w, "take-unmarked")) {
         bug_take_unmarked(w);
+    } else if (has_bug(w, "stale-view")) {
+        stale_view_take(w);
     } else {
         take(w);
     }
