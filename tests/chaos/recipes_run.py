@@ -235,7 +235,8 @@ class Run:
         self.layout = ('kazoo', 'curator')[drawn // 3 % 2] \
             if recipe in ('lock', 'semaphore', 'election', 'counter') and \
             not options.bug else 'kazoo'
-        self.padded = drawn // 6 % 2 == 1 or self.bug == 'false-handover'
+        self.padded = (self.seed + turn) % 2 == 1 or \
+            self.bug == 'false-handover'
         self.count = {'double': faults.WORKERS,
                       'partition': SHARES}.get(recipe, LEASES)
         self.notes = []
