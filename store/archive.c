@@ -168,25 +168,34 @@ static void format_archive_name(char *name, size_t size, zxid_t first,
     (void)snprintf(name, size, "log.%016" PRIx64 "-%016" PRIx64, first, last);
 }
 
-/* Returns true if the archive file at path was written by the ensemble from
- * which this ensemble was created. A new ensemble inherits the last segments of
- * its predecessor. If the predecessor has already archived them, its backups
- * depend on those files, so they must not be overwritten. */
-static bool archived_by_old_ensemble(const struct archive_job *job,
-                                     const char *path)
+/* Returns 1 if the archive file at path was written by the ensemble from which
+ * this ensemble was created, 0 if not, or ERR_IO. A new ensemble inherits the
+ * last segments of its predecessor. If the predecessor has already archived
+ * them, its backups depend on those files, so they must not be overwritten. */
+static int archived_by_old_ensemble(struct archive_job *job, const char *path)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     uint8_t bytes[BACKUP_HEAD_SIZE];
     struct backup_chain chain;
     struct backup_head head;
-    bool whole;
+    size_t len;
+    int err;
 
-    if (fd < 0) {
-        return false;
+    if (fd < 0 && errno == EACCES) {
+        /* Keep the file of a server that runs as another user. An error would
+         * block the archive forever. */
+        return 1;
     }
-    whole = read(fd, bytes, sizeof(bytes)) == (ssize_t)sizeof(bytes);
+    if (fd < 0) {
+        return errno == ENOENT ? 0
+                               : store_fs_report_errno(&job->fs, "open", path);
+    }
+    err = file_read(&job->fs, fd, path, bytes, sizeof(bytes), 0, &len);
     (void)close(fd); /* Nothing was written, so ignore errors. */
-    return whole &&
+    if (err != 0) {
+        return err;
+    }
+    return len == sizeof(bytes) &&
            backup_get_head(slice_make(bytes, sizeof(bytes)), &chain, &head) ==
                0 &&
            cluster_id_is_successor(job->state.cluster_id, head.cluster_id);
@@ -201,11 +210,15 @@ static int install_archive_file(const struct archive *archive,
 {
     char to[STORE_PATH_SIZE];
     char name[64];
-    int err = 0;
+    int err, skip;
 
     format_archive_name(name, sizeof(name), job->first, job->last);
     store_fs_join_path(to, archive->dir, name);
-    if (job->first == 0 /* no records */ || archived_by_old_ensemble(job, to)) {
+    skip = job->first == 0 /* no records */ ? 1
+                                            : archived_by_old_ensemble(job, to);
+    if (skip < 0) {
+        err = skip;
+    } else if (skip > 0) {
         err = file_unlink(&job->fs, job->part);
     } else if (rename(job->part, to) != 0) {
         err = store_fs_report_errno(&job->fs, "rename", job->part);

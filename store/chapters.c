@@ -40,22 +40,48 @@ bool chapters_error_is_transient(int error)
     return error == EMFILE || error == ENFILE || error == ENOMEM;
 }
 
+/* Reads up to `size` bytes from the start of a file. Returns the number of
+ * bytes, which is 0 if the path is absent or is not a regular file. On failure,
+ * returns -1 and sets errno. */
+static ssize_t read_regular_file(const char *path, uint8_t *to, size_t size)
+{
+    ssize_t len = 0, more = 1;
+    struct stat st;
+    int fd, error;
+
+    if (stat(path, &st) != 0) {
+        return file_is_absent(errno) ? 0 : -1;
+    }
+    if (!S_ISREG(st.st_mode)) {
+        return 0;
+    }
+    fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0) {
+        return file_is_absent(errno) ? 0 : -1;
+    }
+    while (more > 0 && (size_t)len < size) {
+        more = read(fd, to + len, size - (size_t)len);
+        len += more;
+    }
+    error = errno;
+    (void)close(fd); /* Nothing was written, so ignore errors. */
+    errno = error;
+    return more < 0 ? -1 : len;
+}
+
 /* Reads the head file of the chapter in dir. Returns ERR_CORRUPT if the file is
- * missing, corrupt or inaccessible, or ERR_IO after a temporary error. */
+ * missing or corrupt. Returns ERR_IO and sets errno if it cannot be read. */
 static int read_head(const char *dir, struct chapter_head *head)
 {
     char path[STORE_PATH_SIZE];
     uint8_t from[HEAD_SIZE];
     ssize_t len;
-    int fd;
 
     store_fs_join_path(path, dir, "head");
-    fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-    if (fd < 0) {
-        return chapters_error_is_transient(errno) ? ERR_IO : ERR_CORRUPT;
+    len = read_regular_file(path, from, sizeof(from));
+    if (len < 0) {
+        return ERR_IO;
     }
-    len = read(fd, from, sizeof(from));
-    (void)close(fd); /* Nothing was written, so ignore errors. */
     if (len != HEAD_SIZE ||
         !slice_starts_with(slice_make(from, HEAD_SIZE), HEAD_MAGIC) ||
         bytes_load32(from + HEAD_CRC_AT) !=
@@ -82,13 +108,9 @@ bool chapter_has_head(const char *dir)
 bool chapter_is_head_file(const char *path)
 {
     uint8_t from[HEAD_SIZE + 1] = {0};
-    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-    ssize_t len = fd < 0 ? -1 : read(fd, from, sizeof(from));
+    ssize_t len = read_regular_file(path, from, sizeof(from));
     size_t same = 0;
 
-    if (fd >= 0) {
-        (void)close(fd); /* Ignore errors because nothing was written. */
-    }
     for (size_t i = 0; i < HEAD_MAGIC.len; i++) {
         same += from[i] == HEAD_MAGIC.ptr[i];
     }
@@ -150,7 +172,10 @@ void chapter_path(const char *dir, uint64_t number, char *path)
     store_fs_join_path(path, dir, name);
 }
 
-int chapters_list(const char *dir, struct chapter_head **heads, size_t *count)
+/* Implements chapters_list(). Also sets *last_denied to the highest number of a
+ * chapter that it has no permission to read, or to 0. */
+static int list_chapters(const char *dir, struct chapter_head **heads,
+                         size_t *count, uint64_t *last_denied)
 {
     DIR *listing = opendir(dir);
     int error = 0;
@@ -159,6 +184,7 @@ int chapters_list(const char *dir, struct chapter_head **heads, size_t *count)
 
     *heads = NULL;
     *count = 0;
+    *last_denied = 0;
     while ((name = file_next_dir_entry(&listing)) != NULL) {
         struct chapter_head head = {.number = strtoull(name, NULL, 10)};
         char path[STORE_PATH_SIZE];
@@ -174,11 +200,13 @@ int chapters_list(const char *dir, struct chapter_head **heads, size_t *count)
             (*heads)[(*count)++] = head;
         } else if (err == ERR_CORRUPT) {
             chapter_remove_leftovers(path);
-        } else {
+        } else if (errno != EACCES && errno != EPERM) {
             error = errno;
+        } else if (head.number > *last_denied) {
+            *last_denied = head.number;
         }
     }
-    if (errno != 0 && errno != ENOENT) {
+    if (!file_listing_is_complete()) {
         error = errno; /* The directory could not be opened or read. */
     }
     if (*count > 0) {
@@ -188,51 +216,58 @@ int chapters_list(const char *dir, struct chapter_head **heads, size_t *count)
     return error != 0 ? ERR_IO : 0;
 }
 
-/* Returns the zxid in the name of the newest retained segment of this log's
- * generation, or 0 if there is no such segment. */
-static zxid_t last_retained_segment(const struct chapters *chapters,
-                                    const struct log *log)
+int chapters_list(const char *dir, struct chapter_head **heads, size_t *count)
+{
+    uint64_t last_denied;
+
+    return list_chapters(dir, heads, count, &last_denied);
+}
+
+/* Sets *last to the zxid in the name of the newest retained segment of this
+ * log's generation, or to 0 if there is no such segment. */
+static int find_last_retained_segment(const struct chapters *chapters,
+                                      const struct log *log, zxid_t *last)
 {
     DIR *listing = opendir(chapters->log_dir);
     const char *name;
-    zxid_t last = 0;
 
+    *last = 0;
     while ((name = file_next_dir_entry(&listing)) != NULL) {
         uint32_t generation;
         zxid_t first;
 
         if (log_parse_name(name, &generation, &first) &&
-            generation == log->generation && first > last) {
-            last = first;
+            generation == log->generation && first > *last) {
+            *last = first;
         }
     }
-    return last;
+    return file_listing_is_complete()
+               ? 0
+               : store_fs_report_errno(log->fs, "read directory",
+                                       chapters->log_dir);
 }
 
 /* Returns true if the history is newer than the log. This happens if an
  * operator restores an older copy of the data directory but keeps the history.
  * The history is then invalid, because its zxids may be reused. */
-static bool history_is_ahead_of_log(const struct chapters *chapters,
-                                    const struct chapter_head *last,
-                                    const struct log *log)
+static bool history_is_ahead_of_log(const struct chapter_head *last,
+                                    zxid_t last_segment, const struct log *log)
 {
     return last->generation > log->generation ||
            (last->generation == log->generation && last->base > log->last) ||
-           (log->count > 0 &&
-            last_retained_segment(chapters, log) > log->segments[0].first);
+           (log->count > 0 && last_segment > log->segments[0].first);
 }
 
 /* Returns true if the history's last chapter appears to lead up to the active
  * log without a gap. A gap can exist because an older release deletes segments
  * without keeping them for the history. If any segments were kept, the history
  * thread reads them immediately and detects such a gap itself. */
-static bool history_continues_into_log(const struct chapters *chapters,
-                                       const struct chapter_head *last,
+static bool history_continues_into_log(const struct chapter_head *last,
+                                       zxid_t last_segment,
                                        const struct log *log)
 {
     return last->generation == log->generation &&
-           (last->base >= log->floor ||
-            last_retained_segment(chapters, log) != 0);
+           (last->base >= log->floor || last_segment != 0);
 }
 
 void chapters_init(struct chapters *chapters, const char *data_dir,
@@ -250,17 +285,22 @@ int chapters_open(struct chapters *chapters, const struct state *state,
 {
     const struct chapter_head *last = NULL;
     struct chapter_head *heads;
+    uint64_t last_denied;
+    zxid_t last_segment = 0;
     size_t count;
-    int err = chapters_list(chapters->data_dir, &heads, &count);
+    int err =
+        list_chapters(chapters->data_dir, &heads, &count, &last_denied) != 0
+            ? store_fs_report_errno(log->fs, "read the chapters in",
+                                    chapters->data_dir)
+            : find_last_retained_segment(chapters, log, &last_segment);
 
-    /* Do not delete the history after an error that may be temporary. */
-    if (err != 0 && (errno == EIO || chapters_error_is_transient(errno))) {
-        err = store_fs_report_errno(log->fs, "read directory",
-                                    chapters->data_dir);
+    /* Without complete listings, the history can be neither trusted nor
+     * deleted. */
+    if (err != 0) {
         mem_free(heads);
         return err;
     }
-    if (err == 0 && count > 0) {
+    if (count > 0) {
         last = &heads[count - 1];
     }
     /* Check that the history belongs to this data. Either the log's salt or the
@@ -268,14 +308,19 @@ int chapters_open(struct chapters *chapters, const struct state *state,
      * but preserves the data ID. */
     if (last != NULL &&
         (last->salt == state->salt || last->data_id == state->data_id) &&
-        !history_is_ahead_of_log(chapters, last, log)) {
+        !history_is_ahead_of_log(last, last_segment, log)) {
         chapters->last_number = last->number;
         chapters->last_base = last->base;
-    } else {
+    } else if (last != NULL || last_denied == 0) {
         chapters_remove_all(chapters,
                             "the chapter belongs to a different data set or is "
                             "newer than this server's data");
         last = NULL;
+        last_denied = 0;
+    }
+    chapters->has_denied = last_denied != 0;
+    if (chapters->last_number < last_denied) {
+        chapters->last_number = last_denied;
     }
     /* Keep enough disk space free to recreate the store's reserve file after it
      * has been deleted, which requires 2.5 times the file's size. */
@@ -284,8 +329,9 @@ int chapters_open(struct chapters *chapters, const struct state *state,
     chapters->segment_size = log->segment_size;
     atomic_store(&chapters->on, true);
     atomic_store(&chapters->generation, state->generation);
-    atomic_store(&chapters->wanted, last == NULL || !history_continues_into_log(
-                                                        chapters, last, log));
+    atomic_store(&chapters->wanted,
+                 last == NULL ||
+                     !history_continues_into_log(last, last_segment, log));
     mem_free(heads);
     return 0;
 }

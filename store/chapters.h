@@ -99,6 +99,8 @@ struct chapters {
      * disks below which no files are kept for the history. */
     uint64_t data_free_min, log_free_min;
     uint64_t segment_size;
+    /* True if the server had no permission to read a chapter at startup. */
+    bool has_denied;
     char data_dir[STORE_PATH_SIZE], log_dir[STORE_PATH_SIZE];
     char live_data_dir[STORE_PATH_SIZE], live_log_dir[STORE_PATH_SIZE];
 };
@@ -110,8 +112,8 @@ void chapters_init(struct chapters *chapters, const char *data_dir,
                    const char *log_dir);
 /* Enables the retention of files. Deletes the existing history if it belongs to
  * other data or is ahead of the log. A zeroed struct that is never opened
- * retains nothing. Returns ERR_IO if an I/O error or a shortage of resources
- * interrupts the listing of the chapters. */
+ * retains nothing. Returns ERR_IO, and keeps the history, if the chapters or
+ * the retained segments cannot be listed. */
 int chapters_open(struct chapters *chapters, const struct state *state,
                   const struct log *log, uint64_t data_reserve,
                   uint64_t log_reserve);
@@ -136,8 +138,10 @@ void chapters_retain_segment(struct chapters *chapters, const char *path,
 /* ---- Functions that both the disk thread and the history thread call. */
 
 /* Lists the chapters in a history directory, oldest first, and deletes chapters
- * that have no valid head file. Returns ERR_IO and sets errno if the list may
- * be incomplete. The caller must free *heads. */
+ * whose head file is missing or corrupt. Skips a chapter that it has no
+ * permission to read, because the directory may belong to another program.
+ * Returns ERR_IO and sets errno after any other error, because the list may be
+ * incomplete. The caller must free *heads. */
 int chapters_list(const char *dir, struct chapter_head **heads, size_t *count);
 void chapter_path(const char *dir, uint64_t number, char *path);
 /* Returns true if this errno from open() indicates a temporary shortage of

@@ -126,7 +126,7 @@ void chapter_remove_leftovers(const char *dir)
             ++*(is_chapter_entry(dir, name) ? &ours : &others);
         }
     }
-    if (ours > 0 && others == 0) {
+    if (ours > 0 && others == 0 && file_listing_is_complete()) {
         chapter_remove(dir);
     }
 }

@@ -12,18 +12,25 @@
  * data and log. They are named "left.N", with the first N that is unused in
  * both the data and the log directory. Returns N. The name "damaged.N" is
  * avoided because operators treat it as a sign of corruption. */
-static uint64_t choose_target_dirs(const struct store_fs *fs, char *data,
-                                   char *log)
+static int choose_target_dirs(struct store_fs *fs, char *data, char *log,
+                              uint64_t *number)
 {
-    uint64_t number = 0;
     char name[32];
 
-    do {
-        (void)snprintf(name, sizeof(name), "left.%" PRIu64, ++number);
+    for (*number = 1;; ++*number) {
+        (void)snprintf(name, sizeof(name), "left.%" PRIu64, *number);
         store_fs_join_path(data, fs->data_dir, name);
         store_fs_join_path(log, fs->log_dir, name);
-    } while (access(data, F_OK) == 0 || access(log, F_OK) == 0);
-    return number;
+        if (access(data, F_OK) == 0) {
+            continue;
+        }
+        if (errno != ENOENT) {
+            return store_fs_report_errno(fs, "open", data);
+        }
+        if (access(log, F_OK) != 0) {
+            return errno == ENOENT ? 0 : store_fs_report_errno(fs, "open", log);
+        }
+    }
 }
 
 static int move_state_files(struct store_fs *fs, const char *kept)
@@ -50,7 +57,7 @@ int store_move_data_aside(const struct store_options *options, uint64_t *number,
     char data[STORE_PATH_SIZE];
     char log[STORE_PATH_SIZE];
     struct store_fs *fs;
-    uint64_t next;
+    uint64_t next = 0;
     int err;
 
     if (store == NULL) {
@@ -59,7 +66,7 @@ int store_move_data_aside(const struct store_options *options, uint64_t *number,
     }
     fs = &store->fs;
     err = store_lock_dirs(store);
-    next = choose_target_dirs(fs, data, log);
+    err = err != 0 ? err : choose_target_dirs(fs, data, log, &next);
     if (err == 0) {
         err = store_move_files(store, fs->data_dir, data);
     }

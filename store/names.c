@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 
 #include "base/buf.h"
+#include "base/err.h"
 #include "base/text.h"
 #include "base/text_file.h"
 #include "store/checkpoint.h"
@@ -39,7 +40,7 @@ static bool is_segment_name(const char *name)
     return digits > 0 && zxid[1 + digits] == '\0';
 }
 
-bool store_exists_in_dir(const char *dir)
+int store_find_in_dir(const char *dir)
 {
     DIR *listing = opendir(dir);
     const char *name;
@@ -51,7 +52,12 @@ bool store_exists_in_dir(const char *dir)
                 text_starts_with(name, "damaged.") ||
                 strcmp(name, "log.next") == 0 || is_segment_name(name);
     }
-    return found;
+    return found || file_listing_is_complete() ? found : ERR_IO;
+}
+
+bool store_exists_in_dir(const char *dir)
+{
+    return store_find_in_dir(dir) > 0;
 }
 
 /* Returns true if the file is empty or contains only a process ID. Also accepts
@@ -119,5 +125,6 @@ bool store_owns_directory(const char *dir)
                  is_reserved_name(name) || is_state_file_name(name) ||
                  is_segment_name(name);
     }
-    return owned && !store_find_foreign_file(dir, path, sizeof(path));
+    return owned && file_listing_is_complete() &&
+           !store_find_foreign_file(dir, path, sizeof(path));
 }

@@ -41,19 +41,20 @@ static void quarantine_dir_path(const char *dir, uint64_t number, char *path)
     store_fs_join_path(path, dir, name);
 }
 
-static bool quarantine_dir_has_data(const char *dir, uint64_t number)
+/* Sets *found to true if a quarantine directory contains data. On failure,
+ * returns false and sets errno. */
+static bool find_quarantined_data(const char *dir, uint64_t number, bool *found)
 {
     char path[STORE_PATH_SIZE];
     const char *name;
-    bool found = false;
     DIR *listing;
 
     quarantine_dir_path(dir, number, path);
     listing = opendir(path);
     while ((name = file_next_dir_entry(&listing)) != NULL) {
-        found = found || should_quarantine(name);
+        *found = *found || should_quarantine(name);
     }
-    return found;
+    return file_listing_is_complete();
 }
 
 /* Returns the N in a name of the form "damaged.N", or 0 if the name has another
@@ -71,47 +72,58 @@ static uint64_t parse_quarantine_number(const char *name)
     return *end == '\0' ? number : 0;
 }
 
-static uint64_t highest_quarantine_number(const char *dir)
+/* Raises *max to the highest quarantine number in dir. On failure, returns
+ * false and sets errno. */
+static bool find_highest_quarantine_number(const char *dir, uint64_t *max)
 {
     const char *name;
-    uint64_t max = 0;
     DIR *listing = opendir(dir);
 
     while ((name = file_next_dir_entry(&listing)) != NULL) {
         uint64_t number = parse_quarantine_number(name);
 
-        max = number > max ? number : max;
+        *max = number > *max ? number : *max;
     }
-    return max;
+    return file_listing_is_complete();
+}
+
+/* Finds the N of the newest damaged.N directory, or 0, and whether it contains
+ * data. On failure, returns false and sets errno. */
+static bool find_last_quarantine(const struct store_fs *fs, uint64_t *number,
+                                 bool *has_data)
+{
+    *number = 0;
+    *has_data = false;
+    return find_highest_quarantine_number(fs->data_dir, number) &&
+           find_highest_quarantine_number(fs->log_dir, number) &&
+           (*number == 0 ||
+            (find_quarantined_data(fs->data_dir, *number, has_data) &&
+             find_quarantined_data(fs->log_dir, *number, has_data)));
 }
 
 uint64_t store_last_quarantine_number(const struct store *store)
 {
-    const struct store_fs *fs = &store->fs;
-    uint64_t data = highest_quarantine_number(fs->data_dir),
-             log = highest_quarantine_number(fs->log_dir);
+    uint64_t number;
+    bool has_data;
 
-    data = data > log ? data : log;
-    return data != 0 && (quarantine_dir_has_data(fs->data_dir, data) ||
-                         quarantine_dir_has_data(fs->log_dir, data))
-               ? data
-               : 0;
+    /* Ignore errors, because the result is only reported to operators. */
+    (void)find_last_quarantine(&store->fs, &number, &has_data);
+    return has_data ? number : 0;
 }
 
 /* Returns the N of the damaged.N directory to use next. Reuses the newest
  * directory if it contains no data, so that repeated failed starts do not cause
- * older quarantined data to be deleted. */
+ * older quarantined data to be deleted. On failure, returns 0 and sets errno,
+ * because a guess could overwrite quarantined data. */
 static uint64_t next_quarantine_number(const struct store_fs *fs)
 {
-    uint64_t number = highest_quarantine_number(fs->data_dir);
+    uint64_t number;
+    bool has_data;
 
-    if (highest_quarantine_number(fs->log_dir) > number) {
-        number = highest_quarantine_number(fs->log_dir);
+    if (!find_last_quarantine(fs, &number, &has_data)) {
+        return 0;
     }
-    return number == 0 || quarantine_dir_has_data(fs->data_dir, number) ||
-                   quarantine_dir_has_data(fs->log_dir, number)
-               ? number + 1
-               : number;
+    return number == 0 || has_data ? number + 1 : number;
 }
 
 /* Records in the state files that a quarantine is in progress. Preserves the
@@ -142,8 +154,9 @@ static int set_quarantine_flag(struct store *store)
 
 /* Copies the state files into the quarantine directory, for operators who
  * inspect or restore the data. Does not overwrite a copy that was made before
- * the quarantine flag was set, because that copy has the original contents. */
-static void copy_state_files(struct store *store, const char *to)
+ * the quarantine flag was set, because that copy has the original contents.
+ * Returns ERR_IO if a state file cannot be read. */
+static int copy_state_files(struct store *store, const char *to)
 {
     static const char *const names[STATE_SLOTS] = {"state.0", "state.1"};
     int how = (store->state.flags & STATE_QUARANTINING) != 0 ? O_EXCL : O_TRUNC;
@@ -151,27 +164,33 @@ static void copy_state_files(struct store *store, const char *to)
     for (int i = 0; i < STATE_SLOTS; i++) {
         char path[STORE_PATH_SIZE];
         uint8_t bytes[STATE_SIZE];
-        ssize_t len;
-        int in;
-        int out;
+        size_t len;
+        int in, out, err;
 
         store_fs_join_path(path, store->fs.data_dir, names[i]);
         in = open(path, O_RDONLY | O_CLOEXEC);
-        if (in < 0) {
+        if (in < 0 && errno == ENOENT) {
             continue;
         }
-        store_fs_join_path(path, to, names[i]);
-        len = read(in, bytes, sizeof(bytes));
+        if (in < 0) {
+            return store_fs_report_errno(&store->fs, "open", path);
+        }
+        err = file_read(&store->fs, in, path, bytes, sizeof(bytes), 0, &len);
         (void)close(in); /* Nothing was written, so ignore errors. */
+        if (err != 0) {
+            return err;
+        }
+        store_fs_join_path(path, to, names[i]);
         out = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | how, 0600);
         if (out >= 0) {
             owner_inherit_from_parent(path);
             /* Ignore errors, because a full disk may have no space for the
              * copy. */
-            (void)!write(out, bytes, len > 0 ? (size_t)len : 0);
+            (void)!write(out, bytes, len);
             (void)close(out);
         }
     }
+    return 0;
 }
 
 int store_move_files(struct store *store, const char *dir, const char *kept)
@@ -276,6 +295,11 @@ int store_quarantine(struct store *store)
     struct log_line line;
     int err;
 
+    if (number == 0) {
+        fs->err = 0; /* Report this error instead of the corruption. */
+        return store_fs_report_errno(fs, "find the quarantine directories in",
+                                     fs->data_dir);
+    }
     quarantine_dir_path(fs->data_dir, number, path);
     log_begin(&line, LOG_WARN, "damage_set_aside");
     log_text(&line, "reason", fs->failure);
@@ -285,10 +309,8 @@ int store_quarantine(struct store *store)
     fs->failure[0] = '\0';
 
     err = file_make_dir(fs, path);
-    if (err == 0) {
-        copy_state_files(store, path);
-        err = set_quarantine_flag(store);
-    }
+    err = err != 0 ? err : copy_state_files(store, path);
+    err = err != 0 ? err : set_quarantine_flag(store);
     for (size_t i = 0; i < store->dirs_count && err == 0; i++) {
         const char *dir = i == 0 ? fs->data_dir : fs->log_dir;
 
@@ -311,15 +333,19 @@ int store_mark_corrupt(struct store *store)
 {
     const struct store_fs *fs = &store->fs;
     char path[STORE_PATH_SIZE];
+    uint64_t number;
 
     if (!store->options.quarantine) {
         return 0;
     }
-    quarantine_dir_path(fs->data_dir, next_quarantine_number(fs), path);
-    if ((store->state.flags & STATE_QUARANTINING) == 0 &&
+    /* Set the flag even if the copy fails, because the corrupt data must not be
+     * used again. The next start then copies the state files. */
+    number = next_quarantine_number(fs);
+    quarantine_dir_path(fs->data_dir, number, path);
+    if (number != 0 && (store->state.flags & STATE_QUARANTINING) == 0 &&
         (mkdir(path, 0700) == 0 || errno == EEXIST)) {
         owner_inherit_from_parent(path);
-        copy_state_files(store, path);
+        (void)copy_state_files(store, path);
     }
     return set_quarantine_flag(store);
 }

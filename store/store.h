@@ -67,6 +67,9 @@ int store_move_data_aside(const struct store_options *options, uint64_t *number,
 /* Returns true if dir contains any file of a store. The lock and reserve files
  * are ignored, because even a failed start leaves them behind. */
 bool store_exists_in_dir(const char *dir);
+/* Like store_exists_in_dir(), but returns 1 or 0. Returns ERR_IO and sets errno
+ * if dir cannot be listed. Use this function before overwriting files. */
+int store_find_in_dir(const char *dir);
 /* Returns true if no store has used dir, but dir contains a file that a store
  * would overwrite or remove. The file's path is then written to path. */
 bool store_find_foreign_file(const char *dir, char *path, size_t size);

@@ -325,6 +325,16 @@ const char *file_next_dir_entry(DIR **dir)
     return entry == NULL ? NULL : entry->d_name;
 }
 
+bool file_is_absent(int error)
+{
+    return error == ENOENT || error == ENOTDIR;
+}
+
+bool file_listing_is_complete(void)
+{
+    return errno == 0 || file_is_absent(errno);
+}
+
 int file_check_listing(struct store_fs *fs, const char *path)
 {
     return errno == 0 || errno == ENOENT

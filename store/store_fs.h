@@ -109,6 +109,12 @@ int file_allocate(struct store_fs *fs, int fd, const char *path, uint64_t size);
  * returns NULL. It then sets errno to 0, unless reading has failed. If *dir is
  * already NULL, the directory is treated as empty and errno is unchanged. */
 const char *file_next_dir_entry(DIR **dir);
+/* Returns true if this errno proves that a path does not exist. After any other
+ * error, the file may exist and be intact. */
+bool file_is_absent(int error);
+/* Returns true if the listing that has just ended has returned every entry, or
+ * if the directory does not exist. */
+bool file_listing_is_complete(void);
 /* Returns ERR_IO and records an error message if a listing has ended because of
  * an error. Call it directly after file_next_dir_entry() has returned NULL,
  * whenever an incomplete listing could be mistaken for missing files. */

@@ -56,6 +56,12 @@ zxid_t chapter_last_zxid(const struct chapter *chapter, zxid_t now)
     return last > chapter->head.base ? last : chapter->head.base;
 }
 
+bool chapter_may_reach_segment(const struct chapter *chapter, zxid_t first)
+{
+    return chapter->end_uncertain ||
+           first <= chapter_last_zxid(chapter, LOG_END_UNKNOWN);
+}
+
 bool chapter_follows_without_gap(const struct chapter *chapter)
 {
     return chapter->older != NULL &&
@@ -88,11 +94,16 @@ static void log_chapter_warning(const struct chapter *chapter,
     log_end(&line);
 }
 
+void chapter_log_failure(const struct chapter *chapter, const char *reason)
+{
+    log_chapter_warning(chapter, "history_failed", reason);
+}
+
 static int fail_and_delay_retry(struct chapter *chapter,
                                 const struct indexing_context *indexing,
                                 const char *reason)
 {
-    log_chapter_warning(chapter, "history_failed", reason);
+    chapter_log_failure(chapter, reason);
     chapter->retry_ms = indexing->now_ms + RETRY_MS;
     return ERR_IO;
 }

@@ -18,6 +18,8 @@ struct chapter {
     /* The last zxid that the chapter's log can supply. After this zxid, the log
      * was replaced, has a gap or is corrupt. */
     zxid_t log_end;
+    /* True if log_end may be too low, because the log could not be read. */
+    bool end_uncertain;
     bool base_corrupt; /* True if the base checkpoint is corrupt. */
     /* True if the base checkpoint is known to contain no redacted values. */
     bool erased;
@@ -58,6 +60,9 @@ void chapter_destroy(struct chapter *chapter);
 /* Returns the last zxid that the chapter covers, or is expected to cover once
  * it is indexed. `now` is the server's last applied zxid. */
 zxid_t chapter_last_zxid(const struct chapter *chapter, zxid_t now);
+/* Returns true if the chapter may extend into the segment of its generation
+ * that begins at this zxid. */
+bool chapter_may_reach_segment(const struct chapter *chapter, zxid_t first);
 /* Returns true if the chapter follows the preceding chapter without a known
  * gap. */
 bool chapter_follows_without_gap(const struct chapter *chapter);
@@ -65,6 +70,8 @@ bool chapter_follows_without_gap(const struct chapter *chapter);
  * indexed when its index was last open. */
 bool chapter_is_indexed(const struct chapter *chapter, zxid_t now);
 
+/* Logs that the chapter's files cannot be read or written. */
+void chapter_log_failure(const struct chapter *chapter, const char *reason);
 /* Ends the chapter after zxid, and logs the reason why later changes are
  * missing. */
 void chapter_end_at_gap(struct chapter *chapter, zxid_t zxid,

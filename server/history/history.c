@@ -288,7 +288,7 @@ bool history_answer_query(struct history *history,
     if (query.err == ERR_IO) {
         set_rejection(
             &query, ZK_HISTORY_OFF,
-            "cannot build the history index; see the server log for details");
+            "cannot read or index the history; see the server log for details");
         encode_reply(&query, packet);
     }
     query_context_deinit(&query);

@@ -8,6 +8,7 @@
 #include "base/crc32c.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "proto/txn.h"
 #include "server/history/query.h"
 #include "store/run.h"
@@ -26,6 +27,19 @@
 static bool request_includes_data(const struct query_context *query)
 {
     return (query->request.options & ZK_HISTORY_VALUES) != 0;
+}
+
+/* Fails the query after errno has prevented it from reading a value. The value
+ * may be intact, so it must not be reported as lost. */
+static void fail_value_read(struct query_context *query,
+                            const struct chapter *chapter)
+{
+    if (chapters_error_is_transient(errno)) {
+        query->err = ERR_BUSY;
+    } else if (query->err == 0) {
+        chapter_log_failure(chapter, errno_text(errno));
+        query->err = ERR_IO;
+    }
 }
 
 static void open_value_file(struct query_context *query,
@@ -47,15 +61,15 @@ static void open_value_file(struct query_context *query,
                  location->file, path);
         window->fd = open(path, O_RDONLY | O_CLOEXEC);
     }
-    if (window->fd < 0 && chapters_error_is_transient(errno)) {
-        query->err = ERR_BUSY;
+    if (window->fd < 0 && !file_is_absent(errno)) {
+        fail_value_read(query, chapter);
     }
     window->chapter = chapter->head.number;
     buf_clear(&window->bytes);
 }
 
 /* Reads a znode's data into the query's arena. Returns a slice with a NULL
- * pointer if the file is missing or corrupt. */
+ * pointer if the file is missing or corrupt, or if the query fails. */
 static struct slice read_value(struct query_context *query,
                                const struct chapter *chapter,
                                const struct data_location *location)
@@ -83,6 +97,9 @@ static struct slice read_value(struct query_context *query,
         buf_clear(&window->bytes);
         len = pread(window->fd, buf_extend(&window->bytes, size), size,
                     (off_t)location->offset);
+        if (len < 0 && window->fd >= 0) {
+            fail_value_read(query, chapter);
+        }
         window->bytes.len = len < 0 ? 0 : (size_t)len;
         window->offset = location->offset;
         if (window->bytes.len < location->size) {

@@ -113,25 +113,27 @@ static const char *read_redactions_file(struct redactor *redactor,
                                         const struct retention *retention,
                                         const char *path)
 {
+    static const char unreadable[] = "cannot read dataDir/history/forgotten";
     int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     struct buf bytes = {0};
     uint64_t size = 0;
     bool valid;
+    int err;
 
     if (fd < 0) {
-        return errno == ENOENT || errno == ENOTDIR
-                   ? NULL
-                   : "cannot read dataDir/history/forgotten";
+        return file_is_absent(errno) ? NULL : unreadable;
     }
-    if (file_size(retention->fs, fd, path, &size) == 0 &&
-        size <= REDACTIONS_BYTES_MAX) {
-        /* Ignore errors, because a short read fails the checksum. */
-        (void)file_read(retention->fs, fd, path, buf_extend(&bytes, size), size,
+    err = file_size(retention->fs, fd, path, &size);
+    if (err == 0 && size <= REDACTIONS_BYTES_MAX) {
+        err = file_read(retention->fs, fd, path, buf_extend(&bytes, size), size,
                         0, &bytes.len);
     }
     (void)close(fd); /* Nothing was written, so ignore errors. */
-    valid = redactions_decode(&redactor->set, buf_bytes(&bytes));
+    valid = err == 0 && redactions_decode(&redactor->set, buf_bytes(&bytes));
     buf_deinit(&bytes);
+    if (err != 0) {
+        return unreadable;
+    }
     return valid ? NULL
                  : "dataDir/history/forgotten is corrupt: copy it from another "
                    "server, or delete it and redact the values again";
@@ -483,7 +485,7 @@ static int erase_values_in_segment(const struct redactor *redactor,
 
     for (struct chapter *c = retention->oldest; c != NULL; c = c->newer) {
         if (c->head.generation != segment->generation ||
-            segment->first > chapter_last_zxid(c, LOG_END_UNKNOWN)) {
+            !chapter_may_reach_segment(c, segment->first)) {
             continue;
         }
         if (eraser == NULL) {
@@ -495,7 +497,11 @@ static int erase_values_in_segment(const struct redactor *redactor,
         }
     }
     if (eraser == NULL) {
+        if (!retention->list_complete) {
+            return ERR_IO;
+        }
         /* No chapter needs the segment, so it is about to be deleted. */
+        retention->keeps_unused_segments = false;
         segment->erased = UINT64_MAX;
         return 0;
     }

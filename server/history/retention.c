@@ -52,6 +52,7 @@ void retention_init(struct retention *retention,
         .additions = UINT64_MAX,
         .generation = atomic_load(&options->store->generation),
         .bytes_max = options->bytes_max,
+        .keeps_unused_segments = options->store->has_denied,
         .age_ms_max = options->days_max * DAY_MS};
     memcpy(retention->segments.live_dir, fs->log_dir, STORE_PATH_SIZE);
     memcpy(retention->segments.retained_dir, retention->store->log_dir,
@@ -104,6 +105,7 @@ static void delete_chapter(struct retention *retention, struct chapter *chapter,
     if (older != NULL && older->head.generation == chapter->head.generation &&
         older->log_end > log_end) {
         older->log_end = log_end;
+        older->end_uncertain = chapter->end_uncertain;
     }
     if (reason != NULL) {
         chapter_log_deletion(level, chapter->dir, base,
@@ -145,25 +147,29 @@ static void append_chapter(struct retention *retention,
 /* Ends the last chapter of each replaced log generation at the last zxid known
  * to be committed, because the tail of a replaced log may never have been
  * committed. A zxid is known to be committed if it was applied while that
- * generation was current, or if a batch header says so. */
+ * generation was current, or if a batch header says so. If the log cannot be
+ * read, a later call tries again. */
 static void end_replaced_chapters(struct retention *retention,
                                   uint32_t generation)
 {
     for (struct chapter *c = retention->oldest; c != NULL; c = c->newer) {
+        zxid_t known = c->end_uncertain ? c->log_end : 0;
         struct segment_reader *reader;
 
-        if (c->head.generation == generation || c->log_end != LOG_END_UNKNOWN ||
+        if (c->head.generation == generation ||
+            (c->log_end != LOG_END_UNKNOWN && !c->end_uncertain) ||
             (c->newer != NULL &&
              c->newer->head.generation == c->head.generation)) {
             continue;
         }
         reader = MEM_NEW(struct segment_reader);
         segment_reader_init(reader, &retention->segments, &c->head, 0);
-        c->log_end = segment_reader_last_committed(reader);
-        if (c->head.generation == retention->generation &&
-            retention->now.zxid > c->log_end) {
-            c->log_end = retention->now.zxid;
+        c->end_uncertain =
+            segment_reader_last_committed(reader, &c->log_end) != 0;
+        if (c->head.generation == retention->generation) {
+            known = retention->now.zxid;
         }
+        c->log_end = known > c->log_end ? known : c->log_end;
         segment_reader_deinit(reader);
         mem_free(reader);
     }
@@ -181,11 +187,12 @@ void retention_refresh(struct retention *retention, struct history_now now)
         struct chapter_head *heads;
         size_t count;
 
-        if (chapters_list(retention->store->data_dir, &heads, &count) == 0) {
+        retention->list_complete =
+            chapters_list(retention->store->data_dir, &heads, &count) == 0;
+        if (retention->list_complete) {
             retention->additions = additions;
         }
-        for (size_t i = 0; i < count && retention->additions == additions;
-             i++) {
+        for (size_t i = 0; i < count && retention->list_complete; i++) {
             if (heads[i].number > retention->last_number) {
                 append_chapter(retention, &heads[i]);
             }
@@ -196,8 +203,7 @@ void retention_refresh(struct retention *retention, struct history_now now)
     }
     generation = atomic_load(&retention->store->generation);
     if (generation != retention->generation || retention->checked_ms == 0) {
-        /* If the listing fails, the chapters merely end earlier than
-         * necessary. */
+        /* After a failure, measure_disk_usage() lists the segments again. */
         (void)segments_list(&retention->segments);
         end_replaced_chapters(retention, generation);
     }
@@ -302,7 +308,7 @@ oldest_chapter_using_segment(const struct retention *retention, size_t at)
     for (struct chapter *c = retention->oldest; c != NULL; c = c->newer) {
         if (c->head.generation == segment->generation &&
             (is_last || next->first > c->head.base + 1) &&
-            segment->first <= chapter_last_zxid(c, LOG_END_UNKNOWN)) {
+            chapter_may_reach_segment(c, segment->first)) {
             return c;
         }
     }
@@ -323,6 +329,7 @@ static void measure_disk_usage(struct retention *retention)
     if (atomic_load(&retention->store->additions) != retention->additions) {
         retention_refresh(retention, retention->now);
     }
+    retention->bytes = 0;
     for (struct chapter *c = retention->oldest; c != NULL; c = c->newer) {
         c->log_bytes = 0;
     }
@@ -334,12 +341,14 @@ static void measure_disk_usage(struct retention *retention)
                                 segments->items[i].first, path);
         if (segments->items[i].retained && user != NULL) {
             user->log_bytes += trim_segment(path);
-        } else if (segments->items[i].retained) {
+        } else if (segments->items[i].retained &&
+                   retention->keeps_unused_segments) {
+            retention->bytes += trim_segment(path);
+        } else if (segments->items[i].retained && retention->list_complete) {
             /* After a failure, the next call tries again. */
             (void)chapters_remove_segment(path, segments->items[i].generation);
         }
     }
-    retention->bytes = 0;
     for (struct chapter *c = retention->oldest; c != NULL; c = c->newer) {
         store_fs_join_path(path, c->dir, CHAPTER_INDEX);
         c->bytes = c->log_bytes + file_dir_bytes(c->dir, NULL) +
@@ -373,6 +382,15 @@ static void end_at_lost_segments(struct retention *retention)
     }
 }
 
+/* Returns true if everything before the chapter is older than historyDays. */
+static bool began_too_long_ago(const struct retention *retention,
+                               const struct chapter *chapter)
+{
+    return retention->age_ms_max > 0 &&
+           retention->now.wall_ms - chapter->head.began_ms >
+               retention->age_ms_max;
+}
+
 /* Returns the reason why the chapter must be deleted regardless of its size, or
  * NULL. A chapter that ended without any transaction is deleted because its
  * base may never have been committed. */
@@ -385,12 +403,11 @@ static const char *chapter_deletion_reason(const struct retention *retention,
     if (chapter->head.base < retention->base_min) {
         return "this server has missed redactions that may cover the chapter";
     }
-    if (chapter->log_end <= chapter->head.base) {
+    if (chapter->log_end <= chapter->head.base && !chapter->end_uncertain) {
         return "the chapter contains no transaction";
     }
-    if (chapter->newer != NULL && retention->age_ms_max > 0 &&
-        retention->now.wall_ms - chapter->newer->head.began_ms >
-            retention->age_ms_max) {
+    if (chapter->newer != NULL &&
+        began_too_long_ago(retention, chapter->newer)) {
         return "the chapter is older than historyDays";
     }
     return NULL;
@@ -524,6 +541,15 @@ static void enforce_size_limits(struct retention *retention)
     uint64_t tree_bytes = atomic_load(&retention->store->tree_bytes);
     const struct chapter *live;
 
+    if (retention->keeps_unused_segments &&
+        (retention->bytes > retention->bytes_max ||
+         disk_space_left_for_history(retention) < 0 ||
+         retention->base_min != 0 ||
+         (retention->oldest != NULL &&
+          began_too_long_ago(retention, retention->oldest)))) {
+        retention->keeps_unused_segments = false;
+        measure_disk_usage(retention);
+    }
     while (retention->oldest != NULL) {
         if (exceeds_size_limit(retention)) {
             delete_chapter(retention, retention->oldest, LOG_INFO,
@@ -634,6 +660,7 @@ void retention_enforce(struct retention *retention)
         return;
     }
     prune_deleted_chapters(retention);
+    end_replaced_chapters(retention, retention->generation);
     if (retention->changed || now_ms - retention->measured_ms >= MEASURE_MS) {
         measure_disk_usage(retention);
     }

@@ -14,6 +14,9 @@ struct retention {
     /* The ends of the list of chapters, or NULL. */
     struct chapter *oldest, *newest;
     size_t count;
+    /* False if the last listing of the chapters has failed. A chapter that is
+     * missing from the list may then need any segment. */
+    bool list_complete;
     /* The number of the newest chapter seen so far, even if it was deleted. */
     uint64_t last_number;
     zxid_t last_base;   /* The base zxid of the chapter numbered last_number. */
@@ -25,6 +28,10 @@ struct retention {
     int64_t age_ms_max; /* The maximum age of a chapter, or 0 for no limit. */
     /* True if files have changed since their sizes were last measured. */
     bool changed;
+    /* True while the segments that no listed chapter needs are kept for a
+     * chapter that the server has no permission to read. They are the first
+     * files to be deleted for a limit or a redaction. */
+    bool keeps_unused_segments;
     int64_t checked_ms, measured_ms;
     /* The time of the last request for a new chapter, used to delay retries. */
     int64_t requested_ms;

@@ -260,24 +260,32 @@ segment_reader_position(const struct segment_reader *reader)
                                      .chain = reader->walk.chain};
 }
 
-zxid_t segment_reader_last_committed(struct segment_reader *reader)
+int segment_reader_last_committed(struct segment_reader *reader,
+                                  zxid_t *committed)
 {
     const struct segments *segments = reader->segments;
-    zxid_t committed = 0;
+    bool failed = segments_list(reader->segments) != 0;
 
-    for (size_t i = segments->count; i-- > 0 && committed == 0;) {
+    *committed = 0;
+    for (size_t i = segments->count; i-- > 0 && *committed == 0;) {
         enum log_item item;
+        int err;
 
-        if (segments->items[i].generation != reader->head->generation ||
-            segment_reader_open(reader, segments->items[i].first) != 0) {
+        if (segments->items[i].generation != reader->head->generation) {
+            continue;
+        }
+        err = segment_reader_open(reader, segments->items[i].first);
+        if (err != 0) {
+            failed |= err == ERR_IO;
             continue;
         }
         while ((item = log_walk_next(&reader->walk)) == LOG_BATCH ||
                item == LOG_RECORD) {
-            if (reader->walk.header.committed > committed) {
-                committed = reader->walk.header.committed;
+            if (reader->walk.header.committed > *committed) {
+                *committed = reader->walk.header.committed;
             }
         }
+        failed |= item == LOG_FAILED;
     }
-    return committed;
+    return failed ? ERR_IO : 0;
 }

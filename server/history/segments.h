@@ -66,9 +66,11 @@ int segment_reader_resume(struct segment_reader *reader,
 int segment_reader_next(struct segment_reader *reader);
 struct log_resume_point
 segment_reader_position(const struct segment_reader *reader);
-/* Returns the highest zxid that the log's batch headers record as committed.
- * Used for a log that a snapshot has replaced. */
-zxid_t segment_reader_last_committed(struct segment_reader *reader);
+/* Finds the highest zxid that the log's batch headers record as committed. Used
+ * for a log that a snapshot has replaced. Returns ERR_IO if a part of the log
+ * could not be read, in which case *committed may be too low. */
+int segment_reader_last_committed(struct segment_reader *reader,
+                                  zxid_t *committed);
 /* Opens a segment, so that the caller can iterate over it with reader->walk.
  * Returns ERR_CORRUPT if the segment is missing, or ERR_IO. */
 int segment_reader_open(struct segment_reader *reader, zxid_t first);

@@ -2,6 +2,7 @@
  * validates it and saves it in Corral's format. */
 #include "server/import/import.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/portable.h"
 #include "server/import/as_owner.h"
 #include "server/import/load.h"
 #include "server/import/save.h"
@@ -264,6 +266,25 @@ static int load_and_save(const struct import_options *options,
     return err;
 }
 
+/* Returns true if dir certainly contains no Corral data. Otherwise writes the
+ * reason to text. */
+static bool is_free_for_import(const char *dir, char *text)
+{
+    int found = store_find_in_dir(dir);
+
+    if (found < 0) {
+        (void)snprintf(text, APACHE_TEXT_SIZE, "cannot read directory %s: %s",
+                       dir, errno_text(errno));
+    } else if (found > 0) {
+        (void)snprintf(
+            text, APACHE_TEXT_SIZE,
+            "%s already contains Corral data, which an import never "
+            "overwrites: use another dataDir, or move the data elsewhere",
+            dir);
+    }
+    return found == 0;
+}
+
 int import_run(const struct import_options *options)
 {
     char text[APACHE_TEXT_SIZE] = "";
@@ -273,13 +294,8 @@ int import_run(const struct import_options *options)
     int err;
 
     if (!options->check && !import_was_interrupted(to->data_dir) &&
-        (store_exists_in_dir(to->data_dir) ||
-         store_exists_in_dir(to->log_dir))) {
-        (void)snprintf(
-            text, sizeof(text),
-            "%s already contains Corral data, which an import never "
-            "overwrites: use another dataDir, or move the data elsewhere",
-            store_exists_in_dir(to->data_dir) ? to->data_dir : to->log_dir);
+        (!is_free_for_import(to->data_dir, text) ||
+         !is_free_for_import(to->log_dir, text))) {
         return report_failure(text);
     }
     if (list_zookeeper_files(options, &directory, text) != 0) {

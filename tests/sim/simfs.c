@@ -452,6 +452,11 @@ void simfs_set_trap(struct simfs *fs, struct simfs_trap trap)
     fs->trap = trap;
 }
 
+void simfs_set_errno(struct simfs *fs, int error)
+{
+    fs->error = error;
+}
+
 bool simfs_has_trap(const struct simfs *fs)
 {
     return fs->trap.fault != SIMFS_NO_FAULT;

@@ -81,6 +81,8 @@ void simfs_leave(void);
 
 /* Replaces the current trap. A trap fires at most once. */
 void simfs_set_trap(struct simfs *fs, struct simfs_trap trap);
+/* Makes SIMFS_EIO fail calls with another errno. */
+void simfs_set_errno(struct simfs *fs, int error);
 bool simfs_has_trap(const struct simfs *fs);
 /* Returns the status, which the caller may reset. */
 struct simfs_status *simfs_status(struct simfs *fs);

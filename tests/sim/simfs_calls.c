@@ -37,13 +37,18 @@ static int fail_full(struct simfs *fs)
     return fail(ENOSPC);
 }
 
+static int injected_errno(const struct simfs *fs)
+{
+    return fs->error != 0 ? fs->error : EIO;
+}
+
 /* Begins a call. Returns true and sets errno if the call must fail. */
 static bool is_failing(struct simfs *fs, enum simfs_call call)
 {
     if (simfs_begin_call(fs, call) == SIMFS_NO_FAULT) {
         return false;
     }
-    errno = EIO;
+    errno = injected_errno(fs);
     return true;
 }
 
@@ -52,7 +57,7 @@ static bool resolve(struct simfs *fs, enum simfs_call call, const char *path,
                     struct simfs_name *name, struct simfs_node **node)
 {
     int error =
-        is_failing(fs, call) ? EIO : simfs_resolve(fs, path, name, node);
+        is_failing(fs, call) ? errno : simfs_resolve(fs, path, name, node);
 
     if (error != 0) {
         errno = error;
@@ -185,7 +190,7 @@ ssize_t simfs_call_pread(struct simfs *fs, int fd, void *to, size_t len,
 
     CHECK((file->flags & O_ACCMODE) != O_WRONLY);
     if (fault == SIMFS_STOP || fault == SIMFS_EIO) {
-        return fail(EIO);
+        return fail(injected_errno(fs));
     }
     if (file->node->type == SIMFS_RANDOM) {
         for (size_t i = 0; i < len; i++) {

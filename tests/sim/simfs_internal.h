@@ -85,6 +85,7 @@ struct simfs {
     struct simfs_file *files; /* The open descriptors. */
     size_t files_count, files_capacity;
     struct simfs_trap trap;
+    int error; /* The errno of a failed call, or 0 for EIO. */
     struct simfs_status status;
 };
 

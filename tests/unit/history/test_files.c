@@ -2,10 +2,12 @@
 #include <glob.h>
 #include <linux/capability.h>
 #include <stdio.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "base/err.h"
 #include "base/prng.h"
 #include "fixture.h"
 #include "server/history/index.h"
@@ -409,6 +411,128 @@ Test(history_files, a_chapter_that_cannot_be_read_does_not_stop_the_next)
     change("set /a 2");
     cr_expect_eq(strncmp(log_of("/a"), "set /a=2@2", 10), 0);
     set_mode("history/1", 0700);
+}
+
+/* Creates a history whose first value exists only in a retained segment. */
+static void retain_first_value(void)
+{
+    change("create /a first; create /b");
+    fill_segments("/b", 1);
+    expect_text(files("log.1.1"), "");
+    expect_text(files("history/log.1.1"), "history/log.1.1");
+}
+
+/* Opens and closes the store, which must not be open. */
+static int try_to_open_store(void)
+{
+    struct store_options options = {
+        .data_dir = past.dir, .log_dir = past.dir, .history = true};
+    struct store *store = NULL;
+    char error[STORE_ERROR_SIZE];
+    int err = store_open(&options, &store, error, sizeof(error));
+
+    store_close(store);
+    return err;
+}
+
+/* Lets the process open only `count` more files. Returns the old limit. */
+static struct rlimit limit_descriptors(unsigned count)
+{
+    struct rlimit old, limit;
+    int lowest_free = dup(STDERR_FILENO);
+
+    cr_assert_eq(close(lowest_free), 0);
+    cr_assert_eq(getrlimit(RLIMIT_NOFILE, &old), 0);
+    limit = (struct rlimit){(rlim_t)lowest_free + count, old.rlim_max};
+    cr_assert_eq(setrlimit(RLIMIT_NOFILE, &limit), 0);
+    return old;
+}
+
+static void start_without_permission_to_list(void)
+{
+    store_close(past.store);
+    past.store = NULL;
+    set_mode("history", 0300);
+    cr_expect_eq(try_to_open_store(), ERR_IO);
+    set_mode("history", 0700);
+    restart_store();
+}
+
+Test(history_files, a_start_fails_if_the_history_cannot_be_listed)
+{
+    retain_first_value();
+    past_reopen(start_without_permission_to_list);
+    expect_text(state_of("/a", 1), "/a=first");
+}
+
+/* A listing of the chapters needs two descriptors, but a listing of the
+ * segments needs only one. */
+Test(history_files, segments_are_kept_while_the_chapters_cannot_be_listed)
+{
+    struct rlimit old;
+
+    retain_first_value();
+    history_close(past.history);
+    past.history = history_open(&past.options);
+    old = limit_descriptors(1);
+    history_advance(past.history, past.now);
+    cr_assert_eq(setrlimit(RLIMIT_NOFILE, &old), 0);
+    expect_text(state_of("/a", 1), "/a=first");
+}
+
+Test(history_files, an_inaccessible_chapter_keeps_its_segments)
+{
+    retain_first_value();
+    past_reopen(close_chapter);
+    settle();
+    change("set /a second");
+    settle();
+    set_mode("history/1", 0700);
+    past_reopen(restart_store);
+    expect_text(state_of("/a", 1), "/a=first");
+    expect_text(state_of("/a", ZK_HISTORY_NOW), "/a=second");
+}
+
+Test(history_files, the_size_limit_covers_segments_of_an_inaccessible_chapter)
+{
+    change("create /a");
+    fill_segments("/a", 20);
+    past.options.bytes_max = 1 << 20;
+    past_reopen(close_chapter);
+    settle();
+    cr_expect_leq(status().bytes, 1 << 20);
+    expect_text(files("history/log.1.1"), "");
+    set_mode("history/1", 0700);
+}
+
+static void close_segment(void)
+{
+    set_mode("history/log.1.1", 0);
+}
+
+Test(history_files, a_replaced_log_that_cannot_be_read_keeps_its_chapter)
+{
+    change("create /a 1");
+    change("set /a 2");
+    change("set /a 3");
+    take_copy("set /a 4");
+    past_reopen(close_segment);
+    settle();
+    set_mode("history/log.1.1", 0600);
+    settle();
+    expect_text(state_of("/a", 2), "/a=2");
+    expect_text(state_of("/a", 3), "unknown");
+}
+
+Test(history_files, a_value_that_cannot_be_read_is_not_reported_as_lost)
+{
+    retain_first_value();
+    settle();
+    close_segment();
+    expect_text(state_of("/a", 1), "off");
+    cr_expect(logged("event=history_failed"));
+    set_mode("history/log.1.1", 0600);
+    expect_text(state_of("/a", 1), "/a=first");
 }
 
 static const char *forget(const char *path, zxid_t zxid)

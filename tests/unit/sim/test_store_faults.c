@@ -1,12 +1,16 @@
 /* Regression tests for storage faults that store/ and the other readers of data
  * directories must survive. */
 #include <criterion/criterion.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/bytes.h"
 #include "base/err.h"
+#include "proto/backup.h"
+#include "proto/cluster_id.h"
 #include "server/history/segments.h"
 #include "server/import/files/directory.h"
 #include "store/archive.h"
@@ -18,6 +22,7 @@
 #define E2 (UINT64_C(2) << 32)
 #define FIRST_SEGMENT DATA_DIR "/log.1.100000001"
 #define SECOND_SEGMENT DATA_DIR "/log.1.100000004"
+#define READ_CALLS (SIMFS_READ | SIMFS_LIST | SIMFS_LOOKUP)
 /* A segment has space for three records of this size. Each is written as a
  * batch of its own, which occupies two sectors. */
 enum { PAYLOAD = 960, BATCH = 1024, SEGMENT = 4096, SEEDS = 20 };
@@ -296,7 +301,25 @@ Test(store_faults, an_io_error_at_startup_loses_nothing)
     }
 }
 
-Test(store_faults, a_failed_listing_at_startup_does_not_delete_the_history)
+static off_t size_of(const char *path)
+{
+    struct stat status;
+
+    cr_assert_eq(stat(path, &status), 0, "%s", path);
+    return status.st_size;
+}
+
+/* Replaces the contents of a file. */
+static void write_file(const char *path, struct slice bytes)
+{
+    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC, 0600);
+
+    cr_assert_eq(write(fd, bytes.ptr, bytes.len), (ssize_t)bytes.len);
+    cr_assert_eq(close(fd), 0);
+}
+
+/* Fails each of the given calls of a start in turn with this errno. */
+static void expect_history_to_survive(unsigned calls, int code)
 {
     bool fired = true;
 
@@ -306,11 +329,127 @@ Test(store_faults, a_failed_listing_at_startup_does_not_delete_the_history)
         (void)restart();
         cr_assert_eq(replace_with_snapshot(E1 + 1), 0);
         kill_process();
-        set_trap(SIMFS_EIO, SIMFS_LIST, call);
+        /* Distinguish the chapter from a new one with the same number. */
+        write_file(DATA_DIR "/history/2/delta.99", SLICE_LITERAL("old"));
+        simfs_set_errno(fs, code);
+        set_trap(SIMFS_EIO, calls, call);
         (void)store_open(&options, &store, error, sizeof(error));
         fired = !simfs_has_trap(fs);
         (void)restart();
-        cr_assert(chapter_has_head(DATA_DIR "/history/2"), "call %u", call);
+        cr_assert(chapter_has_head(DATA_DIR "/history/2") &&
+                      access(DATA_DIR "/history/2/delta.99", F_OK) == 0,
+                  "errno %d, call %u", code, call);
+    }
+}
+
+Test(store_faults, an_io_error_at_startup_does_not_delete_the_history)
+{
+    expect_history_to_survive(READ_CALLS, EIO);
+    expect_history_to_survive(READ_CALLS, ESTALE);
+}
+
+Test(store_faults, a_denied_access_at_startup_does_not_delete_the_history)
+{
+    expect_history_to_survive(SIMFS_LIST | SIMFS_LOOKUP, EACCES);
+}
+
+Test(store_faults, a_shortage_at_startup_does_not_delete_the_history)
+{
+    expect_history_to_survive(SIMFS_LIST | SIMFS_LOOKUP, EMFILE);
+    expect_history_to_survive(SIMFS_LIST | SIMFS_LOOKUP, ENFILE);
+    expect_history_to_survive(SIMFS_LIST | SIMFS_LOOKUP, ENOMEM);
+}
+
+Test(store_faults, an_io_error_does_not_overwrite_quarantined_data)
+{
+    bool fired = true;
+
+    for (unsigned call = 0; fired; call++) {
+        create_log(call, 1);
+        options.quarantine = true;
+        (void)restart();
+        cr_assert_eq(store_mark_corrupt(store), 0);
+        (void)restart();
+        write_file(DATA_DIR "/damaged.1/state.0", SLICE_LITERAL("old"));
+        set_trap(SIMFS_EIO, READ_CALLS, call);
+        (void)store_mark_corrupt(store);
+        fired = !simfs_has_trap(fs);
+        (void)restart();
+        cr_assert_eq(size_of(DATA_DIR "/damaged.1/state.0"), 3, "call %u",
+                     call);
+        cr_assert_gt(size_of(DATA_DIR "/damaged.2/state.0"), 0, "call %u",
+                     call);
+    }
+}
+
+Test(store_faults, an_io_error_does_not_overwrite_data_that_was_set_aside)
+{
+    bool fired = true;
+
+    for (unsigned call = 0; fired; call++) {
+        uint64_t number;
+
+        create_disk(call);
+        options.log_dir = SIMFS_ROOT "/corral/log";
+        (void)restart();
+        kill_process();
+        cr_assert_eq(mkdir(DATA_DIR "/left.1", 0700), 0);
+        write_file(DATA_DIR "/left.1/state.0", SLICE_LITERAL("old"));
+        set_trap(SIMFS_EIO, READ_CALLS, call);
+        (void)store_move_data_aside(&options, &number, error, sizeof(error));
+        fired = !simfs_has_trap(fs);
+        simfs_end_process(fs);
+        cr_assert_eq(size_of(DATA_DIR "/left.1/state.0"), 3, "call %u", call);
+    }
+}
+
+Test(store_faults, an_io_error_does_not_overwrite_the_old_ensembles_archive)
+{
+    const char *path = "/tmp/log.0000000100000001-0000000100000003";
+    struct archive archive = {
+        .data_dir = DATA_DIR, .log_dir = DATA_DIR, .dir = "/tmp"};
+    bool fired = true;
+
+    for (unsigned call = 0; fired; call++) {
+        struct store_op epochs = {.type = STORE_EPOCHS,
+                                  .epoch_accepted = 1,
+                                  .epoch_current = 1,
+                                  .cluster_id = {1}};
+        struct backup_head head = {.kind = BACKUP_LOG, .cluster_id = {1}};
+        struct backup_chain chain = {0};
+        struct buf bytes = {0};
+
+        create_log(call, 3);
+        options.archive_ms = 1000;
+        (void)restart();
+        bytes_store64(epochs.cluster_id + CLUSTER_ID_PREFIX_SIZE, 1);
+        cr_assert_eq(run(epochs), 0);
+        cr_assert_eq(replace_with_snapshot(E1 + 9), 0);
+        backup_put_head(&bytes, &chain, &head);
+        write_file(path, buf_bytes(&bytes));
+        buf_deinit(&bytes);
+        set_trap(SIMFS_EIO, READ_CALLS, call);
+        (void)archive_next_segment(&archive);
+        fired = !simfs_has_trap(fs);
+        (void)restart();
+        cr_assert_eq(size_of(path), BACKUP_HEAD_SIZE, "call %u", call);
+    }
+}
+
+/* An import overwrites a directory without a store, and deletes a directory
+ * that contains only the files of a store. */
+Test(store_faults, a_failed_listing_does_not_make_a_directory_disposable)
+{
+    bool fired = true;
+
+    create_log(1, 1);
+    write_file(DATA_DIR "/notes", SLICE_LITERAL("text"));
+    for (unsigned call = 0; fired; call++) {
+        set_trap(SIMFS_EIO, READ_CALLS, call);
+        cr_assert_not(store_owns_directory(DATA_DIR), "call %u", call);
+        fired = !simfs_has_trap(fs);
+        set_trap(SIMFS_EIO, READ_CALLS, call);
+        cr_assert_neq(store_find_in_dir(DATA_DIR), 0, "call %u", call);
     }
 }
 
