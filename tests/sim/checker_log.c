@@ -110,7 +110,8 @@ static void proposed(struct checker *c, unsigned server,
                               reign->count + 1, sizeof(reign->entries[0]));
     entry = &reign->entries[reign->count++];
     *entry = (struct entry){.hash = model_hash(blob_bytes(op->payload)),
-                            .payload = blob_ref(op->payload)};
+                            .payload = blob_ref(op->payload),
+                            .leader_applied = c->servers[server].delivered};
     arena_reset(c->arena);
     if (txn_decode(blob_bytes(op->payload), c->arena, &txn) != 0) {
         sim_fail(c->sim, "Integrity: server %u proposes no txn at 0x%llx",
@@ -197,8 +198,10 @@ bool checker_log_apply(struct checker *c, zxid_t zxid,
     wrong = model_apply(c->model, zxid, txn);
     if (wrong != NULL) {
         sim_fail(c->sim, "Fold: %s", wrong);
+        return false;
     }
-    return wrong == NULL;
+    model_set_leader_applied(c->model, entry->leader_applied);
+    return true;
 }
 
 /* Appends the next zxid to the single order of commits. */

@@ -199,6 +199,12 @@ const struct model_txn *model_txn(const struct model *model, size_t index)
     return index < model->txns_count ? &model->txns[index] : NULL;
 }
 
+void model_set_leader_applied(struct model *model, zxid_t zxid)
+{
+    CHECK(model->txns_count > 0);
+    model->txns[model->txns_count - 1].leader_applied = zxid;
+}
+
 struct model_owner *model_find_owner(const struct model *model, uint64_t id)
 {
     struct map_link *link = map_find_number(&model->owners, id);
@@ -419,8 +425,11 @@ void model_end_txn(struct model *model, const struct txn *txn)
     model->events_count = 0;
     model->txns = mem_grow(model->txns, &model->txns_capacity,
                            model->txns_count + 1, sizeof(*model->txns));
-    model->txns[model->txns_count++] = (struct model_txn){
-        model->zxid, events, count, txn->op == ZK_OP_CLOSE_SESSION};
+    model->txns[model->txns_count++] =
+        (struct model_txn){.zxid = model->zxid,
+                           .events = events,
+                           .events_count = count,
+                           .unordered = txn->op == ZK_OP_CLOSE_SESSION};
     for (size_t i = 0; i < model->listeners_count; i++) {
         model->listeners[i].call(model->listeners[i].context, model->zxid, txn);
     }

@@ -76,6 +76,8 @@ struct model_txn {
     const struct model_event *events;
     size_t events_count;
     bool unordered; /* the server may send the events in any order */
+    /* A zxid that the leader had applied when it proposed this transaction. */
+    zxid_t leader_applied;
 };
 
 struct model_ephemeral {
@@ -135,6 +137,9 @@ const struct model_path *model_fences(const struct model *model);
 size_t model_txns_upto(const struct model *model, zxid_t zxid);
 /* Returns NULL if there is no transaction at this index yet. */
 const struct model_txn *model_txn(const struct model *model, size_t index);
+
+/* Sets leader_applied of the last transaction. */
+void model_set_leader_applied(struct model *model, zxid_t zxid);
 
 /* Returns NULL if no session has ever had this ID. */
 const struct model_session *model_session(const struct model *model,

@@ -216,8 +216,9 @@ static bool has_too_many_ephemerals(const struct write *w)
     return count >= max;
 }
 
-/* Returns the number of children that were deleted with their session so
- * recently that the leader may not have applied the deletion. */
+/* Returns the number of children that were deleted with their session, but
+ * whose deletion the leader had not applied when it proposed the last
+ * transaction of the view. */
 static uint32_t count_closing_children(const struct model_view *view,
                                        struct slice path)
 {
@@ -225,10 +226,10 @@ static uint32_t count_closing_children(const struct model_view *view,
     uint32_t closed = model_at(view->model, path, view->zxid)->children_closed;
     zxid_t applied;
 
-    if (closed == 0 || count <= IN_FLIGHT_MAX) {
-        return closed;
+    if (closed == 0) {
+        return 0;
     }
-    applied = model_txn(view->model, count - IN_FLIGHT_MAX - 1)->zxid;
+    applied = model_txn(view->model, count - 1)->leader_applied;
     return closed - model_at(view->model, path, applied)->children_closed;
 }
 
