@@ -443,10 +443,6 @@ static void advance_phases(struct load *load)
         }
     }
     if (load->finished) {
-        /* A real kernel resets a closed connection when a reply arrives. The
-         * server would otherwise work through the abandoned pipelines, which
-         * can take longer than the time that it has to become idle. */
-        load_traps_reset_all(load->traps);
         return;
     }
     if (load->phase == 0 && all_servers_serve(load)) {

@@ -99,18 +99,3 @@ void load_traps_note_step(struct load_traps *traps, unsigned server)
                      BREAK_AT_SERVER, wire->stamp);
     }
 }
-
-void load_traps_reset_all(struct load_traps *traps)
-{
-    struct sim *sim = traps->sim;
-
-    for (size_t i = 0; i < sim->wires_count; i++) {
-        const struct wire *wire = sim->wires[i];
-
-        if (wire->stamp != 0 && wire->kind == WIRE_CLIENT &&
-            may_reset(traps, wire)) {
-            sim_schedule(sim, sim->now_us, EVENT_BREAK, wire->index,
-                         BREAK_AT_SERVER, wire->stamp);
-        }
-    }
-}

@@ -20,7 +20,5 @@ struct load_traps *load_traps_create(struct sim *sim, struct prng *prng,
                                      unsigned first, unsigned count);
 /* Examines the server after a step, and may reset one of its connections. */
 void load_traps_note_step(struct load_traps *traps, unsigned server);
-/* Resets all of the heavy client's connections that a server still has. */
-void load_traps_reset_all(struct load_traps *traps);
 
 #endif

@@ -218,6 +218,27 @@ static void lose_suffix(struct sim *sim, struct pipe *pipe, uint64_t drawn)
     }
 }
 
+/* Answers data that has reached a closed end with a reset. The reset follows
+ * the end of the stream, so it matters only to a sender that is not reading. A
+ * machine that has failed silently sends neither. */
+static void reset_sender(struct sim *sim, struct wire *wire, unsigned closed)
+{
+    const struct pipe *out = &wire->pipes[closed];
+    const struct item *last;
+
+    if (out->items.count == 0 || wire->black_hole ||
+        wire->kind != WIRE_CLIENT || !sim_conn_blocked(wire, 1 - closed)) {
+        return;
+    }
+    last = ring_at(&out->items, out->items.count - 1);
+    if (last->packet == NULL) {
+        uint64_t at_us = last->at_us > sim->now_us ? last->at_us : sim->now_us;
+
+        sim_schedule(sim, at_us + sim->options.link_us_max, EVENT_BREAK,
+                     wire->index, (1 - closed) + 2, wire->stamp);
+    }
+}
+
 static void release(struct sim *sim, struct wire *wire)
 {
     if (wire->busy || wire->stamp == 0 || wire->ends[0] != END_CLOSED ||
@@ -264,6 +285,9 @@ void wire_close(struct sim *sim, struct wire *wire, unsigned part,
                          EVENT_BREAK, wire->index, (1 - part) + 2, wire->stamp);
         } else {
             push_end(sim, wire, part, 0);
+        }
+        if (in->bytes > 0) {
+            reset_sender(sim, wire, part);
         }
     }
     pipe_empty(sim, in);
@@ -445,6 +469,9 @@ static void arrive(struct sim *sim, struct wire *wire, unsigned from)
             end_of_stream(sim, wire, 1 - from);
         }
         return;
+    }
+    if (wire->ends[1 - from] == END_CLOSED) {
+        reset_sender(sim, wire, 1 - from);
     }
     bytes =
         slice_make(packet->bytes + item->offset, packet->len - item->offset);

@@ -2,6 +2,7 @@
  * that differs between servers. */
 #include <criterion/criterion.h>
 
+#include "tests/sim/sim_internal.h"
 #include "tests/unit/scenarios/scenario.h"
 
 /* 46, ZOOKEEPER-2355: a follower dies in the middle of the close of a session
@@ -259,4 +260,27 @@ Test(scenario_69, a_snapshot_that_breaks_off_again_and_again_ends_well)
     scenario_wait_serving(sim, late);
     scenario_expect_same_txns(sim, late, leader);
     scenario_finish(sim);
+}
+
+/* Tests the simulated network. A server that is not reading from a closed
+ * connection must learn of the close when it sends data. */
+Test(network, data_for_a_closed_connection_causes_a_reset)
+{
+    struct sim *sim = scenario_start(1, 0, 1);
+    struct wire *wire;
+    uint64_t conn_id;
+
+    scenario_connect(sim, 0, 1);
+    wire = wire_any(sim, 0);
+    conn_id = wire->stamp;
+    wire->paused = true;
+    sim_hang_up(sim, conn_id);
+    scenario_run_ms(sim, 100);
+    cr_assert_not_null(wire_find(sim, conn_id));
+    sim_conn_send_effect(
+        sim, &(struct replica_effect){.conn_id = conn_id,
+                                      .frame = SLICE_LITERAL("data")});
+    scenario_run_ms(sim, 100);
+    cr_assert_null(wire_find(sim, conn_id));
+    scenario_stop(sim);
 }
