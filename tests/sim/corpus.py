@@ -57,6 +57,11 @@ class Candidate(NamedTuple):
     options: str
     states: Set[str]
     cpu_seconds: float
+    estimated: bool = False  # True if the run itself has not been simulated.
+
+
+class RunFailed(Exception):
+    """A run that a refresh depends on has failed."""
 
 
 def read_corpus(path: Path) -> List[Entry]:
@@ -124,18 +129,30 @@ def replay(program: Path, entries: List[Entry]) -> int:
     return 1 if failed else 0
 
 
+def simulate_successfully(program: Path, options: str) -> Result:
+    result = simulate(program, options)
+    if result.status != 0:
+        raise RunFailed('%scannot refresh the corpus: "corral-sim %s" failed' %
+                        (result.output, options))
+    return result
+
+
 def shortened(seed: int, result: Result) -> List[Candidate]:
-    """Returns the run and its prefixes, whose CPU times are estimates."""
+    """Returns the run and its prefixes, whose results are estimates."""
     return [Candidate(
         '--seed %d --seconds %d' % (seed, seconds),
         {name for name, ms in result.states.items() if ms < seconds * 1000},
         result.cpu_seconds * (seconds + OVERHEAD_SECONDS) /
-        (SECONDS[0] + OVERHEAD_SECONDS)) for seconds in SECONDS]
+        (SECONDS[0] + OVERHEAD_SECONDS),
+        estimated=seconds != SECONDS[0]) for seconds in SECONDS]
 
 
-def select(candidates: List[Candidate], weights: Dict[str, float],
-           budget: float) -> List[Entry]:
-    """Repeatedly takes the run that adds the most weight per CPU second."""
+def select(program: Path, candidates: List[Candidate],
+           weights: Dict[str, float], budget: float) -> List[Entry]:
+    """Repeatedly takes the run that adds the most weight per CPU second. An
+    estimated run is simulated first and then competes again, because it may
+    fail or reach other states than the full run did."""
+    candidates = list(candidates)
     entries: List[Entry] = []
     missing = set(weights)
 
@@ -151,6 +168,11 @@ def select(candidates: List[Candidate], weights: Dict[str, float],
             print('selected %d runs, which reach %d of %d states' % (
                 len(entries), len(weights) - len(missing), len(weights)))
             return entries
+        if best.estimated:
+            result = simulate_successfully(program, best.options)
+            candidates[candidates.index(best)] = Candidate(
+                best.options, set(result.states), result.cpu_seconds)
+            continue
         added = sorted(best.states & missing,
                        key=lambda name: (-weights[name], name))
         entries.append(Entry(best.options, added[:STATES_PER_ENTRY]))
@@ -158,9 +180,9 @@ def select(candidates: List[Candidate], weights: Dict[str, float],
         budget -= best.cpu_seconds
 
 
-def refresh(program: Path, path: Path, fresh: range, budget: float) -> int:
+def reselect(program: Path, entries: List[Entry], fresh: range,
+             budget: float) -> List[Entry]:
     """Keeps the runs that found a bug, and selects the other runs again."""
-    entries = read_corpus(path)
     kept = [entry for entry in entries if entry.found]
     seeds = sorted({*fresh, *(int(entry.options.split()[1])
                               for entry in entries if not entry.found)})
@@ -168,12 +190,8 @@ def refresh(program: Path, path: Path, fresh: range, budget: float) -> int:
     runs += [entry.options for entry in kept]
     with concurrent.futures.ThreadPoolExecutor(
             len(os.sched_getaffinity(0))) as pool:
-        results = list(pool.map(lambda run: simulate(program, run), runs))
-    for run, result in zip(runs, results):
-        if result.status != 0:
-            print('%scannot refresh the corpus: "corral-sim %s" failed' % (
-                result.output, run))
-            return 1
+        results = list(pool.map(
+            lambda run: simulate_successfully(program, run), runs))
     counts = collections.Counter(name for result in results[:len(seeds)]
                                  for name in result.states)
     weights = {name: (1 if ' -> ' in name else SINGLE_WEIGHT) / count
@@ -181,7 +199,16 @@ def refresh(program: Path, path: Path, fresh: range, budget: float) -> int:
     candidates = [candidate for seed, result in zip(seeds, results)
                   for candidate in shortened(seed, result)]
     budget -= sum(result.cpu_seconds for result in results[len(seeds):])
-    write_corpus(path, kept + select(candidates, weights, budget))
+    return kept + select(program, candidates, weights, budget)
+
+
+def refresh(program: Path, path: Path, fresh: range, budget: float) -> int:
+    try:
+        entries = reselect(program, read_corpus(path), fresh, budget)
+    except RunFailed as failure:
+        print(failure)
+        return 1
+    write_corpus(path, entries)
     return 0
 
 

@@ -15,6 +15,7 @@ import tempfile
 import unittest
 from pathlib import Path
 from typing import List, Tuple
+from unittest import mock
 
 import corpus
 import coverage_report
@@ -111,7 +112,8 @@ class CorpusTest(unittest.TestCase):
                       corpus.Candidate('rare', {'a', 'b'}, 2),
                       corpus.Candidate('expensive', {'c'}, 4)]
         with contextlib.redirect_stdout(io.StringIO()):
-            entries = corpus.select(candidates, {'a': .1, 'b': 1, 'c': 1}, 5)
+            entries = corpus.select(PROGRAM, candidates,
+                                    {'a': .1, 'b': 1, 'c': 1}, 5)
         self.assertEqual(entries, [corpus.Entry('rare', ['b', 'a'])])
 
     def test_a_refresh_keeps_findings_and_leaves_nothing_stale(self) -> None:
@@ -127,6 +129,33 @@ class CorpusTest(unittest.TestCase):
         self.assertEqual(entries[0], finding)
         self.assertTrue(entries[1].reaches)
         self.assertIn('0 failed, 0 stale', output.getvalue())
+
+    def refresh_with(self, short: corpus.Result
+                     ) -> Tuple[int, List[corpus.Entry]]:
+        """Refreshes an empty corpus from a seed that reaches the states "a"
+        and "b" at once, and whose shortened runs have the given result."""
+        def simulate(program: Path, options: str) -> corpus.Result:
+            if options.endswith('--seconds %d' % corpus.SECONDS[0]):
+                return corpus.Result(0, '', {'a': 0, 'b': 0}, 1)
+            return short
+
+        with tempfile.TemporaryDirectory() as directory, \
+                mock.patch.object(corpus, 'simulate', simulate), \
+                contextlib.redirect_stdout(io.StringIO()):
+            path = Path(directory) / 'corpus.txt'
+            corpus.write_corpus(path, [])
+            status = corpus.refresh(PROGRAM, path, range(1, 2), 1000)
+            return status, corpus.read_corpus(path)
+
+    def test_a_refresh_fails_if_a_shortened_run_fails(self) -> None:
+        self.assertEqual(self.refresh_with(corpus.Result(1, '', {}, .1)),
+                         (1, []))
+
+    def test_a_refresh_records_what_a_shortened_run_reaches(self) -> None:
+        self.assertEqual(
+            self.refresh_with(corpus.Result(0, '', {'a': 0}, .1)),
+            (0, [corpus.Entry('--seed 1 --seconds 2', ['a']),
+                 corpus.Entry('--seed 1 --seconds 40', ['b'])]))
 
 
 class CampaignTest(unittest.TestCase):
