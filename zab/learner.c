@@ -71,7 +71,10 @@ static void send_follower_info(struct zab *zab, struct zab_effects *effects)
     msg->follower_info.voting = zab_may_vote(zab);
     msg->follower_info.epoch_current = current_epoch(zab);
     msg->follower_info.data = zab->peers[zab->self].data;
-    msg->follower_info.joining = members_is_joining(zab);
+    /* Ignore undelivered records, because the leader may truncate them and must
+     * then know that we still need a record. */
+    msg->follower_info.joining =
+        zab->config.joins && zab->records.items[0].zxid == 0;
 }
 
 void learner_on_link(struct zab *zab, bool up, struct zab_effects *effects)

@@ -88,6 +88,21 @@ static bool data_id_matches(const struct member *member, uint64_t data)
     return member->data == 0 || data == 0 || member->data == data;
 }
 
+bool members_voter_lacks_data_id(const struct zab *zab, uint64_t id)
+{
+    const struct decoded_members *last =
+        &zab->records.lists[zab->records.count - 1];
+
+    for (size_t i = 0; i < last->count; i++) {
+        const struct member *member = &last->items[i];
+
+        if (member->id == id && member->weight > 0 && member->data == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Returns a small number that identifies a member's group, namely the list
  * index of the group's first member. */
 static uint32_t member_group_number(const struct member_list *list,

@@ -37,6 +37,47 @@ bool sync_needs_ping_round(const struct zab *zab,
             (learner->sync.fresh && zab->config.members_change));
 }
 
+static bool ping_round_has_confirmed(const struct zab *zab,
+                                     const struct zab_peer *learner)
+{
+    return zab->role == ZAB_LEADING &&
+           zab->rounds.done >= learner->sync.confirm_round;
+}
+
+/* Returns true if the servers are a quorum without the quorum oracle, which
+ * does not apply during a membership change. */
+static bool can_commit_record(const struct zab *zab, uint64_t servers)
+{
+    struct quorum quorum = zab->quorum;
+
+    quorum.one_of_two = false;
+    return quorum_reached(&quorum, servers);
+}
+
+/* Returns true if the learner must not be sent NEW_LEADER until its data ID is
+ * recorded, because the data that it replaces could otherwise still vote (rule
+ * RecordFirst in docs/internals/zab.md). A FINAL record ends the wait as soon
+ * as it is proposed, because its JOINT record is committed by then. */
+static bool needs_record(const struct zab *zab, const struct zab_peer *learner)
+{
+    return learner->sync.fresh && !learner->sync.voting && learner->data != 0 &&
+           !learner->sync.record_waived &&
+           (members_record_zxid(zab) != 0 || learner->sync.joining) &&
+           members_voter_lacks_data_id(zab, learner->id) &&
+           can_commit_record(zab, ~zab_bit((size_t)(learner - zab->peers)));
+}
+
+bool sync_awaits_record(const struct zab *zab, size_t peer)
+{
+    const struct zab_peer *learner = &zab->peers[peer];
+
+    return learner->sync.stage == LEARNER_STREAM &&
+           needs_record(zab, learner) &&
+           ping_round_has_confirmed(zab, learner) &&
+           can_commit_record(zab,
+                             zab_synced_learners(zab) | zab_bit(zab->self));
+}
+
 /* Returns true if the learner may be sent NEW_LEADER now. Observers receive
  * only committed proposals, so an observer must wait until the epoch's initial
  * history is committed. Otherwise it could keep serving a session that this
@@ -45,8 +86,10 @@ static bool may_send_new_leader(const struct zab *zab,
                                 const struct zab_peer *learner)
 {
     if (sync_needs_ping_round(zab, learner) &&
-        (zab->role != ZAB_LEADING ||
-         zab->rounds.done < learner->sync.confirm_round)) {
+        !ping_round_has_confirmed(zab, learner)) {
+        return false;
+    }
+    if (needs_record(zab, learner)) {
         return false;
     }
     return learner->voter || zab->leader.announced >= zab->leader.initial;
@@ -246,6 +289,14 @@ void sync_send_pending(struct zab *zab, size_t peer,
         zab->leader.held &= ~zab_bit(peer);
         send_commit(zab, peer, effects);
     }
+}
+
+void sync_waive_record(struct zab *zab, size_t peer,
+                       struct zab_effects *effects)
+{
+    CHECK(sync_awaits_record(zab, peer));
+    zab->peers[peer].sync.record_waived = true;
+    sync_send_pending(zab, peer, effects);
 }
 
 /* Returns the subset of `peers` that should be sent a COMMIT, and records the

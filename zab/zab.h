@@ -124,6 +124,10 @@ enum zab_input_type {
     /* Leader only. Moves to an epoch higher than the given one without an
      * election. Ignored if that is not currently possible. */
     ZAB_IN_RAISE,
+    /* Leader only. Reports that no membership record can be written, so that
+     * the learner peer_id regains its vote without one. Allowed only while the
+     * learner's status has awaits_record set. */
+    ZAB_IN_WAIVE_RECORD,
     /* Reports whether the quorum oracle allows one of two voters to continue
      * without the other. */
     ZAB_IN_ORACLE,
@@ -388,6 +392,10 @@ struct zab_learner_status {
     /* True if the learner cannot serve clients until a membership record lists
      * it. */
     bool joining;
+    /* True if the learner is a voter that has lost its data, and regains its
+     * vote once a membership change has recorded its new data ID. The other
+     * synchronized voters can commit that change. */
+    bool awaits_record;
     /* True if the learner is an observer that is connected to a follower. */
     bool fed;
     /* Name of the learner's synchronization stage, as a static string. */

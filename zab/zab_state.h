@@ -97,6 +97,8 @@ struct learner_sync {
     bool fresh;
     /* True if the learner reported that it still needs a membership record. */
     bool joining;
+    /* True if the learner may vote although its data ID is not recorded. */
+    bool record_waived;
     /* True if the learner was already synchronized when the leader began its
      * current epoch change without an election. */
     bool in_place;

@@ -99,6 +99,9 @@ struct replica_members {
     /* True if the last record is a JOINT record, which means that a membership
      * change is in progress. */
     bool joint;
+    /* True if requests are held back until the next tick, so that the leader
+     * can then propose the record that a voter is waiting for. */
+    bool record_due;
     /* True if this server has been removed, which means that the last record
      * completes a membership change (FINAL) and does not list this server. */
     bool removed;

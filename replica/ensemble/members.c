@@ -108,15 +108,16 @@ bool members_is_synced(const struct replica *r, uint64_t id)
             (learner.synced || learner.fed));
 }
 
-/* Returns true if the member is synchronized and can read membership records.
- * An observer that is connected to an observer master always can, because every
- * release with observer masters supports these records. */
+/* Returns true if the member is synchronized, or is waiting for a membership
+ * record, and can read such records. An observer that is connected to an
+ * observer master always can, because every release with observer masters
+ * supports these records. */
 static bool member_can_read_record(const struct replica *r, size_t slot)
 {
     struct zab_learner_status learner;
 
     return zab_get_learner_status(r->zab, slot, &learner) &&
-           (learner.fed || (learner.synced &&
+           (learner.fed || ((learner.synced || learner.awaits_record) &&
                             r->members.versions[slot] >= PEER_VERSION_MEMBERS));
 }
 
@@ -298,9 +299,12 @@ static bool update_member_for_record(const struct replica *r,
     size_t index = zab_member_index(r->zab, member->id);
     struct zab_learner_status learner;
 
-    if (index == SIZE_MAX || !zab_get_learner_status(r->zab, index, &learner) ||
-        !learner.synced ||
-        !(learner.joining || has_replaced_data(member, &learner))) {
+    if (index == SIZE_MAX || !zab_get_learner_status(r->zab, index, &learner)) {
+        return false;
+    }
+    if (!learner.awaits_record &&
+        !(learner.synced &&
+          (learner.joining || has_replaced_data(member, &learner)))) {
         return false;
     }
     if (member->weight > 0) {
@@ -309,14 +313,13 @@ static bool update_member_for_record(const struct replica *r,
     return true;
 }
 
-void members_tick(struct replica *r)
+/* Begins a membership change if a member needs a new record and one may be
+ * written. Returns true if a change has begun. */
+static bool begin_automatic_change(struct replica *r)
 {
     struct origin origin = {.id = r->self_id};
     struct member_list now;
 
-    if (!can_propose_txn(r) || !zab_can_change_members(r->zab)) {
-        return;
-    }
     members_get_current(r, &now);
     for (size_t i = 0; i < now.count; i++) {
         struct member member = now.items[i];
@@ -325,11 +328,47 @@ void members_tick(struct replica *r)
             struct members change = {
                 .old = now, .now = members_copy_with(&now, &member, r->arena)};
 
-            if (members_may_change(r, &change)) {
-                members_begin_change(r, &origin, &change);
+            if (!members_may_change(r, &change)) {
+                return false;
             }
-            return;
+            members_begin_change(r, &origin, &change);
+            return true;
         }
+    }
+    return false;
+}
+
+/* Returns the ID of a voter that is waiting for its data ID to be recorded, or
+ * 0. */
+static uint64_t find_voter_awaiting_record(const struct replica *r)
+{
+    struct zab_learner_status learner;
+
+    for (size_t i = 0; i < zab_slots_count(r->zab); i++) {
+        if (zab_get_learner_status(r->zab, i, &learner) &&
+            learner.awaits_record) {
+            return learner.id;
+        }
+    }
+    return 0;
+}
+
+void members_tick(struct replica *r)
+{
+    uint64_t waiting = find_voter_awaiting_record(r);
+
+    /* Under continuous writes, there might never be room for a proposal. */
+    r->members.record_due = waiting != 0 && !can_propose_txn(r);
+    if (!can_propose_txn(r) || !zab_can_change_members(r->zab) ||
+        begin_automatic_change(r)) {
+        return;
+    }
+    /* The first record cannot be written while a member is down or an upgrade
+     * is unfinished. That can last indefinitely, and the ensemble may need the
+     * vote in the meantime. */
+    if (waiting != 0) {
+        replica_step_zab(r, &(struct zab_input){.type = ZAB_IN_WAIVE_RECORD,
+                                                .peer_id = waiting});
     }
 }
 

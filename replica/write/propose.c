@@ -29,6 +29,7 @@ bool propose_accepts_requests(const struct replica *r)
 {
     return can_propose_txn(r) && prep_can_accept_request(r->prep) &&
            r->route.queued_bytes < UNAPPLIED_BYTES_MAX &&
+           !r->members.record_due &&
            !(r->members.joint && zab_must_finalize_members(r->zab));
 }
 

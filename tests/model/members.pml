@@ -13,7 +13,8 @@
  * FIRST, SECOND   The lists that the first and the second change request, or 0
  *                 to try every list.
  * RECORDED        1 if the initial log has a record with the voters' data IDs.
- * DATA_IDS        1 if changes record the data IDs of synchronized learners.
+ * BARE_RECORD     1 if the initial log has a record without data IDs.
+ * DATA_IDS        1 if changes record the data IDs of learners.
  * SAME_DISK       1 to let an emptied machine keep its disk number, and to
  *                 forget which machine it was once it has data again. This
  *                 merges equivalent states if no record has a data ID.
@@ -42,6 +43,7 @@
 #define Joining 13
 #define Founders 14
 #define KeepCommitted 15
+#define RecordFirst 16
 #define RULE(name) (WITHOUT != name)
 
 /* ---- State */
@@ -379,10 +381,19 @@ inline try_to_establish(l)
       LIST_ANSWERED(l, entry[machine[l].record].old_list)))
 /* A machine that never had data may have connected at any earlier time, so the
  * model assumes that its round is complete. */
-#define MAY_SYNCHRONIZE(m, l) \
+#define IS_CONFIRMED(m, l) \
     (MAY_CONNECT(m, l) && !FOLLOWS(m, l) && \
      (!MUST_WAIT(m, l) || \
       (machine[l].phase == LEADING && (m != emptied || ROUND_IS_COMPLETE(l)))))
+
+#define LACKS_DATA_ID(m, s) (((s) & SAME_ID(m)) == SAME_ID(m))
+/* RecordFirst: needs_record(). The model never waives the first record. */
+#define NEEDS_RECORD(m, l) \
+    (RULE(RecordFirst) && RULE(OwnData) && DATA_IDS && IS_BLANK(m) && \
+     (HAS_RECORD(machine[l].record) || !IS_FOUNDER(m)) && \
+     (LACKS_DATA_ID(m, entry[machine[l].record].old_list) || \
+      LACKS_DATA_ID(m, NEW_LIST(l, machine[l].record))))
+#define MAY_SYNCHRONIZE(m, l) (IS_CONFIRMED(m, l) && !NEEDS_RECORD(m, l))
 
 #define MAY_RECEIVE(m, l) \
     (MAY_CONNECT(m, l) && (FOLLOWS(m, l) || (INTERRUPTS && !IS_BLANK(m))) && \
@@ -558,6 +569,22 @@ inline begin_change(l)
     propose(l, JOINT, old_set, list)
 }
 
+#define MAY_BEGIN_CHANGE(l) \
+    (MAY_PROPOSE_RECORD(l) && LAST(l).old_list == 0 && changes < CHANGES)
+/* sync_awaits_record() and members_tick() */
+#define MAY_BE_RECORDED(m, l) \
+    (NEEDS_RECORD(m, l) && IS_CONFIRMED(m, l) && MAY_BEGIN_CHANGE(l))
+
+/* begin_automatic_change(), for the waiting machine m. */
+inline record_data_id(m, l)
+{
+    old_set = NEW_LIST(l, machine[l].last);
+    list = (old_set & ~SAME_ID(m)) | DISK(m);
+    changes++;
+    GOAL(waiting_voter_is_recorded, list != old_set);
+    propose(l, JOINT, old_set, list)
+}
+
 /* Steps down and removes the entry `target` and all later entries. If that
  * entry is a JOINT record, this is TakenBack (withdraw_membership_change()).
  * Otherwise, the leader crashes before it has stored what it has sent. A crash
@@ -689,7 +716,7 @@ end:
         propose(me, WRITE, LAST(me).old_list, LAST(me).new_list)
     }
     :: atomic {
-        MAY_PROPOSE_RECORD(me) && LAST(me).old_list == 0 && changes < CHANGES ->
+        MAY_BEGIN_CHANGE(me) ->
         target = (changes == 0 -> FIRST : SECOND);
         if
         :: target == 0 ->
@@ -702,6 +729,12 @@ end:
         target > 0;
         d_step { begin_change(me); target = 0 }
     }
+#if DATA_IDS
+    :: atomic {
+        CHOOSE_PEER(MAY_BE_RECORDED);
+        d_step { record_data_id(me, peer); peer = 0 }
+    }
+#endif
     :: d_step {
         /* members_finalize_change() */
         MAY_PROPOSE_RECORD(me) && LAST(me).old_list != 0 ->
@@ -757,7 +790,8 @@ init
             entry[0].epoch = 1;
             entry[0].history = 1;
             entry[0].new_list =
-                RECORDED * (RULE(OwnData) -> FOUNDERS : DISKS_OF(FOUNDERS));
+                (RECORDED && RULE(OwnData) -> FOUNDERS :
+                 (RECORDED || BARE_RECORD) * DISKS_OF(FOUNDERS));
             for (j : 0 .. MACHINES - 1) {
                 machine[j].accepted = IS_FOUNDER(j);
                 machine[j].current = IS_FOUNDER(j)

@@ -23,6 +23,7 @@ class Configuration:
     first: str = '034'
     second: str = '234'
     recorded: bool = False
+    bare_record: bool = False
     data_ids: bool = False
     same_disk: bool = False
     interrupts: bool = False
@@ -67,6 +68,8 @@ EVERY_LIST_OF_FOUR = Configuration(machines=4, join_list='23', first='',
 REPLACEMENT = Configuration(machines=4, join_list='012', replaces='2',
                             first='012', second='012', recorded=True,
                             data_ids=True, interrupts=True)
+WITHOUT_DATA_ID = dataclasses.replace(REPLACEMENT, recorded=False)
+BARE_RECORD = dataclasses.replace(WITHOUT_DATA_ID, bare_record=True)
 SINGLE_FOUNDER = Configuration(machines=3, founders='0', join_list='012',
                                first='012', second='12', interrupts=True,
                                writes=1, epochs=3, wipes=0)
@@ -74,6 +77,7 @@ SINGLE_FOUNDER = Configuration(machines=3, founders='0', join_list='012',
 CHANGES_COMMIT = ['all_changes_commit', 'next_leader_completes_change',
                   'joined_server_leads', 'stored_change_is_withdrawn']
 EMPTIED_LEADS = ['emptied_server_leads', 'emptied_server_completes_changes']
+REPLACED = ['waiting_voter_is_recorded', 'replacement_leads']
 STALE_ACKS = ['commit_needs_ack_of_emptied_disk', 'deposed_leader_commits']
 
 
@@ -97,6 +101,10 @@ SEARCHES: List[Search] = [
            CHANGES_COMMIT + STALE_ACKS),
     Search('replacement', REPLACEMENT,
            CHANGES_COMMIT + EMPTIED_LEADS + ['replacement_leads']),
+    Search('replacement-without-data-id', WITHOUT_DATA_ID,
+           CHANGES_COMMIT + EMPTIED_LEADS + REPLACED),
+    Search('replacement-with-bare-record', BARE_RECORD,
+           CHANGES_COMMIT + EMPTIED_LEADS + REPLACED),
     Search('single-founder', SINGLE_FOUNDER, CHANGES_COMMIT),
 
     removal('OwnLog', BASIC),
@@ -111,14 +119,12 @@ SEARCHES: List[Search] = [
     removal('ConfirmPromises', FIVE_VOTERS),
     removal('NewerHistory', BASIC),
     removal('OwnData', REPLACEMENT),
+    removal('RecordFirst', WITHOUT_DATA_ID),
     removal('Joining', BASIC, TWO_LEADERS),
     removal('Founders', EVERY_LIST, SECOND_ENSEMBLE),
     removal('KeepCommitted', BASIC),
 
-    # Each of these searches breaks an assumption that the README states.
-    Search('replacement-without-data-id',
-           dataclasses.replace(REPLACEMENT, recorded=False, wipes=0),
-           violation=LOST_TRANSACTION),
+    # This search breaks an assumption that the README states.
     Search('single-founder-emptied',
            dataclasses.replace(SINGLE_FOUNDER, epochs=1, wipes=1),
            violation=SECOND_ENSEMBLE),

@@ -115,6 +115,7 @@ void sim_arrive(struct sim *sim, unsigned machine, unsigned number)
     server->number = number;
     server->spare = false;
     server->arrived_us = sim->now_us;
+    server->replaced_under = 0;
     sim_wipe(sim, machine);
     sim_trace(sim, machine, "! arrives as server.%u", number);
     sim_count(sim, "machines that arrived");
@@ -166,16 +167,21 @@ static void begin(struct sim *sim, struct server *server, struct prng *prng)
     const struct member *member =
         &members->now.items[prng_below(prng, members->now.count)];
     unsigned number = free_number(sim), replaced = 0;
+    zxid_t record = checker_members_zxid(sim->checker);
 
     if (number == 0 || prng_below(prng, 3) == 0) {
         number = (unsigned)member->id;
         replaced = machine_of(sim, member);
-        /* The old and the new machine must have different data ids, and the
-         * other members must be able to go on without it. */
-        if (member->data == 0 || replaced == 0 ||
-            !faults_may_lose(sim, replaced)) {
+        /* A membership record must distinguish the old machine from the new
+         * one, and the other members must be able to go on without it. */
+        if ((member->data == 0 && (record == 0 || member->weight == 0)) ||
+            replaced == 0 || !faults_may_lose(sim, replaced)) {
             return;
         }
+        if (member->data == 0) {
+            sim_count(sim, "voters replaced without a data ID");
+        }
+        server_of(sim, replaced)->replaced_under = record;
         switch_off(sim, server_of(sim, replaced));
     }
     sim_arrive(sim, server->id, number);
@@ -195,6 +201,13 @@ static bool is_requested(const struct sim *sim, unsigned number)
     return false;
 }
 
+static bool was_replaced_under_last_record(const struct sim *sim,
+                                           const struct server *server)
+{
+    return server->spare && server->replaced_under != 0 &&
+           server->replaced_under == checker_members_zxid(sim->checker);
+}
+
 void change_arrive(struct sim *sim, struct prng *prng)
 {
     unsigned id = 1 + (unsigned)prng_below(prng, sim->servers_count);
@@ -203,14 +216,18 @@ void change_arrive(struct sim *sim, struct prng *prng)
     const struct member *member =
         members_find(&checker_members(sim->checker)->now, server->number);
 
-    /* Without a data id in the record, two machines would share one vote. */
+    /* Without a data ID in the record, two machines could share one vote. The
+     * rule RecordFirst prevents that for a machine that was replaced under this
+     * record. */
     if (is_requested(sim, server->number) ||
-        (member != NULL && member->weight > 0 && member->data == 0)) {
+        (member != NULL && member->weight > 0 && member->data == 0 &&
+         !was_replaced_under_last_record(sim, server))) {
         return;
     }
     if (server->spare && server->arrived_us > 0 &&
         prng_below(prng, named ? 8 : 2) == 0) {
         server->spare = false;
+        server->replaced_under = 0;
         sim_trace(sim, id, "! is switched on again");
         sim_count(sim, "machines switched on again");
         server_start(sim, server);

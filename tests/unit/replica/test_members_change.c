@@ -6,6 +6,7 @@
 
 #include "base/arena.h"
 #include "proto/members.h"
+#include "replica/replica_internal.h"
 #include "tests/unit/replica/peers.h"
 
 #define OWN "a:1:2:participant;0.0.0.0:3"
@@ -312,24 +313,40 @@ static struct member named(const struct peers *peers, uint64_t id)
     return member;
 }
 
-/* We lead 2 and 3, and our client may change them. */
-static void lead_by(struct peers *peers, const char *members)
+#define THREE_SERVERS "server.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2"
+
+/* Configures server 1 without starting it. Server N has the data ID N1. */
+static void prepare(struct peers *peers, unsigned voters, unsigned observers,
+                    const char *members)
 {
-    peers_init(peers, 1, 3, 0);
+    peers_init(peers, 1, voters, observers);
     configure(&peers->rig.config);
     peers->rig.config.members_text = slice_from_text(members);
     peers->version = PEER_VERSION_MEMBERS;
-    peers->peer[2].data = 21;
-    peers->peer[3].data = 31;
+    for (unsigned id = 2; id <= voters + observers; id++) {
+        peers->peer[id].data = 10 * id + 1;
+    }
+}
+
+/* Makes server 1 the leader, and connects a client that may change the
+ * members. */
+static void start_leading(struct peers *peers)
+{
     peers_lead(peers);
     client = rig_connect(&peers->rig);
     rig_ask(&peers->rig, client, request_auth("digest", "super:test"));
     rig_expect(client, "-4 auth z0\n");
 }
 
+static void lead_by(struct peers *peers, const char *members)
+{
+    prepare(peers, 3, 0, members);
+    start_leading(peers);
+}
+
 static void lead(struct peers *peers)
 {
-    lead_by(peers, "server.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2");
+    lead_by(peers, THREE_SERVERS);
 }
 
 static void ask_leader(struct peers *peers, int action, const char *servers)
@@ -577,5 +594,156 @@ Test(replica_members_change, a_new_machine_gets_a_record_of_members)
     peers_pass(&peers, 100);
     cr_expect_eq(named(&peers, 2).data, 23);
     cr_expect_eq(named(&peers, 3).data, 0); /* it goes on with any */
+    peers_finish(&peers);
+}
+
+/* ---- The rule RecordFirst */
+
+/* An empty server connects after one tick, and the next tick starts its PING
+ * round. The record would be proposed in the third tick. */
+#define PING_ROUND_MS 40
+
+/* Reconnects server 2 with an empty disk and the data ID 23. */
+static void empty_second_server(struct peers *peers, bool joining)
+{
+    peers_cut(peers, 2);
+    peers->peer[2] = (struct peer){.data = 23, .joining = joining};
+    peers_join(peers, 2);
+}
+
+/* Lets time pass until server 2 has left the recovering state, and returns the
+ * last zxid that it had at that moment. */
+static zxid_t wait_for_second_vote(struct peers *peers)
+{
+    for (int i = 0; i < 10 && !peers->peer[2].synced; i++) {
+        peers_pass(peers, 20);
+    }
+    cr_assert(peers->peer[2].synced);
+    return peers->last[PEER_NEW_LEADER].zxid;
+}
+
+static zxid_t last_record(const struct peers *peers)
+{
+    return zab_members(peers->rig.replica->zab).zxid;
+}
+
+static void expect_record_before_vote(struct peers *peers)
+{
+    zxid_t zxid = wait_for_second_vote(peers);
+
+    cr_assert_neq(last_record(peers), 0);
+    cr_expect_geq(zxid, last_record(peers));
+    cr_expect_eq(named(peers, 2).data, 23);
+    peers_finish(peers);
+}
+
+static void expect_vote_without_record(struct peers *peers)
+{
+    (void)wait_for_second_vote(peers);
+    cr_expect_eq(last_record(peers), 0);
+}
+
+Test(replica_members_change, a_joining_voter_is_recorded_before_it_votes)
+{
+    struct peers peers;
+
+    lead(&peers);
+    empty_second_server(&peers, true);
+    expect_record_before_vote(&peers);
+}
+
+Test(replica_members_change, an_emptied_voter_is_recorded_before_it_votes)
+{
+    struct peers peers;
+
+    lead(&peers);
+    ask_leader(&peers, ZK_MEMBERS_UPGRADE, "");
+    rig_expect(client, "1 members z4\n");
+    empty_second_server(&peers, false);
+    expect_record_before_vote(&peers);
+}
+
+Test(replica_members_change, an_emptied_voter_leaves_a_static_membership_static)
+{
+    struct peers peers;
+
+    lead(&peers);
+    empty_second_server(&peers, false);
+    expect_vote_without_record(&peers);
+    peers_finish(&peers);
+}
+
+Test(replica_members_change, a_joining_voter_does_not_wait_for_an_upgrade)
+{
+    struct peers peers;
+
+    prepare(&peers, 3, 0, THREE_SERVERS);
+    peers.peer[3].data = 30; /* An older release has used this data. */
+    start_leading(&peers);
+    empty_second_server(&peers, true);
+    expect_vote_without_record(&peers);
+    peers_finish(&peers);
+}
+
+Test(replica_members_change, a_joining_voter_does_not_wait_for_a_failed_member)
+{
+    struct peers peers;
+
+    prepare(&peers, 3, 1, THREE_SERVERS "\nserver.4=d:1:2:observer");
+    start_leading(&peers);
+    peers_cut(&peers, 4);
+    empty_second_server(&peers, true);
+    expect_vote_without_record(&peers);
+    peers_join(&peers, 4);
+    peers_pass(&peers, 100);
+    cr_expect_eq(named(&peers, 2).data, 23);
+    peers_finish(&peers);
+}
+
+/* The voter that is resynchronizing could elect the old machine. */
+Test(replica_members_change, a_joining_voter_waits_if_a_quorum_is_missing)
+{
+    struct peers peers;
+
+    lead(&peers);
+    empty_second_server(&peers, true);
+    peers_pass(&peers, PING_ROUND_MS);
+    peers_cut(&peers, 3);
+    peers.peer[3].mute = true;
+    peers_join(&peers, 3);
+    peers_settle(&peers);
+    peers_pass(&peers, 100);
+    cr_assert_eq(peers.peer[2].current, 0);
+    peers_cut(&peers, 3);
+    peers.peer[3].mute = false;
+    peers_join(&peers, 3);
+    peers_settle(&peers);
+    expect_record_before_vote(&peers);
+}
+
+/* A queued write takes every proposal slot as soon as it becomes free. */
+Test(replica_members_change, continuous_writes_do_not_delay_the_record)
+{
+    struct peers peers;
+
+    prepare(&peers, 3, 0, THREE_SERVERS);
+    peers.rig.config.zab.proposals_inflight_max = 1;
+    start_leading(&peers);
+    empty_second_server(&peers, true);
+    peers_pass(&peers, PING_ROUND_MS);
+    peers.peer[3].mute = true;
+    for (int i = 0; i < 20; i++) {
+        rig_ask(&peers.rig, client, request_set("/", "x", -1));
+    }
+    for (int i = 0; i < 8; i++) {
+        struct peer_msg ack = {.type = PEER_ACK};
+
+        peers_pass(&peers, 20);
+        ack.zxid = zab_next_zxid(peers.rig.replica->zab) - 1;
+        peers_say(&peers, 3, &ack);
+        rig_settle(&peers.rig);
+    }
+    cr_expect(peers.peer[2].synced);
+    cr_expect_neq(last_record(&peers), 0);
     peers_finish(&peers);
 }

@@ -245,10 +245,10 @@ Test(members, a_machine_that_was_replaced_has_no_vote)
     scenario_finish(sim);
 }
 
-/* Shows the limit of the rule OwnData, which tests/model states as an
- * assumption. The replacement of a voter without a recorded data ID votes at
- * once, so the old machine must not return while another voter lags. */
-Test(members, replaced_voter_without_a_data_id_must_stay_off)
+/* Replaces a voter that has no recorded data ID, and commits writes with the
+ * replacement. Then starts the old machine alongside the voter that lacks these
+ * writes. */
+static struct sim *restart_replaced_voter(bool has_record)
 {
     struct sim *sim = begin(3, 1, 1);
     unsigned leader = sim_leader(sim);
@@ -257,6 +257,10 @@ Test(members, replaced_voter_without_a_data_id_must_stay_off)
 
     sim_crash(sim, gone);
     scenario_run_ms(sim, 5000);
+    if (has_record) {
+        change(sim, 1, 2, 3);
+        scenario_run_ms(sim, 1000);
+    }
     arrive(sim, 4, gone);
     sim_isolate(sim, late);
     scenario_connect(sim, 0, leader);
@@ -266,7 +270,57 @@ Test(members, replaced_voter_without_a_data_id_must_stay_off)
     cr_assert_null(sim_finding(sim), "%s", sim_finding(sim));
     sim_restart(sim, gone);
     sim_join(sim, late, gone);
-    expect_finding(sim, "CommittedLost");
+    return sim;
+}
+
+/* Tests the rule RecordFirst. */
+Test(members, replaced_voter_without_a_data_id_loses_its_vote)
+{
+    struct sim *sim = restart_replaced_voter(true);
+
+    scenario_run_ms(sim, 5000);
+    cr_assert_eq(sim_leader(sim), 0);
+    scenario_finish(sim);
+}
+
+/* Shows the limit of the rule RecordFirst, which tests/model states as an
+ * assumption. If the leader writes no membership record, the replacement votes
+ * at once, so the old machine must not return while another voter lags. */
+Test(members, replaced_voter_without_a_record_must_stay_off)
+{
+    expect_finding(restart_replaced_voter(false), "CommittedLost");
+}
+
+/* The third voter fails while the replacement is waiting for its record. The
+ * old machine then restores the quorum. */
+Test(members, old_machine_votes_until_its_replacement_is_recorded)
+{
+    struct sim *sim = begin(3, 1, 1);
+    unsigned leader = sim_leader(sim);
+    unsigned gone = scenario_other_server(sim, leader, 0);
+    unsigned lost = scenario_other_server(sim, leader, gone);
+    zxid_t record;
+
+    sim_crash(sim, gone);
+    scenario_run_ms(sim, 5000);
+    change(sim, 1, 2, 3);
+    scenario_run_ms(sim, 1000);
+    record = zab_members(scenario_zab(sim, leader)).zxid;
+    sim_disk_hold(sim, lost, true);
+    sim_arrive(sim, 4, gone);
+    scenario_run_ms(sim, 300);
+    cr_assert_gt(zab_members(scenario_zab(sim, leader)).zxid, record);
+    cr_assert_not(zab_peer_synced(scenario_zab(sim, leader), gone));
+    sim_crash(sim, lost);
+    sim_disk_hold(sim, lost, false);
+    scenario_run_ms(sim, 3000);
+    cr_assert_eq(sim_leader(sim), 0);
+    sim_crash(sim, 4);
+    sim_restart(sim, gone);
+    scenario_wait_serving(sim, gone);
+    scenario_connect(sim, 0, gone);
+    scenario_create_znodes(sim, 0, "/n", 3);
+    scenario_finish(sim);
 }
 
 /* It is switched on again, and takes the link of the machine in its place. The

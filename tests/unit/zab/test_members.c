@@ -153,6 +153,53 @@ Test(zab_members, a_blank_observer_waits_for_a_round)
     cr_assert_not_null(fixture_sent(&f, PEER_NEW_LEADER, 4));
 }
 
+/* The oracle does not apply during a membership change, so no record could be
+ * committed without the second voter. */
+Test(zab_members, the_second_of_two_voters_does_not_wait_for_a_record)
+{
+    struct store_members record = {Z(3, 5),
+                                   fixture_members(0, BIT(1) | BIT(2), 0)};
+    struct learner_history empty = {.whole = true};
+
+    fixture_init_leader(&f, 2, 0);
+    fixture_add_epoch(&f, 3, 5);
+    f.durable.members = &record;
+    f.durable.members_count = 1;
+    fixture_lead(&f, BIT(2));
+    blob_unref(record.payload);
+    fixture_oracle(&f, true);
+    peer_connect(&f, 2, false);
+    fixture_clear(&f);
+    peer_connect(&f, 2, true);
+    ask(2, 0, 0, 23);
+    peer_ack_epoch(&f, 2, &empty);
+    fixture_read_all(&f);
+    fixture_tick(&f, 2);
+    fixture_read_all(&f);
+    cr_assert_not_null(fixture_sent(&f, PEER_NEW_LEADER, 2));
+}
+
+/* The leader may have withdrawn the record, and must then write another one. */
+Test(zab_members, a_server_reports_joining_until_a_record_is_committed)
+{
+    uint64_t all = BIT(1) | BIT(2) | BIT(3);
+    struct store_members joint = {Z(3, 5), fixture_members(all, all, 0)};
+
+    fixture_init_leader(&f, 3, 0);
+    fixture_add_epoch(&f, 3, 5);
+    f.config.members_of_record = f.config.joins = true;
+    f.durable.members = &joint;
+    f.durable.members_count = 1;
+    fixture_start_leader(&f);
+    blob_unref(joint.payload);
+    fixture_link(&f, PEER_LINK_ELECTION, 2, true);
+    peer_vote(&f, 2, PEER_ESTABLISHED, 4, 2);
+    cr_assert(fixture_in_phase(&f, "connecting"));
+    fixture_link(&f, PEER_LINK_LEADER, 2, true);
+    cr_assert(
+        fixture_sent(&f, PEER_FOLLOWER_INFO, 2)->msg.follower_info.joining);
+}
+
 Test(zab_members, another_machine_under_a_members_number_has_no_vote)
 {
     struct member now[] = {{.id = 1, .weight = 1},
