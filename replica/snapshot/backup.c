@@ -192,8 +192,16 @@ void backup_tick(struct replica *r)
     for (size_t i = 0; i < BACKUPS_MAX; i++) {
         struct backup *backup = &r->backups[i];
 
-        if (backup->conn_id != 0 && (conn_find(r, backup->conn_id) == NULL ||
-                                     r->now_ms - backup->asked_ms > IDLE_MS)) {
+        if (backup->conn_id == 0) {
+            continue;
+        }
+        if (conn_find(r, backup->conn_id) == NULL) {
+            /* The result of a pending read is ignored once the backup is
+             * closed. */
+            forwarded_discard(r, backup->request);
+            close_backup(r, backup);
+        } else if (r->now_ms - backup->asked_ms > IDLE_MS &&
+                   forwarded_find(r, backup->request) == NULL) {
             close_backup(r, backup);
         }
     }

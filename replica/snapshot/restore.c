@@ -58,6 +58,18 @@ static void submit_staging_op(struct replica *r, enum store_op_type type,
     r->restore->seq = r->checkpoint.store_seq;
 }
 
+/* Rejects the request that is waiting for the disk, if there is one, because
+ * its result will be ignored. */
+static void reject_pending_request(struct replica *r)
+{
+    struct forwarded_request wait;
+
+    if (forwarded_take_request(r, r->restore->request, &wait)) {
+        replies_complete_rejection(r, r->restore->request, &wait,
+                                   &(struct barrier){.code = ZK_BAD_ARGUMENTS});
+    }
+}
+
 static enum zk_code begin_restore(struct replica *r, const struct conn *conn)
 {
     struct restore *restore = r->restore;
@@ -69,6 +81,7 @@ static enum zk_code begin_restore(struct replica *r, const struct conn *conn)
     if (status_disk_low(r)) {
         return ZK_QUOTA_EXCEEDED;
     }
+    reject_pending_request(r);
     if (restore->tree == NULL) {
         restore->tree = tree_create(bytes_load64(r->config.entropy));
     }
@@ -285,6 +298,7 @@ static enum frame_outcome commit_restore(struct replica *r, struct conn *conn,
  * snapshot. */
 static void abort_restore(struct replica *r)
 {
+    reject_pending_request(r);
     r->restore->conn_id = 0;
     tree_load_begin(r->restore->tree);
     buf_deinit(&r->restore->rest);

@@ -307,6 +307,30 @@ Test(replica_restore, one_client_at_a_time_and_the_next_when_it_is_gone)
     cr_assert_str_eq(answer(restore(ZK_RESTORE_BEGIN)), "");
 }
 
+/* A leftover entry would keep all later entries in the table, until a learner
+ * reaches globalOutstandingLimit and stops forwarding requests. */
+Test(replica_restore, an_abandoned_backup_leaves_no_pending_request)
+{
+    rig_send(&rig, client, backup(1));
+    rig_hang_up(&rig, client);
+    rig_tick(&rig, 0);
+    rig_pass(&rig, 2000);
+    cr_assert_eq(rig.replica->waits.entries.count, 0);
+}
+
+Test(replica_restore, an_aborted_restore_leaves_no_pending_request)
+{
+    struct test_client *other = rig_connect(&rig);
+
+    rig_send(&rig, client, restore(ZK_RESTORE_BEGIN));
+    rig_ask(&rig, client, restore(ZK_RESTORE_END));
+    rig_expect(client, "1 restore z2 -8\n2 restore z2 -8\n");
+    rig_send(&rig, client, restore(ZK_RESTORE_BEGIN));
+    rig_hang_up(&rig, client);
+    rig_ask(&rig, other, restore(ZK_RESTORE_BEGIN));
+    cr_assert_eq(rig.replica->waits.entries.count, 0);
+}
+
 Test(replica_restore, the_next_waits_while_one_takes_its_place)
 {
     struct test_client *first = client;
