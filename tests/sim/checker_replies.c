@@ -289,6 +289,25 @@ static enum zk_code fixed_error(const struct client *client,
     return ask->malformed ? ZK_MARSHALLING_ERROR : ZK_OK;
 }
 
+/* Returns true if a write or sync was answered in a state that includes a later
+ * write of the same connection, as it would be if it were resent too late. */
+static bool follows_later_write(struct client *client,
+                                const struct client_reply *reply)
+{
+    if (may_be_raised(client, reply)) {
+        return false;
+    }
+    for (uint32_t i = 1; i < client->asks_count; i++) {
+        const struct ask *later = ask_at(client, i);
+
+        if (later->committed != 0 && !later->doubtful &&
+            later->committed <= reply->zxid) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static const char *check_reply(struct clients *clients, struct client *client,
                                const struct ask *ask,
                                const struct client_reply *reply,
@@ -312,6 +331,9 @@ static const char *check_reply(struct clients *clients, struct client *client,
     }
     if (row->kind == ZK_OP_READ) {
         return check_read(clients, client, ask, reply);
+    }
+    if (follows_later_write(client, reply)) {
+        return "SessionOrder: handled after a later write";
     }
     if (request->op == ZK_OP_SYNC) {
         if (reply->code != ZK_OK ||
