@@ -1,6 +1,6 @@
 /* Preserves the writes and syncs that are in flight when a server loses its
  * leader, so that each write is applied exactly once and the client receives
- * the reply (docs/internals/zab.md#requests-in-flight).
+ * the reply (docs/internals/decisions.md#change-of-leader).
  *
  * Every transaction records the server and the request ID that it came from. A
  * server that has lost its leader therefore retains its pending requests, and
