@@ -1,4 +1,4 @@
-/* The C client of tests/interop/test_leader_changes.py, which describes the
+/* The C client of tests/interop/test_leader_faults.py, which describes the
  * arguments, the commands and the requests. The program uses libcorral, or
  * Apache's C client if APACHE_CLIENT is defined. */
 #include <pthread.h>
