@@ -135,9 +135,10 @@ class CorpusTest(unittest.TestCase):
         """Refreshes an empty corpus from a seed that reaches the states "a"
         and "b" at once, and whose shortened runs have the given result."""
         def simulate(program: Path, options: str) -> corpus.Result:
-            if options.endswith('--seconds %d' % corpus.SECONDS[0]):
+            share = int(options.split()[-1]) / corpus.SECONDS[0]
+            if share == 1:
                 return corpus.Result(0, '', {'a': 0, 'b': 0}, 1)
-            return short
+            return short._replace(cpu_seconds=share)
 
         with tempfile.TemporaryDirectory() as directory, \
                 mock.patch.object(corpus, 'simulate', simulate), \
@@ -148,12 +149,12 @@ class CorpusTest(unittest.TestCase):
             return status, corpus.read_corpus(path)
 
     def test_a_refresh_fails_if_a_shortened_run_fails(self) -> None:
-        self.assertEqual(self.refresh_with(corpus.Result(1, '', {}, .1)),
+        self.assertEqual(self.refresh_with(corpus.Result(1, '', {}, 0)),
                          (1, []))
 
     def test_a_refresh_records_what_a_shortened_run_reaches(self) -> None:
         self.assertEqual(
-            self.refresh_with(corpus.Result(0, '', {'a': 0}, .1)),
+            self.refresh_with(corpus.Result(0, '', {'a': 0}, 0)),
             (0, [corpus.Entry('--seed 1 --seconds 2', ['a']),
                  corpus.Entry('--seed 1 --seconds 40', ['b'])]))
 
