@@ -5,16 +5,19 @@ of the queue misses events."""
 
 import collections
 import contextlib
+import socket
 import struct
+from typing import Counter, Dict, Iterator, List, Set, Tuple
 
 from kazoo.security import make_acl, make_digest_acl
 
 from harness import claim_servers, named_tests
 from harness.checks import equal, wait_for
+from harness.kazoo_client import Kazoo
 from harness.proxy import Proxy
 from harness.recipe_agent import Agent
-from harness.recipe_servers import (OK, PATIENT_MS, TIMEOUT, agent, check,
-                                    children, on_each)
+from harness.recipe_servers import (OK, PATIENT_MS, TIMEOUT, Address, agent,
+                                    check, children, on_each)
 
 PING, REMOVE_WATCHES, ADD_WATCH, CHILDREN_PAGE = 11, 18, 106, 1001
 UNKNOWN_OPCODE = 999
@@ -27,15 +30,17 @@ class CountingProxy(Proxy):
     the notifications, or make addWatch an operation that the server does not
     know, as in ZooKeeper 3.5."""
 
-    def __init__(self, target):
-        self.requests = collections.Counter()
+    def __init__(self, target: Address) -> None:
+        self.requests: Counter[int] = collections.Counter()
         self.notifications = 0
         self.drops_notifications = self.rejects_add_watch = False
-        self.partial = {}  # the incomplete frame for each receiving socket
-        self.established = set()  # the sockets that have had their handshake
+        # The incomplete frame for each receiving socket.
+        self.partial: Dict[socket.socket, bytes] = {}
+        # The sockets that have received their handshake.
+        self.established: Set[socket.socket] = set()
         super().__init__(target)
 
-    def _pass(self, data, sink, way):
+    def _pass(self, data: bytes, sink: socket.socket, way: str) -> bool:
         data = self.partial.get(sink, b'') + data
         frames = []
         while len(data) >= 4:
@@ -49,7 +54,7 @@ class CountingProxy(Proxy):
         self.partial[sink] = data
         return super()._pass(b''.join(frames), sink, way)
 
-    def inspect(self, frame, way):
+    def inspect(self, frame: bytes, way: str) -> bytes:
         """Returns the bytes to forward in place of a frame."""
         xid, opcode = struct.unpack_from('>ii', frame, 4)
         if way == 'down' and xid == NOTIFICATION_XID:
@@ -66,22 +71,23 @@ class CountingProxy(Proxy):
 class Consumer:
     """A queue handle in a client that is connected through a proxy."""
 
-    def __init__(self, client, proxy, path):
+    def __init__(self, client: Agent, proxy: CountingProxy,
+                 path: str) -> None:
         self.client = client
         self.proxy = proxy
         self.queue = client.make('queue', path)
 
-    def put(self, data, priority=100):
+    def put(self, data: str, priority: int = 100) -> None:
         self.client.ok('put', self.queue, data, priority)
 
-    def take(self):
+    def take(self) -> Tuple[str, str]:
         """Returns the handle and the data of the next item."""
         call = self.client.start('take', self.queue, 20000)
         code, words = call.result()
         equal(code, OK, 'take')
         return call.name, words[0].partition('=')[2]
 
-    def consume(self, count=1):
+    def consume(self, count: int = 1) -> List[str]:
         """Takes and finishes items, and returns their data."""
         consumed = []
         for _ in range(count):
@@ -90,13 +96,13 @@ class Consumer:
             consumed.append(data)
         return consumed
 
-    def subscribe(self):
+    def subscribe(self) -> None:
         """Consumes two items. The second take adds the persistent watch."""
         before = self.proxy.requests[ADD_WATCH]
         self.consume(2)
         equal(self.proxy.requests[ADD_WATCH], before + 1, 'addWatch requests')
 
-    def traffic(self):
+    def traffic(self) -> Counter[str]:
         """Returns the requests, notifications and received bytes so far. Makes
         a round trip first, so that no notification is still in transit."""
         self.client.ok('count', self.queue)
@@ -106,7 +112,8 @@ class Consumer:
 
 
 @contextlib.contextmanager
-def consumer(address, path, chroot=''):
+def consumer(address: Address, path: str,
+             chroot: str = '') -> Iterator[Consumer]:
     proxy = CountingProxy(address)
     try:
         with Agent(proxy.hosts + chroot, PATIENT_MS) as client:
@@ -115,18 +122,20 @@ def consumer(address, path, chroot=''):
         proxy.close()
 
 
-def fill(address, path, count, prefix='item'):
+def fill(address: Address, path: str, count: int,
+         prefix: str = 'item') -> None:
     with agent(address) as producer:
         equal(producer.ok('put-many', producer.make('queue', path), prefix,
                           count, 100), ['0'])
 
 
-def items(first, end):
+def items(first: int, end: int) -> List[str]:
     return ['item%d' % number for number in range(first, end)]
 
 
 @on_each
-def test_cost_of_a_cycle_does_not_depend_on_the_length(address, zk, path):
+def test_cost_of_a_cycle_does_not_depend_on_the_length(
+        address: Address, zk: Kazoo, path: str) -> None:
     cycles = 20
     for length in LONG, 20 * LONG:
         queue = '%s/%d' % (path, length)
@@ -141,13 +150,14 @@ def test_cost_of_a_cycle_does_not_depend_on_the_length(address, zk, path):
                       if number % 2 else ['new'])
             cost = c.traffic() - before
         # traffic() itself sends one request.
-        check(cost['requests'] <= 7 * cycles + 1, cost)
-        check(cost['notifications'] <= 3 * cycles, cost)
-        check(cost['bytes'] <= 1200 * cycles, cost)
+        check(cost['requests'] <= 7 * cycles + 1, str(cost))
+        check(cost['notifications'] <= 3 * cycles, str(cost))
+        check(cost['bytes'] <= 1200 * cycles, str(cost))
 
 
 @on_each
-def test_no_watch_for_one_take_or_a_short_queue(address, zk, path):
+def test_no_watch_for_one_take_or_a_short_queue(
+        address: Address, zk: Kazoo, path: str) -> None:
     for length, takes in (LONG, 1), (20, 20):
         queue = '%s/%d' % (path, length)
         fill(address, queue, length)
@@ -157,7 +167,8 @@ def test_no_watch_for_one_take_or_a_short_queue(address, zk, path):
 
 
 @on_each
-def test_view_follows_kazoo_inside_a_chroot(address, zk, path):
+def test_view_follows_kazoo_inside_a_chroot(
+        address: Address, zk: Kazoo, path: str) -> None:
     fill(address, path + '/queue', LONG)
     entries = path + '/queue/entries'
     theirs = zk.LockingQueue(path + '/queue')
@@ -178,7 +189,8 @@ def test_view_follows_kazoo_inside_a_chroot(address, zk, path):
 
 
 @on_each
-def test_item_put_while_disconnected_comes_first(address, zk, path):
+def test_item_put_while_disconnected_comes_first(
+        address: Address, zk: Kazoo, path: str) -> None:
     fill(address, path, LONG)
     with consumer(address, path) as c:
         c.subscribe()
@@ -192,7 +204,8 @@ def test_item_put_while_disconnected_comes_first(address, zk, path):
 
 
 @on_each
-def test_missed_events_are_detected(address, zk, path):
+def test_missed_events_are_detected(
+        address: Address, zk: Kazoo, path: str) -> None:
     """One creation and one deletion leave the number of entries unchanged."""
     fill(address, path, LONG)
     with consumer(address, path) as c:
@@ -207,7 +220,8 @@ def test_missed_events_are_detected(address, zk, path):
 
 
 @on_each
-def test_acls_are_enforced_as_in_a_listing(address, zk, path):
+def test_acls_are_enforced_as_in_a_listing(
+        address: Address, zk: Kazoo, path: str) -> None:
     fill(address, path, LONG)
     everyone = [make_acl('world', 'anyone', all=True)]
     unreadable = [make_acl('world', 'anyone', admin=True),
@@ -225,9 +239,10 @@ def test_acls_are_enforced_as_in_a_listing(address, zk, path):
 
 
 @on_each
-def test_queue_is_deleted_and_created_again(address, zk, path):
+def test_queue_is_deleted_and_created_again(
+        address: Address, zk: Kazoo, path: str) -> None:
     """The new znode reaches the cversion that the consumer expects."""
-    def delete_entries():
+    def delete_entries() -> None:
         with zk.transaction() as transaction:
             for name in children(zk, path + '/entries'):
                 transaction.delete(path + '/entries/' + name)
@@ -251,7 +266,8 @@ def test_queue_is_deleted_and_created_again(address, zk, path):
 
 
 @on_each
-def test_consumer_that_stops_taking_unsubscribes(address, zk, path):
+def test_consumer_that_stops_taking_unsubscribes(
+        address: Address, zk: Kazoo, path: str) -> None:
     fill(address, path, LONG)
     with consumer(address, path) as c:
         c.subscribe()
@@ -271,7 +287,8 @@ def test_consumer_that_stops_taking_unsubscribes(address, zk, path):
 
 
 @on_each
-def test_idle_consumers_are_not_all_notified(address, zk, path):
+def test_idle_consumers_are_not_all_notified(
+        address: Address, zk: Kazoo, path: str) -> None:
     """Every consumer is subscribed until it finds all items locked."""
     count, new_items = 10, 3
     fill(address, path, LONG)
@@ -292,22 +309,23 @@ def test_idle_consumers_are_not_all_notified(address, zk, path):
             wait_for(lambda: sum(not take.pending() for take in takes)
                      == number, 'a take to complete')
         after = sum(c.traffic()['notifications'] for c in consumers)
-        check(after - before <= 4 * new_items, after - before)
+        check(after - before <= 4 * new_items, str(after - before))
         for c in consumers:
             c.client.kill()
 
 
 @on_each
-def test_server_without_persistent_watches(address, zk, path):
+def test_server_without_persistent_watches(
+        address: Address, zk: Kazoo, path: str) -> None:
     fill(address, path, LONG)
     with consumer(address, path) as c:
         c.proxy.rejects_add_watch = True
         equal(c.consume(20), items(0, 20))
         # The attempts back off if the rejection is lost with the connection.
-        check(1 <= c.proxy.requests[ADD_WATCH] <= 3, c.proxy.requests)
+        check(1 <= c.proxy.requests[ADD_WATCH] <= 3, str(c.proxy.requests))
 
 
-def test_listing_that_exceeds_the_reply_size():
+def test_listing_that_exceeds_the_reply_size() -> None:
     length, path = 6000, '/queue'
     with claim_servers.Server('corral', ['replySizeMax=65536',
                                          'jute.maxbuffer=32768']) as server:
@@ -316,7 +334,7 @@ def test_listing_that_exceeds_the_reply_size():
             c.put('urgent', 1)
             equal(c.consume(2), ['urgent', 'item0'])
             pages = c.proxy.requests[CHILDREN_PAGE]
-            check(pages >= 6, pages)
+            check(pages >= 6, str(pages))
             c.put('urgent', 1)
             equal(c.consume(3), ['urgent'] + items(1, 3))
             equal(c.proxy.requests[CHILDREN_PAGE], pages, 'pages')
