@@ -11,6 +11,7 @@ release. That server has no clients, but leads in turn."""
 
 import contextlib
 import os
+import signal
 from typing import Callable, List
 
 from harness import named_tests, zkwire
@@ -80,10 +81,10 @@ def move_leadership(e: Ensemble, target: Member) -> None:
     e.wait_serving()
 
 
-def stop_leader(e: Ensemble, stop: Callable[[Member], object]) -> None:
+def stop_leader(e: Ensemble, number: int) -> None:
     leader = e.leader()
     write_during([member for member in e.servers if member is not leader],
-                 lambda: (stop(leader), e.leader()))
+                 lambda: (leader.signal(number), e.leader()))
     leader.start().wait_serving()
 
 
@@ -95,12 +96,12 @@ def test_writers_survive_leader_changes() -> None:
         for target in e.voters:
             if target is not e.leader():
                 write_during(e.servers, lambda: move_leadership(e, target))
-        for stop in Member.stop, Member.kill:
-            stop_leader(e, stop)
+        for number in signal.SIGTERM, signal.SIGKILL:
+            stop_leader(e, number)
             if RELEASED:
                 if e.leader() is not e.servers[0]:
                     move_leadership(e, e.servers[0])
-                stop_leader(e, stop)
+                stop_leader(e, number)
 
 
 if __name__ == '__main__':
