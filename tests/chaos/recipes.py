@@ -34,6 +34,7 @@ BUGS = [
     ('lock', 'ignore-lost', 'holds on after LOST'),
     ('lock', 'timeout-holds', 'takes the end of its wait for the lock'),
     ('lock', 'orphan', 'forgets a node whose create was not answered'),
+    ('lock', 'false-handover', 'hands over a lock that it does not hold'),
     ('rwlock', 'ignore-lost', 'holds on after LOST'),
     ('rwlock', 'write-as-read', 'writes with a read lock'),
     ('semaphore', 'ignore-lost', 'holds on after LOST'),
@@ -185,6 +186,8 @@ def bugs(rig, options):
     for recipe, bug, what in GUARD_BUGS if options.guard else BUGS:
         if options.recipe not in ('all', recipe):
             continue
+        if bug == 'false-handover' and options.kind == 'apache':
+            continue  # Before ZooKeeper 3.9, a handover has no effect.
         options.bug = bug
         began, totals, found = time.monotonic(), Totals(), None
         asked, options.recipe = options.recipe, recipe

@@ -5,44 +5,48 @@ clients are enough."""
 
 import ctypes
 import re
+import socket
+from typing import List, Set
 
 from kazoo.security import make_acl
 
-from harness import libcorral, named_tests
+from harness import libcorral, named_tests, recipe_agent
 from harness.checks import equal, wait_for
 from harness.claim_agent import Agent
-from harness.claim_servers import PATIENT_MS, Contest, each_server
+from harness.claim_servers import PATIENT_MS, Contest, Server, each_server
+from harness.kazoo_client import Kazoo
 from harness.padding import PADDING, pad
 from harness.proxy import Proxy
-from harness.recipe_servers import OK, agent, children, on_each, proxied
+from harness.recipe_servers import (OK, Address, agent, children, on_each,
+                                    proxied)
 
 
-def contenders(s, path):
+def contenders(s: Server, path: str) -> Set[str]:
     return {name for name in s.children(path) if not name.startswith('pad')}
 
 
-def settle(client):
+def settle(client: Agent) -> None:
     """Waits until the client has handled the events that it is owed. Listing
     a wait queue takes four round trips."""
     client.ask('line /missing')
 
 
-def enqueue(client, name, path, kind='lock'):
+def enqueue(client: Agent, name: str, path: str, kind: str = 'lock') -> str:
     """Returns the name of the new contender's znode."""
     client.new(name, kind, path)
     client.acquire(name)
-    node = client.node(name)
+    node: str = client.node(name)
     settle(client)
     return node
 
 
-def check_waiting(client, name):
+def check_waiting(client: Agent, name: str) -> None:
     settle(client)
     equal(client.held(name)[0], False, name + ' holds the lock')
 
 
 @each_server
-def test_a_waiter_that_leaves_does_not_hand_over(s):
+def test_a_waiter_that_leaves_does_not_hand_over(s: Server) -> None:
     path = pad(s.zk, s.path())
     with s.agent() as a:
         nodes = {name: enqueue(a, name, path) for name in 'hxyzw'}
@@ -63,7 +67,7 @@ def test_a_waiter_that_leaves_does_not_hand_over(s):
 
 
 @each_server
-def test_a_reader_does_not_hand_over(s):
+def test_a_reader_does_not_hand_over(s: Server) -> None:
     path = pad(s.zk, s.path())
     with s.agent() as a:
         for name in ('r1', 'r2'):
@@ -77,7 +81,7 @@ def test_a_reader_does_not_hand_over(s):
 
 
 @each_server
-def test_a_holder_that_may_not_write_still_releases(s):
+def test_a_holder_that_may_not_write_still_releases(s: Server) -> None:
     path = pad(s.zk, s.path())
     with s.agent() as a:
         node = enqueue(a, 'h', path)
@@ -89,7 +93,7 @@ def test_a_holder_that_may_not_write_still_releases(s):
 
 
 @each_server
-def test_a_shared_name_that_is_taken(s):
+def test_a_shared_name_that_is_taken(s: Server) -> None:
     path = pad(s.zk, s.path())
     with s.agent() as a:
         enqueue(a, 'h', path)
@@ -102,7 +106,7 @@ def test_a_shared_name_that_is_taken(s):
 
 
 @each_server
-def test_locks_and_kazoo_exclude_one_another(s):
+def test_locks_and_kazoo_exclude_one_another(s: Server) -> None:
     contest = Contest(s)
     pad(s.zk, contest.path)
     contest.run([('write', 'kazoo')] * 3 + [('read', 'kazoo')] * 2,
@@ -110,7 +114,7 @@ def test_locks_and_kazoo_exclude_one_another(s):
 
 
 @each_server
-def test_semaphores_and_kazoo(s):
+def test_semaphores_and_kazoo(s: Server) -> None:
     contest = Contest(s, leases=2)
     pad(s.zk, contest.path + '-__lock__')
     contest.run([('semaphore', 'kazoo')] * 4,
@@ -119,7 +123,7 @@ def test_semaphores_and_kazoo(s):
 
 
 @each_server
-def test_a_lost_create_reply_leaves_no_orphan(s):
+def test_a_lost_create_reply_leaves_no_orphan(s: Server) -> None:
     """The search for the orphan must spare the znodes with the same shared ID
     that another handle and another session create in the meantime."""
     path = pad(s.zk, s.path())
@@ -148,7 +152,7 @@ def test_a_lost_create_reply_leaves_no_orphan(s):
 
 
 @each_server
-def test_a_lost_create_reply_spares_an_earlier_handle(s):
+def test_a_lost_create_reply_spares_an_earlier_handle(s: Server) -> None:
     """The other handle's znode is created between this handle's stat request
     and its create request, whose reply is lost."""
     path = pad(s.zk, s.path())
@@ -171,13 +175,14 @@ def test_a_lost_create_reply_spares_an_earlier_handle(s):
     proxy.close()
 
 
-def wait_for_events(client, group, events):
+def wait_for_events(client: recipe_agent.Agent, group: str,
+                    events: List[List[str]]) -> None:
     client.wait_for(lambda: all(event in client.told(group)
                                 for event in events), repr(events))
 
 
 @on_each
-def test_large_group(address, zk, path):
+def test_large_group(address: Address, zk: Kazoo, path: str) -> None:
     pad(zk, path)
     with proxied(address) as (a, proxy):
         group = a.make('group', path)
@@ -204,7 +209,8 @@ def test_large_group(address, zk, path):
 
 
 @on_each
-def test_large_group_is_deleted_and_created_again(address, zk, path):
+def test_large_group_is_deleted_and_created_again(
+        address: Address, zk: Kazoo, path: str) -> None:
     pad(zk, path)
     with agent(address) as a:
         group = a.make('group', path)
@@ -217,8 +223,8 @@ def test_large_group_is_deleted_and_created_again(address, zk, path):
 
 
 @on_each
-def test_large_job_rebalances(address, zk, path):
-    def wait_for_partitions(count):
+def test_large_job_rebalances(address: Address, zk: Kazoo, path: str) -> None:
+    def wait_for_partitions(count: int) -> None:
         wait_for(lambda: len(children(zk, path + '/shares')) == count,
                  '%d partitions' % count)
 
@@ -241,18 +247,19 @@ class LateMember(Proxy):
     """Adds a member to a barrier just before the reply to the client's multi
     arrives. The new member never admits the others."""
 
-    def __init__(self, address, zk, path):
+    def __init__(self, address: Address, zk: Kazoo, path: str) -> None:
         self.zk, self.path = zk, path
         super().__init__(address)
 
-    def _pass(self, data, sink, way):
+    def _pass(self, data: bytes, sink: socket.socket, way: str) -> bool:
         if way == 'down' and len(children(self.zk, self.path)) == 1:
             self.zk.create(self.path + '/late')
         return super()._pass(data, sink, way)
 
 
 @on_each
-def test_barrier_opens_if_the_last_member_stalls(address, zk, path):
+def test_barrier_opens_if_the_last_member_stalls(
+        address: Address, zk: Kazoo, path: str) -> None:
     proxy = LateMember(address, zk, path)
     with agent(proxy.address) as a:
         a.ok('enter', a.make('double', path, 2), -1)

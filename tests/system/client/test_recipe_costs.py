@@ -237,7 +237,7 @@ def test_group_change() -> None:
 def test_partition_membership_change() -> None:
     def scenario(run: Run, count: int) -> Cost:
         def join_and_leave() -> None:
-            node = run.server.zk.create(members + '/new__lock__', sequence=True)
+            node = run.server.zk.create(members + '/n__lock__', sequence=True)
             run.settle()
             run.server.zk.delete(node)
 
