@@ -571,10 +571,10 @@ enum corral_members_action {
     CORRAL_MEMBERS_REPLACE, /* give existing server IDs to new machines */
 };
 
-/* Like corral_reconfig(), but supports more actions, and requires a Corral
- * server and superuser credentials. `servers` is a comma-separated list. It
- * contains zoo.cfg server lines for ADD and REPLACE, and server IDs for other
- * actions. ADD can also update the line of an existing server. */
+/* Like corral_reconfig(), and with the same result, but supports more actions.
+ * Requires a Corral server and superuser credentials. `servers` is a
+ * comma-separated list of zoo.cfg server lines for ADD and REPLACE, and of
+ * server IDs otherwise. ADD can also update the line of an existing server. */
 CORRAL_API int corral_change_members(struct corral *client,
                                      enum corral_members_action action,
                                      const char *servers, corral_done_fn *done,

@@ -505,6 +505,10 @@ CORRAL_API int corral_counter_add_wait(struct corral *client, const char *path,
  * clients create during the call. The deletion is not atomic, so part of the
  * subtree may remain after an error. It continues after a connection loss.
  *
+ * If the call finds that the znode has been deleted and created again, the call
+ * succeeds and leaves the new subtree in place. Deletes are not conditional, so
+ * a new znode can still be deleted if the call had already listed that path.
+ *
  * The result's `number` is the count of deleted znodes, excluding those for
  * which the reply was lost. After an error, the result's `path` is the znode at
  * which the first error occurred. Errors include:

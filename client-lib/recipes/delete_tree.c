@@ -4,7 +4,11 @@
  *
  * After a transient error, the deletion pauses until a sync request succeeds,
  * and then repeats the failed requests. The sync waits for a connection, and
- * ensures that the listing does not come from a server that is lagging. */
+ * ensures that the listing does not come from a server that is lagging.
+ *
+ * After each sync, the deletion checks that the root is still the same znode.
+ * Otherwise, another pass or a repeated request would delete a subtree that
+ * another client has created at the same path. */
 #include "client-lib/recipes/delete_tree.h"
 
 #include <stdio.h>
@@ -33,7 +37,7 @@ struct deletion {
 
     struct walk walk;
     bool listing; /* the walk has not finished */
-    bool syncing; /* the deletion is paused until the sync completes */
+    bool syncing; /* the deletion is paused for a sync and an exists */
     bool stopped; /* no further requests may be sent */
     int passes, pauses;
     size_t listed; /* the number of znodes that this pass has listed */
@@ -46,6 +50,8 @@ struct deletion {
     size_t outstanding; /* the number of delete requests without a reply */
     bool must_resend;   /* a delete request failed with a transient error */
     bool root_not_empty;
+    bool root_found;
+    int64_t root_czxid; /* identifies the root once root_found is true */
 
     /* These fields describe the first permanent error. */
     int code;
@@ -66,11 +72,16 @@ static void record_error(struct deletion *job, int code, const char *path)
     }
 }
 
+static void stop_deletion(struct deletion *job)
+{
+    job->stopped = true;
+    walk_stop(&job->walk);
+}
+
 static void stop_with_error(struct deletion *job, int code, const char *path)
 {
     record_error(job, code, path);
-    job->stopped = true;
-    walk_stop(&job->walk);
+    stop_deletion(job);
 }
 
 static void report_progress(struct deletion *job)
@@ -88,17 +99,18 @@ static int send_sync(void *arg, corral_done_fn *done, void *done_arg)
     return corral_sync(job->client, job->path, done, done_arg);
 }
 
-/* Continues the pass. Replies arrive in order, so all earlier requests have
- * completed. Other errors than those checked here, such as NO_AUTH, are left
- * for the listing to report. */
-static void on_synced(void *arg, const struct corral_result *result)
+static int send_exists(void *arg, corral_done_fn *done, void *done_arg)
 {
-    struct deletion *job = arg;
+    const struct deletion *job = arg;
 
+    return corral_exists(job->client, job->path, NULL, done, done_arg);
+}
+
+/* Continues or finishes the pass. Replies arrive in order, so all earlier
+ * requests have completed. */
+static void resume_deletion(struct deletion *job)
+{
     job->syncing = false;
-    if (recipe_may_retry(result->code) || recipe_session_ended(result->code)) {
-        stop_with_error(job, result->code, job->path);
-    }
     if (job->must_resend) {
         job->unsent = job->unanswered;
         job->must_resend = false;
@@ -107,6 +119,39 @@ static void on_synced(void *arg, const struct corral_result *result)
         walk_resume(&job->walk);
     } else {
         send_deletes(job);
+    }
+}
+
+/* Records the identity of the root, or stops with success if the root that was
+ * recorded has been deleted. */
+static void on_root_checked(void *arg, const struct corral_result *result)
+{
+    struct deletion *job = arg;
+
+    if (result->code == CORRAL_NO_NODE && job->root_found) {
+        stop_deletion(job);
+    } else if (result->code != CORRAL_OK) {
+        stop_with_error(job, result->code, job->path);
+    } else if (!job->root_found) {
+        job->root_found = true;
+        job->root_czxid = result->stat->czxid;
+    } else if (result->stat->czxid != job->root_czxid) {
+        stop_deletion(job);
+    }
+    resume_deletion(job);
+}
+
+/* Leaves errors such as NO_AUTH for the exists request to report. */
+static void on_synced(void *arg, const struct corral_result *result)
+{
+    struct deletion *job = arg;
+
+    if (recipe_may_retry(result->code) || recipe_session_ended(result->code)) {
+        stop_with_error(job, result->code, job->path);
+        resume_deletion(job);
+    } else {
+        retry_until_session_lost(job->client, send_exists, on_root_checked,
+                                 job);
     }
 }
 
@@ -230,7 +275,7 @@ static void complete_deletion(struct deletion *job)
 
 static void finish_pass(struct deletion *job)
 {
-    if (job->root_not_empty && job->code == CORRAL_OK) {
+    if (job->root_not_empty && !job->stopped && job->code == CORRAL_OK) {
         if (job->passes < PASSES_MAX) {
             start_pass(job);
             return;
@@ -312,6 +357,18 @@ static void send_deletes(struct deletion *job)
 
 /* ---- starting ------------------------------------------------------------ */
 
+int delete_tree_check_path(const struct corral *client, const char *path)
+{
+    /* Servers refuse to delete these two znodes, but only after the descendants
+     * have been deleted, which include the quotas and subtree ACLs. */
+    if (strcmp(path, "/") == 0 ||
+        (strcmp(path, "/zookeeper") == 0 && !client_has_chroot(client))) {
+        return reason_bad_arguments(
+            "%s cannot be deleted (specify a subtree, such as /app)", path);
+    }
+    return CORRAL_OK;
+}
+
 int delete_tree_start(struct corral *client, const char *path,
                       delete_tree_progress_fn *progress, corral_done_fn *done,
                       void *arg)
@@ -319,15 +376,11 @@ int delete_tree_start(struct corral *client, const char *path,
     struct deletion *job;
     int code = recipe_check_client_path(client, path);
 
+    if (code == CORRAL_OK) {
+        code = delete_tree_check_path(client, path);
+    }
     if (code != CORRAL_OK) {
         return code;
-    }
-    /* Servers refuse to delete these two znodes, but only after the descendants
-     * have been deleted, which include the quotas and subtree ACLs. */
-    if (strcmp(path, "/") == 0 ||
-        (strcmp(path, "/zookeeper") == 0 && !client_has_chroot(client))) {
-        return reason_bad_arguments(
-            "%s cannot be deleted (specify a subtree, such as /app)", path);
     }
     job = MEM_NEW(struct deletion);
     job->client = client;

@@ -1,9 +1,13 @@
-/* A variant of corral_delete_tree() that reports its progress and can be
- * interrupted, for the `corral deleteall` command. */
+/* The parts of corral_delete_tree() that `corral deleteall` and the HTTP API
+ * use. */
 #ifndef CORRAL_RECIPES_DELETE_TREE_H
 #define CORRAL_RECIPES_DELETE_TREE_H
 
 #include <corral/corral.h>
+
+/* Returns BAD_ARGUMENTS and sets corral_reason() if path is the root of a
+ * subtree that must not be deleted. */
+int delete_tree_check_path(const struct corral *client, const char *path);
 
 /* Receives the number of znodes that have been deleted so far, and the expected
  * total, which is 0 until the subtree has been listed. If the function returns

@@ -7,6 +7,7 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "client-lib/admin/export_json.h"
+#include "client-lib/recipes/delete_tree.h"
 #include "client-lib/walk.h"
 #include "http/gateway/gateway_internal.h"
 
@@ -318,7 +319,11 @@ static void on_deleted(void *arg, const struct corral_result *result)
 
 /* Deletes the collected paths from last to first, and finishes the call when
  * none remain. The server executes requests in order, so children are deleted
- * before their parents. */
+ * before their parents.
+ *
+ * corral_delete_tree() is not used, because it can neither pause for a slow
+ * HTTP client nor limit the memory of the paths, and because this call must
+ * stop at the first error. */
 static void delete_next_batch(struct subtree *job)
 {
     struct buf *paths = &job->to_delete;
@@ -423,8 +428,8 @@ void api_export_get(struct call *call)
 
 void api_tree_delete(struct call *call)
 {
-    if (strcmp(call->path, "/") == 0) {
-        call_refuse(call, 400, "BAD_ARGUMENTS", "cannot delete the root znode");
+    if (delete_tree_check_path(call->client, call->path) != CORRAL_OK) {
+        call_refuse(call, 400, "BAD_ARGUMENTS", corral_reason());
     } else {
         start_job(call, DELETE, INT64_MAX, NULL);
     }

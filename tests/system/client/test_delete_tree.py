@@ -131,6 +131,40 @@ def test_concurrent_changes(s: Server) -> None:
     assert not changes and not s.zk.exists(top)
 
 
+def replace_tree(s: Server, top: str, names: List[str]) -> None:
+    s.zk.delete(top, recursive=True)
+    for path in [top] + [top + '/' + name for name in names]:
+        s.zk.create(path)
+
+
+@each_server_if_long
+def test_a_tree_that_was_created_again_is_kept(s: Server) -> None:
+    """Another client replaces the tree before the root is deleted."""
+    top = create_tree(s, [])
+    changes = [lambda: replace_tree(s, top, ['new'])]
+    proxy = Interfering(s, top, lambda: changes and changes.pop()())
+    with contextlib.closing(proxy), Client(proxy.hosts) as client:
+        equal(delete_tree(client, top), (OK, 0, None))
+    equal(s.children(top), ['new'])
+
+
+@each_server_if_long
+def test_deletes_are_not_resent_to_a_new_tree(s: Server) -> None:
+    """The tree is replaced while the deletes are lost with a connection."""
+    top = create_tree(s, branches(2))
+
+    def replace_and_disconnect() -> None:
+        if proxy.cuts == 0:
+            replace_tree(s, top, branches(2))
+            proxy.cut_after(0, 'up')
+
+    proxy = Interfering(s, top + '/1/b', replace_and_disconnect)
+    with contextlib.closing(proxy), Client(proxy.hosts) as client:
+        equal(delete_tree(client, top)[0], OK)
+    assert proxy.cuts > 0
+    equal([len(s.children(top + name)) for name in ('', '/0', '/1')], [2] * 3)
+
+
 @each_server_if_long
 def test_a_writer_that_never_stops(s: Server) -> None:
     top = create_tree(s, [])

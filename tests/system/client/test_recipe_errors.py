@@ -204,6 +204,8 @@ RECIPES = {
                         partition),
     'counter': Recipe('counter', direct('counter_add_wait', 0, 1, None),
                       'counter PATH 1', True),
+    'delete': Recipe('delete', direct('delete_tree_wait', None),
+                     'deleteall PATH', False),
     'cache': Recipe('cache', cache, '', False)}
 WAITING = {name: row for name, row in RECIPES.items() if row.block}
 STATUS = {NO_AUTH: (6, 'permission denied'), QUOTA: (9, 'quota|disk'),

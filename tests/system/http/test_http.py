@@ -260,6 +260,15 @@ def test_subtrees() -> None:
     equal(web('HEAD', '/v1/node/big').status, 404)
 
 
+def test_deleting_the_system_subtree_keeps_the_quotas() -> None:
+    cli('create', '/limited')
+    cli('quota', 'set', '-N', '9', '/limited')
+    for path in '', 'zookeeper':
+        reply = web('DELETE', '/v1/tree/' + path)
+        assert '/limited' in cli('quota', 'list'), path
+        equal(reply.status, 400, path)
+
+
 def test_an_export_of_long_nodes_to_a_slow_client() -> None:
     equal(web('POST', '/v1/node/long').status, 201)
     for n in range(8):
