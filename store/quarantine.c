@@ -302,7 +302,12 @@ int store_quarantine(struct store *store)
     }
     quarantine_dir_path(fs->data_dir, number, path);
     log_begin(&line, LOG_WARN, "damage_set_aside");
-    log_text(&line, "reason", fs->failure);
+    /* The flag does not record a cause, so do not report corruption. */
+    log_text(&line, "reason",
+             (store->state.flags & STATE_QUARANTINING) != 0
+                 ? "an earlier run marked the data as corrupt, or as obsolete "
+                   "if that run logged the event replaced"
+                 : fs->failure);
     log_text(&line, "kept", path);
     log_end(&line);
     fs->err = 0;

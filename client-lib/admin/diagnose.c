@@ -426,9 +426,10 @@ static void diagnose_warning(struct server_state *state)
         advice = "renew the certificate (the server reloads it automatically); "
                  "see docs/operate/security.md, \"Renewing a certificate\"";
     } else if (state->damaged > 0) {
-        (void)snprintf(state->warning, sizeof(state->warning),
-                       "corrupt data was quarantined in damaged.%lld",
-                       (long long)state->damaged);
+        (void)snprintf(
+            state->warning, sizeof(state->warning),
+            "corrupt or obsolete data was quarantined in damaged.%lld",
+            (long long)state->damaged);
         advice = "unless the log contains event=replaced, check the disk for "
                  "errors (smartctl, dmesg); then delete that directory from "
                  "dataDir and dataLogDir";

@@ -52,6 +52,7 @@ def rejoin(server: Member) -> None:
     assert 'event=replaced ' in server.log_text()
     server.start().wait_serving()
     equal(server.mode(), 'observer')
+    assert 'corruption in' not in server.log_text()
     assert glob.glob(os.path.join(server.data_dir, 'damaged.1', 'log.*'))
 
 

@@ -138,7 +138,7 @@ Test(server_state, a_server_that_waits_says_why_and_what_helps)
     cr_expect_not_null(strstr(states[0].advice, "start the missing servers"));
     cr_expect_str_eq(states[1].problem, "");
     cr_expect_str_eq(states[1].warning,
-                     "corrupt data was quarantined in damaged.2");
+                     "corrupt or obsolete data was quarantined in damaged.2");
     cr_expect_str_eq(states[2].warning, "TLS certificate expires in 13 days");
     cr_expect_not_null(states[2].advice);
 }
