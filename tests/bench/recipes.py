@@ -16,6 +16,9 @@ queue       Cycles per second while SIZE items of 100 bytes are waiting. One
             Curator uses DistributedQueue with a lock path and synchronous
             puts, and kazoo uses LockingQueue, so every client would redeliver
             the item of a crashed consumer. Every item must be taken once.
+            libcorral lists the items in each of the first two cycles of a
+            handle. The rate includes neither, and the column "First operation"
+            shows the duration of the first.
 membership  Cycles per second in a group of SIZE members, which share a
             session. A second session joins and leaves, and waits each time
             until an observer with a third session has seen the change. Curator

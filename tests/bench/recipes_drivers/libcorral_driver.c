@@ -16,8 +16,7 @@ enum {
     SESSION_TIMEOUT_MS = 30000,
     ITEM_SIZE = 100,
     PRIORITY = 100,
-    PATH_SIZE = 128,
-    NO_LIMIT = -1
+    PATH_SIZE = 128
 };
 
 /* The state of one command, which all of its threads share. */
@@ -168,7 +167,7 @@ static void *contend(void *arg)
     must(corral_claim_create(worker->session, run->path, NULL, &lock),
          "create a lock");
     while (!run->stopped) {
-        must(corral_claim_acquire_wait(lock, NO_LIMIT), "acquire");
+        must(corral_claim_acquire_wait(lock, CORRAL_WAIT_FOREVER), "acquire");
         verify(++run->holders == 1, "two contenders hold the lock");
         if (!run->stopped) {
             count_operation(run);
@@ -216,7 +215,7 @@ static void run_queue(struct run *run)
 
         format_item(text, run->first_item + run->total + run->size);
         must(corral_queue_put_wait(queue, text, ITEM_SIZE, PRIORITY), "put");
-        must(corral_queue_take_wait(queue, NO_LIMIT, &item), "take");
+        must(corral_queue_take_wait(queue, CORRAL_WAIT_FOREVER, &item), "take");
         data = corral_item_data(item, &len);
         format_item(text, run->first_item + run->total);
         verify(len == ITEM_SIZE && memcmp(data, text, len) == 0,
@@ -259,7 +258,7 @@ static struct corral_member *join(struct corral *session, const char *path,
     must(corral_member_join(session, path, name, name, strlen(name), NULL, NULL,
                             &member),
          "join");
-    must(corral_member_wait(member, NO_LIMIT), "join");
+    must(corral_member_wait(member, CORRAL_WAIT_FOREVER), "join");
     return member;
 }
 
@@ -316,14 +315,16 @@ static void *pass_barriers(void *arg)
                                           &barrier),
              "create a barrier");
         run->entering++;
-        must(corral_double_barrier_enter_wait(barrier, NO_LIMIT), "enter");
+        must(corral_double_barrier_enter_wait(barrier, CORRAL_WAIT_FOREVER),
+             "enter");
         verify(run->entering >= round * run->size, "a member entered early");
         if (worker->index == 0) {
             count_operation(run);
         }
         pthread_barrier_wait(&run->all_inside);
         run->leaving++;
-        must(corral_double_barrier_leave_wait(barrier, NO_LIMIT), "leave");
+        must(corral_double_barrier_leave_wait(barrier, CORRAL_WAIT_FOREVER),
+             "leave");
         verify(run->leaving >= round * run->size, "a member left early");
         corral_double_barrier_destroy(barrier);
     }
