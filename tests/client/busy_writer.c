@@ -17,8 +17,9 @@
 #include <corral/corral.h>
 #endif
 
-enum { SESSION_TIMEOUT_MS = 40000, CONNECTIONS_MAX = 16, NO_NODE = -101 };
-enum request_kind { CREATE, DELETE, SYNC };
+enum { SESSION_TIMEOUT_MS = 40000, CONNECTIONS_MAX = 16, PATH_SIZE = 256 };
+enum { NO_NODE = -101, BAD_VERSION = -103, NODE_EXISTS = -110 };
+enum request_kind { CREATE, CREATE_SEQUENTIAL, SET, DELETE, SYNC };
 
 struct connection {
     char name[64], host[64];
@@ -43,7 +44,8 @@ static void complete(struct request *request, int code, const char *path)
 
     printf("%s.0 %ld %d %s\n", connection->name, request->number, code,
            code == 0 && path != NULL ? path : "-");
-    if (code != 0 && code != NO_NODE) {
+    if (code != 0 && code != NO_NODE && code != BAD_VERSION &&
+        code != NODE_EXISTS) {
         connection->failed = true;
     }
     free(request);
@@ -72,17 +74,28 @@ static void on_code(int code, const void *request)
     on_path(code, NULL, request);
 }
 
+static void on_stat(int code, const struct Stat *stat, const void *request)
+{
+    (void)stat;
+    on_code(code, request);
+}
+
 static int submit(void *client, enum request_kind kind, const char *path,
                   struct request *request)
 {
     if (kind == DELETE) {
         return zoo_adelete(client, path, -1, on_code, request);
     }
+    if (kind == SET) {
+        return zoo_aset(client, path, "", 0, 0, on_stat, request);
+    }
     if (kind == SYNC) {
         return zoo_async(client, path, on_path, request);
     }
     return zoo_acreate(client, path, "", 0, &ZOO_OPEN_ACL_UNSAFE,
-                       ZOO_PERSISTENT_SEQUENTIAL, on_path, request);
+                       kind == CREATE ? ZOO_PERSISTENT
+                                      : ZOO_PERSISTENT_SEQUENTIAL,
+                       on_path, request);
 }
 #else
 static void *open_client(const char *host)
@@ -108,11 +121,15 @@ static void on_result(void *request, const struct corral_result *result)
 static int submit(void *client, enum request_kind kind, const char *path,
                   struct request *request)
 {
-    struct corral_create_options options = {.kind =
-                                                CORRAL_PERSISTENT_SEQUENTIAL};
+    struct corral_create_options options = {
+        .kind =
+            kind == CREATE ? CORRAL_PERSISTENT : CORRAL_PERSISTENT_SEQUENTIAL};
 
     if (kind == DELETE) {
         return corral_delete(client, path, -1, on_result, request);
+    }
+    if (kind == SET) {
+        return corral_set(client, path, "", 0, 0, on_result, request);
     }
     if (kind == SYNC) {
         return corral_sync(client, path, on_result, request);
@@ -121,25 +138,41 @@ static int submit(void *client, enum request_kind kind, const char *path,
 }
 #endif
 
+/* Returns the kind of a request, and writes the request's path to path. */
+static enum request_kind choose_request(const char *name, long number,
+                                        char path[PATH_SIZE])
+{
+    snprintf(path, PATH_SIZE, "%s/contended", root);
+    switch (number % 20) {
+        case 9:
+            snprintf(path, PATH_SIZE, "%s/%s.0/%ld-%010ld", root, name,
+                     number + 1, number / 20 * 15 + 9);
+            return DELETE;
+        case 11:
+            return CREATE;
+        case 14:
+            return SET;
+        case 17:
+            return DELETE;
+        case 19:
+            return SYNC;
+        default:
+            snprintf(path, PATH_SIZE, "%s/%s.0/%ld-", root, name, number);
+            return CREATE_SEQUENTIAL;
+    }
+}
+
 static void send_request(struct connection *connection, long number)
 {
     struct request *request = malloc(sizeof(*request));
-    enum request_kind kind = number % 20 == 19 ? SYNC : CREATE;
-    char path[256];
+    char path[PATH_SIZE];
+    enum request_kind kind = choose_request(connection->name, number, path);
     int code;
 
     if (request == NULL) {
         abort();
     }
     *request = (struct request){connection, number};
-    if (number % 20 == 9) {
-        kind = DELETE;
-        snprintf(path, sizeof(path), "%s/%s.0/%ld-%010ld", root,
-                 connection->name, number + 1, number / 20 * 18 + 9);
-    } else {
-        snprintf(path, sizeof(path), "%s/%s.0/%ld-", root, connection->name,
-                 number);
-    }
     code = submit(connection->client, kind, path, request);
     if (code != 0) {
         complete(request, code, NULL);

@@ -10,8 +10,10 @@ import threading
 from typing import Any
 
 from kazoo.client import KazooClient
-from kazoo.exceptions import NoNodeError, ZookeeperError
+from kazoo.exceptions import ZookeeperError
 from kazoo.retry import KazooRetry
+
+REJECTIONS = -101, -103, -110  # NoNode, BadVersion and NodeExists
 
 
 def say(line: str) -> None:
@@ -29,10 +31,17 @@ class Connection:
             max_tries=-1, max_delay=0.2))
         self.client.start(60)
 
-    def send(self, parent: str, number: int) -> Any:
+    def send(self, root: str, number: int) -> Any:
+        parent, contended = root + '/' + self.stream, root + '/contended'
         if number % 20 == 9:
             return self.client.delete_async('%s/%d-%010d' % (
-                parent, number + 1, number // 20 * 18 + 9))
+                parent, number + 1, number // 20 * 15 + 9))
+        if number % 20 == 11:
+            return self.client.create_async(contended)
+        if number % 20 == 14:
+            return self.client.set_async(contended, b'', version=0)
+        if number % 20 == 17:
+            return self.client.delete_async(contended)
         if number % 20 == 19:
             return self.client.sync_async(parent)
         return self.client.create_async('%s/%d-' % (parent, number),
@@ -40,10 +49,10 @@ class Connection:
 
     def complete(self, number: int, result: Any) -> None:
         try:
-            outcome = '0 %s' % result.get()
+            outcome = '0 %s' % (result.get(),)
         except ZookeeperError as error:
             outcome = '%d -' % error.code
-            if not isinstance(error, NoNodeError):
+            if error.code not in REJECTIONS:
                 self.failed = True
         say('%s %d %s' % (self.stream, number, outcome))
         self.permits.release()
@@ -54,7 +63,7 @@ class Connection:
             self.permits.acquire()
             if stop.is_set() or self.failed:
                 break
-            self.send('%s/%s' % (root, self.stream), number).rawlink(
+            self.send(root, number).rawlink(
                 functools.partial(self.complete, number))
         for _ in range(self.depth - 1):
             self.permits.acquire()

@@ -12,10 +12,19 @@ from the standard input, and sends streams of numbered requests until it reads
 another line. A stream ends early if a request fails unexpectedly.
 
 Request N of a stream creates the sequential znode ROOT/STREAM/N-, so the data
-shows how often and in which order the writes were applied. There are two
-exceptions in every 20 requests. If N % 20 is 19, the request is a sync. If
-N % 20 is 9, the request deletes the znode that request N + 1 will create, so
-the request is rejected unless the two are reordered.
+shows how often and in which order the writes were applied. There are five
+exceptions in every 20 requests, depending on N % 20:
+
+     9  deletes the znode that request N + 1 will create, so the request is
+        rejected unless the two are reordered.
+    11  creates ROOT/contended, which all streams share.
+    14  sets the data of ROOT/contended if the version is 0.
+    17  deletes ROOT/contended.
+    19  is a sync.
+
+A request that is rejected on the contended znode could succeed a moment later.
+If the rejection is lost with the leader, the server may then be unable to
+reconstruct the reply, and has to close the connection.
 
 For each reply, the process prints "STREAM N CODE PATH"."""
 
@@ -46,6 +55,17 @@ MIN_ROUNDS = FULL_ROUNDS if LONG else 2
 MAX_CLOSED_SHARE = 0.05
 CONNECTION_LOSS = -4
 
+# The positions of the special requests in each period, and their results.
+PERIOD = 20
+REJECTED, CREATE, SET, DELETE, SYNC = 9, 11, 14, 17, 19
+EXPECTED_CODES = {
+    REJECTED: {zkwire.NO_NODE},
+    CREATE: {0, zkwire.NODE_EXISTS},
+    SET: {0, zkwire.NO_NODE, zkwire.BAD_VERSION},
+    DELETE: {0, zkwire.NO_NODE},
+    SYNC: {0},
+}
+
 # The logged reasons for which a surviving server may close the connection of
 # an established session that sends only writes and syncs.
 ALLOWED_REASONS = (
@@ -61,10 +81,12 @@ class Reply(NamedTuple):
 
 
 Replies = Dict[int, Reply]  # The keys are the numbers of the requests.
+# The number of replies for each position in the period and each code.
+Outcomes = Counter[Tuple[int, int]]
 
 
-def expected_code(number: int) -> int:
-    return zkwire.NO_NODE if number % 20 == 9 else 0
+def is_expected(number: int, code: int) -> bool:
+    return code in EXPECTED_CODES.get(number % PERIOD, {0})
 
 
 def check_stream(replies: Replies, children: Sequence[str]) -> None:
@@ -78,11 +100,26 @@ def check_stream(replies: Replies, children: Sequence[str]) -> None:
             later, earlier)
     existing = set(children)
     for number, reply in replies.items():
-        assert reply.code in (expected_code(number), CONNECTION_LOSS), \
+        assert reply.code == CONNECTION_LOSS or \
+            is_expected(number, reply.code), \
             'request %d returned %r' % (number, reply)
-        if reply.code == 0 and number % 20 != 19:
+        if reply.code == 0 and number % PERIOD not in EXPECTED_CODES:
             assert os.path.basename(reply.path) in existing, \
                 'the acknowledged znode %s is missing' % reply.path
+
+
+def check_contended(outcomes: Outcomes, changes: int) -> None:
+    """Compares the replies for the contended znode with the number of times
+    that the znode was created or deleted. A request that is applied and then
+    rejected when it is resent appears as a change without a reply."""
+    applied = {CREATE: (changes + 1) // 2, DELETE: changes // 2}
+    for position, count in applied.items():
+        succeeded = outcomes[position, 0]
+        unknown = outcomes[position, CONNECTION_LOSS]
+        assert succeeded <= count <= succeeded + unknown, \
+            'request %d was applied %d times, but succeeded %d times' % (
+                position, count, succeeded)
+    assert outcomes[SET, 0] <= applied[CREATE], 'version 0 was set twice'
 
 
 class Connection:
@@ -126,7 +163,7 @@ class Client(LineProcess):
         stream, number, code, path = line.split(' ', 3)
         connection = self.by_stream[stream]
         connection.streams[stream][int(number)] = Reply(int(code), path)
-        if int(code) != expected_code(int(number)):
+        if not is_expected(int(number), int(code)):
             connection.failed = True
 
     def wait_idle(self) -> None:
@@ -170,18 +207,22 @@ class Campaign:
         self.clients = clients
         self.connections = [c for client in clients
                             for c in client.connections]
-        self.changes = self.requests = self.exposed = 0
+        self.changes = self.exposed = 0
+        self.outcomes: Outcomes = collections.Counter()
         self.closed: Counter[Tuple[str, str]] = collections.Counter()
 
     def closed_share(self) -> float:
         return sum(self.closed.values()) / self.exposed
 
     def summary(self) -> str:
-        return '%s: %d leader changes, %d requests, %d of %d connections ' \
-            'closed (%.1f%%)%s' % (
+        rejected = sum(count for (_, code), count in self.outcomes.items()
+                       if code not in (0, CONNECTION_LOSS))
+        return '%s: %d leader changes, %d requests (%d rejected), %d of %d ' \
+            'connections closed (%.1f%%)%s' % (
                 ', '.join(client.name for client in self.clients),
-                self.changes, self.requests, sum(self.closed.values()),
-                self.exposed, 100 * self.closed_share(),
+                self.changes, sum(self.outcomes.values()), rejected,
+                sum(self.closed.values()), self.exposed,
+                100 * self.closed_share(),
                 ''.join('\n        %s: %s: %d' % (*case, count)
                         for case, count in sorted(self.closed.items())))
 
@@ -212,7 +253,7 @@ class Campaign:
             client.send(root)
         # Pass the first rejection and the first sync of every connection, so
         # that the streams are at unrelated positions.
-        wait_for(lambda: all(c.failed or c.replies_count() >= 20
+        wait_for(lambda: all(c.failed or c.replies_count() >= PERIOD
                              for c in self.connections),
                  'the load to start', DEADLINE_S)
         equal([c.name for c in self.connections if c.failed], [],
@@ -231,7 +272,6 @@ class Campaign:
     def check_data(self, root: str) -> None:
         with self.session() as conn:
             for connection in self.connections:
-                self.requests += connection.replies_count()
                 for stream, replies in connection.streams.items():
                     path = '%s/%s' % (root, stream)
                     names = conn.must('getChildren', path=path).body['names']
@@ -239,6 +279,14 @@ class Campaign:
                         check_stream(replies, [n.decode() for n in names])
                     except AssertionError as error:
                         raise AssertionError('%s: %s' % (path, error))
+            root_stat = conn.must('exists', path=root).body['stat']
+        streams = [replies for connection in self.connections
+                   for replies in connection.streams.values()]
+        outcomes = collections.Counter(
+            (number % PERIOD, reply.code) for replies in streams
+            for number, reply in replies.items())
+        check_contended(outcomes, root_stat['cversion'] - len(streams))
+        self.outcomes.update(outcomes)
 
     def check_failures(self, kind: str, server: Member, log: str) -> None:
         """Requires an allowed reason in the log for each connection of a
@@ -302,8 +350,21 @@ def test_clients_on_surviving_servers_see_no_failure() -> str:
             campaign.change_leader(campaign.transfer)
             if number >= MIN_ROUNDS and \
                     campaign.closed_share() <= MAX_CLOSED_SHARE:
+                for position, codes in EXPECTED_CODES.items():
+                    assert all(campaign.outcomes[position, code]
+                               for code in codes), campaign.outcomes
                 return campaign.summary()
     raise AssertionError('too many closed connections: ' + campaign.summary())
+
+
+def expect_violation(message: str, check: Callable[..., None],
+                     *args: object) -> None:
+    try:
+        check(*args)
+    except AssertionError as error:
+        assert message in str(error), error
+    else:
+        raise AssertionError('not detected: ' + message)
 
 
 def test_the_check_of_the_data_detects_each_violation() -> None:
@@ -318,12 +379,16 @@ def test_the_check_of_the_data_detects_each_violation() -> None:
             (both, [first], 'is missing'),
             ({**both, 1: Reply(zkwire.NO_NODE, '-')}, [first], 'returned'),
             ({1: both[1]}, [first, second], 'answered requests')):
-        try:
-            check_stream(replies, children)
-        except AssertionError as error:
-            assert message in str(error), error
-        else:
-            raise AssertionError('not detected: ' + message)
+        expect_violation(message, check_stream, replies, children)
+    outcomes = collections.Counter({
+        (CREATE, 0): 2, (SET, 0): 2, (DELETE, 0): 1,
+        (DELETE, CONNECTION_LOSS): 1})
+    for changes in 3, 4:
+        check_contended(outcomes, changes)
+    for changes in 2, 5:
+        expect_violation('was applied', check_contended, outcomes, changes)
+    outcomes[SET, 0] += 1
+    expect_violation('set twice', check_contended, outcomes, 4)
 
 
 if __name__ == '__main__':

@@ -47,11 +47,19 @@ func (c connection) waitUntilConnected() {
 	}
 }
 
-func (c connection) request(parent string, number int) (string, error) {
+func (c connection) request(root, stream string, number int) (string, error) {
+	parent, contended := root+"/"+stream, root+"/contended"
 	switch number % 20 {
 	case 9:
 		return "-", c.client.Delete(fmt.Sprintf("%s/%d-%010d", parent,
-			number+1, number/20*18+9), -1)
+			number+1, number/20*15+9), -1)
+	case 11:
+		return c.client.Create(contended, nil, 0, zk.WorldACL(zk.PermAll))
+	case 14:
+		_, err := c.client.Set(contended, nil, 0)
+		return "-", err
+	case 17:
+		return "-", c.client.Delete(contended, -1)
 	case 19:
 		return c.client.Sync(parent)
 	default:
@@ -62,12 +70,16 @@ func (c connection) request(parent string, number int) (string, error) {
 
 func (c connection) writeUntilStopped(root, stream string, stop *atomic.Bool) {
 	for number := 0; !stop.Load(); number++ {
-		path, err := c.request(root+"/"+stream, number)
+		path, err := c.request(root, stream, number)
 		switch err {
 		case nil:
 			fmt.Println(stream, number, 0, path)
 		case zk.ErrNoNode:
 			fmt.Println(stream, number, -101, "-")
+		case zk.ErrBadVersion:
+			fmt.Println(stream, number, -103, "-")
+		case zk.ErrNodeExists:
+			fmt.Println(stream, number, -110, "-")
 		default:
 			// The library reports a lost connection with several errors.
 			fmt.Println(stream, number, -4, err)

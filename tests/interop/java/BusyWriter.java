@@ -4,14 +4,19 @@
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.concurrent.Semaphore;
+import org.apache.zookeeper.AsyncCallback.VoidCallback;
 import org.apache.zookeeper.CreateMode;
 import org.apache.zookeeper.KeeperException;
+import org.apache.zookeeper.KeeperException.Code;
 import org.apache.zookeeper.ZooDefs;
 import org.apache.zookeeper.ZooKeeper;
 
 public class BusyWriter {
+    static final EnumSet<Code> EXPECTED_CODES =
+        EnumSet.of(Code.OK, Code.NONODE, Code.BADVERSION, Code.NODEEXISTS);
     static volatile boolean stopped;
 
     final String stream;
@@ -40,28 +45,44 @@ public class BusyWriter {
 
     void complete(long number, int code, String path) {
         System.out.println(stream + " " + number + " " + code + " " + path);
-        if (code != 0 && code != KeeperException.Code.NONODE.intValue()) {
+        if (!EXPECTED_CODES.contains(Code.get(code))) {
             failed = true;
         }
         permits.release();
     }
 
-    void send(String parent, long number) {
-        if (number % 20 == 9) {
+    void create(String path, CreateMode mode, long number) {
+        client.create(path, new byte[0], ZooDefs.Ids.OPEN_ACL_UNSAFE, mode,
+                      (code, requested, context, name) ->
+                          complete(number, code, name), null);
+    }
+
+    void send(String root, long number) {
+        String parent = root + "/" + stream, contended = root + "/contended";
+        VoidCallback done =
+            (code, path, context) -> complete(number, code, "-");
+        switch ((int) (number % 20)) {
+        case 9:
             client.delete(String.format("%s/%d-%010d", parent, number + 1,
-                                        number / 20 * 18 + 9), -1,
-                          (code, path, context) -> complete(number, code, "-"),
-                          null);
-        } else if (number % 20 == 19) {
-            client.sync(parent,
-                        (code, path, context) -> complete(number, code, "-"),
-                        null);
-        } else {
-            client.create(parent + "/" + number + "-", new byte[0],
-                          ZooDefs.Ids.OPEN_ACL_UNSAFE,
-                          CreateMode.PERSISTENT_SEQUENTIAL,
-                          (code, path, context, name) ->
-                              complete(number, code, name), null);
+                                        number / 20 * 15 + 9), -1, done, null);
+            break;
+        case 11:
+            create(contended, CreateMode.PERSISTENT, number);
+            break;
+        case 14:
+            client.setData(contended, new byte[0], 0,
+                           (code, path, context, stat) ->
+                               complete(number, code, "-"), null);
+            break;
+        case 17:
+            client.delete(contended, -1, done, null);
+            break;
+        case 19:
+            client.sync(parent, done, null);
+            break;
+        default:
+            create(parent + "/" + number + "-",
+                   CreateMode.PERSISTENT_SEQUENTIAL, number);
         }
     }
 
@@ -69,7 +90,7 @@ public class BusyWriter {
         failed = false;
         permits.acquireUninterruptibly();
         for (long number = 0; !stopped && !failed; number++) {
-            send(root + "/" + stream, number);
+            send(root, number);
             permits.acquireUninterruptibly();
         }
         permits.acquireUninterruptibly(depth - 1);
