@@ -39,6 +39,14 @@ enum {
      * process. */
     MANAGER_MS = 250,
     WAIT_MAX_MS = 3600000,
+    DEFERRED_MAX = 16,
+};
+
+/* A signal that the reaper's parent has received, and that has not been
+ * forwarded to the command yet. */
+struct deferred_signal {
+    struct forwarded_signal signal;
+    int64_t until_ms; /* when to stop waiting for systemd */
 };
 
 /* The state of the reaper process. */
@@ -57,10 +65,8 @@ struct reaper_state {
     int64_t killed_ms; /* when killing began, or 0 */
     /* The signals that the reaper has received directly from systemd. */
     sigset_t from_manager;
-    /* A signal that systemd sent to the reaper's parent, and that has not been
-     * forwarded to the command yet. Its number is 0 if there is none. */
-    struct forwarded_signal deferred;
-    int64_t deferred_until_ms;
+    struct deferred_signal deferred[DEFERRED_MAX]; /* oldest first */
+    size_t deferred_count;
 };
 
 int reaper_exit_code(int how)
@@ -257,25 +263,45 @@ static void forward_signal(struct reaper_state *state,
     }
 }
 
-/* Forwards a deferred signal from systemd, unless the reaper has received it
- * too. In that case systemd is signaling the whole unit
- * (KillMode=control-group), and many programs abandon their orderly shutdown at
- * a second SIGTERM. */
-static void forward_deferred_signal(struct reaper_state *state, bool wait)
+/* Forwards the deferred signals in order, as far as they are due at now_ms.
+ * Drops a signal from systemd if the reaper has received it too. In that case
+ * systemd is signaling the whole unit (KillMode=control-group), and many
+ * programs abandon their orderly shutdown at a second SIGTERM. */
+static void forward_deferred_signals(struct reaper_state *state, int64_t now_ms)
 {
-    int number = state->deferred.number;
+    while (state->deferred_count > 0) {
+        struct forwarded_signal signal = state->deferred[0].signal;
 
-    if (number == 0) {
-        return;
+        if (signal.from_manager &&
+            sigismember(&state->from_manager, signal.number) == 1) {
+            CHECK(sigdelset(&state->from_manager, signal.number) == 0);
+        } else if (now_ms < state->deferred[0].until_ms) {
+            return;
+        } else {
+            forward_signal(state, signal);
+        }
+        state->deferred_count--;
+        memmove(state->deferred, state->deferred + 1,
+                state->deferred_count * sizeof(state->deferred[0]));
     }
-    if (sigismember(&state->from_manager, number) == 1) {
-        CHECK(sigdelset(&state->from_manager, number) == 0);
-    } else if (wait && clock_monotonic_ms() < state->deferred_until_ms) {
-        return;
-    } else {
-        forward_signal(state, state->deferred);
+}
+
+/* Queues a signal until the reaper has read the signals that it received
+ * directly. A second signal from systemd (SendSIGHUP=yes) does not shorten the
+ * wait for the first. Any other signal does, because it may be urgent. */
+static void defer_signal(struct reaper_state *state,
+                         struct forwarded_signal signal)
+{
+    if (state->deferred_count == DEFERRED_MAX) {
+        forward_deferred_signals(state, INT64_MAX);
     }
-    state->deferred.number = 0;
+    state->deferred[state->deferred_count++] =
+        (struct deferred_signal){signal, clock_monotonic_ms() + MANAGER_MS};
+    if (!signal.from_manager) {
+        for (size_t i = 0; i < state->deferred_count; i++) {
+            state->deferred[i].until_ms = 0;
+        }
+    }
 }
 
 static void handle_parent_request(struct reaper_state *state,
@@ -286,13 +312,7 @@ static void handle_parent_request(struct reaper_state *state,
             state->until_ms = request->until_ms;
             return;
         case REAPER_FORWARD:
-            forward_deferred_signal(state, false);
-            if (request->signal.from_manager) {
-                state->deferred = request->signal;
-                state->deferred_until_ms = clock_monotonic_ms() + MANAGER_MS;
-            } else {
-                forward_signal(state, request->signal);
-            }
+            defer_signal(state, request->signal);
             return;
         case REAPER_LEAVE_REST:
             state->leave_rest = true;
@@ -368,12 +388,15 @@ static void run_reaper_loop(struct reaper_state *state, int signal_fd)
     for (;;) {
         struct pollfd fds[2] = {{.fd = signal_fd, .events = POLLIN},
                                 {.events = POLLIN}};
-        int64_t wait_ms;
+        int64_t now_ms, wait_ms;
         bool left, killed = false;
 
         read_parent_requests(state);
+        /* Read the clock before the signals, so that a signal that arrived in
+         * time is seen even if this process is preempted in between. */
+        now_ms = clock_monotonic_ms();
         read_signals(state, signal_fd);
-        forward_deferred_signal(state, true);
+        forward_deferred_signals(state, now_ms);
         if (state->leave_rest) {
             return;
         }
@@ -389,7 +412,7 @@ static void run_reaper_loop(struct reaper_state *state, int signal_fd)
         if ((state->kill_rest && !killed) || (state->starter_fd < 0 && !left)) {
             return;
         }
-        if (state->deferred.number != 0 && wait_ms > AGAIN_MS) {
+        if (state->deferred_count > 0 && wait_ms > AGAIN_MS) {
             wait_ms = AGAIN_MS;
         }
         fds[1].fd = state->starter_fd;

@@ -14,9 +14,10 @@ import tempfile
 from typing import Dict, Iterator, List
 
 from harness import named_tests
+from harness.checks import equal, wait_for
 from harness.corral_server import CorralServer
 from harness.notify_socket import Manager
-from harness.processes import next_line
+from harness.processes import freeze, next_line
 from harness.programs import CORRAL, CORRALD
 
 UNIT = {'INVOCATION_ID': '1', 'MANAGERPID': str(os.getpid())}
@@ -146,6 +147,45 @@ def test_command_gets_one_sigterm_in_each_kill_mode() -> None:
                     main.wait(60)
                     rest, _ = main.communicate(timeout=60)
                     assert rest == b'', (wrapper, whole_unit, rest)
+
+
+def deliver(pid: int, number: int) -> None:
+    """Sends a signal, and waits until the process has read it."""
+    def was_read() -> bool:
+        with open('/proc/%d/status' % pid) as status:
+            mask = status.read().split('ShdPnd:')[1].split()[0]
+        return not int(mask, 16) >> (number - 1) & 1
+
+    os.kill(pid, number)
+    wait_for(was_read, 'signal %d to be read' % number)
+
+
+def test_second_signal_does_not_duplicate_sigterm() -> None:
+    """The reaper process does not run until two requests to forward a signal
+    and its SIGTERM from systemd are all waiting for it."""
+    program = COUNTER.replace('print(', 'signal.signal(signal.SIGRTMIN, '
+                              'lambda *_: os.write(1, b"RTMIN\\n"))\nprint(')
+    with CorralServer() as server:
+        for wrapper in 'guard', 'lock':
+            with wrapped(server, wrapper, [sys.executable, '-c', program],
+                         UNIT) as main:
+                reaper, command = map(int, line_of(main).split())
+                freeze(reaper)
+                try:
+                    os.kill(reaper, signal.SIGTERM)
+                    os.kill(command, signal.SIGTERM)
+                    equal(line_of(main), 'TERM')
+                    # The main process has passed on each signal by the time
+                    # it reads the next one.
+                    for number in (signal.SIGTERM, signal.SIGRTMIN,
+                                   signal.SIGWINCH):
+                        deliver(main.pid, number)
+                finally:
+                    os.kill(reaper, signal.SIGCONT)
+                equal(line_of(main), 'RTMIN')
+                main.send_signal(signal.SIGRTMIN + 1)  # This signal is fatal.
+                main.wait(60)
+                equal(main.communicate(timeout=60)[0], b'')
 
 
 def test_death_by_sigterm_is_reported_as_such() -> None:
