@@ -173,6 +173,8 @@ tell_leaders() {
     tail -q -n +1 -F "$dir"/*/corrald.log >"$logs" 2>/dev/null &
     pid_tail=$!
     {
+        # A write in this subshell does not raise SIGPIPE in the main shell.
+        trap 'kill -s PIPE $$; exit' PIPE
         next="To check the ensemble, run this in another terminal:
     $(dirname "$bin")/corral -s $hosts status"
         # The shell filters the lines, because not every grep can flush each one.

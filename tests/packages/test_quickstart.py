@@ -5,6 +5,7 @@ import contextlib
 import os
 import random
 import re
+import shlex
 import shutil
 import signal
 import socket
@@ -48,11 +49,11 @@ class Run:
     reads: so many lines, then nobody does."""
 
     def __init__(self, directory, base, servers=3, observers=0, reads=None,
-                 env=None):
+                 env=None, corrald=CORRALD):
         self.lines = []
         self.reads = reads
         self.process = subprocess.Popen(
-            [QUICKSTART, '--bin', CORRALD, '--servers', str(servers),
+            [QUICKSTART, '--bin', corrald, '--servers', str(servers),
              '--observers', str(observers), '--base-port', str(base),
              '--data', os.path.join(directory, 'data')],
             cwd=directory, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
@@ -290,11 +291,24 @@ def test_death_of_a_server_is_told_and_the_others_go_on():
 
 
 def test_it_ends_with_who_reads_it():
-    """As in quickstart ... | head -n 1."""
-    with tempfile.TemporaryDirectory(prefix='corral-test-') as place:
-        with Run(place, free_base(3), reads=1) as run:
-            run.end()
-            assert run.members() == [], run.members()
+    """As in quickstart ... | head -n 1. Like any program, the script notices a
+    closed pipe at its next write. The servers therefore start only after the
+    pipe is closed, so that the leader has yet to be announced."""
+    for reads in 1, 7:  # The first line, or the whole introduction.
+        with tempfile.TemporaryDirectory(prefix='corral-test-') as place:
+            corrald = os.path.join(place, 'corrald')
+            with open(corrald, 'w') as file:
+                file.write('#!/bin/sh\nread -r _ <gate\nexec %s "$@"\n' %
+                           shlex.quote(CORRALD))
+            os.chmod(corrald, 0o755)
+            os.mkfifo(os.path.join(place, 'gate'))
+            with open(os.path.join(place, 'gate'), 'r+b', 0) as gate, Run(
+                    place, free_base(3), reads=reads, corrald=corrald) as run:
+                wait_for(lambda: run.process.stdout.closed, 'the output', 60)
+                assert reads == 1 or 'Ctrl-C' in run.lines[-1], run.text()
+                gate.write(b'\n' * 3)
+                run.end()
+                assert run.members() == [], run.members()
 
 
 def test_what_is_wrong_is_said_and_nothing_started():
