@@ -100,6 +100,8 @@ tests:
     input_series:
       - {series: 'up{job="corral", instance="1"}', values: 1x200}
       - {series: 'corral_disk_free_bytes{job="corral", instance="1"}', values: 1000000-5000x200}
+      # This disk has enough space for several days, so it raises no alert.
+      - {series: 'corral_disk_free_bytes{job="corral", instance="2"}', values: 1000000-100x200}
       - {series: 'corral_disk_low{job="corral", instance="1"}', values: 0x100 1x100}
       - {series: 'corral_history_paused{job="corral", instance="1"}', values: 0x100 1x100}
     promql_expr_test:

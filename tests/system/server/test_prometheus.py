@@ -163,7 +163,15 @@ def test_expressions_of_contrib() -> None:
             for panel in panels():
                 wait_for(lambda: shown(panel), panel, 30)
             for name, expr in alerts().items():
-                assert prometheus.query(expr) == [], (name, expr)
+                if name == 'CorralDiskFillsUp':
+                    # Any program that writes to the same disk can trigger this
+                    # alert, so only check that each server has a prediction.
+                    # alerts-test.yml checks the threshold.
+                    prediction, _ = expr.split(' < ')
+                    wait_for(lambda: len(prometheus.query(prediction)) == 3,
+                             prediction, 30)
+                else:
+                    assert prometheus.query(expr) == [], (name, expr)
             ensemble.followers()[0].kill()
             for name in ('CorralDown', 'CorralFollowerMissing'):
                 expr = alerts()[name]
