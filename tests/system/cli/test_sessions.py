@@ -173,9 +173,14 @@ def test_a_server_is_down() -> None:
 
 def test_many() -> None:
     """More than fit into a page, while others come and go."""
-    links = [zkwire.Conn(ENSEMBLE.servers[i % 3].address) for i in range(900)]
+    links = []
+    for i in range(900):
+        # Send the handshake immediately, because a server closes a connection
+        # that stays silent for ten seconds.
+        links.append(zkwire.Conn(ENSEMBLE.servers[i % 3].address))
+        links[-1].send(zkwire.connect(timeout=30000))
     for link in links:
-        assert link.handshake(timeout=30000)
+        assert link.read_connect_response()
     zk = client(ENSEMBLE.servers[0])
     lines = operator(ENSEMBLE.hosts).json('sessions')
     listed = [line['session'] for line in lines]
