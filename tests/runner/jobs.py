@@ -71,6 +71,13 @@ END_TO_END = [
 HALVED = {'client-client_recipes', 'client-examples', 'interop-dropin'}
 # The case of server-expensive_requests that takes most of the script's time.
 EXPENSIVE_CAMPAIGN = 'test_servers_survive_every_operation'
+# These scripts skip some or all of their cases unless LONG is set, so --long
+# sets it under ASan too. In the other scripts, LONG only increases the load.
+NEED_LONG = {
+    'client-cache_feed', 'http-console_pages', 'interop-fenced_systems',
+    'interop-kafka', 'interop-stale_ephemerals', 'interop-suites',
+    'server-import',
+}
 
 SMOKE = 'tests/system/server/test_smoke.py'
 LIMITS = 'tests/system/server/test_limits.py'
@@ -322,8 +329,9 @@ class Table:
             background=True)
         targets = self.size(['corrald', 'corral-dump'], SYSTEM_PROGRAMS)
         for path in sources.find(*END_TO_END):
-            self.script('asan-' + script_name(path), path, 'asan',
-                        targets=targets,
+            name = script_name(path)
+            env = {'LONG': 'yes'} if name in NEED_LONG else {}
+            self.script('asan-' + name, path, 'asan', env, targets=targets,
                         long_only=path not in (SMOKE, HOSTILE))
         self.script('asan-differential', DIFFERENTIAL + ' --first 101' +
                     self.size(' --seeds 1 --requests 1000',
