@@ -78,11 +78,11 @@ static void *use_clients_forever(void *arg)
     return arg;
 }
 
-static void fork_children(int count)
+static void fork_children(int count, int busy_threads)
 {
     pthread_t thread;
 
-    for (int i = 0; i < 3; i++) {
+    for (int i = 0; i < busy_threads; i++) {
         pthread_create(&thread, NULL, use_clients_forever, NULL);
     }
     for (int i = 0; i < count; i++) {
@@ -168,7 +168,10 @@ int main(int argc, char **argv)
                                       .tls_ca = argv[2],
                                       .tls_cert = argv[3]};
     if (strcmp(scenario, "fork") == 0 && argc == 6) {
-        fork_children((int)strtol(argv[5], NULL, 10));
+        fork_children((int)strtol(argv[5], NULL, 10), 3);
+    } else if (strcmp(scenario, "fork-after-use") == 0) {
+        use_new_client();
+        fork_children(2, 0);
     } else if (strcmp(scenario, "connect-at-exit") == 0) {
         atexit(use_new_client);
         use_new_client();

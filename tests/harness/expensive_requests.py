@@ -118,9 +118,9 @@ def batches(paths: List[str], size: int, **fields: Any) -> List[bytes]:
 
 
 def start(env: Optional[Dict[str, str]] = None, servers: int = 3,
-          limit: int = MEMORY_LIMIT) -> Ensemble:
+          limit: int = MEMORY_LIMIT, config: str = '') -> Ensemble:
     """Returns running servers whose memory is limited."""
-    ensemble = Ensemble(servers, config=CONFIG, env=env)
+    ensemble = Ensemble(servers, config=CONFIG + config, env=env)
     if not os.environ.get('ASAN_OPTIONS'):  # it reserves terabytes
         for member in ensemble.servers:
             member.prefix = ['prlimit', '--data=%d' % limit]

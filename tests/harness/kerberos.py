@@ -58,7 +58,7 @@ class Realm:
             'PATH': PATH, 'KRB5_CONFIG': self.conf,
             'KRB5_KDC_PROFILE': os.path.join(self.dir, 'kdc.conf'),
             'KRB5CCNAME': 'FILE:' + os.path.join(self.dir, 'tickets'),
-            'LSAN_OPTIONS': 'suppressions=' +
+            'LSAN_OPTIONS': 'print_suppressions=0:suppressions=' +
             os.path.join(self.dir, 'leaks')}
         fields = {'realm': REALM, 'port': self.port, 'dir': self.dir}
         for path, text in ((self.conf, KRB5_CONF),

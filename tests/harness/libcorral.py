@@ -1,10 +1,14 @@
 """Calls libcorral through ctypes, for tests of its codes and reasons."""
 
 import ctypes
+import json
 import os
+import platform
+import subprocess
+import sys
 from typing import Any, List
 
-from harness.programs import LIBRARIES
+from harness.programs import LIBRARIES, uses_asan
 
 OK, CONNECTION_LOSS, MARSHALLING_ERROR, TIMEOUT, BAD_ARGUMENTS = \
     0, -4, -5, -7, -8
@@ -60,7 +64,32 @@ class Session(ctypes.Structure):
     _fields_ = [('id', ctypes.c_int64), ('password', ctypes.c_uint8 * 16)]
 
 
-library = ctypes.CDLL(os.path.join(LIBRARIES, 'libcorral.so.0'))
+def preload_asan() -> None:
+    """Restarts Python with the runtime of AddressSanitizer, which must be the
+    first library in a process. The restarted script restores the environment,
+    so that the programs that it starts are still checked for leaks."""
+    saved = os.environ.pop('CORRAL_SAVED_ENVIRONMENT', None)
+    if saved is not None:
+        os.environ.clear()
+        os.environ.update(json.loads(saved))
+        return
+    runtime = subprocess.check_output(
+        ['clang', '-print-file-name=libclang_rt.asan-%s.so' %
+         platform.machine()], text=True, timeout=60).strip()
+    # Python does not free all of its memory at exit.
+    options = os.environ.get('ASAN_OPTIONS', '') + ':detect_leaks=0'
+    os.execve(sys.executable, sys.orig_argv, dict(
+        os.environ, LD_PRELOAD=runtime, ASAN_OPTIONS=options,
+        CORRAL_SAVED_ENVIRONMENT=json.dumps(dict(os.environ))))
+
+
+def load(path: str) -> ctypes.CDLL:
+    if uses_asan(path):
+        preload_asan()
+    return ctypes.CDLL(path)
+
+
+library = load(os.path.join(LIBRARIES, 'libcorral.so.0'))
 library.corral_reason.restype = ctypes.c_char_p
 library.corral_code_text.restype = ctypes.c_char_p
 library.corral_session.restype = Session

@@ -21,3 +21,9 @@ SHIM = os.path.join(BUILD, 'tests', 'shim.so')
 def built_test(name: str) -> str:
     """Returns the path of a program that `make check-programs` builds."""
     return os.path.join(BUILD, 'tests', name)
+
+
+def uses_asan(path: str) -> bool:
+    """Returns true if a program or library is built with AddressSanitizer."""
+    with open(path, 'rb') as binary:
+        return b'__asan_init' in binary.read()

@@ -14,6 +14,7 @@ from harness import dropin
 from harness import ensemble
 from harness import named_tests
 from harness.corral_server import CorralServer
+from harness.programs import uses_asan
 
 BIN = '/usr/lib/zookeeper/bin/'
 EVERY = ['every_function.c', 'every_constant.c', 'every_node.c',
@@ -64,9 +65,6 @@ def compare_symbols(name):
     ours = symbols(dropin.library('ours', name))
     missing = [symbol for symbol in theirs if symbol not in ours]
     assert not missing, missing
-    wrong = [(symbol, size, ours[symbol]) for symbol, size in theirs.items()
-             if ours[symbol] != size]
-    assert not wrong, wrong
     assert len(theirs) > 160, len(theirs)
     for symbol in ('zookeeper_init_ssl', 'zookeeper_init_sasl'):
         assert symbol in ours, symbol
@@ -85,6 +83,17 @@ def test_symbols_mt():
 
 def test_symbols_st():
     compare_symbols('st')
+
+
+def test_variables_have_the_same_sizes():
+    if uses_asan(dropin.library('ours', 'mt')):
+        raise named_tests.Skip('AddressSanitizer adds padding to variables')
+    for name in 'mt', 'st':
+        theirs = symbols(dropin.library('apache', name))
+        ours = symbols(dropin.library('ours', name))
+        wrong = [(symbol, size, ours[symbol])
+                 for symbol, size in theirs.items() if ours[symbol] != size]
+        assert not wrong, (name, wrong)
 
 
 def both_headers():

@@ -38,6 +38,12 @@ def sanitized():
         return re.search(r'^CORRAL_(SANITIZE|COVERAGE) = *\S', f.read(), re.M)
 
 
+def omits_static_library() -> bool:
+    """Returns true for the sanitizer builds, which use --disable-static."""
+    return bool(sanitized()) and 'disable static libraries' in run(
+        [os.path.join(BUILD, 'libtool'), '--features'])
+
+
 @functools.lru_cache(None)
 def tree():
     """The fresh directory that all of it is installed into."""
@@ -325,6 +331,8 @@ def test_the_library_exports_what_the_headers_declare():
 
 
 def test_the_static_library_shows_no_more():
+    if omits_static_library():
+        raise named_tests.Skip('the instrumented build has no static library')
     out = run(['nm', '--defined-only', '--extern-only',
                installed('lib', 'libcorral.a')])
     names = {line.split()[2] for line in out.splitlines()
@@ -358,6 +366,8 @@ def test_each_file_is_in_one_debian_package() -> None:
              for place, _, names in os.walk(installed()) for name in names}
     for package, patterns in packaged().items():
         for pattern in patterns:
+            if pattern.endswith('.a') and omits_static_library():
+                continue
             found = {name for name in files if fnmatch.fnmatch(name, pattern)
                      or name.startswith(pattern + '/')}
             # The drop-in is installed for who asks configure for it.

@@ -72,8 +72,15 @@ def test_signal_handler_can_fork() -> None:
     run('fork-on-signal')
 
 
+def test_child_of_an_idle_process_can_connect() -> None:
+    run('fork-after-use')
+
+
 def test_child_process_can_connect() -> None:
     """Without protection, about 1 child in 100 inherits a held lock."""
+    if dropin.sanitized():
+        raise named_tests.Skip("a child can inherit a held lock of the "
+                               "sanitizer's allocator, and hang in malloc()")
     run('fork', '200')
 
 

@@ -11,6 +11,7 @@ from harness import (expensive_requests as table, history_wire as history,
 from harness.background import Background
 from harness.checks import wait_for
 from harness.ensemble import Ensemble, Member
+from harness.programs import CORRALD, uses_asan
 from harness.zkwire import MARSHALLING_ERROR
 
 # Their replies can exceed replySizeMax, or their transactions the frame limit.
@@ -75,7 +76,11 @@ def test_servers_survive_every_operation() -> None:
 
 
 def test_a_list_of_watches_that_does_not_fit_is_refused() -> None:
-    with table.start(servers=1) as ensemble:
+    # Under AddressSanitizer, the server has no memory limit from which it
+    # could derive this default.
+    config = 'clientMemoryMax=%d\n' % (table.MEMORY_LIMIT // 4) \
+        if uses_asan(CORRALD) else ''
+    with table.start(servers=1, config=config) as ensemble:
         server = ensemble.leader()
         paths = [table.LONG + str(n) for n in range(20)]
         watchers = [table.Client(server.address, logins=0) for _ in range(60)]

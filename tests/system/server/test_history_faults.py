@@ -137,7 +137,9 @@ def test_a_crowd_that_asks_and_never_reads() -> None:
 
 
 def test_large_queries_do_not_pile_up_while_the_disk_hangs() -> None:
-    with CorralServer(CONFIG) as server:
+    # By default, AddressSanitizer keeps 256 MB of freed memory.
+    options = os.environ.get('ASAN_OPTIONS', '') + ':quarantine_size_mb=4'
+    with CorralServer(CONFIG, env={'ASAN_OPTIONS': options}) as server:
         conn = zkwire.open_session(server.address)
         conn.must('create', path='/a', data=b'value')
         assert values(conn, '/a') == [b'value']

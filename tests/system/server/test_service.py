@@ -19,7 +19,7 @@ from harness.corral_server import CorralServer
 from harness.ensemble import Ensemble
 from harness.notify_socket import Manager
 from harness.processes import capture
-from harness.programs import CORRALD
+from harness.programs import CORRALD, uses_asan
 
 UNIT = os.path.join(SOURCE, 'contrib', 'systemd', 'corral.service.in')
 PORTS = os.path.join(SOURCE, 'contrib', 'systemd', 'corral-ports')
@@ -184,6 +184,8 @@ def filtered(calls: typing.Set[str]) -> typing.Callable[[], None]:
 def test_the_units_filter_lets_it_work() -> None:
     calls = allowed_calls()
     assert 'fdatasync' in calls and 'chown' not in calls, sorted(calls)
+    if uses_asan(CORRALD):
+        calls.add('ptrace')  # The leak check suspends the threads at exit.
     with CorralServer(preexec=filtered(calls)) as server:
         for _ in range(2):
             with socket.create_connection(server.address) as s:
