@@ -13,7 +13,7 @@ from harness.corral_cli import Cli
 from harness.corral_server import CorralServer
 from harness.ensemble import Ports
 from harness.processes import capture
-from harness.programs import LIBRARIES
+from harness.programs import LIBRARIES, uses_asan
 
 SCRATCH = tempfile.TemporaryDirectory(prefix='tls-host-')
 
@@ -78,7 +78,7 @@ def test_child_of_an_idle_process_can_connect() -> None:
 
 def test_child_process_can_connect() -> None:
     """Without protection, about 1 child in 100 inherits a held lock."""
-    if dropin.sanitized():
+    if uses_asan(program()):
         raise named_tests.Skip("a child can inherit a held lock of the "
                                "sanitizer's allocator, and hang in malloc()")
     run('fork', '200')
