@@ -159,7 +159,7 @@ bool chapter_is_head_file(const char *path);
 /* Deletes the whole history, and logs the reason for each chapter. */
 void chapters_remove_all(const struct chapters *chapters, const char *reason);
 /* Deletes the oldest chapter and the segments that only it needs. Returns false
- * if there was nothing to delete. */
+ * if there was nothing to delete, or if the chapters cannot all be listed. */
 bool chapters_drop_oldest(struct chapters *chapters);
 /* Frees disk space for the store, as its reclaim_space callback. Either deletes
  * the oldest chapter, or waits for the history thread to close the files of a

@@ -277,15 +277,19 @@ void chapters_remove_all(const struct chapters *chapters, const char *reason)
     }
 }
 
-bool chapters_drop_oldest(struct chapters *chapters)
+/* Implements chapters_drop_oldest(). After an incomplete listing, the first
+ * listed chapter may not be the oldest, and an unlisted chapter may lose its
+ * segments. That is acceptable only if the store cannot write otherwise. */
+static bool drop_first_listed(struct chapters *chapters, bool disk_is_full)
 {
     struct chapter_head *heads;
     bool removed = false;
     size_t count;
+    bool complete = chapters_list(chapters->data_dir, &heads, &count) == 0;
 
-    if (chapters_list(chapters->data_dir, &heads, &count) == 0 && count == 0) {
+    if (complete && count == 0) {
         removed = remove_segments(chapters, NULL);
-    } else if (count > 0) {
+    } else if (count > 0 && (complete || disk_is_full)) {
         char path[STORE_PATH_SIZE];
 
         /* Increment the counter twice. The first increment invalidates queries
@@ -302,6 +306,11 @@ bool chapters_drop_oldest(struct chapters *chapters)
     return removed;
 }
 
+bool chapters_drop_oldest(struct chapters *chapters)
+{
+    return drop_first_listed(chapters, false);
+}
+
 /* Frees disk space by deleting a chapter, or by waiting for the history thread
  * to close an already deleted chapter. Waiting is necessary because a deleted
  * file occupies disk space for as long as it is open or mapped. */
@@ -311,7 +320,7 @@ bool chapters_reclaim_space(void *arg)
     uint64_t removals = atomic_load(&chapters->removals);
 
     if (atomic_exchange(&chapters->removals_awaited, removals) == removals) {
-        return chapters_drop_oldest(chapters);
+        return drop_first_listed(chapters, true);
     }
     for (int ms = 0; ms < CLOSE_WAIT_MS && atomic_load(&chapters->files_open) &&
                      atomic_load(&chapters->removals_seen) < removals;

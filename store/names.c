@@ -90,7 +90,7 @@ static bool is_reserved_name(const char *name)
            strcmp(name, "checkpoint.copy") == 0 || checkpoint_is_dir_name(name);
 }
 
-bool store_find_foreign_file(const char *dir, char *path, size_t size)
+int store_find_foreign_file(const char *dir, char *path, size_t size)
 {
     struct stat status;
     bool found = false, used = false;
@@ -100,7 +100,7 @@ bool store_find_foreign_file(const char *dir, char *path, size_t size)
     /* A store creates its lock before any other file and never removes it. */
     (void)snprintf(path, size, "%s/lock", dir);
     if (lstat(path, &status) == 0 && is_lock_file(path, &status)) {
-        return false;
+        return 0;
     }
     listing = opendir(dir);
     while ((name = file_next_dir_entry(&listing)) != NULL) {
@@ -110,7 +110,10 @@ bool store_find_foreign_file(const char *dir, char *path, size_t size)
             found = true;
         }
     }
-    return found && !used;
+    if (used) {
+        return 0;
+    }
+    return file_listing_is_complete() ? found : ERR_IO;
 }
 
 bool store_owns_directory(const char *dir)
@@ -126,5 +129,5 @@ bool store_owns_directory(const char *dir)
                  is_segment_name(name);
     }
     return owned && file_listing_is_complete() &&
-           !store_find_foreign_file(dir, path, sizeof(path));
+           store_find_foreign_file(dir, path, sizeof(path)) == 0;
 }

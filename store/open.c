@@ -231,13 +231,17 @@ static bool same_dir(const char *a, const char *b)
 static int check_for_foreign_files(struct store_fs *fs)
 {
     char path[STORE_PATH_SIZE];
+    const char *dir = fs->data_dir;
+    int found = store_find_foreign_file(dir, path, sizeof(path));
 
-    if (store_find_foreign_file(fs->data_dir, path, sizeof(path)) ||
-        (!store_exists_in_dir(fs->data_dir) &&
-         store_find_foreign_file(fs->log_dir, path, sizeof(path)))) {
-        return store_fs_report_error(fs, path, STORE_FOREIGN_TEXT);
+    if (found == 0 && !store_exists_in_dir(dir)) {
+        dir = fs->log_dir;
+        found = store_find_foreign_file(dir, path, sizeof(path));
     }
-    return 0;
+    if (found < 0) {
+        return store_fs_report_errno(fs, "read directory", dir);
+    }
+    return found > 0 ? store_fs_report_error(fs, path, STORE_FOREIGN_TEXT) : 0;
 }
 
 int store_lock_dirs(struct store *store)

@@ -70,9 +70,10 @@ bool store_exists_in_dir(const char *dir);
 /* Like store_exists_in_dir(), but returns 1 or 0. Returns ERR_IO and sets errno
  * if dir cannot be listed. Use this function before overwriting files. */
 int store_find_in_dir(const char *dir);
-/* Returns true if no store has used dir, but dir contains a file that a store
- * would overwrite or remove. The file's path is then written to path. */
-bool store_find_foreign_file(const char *dir, char *path, size_t size);
+/* Returns 1 if no store has used dir, but dir contains a file that a store
+ * would overwrite or remove. The file's path is then written to path. Otherwise
+ * returns 0, or returns ERR_IO and sets errno if dir cannot be listed. */
+int store_find_foreign_file(const char *dir, char *path, size_t size);
 #define STORE_FOREIGN_TEXT                                                    \
     "Corral needs this file name but did not create the file (move the file " \
     "elsewhere, or give Corral a dedicated directory)"

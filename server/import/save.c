@@ -263,22 +263,29 @@ static int install_staged_files(struct save_state *state)
 static int check_no_foreign_files(struct save_state *state)
 {
     const struct save_options *options = state->options;
+    const char *dir = options->data_dir;
     char path[PATH_MAX];
-    bool found;
+    int found;
 
     if (access(state->dir, F_OK) == 0) { /* An import was interrupted. */
         (void)snprintf(path, sizeof(path), "%s", state->dir);
         found = !store_owns_directory(state->dir);
     } else {
-        found =
-            store_find_foreign_file(options->data_dir, path, sizeof(path)) ||
-            store_find_foreign_file(options->log_dir, path, sizeof(path));
+        found = store_find_foreign_file(dir, path, sizeof(path));
+        if (found == 0) {
+            dir = options->log_dir;
+            found = store_find_foreign_file(dir, path, sizeof(path));
+        }
     }
-    if (found) {
+    if (found < 0) {
+        (void)snprintf(state->text, APACHE_TEXT_SIZE,
+                       "cannot read directory %.300s: %s", dir,
+                       errno_text(errno));
+    } else if (found > 0) {
         (void)snprintf(state->text, APACHE_TEXT_SIZE,
                        "%.300s: " STORE_FOREIGN_TEXT, path);
     }
-    return found ? ERR_IO : 0;
+    return found != 0 ? ERR_IO : 0;
 }
 
 /* The lint warning for `text` is suppressed, because error messages are written

@@ -480,3 +480,55 @@ Test(store_faults, an_import_reports_a_failed_listing_of_zookeeper_files)
     cr_assert_eq(directory.logs_count, 1);
     apache_directory_deinit(&directory);
 }
+
+Test(store_faults, a_failed_listing_does_not_hide_a_foreign_file)
+{
+    bool fired = true;
+
+    for (unsigned call = 0; fired; call++) {
+        create_disk(call);
+        cr_assert_eq(mkdir(SIMFS_ROOT "/corral", 0700), 0);
+        cr_assert_eq(mkdir(DATA_DIR, 0700), 0);
+        write_file(DATA_DIR "/log.next", SLICE_LITERAL("text"));
+        set_trap(SIMFS_EIO, READ_CALLS, call);
+        cr_assert_neq(store_open(&options, &store, error, sizeof(error)), 0,
+                      "call %u", call);
+        fired = !simfs_has_trap(fs);
+        cr_assert_neq(try_restart(), 0, "call %u", call);
+        cr_assert_eq(size_of(DATA_DIR "/log.next"), 4, "call %u", call);
+    }
+}
+
+/* Creates a history with the chapters 1 and 2. */
+static void create_two_chapters(uint64_t seed)
+{
+    create_log(seed, 1);
+    options.history = true;
+    (void)restart();
+    cr_assert_eq(replace_with_snapshot(E1 + 1), 0);
+    cr_assert(chapter_has_head(DATA_DIR "/history/1"));
+}
+
+Test(store_faults, a_failed_listing_does_not_drop_a_newer_chapter)
+{
+    bool fired = true;
+
+    for (unsigned call = 0; fired; call++) {
+        create_two_chapters(call);
+        set_trap(SIMFS_EIO, READ_CALLS, call);
+        (void)chapters_drop_oldest(store_chapters(store));
+        fired = !simfs_has_trap(fs);
+        set_trap(SIMFS_NO_FAULT, 0, 0);
+        cr_assert(chapter_has_head(DATA_DIR "/history/2"), "call %u", call);
+    }
+    cr_assert_not(chapter_has_head(DATA_DIR "/history/1"));
+}
+
+Test(store_faults, an_unreadable_chapter_does_not_keep_the_disk_full)
+{
+    create_two_chapters(1);
+    set_trap(SIMFS_EIO, SIMFS_READ, 0);
+    cr_assert(chapters_reclaim_space(store_chapters(store)));
+    cr_assert_not(chapter_has_head(DATA_DIR "/history/1") &&
+                  chapter_has_head(DATA_DIR "/history/2"));
+}
