@@ -168,9 +168,7 @@ static bool carry_out_one(struct sim *sim, struct server *server, size_t index)
 {
     struct replica_effect *e = &server->effects.items[index];
 
-    if (e->type != REPLICA_SEND_PEER || trace_on(sim)) {
-        trace_effect(sim, server, e);
-    }
+    trace_effect(sim, server, e);
     switch (e->type) {
         case REPLICA_SEND_CLIENT:
             sim_conn_send_effect(sim, e);

@@ -290,12 +290,8 @@ static void effect_line(struct sim *sim, const struct server *server,
     }
 }
 
-static bool is_protocol(enum replica_effect_type type)
-{
-    return type == REPLICA_SEND_PEER || type == REPLICA_STORE ||
-           type == REPLICA_CONNECT_PEER || type == REPLICA_DROP_PEER;
-}
-
+/* Adds an effect to the hash and to the trace. Peer messages are not hashed
+ * here, because net.c hashes them when they arrive. */
 void trace_effect(struct sim *sim, const struct server *server,
                   const struct replica_effect *effect)
 {
@@ -304,7 +300,8 @@ void trace_effect(struct sim *sim, const struct server *server,
     } else if (effect->type == REPLICA_STORE) {
         trace_mix(sim, (uint64_t)effect->store.type << 8 | server->id,
                   effect->store.zxid);
-    } else if (is_protocol(effect->type)) {
+    } else if (effect->type == REPLICA_CONNECT_PEER ||
+               effect->type == REPLICA_DROP_PEER) {
         trace_mix(sim, (uint64_t)effect->type << 8 | server->id, effect->peers);
     }
     if (trace_on(sim)) {
