@@ -139,8 +139,10 @@ static struct client_endpoint parse_server_line(const char *line, size_t len)
         return found;
     }
     found.number = strtoull(line + strlen("server."), NULL, 10);
-    found.observer = memmem(host, len - (size_t)(host - line), ":observer",
-                            strlen(":observer")) != NULL;
+    /* The role is the last field before the client address. */
+    found.observer = slice_ends_with(
+        slice_make(line, client == NULL ? len : (size_t)(client - line)),
+        SLICE_LITERAL(":observer"));
     found.host = parse_host(host + 1);
     if (client == NULL || client < host) {
         return found;

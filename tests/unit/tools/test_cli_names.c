@@ -115,6 +115,28 @@ Test(cli_members, host_without_closing_bracket_is_skipped)
                    "x:1", false, "[::2]:2182");
 }
 
+Test(cli_members, only_the_role_field_makes_a_server_an_observer)
+{
+    static const struct {
+        const char *line;
+        size_t voters;
+    } cases[] = {
+        {"server.1=a:1:2", 1},
+        {"server.1=a:1:2:observer", 0},
+        {"server.1=a:1:2:observer\r\nversion=1", 0},
+        {"server.1=[::1]:1:2:observer;[::1]:2181", 0},
+        {"server.1=a:1:2|b:1:2:observer;2181", 0},
+        {"server.1=observer:1:2:participant;observer:2181", 1},
+        {"server.1=[::observer]:1:2:participant", 1},
+        {"server.1=a:1:2:participant;[::observer]:2181", 1},
+    };
+
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        cr_expect_eq(members_count_voters(cases[i].line), cases[i].voters, "%s",
+                     cases[i].line);
+    }
+}
+
 Test(cli_members, nobody_connects_to_any_address)
 {
     expect_clients("server.1=0.0.0.0:1:2;0.0.0.0:2181\nserver.2=b:1:2;2182\n",
