@@ -126,7 +126,7 @@ static bool leader_has_quorum(const struct zab *zab, size_t leader)
             followers |= zab_bit(i);
         }
     }
-    return quorum_reached(&zab->quorum, followers);
+    return members_votes_are_quorum(zab, followers);
 }
 
 /* Returns true if `leader` is a better server to join than `best`, which is
@@ -362,7 +362,7 @@ static void try_finish_election(struct zab *zab, struct zab_effects *effects)
             everybody = false;
         }
     }
-    if (!quorum_reached(&zab->quorum, votes)) {
+    if (!members_votes_are_quorum(zab, votes)) {
         zab->election.has_quorum = false;
         return;
     }

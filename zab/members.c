@@ -474,6 +474,32 @@ bool members_accept_vote(const struct zab *zab, size_t peer)
            (zab->peers[peer].voter || members_peer_record_differs(zab, peer));
 }
 
+/* Excludes the members of a list whose VOTE reports a different data ID. */
+static void exclude_by_vote_data_id(const struct zab *zab,
+                                    const struct member *items, size_t count,
+                                    struct quorum_votes *votes)
+{
+    for (size_t i = 0; i < count; i++) {
+        size_t slot = zab_member_index(zab, items[i].id);
+
+        if (!data_id_matches(&items[i], zab->peers[slot].vote_data)) {
+            quorum_exclude_voter(votes, slot);
+        }
+    }
+}
+
+bool members_votes_are_quorum(const struct zab *zab, uint64_t voters)
+{
+    const struct decoded_members *last =
+        &zab->records.lists[zab->records.count - 1];
+    struct quorum quorum = zab->quorum;
+
+    exclude_by_vote_data_id(zab, last->items, last->old_count, &quorum.old);
+    exclude_by_vote_data_id(zab, last->items + last->old_count,
+                            last->count - last->old_count, &quorum.now);
+    return quorum_reached(&quorum, voters);
+}
+
 /* Lets one of two voters form a quorum alone if the quorum oracle allows it and
  * the other voter is unavailable. The other voter is required again once it has
  * received everything that was committed in its absence. */

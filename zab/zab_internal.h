@@ -96,6 +96,10 @@ bool members_peer_record_differs(const struct zab *zab, size_t peer);
 /* Returns true if we have a VOTE from the peer and should consider it in
  * elections. */
 bool members_accept_vote(const struct zab *zab, size_t peer);
+/* Returns true if the VOTEs of the given servers form a quorum. A VOTE counts
+ * only for a member list that has the sender's data ID. Otherwise, an election
+ * could choose a leader that cannot complete discovery. */
+bool members_votes_are_quorum(const struct zab *zab, uint64_t voters);
 /* Returns true if the ensemble has only one voter, so that no other server can
  * have a copy of the data. */
 bool members_has_single_voter(const struct zab *zab);

@@ -7,6 +7,7 @@
 #include "zab/zab_internal.h"
 
 #define SELF 3
+#define REPLACEMENT_DATA 7
 
 static struct zab *zab;
 static struct peer_msg vote; /* our latest */
@@ -35,16 +36,13 @@ static void step(const struct zab_input *input)
     mem_free(effects.items);
 }
 
-/* Voters 1 and 2, and 3, which is us, at 2.9 in epoch 2; each has the data of
- * its number. */
-static void begin(bool votes, bool of_record)
+/* Starts this server at zxid 2.9 in epoch 2. If of_record is true, the members
+ * are also stored in a membership record. */
+static void begin_with(const struct members *members, bool of_record)
 {
-    struct member members[] = {{.id = 1, .weight = 1, .data = 1},
-                               {.id = 2, .weight = 1, .data = 2},
-                               {.id = SELF, .weight = votes, .data = SELF}};
     struct zab_config config = {.self_id = SELF,
-                                .members = members,
-                                .members_count = 3,
+                                .members = members->now.items,
+                                .members_count = members->now.count,
                                 .ticks_init_max = 1000,
                                 .ticks_sync_max = 500,
                                 .ticks_heartbeat = 5,
@@ -60,7 +58,7 @@ static void begin(bool votes, bool of_record)
     struct buf bytes = {0};
 
     if (of_record) {
-        members_encode(&(struct members){.now = {members, 3}}, &bytes);
+        members_encode(members, &bytes);
         record.payload = blob_copy(buf_bytes(&bytes));
         durable.members = &record;
         durable.members_count = 1;
@@ -71,6 +69,16 @@ static void begin(bool votes, bool of_record)
     blob_unref(record.payload);
     step(&(struct zab_input){.type = ZAB_IN_TICK});
     cr_assert_str_eq(zab_phase_name(zab), "election");
+}
+
+/* Starts this server with voters 1 and 2. Each data ID equals the server ID. */
+static void begin(bool votes, bool of_record)
+{
+    struct member members[] = {{.id = 1, .weight = 1, .data = 1},
+                               {.id = 2, .weight = 1, .data = 2},
+                               {.id = SELF, .weight = votes, .data = SELF}};
+
+    begin_with(&(struct members){.now = {members, 3}}, of_record);
 }
 
 static void link_to(uint64_t id, bool up)
@@ -121,6 +129,46 @@ Test(zab_election_members, the_vote_of_other_data_elects_nobody)
         }
         cr_assert_str_eq(zab_phase_name(zab),
                          data == 1 ? "discovery" : "election");
+        zab_destroy(zab);
+    }
+}
+
+/* Logs a JOINT record that transfers the vote of server 1 to new data. */
+static void begin_replacement(void)
+{
+    struct member old[] = {{.id = 1, .weight = 1, .data = 1},
+                           {.id = 2, .weight = 1, .data = 2},
+                           {.id = SELF, .weight = 1, .data = SELF}};
+    struct member now[] = {old[0], old[1], old[2]};
+
+    now[0].data = REPLACEMENT_DATA;
+    begin_with(&(struct members){.old = {old, 3}, .now = {now, 3}}, true);
+}
+
+static void wait_for_election(void)
+{
+    for (unsigned i = 0; i < 10; i++) {
+        step(&(struct zab_input){.type = ZAB_IN_TICK});
+    }
+}
+
+/* Each machine with the ID 1 belongs to only one of the two lists. If its vote
+ * counted for both, it could elect servers 2 and 3 in turn forever, although
+ * neither can complete discovery without the other. */
+Test(zab_election_members, a_vote_counts_only_for_the_list_with_its_data_id)
+{
+    const uint64_t data_ids[] = {1, REPLACEMENT_DATA};
+
+    for (size_t i = 0; i < 2; i++) {
+        begin_replacement();
+        link_to(1, true);
+        says(1, SELF, 1, data_ids[i]);
+        wait_for_election();
+        cr_assert_str_eq(zab_phase_name(zab), "election");
+        link_to(2, true);
+        says(2, SELF, 1, 2);
+        wait_for_election();
+        cr_assert_str_eq(zab_phase_name(zab), "discovery");
         zab_destroy(zab);
     }
 }
