@@ -507,8 +507,18 @@ void faults_power_cut(struct sim *sim)
     sim->trap = types[draw(sim, PRNG_FAULTS, 0, 2)];
 }
 
+/* Records that faults have begun. A short run reaches its final power cut or
+ * data loss before the time at which faults were scheduled to begin. */
+static void note_faults_begun(struct sim *sim)
+{
+    if (sim->options.faults.from_us > sim->now_us) {
+        sim->options.faults.from_us = sim->now_us;
+    }
+}
+
 static void everybody_dies(struct sim *sim)
 {
+    note_faults_begun(sim);
     for (unsigned id = 1; id <= sim->servers_count; id++) {
         if (sim->servers[id].up) {
             server_die(sim, &sim->servers[id], false);
@@ -607,6 +617,7 @@ void sim_lose_all(struct sim *sim)
 {
     sim_trace(sim, 0, "! all data are lost");
     sim_count(sim, "times that all data were lost");
+    note_faults_begun(sim);
     for (unsigned id = 1; id <= sim->servers_count; id++) {
         server_die(sim, server_of(sim, id), true);
         disk_wipe(server_of(sim, id)->disk);

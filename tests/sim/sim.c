@@ -605,6 +605,12 @@ static bool settled(struct sim *sim, char *why, size_t why_size)
                            server->up ? "does not serve" : "is down");
             return false;
         }
+        /* Committed transactions can wait for a later step even if no client
+         * waits for them. */
+        if (replica_has_work(server->replica)) {
+            (void)snprintf(why, why_size, "server %u has queued work", id);
+            return false;
+        }
         inspect_server(server->replica, &seen);
         leaders += seen.role == ZAB_LEADING ? 1 : 0;
         if (compared++ == 0) {

@@ -11,6 +11,7 @@ tests_unit_scenarios_SOURCES = \
 	tests/unit/scenarios/test_members.c \
 	tests/unit/scenarios/test_recovery.c \
 	tests/unit/scenarios/test_sasl.c \
+	tests/unit/scenarios/test_simulator.c \
 	tests/unit/scenarios/test_state.c
 tests_unit_scenarios_CFLAGS = $(test_cflags) \
 	-DGOLDEN_DIR='"$(abs_top_srcdir)/tests/unit/scenarios/golden"'
