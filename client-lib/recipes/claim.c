@@ -20,7 +20,6 @@
  * long_queue.h describes how contenders avoid listing a long wait queue. */
 #include "client-lib/recipes/claim.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -611,15 +610,11 @@ static void read_wait_queue(struct corral_claim *claim)
  * queue. */
 static void guess_predecessor(struct corral_claim *claim)
 {
-    const char *own = recipe_node_name(claim->queue_node);
-    int64_t number = lock_queue_parse_name(own).number;
-    int digits = snprintf(NULL, 0, "%010" PRId64, number);
-    char name[NAME_SIZE];
+    char *name = long_queue_neighbor(recipe_node_name(claim->queue_node), -1);
 
-    snprintf(name, sizeof(name), "%.*s%010" PRId64, (int)strlen(own) - digits,
-             own, number - 1);
     claim->state = CLAIM_LOOKING;
     watch_predecessor(claim, name);
+    mem_free(name);
 }
 
 static void on_queue_node_created(void *arg, int code)

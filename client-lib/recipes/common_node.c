@@ -412,14 +412,22 @@ static void on_handed_over(void *arg, const struct corral_result *result)
 void recipe_node_hand_over(struct recipe_node *node, corral_code_fn *done,
                            void *arg)
 {
+    char *successor = long_queue_neighbor(node->path, 1);
     const struct corral_op ops[] = {
         {.type = CORRAL_OP_SET, .path = node->path, .data = "", .version = -1},
-        {.type = CORRAL_OP_DELETE, .path = node->path, .version = -1}};
+        {.type = CORRAL_OP_DELETE, .path = node->path, .version = -1},
+        {.type = CORRAL_OP_CHECK, .path = successor, .version = -1}};
+    /* Never hand over to Curator's LeaderLatch (see long_queue.h). */
+    bool latch = slice_ends_with(slice_from_text(node->prefix),
+                                 slice_from_text("latch-"));
 
     CHECK(node->state == NODE_CREATED);
     node->done = done;
     node->arg = arg;
-    if (corral_multi(node->client, ops, 2, on_handed_over, node) != CORRAL_OK) {
+    if ((latch && node->shared_prefix == NULL) ||
+        corral_multi(node->client, ops, latch ? 3 : 2, on_handed_over, node) !=
+            CORRAL_OK) {
         remove_node(node, true);
     }
+    mem_free(successor);
 }

@@ -50,6 +50,19 @@ void long_queue_shared_id(const struct corral_stat *parent,
     (void)snprintf(id, RECIPE_ID_SIZE, "%032" PRIx64, (uint64_t)parent->czxid);
 }
 
+char *long_queue_neighbor(const char *znode, int offset)
+{
+    int64_t number = lock_queue_parse_name(znode).number;
+    size_t len = strlen(znode);
+    int digits = snprintf(NULL, 0, "%010" PRId64, number);
+    size_t size = len + 2; /* the number may grow by one character */
+    char *neighbor = mem_alloc(size);
+
+    (void)snprintf(neighbor, size, "%.*s%010" PRId64, (int)len - digits, znode,
+                   (int64_t)((uint64_t)number + (uint64_t)offset));
+    return neighbor;
+}
+
 void long_queue_register(struct corral *client, struct shared_node *node,
                          const char *path)
 {
@@ -77,6 +90,7 @@ struct orphan_search {
     int64_t after_zxid;
     char **paths; /* the znodes that remain, sorted from oldest to newest */
     size_t count;
+    bool denied; /* an ACL has prevented reading or deleting a znode */
     corral_code_fn *done;
     void *arg;
 };
@@ -95,7 +109,8 @@ static void finish_search(struct orphan_search *search, int code)
     while (search->count > 0) {
         mem_free(search->paths[--search->count]);
     }
-    search->done(search->arg, code);
+    search->done(search->arg,
+                 code == CORRAL_OK && search->denied ? CORRAL_NO_AUTH : code);
     mem_free(search->paths);
     mem_free(search);
 }
@@ -120,11 +135,14 @@ static void examine_newest(struct orphan_search *search)
     }
 }
 
+/* Continues after NO_AUTH, because an unreadable znode may belong to a client
+ * that is waiting for the orphan to be deleted. */
 static void on_newest_handled(void *arg, int code)
 {
     struct orphan_search *search = arg;
 
-    if (code == CORRAL_OK || code == CORRAL_NO_NODE) {
+    if (code == CORRAL_OK || code == CORRAL_NO_NODE || code == CORRAL_NO_AUTH) {
+        search->denied |= code == CORRAL_NO_AUTH;
         mem_free(search->paths[--search->count]);
         examine_newest(search);
     } else {

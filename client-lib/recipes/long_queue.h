@@ -18,7 +18,13 @@
  * deletion. If both events have the same zxid, no earlier contender remains. A
  * plain deletion proves nothing, because the predecessor may have stopped
  * waiting or lost its session. ZooKeeper before 3.9 omits the zxid from events,
- * so the successor lists the queue there. */
+ * so the successor lists the queue there.
+ *
+ * The write consumes the watch of a successor that uses another library. Most
+ * libraries then list the queue, but Curator's LeaderLatch would wait forever.
+ * In an election with Curator's layout, the multi therefore also checks that
+ * the successor has a shared name. Otherwise, the leader deletes its znode
+ * without a handover. */
 #ifndef CORRAL_RECIPES_LONG_QUEUE_H
 #define CORRAL_RECIPES_LONG_QUEUE_H
 
@@ -36,6 +42,10 @@ bool long_queue_expected(struct corral *client, const char *path);
 /* Writes the ID that the contenders under a parent share. */
 void long_queue_shared_id(const struct corral_stat *parent,
                           char id[RECIPE_ID_SIZE]);
+
+/* Returns the name or path of a contender's znode with offset added to the
+ * sequence number. The caller must free the result with mem_free(). */
+char *long_queue_neighbor(const char *znode, int offset);
 
 /* An entry in the client's list of the znodes with shared names that are in
  * use. To remove an entry, call list_remove() on its link. */
@@ -57,7 +67,8 @@ struct shared_create {
 
 /* Undoes a create request whose reply was lost. A shared name does not identify
  * the request, so this function deletes every matching znode in listing that
- * this session has created since after_zxid and has not registered. Calls done
+ * this session has created since after_zxid and has not registered. Skips the
+ * znodes that the client may not read, and then reports NO_AUTH. Calls done
  * exactly once, possibly before it returns. */
 void long_queue_delete_orphans(struct corral *client,
                                const struct shared_create *create,

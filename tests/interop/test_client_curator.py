@@ -7,7 +7,7 @@ from harness import apache_server, named_tests
 from harness.checks import equal, wait_for
 from harness.claim_servers import Contest, each_server
 from harness.java_clients import CURATOR_JARS, curator_agent, curator_new
-from harness.padding import pad
+from harness.padding import PADDING, pad
 
 TIMES = 12
 
@@ -97,6 +97,25 @@ def test_our_leader_and_the_latch(s):
         equal(a.held('e')[0], False, 'ours')
         java.ask('release e')
         equal(a.wait('acquired e'), 'CORRAL_OK', 'ours')
+
+
+@each_server
+def test_the_latch_follows_our_leader_in_a_long_queue(s):
+    """LeaderLatch does not renew its watch after a write to its predecessor's
+    znode. The first leader has a unique name, and the second a shared name."""
+    path = pad(s.zk, s.path())
+    with curator_agent(s.hosts) as java, s.agent() as a:
+        a.new('e', 'leader', path, 'curator')
+        for name in ('first', 'second'):
+            curator_new(java, name, 'leader', path)
+            a.take('e')
+            java.ask('acquire %s -1' % name)
+            s.wait_children(path, PADDING + 2)
+            # These round trips give the latch time to set its watch.
+            java.ask('participants ' + path)
+            a.give('e')
+            equal(java.wait('acquired ' + name, 20), 'CORRAL_OK', name)
+            java.give(name)
 
 
 @each_server

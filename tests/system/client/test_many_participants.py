@@ -20,6 +20,8 @@ from harness.proxy import Proxy
 from harness.recipe_servers import (OK, Address, agent, children, on_each,
                                     proxied)
 
+STAT_REPLY = 88  # the size of the reply to an exists request
+
 
 def contenders(s: Server, path: str) -> Set[str]:
     return {name for name in s.children(path) if not name.startswith('pad')}
@@ -161,9 +163,8 @@ def test_a_lost_create_reply_spares_an_earlier_handle(s: Server) -> None:
         holder = enqueue(a, 'h', path)
         for name in 'xy':
             a.new(name, path=path)
-        stat_reply = 88
-        create_reply = stat_reply + 4 + len(path + '/' + holder)
-        proxy.cut_after(2 * stat_reply + create_reply + 1, 'down')
+        create_reply = STAT_REPLY + 4 + len(path + '/' + holder)
+        proxy.cut_after(2 * STAT_REPLY + create_reply + 1, 'down')
         a.send('acquire x -1\nacquire y -1')
         for _ in 'xy':
             a.answers.get(timeout=30)
@@ -172,6 +173,27 @@ def test_a_lost_create_reply_spares_an_earlier_handle(s: Server) -> None:
         equal(contenders(s, path), {holder, x, y})
         a.give('h')
         equal(a.wait('acquired x'), OK)
+    proxy.close()
+
+
+@each_server
+def test_an_unreadable_contender_does_not_hide_an_orphan(s: Server) -> None:
+    """The unreadable contender is behind the orphan, so it would never leave
+    the queue if the search stopped there."""
+    path = pad(s.zk, s.path())
+    proxy = Proxy(s.address)
+    with Agent(proxy.hosts, PATIENT_MS) as a:
+        holder = enqueue(a, 'h', path)
+        a.new('x', path=path)
+        proxy.refusing = True
+        proxy.cut_after(STAT_REPLY + 1, 'down')
+        a.acquire('x')
+        s.wait_children(path, PADDING + 2)
+        orphan, = contenders(s, path) - {holder}
+        s.zk.create(path + '/' + orphan[:-10], sequence=True,
+                    acl=[make_acl('world', 'anyone', write=True)])
+        proxy.allow()
+        wait_for(lambda: orphan not in contenders(s, path), 'the deletion')
     proxy.close()
 
 

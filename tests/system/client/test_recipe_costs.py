@@ -131,12 +131,13 @@ def check_constant(what: str, scenario: Callable[[Run, int], Cost]) -> None:
     assert many.reply_bytes <= 1.25 * few.reply_bytes, (few, many)
 
 
-def handoffs(kinds: List[int], leases: int = 0,
-             layout: int = 0) -> Callable[[Run, int], Cost]:
-    """Each holder releases the lock and queues again."""
+def handoffs(kinds: List[int], leases: int = 0, layout: int = 0,
+             warm_up: int = 50) -> Callable[[Run, int], Cost]:
+    """Each holder releases the lock and queues again. The first warm_up
+    handoffs are not measured."""
     def scenario(run: Run, count: int) -> Cost:
-        def rotate() -> None:
-            for _ in range(50):
+        def rotate(times: int = 50) -> None:
+            for _ in range(times):
                 holder = run.completed()
                 check('claim_release_wait', holder)
                 run.start('claim_acquire', holder)
@@ -145,7 +146,8 @@ def handoffs(kinds: List[int], leases: int = 0,
             run.start('claim_acquire', run.client(number).claim(
                 run.path, kinds[number % len(kinds)], leases, layout))
         run.settle()
-        rotate()  # The first contenders joined while the queue was short.
+        # The first contenders joined while the queue was short.
+        rotate(min(warm_up, 5 * count))
         return run.measure(50, rotate)
 
     return scenario
@@ -155,8 +157,17 @@ def test_lock_handoff() -> None:
     check_constant('lock handoff', handoffs([LOCK]))
 
 
+def test_election() -> None:
+    check_constant('election', handoffs([LEADER]))
+
+
 def test_election_in_curators_layout() -> None:
-    check_constant('election', handoffs([LEADER], layout=1))
+    """A candidate with a unique name receives no handover, because the leader
+    cannot distinguish that candidate from Curator's LeaderLatch."""
+    _, many = compare('first term', handoffs([LEADER], layout=1))
+    assert many.listings <= 1, many
+    check_constant('later term',
+                   handoffs([LEADER], layout=1, warm_up=MANY + 1))
 
 
 def test_semaphore_handoff() -> None:
