@@ -130,6 +130,31 @@ static bool server_watch_still_needed(const struct conn *conn,
     return false;
 }
 
+bool client_watches_children(const struct corral *client, const char *path,
+                             corral_event_fn *ignored)
+{
+    const struct request_queue *sent = &client->conn.outbox.sent;
+    struct full_path whole;
+    bool found;
+
+    if (full_path_init(&whole, client, path, false) != CORRAL_OK) {
+        return false;
+    }
+    found = watches_report_children(client->conn.session.watches, whole.path,
+                                    ignored);
+    for (size_t at = sent->head; !found && at != sent->tail; at++) {
+        const struct watch_action *extra = request_queue_at(sent, at)->extra;
+
+        found =
+            extra != NULL && extra->kind == WATCH_ACTION_SET &&
+            extra->watch.fn != ignored &&
+            watches_table_reports_children((enum watch_table)extra->what) &&
+            slice_equal(slice_make(extra->path, extra->path_len), whole.path);
+    }
+    full_path_deinit(&whole);
+    return found;
+}
+
 /* Handles the bookkeeping for an auth or watch request. Converts a watch
  * removal to checkWatches if the server-side watch must be kept. Returns false
  * if the request must not be queued for sending. */

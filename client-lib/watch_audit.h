@@ -8,9 +8,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/list.h"
+#include <corral/corral.h>
 
-struct corral;
+#include "base/list.h"
 
 enum { LONG_QUEUE_HINTS = 64 };
 
@@ -29,5 +29,11 @@ struct watch_audit {
 /* Returns the client's lists of watches and deletions to check. The result may
  * be used only on the client's thread. */
 struct watch_audit *client_get_watch_audit_state(struct corral *client);
+
+/* Returns true if the client has set or requested a watch on path that receives
+ * CHILDREN events, and whose callback is not `ignored`. Must be called on the
+ * client's thread. */
+bool client_watches_children(const struct corral *client, const char *path,
+                             corral_event_fn *ignored);
 
 #endif

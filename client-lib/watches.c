@@ -461,6 +461,30 @@ bool watches_others_remain(const struct watches *watches, struct slice path,
     return has_matching_watch(watches, path, kind, watch, false);
 }
 
+bool watches_table_reports_children(enum watch_table table)
+{
+    return table_matches_event(table, CORRAL_EVENT_CHILDREN);
+}
+
+bool watches_report_children(const struct watches *watches, struct slice path,
+                             corral_event_fn *ignored)
+{
+    const struct watched_path *at = find_watched_path(watches, path);
+
+    if (at != NULL) {
+        LIST_EACH (&at->watchers, link, after) {
+            const struct watcher *watcher =
+                LIST_ENTRY(link, struct watcher, link);
+
+            if (watches_table_reports_children(watcher->table) &&
+                watcher->watch.fn != ignored) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 static enum corral_event_type removal_event_type(enum watch_table table)
 {
     switch (table) {

@@ -59,6 +59,12 @@ bool watches_has_matching(const struct watches *watches, struct slice path,
  * this removal, in which case the server-side watch must be kept. */
 bool watches_others_remain(const struct watches *watches, struct slice path,
                            int kind, const struct corral_watch *watch);
+/* Returns true if the watches in table receive CHILDREN events. */
+bool watches_table_reports_children(enum watch_table table);
+/* Returns true if path has a watch that receives CHILDREN events, and whose
+ * callback is not `ignored`. */
+bool watches_report_children(const struct watches *watches, struct slice path,
+                             corral_event_fn *ignored);
 /* Removes and releases the matching watches. Each watcher receives one
  * *_WATCH_REMOVED event per watch type, with event_path as its path. */
 void watches_remove(struct watches *watches, struct slice path, int kind,

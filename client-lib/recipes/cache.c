@@ -61,14 +61,9 @@ static void on_watch_released(void *arg)
 
 static void remove_watch(struct corral_cache *cache)
 {
-    struct corral_watch watch = {
-        .fn = on_watch_event, .arg = cache, .release = on_watch_released};
-
     cache->watched = false;
-    /* Ignore errors, because closing the client also releases the watch. */
-    (void)corral_remove_watches(cache->recipe.client, cache->path,
-                                CORRAL_WATCHES_RECURSIVE | CORRAL_WATCHES_LOCAL,
-                                &watch, NULL, NULL);
+    recipe_remove_recursive_watch(cache->recipe.client, cache->path,
+                                  on_watch_event, cache);
 }
 
 static void on_watch_added(void *arg, const struct corral_result *result)

@@ -80,15 +80,11 @@ static void on_released(void *arg)
 
 static void remove_recursive_watch(struct child_watch *watch)
 {
-    struct corral_watch set = {.fn = on_event, .arg = watch};
-
     watch->current = false;
     if (watch->recursive) {
         watch->recursive = false;
-        /* Ignore errors, because closing the client also releases the watch. */
-        (void)corral_remove_watches(
-            watch->recipe.client, watch->path,
-            CORRAL_WATCHES_RECURSIVE | CORRAL_WATCHES_LOCAL, &set, NULL, NULL);
+        recipe_remove_recursive_watch(watch->recipe.client, watch->path,
+                                      on_event, watch);
     }
 }
 
@@ -132,7 +128,9 @@ static void on_listed(void *arg, const struct corral_result *result)
         watch->cversion = (uint32_t)result->stat->cversion;
         recipe_timer_set(&watch->timer, CHECK_EVERY_MS);
     } else if (result->names_count >= MANY_CHILDREN && !watch->adding &&
-               watch->failures < FAILURES_MAX) {
+               watch->failures < FAILURES_MAX &&
+               recipe_may_watch_recursively(watch->recipe.client,
+                                            watch->path)) {
         add_recursive_watch(watch);
     }
     watch->listed(watch->arg, result);

@@ -296,4 +296,16 @@ bool recipe_watch_has_result(const struct recipe_watch *watch);
  * callbacks run afterward. May be called from the watch's own callback. */
 void recipe_unwatch(struct recipe_watch **slot);
 
+/* Returns false if a recursive watch on path could disable a watch of the
+ * application. Before ZooKeeper 3.9, a session has only one watch for each
+ * path, so a recursive watch suppresses the CHILDREN events of earlier watches.
+ * The watches of recipe_watch() recover from this, and are not considered. */
+bool recipe_may_watch_recursively(const struct corral *client,
+                                  const char *path);
+
+/* Starts removing the recursive watch on path that has the given fn and arg.
+ * The watch can report events until its release callback is called. */
+void recipe_remove_recursive_watch(struct corral *client, const char *path,
+                                   corral_event_fn *fn, void *arg);
+
 #endif

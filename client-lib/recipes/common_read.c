@@ -1,5 +1,6 @@
 /* Implements watched reads, which retry until a server replies and read the
- * znode again after each change. */
+ * znode again after each change. Also contains the functions that the recipes
+ * with recursive watches share. */
 #include "base/check.h"
 #include "base/mem.h"
 #include "client-lib/recipes/retry.h"
@@ -327,4 +328,58 @@ void recipe_unwatch(struct recipe_watch **slot)
         }
         watch_unref(watch);
     }
+}
+
+/* ---- recursive watches --------------------------------------------------- */
+
+struct watch_removal {
+    struct corral *client;
+    char *path;
+    struct corral_watch watch;
+    int kind; /* an enum corral_watch_kind */
+};
+
+bool recipe_may_watch_recursively(const struct corral *client, const char *path)
+{
+    return !client_watches_children(client, path, on_watch_event);
+}
+
+static int send_removal(void *arg, corral_done_fn *done, void *done_arg)
+{
+    const struct watch_removal *removal = arg;
+
+    return corral_remove_watches(removal->client, removal->path,
+                                 removal->kind | CORRAL_WATCHES_LOCAL,
+                                 &removal->watch, done, done_arg);
+}
+
+/* Ignores other errors than the rejection of the kind, because closing the
+ * client also releases the watch. */
+static void on_removal_reply(void *arg, const struct corral_result *result)
+{
+    struct watch_removal *removal = arg;
+
+    /* ZooKeeper 3.6 to 3.8 can remove a persistent watch only by removing all
+     * kinds of watches. */
+    if (result->code == CORRAL_MARSHALLING_ERROR &&
+        removal->kind != CORRAL_WATCHES_ANY) {
+        removal->kind = CORRAL_WATCHES_ANY;
+        retry_start_detached(removal->client, send_removal, on_removal_reply,
+                             removal);
+    } else {
+        mem_free(removal->path);
+        mem_free(removal);
+    }
+}
+
+void recipe_remove_recursive_watch(struct corral *client, const char *path,
+                                   corral_event_fn *fn, void *arg)
+{
+    struct watch_removal *removal = MEM_NEW(struct watch_removal);
+
+    removal->client = client;
+    removal->path = mem_copy_text(path);
+    removal->watch = (struct corral_watch){.fn = fn, .arg = arg};
+    removal->kind = CORRAL_WATCHES_RECURSIVE;
+    retry_start_detached(client, send_removal, on_removal_reply, removal);
 }

@@ -16,16 +16,13 @@ enum {
     SUBSCRIBE_ATTEMPTS_MAX = 16 /* limits the growth of subscribe_delay */
 };
 
-/* The persistent watch of a subscription. It can outlive the view, because the
- * client's watch and the request that removes the watch each hold a
- * reference. */
+/* The persistent watch of a subscription. It can outlive the view, and is freed
+ * when the client releases the watch. */
 struct entries_watch {
     struct corral *client;
     struct queue_view *view; /* NULL once the view has unsubscribed */
     char *path;
-    int refs;
-    bool added;       /* the server has accepted the watch */
-    int removal_kind; /* the enum corral_watch_kind to remove */
+    bool added; /* the server has accepted the watch */
 };
 
 /* ---- the subscription ---------------------------------------------------- */
@@ -35,14 +32,6 @@ struct entries_watch {
 static bool events_are_cheaper(const struct queue_view *view, uint32_t changes)
 {
     return changes <= view->available / EVENT_COST;
-}
-
-static void watch_unref(struct entries_watch *watch)
-{
-    if (--watch->refs == 0) {
-        mem_free(watch->path);
-        mem_free(watch);
-    }
 }
 
 static void on_watch_event(void *arg, const struct corral_event *event)
@@ -72,37 +61,10 @@ static void on_watch_event(void *arg, const struct corral_event *event)
     }
 }
 
-static int send_removal(void *arg, corral_done_fn *done, void *done_arg)
-{
-    struct entries_watch *watch = arg;
-    struct corral_watch set = {.fn = on_watch_event, .arg = watch};
-
-    return corral_remove_watches(watch->client, watch->path,
-                                 watch->removal_kind | CORRAL_WATCHES_LOCAL,
-                                 &set, done, done_arg);
-}
-
-static void on_watch_removed(void *arg, const struct corral_result *result)
-{
-    struct entries_watch *watch = arg;
-
-    /* ZooKeeper 3.6 to 3.8 can remove a persistent watch only by removing all
-     * kinds of watches. */
-    if (result->code == CORRAL_MARSHALLING_ERROR &&
-        watch->removal_kind != CORRAL_WATCHES_ANY) {
-        watch->removal_kind = CORRAL_WATCHES_ANY;
-        retry_start_detached(watch->client, send_removal, on_watch_removed,
-                             watch);
-    } else {
-        watch_unref(watch);
-    }
-}
-
 static void remove_watch(struct entries_watch *watch)
 {
-    watch->refs++;
-    watch->removal_kind = CORRAL_WATCHES_RECURSIVE;
-    retry_start_detached(watch->client, send_removal, on_watch_removed, watch);
+    recipe_remove_recursive_watch(watch->client, watch->path, on_watch_event,
+                                  watch);
 }
 
 void queue_view_unsubscribe(struct queue_view *view)
@@ -130,7 +92,8 @@ static void on_watch_released(void *arg)
     if (watch->view != NULL) {
         queue_view_unsubscribe(watch->view);
     }
-    watch_unref(watch);
+    mem_free(watch->path);
+    mem_free(watch);
 }
 
 /* Handles the reply to addWatch. After a failure, the client calls
@@ -165,7 +128,8 @@ static void consider_subscribing(struct queue_view *view)
 
     if (view->mode != QUEUE_REFRESH_TAKE || view->available < SUBSCRIBE_MIN ||
         !events_are_cheaper(view, view->changes) ||
-        corral_state(client) != CORRAL_STATE_CONNECTED) {
+        corral_state(client) != CORRAL_STATE_CONNECTED ||
+        !recipe_may_watch_recursively(client, view->entries_path)) {
         return;
     }
     if (view->subscribe_delay > 0) {
@@ -183,7 +147,6 @@ static void consider_subscribing(struct queue_view *view)
     watch->client = client;
     watch->view = view;
     watch->path = mem_copy_text(view->entries_path);
-    watch->refs = 1;
     view->subscription = watch;
     set.arg = watch;
     if (corral_add_watch(client, watch->path, CORRAL_WATCH_RECURSIVE, &set,

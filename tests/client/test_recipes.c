@@ -226,6 +226,38 @@ static void do_take(struct command *c)
     say(c, code, text);
 }
 
+static void on_taken(void *name, int code, struct corral_item *item)
+{
+    size_t len;
+    const char *data = corral_item_data(item, &len);
+
+    printf("! %s %s %.*s\n", (const char *)name, corral_code_name(code),
+           (int)len, data);
+    if (code == CORRAL_OK) {
+        keep(name, item, drop_item);
+    }
+}
+
+static void on_take_started(void *name)
+{
+    printf("%s %s\n", (const char *)name, corral_code_name(CORRAL_OK));
+}
+
+/* Completes once the client's thread has accepted the take, and reports the
+ * result of the take as an event. */
+static void do_start_take(struct command *c)
+{
+    char *name = label(c->words[0]);
+    int code =
+        corral_queue_take(look(c->words[2]), atoi(c->words[3]), on_taken, name);
+
+    if (code == CORRAL_OK) {
+        corral_post(client, 0, on_take_started, name);
+    } else {
+        say(c, code, "");
+    }
+}
+
 static void do_finish(struct command *c)
 {
     say(c, corral_item_finish_wait(take(c->words[2])), "");
@@ -482,6 +514,27 @@ static void do_drop_cache(struct command *c)
     say(c, CORRAL_OK, "");
 }
 
+static void on_watch_event(void *name, const struct corral_event *event)
+{
+    if (event->type == CORRAL_EVENT_CHILDREN) {
+        printf("! %s children\n", (const char *)name);
+    }
+}
+
+/* ID watch-children PATH once|persistent */
+static void do_watch_children(struct command *c)
+{
+    struct corral_watch watch = {.fn = on_watch_event,
+                                 .arg = label(c->words[0])};
+
+    say(c,
+        strcmp(c->words[3], "once") == 0
+            ? corral_children_wait(client, c->words[2], &watch, NULL)
+            : corral_add_watch_wait(client, c->words[2],
+                                    CORRAL_WATCH_PERSISTENT, &watch),
+        "");
+}
+
 static void do_session(struct command *c)
 {
     char text[32];
@@ -500,6 +553,7 @@ static const struct {
                 {"put", 3, do_put},
                 {"put-many", 4, do_put_many},
                 {"take", 2, do_take},
+                {"start-take", 2, do_start_take},
                 {"finish", 1, do_finish},
                 {"return", 1, do_return},
                 {"held", 1, do_held},
@@ -525,6 +579,7 @@ static const struct {
                 {"cache-get", 2, do_cache_get},
                 {"cache-count", 1, do_cache_count},
                 {"drop-cache", 1, do_drop_cache},
+                {"watch-children", 2, do_watch_children},
                 {"session", 0, do_session}};
 
 static void *run(void *arg)

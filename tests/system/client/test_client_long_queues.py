@@ -7,7 +7,8 @@ import collections
 import contextlib
 import socket
 import struct
-from typing import Counter, Dict, Iterator, List, Set, Tuple
+import threading
+from typing import Callable, Counter, Dict, Iterator, List, Set, Tuple
 
 from kazoo.security import make_acl, make_digest_acl
 
@@ -27,13 +28,17 @@ LONG = 300  # enough items for a consumer to subscribe
 
 class CountingProxy(Proxy):
     """Counts the requests by opcode, and the notifications. It can also drop
-    the notifications, or make addWatch an operation that the server does not
-    know, as in ZooKeeper 3.5."""
+    the notifications, delay a listing, or make addWatch an operation that the
+    server does not know, as in ZooKeeper 3.5."""
 
     def __init__(self, target: Address) -> None:
         self.requests: Counter[int] = collections.Counter()
         self.notifications = 0
         self.drops_notifications = self.rejects_add_watch = False
+        # A reply that names an entry waits until pass_listings is set.
+        self.saw_listing = threading.Event()
+        self.pass_listings = threading.Event()
+        self.pass_listings.set()
         # The incomplete frame for each receiving socket.
         self.partial: Dict[socket.socket, bytes] = {}
         # The sockets that have received their handshake.
@@ -60,6 +65,9 @@ class CountingProxy(Proxy):
         if way == 'down' and xid == NOTIFICATION_XID:
             self.notifications += 1
             return b'' if self.drops_notifications else frame
+        if way == 'down' and b'entry-' in frame:
+            self.saw_listing.set()
+            self.pass_listings.wait(30)
         if way == 'up' and opcode != PING:
             self.requests[opcode] += 1
             if opcode == ADD_WATCH and self.rejects_add_watch:
@@ -110,6 +118,15 @@ class Consumer:
                                    notifications=self.proxy.notifications,
                                    bytes=self.proxy.bytes['down'])
 
+    def check_not_notified(self, change: Callable[[], object]) -> None:
+        """Checks that no watch reports a change. Waits for the pending watch
+        removals first, which take up to three requests on ZooKeeper 3.8."""
+        for _ in range(3):
+            self.traffic()
+        before = self.traffic()
+        change()
+        equal((self.traffic() - before)['notifications'], 0, 'notifications')
+
 
 @contextlib.contextmanager
 def consumer(address: Address, path: str,
@@ -127,6 +144,14 @@ def fill(address: Address, path: str, count: int,
     with agent(address) as producer:
         equal(producer.ok('put-many', producer.make('queue', path), prefix,
                           count, 100), ['0'])
+
+
+def create_large_group(zk: Kazoo, path: str) -> None:
+    """Creates enough members for a subscriber to use a recursive watch."""
+    with zk.transaction() as transaction:
+        transaction.create(path)
+        for number in range(40):
+            transaction.create('%s/%d' % (path, number))
 
 
 def items(first: int, end: int) -> List[str]:
@@ -273,17 +298,96 @@ def test_consumer_that_stops_taking_unsubscribes(
         c.subscribe()
         fill(address, path, LONG)
         wait_for(lambda: c.proxy.requests[REMOVE_WATCHES], 'removeWatches')
-        c.traffic()  # ZooKeeper 3.8 needs a second removeWatches request.
-        before = c.traffic()
-        fill(address, path, LONG)
-        equal((c.traffic() - before)['notifications'], 0)
+        c.check_not_notified(lambda: fill(address, path, LONG))
         equal(c.consume(3), items(2, 5))
         c.client.ok('drop-queue', c.queue)
         c.queue = c.client.make('queue', path)
+        c.check_not_notified(lambda: fill(address, path, 10))
+
+
+@on_each
+def test_take_ignores_a_listing_sent_before_the_call(
+        address: Address, zk: Kazoo, path: str) -> None:
+    fill(address, path, 2)
+    with consumer(address, path) as c:
+        c.proxy.pass_listings.clear()
+        first = c.client.make('start-take', c.queue, 20000)
+        check(c.proxy.saw_listing.wait(30), 'the consumer did not list')
+        zk.LockingQueue(path).put(b'urgent', 1)
+        second = c.client.make('start-take', c.queue, 20000)
+        c.proxy.pass_listings.set()
+        for take, data in (first, 'item0'), (second, 'urgent'):
+            c.client.wait_for(lambda: c.client.told(take), 'an item')
+            equal(c.client.told(take), [[OK, data]])
+
+
+@on_each
+def test_watches_of_the_application_keep_working(
+        address: Address, zk: Kazoo, path: str) -> None:
+    """Before ZooKeeper 3.9, a recursive watch replaces the session's other
+    watches on the same path."""
+    for kind, earlier_takes in ('once', 1), ('persistent', 1), \
+            ('persistent', 2):
+        queue = '%s/%s%d' % (path, kind, earlier_takes)
+        fill(address, path + queue, LONG)
+        with consumer(address, queue, chroot=path) as c:
+            c.consume(earlier_takes)
+            watch = c.client.make('watch-children', queue + '/entries', kind)
+            for count in range(1, 2 if kind == 'once' else 4):
+                equal(c.consume(), ['item%d' % (earlier_takes + count - 1)])
+                c.traffic()
+                equal(len(c.client.told(watch)), count, queue)
+
+
+@on_each
+def test_large_group_keeps_a_watch_of_the_application(
+        address: Address, zk: Kazoo, path: str) -> None:
+    create_large_group(zk, path)
+    with consumer(address, path) as c:
+        watch = c.client.make('watch-children', path, 'once')
+        group = c.client.make('group', path)
+        c.client.wait_for(lambda: ['known', '-'] in c.client.told(group),
+                          'the members')
         c.traffic()
-        before = c.traffic()
-        fill(address, path, 10)
-        equal((c.traffic() - before)['notifications'], 0)
+        zk.create(path + '/new')
+        c.client.wait_for(lambda: c.client.told(watch), 'the watch to fire')
+
+
+@on_each
+def test_cache_and_consumer_share_a_watch(
+        address: Address, zk: Kazoo, path: str) -> None:
+    fill(address, path, LONG)
+    with consumer(address, path) as c:
+        c.subscribe()
+        cache = c.client.make('cache', path + '/entries')
+        c.client.ok('cache-wait', cache, 20000)
+        c.client.ok('drop-queue', c.queue)
+        c.queue = c.client.make('queue', path)
+        c.traffic()
+        c.traffic()
+        last = zk.create(path + '/entries/entry-200-', b'last', sequence=True)
+        c.client.wait_for(
+            lambda: ['added', last, 'last'] in c.client.told(cache), last)
+        c.subscribe()
+        c.client.ok('drop-cache', cache)
+        equal(c.consume(3), items(4, 7))
+        equal(c.proxy.requests[ADD_WATCH], 3, 'addWatch requests')
+        c.client.ok('drop-queue', c.queue)
+        c.queue = c.client.make('queue', path)
+        c.check_not_notified(lambda: zk.delete(last))
+
+
+@on_each
+def test_other_recipes_remove_their_recursive_watches(
+        address: Address, zk: Kazoo, path: str) -> None:
+    create_large_group(zk, path)
+    for recipe in 'cache', 'group':
+        with consumer(address, path) as c:
+            handle = c.client.make(recipe, path)
+            wait_for(lambda: c.proxy.requests[ADD_WATCH], 'addWatch')
+            c.traffic()
+            c.client.ok('drop-' + recipe, handle)
+            c.check_not_notified(lambda: zk.create(path + '/' + recipe))
 
 
 @on_each
