@@ -45,15 +45,19 @@ static bool can_serve_observers(const struct replica *r)
 }
 
 /* Converts a bitmap of slots in the observer master's own member table to a
- * bitmap of this server's member indexes. */
+ * bitmap of this server's member indexes. Omits observers that have no index.
+ * An observer that is not a member loses its index when its link is dropped,
+ * which the observer master may not know yet. */
 static uint64_t slots_to_member_bitmap(const struct replica *r, uint64_t slots)
 {
     uint64_t members = 0;
 
     for (size_t i = 0; i < MEMBERS_MAX && slots >> i != 0; i++) {
         if ((slots >> i & 1) != 0) {
-            members |= UINT64_C(1) << zab_member_index(
-                           r->zab, zab_member_id(r->observer_master->zab, i));
+            size_t index = zab_member_index(
+                r->zab, zab_member_id(r->observer_master->zab, i));
+
+            members |= index == SIZE_MAX ? 0 : UINT64_C(1) << index;
         }
     }
     return members;
@@ -122,8 +126,13 @@ static void on_observer_link_up(struct replica *r,
     struct zab_input in = {.type = ZAB_IN_PEER_UP,
                            .link = PEER_LINK_LEARNER,
                            .peer_id = input->peer_id};
+    size_t index;
 
     replica_step_zab(r, &in);
+    index = zab_member_index(r->zab, input->peer_id);
+    if (index == SIZE_MAX) {
+        return; /* The member table is full. */
+    }
     if (!can_serve_observers(r)) {
         peer_drop_link(
             r, PEER_LINK_LEARNER, input->peer_id,
@@ -134,8 +143,7 @@ static void on_observer_link_up(struct replica *r,
         r->observer_master->zab = zab_observer_master_create(
             r->zab, r->zxid_delivered, r->observer_master->seq);
     }
-    r->observer_master->links |= UINT64_C(1)
-                                 << zab_member_index(r->zab, input->peer_id);
+    r->observer_master->links |= UINT64_C(1) << index;
     step_observer_zab(r, &in);
 }
 
@@ -323,6 +331,7 @@ void observer_master_stop(struct replica *r, const char *why)
         zab_observer_master_store_seq(r->observer_master->zab);
     zab_destroy(r->observer_master->zab);
     r->observer_master->zab = NULL;
+    r->observer_master->links = 0;
 }
 
 void observer_master_forward_txn(struct replica *r, zxid_t zxid,

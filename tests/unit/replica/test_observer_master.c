@@ -258,6 +258,32 @@ Test(replica_feed, a_request_for_a_lost_leader_does_not_reach_the_next_leader)
     inspect_unfreeze_state(rig->replica);
 }
 
+static void (*pass_effect_on)(struct rig *, const struct replica_effect *);
+
+static void check_receivers(struct rig *from,
+                            const struct replica_effect *effect)
+{
+    cr_assert_eq(effect->peers >> OBSERVER, 0);
+    pass_effect_on(from, effect);
+}
+
+/* An observer that is not a member loses its index with its link. */
+Test(replica_feed, nothing_is_sent_to_an_observer_without_a_member_index)
+{
+    peers_finish(&peers);
+    peers_init(&peers, 1, 3, 0);
+    peers.version = PEER_VERSION_MAX;
+    peers_follow(&peers, 3);
+    synchronize();
+    pass_effect_on = rig->on_peer;
+    rig->on_peer = check_receivers;
+    say((struct peer_msg){.type = PEER_OPEN_SESSION, .observer = 9});
+    deliver("/x");
+    cr_assert_eq(zab_member_index(inspect_zab(rig->replica), OBSERVER),
+                 SIZE_MAX);
+    peers_lose_leader(&peers);
+}
+
 Test(replica_feed, nobody_speaks_for_a_voter)
 {
     struct peer_msg msg = {.type = PEER_OPEN_SESSION, .observer = 1};
