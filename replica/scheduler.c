@@ -19,8 +19,16 @@ bool scheduler_has_work(const struct replica *r)
 
 static void process_queued_effect(struct replica *r)
 {
-    struct queued_effect queued = route_pop_effect(r);
+    const struct queued_effect *next = ring_at(&r->route.queue, 0);
+    struct queued_effect queued;
 
+    /* Keep the effect in the queue until all of its barriers are complete, so
+     * that no later transaction is applied in between. */
+    if (next->type == ZAB_BARRIER_DONE &&
+        !from_leader_complete_barriers(r, next->value)) {
+        return;
+    }
+    queued = route_pop_effect(r);
     switch (queued.type) {
         case ZAB_DELIVER:
             deliver_begin(r, queued.value, queued.payload);
@@ -37,7 +45,6 @@ static void process_queued_effect(struct replica *r)
             blob_unref(queued.payload);
             break;
         case ZAB_BARRIER_DONE:
-            from_leader_complete_barriers(r, queued.value);
             break;
         case ZAB_ROLE:
             if (queued.value == ZAB_LOOKING) {

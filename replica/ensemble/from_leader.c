@@ -177,17 +177,21 @@ void from_leader_process_reply(struct replica *r)
     }
 }
 
-void from_leader_complete_barriers(struct replica *r, uint64_t number)
+bool from_leader_complete_barriers(struct replica *r, uint64_t number)
 {
     while (r->proposals.barriers.count > 0) {
         struct barrier barrier =
             *(struct barrier *)ring_at(&r->proposals.barriers, 0);
 
         if (barrier.number > number) {
-            return;
+            break;
+        }
+        if (budget_exhausted(&r->budget)) {
+            return false;
         }
         ring_pop(&r->proposals.barriers);
         budget_charge(&r->budget, COST_FRAME);
         complete_barrier_request(r, &barrier);
     }
+    return true;
 }

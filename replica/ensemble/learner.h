@@ -165,7 +165,8 @@ void from_leader_handle_message(struct replica *r, const struct peer_msg *msg);
 bool from_leader_reply_due(const struct replica *r);
 void from_leader_process_reply(struct replica *r);
 /* Replies to the leader's own clients whose barriers, up to and including
- * `number`, have completed. */
-void from_leader_complete_barriers(struct replica *r, uint64_t number);
+ * `number`, have completed. Returns false if the budget was exhausted before
+ * the last reply. */
+bool from_leader_complete_barriers(struct replica *r, uint64_t number);
 
 #endif

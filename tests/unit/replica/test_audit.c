@@ -1,6 +1,7 @@
 /* The audit log's lines: one for each change that a client asked for, whatever
  * became of the client or of the leader. */
 #include <criterion/criterion.h>
+#include <string.h>
 
 #include "tests/support/client_samples.h"
 #include "tests/unit/replica/peers.h"
@@ -153,4 +154,34 @@ Test(replica_audit, a_sessions_end_names_its_ephemerals)
     expect("session=0x100000000000001\tuser=corral\t"
            "operation=ephemeralZNodeDeletionOnSessionCloseOrExpire\t"
            "znode=/e\tresult=success\n");
+}
+
+/* The rejections wait for the commit of the create, and all become due at
+ * once. */
+Test(replica_audit, a_leader_writes_many_rejections_over_several_steps)
+{
+    enum { REJECTIONS = 200 };
+    static char path[4000];
+    size_t lines = 0;
+
+    peers_finish(&peers);
+    peers_init(&peers, 1, 3, 0);
+    rig->config.audit_user = SLICE_LITERAL("corral");
+    peers_lead(&peers);
+    client = rig_connect(rig);
+    memset(path, 'x', sizeof(path) - 1);
+    path[0] = '/';
+    peers_by_hand(&peers);
+    rig_ask(rig, client, request_create("/a", "", ZK_PERSISTENT));
+    for (int i = 0; i < REJECTIONS; i++) {
+        rig_ask(rig, client, request_set(path, "", -1));
+    }
+    cr_assert_eq(rig->audit.len, 0);
+    rig->effects_max = 0;
+    peers_settle(&peers);
+    for (size_t i = 0; i < rig->audit.len; i++) {
+        lines += rig->audit.data[i] == '\n';
+    }
+    cr_assert_eq(lines, 1 + REJECTIONS);
+    cr_assert_lt(rig->effects_max, REJECTIONS);
 }
