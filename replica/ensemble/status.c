@@ -281,8 +281,11 @@ void status_on_message(struct replica *r, uint64_t server_id,
 /* Returns true if disk space is too low to accept writes. A write needs space
  * on a quorum of servers and on this one, because the leader applies only what
  * it has stored. For a server that is down, its last reported disk state is
- * used. */
+ * used. Disk space is not the cause if even all servers together form no
+ * quorum, which can happen while voters have data IDs that are not recorded. */
 bool status_disk_low(const struct replica *r)
 {
-    return r->server.disk_low || !zab_is_quorum(r->zab, ~r->status.disks_low);
+    return r->server.disk_low ||
+           (!zab_is_quorum(r->zab, ~r->status.disks_low) &&
+            zab_is_quorum(r->zab, UINT64_MAX));
 }

@@ -483,6 +483,34 @@ Test(replica_members_change, zookeepers_lists_leave_the_data_named)
     peers_finish(&peers);
 }
 
+/* Reconnects a voter with a data ID that differs from the recorded ID. */
+static void reconnect_with_other_data(struct peers *peers, uint64_t id)
+{
+    struct peer_msg info = {.type = PEER_FOLLOWER_INFO};
+
+    peers->peer[id].mute = true;
+    rig_step(&peers->rig, &(struct replica_input){.type = REPLICA_PEER_UP,
+                                                  .peer_id = id,
+                                                  .link = PEER_LINK_LEARNER,
+                                                  .version = PEER_VERSION_MAX});
+    info.follower_info.data = peers->peer[id].data + 2;
+    peers_say(peers, id, &info);
+}
+
+Test(replica_members_change, voters_with_other_data_are_not_full_disks)
+{
+    struct peers peers;
+
+    lead(&peers);
+    add(&peers, "2=b:1:2");
+    add(&peers, "3=c:1:2");
+    reconnect_with_other_data(&peers, 2);
+    reconnect_with_other_data(&peers, 3);
+    cr_assert_not(zab_is_quorum(peers.rig.replica->zab, UINT64_MAX));
+    cr_assert_not(status_disk_low(peers.rig.replica));
+    peers_finish(&peers);
+}
+
 Test(replica_members_change, a_new_machine_has_the_old_ones_weight)
 {
     struct peers peers;
