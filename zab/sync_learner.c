@@ -8,8 +8,17 @@
 #include "base/check.h"
 #include "zab/zab_internal.h"
 
-static void enter_syncing_phase(struct zab *zab, zxid_t common)
+static void enter_syncing_phase(struct zab *zab, zxid_t common,
+                                struct zab_effects *effects)
 {
+    /* A server that did not vote has not stored the leader's epoch. Store it
+     * before the leader's history, which may make this server a voter. A voter
+     * refuses to start if it has a current epoch and its log is from a later
+     * epoch than it has accepted. */
+    if (zab->requested.current != 0 &&
+        zab->requested.accepted < zab->link.epoch) {
+        zab_store_epochs(zab, zab->link.epoch, zab->requested.current, effects);
+    }
     zab_set_phase(zab, ZAB_PHASE_SYNCING);
     /* The leader already knows that we have the common prefix, so it needs no
      * ACK. */
@@ -19,12 +28,13 @@ static void enter_syncing_phase(struct zab *zab, zxid_t common)
     zab->withdrawn = 0;
 }
 
-static const char *on_diff(struct zab *zab, zxid_t zxid)
+static const char *on_diff(struct zab *zab, zxid_t zxid,
+                           struct zab_effects *effects)
 {
     if (zxid != zab->logged) {
         return "the zxid in DIFF does not match the last local zxid";
     }
-    enter_syncing_phase(zab, zxid);
+    enter_syncing_phase(zab, zxid, effects);
     return NULL;
 }
 
@@ -39,7 +49,7 @@ static const char *on_trunc(struct zab *zab, zxid_t zxid,
                "log";
     }
     zab_truncate(zab, zxid, effects);
-    enter_syncing_phase(zab, zxid);
+    enter_syncing_phase(zab, zxid, effects);
     return NULL;
 }
 
@@ -59,7 +69,7 @@ static const char *on_snap(struct zab *zab, zxid_t zxid,
         return "the leader sent a snapshot from an epoch later than the "
                "leader's own epoch";
     }
-    enter_syncing_phase(zab, zxid);
+    enter_syncing_phase(zab, zxid, effects);
     op = zab_emit_store_op(zab, STORE_SNAP_BEGIN, effects);
     op->zxid = zxid;
     zab->snap.state = SNAP_RECEIVING;
@@ -116,7 +126,7 @@ const char *sync_learner_on_message(struct zab *zab, const struct peer_msg *msg,
     }
     switch (msg->type) {
         case PEER_SYNC_DIFF:
-            violation = on_diff(zab, msg->zxid);
+            violation = on_diff(zab, msg->zxid, effects);
             break;
         case PEER_SYNC_TRUNC:
             violation = on_trunc(zab, msg->zxid, effects);

@@ -174,6 +174,19 @@ Test(zab_learner, an_observer_promises_nothing)
     fixture_finish(f);
 }
 
+/* The history may make the observer a voter, which could not restart with a log
+ * from a later epoch than its accepted epoch. */
+Test(zab_learner, an_observer_stores_the_epoch_before_the_history)
+{
+    fixture_init_observer(f);
+    run_to_ack_epoch(f, 5);
+    leader_sends_type(f, PEER_SYNC_SNAP, 5, Z(4, 1));
+    fixture_write(f, 1);
+    cr_assert_eq(disk_model_durable(f->disk)->epoch_accepted, 5);
+    cr_assert_eq(disk_model_durable(f->disk)->epoch_current, 2);
+    fixture_finish(f);
+}
+
 Test(zab_learner, another_cluster_is_refused)
 {
     fixture_init_follower(f, 3);
