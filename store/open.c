@@ -168,6 +168,8 @@ static int prepare_for_writing(struct store *store)
         if (err == 0) {
             err = file_sync_dir(fs, fs->data_dir);
         }
+    } else if (err == 0) {
+        err = state_sync(fs);
     }
     if (err == 0) {
         err = file_make_dir(fs, store->checkpoint_dir);

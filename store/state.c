@@ -166,6 +166,22 @@ int state_write(struct store_fs *fs, struct state *state)
     return 0;
 }
 
+int state_sync(struct store_fs *fs)
+{
+    char path[STORE_PATH_SIZE];
+    int fd;
+    int err;
+
+    /* state_write() syncs each of the other files before it writes the last. */
+    state_file_path(fs, STATE_SLOTS - 1, path);
+    err = file_open(fs, path, O_WRONLY, &fd);
+    if (err == 0) {
+        err = file_sync_all(fs, fd, path);
+        (void)close(fd); /* Nothing was written, so ignore errors. */
+    }
+    return err;
+}
+
 static int read_random_u64(struct store_fs *fs, uint64_t *number)
 {
     uint8_t random[8];

@@ -68,6 +68,9 @@ int state_load(struct store_fs *fs, struct state *state,
 /* Increments the sequence number, and writes and syncs both state files. When
  * the files are first created, the caller must sync the directory. */
 int state_write(struct store_fs *fs, struct state *state);
+/* Makes two identical state files durable. A killed process may have written
+ * the second file without syncing it. */
+int state_sync(struct store_fs *fs);
 /* Initializes the state of a new store, with a salt and a data ID from the
  * kernel's random number generator. */
 int state_init_new(struct store_fs *fs, struct state *state);

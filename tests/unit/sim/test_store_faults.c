@@ -532,3 +532,27 @@ Test(store_faults, an_unreadable_chapter_does_not_keep_the_disk_full)
     cr_assert_not(chapter_has_head(DATA_DIR "/history/1") &&
                   chapter_has_head(DATA_DIR "/history/2"));
 }
+
+/* A write that was killed before the last sync leaves two identical state files
+ * in the page cache, but the older contents of state.1 on the disk. */
+Test(store_faults, a_restart_makes_both_state_files_durable)
+{
+    for (unsigned seed = 0; seed < SEEDS * 4; seed++) {
+        struct state_found found;
+        struct store_fs files = {.data_dir = DATA_DIR};
+        struct state state;
+
+        create_disk(seed);
+        (void)restart();
+        simfs_set_trap(fs,
+                       (struct simfs_trap){SIMFS_STOP, SIMFS_ANY_CALL,
+                                           SIMFS_WRITE | SIMFS_SYNC, seed % 4});
+        (void)run((struct store_op){.type = STORE_EPOCHS, .epoch_accepted = 1});
+        cr_assert_eq(simfs_status(fs)->fired, SIMFS_STOP);
+        (void)restart();
+        kill_process();
+        simfs_power_failure(fs);
+        cr_assert_eq(state_load(&files, &state, &found), 0);
+        cr_assert_not(found.repair, "seed %u", seed);
+    }
+}
