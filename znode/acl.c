@@ -241,7 +241,7 @@ static size_t copy_without_duplicates(const struct zk_acl *acl, size_t count,
  * connection, except its address and "super". Only the first x509 ID is used,
  * because the other IDs of a certificate may be shared with other subjects.
  * Returns the number of entries written, or 0 if there are no such IDs or they
- * do not fit. */
+ * do not fit. If `to` is NULL, only counts the entries. */
 static size_t expand_auth(int32_t perms, const struct zk_auth *auth,
                           size_t auth_count, struct zk_acl *to, size_t capacity)
 {
@@ -259,11 +259,29 @@ static size_t expand_auth(int32_t perms, const struct zk_auth *auth,
         if (made == capacity) {
             return 0;
         }
-        to[made].perms = perms;
-        to[made].id.scheme = auth[i].scheme;
-        to[made++].id.id = auth[i].id;
+        if (to != NULL) {
+            to[made] = (struct zk_acl){perms, {auth[i].scheme, auth[i].id}};
+        }
+        made++;
     }
     return made;
+}
+
+/* Returns the number of entries after the expansion of "auth" entries, up to
+ * ENTRIES_MAX. The number must be exact, because a multi keeps the ACLs of all
+ * operations in memory and only the entries count toward its size limit. */
+static size_t count_expanded(const struct zk_acl *acl, size_t count,
+                             const struct acl_author *author)
+{
+    size_t auths = 0, ids = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        auths += is_scheme(acl[i].id.scheme, "auth");
+    }
+    if (auths > 0) {
+        ids = expand_auth(0, author->auth, author->auth_count, NULL, SIZE_MAX);
+    }
+    return min_size(count - auths + auths * ids, ENTRIES_MAX);
 }
 
 enum zk_code acl_validate_and_normalize(const struct zk_acl *acl, size_t count,
@@ -288,8 +306,7 @@ enum zk_code acl_validate_and_normalize(const struct zk_acl *acl, size_t count,
     }
     unique = ARENA_NEW(arena, struct zk_acl, count);
     unique_count = copy_without_duplicates(acl, count, unique, arena);
-    capacity = unique_count * max_size(auth_count, 1);
-    capacity = min_size(capacity, ENTRIES_MAX);
+    capacity = count_expanded(unique, unique_count, author);
     list = ARENA_NEW(arena, struct zk_acl, capacity);
     for (size_t i = 0; i < unique_count; i++) {
         size_t added = 1;

@@ -99,6 +99,27 @@ Test(znode_acl, addresses_match_by_prefix)
     cr_assert(ip_allows("::ffff:10.0.0.0/104", "10.1.1.1"));
 }
 
+Test(znode_acl, unused_ids_of_the_author_take_no_memory)
+{
+    struct zk_auth auth[100];
+    const struct acl_author author = {auth, 100, 0};
+    const struct zk_acl acl[] = {make_acl(ZK_PERM_ALL, "digest", "a:1"),
+                                 make_acl(ZK_PERM_ALL, "auth", "")};
+    struct arena *arena = arena_create(1024);
+    const struct zk_acl *fixed;
+    size_t count;
+
+    for (size_t i = 0; i < author.auth_count; i++) {
+        auth[i] = make_auth("x509", "CN=a");
+    }
+    cr_assert_eq(
+        acl_validate_and_normalize(acl, 2, &author, arena, &fixed, &count),
+        ZK_OK);
+    cr_assert_eq(count, 2);
+    cr_assert_lt(arena_used(arena), 10 * sizeof(struct zk_acl));
+    arena_destroy(arena);
+}
+
 Test(znode_acl, invalid_lists_are_refused)
 {
     struct arena *arena = arena_create(1024);
