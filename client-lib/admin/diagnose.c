@@ -354,12 +354,13 @@ static void check_missing_followers(struct server_state *leader,
                                     const struct server_state *states,
                                     size_t count)
 {
-    int64_t missing = leader->voters - 1 - leader->synced_followers;
+    int64_t missing;
 
-    if (leader->problem[0] != '\0' || leader->voters <= 0 ||
-        leader->synced_followers < 0) {
+    if (leader->problem[0] != '\0' || leader->synced_followers < 0 ||
+        leader->synced_followers >= leader->voters) {
         return;
     }
+    missing = leader->voters - 1 - leader->synced_followers;
     for (size_t i = 0; i < count; i++) {
         missing -= !is_serving(&states[i]);
     }

@@ -44,6 +44,25 @@ Test(server_state, a_leader_is_well_while_those_it_misses_are_known)
     cr_expect_str_eq(states[0].problem, "1 of 2 followers are synced");
 }
 
+/* UBSan detects an overflow in the number of missing followers. */
+Test(server_state, extreme_follower_counts_do_not_overflow)
+{
+    static const char *const replies[] = {
+        "zk_synced_followers\t9223372036854775807\n",
+        "zk_quorum_size\t1\nzk_synced_followers\t9223372036854775807\n",
+        "zk_quorum_size\t-9223372036854775808\nzk_synced_followers\t1\n"};
+
+    for (size_t i = 0; i < sizeof(replies) / sizeof(replies[0]); i++) {
+        struct server_state states[3];
+
+        diagnose_parse_replies(&states[0], "Mode: leader\n", replies[i], NULL);
+        diagnose_parse_replies(&states[1], NULL, NULL, NULL);
+        diagnose_parse_replies(&states[2], NULL, NULL, NULL);
+        (void)diagnose_ensemble(states, 3);
+        cr_expect_str_eq(states[0].problem, "");
+    }
+}
+
 Test(server_state, problems_are_told)
 {
     struct server_state states[6];
