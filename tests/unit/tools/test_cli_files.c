@@ -145,6 +145,7 @@ Test(cli_copy, what_an_import_would_leave_out_is_named)
         {"{\"corral_export\":1,\"root\":\"/\",\"no_acl\":true}", "\"no_acl\""},
         {"{\"nodes\":1,\"more\":2}", "\"more\""},
         {"{\"nodes\":\"1\"}", "\"nodes\""},
+        {"{\"nodes\":-1}", "\"nodes\" must not be negative"},
         {"{\"path\":\"/a\",\"data\":null} {\"path\":\"/b\",\"data\":null}",
          "after the JSON value"},
         {"{\"path\":\"/a\",\"data\":null},", "after the JSON value"},

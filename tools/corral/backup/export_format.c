@@ -67,6 +67,9 @@ static void parse_line_object(struct export_line *node, struct buf *why)
     } else if (has_key(json, EXPORT_END) && !has_key(json, "path")) {
         if (input_validate_object(json, EXPORT_END, "", why)) {
             node->nodes = input_number(json, EXPORT_END, 0);
+            if (node->nodes < 0) {
+                reason = "\"" EXPORT_END "\" must not be negative";
+            }
         }
     } else if (input_validate_object(json, "path data",
                                      "acl kind sequence stat", why)) {
