@@ -231,6 +231,7 @@ static void rebuild_member_table(struct zab *zab, struct zab_effects *effects)
             zab->non_members |= zab_bit(i);
         }
     }
+    members_apply_oracle(zab);
     emit_member_table_changed(changed, effects);
 }
 
@@ -500,32 +501,56 @@ bool members_votes_are_quorum(const struct zab *zab, uint64_t voters)
     return quorum_reached(&quorum, voters);
 }
 
+/* Returns true if either list of the last membership record gives the server's
+ * vote to a different data ID. */
+static bool vote_belongs_to_other_data(const struct zab *zab, uint64_t id,
+                                       uint64_t data)
+{
+    const struct decoded_members *last =
+        &zab->records.lists[zab->records.count - 1];
+
+    for (size_t i = 0; i < last->count; i++) {
+        if (last->items[i].id == id &&
+            !data_id_matches(&last->items[i], data)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Lets one of two voters form a quorum alone if the quorum oracle allows it and
  * the other voter is unavailable. The other voter is required again once it has
- * received everything that was committed in its absence. */
+ * received everything that was committed in its absence. The oracle applies
+ * during a membership change only if both lists have the same two voters. */
 void members_apply_oracle(struct zab *zab)
 {
     const struct quorum_votes *now = &zab->quorum.now;
-    uint64_t other = now->voters & ~zab_bit(zab->self);
+    const struct quorum_votes *old = &zab->quorum.old;
+    uint64_t other, data;
     const struct zab_peer *peer;
     bool here;
 
     zab->quorum.one_of_two = false;
-    if (!zab->oracle || !now->plain || zab->quorum.old.voters != 0 ||
+    if (!zab->oracle || !now->plain ||
+        (old->voters != 0 && (old->voters != now->voters || !old->plain)) ||
         __builtin_popcountll(now->voters) != 2 ||
-        __builtin_popcountll(other) != 1) {
+        (now->voters & zab_bit(zab->self)) == 0) {
         return;
     }
+    other = now->voters & ~zab_bit(zab->self);
     peer = &zab->peers[__builtin_ctzll(other)];
     /* A voter that has lost its data cannot take part in an election. */
     here = peer->up[PEER_LINK_ELECTION] &&
            !(peer->known && peer->vote.recovering && !zab_is_recovering(zab));
+    data = peer->vote_data;
     if (zab_is_established(zab)) {
+        data = peer->data;
         here = peer->sync.stage >= LEARNER_ACKED &&
                zab->ticks - peer->received_tick <=
                    zab->config.ticks_leader_timeout;
     }
-    zab->quorum.one_of_two = !here;
+    zab->quorum.one_of_two =
+        !here || vote_belongs_to_other_data(zab, peer->id, data);
 }
 
 /* ---- Accessors for the member table. */

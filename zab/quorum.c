@@ -74,7 +74,7 @@ bool quorum_reached(const struct quorum *quorum, uint64_t members)
 {
     return is_quorum_of_list(&quorum->now, members, quorum->one_of_two) &&
            (quorum->old.voters == 0 ||
-            is_quorum_of_list(&quorum->old, members, false));
+            is_quorum_of_list(&quorum->old, members, quorum->one_of_two));
 }
 
 /* Returns the highest zxid that a quorum has acknowledged. The quadratic search

@@ -44,8 +44,8 @@ static bool ping_round_has_confirmed(const struct zab *zab,
            zab->rounds.done >= learner->sync.confirm_round;
 }
 
-/* Returns true if the servers are a quorum without the quorum oracle, which
- * does not apply during a membership change. */
+/* Returns true if the servers are a quorum without the quorum oracle, whose
+ * permission can be withdrawn before a record is committed. */
 static bool can_commit_record(const struct zab *zab, uint64_t servers)
 {
     struct quorum quorum = zab->quorum;

@@ -382,5 +382,26 @@ def test_a_server_joins_three_servers() -> None:
     add_joiner(3)
 
 
+def test_an_emptied_disk_with_two_voters_and_an_oracle() -> None:
+    """The second voter was added, so the record has the ID of its old disk."""
+    with Growing(servers=2) as e:
+        one, two = e.servers
+        oracle = os.path.join(one.directory, 'oracle')
+        with open(oracle, 'w') as out:
+            out.write('1')
+        one.config += 'oraclePath=%s\n' % oracle
+        one.start().wait_serving()
+        two.start().wait_log('not a member yet')
+        one.corral('member', 'add', e.line(one), e.line(two))
+        one.corral('create', '/a', 'before')
+        one.wait_log('alone=yes')
+        two.kill()
+        two.wipe()
+        two.start()
+        wait_for(lambda: modes(e) == ['leader', 'follower'], 'both votes', 20)
+        two.corral('create', '/b', 'after')
+        equal(two.corral('get', '/a'), 'before')
+
+
 if __name__ == '__main__':
     named_tests.main(globals())

@@ -153,8 +153,8 @@ Test(zab_members, a_blank_observer_waits_for_a_round)
     cr_assert_not_null(fixture_sent(&f, PEER_NEW_LEADER, 4));
 }
 
-/* The oracle does not apply during a membership change, so no record could be
- * committed without the second voter. */
+/* Without the second voter, a record could be committed only for as long as the
+ * oracle allows it. */
 Test(zab_members, the_second_of_two_voters_does_not_wait_for_a_record)
 {
     struct store_members record = {Z(3, 5),
@@ -200,19 +200,27 @@ Test(zab_members, a_server_reports_joining_until_a_record_is_committed)
         fixture_sent(&f, PEER_FOLLOWER_INFO, 2)->msg.follower_info.joining);
 }
 
+/* Returns a record at our last zxid. The caller must release its payload. */
+static struct store_members encode_record(const struct members *members)
+{
+    struct store_members record = {.zxid = Z(3, 5)};
+    struct buf bytes = {0};
+
+    members_encode(members, &bytes);
+    record.payload = blob_copy(buf_bytes(&bytes));
+    buf_deinit(&bytes);
+    return record;
+}
+
 Test(zab_members, another_machine_under_a_members_number_has_no_vote)
 {
     struct member now[] = {{.id = 1, .weight = 1},
                            {.id = 2, .weight = 1, .data = 22},
                            {.id = 3, .weight = 1}};
-    struct members members = {.now = {now, 3}};
-    struct store_members found = {.zxid = Z(3, 5)};
-    struct buf bytes = {0};
+    struct store_members found =
+        encode_record(&(struct members){.now = {now, 3}});
     zxid_t zxid;
 
-    members_encode(&members, &bytes);
-    found.payload = blob_copy(buf_bytes(&bytes));
-    buf_deinit(&bytes);
     fixture_init_leader(&f, 3, 0);
     fixture_add_epoch(&f, 3, 5);
     f.durable.members = &found;
@@ -344,6 +352,83 @@ Test(zab_members, one_of_two_goes_on_if_the_oracle_says_so)
     zxid = fixture_propose(&f, 10);
     fixture_write_all(&f);
     cr_assert_lt(zab_committed(f.zab), zxid);
+}
+
+Test(zab_members, a_leader_with_the_oracle_survives_dropping_a_silent_voter)
+{
+    struct learner_history has;
+
+    lead(2, 0, BIT(2));
+    fixture_oracle(&f, true);
+    peer_connect(&f, 2, false);
+    peer_connect(&f, 2, true);
+    ask(2, 4, 4, 21);
+    has = fixture_history(&f);
+    peer_ack_epoch(&f, 2, &has);
+    fixture_tick(&f, f.config.ticks_sync_max + 1);
+    cr_assert_not_null(fixture_dropped(&f, 2));
+    cr_assert(fixture_in_phase(&f, "leading"));
+}
+
+/* Starts server 1 with the oracle's permission and a record of the members.
+ * Server 2 has the data ID 23, votes for server 1 and connects to it. */
+static void elect_with_other_disk(const struct members *members)
+{
+    struct store_members record = encode_record(members);
+
+    fixture_init_leader(&f, 2, 0);
+    fixture_add_epoch(&f, 3, 5);
+    f.durable.members = &record;
+    f.durable.members_count = 1;
+    fixture_start_leader(&f);
+    blob_unref(record.payload);
+    fixture_link(&f, PEER_LINK_ELECTION, 2, true);
+    fixture_receive(&f, PEER_LINK_ELECTION, 2,
+                    &(struct peer_msg){.type = PEER_VOTE,
+                                       .epoch = 3,
+                                       .zxid = Z(3, 5),
+                                       .vote.candidate = 1,
+                                       .vote.round = f.round,
+                                       .vote.state = PEER_LOOKING,
+                                       .vote.members = Z(3, 5),
+                                       .vote.data = 23});
+    fixture_oracle(&f, true);
+    peer_connect(&f, 2, true);
+    ask(2, 3, 3, 23);
+    for (int i = 0; i < 20; i++) {
+        fixture_tick(&f, 1);
+        fixture_write_all(&f);
+    }
+}
+
+Test(zab_members, the_oracle_applies_if_the_other_voter_has_another_disk)
+{
+    struct member now[] = {{.id = 1, .weight = 1},
+                           {.id = 2, .weight = 1, .data = 21}};
+
+    elect_with_other_disk(&(struct members){.now = {now, 2}});
+    cr_assert(fixture_in_phase(&f, "leading"));
+}
+
+Test(zab_members, the_oracle_applies_while_a_vote_moves_to_another_disk)
+{
+    struct member old[] = {{.id = 1, .weight = 1},
+                           {.id = 2, .weight = 1, .data = 21}};
+    struct member now[] = {{.id = 1, .weight = 1},
+                           {.id = 2, .weight = 1, .data = 23}};
+
+    elect_with_other_disk(&(struct members){.old = {old, 2}, .now = {now, 2}});
+    cr_assert(fixture_in_phase(&f, "leading"));
+}
+
+Test(zab_members, the_oracle_does_not_apply_while_the_voters_change)
+{
+    struct member old[] = {{.id = 1, .weight = 1}, {.id = 3, .weight = 1}};
+    struct member now[] = {{.id = 1, .weight = 1},
+                           {.id = 2, .weight = 1, .data = 21}};
+
+    elect_with_other_disk(&(struct members){.old = {old, 2}, .now = {now, 2}});
+    cr_assert(fixture_in_phase(&f, "election"));
 }
 
 static void request_transfer(uint64_t successor)
