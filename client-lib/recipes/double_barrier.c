@@ -39,7 +39,8 @@ enum barrier_step {
     STEP_READ,   /* read the version of the barrier's znode */
     STEP_PARENT, /* create the barrier's znode */
     /* check whether an earlier round left the `ready` znode behind */
-    STEP_PEEK,
+    STEP_PROBE,
+    STEP_PEEK,  /* check whether `ready` is still the only child */
     STEP_CLEAN, /* delete a leftover `ready`, which would admit us too early */
     STEP_JOIN,  /* create the member's znode if the version is unchanged */
     /* Steps for entering, after the member's znode has been created. */
@@ -250,6 +251,8 @@ static int send_step(void *arg, corral_done_fn *done, void *done_arg)
         case STEP_LAST:
             return corral_multi(client, (struct corral_op[]){lift, removal},
                                 barrier->has_node ? 2 : 1, done, done_arg);
+        case STEP_PROBE:
+            return corral_exists(client, barrier->ready, NULL, done, done_arg);
         default: /* STEP_PEEK, STEP_COUNT or STEP_LIST */
             return corral_children(client, barrier->path, NULL, done, done_arg);
     }
@@ -296,12 +299,14 @@ static enum barrier_step next_enter_step(struct corral_double_barrier *barrier,
                 barrier->len = result->data_len;
                 barrier->version = result->stat->version;
                 /* A leftover `ready` would be the only child. */
-                return result->stat->children_count == 1 ? STEP_PEEK
+                return result->stat->children_count == 1 ? STEP_PROBE
                                                          : STEP_JOIN;
             }
             return missing ? STEP_PARENT : STEP_OUT;
         case STEP_PARENT:
             return ok ? STEP_READ : STEP_OUT;
+        case STEP_PROBE:
+            return ok ? STEP_PEEK : missing ? STEP_JOIN : STEP_OUT;
         case STEP_PEEK:
             update_member_list(barrier, result);
             if (ok) {
