@@ -53,6 +53,13 @@ void features_apply(struct sim_options *options, struct replica_config *config)
         features->skip_acl = false;
         features->fences = true;
     }
+    if (options->unnamed && options->voters == 1 && options->observers > 0) {
+        /* A server whose configuration lists no other server accepts peers only
+         * with these settings (see net_peer_open()). Otherwise it is
+         * standalone, and does not record that a session has moved. */
+        config->reconfig = true;
+        config->standalone_enabled = false;
+    }
     config->super_digest = SLICE_LITERAL(GEN_SUPER_ID);
     config->x509_super = SLICE_LITERAL(FEATURES_X509_SUPER);
     config->skip_acl = features->skip_acl;

@@ -45,6 +45,25 @@ Test(feed, the_leader_sends_the_same_with_200_observers_as_without)
     cr_assert_eq(many.bytes, none.bytes);
 }
 
+/* Without the transaction, a restarted leader would accept a write that server
+ * 2 still holds for the session's old connection. */
+Test(feed, a_single_voter_records_a_move_between_unlisted_observers)
+{
+    struct sim_options options;
+    struct sim *sim;
+    zxid_t before;
+
+    scenario_options(&options, 1, 2, 1);
+    options.fed = true;
+    options.unnamed = true;
+    sim = scenario_start_with(&options);
+    scenario_connect(sim, 0, 2);
+    before = sim_zxid(sim, 1);
+    scenario_connect(sim, 0, 3);
+    cr_assert_eq(sim_zxid(sim, 1), before + 1);
+    scenario_finish(sim);
+}
+
 Test(feed, who_gets_a_vote_follows_the_leader)
 {
     const struct member members[] = {{.id = 1, .weight = 1},
