@@ -12,6 +12,16 @@ static struct conn *find_open_conn(const struct replica *r,
     return conn != NULL && conn->state == CONN_OPEN ? conn : NULL;
 }
 
+/* Returns true if this server is an observer that may reach the leader through
+ * an observer master. Resending is unsafe then, because a leader or an observer
+ * master of release 0.3.0 may let a delayed original take effect as well, and
+ * the peer version does not identify that release. */
+static bool may_use_observer_master(const struct replica *r)
+{
+    return (r->config.zab.fed || r->config.zab.observers_fed) &&
+           !zab_member_is_voter(r->zab, zab_member_index(r->zab, r->self_id));
+}
+
 /* Returns the reason why the request prevents its connection from surviving the
  * loss of the leader, or NULL if the request can be retained. */
 static const char *reason_to_close(const struct replica *r,
@@ -20,6 +30,9 @@ static const char *reason_to_close(const struct replica *r,
 {
     if (r->config.never_resends) {
         return "lost the leader while a request was in flight";
+    }
+    if (may_use_observer_master(r)) {
+        return "lost the observer master while a request was in flight";
     }
     if (conn->state == CONN_HANDSHAKE) {
         return "lost the leader during the handshake";

@@ -465,6 +465,28 @@ Test(replica_resend, lost_replies_are_reconstructed_before_the_later_commit)
     cr_assert_eq(writes_sent(), 0);
 }
 
+/* NodeExists would reveal a child of a znode that the client may not access. */
+Test(replica_resend, a_reconstructed_reply_does_not_bypass_an_acl)
+{
+    const struct zk_acl other = {
+        ZK_PERM_ALL, {SLICE_LITERAL("digest"), SLICE_LITERAL("other:hash")}};
+    struct txn parent = rig_txn_create("/p"), child = rig_txn_create("/p/c");
+    struct txn last;
+
+    follow();
+    parent.create.acl = &other;
+    peers_deliver(&peers, &parent);
+    peers_deliver(&peers, &child);
+    send_create("/p/c");
+    last = send_create("/a");
+    peers_propose(&peers, &last);
+    rig_settle(rig);
+    peers_change_leader(&peers, 3);
+    rig_expect(client, "");
+    cr_assert(client->closed);
+    cr_assert_str_eq(client->why, LOST_REPLY);
+}
+
 /* An observer master rejects what an older leader does not support. */
 Test(replica_resend, an_early_rejection_by_an_observer_master_is_no_lost_reply)
 {
@@ -480,6 +502,30 @@ Test(replica_resend, an_early_rejection_by_an_observer_master_is_no_lost_reply)
 }
 
 /* ---- Other features */
+
+Test(replica_resend, an_observer_with_observer_masters_resends_nothing)
+{
+    observe();
+    connect_to_observer();
+    rig->replica->config.zab.observers_fed = true;
+    send_create("/a");
+    peers_cut(&peers, peers.leader);
+    rig_settle(rig);
+    cr_assert(client->closed);
+    cr_assert_str_eq(client->why,
+                     "lost the observer master while a request was in flight");
+    cr_assert_eq(rig->replica->waits.entries.count, 0);
+}
+
+Test(replica_resend, a_voter_resends_although_observer_masters_are_enabled)
+{
+    rig->config.zab.observers_fed = true;
+    follow();
+    send_create("/a");
+    peers_change_leader(&peers, 3);
+    complete_barrier();
+    cr_assert_eq(writes_sent(), 1);
+}
 
 Test(replica_resend, a_former_leader_keeps_to_the_limit_of_a_learner)
 {
