@@ -17,6 +17,7 @@ from harness.proxy import Proxy
 
 FEW, MANY = 10, 500
 SESSIONS = 4
+LONG_QUEUE_MIN = 32
 LOCK, READ_LOCK, WRITE_LOCK, SEMAPHORE, LEADER = range(5)
 EXISTS, PING, GET_CHILDREN2 = 3, 11, 12
 JOINED, LEFT, MEMBERS_KNOWN = 0, 1, 3
@@ -189,6 +190,7 @@ def test_semaphore_with_many_holders() -> None:
 
 
 def test_writer_admits_readers_without_a_listing() -> None:
+    """Only the readers that joined a short queue list the queue again."""
     def scenario(run: Run, count: int) -> Cost:
         def release() -> None:
             check('claim_release_wait', writer)
@@ -203,12 +205,15 @@ def test_writer_admits_readers_without_a_listing() -> None:
         for number in range(count):
             run.start('claim_acquire',
                       run.client(number).claim(run.path, READ_LOCK))
+            if number < LONG_QUEUE_MIN:
+                run.settle()
         run.settle()
         check('claim_release_wait', first)
         run.completed()
         return run.measure(count, release)
 
-    check_constant('reader admitted', scenario)
+    _, many = compare('reader admitted', scenario)
+    assert many.listings * MANY < LONG_QUEUE_MIN, many
 
 
 def test_mixed_readers_and_writers() -> None:
