@@ -127,16 +127,16 @@ static void resume_deletion(struct deletion *job)
 static void on_root_checked(void *arg, const struct corral_result *result)
 {
     struct deletion *job = arg;
+    bool replaced =
+        result->code == CORRAL_OK && result->stat->czxid != job->root_czxid;
 
-    if (result->code == CORRAL_NO_NODE && job->root_found) {
+    if (job->root_found && (replaced || result->code == CORRAL_NO_NODE)) {
         stop_deletion(job);
     } else if (result->code != CORRAL_OK) {
         stop_with_error(job, result->code, job->path);
-    } else if (!job->root_found) {
+    } else {
         job->root_found = true;
         job->root_czxid = result->stat->czxid;
-    } else if (result->stat->czxid != job->root_czxid) {
-        stop_deletion(job);
     }
     resume_deletion(job);
 }
