@@ -203,6 +203,7 @@ AROUND = """#include <corral/recipes.h>
 #include <stddef.h>
 corral_%s_fn changed;
 corral_cache_fn on_cache_event;
+corral_code_fn on_lost;
 int use(struct corral *client, void *arg);
 int use(struct corral *client, void *arg)
 {
@@ -212,7 +213,9 @@ int use(struct corral *client, void *arg)
     struct corral_result *result;
     int64_t value;
     int code;
+    {
 %s
+    }
     return code;
 }
 """
