@@ -120,8 +120,9 @@ bool model_acl_normalize(const struct model_view *view, struct model_acl *acl)
     if (acl->count == 0 || acl->count > ACL_ENTRIES_MAX) {
         return false;
     }
-    stored =
-        ARENA_NEW(view->arena, struct zk_acl, acl->count * view->ids_count);
+    /* An entry is either copied or replaced by one entry for each identity. */
+    stored = ARENA_NEW(view->arena, struct zk_acl,
+                       acl->count * (view->ids_count + 1));
     for (size_t i = 0; i < acl->count; i++) {
         const struct zk_acl *entry = &acl->entries[i];
         size_t before = count;
