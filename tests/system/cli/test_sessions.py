@@ -305,7 +305,14 @@ def test_a_server_asks_others_but_not_for_everybody() -> None:
             zk.get('/secret')
         seen = asked_from('127.0.0.1', port, '/v1/load')
         assert 'secret' in str(seen['loudest']), seen
-        assert 'secret' in str(seen['slowest']), seen
+
+        def large_write_is_listed() -> bool:
+            """A request that takes less than 1 ms is never listed."""
+            zk.set('/secret', bytes(1_000_000))
+            load = asked_from('127.0.0.1', port, '/v1/load')
+            return 'secret' in str(load['slowest'])
+
+        wait_for(large_write_is_listed, 'a write among the slowest requests')
         unseen = asked_from('127.0.0.2', port, '/v1/load')
         equal((unseen['loudest'], len(unseen['slowest']) > 0), (None, True))
         assert not re.search('secret|bobby|127.0.0.1[^:]|0x', str(unseen)), \
