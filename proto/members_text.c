@@ -235,9 +235,15 @@ const char *members_text_parse(struct slice text, struct arena *arena,
         }
     }
     for (size_t i = 0; i < parser.count && parser.groups; i++) {
-        if (parser.items[i].weight > 0 && parser.items[i].group == 0) {
+        if (parser.items[i].group != 0) {
+            continue;
+        }
+        if (parser.items[i].weight > 0) {
             return "every server must belong to a group";
         }
+        /* A weight is printed only for the members of a group, so the role
+         * must show that this server does not vote. */
+        members_text_set_role(&parser.items[i], true, arena);
     }
     *list = (struct member_list){parser.items, parser.count};
     return NULL;

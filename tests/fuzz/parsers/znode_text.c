@@ -93,6 +93,7 @@ const struct fuzz_target fuzz_reconfig = {
         "server.1=0.0.0.0:1:2;2181\nserver.0=[::2]:1:2:participant;a:2181\n"
         "version=10000001f",
         "server.1=[::observer]:1:2,server.2=b:1:2;[::observer]:2181",
+        "server.3=ab:11:2,weight.3=0",
         "server.1=a:1:2,server.2=b:1:2,group.7=1:2,weight.2=0,# c")};
 
 /* ---- Addresses must survive a round trip, and match bit by bit. */

@@ -46,6 +46,13 @@ Test(proto_members_text, is_printed_as_zookeeper_does)
                    "weight.2=3\nversion=10000001f");
 }
 
+Test(proto_members_text, a_server_with_weight_0_and_no_group_is_an_observer)
+{
+    expect_printed("server.1=a:1:2,server.2=b:1:2,group.1=1,weight.2=0",
+                   "server.1=a:1:2:participant\nserver.2=b:1:2:observer\n"
+                   "group.1=1\nweight.1=1\nversion=10000001f");
+}
+
 Test(proto_members_text, tells_what_is_wrong)
 {
     static const char *const wrong[] = {
