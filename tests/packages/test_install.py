@@ -228,7 +228,8 @@ def recipe_blocks() -> typing.Dict[str, typing.List[str]]:
     return {section.split('\n')[0]:
             re.findall(r'^```c\n(.*?)^```', section, re.M | re.S)
             for section in sections
-            if not section.startswith('Common behavior\n')}
+            if not section.startswith(('Common behavior\n',
+                                       'Cost with many participants\n'))}
 
 
 def test_each_recipe_has_code_that_compiles() -> None:
