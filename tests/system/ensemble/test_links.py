@@ -3,6 +3,7 @@
 three corralds."""
 
 import os
+import re
 import signal
 import time
 
@@ -96,7 +97,9 @@ def a_hanging_disk_ends_a_member():
         status = old.wait_exit(4 * STALL_S)
         ended = time.monotonic() - began
         assert status == -signal.SIGABRT, status
-        assert 'event=stalled what=disk' in old.log_text()
+        # A periodic checkpoint can be the first to block in a sync.
+        assert re.search('event=stalled what=(disk|checkpoint)',
+                         old.log_text())
         assert ended > STALL_S - 1, ended
         shims[old.id].hold_syncs(False)
         old.start()
