@@ -263,6 +263,8 @@ class Benchmark(contextlib.ExitStack):
             time.sleep(0.2)
             if sum(map(cpu_s, pids)) - before <= 0.05:
                 return
+        print('warning: a server or driver is still busy after a minute, '
+              'which distorts the next measurement', file=sys.stderr)
 
     def new_path(self, case: Case) -> str:
         path = '/%s-%d' % (case.recipe, next(self.path_numbers))

@@ -245,7 +245,10 @@ public class CuratorDriver {
     }
 
     void membership() throws Exception {
-        inParallel(size, index -> join(sessions[2], "resident-" + index));
+        PersistentNode[] residents = new PersistentNode[size];
+        inParallel(size, index -> {
+            residents[index] = join(sessions[2], "resident-" + index);
+        });
         BlockingQueue<String> events = new LinkedBlockingQueue<>();
         CuratorCache cache = CuratorCache.build(sessions[1], path);
         cache.listenable().addListener(CuratorCacheListener.builder()
@@ -267,6 +270,8 @@ public class CuratorDriver {
             countOperation();
         }
         cache.close();
+        // A PersistentNode that outlives the session retries in a busy loop.
+        inParallel(size, index -> residents[index].close());
     }
 
     void barrier() throws Exception {
