@@ -109,6 +109,8 @@ EXTRA_DIST += \
 	tests/chaos/recipes_check.py \
 	tests/chaos/recipes_faults.py \
 	tests/chaos/recipes_guard.py \
+	tests/chaos/recipes_kazoo.py \
+	tests/chaos/recipes_mixed.py \
 	tests/chaos/recipes_proxy.py \
 	tests/chaos/recipes_run.py \
 	tests/chaos/history_faults.py \

@@ -9,7 +9,8 @@ Everything is drawn from --seed. A violation is printed with the command that
 draws the same again, the histories are kept, and the exit status is 1.
 --bugs shows that the checks can fail: each deliberate bug of the worker is run
 until it is found. --guard runs the lock's workers under corral guard
-(recipes_guard.py)."""
+(recipes_guard.py). --mixed replaces some workers with kazoo or Curator
+clients (recipes_mixed.py)."""
 
 import argparse
 import collections
@@ -26,7 +27,9 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [HERE, os.path.join(HERE, '..')]
 import recipes_faults  # noqa: E402
 from recipes_guard import GuardedRun  # noqa: E402
+from recipes_mixed import MIXED_RECIPES, MixedRun  # noqa: E402
 from recipes_run import RECIPES, Rig, Run  # noqa: E402
+from harness.java_clients import CURATOR_JARS  # noqa: E402
 from harness.programs import built_test  # noqa: E402
 from harness.seeds import SEED  # noqa: E402
 
@@ -76,7 +79,10 @@ def parse():
     parser.add_argument('--directory', help='of the histories that are kept')
     parser.add_argument('--bug', default='')
     parser.add_argument('--bugs', action='store_true')
-    parser.add_argument('--guard', action='store_true')
+    mode = parser.add_mutually_exclusive_group()
+    mode.add_argument('--guard', action='store_true')
+    mode.add_argument('--mixed', choices=sorted(MIXED_RECIPES),
+                      help='the library that some of the workers use')
     parser.add_argument('--keep', action='store_true',
                         help='the histories of all runs')
     parser.add_argument('--verbose', action='store_true')
@@ -85,6 +91,10 @@ def parse():
         if options.recipe not in ('all', 'lock'):
             parser.error('--guard is for --recipe lock')
         options.recipe = 'lock'
+    options.recipes = MIXED_RECIPES.get(options.mixed, RECIPES)
+    if options.recipe not in options.recipes + ('all',):
+        parser.error('--mixed %s supports only these recipes: %s' % (
+            options.mixed, ', '.join(options.recipes)))
     options.say = (lambda text: print(text, flush=True)) \
         if options.verbose else (lambda text: None)
     return options
@@ -93,7 +103,7 @@ def parse():
 class Totals:
     def __init__(self):
         self.runs = self.operations = self.faults = self.broken = 0
-        self.violations = self.outlived = self.freed = 0
+        self.violations = self.outlived = self.freed = self.foreign = 0
         self.points = collections.defaultdict(set)
         self.slowest = 0.0
 
@@ -105,6 +115,8 @@ class Totals:
         if isinstance(run, GuardedRun):
             self.outlived += run.outlived
             self.freed += run.freed
+        if isinstance(run, MixedRun):
+            self.foreign += sum(w.completed() for w in run.foreigners)
         self.slowest = max(self.slowest, seconds)
         for worker in run.workers:
             self.points[run.recipe].update(worker.done)
@@ -114,10 +126,13 @@ class Totals:
         reached = ['%s %d of %d' % (recipe, len(points),
                                     len(recipes_faults.points(recipe)))
                    for recipe, points in sorted(self.points.items())]
-        guards = '%d jobs outlived a holder; guards freed %d locks before ' \
+        extra = '%d jobs outlived a holder; guards freed %d locks before ' \
             'any time-out\n' % (self.outlived, self.freed) \
             if options.guard else ''
-        return guards + '%s, points cut at: %s; the slowest run took %.0f s\n' \
+        if options.mixed:
+            extra = '%s workers completed %d operations\n' % (options.mixed,
+                                                              self.foreign)
+        return extra + '%s, points cut at: %s; the slowest run took %.0f s\n' \
             '%d runs, %d operations, %d faults, %d breaks, %d violations; ' \
             'seed %d' % (options.kind, ', '.join(reached), self.slowest,
                          self.runs, self.operations, self.faults, self.broken,
@@ -132,9 +147,10 @@ def show(run, options):
     if len(run.findings) > FINDINGS_SHOWN:
         print('  and %d more' % (len(run.findings) - FINDINGS_SHOWN))
     print('the same again: recipes.py --recipe %s --kind %s --seed %d '
-          '--first %d --runs 1 --seconds %g%s%s' % (
+          '--first %d --runs 1 --seconds %g%s%s%s' % (
               options.recipe, options.kind, options.seed, run.number,
               options.seconds, ' --guard' if options.guard else '',
+              ' --mixed ' + options.mixed if options.mixed else '',
               ' --bug ' + options.bug if options.bug else ''), flush=True)
 
 
@@ -149,11 +165,12 @@ def keep_servers(rig, run):
 
 
 def one_run(rig, number, options, totals):
-    names = RECIPES if options.recipe == 'all' else (options.recipe,)
+    names = options.recipes if options.recipe == 'all' else (options.recipe,)
     began = time.monotonic()
-    run = (GuardedRun if options.guard else Run)(
-        rig, names[number % len(names)], number, number // len(names),
-        options).go()
+    run_type = GuardedRun if options.guard else \
+        MixedRun if options.mixed else Run
+    run = run_type(rig, names[number % len(names)], number,
+                   number // len(names), options).go()
     seconds = time.monotonic() - began
     totals.add(run, seconds)
     options.say('run %d %s: %.1f s, %d operations, %d faults, %d violations'
@@ -184,7 +201,8 @@ def bugs(rig, options):
     missed = 0
     number = options.first
     for recipe, bug, what in GUARD_BUGS if options.guard else BUGS:
-        if options.recipe not in ('all', recipe):
+        if options.recipe not in ('all', recipe) or \
+                recipe not in options.recipes:
             continue
         if bug == 'false-handover' and options.kind == 'apache':
             continue  # Before ZooKeeper 3.9, a handover has no effect.
@@ -212,6 +230,9 @@ def bugs(rig, options):
 
 def main():
     options = parse()
+    if options.mixed == 'curator' and not os.path.exists(CURATOR_JARS[2]):
+        print('skipped: Curator is not installed (libcurator-recipes-java)')
+        return 77
     logging.disable()  # kazoo tells of each connection
     signal.signal(signal.SIGTERM, lambda *_: sys.exit('ended by a signal'))
     worker = built_test('client-worker')

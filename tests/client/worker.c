@@ -235,6 +235,9 @@ static void set_option(struct worker *w, int option, const char *value)
         case 's':
             prng_init(&w->prng, strtoull(value, NULL, 10));
             break;
+        case 'n':
+            w->no_revoke = true;
+            break;
         case 'y':
             w->layout = strcmp(value, "curator") == 0 ? CORRAL_LAYOUT_CURATOR
                                                       : CORRAL_LAYOUT_KAZOO;
@@ -247,12 +250,12 @@ static void set_option(struct worker *w, int option, const char *value)
 int main(int argc, char **argv)
 {
     static const struct option options[] = {
-        {"recipe", 1, NULL, 'r'},  {"hosts", 1, NULL, 'h'},
-        {"path", 1, NULL, 'p'},    {"bug", 1, NULL, 'b'},
-        {"id", 1, NULL, 'i'},      {"life", 1, NULL, 'l'},
-        {"timeout", 1, NULL, 't'}, {"count", 1, NULL, 'c'},
-        {"seed", 1, NULL, 's'},    {"layout", 1, NULL, 'y'},
-        {NULL, 0, NULL, 0}};
+        {"recipe", 1, NULL, 'r'},    {"hosts", 1, NULL, 'h'},
+        {"path", 1, NULL, 'p'},      {"bug", 1, NULL, 'b'},
+        {"id", 1, NULL, 'i'},        {"life", 1, NULL, 'l'},
+        {"timeout", 1, NULL, 't'},   {"count", 1, NULL, 'c'},
+        {"seed", 1, NULL, 's'},      {"layout", 1, NULL, 'y'},
+        {"no-revoke", 0, NULL, 'n'}, {NULL, 0, NULL, 0}};
     static struct worker w = {.bug = "", .timeout_ms = 1000, .count = 3};
     pthread_t listener;
     int option;
@@ -264,7 +267,7 @@ int main(int argc, char **argv)
     if (w.role == NULL || w.hosts == NULL || w.path == NULL) {
         fprintf(stderr, "usage: client-worker --recipe R --hosts H --path P "
                         "[--id N --life N --timeout MS --count N --seed N "
-                        "--layout kazoo|curator --bug NAME]\n");
+                        "--layout kazoo|curator --no-revoke --bug NAME]\n");
         return 2;
     }
     if (pthread_create(&listener, NULL, listen_input, &w) != 0) {

@@ -28,6 +28,7 @@ struct worker {
     /* from the command line */
     const char *hosts, *path;
     const char *bug; /* the deliberate one, or "" */
+    bool no_revoke;  /* never asks a holder to release a lock */
     int id, life;
     int timeout_ms; /* of the session */
     int count;      /* leases, shares, size of a double barrier */

@@ -249,7 +249,7 @@ static enum corral_claim_kind kind_of(struct worker *w)
 
 static void revoke_sometimes(struct worker *w)
 {
-    if (w->role != claim_role("semaphore") && chance(w, 3)) {
+    if (!w->no_revoke && w->role != claim_role("semaphore") && chance(w, 3)) {
         say_code(w, "revoke", corral_claim_revoke_wait(w->client, w->path));
     }
 }

@@ -308,9 +308,18 @@ class Table:
              recipes + '--guard --runs %d' % self.size(4, 300))
         test('recipes-guard-apache',
              recipes + '--guard --kind apache --runs 200', long_only=True)
+        for library in 'kazoo', 'curator':
+            for kind in 'corral', 'apache':
+                test('recipes-%s-%s' % (library, kind),
+                     recipes + '--mixed %s --kind %s --seconds 4 --runs 56'
+                     % (library, kind), long_only=True)
 
         # The remaining jobs test the tests.
         test('recipes-bugs', 'recipes.py --bugs --runs 60', long_only=True)
+        for library in 'kazoo', 'curator':
+            test('recipes-%s-bugs' % library,
+                 'recipes.py --mixed %s --recipe lock --bugs --runs 60'
+                 % library, long_only=True)
         test('recipes-guard-bugs', 'recipes.py --guard --bugs --runs 60',
              long_only=True)
         test('recipes-checker', 'test_recipes_check.py', targets=[], cases='')
