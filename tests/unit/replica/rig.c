@@ -200,7 +200,7 @@ bool rig_disk(struct rig *rig)
     }
     rig_step(rig, &(struct replica_input){.type = REPLICA_STORE_RESULT,
                                           .result = &result});
-    blob_unref(result.payload);
+    store_result_release_blobs(&result);
     return true;
 }
 
