@@ -98,6 +98,22 @@ class MixedRun(Run):
         if self.padded and self.recipe in ('queue', 'priority'):
             self.fill_queue()
 
+    def pause_holder(self, deadline: float) -> None:
+        """Suspends the next libcorral holder until its session has expired.
+        The scheduled faults rarely do so when other libraries hold the lock
+        for much of the time."""
+        for worker in self.living():
+            worker.read()
+            if not worker.foreign and not worker.paused and worker.rows and \
+                    worker.rows[-1].get('held'):
+                worker.pause()
+                self.faults += 1
+                self.in_seconds(self.timeout_ms / 1000 + 1,
+                                lambda: worker.paused and worker.resume())
+                return
+        if time.monotonic() < deadline:
+            self.in_seconds(0, lambda: self.pause_holder(deadline))
+
     def play(self) -> None:
         """Delays the scheduled faults until the foreign workers take part,
         because a JVM can take longer to start than the faults last."""
@@ -106,6 +122,8 @@ class MixedRun(Run):
                 worker.completed() for worker in self.foreigners):
             self.look_after_workers(time.monotonic())
             time.sleep(5 * STEP_S)
+        if self.recipe in CLAIMS:
+            self.pause_holder(time.monotonic() + self.seconds)
         super().play()
 
     def begin_worker(self, fault: faults.Fault) -> bool:
