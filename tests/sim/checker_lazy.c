@@ -130,6 +130,10 @@ void checker_lazy(struct checker *c, unsigned server, const struct replica *r,
     struct server *s = &c->servers[server];
 
     heard(c, server, r->zab, input);
+    /* A STATUS applies only to the link that carried it. */
+    if (input->type == REPLICA_PEER_UP && input->link == PEER_LINK_LEADER) {
+        s->says_lazy = false;
+    }
     for (size_t i = 0; i < count; i++) {
         if (effects[i].type == REPLICA_SEND_PEER) {
             answered(c, server, r->zab, &effects[i]);
