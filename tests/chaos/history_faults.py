@@ -238,10 +238,20 @@ class Run:
             self.disks[member].free_bytes(0)
         if self.random.random() < .5:
             member.kill()
+
+        def has_noticed() -> bool:
+            self.disks[member].free_bytes(0)  # Deleting history frees space.
+            return not member.alive() or \
+                member.metrics().get('zk_disk_low') == '1'
+
+        # Otherwise, the server could report the shortage after the recovery.
+        wait_for(has_noticed, 'the server to notice the full disk', 60)
         self.disks[member].heal()
 
         def takes_writes() -> bool:
             self.start_all()
+            if member.metrics().get('zk_disk_low') != '0':
+                return False
             with h.Wire(self.ensemble.leader().address, SUPER) as wire:
                 return wire.each([('setData', {'path': '/'})])[0].err == 0
 
