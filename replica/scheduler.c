@@ -22,8 +22,8 @@ static void process_queued_effect(struct replica *r)
     const struct queued_effect *next = ring_at(&r->route.queue, 0);
     struct queued_effect queued;
 
-    /* Keep the effect in the queue until all of its barriers are complete, so
-     * that no later transaction is applied in between. */
+    /* Keep the effect queued until all of the effect's barriers are complete,
+     * so that no later transaction is applied in between. */
     if (next->type == ZAB_BARRIER_DONE &&
         !from_leader_complete_barriers(r, next->value)) {
         return;

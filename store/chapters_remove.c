@@ -278,8 +278,9 @@ void chapters_remove_all(const struct chapters *chapters, const char *reason)
 }
 
 /* Implements chapters_drop_oldest(). After an incomplete listing, the first
- * listed chapter may not be the oldest, and an unlisted chapter may lose its
- * segments. That is acceptable only if the store cannot write otherwise. */
+ * listed chapter may not be the oldest, and the segments of an unlisted chapter
+ * may be deleted. That is acceptable only if the store cannot write
+ * otherwise. */
 static bool drop_first_listed(struct chapters *chapters, bool disk_is_full)
 {
     struct chapter_head *heads;

@@ -13,8 +13,8 @@ static void enter_syncing_phase(struct zab *zab, zxid_t common,
 {
     /* A server that did not vote has not stored the leader's epoch. Store it
      * before the leader's history, which may make this server a voter. A voter
-     * refuses to start if it has a current epoch and its log is from a later
-     * epoch than it has accepted. */
+     * refuses to start if it has a current epoch and the log is from a later
+     * epoch than the accepted epoch. */
     if (zab->requested.current != 0 &&
         zab->requested.accepted < zab->link.epoch) {
         zab_store_epochs(zab, zab->link.epoch, zab->requested.current, effects);

@@ -269,7 +269,8 @@ static size_t expand_auth(int32_t perms, const struct zk_auth *auth,
 
 /* Returns the number of entries after the expansion of "auth" entries, up to
  * ENTRIES_MAX. The number must be exact, because a multi keeps the ACLs of all
- * operations in memory and only the entries count toward its size limit. */
+ * operations in memory and only the entries count toward the multi's size
+ * limit. */
 static size_t count_expanded(const struct zk_acl *acl, size_t count,
                              const struct acl_author *author)
 {

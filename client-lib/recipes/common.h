@@ -304,7 +304,7 @@ bool recipe_may_watch_recursively(const struct corral *client,
                                   const char *path);
 
 /* Starts removing the recursive watch on path that has the given fn and arg.
- * The watch can report events until its release callback is called. */
+ * Events can be reported until the watch's release callback is called. */
 void recipe_remove_recursive_watch(struct corral *client, const char *path,
                                    corral_event_fn *fn, void *arg);
 

@@ -46,8 +46,8 @@ static bool can_serve_observers(const struct replica *r)
 
 /* Converts a bitmap of slots in the observer master's own member table to a
  * bitmap of this server's member indexes. Omits observers that have no index.
- * An observer that is not a member loses its index when its link is dropped,
- * which the observer master may not know yet. */
+ * The index of a non-member observer is released when that observer's link is
+ * dropped, which the observer master may not know yet. */
 static uint64_t slots_to_member_bitmap(const struct replica *r, uint64_t slots)
 {
     uint64_t members = 0;

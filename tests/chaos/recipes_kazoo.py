@@ -112,8 +112,8 @@ class Session:
         self.interrupted.set()
 
     def hold(self, znode: str, token: int = 0, **fields: Any) -> None:
-        """Proves repeatedly that znode exists. An exclusive holder passes its
-        token, which is written to the register."""
+        """Proves repeatedly that znode exists. An exclusive holder passes the
+        fencing token, which is written to the register."""
         slow = not self.worker.calm and self.rng.random() < 0.08
         end = time.monotonic() + self.rng.uniform(0, 1.5 if slow else 0.03)
         for count in itertools.count(1):

@@ -13,7 +13,8 @@ from harness.java_clients import compiled, curator_class_path
 from recipes_run import CALM_S, CLAIMS, STEP_S, Run, Worker, now_us
 
 # The double barrier is missing because kazoo and Curator admit a group without
-# checking its members, which weakens the guarantees of libcorral's members.
+# checking the group's members, which weakens the guarantees of libcorral's
+# members.
 MIXED_RECIPES = {
     'kazoo': CLAIMS + ('queue', 'priority', 'barrier', 'counter'),
     'curator': CLAIMS + ('barrier', 'member', 'counter')}

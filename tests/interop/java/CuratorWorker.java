@@ -77,7 +77,7 @@ public class CuratorWorker {
     }
 
     // Proves repeatedly that znode exists. An exclusive holder does so by
-    // writing its token to the register.
+    // writing the fencing token to the register.
     void use(String znode, boolean exclusive) throws Exception {
         Stat stat = zk.exists(znode, false);
         if (stat == null) {
@@ -104,7 +104,7 @@ public class CuratorWorker {
         log("release", "n", step);
     }
 
-    // Logs a request for a lock, and returns its timeout.
+    // Logs a request for a lock, and returns the request's timeout.
     int ask(String kind) {
         log("ask", "n", step, "kind", kind);
         return random.nextInt(4) == 0 ? SHORT_WAIT_MS : FOREVER_MS;

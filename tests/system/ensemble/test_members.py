@@ -383,7 +383,8 @@ def test_a_server_joins_three_servers() -> None:
 
 
 def test_an_emptied_disk_with_two_voters_and_an_oracle() -> None:
-    """The second voter was added, so the record has the ID of its old disk."""
+    """The second voter was added, so the record has the ID of that voter's
+    old disk."""
     with Growing(servers=2) as e:
         one, two = e.servers
         oracle = os.path.join(one.directory, 'oracle')

@@ -162,7 +162,7 @@ def deliver(pid: int, number: int) -> None:
 
 def test_second_signal_does_not_duplicate_sigterm() -> None:
     """The reaper process does not run until two requests to forward a signal
-    and its SIGTERM from systemd are all waiting for it."""
+    and the SIGTERM that systemd sends to the reaper are all pending."""
     program = COUNTER.replace('print(', 'signal.signal(signal.SIGRTMIN, '
                               'lambda *_: os.write(1, b"RTMIN\\n"))\nprint(')
     with CorralServer() as server:

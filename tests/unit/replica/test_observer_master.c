@@ -267,7 +267,7 @@ static void check_receivers(struct rig *from,
     pass_effect_on(from, effect);
 }
 
-/* An observer that is not a member loses its index with its link. */
+/* Dropping the link of a non-member observer releases the observer's index. */
 Test(replica_feed, nothing_is_sent_to_an_observer_without_a_member_index)
 {
     peers_finish(&peers);

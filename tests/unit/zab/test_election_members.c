@@ -152,9 +152,10 @@ static void wait_for_election(void)
     }
 }
 
-/* Each machine with the ID 1 belongs to only one of the two lists. If its vote
- * counted for both, it could elect servers 2 and 3 in turn forever, although
- * neither can complete discovery without the other. */
+/* Each machine with the ID 1 belongs to only one of the two lists. If such a
+ * machine's vote counted for both lists, the machine could elect servers 2 and
+ * 3 in turn forever, although neither can complete discovery without the
+ * other. */
 Test(zab_election_members, a_vote_counts_only_for_the_list_with_its_data_id)
 {
     const uint64_t data_ids[] = {1, REPLACEMENT_DATA};

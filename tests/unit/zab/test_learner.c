@@ -175,7 +175,7 @@ Test(zab_learner, an_observer_promises_nothing)
 }
 
 /* The history may make the observer a voter, which could not restart with a log
- * from a later epoch than its accepted epoch. */
+ * from a later epoch than the voter's accepted epoch. */
 Test(zab_learner, an_observer_stores_the_epoch_before_the_history)
 {
     fixture_init_observer(f);

@@ -200,7 +200,8 @@ Test(zab_members, a_server_reports_joining_until_a_record_is_committed)
         fixture_sent(&f, PEER_FOLLOWER_INFO, 2)->msg.follower_info.joining);
 }
 
-/* Returns a record at our last zxid. The caller must release its payload. */
+/* Returns a record at our last zxid. The caller must release the record's
+ * payload. */
 static struct store_members encode_record(const struct members *members)
 {
     struct store_members record = {.zxid = Z(3, 5)};
