@@ -1,9 +1,9 @@
 """A worker for recipes.py --mixed kazoo that uses kazoo's recipes. It follows
 the protocol in tests/client/worker.h, and logs only what it can prove.
 
-kazoo reports a lost lock late, so a holder proves its ownership with writes
-that are conditional on its znode. After a connection loss, kazoo can leave an
-orphaned znode or miss an event, so the worker replaces such a session after
+kazoo reports a lost lock late, so a holder proves ownership with writes that
+are conditional on the holder's znode. After a connection loss, kazoo can leave
+an orphaned znode or miss an event, so the worker replaces such a session after
 RECOVERY_S. Any other session is kept, and most waits have no timeout, so a
 missed handover blocks the worker until the test reports it."""
 
