@@ -85,6 +85,18 @@ static const char *on_snap(struct zab *zab, zxid_t zxid,
     return NULL;
 }
 
+/* Makes this server recovering if the snapshot ends before the history that it
+ * replaces. The server may have acknowledged the transactions in between, so it
+ * must not vote until NEW_LEADER confirms that it has received them again. The
+ * store makes the epochs durable before it executes a later STORE_SNAP_END. */
+static void suspend_vote_for_older_snapshot(struct zab *zab,
+                                            struct zab_effects *effects)
+{
+    if (zab->snap.zxid < zab->logged && zab->requested.current != 0) {
+        zab_store_epochs(zab, zab->requested.accepted, 0, effects);
+    }
+}
+
 static const char *on_snap_chunk(struct zab *zab, const struct peer_msg *msg,
                                  struct zab_effects *effects)
 {
@@ -105,6 +117,7 @@ static const char *on_snap_chunk(struct zab *zab, const struct peer_msg *msg,
             blob_ref(op->payload);
     }
     if (msg->snap.last) {
+        suspend_vote_for_older_snapshot(zab, effects);
         op = zab_emit_store_op(zab, STORE_SNAP_END, effects);
         op->zxid = zab->snap.zxid;
         zab->snap.state = SNAP_ENDING;

@@ -336,6 +336,50 @@ Test(zab_sync_learner, a_snapshot_older_than_its_tree_breaks_the_link)
     fixture_finish(f);
 }
 
+/* Leaves the server with a checkpoint at Z(4, 7) and no later records, as after
+ * a restore that was not committed. A new leader then sends an older
+ * snapshot. */
+static void receive_snapshot_older_than_checkpoint(void)
+{
+    begin_with_log();
+    receive_snapshot(Z(4, 7), 1);
+    fixture_settle(f);
+    fixture_link(f, PEER_LINK_LEADER, FIXTURE_LEADER_ID, false);
+    fixture_clear(f);
+    run_to_ack_epoch(f, 5);
+    cr_assert_neq(fixture_message(f, PEER_ACK_EPOCH)->ack_epoch.epoch_current,
+                  0, "a newer snapshot does not suspend the vote");
+    receive_snapshot(Z(4, 2), 1);
+}
+
+Test(zab_sync_learner, a_server_with_a_rolled_back_history_does_not_vote)
+{
+    receive_snapshot_older_than_checkpoint();
+    while (disk_model_durable(f->disk)->zxid_checkpoint != Z(4, 2)) {
+        fixture_disk_step(f);
+    }
+    fixture_crash(f);
+    fixture_start_learner(f);
+    cr_assert_eq(zab_last_logged_zxid(f->zab), Z(4, 2));
+    run_to_follower_info(f);
+    cr_assert_not(fixture_message(f, PEER_FOLLOWER_INFO)->follower_info.voting);
+    fixture_finish(f);
+}
+
+Test(zab_sync_learner, new_leader_restores_the_vote_after_an_older_snapshot)
+{
+    receive_snapshot_older_than_checkpoint();
+    leader_sends_records(f, PEER_PROPOSE, 5, Z(4, 3), 4);
+    leader_sends_type(f, PEER_NEW_LEADER, 5, Z(4, 6));
+    fixture_settle(f);
+    cr_assert_eq(fixture_message(f, PEER_ACK_NEW_LEADER)->zxid, Z(4, 6));
+    fixture_crash(f);
+    fixture_start_learner(f);
+    run_to_follower_info(f);
+    cr_assert(fixture_message(f, PEER_FOLLOWER_INFO)->follower_info.voting);
+    fixture_finish(f);
+}
+
 /* It would lead in an epoch below its own history's. */
 Test(zab_sync_learner, a_snapshot_of_a_later_epoch_breaks_the_link)
 {
