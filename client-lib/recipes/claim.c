@@ -53,7 +53,11 @@ static void delete_node(struct corral_claim *claim, struct recipe_node *node,
 {
     if (node == claim->queue_node && claim->long_queue && claim->first &&
         claim->kind != CORRAL_READ_LOCK) {
-        recipe_node_hand_over(node, done, claim);
+        /* Never hand over to Curator's LeaderLatch (see long_queue.h). */
+        bool curator_election = claim->kind == CORRAL_LEADER &&
+                                claim->layout == CORRAL_LAYOUT_CURATOR;
+
+        recipe_node_hand_over(node, curator_election, done, claim);
     } else {
         recipe_node_remove(node, done, claim);
     }

@@ -233,9 +233,11 @@ void recipe_node_remove(struct recipe_node *node, corral_code_fn *done,
                         void *arg);
 
 /* Like recipe_node_remove(), but first tries to write and delete the znode in
- * one multi, which hands a lock over to the successor (see long_queue.h). */
-void recipe_node_hand_over(struct recipe_node *node, corral_code_fn *done,
-                           void *arg);
+ * one multi, which hands a lock over to the successor (see long_queue.h). If
+ * shared_successor_only is true, the handover takes place only if the znode and
+ * the successor both have the shared name. */
+void recipe_node_hand_over(struct recipe_node *node, bool shared_successor_only,
+                           corral_code_fn *done, void *arg);
 
 /* ---- watched reads ------------------------------------------------------- */
 

@@ -4,7 +4,6 @@
 
 #include "base/check.h"
 #include "base/mem.h"
-#include "base/slice.h"
 #include "client-lib/make_path.h"
 #include "client-lib/reason.h"
 #include "client-lib/recipes/long_queue.h"
@@ -409,24 +408,21 @@ static void on_handed_over(void *arg, const struct corral_result *result)
     node_free(node);
 }
 
-void recipe_node_hand_over(struct recipe_node *node, corral_code_fn *done,
-                           void *arg)
+void recipe_node_hand_over(struct recipe_node *node, bool shared_successor_only,
+                           corral_code_fn *done, void *arg)
 {
     char *successor = long_queue_neighbor(node->path, 1);
     const struct corral_op ops[] = {
         {.type = CORRAL_OP_SET, .path = node->path, .data = "", .version = -1},
         {.type = CORRAL_OP_DELETE, .path = node->path, .version = -1},
         {.type = CORRAL_OP_CHECK, .path = successor, .version = -1}};
-    /* Never hand over to Curator's LeaderLatch (see long_queue.h). */
-    bool latch = slice_ends_with(slice_from_text(node->prefix),
-                                 slice_from_text("latch-"));
 
     CHECK(node->state == NODE_CREATED);
     node->done = done;
     node->arg = arg;
-    if ((latch && node->shared_prefix == NULL) ||
-        corral_multi(node->client, ops, latch ? 3 : 2, on_handed_over, node) !=
-            CORRAL_OK) {
+    if ((shared_successor_only && node->shared_prefix == NULL) ||
+        corral_multi(node->client, ops, shared_successor_only ? 3 : 2,
+                     on_handed_over, node) != CORRAL_OK) {
         remove_node(node, true);
     }
     mem_free(successor);
