@@ -2,11 +2,13 @@
 scripts. Importing this module also makes the harness package importable."""
 
 import argparse
+import ctypes
 import json
 import os
 import statistics
 import subprocess
 import sys
+import time
 from typing import (Any, Callable, Dict, Iterable, List, Optional, Sequence,
                     Tuple)
 
@@ -163,3 +165,24 @@ def logged_slow_steps(servers: Iterable[Any]) -> List[str]:
     return [line for server in servers
             for line in server.log_text().splitlines()
             if 'event=slow_step' in line]
+
+
+def process_cpu_s(pid: int) -> float:
+    """Returns the CPU time of all threads of a process, including threads that
+    have exited. This clock is more precise than the ticks in /proc."""
+    clock = ctypes.c_int()
+    error = ctypes.CDLL(None).clock_getcpuclockid(pid, ctypes.byref(clock))
+    if error:
+        raise OSError(error, os.strerror(error))
+    return time.clock_gettime(clock.value)
+
+
+def proc_field(pid: int, file: str, name: str) -> int:
+    """Returns the number after "name:" in /proc/PID/file."""
+    with open('/proc/%d/%s' % (pid, file)) as lines:
+        return next(int(line.split()[1]) for line in lines
+                    if line.startswith(name + ':'))
+
+
+def written_bytes(pid: int) -> int:
+    return proc_field(pid, 'io', 'write_bytes')

@@ -38,3 +38,7 @@ tests_recipes_driver_LDADD = libcorral.la -lpthread
 EXTRA_DIST += tests/bench/recipes.py \
 	tests/bench/recipes_drivers/CuratorDriver.java \
 	tests/bench/recipes_drivers/kazoo_driver.py
+
+# The scripts compile floor.c themselves.
+EXTRA_DIST += tests/bench/floor.c tests/bench/measurements.py \
+	tests/bench/services.py tests/bench/targets.py

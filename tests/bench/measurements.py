@@ -1,0 +1,202 @@
+"""The measurements that targets.py checks and that report.py publishes.
+
+Each measurement returns the samples of every round, as a mapping from a
+workload to a variant to a list of samples. The variants alternate, and the
+order is reversed in every second round."""
+
+import argparse
+import contextlib
+import sys
+import time
+from typing import Any, Callable, Dict, Iterable, List, Tuple
+
+import benchlib
+import services
+from benchlib import ABBA, Report, Results
+from harness import zkwire
+from harness.programs import CORRALD
+from services import Sample, Service
+
+Samples = Dict[str, Results]
+
+PIPELINED = '-c 10 -d 100'
+LIGHT_RATES = 1000, 5000
+# The history indexes only completed log segments in the background, so these
+# loads must fill at least one segment of 64 MB.
+HISTORY_CREATES = 500000
+LOCK_CYCLES = 400000
+LOCK_BATCH = 500
+DISK_CREATES = 150000
+
+
+def add_options(parser: benchlib.Options) -> None:
+    parser.add('corrald', CORRALD, 'the server to measure')
+    parser.add('config', [], 'comma-separated KEY=VALUE settings for corrald')
+    parser.add('scale', 1.0, 'a factor for the loads that have a fixed size; '
+               'a small value is only useful for testing the script')
+
+
+class Bench(contextlib.ExitStack):
+    """Holds the options, and the servers that several measurements share."""
+
+    def __init__(self, args: argparse.Namespace,
+                 rivals: Dict[str, Callable[[int], Service]]) -> None:
+        super().__init__()
+        self.args = args
+        self.rivals = rivals
+        self.versions: Dict[str, str] = {}
+        self.shared: Tuple[int, Dict[str, Service]] = 0, {}
+
+    def scaled(self, count: int) -> int:
+        return max(int(count * self.args.scale), 1)
+
+    def corral(self, count: int, *settings: str) -> Service:
+        return services.Corral(count, self.args.corrald, ''.join(
+            line + '\n' for line in [*self.args.config, *settings]))
+
+    def start(self, product: str, count: int) -> Service:
+        if product == 'Corral':
+            return self.corral(count)
+        service = self.rivals.get(product, services.ZooKeeper)(count)
+        self.versions[product] = service.version()
+        return service
+
+    def stop_shared(self) -> None:
+        self.close()
+        self.shared = 0, {}
+
+    def warmed_up(self, count: int) -> Dict[str, Service]:
+        """Returns servers of Corral and of each rival that have the keys of
+        the load generator. The servers run until stop_shared()."""
+        if self.shared[0] != count:
+            self.stop_shared()
+            self.shared = count, {}
+            for product in 'Corral', *self.rivals:
+                service = self.enter_context(self.start(product, count))
+                self.shared[1][product] = service
+                # Only the JVM needs long, to compile the code that it runs.
+                seconds = (self.args.warm if product == 'ZooKeeper' else
+                           min(self.args.warm, 0.5))
+                service.load('populate')
+                for load in PIPELINED + ' set', '-c 50 mixed':
+                    service.load('-t %g --filled %s' % (seconds, load))
+                service.wait_idle()
+        return self.shared[1]
+
+    def rounds(self, title: str, variants: Iterable[str],
+               run: Callable[[str], Sample], count: int = 0) -> Results:
+        def logged(variant: str, number: int) -> Sample:
+            sample = run(variant)
+            if self.args.verbose:
+                print('%s, %s, round %d:' % (title, variant, number + 1),
+                      *('%s=%s' % (name, benchlib.shown(value))
+                        for name, value in sample.items()), file=sys.stderr)
+            return sample
+
+        return benchlib.compare(variants, logged, count or self.args.rounds,
+                                ABBA)
+
+
+def create(service: Service, count: int) -> Sample:
+    return service.measure('%s -k %d -t 3600 create' % (PIPELINED, count))
+
+
+def cycle_lock(service: Service, cycles: int) -> Report:
+    """Sends the writes of an uncontended lock: creates an ephemeral sequential
+    znode and deletes it. The names are predictable, so the requests can be
+    pipelined. The tree stays small, while every cycle uses a new path."""
+    acquire = zkwire.request(1, 'create', path='/lock/lock-', data=b'x' * 100,
+                             flags=3)
+    before, after = zkwire.request(
+        1, 'delete', path='/lock/lock-%010d' % 0).split(b'%010d' % 0)
+    began = time.monotonic()
+    with zkwire.open_session(service.ensemble.leader().address) as conn:
+        conn.must('create', path='/lock')
+        for first in range(0, cycles, LOCK_BATCH):
+            batch = range(first, min(first + LOCK_BATCH, cycles))
+            conn.send(b''.join(b'%b%b%010d%b' % (acquire, before, n, after)
+                               for n in batch))
+            for _ in range(2 * len(batch)):
+                reply = conn.read_frame()
+                if reply is None or reply[12:16] != bytes(4):
+                    raise SystemExit('a lock request failed: %r' % reply)
+        conn.must('closeSession')
+    return {'operations': 2 * cycles,
+            'per_second': 2 * cycles / (time.monotonic() - began)}
+
+
+def with_and_without_history(bench: Bench, title: str,
+                             load: Callable[[Service], Sample]) -> Samples:
+    """Uses a new server for each run, so that the peak memory is the run's."""
+    def run(variant: str) -> Sample:
+        with bench.corral(1, *settings[variant]) as service:
+            return load(service)
+
+    settings: Dict[str, List[str]] = {
+        'disabled': ['historyBytes=0'], 'default': []}
+    bench.stop_shared()
+    return {title: bench.rounds(title, settings, run)}
+
+
+def history_creates(bench: Bench) -> Samples:
+    return with_and_without_history(bench, 'Creates', lambda service: create(
+        service, bench.scaled(HISTORY_CREATES)))
+
+
+def history_locks(bench: Bench) -> Samples:
+    return with_and_without_history(
+        bench, 'Lock cycles', lambda service: service.measure_call(
+            lambda: cycle_lock(service, bench.scaled(LOCK_CYCLES))))
+
+
+def second_identity(bench: Bench) -> Samples:
+    """Uses separate servers for the two variants, because fair queuing stays
+    active for some time after the second identity has stopped."""
+    identities = {'one identity': 1, 'two identities': 2}
+    load = '%s -t %g --filled set' % (PIPELINED, bench.args.seconds / 2)
+    samples = {}
+    bench.stop_shared()
+    for title, count in ('One server', 1), ('Three servers', 3):
+        with bench.corral(count) as first, bench.corral(count) as second:
+            sides = dict(zip(identities, (first, second)))
+            for service in sides.values():
+                service.load('populate')
+            samples[title] = bench.rounds(
+                title, identities, lambda variant: sides[variant].measure(
+                    load, identities=identities[variant]))
+    return samples
+
+
+def disk_writes(bench: Bench) -> Samples:
+    """Uses new servers for each run, because the size of the tree determines
+    the size of ZooKeeper's snapshots and of Corral's merges."""
+    def run(product: str) -> Sample:
+        with bench.start(product, 3) as service:
+            return create(service, bench.scaled(DISK_CREATES))
+
+    bench.stop_shared()
+    return {'Creates': bench.rounds('Creates', ['Corral', 'ZooKeeper'], run)}
+
+
+def light_load(bench: Bench) -> Samples:
+    """Sends writes at a fixed rate on one connection to the leader."""
+    def run(product: str) -> Sample:
+        if product == 'floor':
+            return services.measure_floor(rate, bench.args.seconds)
+        return running[product].measure(
+            '-c 1 -r %d -t %g --filled set' % (rate, bench.args.seconds),
+            running[product].ensemble.leader().hosts)
+
+    running = bench.warmed_up(3)
+    samples = {}
+    for rate in LIGHT_RATES:
+        title = '{:,} writes/s'.format(rate)
+        samples[title] = bench.rounds(title, ['floor', *running], run)
+    return samples
+
+
+def figure(results: Dict[str, Any], name: str) -> Results:
+    """Extracts one figure from the samples of the variants that have it."""
+    return Results({variant: [sample[name] for sample in samples]
+                    for variant, samples in results.items()
+                    if name in samples[0]})
