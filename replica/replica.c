@@ -551,12 +551,6 @@ bool replica_can_defer_append_results(const struct replica *r)
     return zab_can_defer_append_results(r->zab);
 }
 
-bool replica_append_needs_only_ack(const struct replica *r,
-                                   struct peer_msg *ack)
-{
-    return zab_append_needs_only_ack(r->zab, ack);
-}
-
 zxid_t replica_applied_zxid(const struct replica *r)
 {
     return r->load.active || r->load.tree_outdated ? 0 : r->zxid_delivered;

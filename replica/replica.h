@@ -377,10 +377,6 @@ bool replica_is_backlogged(const struct replica *replica);
 /* Returns true if the caller may postpone the REPLICA_STORE_RESULT inputs of
  * completed log appends until it has another input for the replica. */
 bool replica_can_defer_append_results(const struct replica *replica);
-/* Returns true if the only consequence of a completed append would be an ACK to
- * the leader with the append's zxid. In that case, fills in *ack. */
-bool replica_append_needs_only_ack(const struct replica *replica,
-                                   struct peer_msg *ack);
 /* Returns the monotonic time at which REPLICA_CONTINUE is due unless another
  * input arrives first, or 0 if there is no such deadline. */
 int64_t replica_next_deadline_ms(const struct replica *replica);

@@ -92,9 +92,8 @@ struct shared_part {
     int64_t slowest_ms;
     bool waiting; /* the disk thread is blocked on the work semaphore */
     bool stopping;
-    bool loop_sleeps; /* the event loop must be woken for new results */
-    disk_appended_fn *appended;
-    void *appended_arg;
+    bool loop_sleeps;   /* the event loop must be woken for new results */
+    bool defer_appends; /* successful appends do not wake the event loop */
 };
 
 /* The fields of struct disk that only the disk thread uses. */
@@ -172,16 +171,14 @@ static void on_wakeup(evutil_socket_t fd, short what, void *arg)
     (void)arg;
 }
 
-bool disk_prepare_loop_sleep(struct disk *disk, disk_appended_fn *appended,
-                             void *arg)
+bool disk_prepare_loop_sleep(struct disk *disk, bool defer_appends)
 {
     bool may;
 
     CHECK(pthread_mutex_lock(&disk->shared.mutex) == 0);
     may = disk->shared.completed.count == 0;
     disk->shared.loop_sleeps = may;
-    disk->shared.appended = appended;
-    disk->shared.appended_arg = arg;
+    disk->shared.defer_appends = defer_appends;
     CHECK(pthread_mutex_unlock(&disk->shared.mutex) == 0);
     return may;
 }
@@ -317,9 +314,7 @@ static void post_results(struct disk *disk, const struct store_op *ops,
             (struct completed_op){results[i], ops[i].payload};
     }
     wakes = disk->shared.loop_sleeps &&
-            !(only_appends && disk->shared.appended != NULL &&
-              disk->shared.appended(disk->shared.appended_arg,
-                                    ops[count - 1].zxid));
+            !(only_appends && disk->shared.defer_appends);
     disk->shared.loop_sleeps = disk->shared.loop_sleeps && !wakes;
     CHECK(pthread_mutex_unlock(&disk->shared.mutex) == 0);
     if (wakes) {

@@ -32,16 +32,11 @@ void disk_mark_corrupt(struct disk *disk);
 /* Queues copies of the operations. Takes ownership of their payload references,
  * which are later released on the event loop thread. */
 void disk_submit(struct disk *disk, const struct store_op *ops, size_t count);
-/* Called on the disk thread while the event loop sleeps, with the zxid of the
- * last durable append. Returns true if the event loop need not be woken. The
- * loop then collects the result when it wakes for another reason. */
-typedef bool disk_appended_fn(void *arg, zxid_t zxid);
 /* Announces that the event loop is about to sleep. Returns false if results are
- * waiting, in which case the loop must not sleep. The appended callback may be
- * called until the next disk_collect_results(). If it is NULL, every result
- * wakes the loop. */
-bool disk_prepare_loop_sleep(struct disk *disk, disk_appended_fn *appended,
-                             void *arg);
+ * waiting, in which case the loop must not sleep. If defer_appends is true,
+ * successful appends do not wake the loop, which collects their results when it
+ * wakes for another reason. */
+bool disk_prepare_loop_sleep(struct disk *disk, bool defer_appends);
 /* Passes the completed results to the done callback. The event loop must call
  * this function after each sleep. */
 void disk_collect_results(struct disk *disk);

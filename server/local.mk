@@ -16,7 +16,6 @@ server_libserver_a_SOURCES = \
 	$(server_peers_sources) $(server_sasl_sources) \
 	server/admin_job.h \
 	server/archive.c server/archive.h \
-	server/early_ack.c server/early_ack.h \
 	server/log/audit.c server/log/audit.h \
 	server/boot.c server/boot.h \
 	server/process/bus_error.c server/process/bus_error.h \

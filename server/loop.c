@@ -21,7 +21,6 @@
 #include "server/config/config.h"
 #include "server/deferred_timer.h"
 #include "server/disk.h"
-#include "server/early_ack.h"
 #include "server/history_thread.h"
 #include "server/log/audit.h"
 #include "server/log/event_log.h"
@@ -361,7 +360,8 @@ static void run_one_wakeup(struct loop *loop)
         end_timed_section(loop);
     }
     busy = busy ||
-           !early_ack_prepare_sleep(loop->disk, loop->replica, loop->peers);
+           !disk_prepare_loop_sleep(
+               loop->disk, replica_can_defer_append_results(loop->replica));
     CHECK(event_base_loop(loop->base,
                           EVLOOP_ONCE | (busy ? EVLOOP_NONBLOCK : 0)) >= 0);
     disk_collect_results(loop->disk);

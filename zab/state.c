@@ -167,15 +167,6 @@ bool zab_can_defer_append_results(const struct zab *zab)
     return true;
 }
 
-bool zab_append_needs_only_ack(const struct zab *zab, struct peer_msg *ack)
-{
-    *ack = (struct peer_msg){.type = PEER_ACK, .epoch = zab->link.epoch};
-    return zab->phase == ZAB_PHASE_FOLLOWING && zab->role != ZAB_LOOKING &&
-           zab->snap.state == SNAP_NONE && zab->committed <= zab->stored &&
-           zab->requested.accepted == zab->epochs.accepted &&
-           zab->requested.current == zab->epochs.current;
-}
-
 bool zab_peer_synced(const struct zab *zab, uint64_t peer_id)
 {
     size_t peer = zab_member_index(zab, peer_id);

@@ -320,10 +320,6 @@ uint64_t zab_synced_learners(const struct zab *zab);
  * next input. This is the case on a leader that cannot commit them anyway until
  * other servers acknowledge them. */
 bool zab_can_defer_append_results(const struct zab *zab);
-/* Returns true if this server is a learner on which a completed append has no
- * effect other than an ACK to the leader. Fills in *ack with that message,
- * except for the zxid, which the caller must set to the zxid of the append. */
-bool zab_append_needs_only_ack(const struct zab *zab, struct peer_msg *ack);
 /* Returns true if `members`, a bitmask by member index, forms a quorum. */
 bool zab_is_quorum(const struct zab *zab, uint64_t members);
 

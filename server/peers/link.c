@@ -151,7 +151,6 @@ void peer_link_free(struct peer_conn *conn)
     list_remove(&conn->dirty);
     list_remove(&conn->behind);
     peer_link_set_events(conn, false, false);
-    peer_early_ack_reclaim_link(conn);
     stream_close(&conn->stream);
     evbuffer_free(conn->output);
     mem_free(conn->input);
@@ -340,7 +339,6 @@ bool peer_link_write(struct peer_conn *conn)
 {
     size_t written = 0;
 
-    peer_early_ack_reclaim_link(conn);
     list_remove(&conn->dirty);
     while (peer_secure_has_output(conn) && written < WRITE_MAX) {
         ssize_t n = peer_secure_send(conn);
@@ -384,7 +382,6 @@ void peer_link_fail(struct peer_conn *conn, const char *why)
     if (conn->stage == PEER_UP) {
         peer_log(conn, "peer_down", why);
         peer_link_set_events(conn, false, false);
-        peer_early_ack_reclaim_link(conn);
         stream_close(&conn->stream);
         list_remove(&conn->dirty);
         list_remove(&conn->behind);

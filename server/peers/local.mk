@@ -2,7 +2,6 @@ server_peers_sources = \
 	server/peers/accept.c \
 	server/peers/dial.c \
 	server/peers/duplicate.c \
-	server/peers/early_ack.c \
 	server/peers/hello.c \
 	server/peers/log_lines.c \
 	server/peers/link.c \

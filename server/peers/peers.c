@@ -141,8 +141,6 @@ void net_peer_close(struct net_peer *net)
     arena_destroy(net->arena);
     config_secrets_wipe(&net->secrets.known);
     buf_deinit(&net->scratch);
-    buf_deinit(&net->early_ack.bytes);
-    CHECK(pthread_mutex_destroy(&net->early_ack.mutex) == 0);
     mem_free(net);
 }
 
@@ -157,7 +155,6 @@ static int create_net_peer(struct event_base *base, const struct config *config,
     made->config = config;
     made->loop = loop;
     made->port.reserve_fd = -1;
-    CHECK(pthread_mutex_init(&made->early_ack.mutex, NULL) == 0);
     CHECK(getrandom(&seed, sizeof(seed), 0) == sizeof(seed));
     prng_init(&made->prng, seed);
     made->arena = arena_create((size_t)64 * 1024);
@@ -366,7 +363,7 @@ void net_peer_send(struct net_peer *net, enum peer_link link, uint64_t peers,
         link == PEER_LINK_ELECTION ? PEER_UNSENT_ELECTION_MAX : PEER_UNSENT_MAX;
     uint64_t up = 0;
 
-    if (net != NULL && !peer_early_ack_sent(net, msg)) {
+    if (net != NULL) {
         up = mark_links_dirty(net, link, peers);
     }
     if (up != 0) {

@@ -9,8 +9,7 @@
  * the other's hello. A link that fails is reported as down, but a link that the
  * replica drops or replaces is not.
  *
- * Unless noted otherwise, the functions must be called on the loop thread and
- * do not block. */
+ * The functions must be called on the loop thread and do not block. */
 #ifndef CORRAL_SERVER_PEERS_PEERS_H
 #define CORRAL_SERVER_PEERS_PEERS_H
 
@@ -72,14 +71,6 @@ void net_peer_drop(struct net_peer *net, enum peer_link link, uint64_t peers,
 /* Writes the queued output at the end of a wake-up. Links that fail here are
  * reported by the next net_peer_work(). */
 void net_peer_flush(struct net_peer *net);
-/* Lends the leader link to the disk thread before the loop sleeps. If this
- * returns true, the disk thread may send ack with net_peer_ack() until the loop
- * wakes up. */
-bool net_peer_lend_leader_link(struct net_peer *net,
-                               const struct peer_msg *ack);
-/* Sends an ACK from the disk thread. Returns false if it was not sent
- * completely. */
-bool net_peer_ack(struct net_peer *net, zxid_t zxid);
 bool net_peer_has_work(const struct net_peer *net);
 /* Returns true while dropped links are still sending their last messages, which
  * takes at most a second. Those messages could be lost if the process exited

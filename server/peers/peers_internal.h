@@ -12,7 +12,6 @@
 #include <event2/event_struct.h>
 #include <event2/util.h>
 #include <netdb.h>
-#include <pthread.h>
 #include <sys/stat.h>
 
 #include "base/buf.h"
@@ -267,20 +266,6 @@ struct peer_dns {
     unsigned changes;     /* number of changes detected */
 };
 
-/* State that lets the disk thread send ACKs while the loop sleeps (see
- * early_ack.c). It is protected by the mutex. */
-struct peer_early_ack {
-    pthread_mutex_t mutex;
-    /* The leader link while the disk thread may write to it, or NULL. Only the
-     * loop thread sets this field. */
-    struct peer_conn *lent;
-    /* the last ACK sent; its zxid is 0 if there was none */
-    struct peer_msg ack;
-    struct buf bytes; /* the encoded ACK */
-    size_t rest;      /* number of bytes of the ACK still unsent */
-    size_t sent;      /* bytes sent since the link was lent */
-};
-
 struct net_peer {
     struct event_base *base;
     const struct config *config;
@@ -311,17 +296,8 @@ struct net_peer {
     struct list behind;  /* connections with received frames left to process */
     struct arena *arena; /* for decoding one frame */
     struct buf scratch;
-    struct peer_early_ack early_ack;
     bool serving;
 };
-
-/* early_ack.c */
-/* Returns true if the disk thread has already sent this message while the loop
- * was asleep. */
-bool peer_early_ack_sent(struct net_peer *net, const struct peer_msg *msg);
-/* Takes the link back from the disk thread. Must be called before the link's
- * socket is written or closed. */
-void peer_early_ack_reclaim_link(struct peer_conn *conn);
 
 /* table.c */
 /* Fills the member table from the configuration. */

@@ -356,28 +356,25 @@ static void step(struct sim *sim, struct server *server,
     }
 }
 
-/* Would corrald's loop sleep on after this result (server/early_ack.c)? ack:
- * what its disk thread sends then; of type 0 if nothing. */
+/* Returns true if the input is a store result for which corrald would not wake
+ * the event loop (see disk_prepare_loop_sleep()). */
 static bool sleeps_through(const struct replica *replica,
-                           const struct replica_input *input,
-                           struct peer_msg *ack)
+                           const struct replica_input *input)
 {
     int64_t due_ms = replica_next_deadline_ms(replica);
 
-    *ack = (struct peer_msg){0};
     return input->type == REPLICA_STORE_RESULT &&
            input->result->type == STORE_APPEND && input->result->err == 0 &&
            !replica_has_work(replica) &&
            (due_ms == 0 || input->now_ms < due_ms) &&
-           (replica_can_defer_append_results(replica) ||
-            replica_append_needs_only_ack(replica, ack));
+           replica_can_defer_append_results(replica);
 }
 
-/* Asleep: nothing is committed or delivered by such a result, and that ACK is
- * the right one. Other effects are chores that any step does. */
+/* Runs a step for such a result and checks the invariant Asleep: the step must
+ * not commit, deliver or acknowledge anything. Other effects are allowed,
+ * because any step can perform periodic work. */
 static void step_asleep(struct sim *sim, struct server *server,
-                        const struct replica_input *input,
-                        const struct peer_msg *ack)
+                        const struct replica_input *input)
 {
     const struct zab *zab = server->replica->zab;
     zxid_t committed = zab->committed, delivered = zab->delivered;
@@ -391,8 +388,7 @@ static void step_asleep(struct sim *sim, struct server *server,
         const struct replica_effect *e = &server->effects.items[i];
 
         if (e->type == REPLICA_SEND_PEER && e->message.type == PEER_ACK) {
-            wrong = wrong || ack->type != PEER_ACK ||
-                    e->message.epoch != ack->epoch || e->message.zxid != zxid;
+            wrong = true;
         }
     }
     if (wrong) {
@@ -406,7 +402,6 @@ void server_input(struct sim *sim, struct server *server,
 {
     size_t from = server->effects.count;
     uint64_t us = monotonic_us(sim, server);
-    struct peer_msg ack;
 
     CHECK(server->up);
     CHECK(!server->paused);
@@ -419,8 +414,8 @@ void server_input(struct sim *sim, struct server *server,
     if (input->type == REPLICA_DISK_SPACE && input->disk.low) {
         clients_note_low_disk(sim->clients);
     }
-    if (sleeps_through(server->replica, input, &ack)) {
-        step_asleep(sim, server, input, &ack);
+    if (sleeps_through(server->replica, input)) {
+        step_asleep(sim, server, input);
     } else {
         step(sim, server, input);
     }

@@ -6,7 +6,7 @@
  * of the checkpoint runs beside the log, which does not wait for it; a fence
  * waits for both lanes and holds both; an idle disk is told so; damage is
  * marked behind all else; a failed write ends the process before anything else
- * is answered; an append that the disk thread has dealt with wakes nobody.
+ * is answered; a deferred append does not wake the event loop.
  */
 #include <event2/event.h>
 #include <pthread.h>
@@ -209,7 +209,6 @@ struct rig {
     struct disk *disk;
     size_t answers;
     uint64_t log_seq, slow_seq; /* of the last answer of each lane */
-    zxid_t appended;            /* while the loop slept */
 };
 
 static bool is_log(enum store_op_type type)
@@ -261,7 +260,7 @@ static void submit(struct rig *rig, enum store_op_type type, uint64_t seq)
 /* One round of the loop. */
 static void run_round(struct rig *rig)
 {
-    bool sleeps = disk_prepare_loop_sleep(rig->disk, NULL, NULL);
+    bool sleeps = disk_prepare_loop_sleep(rig->disk, false);
 
     CHECK(event_base_loop(rig->base,
                           EVLOOP_ONCE | (sleeps ? 0 : EVLOOP_NONBLOCK)) == 0);
@@ -459,32 +458,29 @@ static void an_idle_disk_is_told_so(void)
     rig_finish(&rig);
 }
 
-static bool on_appended(void *arg, zxid_t zxid)
+/* Runs the event loop once, and returns true if the disk thread woke it. */
+static bool loop_is_woken(struct rig *rig, int flags)
 {
-    struct rig *rig = arg;
-
-    CHECK(zxid == rig->appended + 1);
-    rig->appended = zxid;
-    return zxid < 3;
+    CHECK(event_base_loop(rig->base, EVLOOP_ONCE | flags) == 0);
+    return event_base_get_max_events(rig->base, EVENT_BASE_COUNT_ACTIVE, 1) > 0;
 }
 
-static void the_loop_sleeps_on_until_an_append_needs_it(void)
+static void deferred_appends_do_not_wake_the_loop(void)
 {
     struct rig rig;
 
     rig_init(&rig);
-    CHECK(disk_prepare_loop_sleep(rig.disk, on_appended, &rig));
+    CHECK(disk_prepare_loop_sleep(rig.disk, true));
     for (uint64_t seq = 1; seq <= 3; seq++) {
-        struct store_op op = {.type = STORE_APPEND, .seq = seq, .zxid = seq};
-
-        disk_submit(rig.disk, &op, 1);
+        submit(&rig, STORE_APPEND, seq);
         wait_for_calls(rig.store, seq);
     }
-    CHECK(event_base_loop(rig.base, EVLOOP_ONCE) == 0);
+    CHECK(!loop_is_woken(&rig, EVLOOP_NONBLOCK));
+    submit(&rig, STORE_EPOCHS, 4);
+    CHECK(loop_is_woken(&rig, 0));
     CHECK(rig.answers == 0);
     disk_collect_results(rig.disk);
-    CHECK(rig.answers == 3);
-    CHECK(rig.appended == 3);
+    CHECK(rig.answers == 4);
     rig_finish(&rig);
 }
 
@@ -552,7 +548,7 @@ int main(void)
     a_slow_op_is_not_starved();
     a_fence_waits_for_both_lanes_and_holds_both();
     an_idle_disk_is_told_so();
-    the_loop_sleeps_on_until_an_append_needs_it();
+    deferred_appends_do_not_wake_the_loop();
     stopping_finishes_what_was_submitted();
     damage_is_marked_when_all_else_is_done();
     (void)puts("disk thread: ok");

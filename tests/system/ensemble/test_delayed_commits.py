@@ -1,5 +1,5 @@
-"""What clients see while COMMITs wait, and disk threads send ACKs: at each
-kind of server, with slow disks, and beside servers of an older release.
+"""Checks what clients see while COMMITs are delayed: on each kind of server,
+with slow disks, and alongside servers of an older release.
 
     [CORRALD_RELEASED=PATH] test_delayed_commits.py
 

@@ -324,48 +324,6 @@ Test(net_peer, messages_arrive_whole_and_in_order)
     }
 }
 
-static void send_ack(struct loop *from, zxid_t zxid)
-{
-    struct peer_msg msg = {.type = PEER_ACK, .epoch = 5, .zxid = zxid};
-
-    net_peer_send(from->net, PEER_LINK_LEADER, bit(1), &msg);
-    net_peer_flush(from->net);
-}
-
-Test(net_peer, an_ack_that_was_sent_while_the_loop_slept_is_not_sent_again)
-{
-    static const zxid_t expected[] = {7, 8, 9, 10, 10};
-    struct peer_msg ack = {.type = PEER_ACK, .epoch = 5};
-    struct loop *one = serve(1), *two = serve(2);
-    size_t at;
-
-    cr_assert_not(
-        net_peer_lend_leader_link(two->net, &ack)); /* there is no leader */
-    net_peer_connect(two->net, bit(1), NULL);
-    RIG_UNTIL(&rig, rig_told(one, UP, PEER_LINK_LEARNER, 2) == 1);
-    RIG_UNTIL(&rig, rig_told(two, UP, PEER_LINK_LEADER, 1) == 1);
-    at = one->told_count;
-    cr_assert(net_peer_lend_leader_link(two->net, &ack));
-    cr_assert(net_peer_ack(two->net, 7));
-    cr_assert(net_peer_ack(two->net, 8));
-    send_ack(two, 8);
-    send_ack(two, 9);
-    cr_assert_not(net_peer_ack(two->net, 10)); /* the loop has written */
-    cr_assert(net_peer_lend_leader_link(two->net, &ack));
-    cr_assert(net_peer_ack(two->net, 10));
-    cr_assert(net_peer_lend_leader_link(two->net, &ack)); /* the next sleep */
-    send_ack(two, 10);
-    RIG_UNTIL(&rig, rig_told(one, MESSAGE, PEER_LINK_LEARNER, 2) == 5);
-    for (size_t i = 0; i < 5; at++) {
-        if (one->told[at].type == MESSAGE) {
-            cr_assert_eq(one->told[at].zxid, expected[i++]);
-        }
-    }
-    cr_assert(net_peer_lend_leader_link(two->net, &ack));
-    net_peer_connect(two->net, 0, "enough");
-    cr_assert_not(net_peer_ack(two->net, 11)); /* the socket is closed */
-}
-
 static void send_long(struct loop *from, enum peer_link link, uint64_t to)
 {
     uint8_t *fill;

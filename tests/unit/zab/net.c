@@ -191,28 +191,9 @@ void net_fail(struct net *net, unsigned id, const char *format, ...)
     abort();
 }
 
-/* corrald's disk thread sends this ACK itself, and zab gets the result with its
- * next input: so there must be nothing else to do. */
-static void check_only_acked(struct net *net, unsigned id,
-                             const struct zab_effects *effects,
-                             const struct peer_msg *ack)
-{
-    for (size_t i = 0; i < effects->count; i++) {
-        const struct zab_effect *e = &effects->items[i];
-
-        if (e->type != ZAB_SEND || e->link != PEER_LINK_LEADER ||
-            e->message.type != ack->type || e->message.epoch != ack->epoch) {
-            net_fail(net, id, "did more than acknowledge an append");
-        }
-    }
-}
-
 void net_input(struct net *net, unsigned id, const struct zab_input *input)
 {
     struct zab_effects effects = {0};
-    struct peer_msg ack;
-    bool only_acks = input->type == ZAB_IN_STORED &&
-                     zab_append_needs_only_ack(net->servers[id].zab, &ack);
     char line[512];
 
     if (net->trace) {
@@ -220,9 +201,6 @@ void net_input(struct net *net, unsigned id, const struct zab_input *input)
         (void)fprintf(stderr, "%u > %s\n", id, line);
     }
     zab_step(net->servers[id].zab, input, &effects);
-    if (only_acks) {
-        check_only_acked(net, id, &effects, &ack);
-    }
     effects_carry_out(net, id, &effects);
     mem_free(effects.items);
 }

@@ -35,26 +35,6 @@ Test(zab_follower, one_ack_stands_for_all_before_it)
     fixture_finish(f);
 }
 
-Test(zab_follower, an_append_only_sends_an_ack_unless_a_commit_waits_for_it)
-{
-    struct peer_msg ack;
-
-    fixture_init_follower(f, 0);
-    run_to_ack_new_leader(f, 5);
-    cr_assert_not(zab_append_needs_only_ack(f->zab, &ack));
-    fixture_finish(f);
-    begin();
-    leader_sends_records(f, PEER_PROPOSE, 5, Z(5, 1), 1);
-    cr_assert(zab_append_needs_only_ack(f->zab, &ack));
-    cr_assert_eq(ack.type, PEER_ACK);
-    cr_assert_eq(ack.epoch, 5);
-    leader_sends_type(f, PEER_COMMIT, 5, Z(5, 1));
-    cr_assert_not(zab_append_needs_only_ack(f->zab, &ack));
-    fixture_disk_step(f);
-    cr_assert(zab_append_needs_only_ack(f->zab, &ack));
-    fixture_finish(f);
-}
-
 Test(zab_follower, a_hole_breaks_the_link)
 {
     static const zxid_t wrong[] = {Z(5, 2), Z(5, 4), Z(4, 1), Z(6, 1), 0};
