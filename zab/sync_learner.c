@@ -53,16 +53,23 @@ static const char *on_trunc(struct zab *zab, zxid_t zxid,
     return NULL;
 }
 
+/* Returns true if the history may be a restored backup that was never
+ * committed. Such a history is a checkpoint with no later records. A restore
+ * ends an epoch, so a checkpoint from the leader's epoch does not qualify. */
+static bool may_be_uncommitted_restore(const struct zab *zab)
+{
+    return zab->logged == zab->log.checkpoint &&
+           zxid_epoch(zab->logged) != zab->link.epoch;
+}
+
 static const char *on_snap(struct zab *zab, zxid_t zxid,
                            struct zab_effects *effects)
 {
     struct store_op *op;
 
-    /* Reject a snapshot that would roll back committed data. The exception is a
-     * checkpoint with no log records after it, which may be a restored backup
-     * that was never committed. */
+    /* Reject a snapshot that would roll back committed data. */
     if (!zab_is_recovering(zab) && zxid < zab->committed &&
-        zab->logged != zab->log.checkpoint) {
+        !may_be_uncommitted_restore(zab)) {
         return "the leader's snapshot is older than the local committed data";
     }
     if (zxid_epoch(zxid) > zab->link.epoch) {
@@ -94,6 +101,8 @@ static void suspend_vote_for_older_snapshot(struct zab *zab,
 {
     if (zab->snap.zxid < zab->logged && zab->requested.current != 0) {
         zab_store_epochs(zab, zab->requested.accepted, 0, effects);
+        /* After an empty snapshot, --bootstrap would allow a vote. */
+        zab->config.bootstrap = false;
     }
 }
 
@@ -211,6 +220,12 @@ static void reset_log_to_snapshot(struct zab *zab)
     zab->committed = zxid;
     zab->delivered = zxid;
     zab->log.epoch_ends_count = 0;
+    /* Forget a later checkpoint of the replaced history. As leader, this server
+     * would otherwise choose a snapshot for a learner that is ahead of the
+     * actual checkpoint, and the learner would reject that snapshot. */
+    if (zab->log.latest_checkpoint_zxid > zxid) {
+        zab->log.latest_checkpoint_zxid = 0;
+    }
     proposal_cache_reset(&zab->proposal_cache, zxid);
     /* Pending appends belong to the replaced log, so they must not advance
      * `stored` beyond the snapshot. */

@@ -3,6 +3,7 @@
 
 #include "base/err.h"
 #include "tests/unit/zab/fixture_learner.h"
+#include "zab/zab_internal.h"
 
 static struct fixture fixture;
 static struct fixture *const f = &fixture;
@@ -377,6 +378,55 @@ Test(zab_sync_learner, new_leader_restores_the_vote_after_an_older_snapshot)
     fixture_start_learner(f);
     run_to_follower_info(f);
     cr_assert(fixture_message(f, PEER_FOLLOWER_INFO)->follower_info.voting);
+    fixture_finish(f);
+}
+
+/* A lagging observer master sends such a snapshot. */
+Test(zab_sync_learner, a_checkpoint_of_the_leaders_epoch_is_not_rolled_back)
+{
+    fixture_init_observer(f);
+    run_to_ack_epoch(f, 5);
+    receive_snapshot(Z(5, 7), 1);
+    fixture_settle(f);
+    fixture_link(f, PEER_LINK_LEADER, FIXTURE_LEADER_ID, false);
+    run_to_ack_epoch(f, 5);
+    leader_sends_type(f, PEER_SYNC_SNAP, 5, Z(5, 2));
+    fixture_expect_dropped(
+        f, "the leader's snapshot is older than the local committed data");
+    fixture_finish(f);
+}
+
+Test(zab_sync_learner, bootstrap_gives_no_vote_after_a_rollback_to_no_data)
+{
+    fixture_init_follower(f, 0);
+    fixture_crash(f);
+    f->config.bootstrap = true;
+    fixture_start_learner(f);
+    run_to_ack_epoch(f, 5);
+    receive_snapshot(Z(4, 7), 1);
+    fixture_settle(f);
+    fixture_link(f, PEER_LINK_LEADER, FIXTURE_LEADER_ID, false);
+    run_to_ack_epoch(f, 5);
+    leader_sends_type(f, PEER_SYNC_SNAP, 5, 0);
+    leader_sends(f, &(struct peer_msg){.type = PEER_SNAP_CHUNK,
+                                       .epoch = 5,
+                                       .snap = {.number = 1, .last = true}});
+    fixture_settle(f);
+    cr_assert_eq(zab_last_logged_zxid(f->zab), 0);
+    fixture_link(f, PEER_LINK_LEADER, FIXTURE_LEADER_ID, false);
+    run_to_follower_info(f);
+    cr_assert_not(fixture_message(f, PEER_FOLLOWER_INFO)->follower_info.voting);
+    fixture_finish(f);
+}
+
+Test(zab_sync_learner, an_older_snapshot_invalidates_the_latest_checkpoint)
+{
+    receive_snapshot_older_than_checkpoint();
+    fixture_input(f, &(struct zab_input){.type = ZAB_IN_CHECKPOINT,
+                                         .checkpoint = {.zxid = Z(4, 6)}});
+    fixture_settle(f);
+    cr_assert_eq(zab_last_logged_zxid(f->zab), Z(4, 2));
+    cr_assert_leq(f->zab->log.latest_checkpoint_zxid, Z(4, 2));
     fixture_finish(f);
 }
 
