@@ -23,6 +23,12 @@ enum {
     SEGMENT_SMALL = 64 << 10, /* The size of a segment on a nearly full disk. */
     PAGE = 4096,
     PAGES_AHEAD = 64,
+    /* The load is heavy if batches have at least this many records, and this
+     * many bytes on average. */
+    HEAVY_LOAD_RECORDS = 128,
+    HEAVY_LOAD_BYTES = 32 << 10,
+    /* The weight of the latest batch in the average is 1/AVERAGE_BATCHES. */
+    AVERAGE_BATCHES = 8,
     /* The space kept free at the end of a segment for empty batches, which mark
      * the preceding records as durable. */
     EMPTY_BATCH_SPACE = 4 * LOG_HEADER_SIZE,
@@ -73,10 +79,26 @@ static bool segment_is_older_than(const struct log *log, int64_t ms)
     return log->archive_ms > 0 && clock_monotonic_ms() - log->began_ms >= ms;
 }
 
+/* Adds the current batch to the moving average that detects heavy load. An
+ * average is needed because even a busy log has occasional small batches. A
+ * batch of a few large records counts as empty, because the latency of those
+ * records depends mainly on the sync. */
+static void update_batch_average(struct log *log)
+{
+    uint64_t bytes =
+        log->staged - log->last >= HEAVY_LOAD_RECORDS ? log->staging.len : 0;
+
+    log->batch_average =
+        (log->batch_average * (AVERAGE_BATCHES - 1) + bytes) / AVERAGE_BATCHES;
+}
+
 /* Writes zeros ahead of the append position, which halves the latency of each
  * batch that starts a new disk block. Syncing a block that was allocated but
  * never written forces a commit of the file system's journal, whereas syncing
  * an overwritten block does not.
+ *
+ * Under heavy load, no zeros are written, because writing the whole log twice
+ * costs more than journal commits that are each shared by many records.
  *
  * The zeros are written one page at a time, because Linux caches a larger write
  * as a single folio and accounts for the whole folio as written again for each
@@ -88,7 +110,8 @@ static int prewrite_zeros(struct log *log, struct segment *last)
     uint64_t at = end - end % PAGE;
     int err = 0;
 
-    if (end <= last->zeroed || log->staging.len == LOG_HEADER_SIZE) {
+    if (end <= last->zeroed || log->staging.len == LOG_HEADER_SIZE ||
+        log->batch_average >= HEAVY_LOAD_BYTES) {
         return 0;
     }
     /* Skip a page that already contains records. */
@@ -128,6 +151,7 @@ int log_commit(struct log *log)
     if (log->staging.len == 0) {
         return 0;
     }
+    update_batch_average(log);
     err = prewrite_zeros(log, last);
     if (err == 0) {
         err = file_write(log->fs, log->fd, log->path, buf_bytes(&log->staging),

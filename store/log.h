@@ -67,7 +67,8 @@ struct log {
     zxid_t checkpoint; /* The zxid of the last durable checkpoint. */
     /* The checkpoint zxid in the last batch header. */
     zxid_t checkpoint_written;
-    struct buf staging; /* The batch that has not been written yet. */
+    struct buf staging;     /* The batch that has not been written yet. */
+    uint64_t batch_average; /* See update_batch_average() in log.c. */
     /* The zxid of the last record appended, including unwritten records. */
     zxid_t staged;
     uint64_t next_size; /* The size of the preallocated next segment. */

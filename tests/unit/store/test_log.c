@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "store/store_internal.h"
 
 static struct bench bench;
 
@@ -24,6 +25,7 @@ TestSuite(store_log, .init = start, .fini = stop);
 #define E1 (UINT64_C(1) << 32)
 #define E2 (UINT64_C(2) << 32)
 #define SEGMENT "log.1.100000001"
+#define ZEROS_AHEAD (256 * 1024)
 
 Test(store_log, what_was_appended_is_read_back)
 {
@@ -51,6 +53,76 @@ Test(store_log, small_batches_go_into_blocks_that_were_written_before)
     store_stats(bench.store, &after);
     cr_assert_lt(after.bytes_written, before.bytes_written + 50 * 200);
     expect_log(&bench, 0, E1 + 1, E1 + 50);
+}
+
+static uint64_t bytes_written(void)
+{
+    struct store_stats stats;
+
+    store_stats(bench.store, &stats);
+    return stats.bytes_written;
+}
+
+/* Appends batches of many records after zxid, and returns the last zxid. */
+static zxid_t put_heavy_load(zxid_t zxid, int batches)
+{
+    for (int i = 0; i < batches; i++, zxid += 2000) {
+        put_range(&bench, zxid + 1, zxid + 2000);
+    }
+    return zxid;
+}
+
+Test(store_log, heavy_load_is_written_once_despite_some_small_batches)
+{
+    const struct segment *segment;
+    uint64_t written, end;
+    zxid_t zxid;
+
+    bench.options.segment_size = 16 << 20;
+    bench_open(&bench);
+    zxid = put_heavy_load(E1, 12);
+    segment = &bench.store->log.segments[0];
+    written = bytes_written();
+    end = segment->end;
+    for (int i = 0; i < 8; i++) {
+        zxid = put_heavy_load(zxid, 1);
+        put(&bench, ++zxid);
+    }
+    cr_assert_gt(segment->end - end, 2 * ZEROS_AHEAD);
+    cr_assert_eq(bytes_written() - written, segment->end - end);
+    bench_close(&bench);
+    bench_open(&bench);
+    expect_log(&bench, 0, E1 + 1, zxid);
+}
+
+Test(store_log, zeros_resume_after_heavy_load_without_overwriting_records)
+{
+    uint64_t written;
+    zxid_t zxid;
+
+    bench.options.segment_size = 16 << 20;
+    bench_open(&bench);
+    zxid = put_heavy_load(E1, 12);
+    written = bytes_written();
+    for (int i = 0; i < 16; i++) {
+        put(&bench, ++zxid);
+    }
+    cr_assert_geq(bytes_written() - written, ZEROS_AHEAD);
+    bench_close(&bench);
+    cr_assert_eq(verify(&bench), 0, "%s", bench.error);
+    bench_open(&bench);
+    expect_log(&bench, 0, E1 + 1, zxid);
+}
+
+Test(store_log, single_large_records_still_go_into_prewritten_blocks)
+{
+    bench.options.segment_size = 16 << 20;
+    bench_open(&bench);
+    for (zxid_t i = 1; i <= 20; i++) {
+        put_sized(&bench, E1 + i, 100000);
+        cr_assert_geq(bench.store->log.segments[0].zeroed,
+                      bench.store->log.segments[0].end);
+    }
 }
 
 Test(store_log, what_was_appended_is_there_after_a_restart)
