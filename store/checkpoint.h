@@ -9,9 +9,10 @@
  * changes. New records are buffered in memory until there are enough for a
  * file, and the log is retained until then. When the deltas reach a certain
  * fraction of the base, or when most records in the files are obsolete, all
- * runs are merged into a new base. The merge advances a little with each
- * checkpoint, so write amplification does not depend on the size of the
- * tree. */
+ * runs are merged into a new base. While the tree only grows, a merge reclaims
+ * no space, so it waits until there are many runs. The merge advances a little
+ * with each checkpoint, so write amplification does not depend on the size of
+ * the tree. */
 #ifndef CORRAL_STORE_CHECKPOINT_H
 #define CORRAL_STORE_CHECKPOINT_H
 

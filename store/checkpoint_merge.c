@@ -5,6 +5,12 @@
 
 /* A merge is due when the deltas reach 1/MERGE_SHARE of the base's size. */
 #define MERGE_SHARE 2
+/* Such a merge is postponed if it would reclaim little space, until there are
+ * this many runs. Each run needs a descriptor and slows down a restart. */
+#define POSTPONE_RUNS_MAX 48
+/* A merge reclaims little space if the obsolete records number at most
+ * 1/OBSOLETE_SHARE of the current records. */
+#define OBSOLETE_SHARE 4
 /* A merge is also due when the tree needs less than 1/SPARSE_SHARE of the size
  * of the checkpoint files. */
 #define SPARSE_SHARE 2
@@ -29,18 +35,38 @@ bool checkpoint_is_mostly_obsolete(const struct checkpoint *checkpoint)
     return have >= SPARSE_SHARE * need + SPARSE_BYTES_MIN;
 }
 
-/* Returns true if the deltas are large enough to be merged, and the result is
- * certain to fit into the available disk space. */
-static bool merge_is_due(const struct checkpoint_files *live,
-                         uint64_t free_space)
+/* Returns true if a merge would reclaim little space, as when the deltas mostly
+ * add new znodes. Checks the size as well as the number of records, because a
+ * few obsolete records can be very large. */
+static bool is_mostly_current(const struct checkpoint *checkpoint)
 {
+    const struct checkpoint_files *live = &checkpoint->live;
+    uint64_t current = live->marker.znode_count + live->marker.session_count;
+    uint64_t records = 0, bytes = 0;
+
+    for (size_t i = 0; i < live->count; i++) {
+        records += live->runs[i]->records;
+        bytes += live->runs[i]->size;
+    }
+    return records <= current + current / OBSOLETE_SHARE &&
+           bytes <= checkpoint->tree_bytes;
+}
+
+/* Returns true if the deltas are large enough to be merged, the merge is worth
+ * its writes, and the result is certain to fit into the available disk
+ * space. */
+static bool merge_is_due(const struct checkpoint *checkpoint)
+{
+    const struct checkpoint_files *live = &checkpoint->live;
     uint64_t deltas = 0;
 
     for (size_t i = 1; i < live->count; i++) {
         deltas += live->runs[i]->size;
     }
     return deltas > 0 && deltas >= live->runs[0]->size / MERGE_SHARE &&
-           live->runs[0]->size + deltas <= free_space;
+           (live->count >= POSTPONE_RUNS_MAX ||
+            !is_mostly_current(checkpoint)) &&
+           live->runs[0]->size + deltas <= checkpoint->merge_space;
 }
 
 static int begin_merge(struct checkpoint *checkpoint, bool sparse)
@@ -106,8 +132,7 @@ int checkpoint_merge(struct checkpoint *checkpoint, uint64_t bytes)
         bool sparse = checkpoint->live.count > 1 &&
                       checkpoint_is_mostly_obsolete(checkpoint);
 
-        if (!sparse &&
-            !merge_is_due(&checkpoint->live, checkpoint->merge_space)) {
+        if (!sparse && !merge_is_due(checkpoint)) {
             return 0;
         }
         err = begin_merge(checkpoint, sparse);

@@ -9,6 +9,7 @@ tests_unit_store_SOURCES = \
 	tests/unit/store/test_corruption.c \
 	tests/unit/store/test_log.c \
 	tests/unit/store/test_members.c \
+	tests/unit/store/test_merge.c \
 	tests/unit/store/test_old.c \
 	tests/unit/store/test_open.c \
 	tests/unit/store/test_reserve.c \
