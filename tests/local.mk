@@ -83,7 +83,6 @@ EXTRA_DIST += \
 	tests/bench/names.py \
 	tests/bench/rig.py \
 	tests/bench/threads.py \
-	tests/bench/three.py \
 	tests/bench/tls.py \
 	tests/mutants/README.md \
 	tests/unit/scenarios/README.md \

@@ -26,6 +26,7 @@ COMMON_OPTIONS = {
     'only': 'a comma-separated list of the measurements to run',
     'rate': 'the requests per second of the fixed-rate load',
     'rounds': 'the number of times that each measurement is repeated',
+    'scale': 'a factor for the loads of a fixed size, to test the script',
     'seconds': 'the duration of each run',
     'sessions': 'the number of sessions',
     'verbose': 'print the individual measurements',

@@ -27,6 +27,7 @@ from rig import Verdict, apache_server
 from harness.corral_server import CorralServer
 from harness.programs import BUILD
 
+WORKS = {'get': 'Reads', 'set': 'Writes'}
 LOADS = [(work, depth, by) for depth in (100, 1000) for work in ('get', 'set')
          for by in ('callback', 'main')]
 
@@ -103,10 +104,11 @@ def measure(table, args, clients, hosts, label):
             continue
         results = compare(clients, lambda client, _: client.run(
             hosts, work, depth, args.seconds, by), args.rounds)
-        title = '%s: %s 100 B, depth %d, from %s' % (
-            label, work, depth, 'callbacks' if by == 'callback' else 'main')
-        rates = row(table, title, 'ops/s', clients, results.map(per_second))
-        cpus = row(table, title, 'client CPU, us each', clients,
+        title = '%s%s, 1 × %d, from %s' % (
+            WORKS[work], label, depth,
+            'callbacks' if by == 'callback' else 'the main thread')
+        rates = row(table, title, 'Requests/s', clients, results.map(per_second))
+        cpus = row(table, title, 'Client CPU time (µs)', clients,
                    results.map(lambda r: r['user_us'] + r['system_us']))
         seen.append((title, rates['libcorral'], cpus['libcorral']))
     return seen
@@ -122,13 +124,13 @@ def judge(seen, rates_too):
     return verdict.status()
 
 
-def held(table, args, clients, server, hosts, label):
+def held(table, args, clients, server, hosts):
     for work in ('get', 'set'):
         if args.only and 'held' not in args.only:
             continue
-        row(table, '%s: %s 100 B, %s without an answer' % (
-            label, work, '{:,}'.format(args.outstanding)),
-            'bytes of memory each', clients,
+        row(table, '{}, {:,} outstanding'.format(
+            WORKS[work], args.outstanding),
+            'Memory per request (bytes)', clients,
             compare(clients, lambda client, _: client.hold(
                 server, hosts, work, args.outstanding), 1))
 
@@ -146,12 +148,12 @@ def main():
     beside = []
     table = Table('work', 'figure', *(c.name for c in clients))
     with CorralServer(STANDALONE_CONFIG) as server:
-        seen = measure(table, args, clients, server.hosts, 'corrald')
-        held(table, args, clients, server, server.hosts, 'corrald')
+        seen = measure(table, args, clients, server.hosts, '')
+        held(table, args, clients, server, server.hosts)
     if args.apache:
         with apache_server.ApacheServer(heap='1g') as server:
             beside = measure(table, args, clients, server.hosts,
-                             "Apache's server")
+                             ' on ZooKeeper')
     return judge(seen, True) | judge(beside, False)
 
 

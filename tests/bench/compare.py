@@ -1,221 +1,95 @@
 #!/usr/bin/python3
-"""corrald against Apache ZooKeeper, alternately in one run: the standalone
-rows of docs/reference/performance.md as a Markdown table.
+"""Checks that corrald is at most 5% slower than another build.
 
-    tests/bench/compare.py [--rounds N] [--seconds S] [--only NAME[,NAME]] [--big]
+    tests/bench/compare.py --against OLD_CORRALD            8 minutes
+    tests/bench/compare.py --against OLD_CORRALD --quick    under 4 minutes
 
-Each row is measured --rounds times on each
-server, A B A B, and the medians are printed with their ratio. The million-znode
-rows take minutes and run with --big. Absolute figures are this machine's;
-ratios and server CPU are what travels.
+For each load, the script compares the servers' CPU time per operation, and the
+elapsed time per operation or, at a fixed rate, the p50 latency. A ratio above
+1 means that this build is slower. Both builds should use the same compiler
+options. The verdict is one of the following (see builds.py):
 
-    tests/bench/compare.py --against OLD_CORRALD [--rounds N] [--seconds S]
-                     [--only NAME[,NAME]]
+    WORSE    The confidence interval is above 1.05. The exit status is 1.
+    unclear  Only the median is above 1.05. Repeat the load with --only and
+             more --rounds.
 
-compares corrald with another build of it instead, in about five minutes, and
-exits with 1 when a row takes over 5 % more CPU (tests/bench/builds.py says how
-that is told from noise). It needs no Apache."""
+The loads use one identity and historyBytes=0, so that savings in background
+work cannot hide a slower request path, and the background work of one build
+cannot disturb the other build. targets.py checks the costs that this omits."""
 
-import statistics
 import sys
-import time
 
 import builds
 import rig
-from benchlib import (STANDALONE_CONFIG as CONFIG, Options, compare, cpu_us,
-                      per_second)
-from harness import apache_server, corral_server
+import services
+from benchlib import (BAAB, Options, Report, Results, Table, compare, cpu_us,
+                      p50_us, per_second, times)
 from harness.programs import CORRALD
 
-MILLION = 1000000
+CONFIG = 'historyBytes=0\n'
+WARMUP_S = 0.15
+
+# Each load has a number of servers and the arguments of corral-bench.
+LOADS = {
+    'get-deep': (1, 'get -c 10 -d 100'),
+    'get-wide': (1, 'get -c 50 -d 1'),
+    'set-deep': (1, 'set -c 10 -d 100'),
+    'set-single': (1, 'set -c 1 -d 1'),
+    'set-rate': (1, 'set -c 10 -r 5000'),
+    'create-deep': (1, 'create -c 10 -d 100 -k 1000000'),
+    'connect': (1, 'connect -c 10'),
+    'watch': (1, 'watch -c 1001'),
+    'three-set-deep': (3, 'set -c 12 -d 100'),
+    'three-set-single': (3, 'set -c 1 -d 1 --to followers'),
+    'three-set-rate': (3, 'set -c 12 -r 5000'),
+    'three-mixed': (3, 'mixed -c 48 -d 1'),
+}
 
 
-def written_bytes(pid):
-    with open('/proc/%d/io' % pid) as f:
-        for line in f:
-            if line.startswith('write_bytes'):
-                return int(line.split()[1])
-    return 0
+def measure(name: str, against: str, rounds: int, seconds: float) -> Results:
+    """Uses new servers, so that earlier loads do not affect this one."""
+    def run(build: str, number: int) -> Report:
+        return rig.bench(sides[build].ensemble.servers,
+                         '%s --keep --path /bench-%d' % (arguments, number),
+                         seconds=seconds, warmup=WARMUP_S)
+
+    count, arguments = LOADS[name]
+    with services.Corral(count, against, CONFIG) as old, \
+            services.Corral(count, CORRALD, CONFIG) as new:
+        sides = {'old': old, 'new': new}
+        return compare(sides, run, rounds, BAAB)
 
 
-def bench(server, arguments, seconds=None):
-    syncs = float(server.metrics()['zk_cnt_fsynctime'])
-    wrote = written_bytes(server.pid)
-    result = rig.bench([server], arguments, seconds=seconds)
-    operations = max(result['operations'], 1)
-    result['syncs'] = (float(server.metrics()['zk_cnt_fsynctime']) -
-                       syncs) / operations
-    result['written'] = (written_bytes(server.pid) - wrote) / operations
-    return result
-
-
-def start_apache(heap='1g'):
-    # snapshots as Apache takes them by default; every commit is synced.
-    return apache_server.ApacheServer(heap=heap).start()
-
-
-def start_corral():
-    server = corral_server.CorralServer(config=CONFIG, start=False)
-    began = time.monotonic()
-    server.start()
-    server.started_in = time.monotonic() - began
-    return server
-
-
-LOADS = [
-    # name, label, arguments, also latency
-    ('get-deep', 'get 100 B, 10 x 100', 'get -c 10 -d 100', None),
-    ('get-wide', 'get 100 B, 50 x 1', 'get -c 50 -d 1', None),
-    ('set-deep', 'set 100 B, 10 x 100', 'set -c 10 -d 100', None),
-    ('set-single', 'set 100 B, 1 x 1', 'set -c 1 -d 1', 'p50'),
-    ('create-deep', 'create 100 B, 10 x 100',
-     'create -c 10 -d 100 -k 4000000 -w 1 --keep', None),
-    ('connect', 'connect + close, 10 at a time', 'connect -c 10', None),
-    ('watch', '1 change to 10,000 watchers', 'watch -c 10001', 'all'),
-]
-
-
-def loads(table, args, servers):
-    figures = {}
-    for name, label, arguments, latency in LOADS:
-        if args.only and name not in args.only:
-            continue
-        if name == 'create-deep':
-            arguments += ' --path /create-{number}'
-        results = figures[name] = compare(servers, lambda kind, number: bench(
-            servers[kind], arguments.format(number=number), args.seconds),
-            args.rounds)
-        unit = 'events' if name == 'watch' else 'ops'
-        table.row(label, unit + '/s', results.map(per_second), better='more')
-        table.row(label, 'server CPU, us each', results.map(cpu_us))
-        if latency == 'all':
-            table.row(label, 'time to all, ms, p50', results.map(
-                lambda r: r['time_to_all_us']['p50'] / 1000))
-        elif latency:
-            table.row(label, 'latency us, %s' % latency, results.map(
-                lambda r: r['latency_us'][latency]))
-        if name.startswith(('set', 'create')):
-            table.row(label, 'syncs each', results.map(lambda r: r['syncs']))
-            table.row(label, 'bytes written each', results.map(
-                lambda r: r['written']))
-    return figures
-
-
-def half_rate(table, args, servers, figures):
-    """Set at half of what Apache does at most, at fixed times."""
-    if args.only and 'half-rate' not in args.only:
-        return
-    if 'set-deep' in figures:
-        most = statistics.median(figures['set-deep'].map(per_second)['apache'])
-    else:
-        most = per_second(bench(servers['apache'], 'set -c 10 -d 100',
-                                args.seconds))
-    results = compare(servers, lambda kind, _: bench(
-        servers[kind], 'set -c 10 -r %d' % (most / 2), args.seconds),
-        args.rounds)
-    for p in ('p50', 'p99'):
-        table.row('set 100 B at %d /s (half of Apache\'s most)' % (most / 2),
-                  'latency us, %s' % p,
-                  results.map(lambda r: r['latency_us'][p]))
-
-
-def idle(table, args):
-    """On fresh servers: one that has worked has room left over."""
-    if args.only and 'idle' not in args.only:
-        return
-    count = 5000
-    figures = {}
-    for kind, start in (('apache', start_apache), ('corral', start_corral)):
-        server = start()
-        try:
-            bench(server, 'idle -c 100 -t 0.5')
-            before = server.rss_bytes()
-            result = bench(server, 'idle -c %d -t 3' % count)
-            figures[kind] = [(result['server_rss_bytes'] - before) / count]
-        finally:
-            server.close()
-    table.row('idle session', 'resident bytes', figures)
-
-
-def cold_start(table, args):
-    if args.only and 'cold-start' not in args.only:
-        return
-    apache, corral = [], []
-    for _ in range(args.rounds):
-        began = time.monotonic()
-        with apache_server.ApacheServer():
-            apache.append((time.monotonic() - began) * 1000)
-        server = start_corral()
-        corral.append(server.started_in * 1000)
-        server.stop()
-        server.close()
-    table.row('cold start, empty data', 'ms to the first answer',
-              {'apache': apache, 'corral': corral})
-
-
-def big(table, args):
-    """A million znodes: memory, restart, tails of a steady load."""
-    figures = {}
-    for name in ('apache', 'corral'):
-        server = start_apache('4g') if name == 'apache' else start_corral()
-        f = figures[name] = {}
-        empty = server.rss_bytes()
-        bench(server, 'populate -k %d --keep' % MILLION)
-        f['populated'] = (server.rss_bytes() - empty) / MILLION
-        result = bench(server, 'set -c 10 -r 5000 -k %d -w 2 --keep' % MILLION,
-                       60 if args.seconds >= 5 else args.seconds)
-        f['p99'] = result['latency_us']['p99'] / 1000
-        f['p999'] = result['latency_us']['p999'] / 1000
-        f['max'] = result['latency_us']['max'] / 1000
-        f['written'] = result['written']
-        if name == 'apache':
-            server.process.kill()
-            server.process.wait()
-        else:
-            server.stop()
-        began = time.monotonic()
-        server.start()
-        f['restart'] = time.monotonic() - began
-        bench(server, 'get -c 1 --keep', 1)
-        f['restarted'] = (server.rss_bytes() - empty) / MILLION
-        server.close()
-    for key, work, figure in (
-            ('populated', '1 M znodes of 100 B', 'resident B per znode'),
-            ('restarted', '1 M znodes, after a restart',
-             'resident B per znode'),
-            ('restart', 'restart on 1 M znodes', 's to the first answer'),
-            ('p99', '5,000 set/s over 1 M keys, 60 s', 'p99 ms'),
-            ('p999', '5,000 set/s over 1 M keys, 60 s', 'p99.9 ms'),
-            ('max', '5,000 set/s over 1 M keys, 60 s', 'max ms'),
-            ('written', '5,000 set/s over 1 M keys, 60 s',
-             'bytes written each')):
-        table.row(work, figure, {name: [f[key]] for name, f in figures.items()})
-
-
-def main():
-    parser = Options(__doc__, only=[], against=None)
-    parser.add_argument('--rounds', type=int, help='3; with --against 10')
-    parser.add_argument('--seconds', type=float,
-                        help='of each run: 5; with --against 1')
-    parser.add('big', False, 'also measure a million znodes')
+def main() -> int:
+    parser = Options(__doc__, against=None, only=list(LOADS))
+    parser.add('quick', False, 'run 10 rounds of 0.5 s instead of 16 of 1 s')
+    parser.add_argument('--rounds', type=int, help='the number of rounds')
+    parser.add_argument('--seconds', type=float, help='the length of each run')
     args = parser.parse_args()
-    if args.against:
-        return builds.report(bench, args.against, CORRALD, args.rounds or 10,
-                             args.seconds or 1, args.only)
-    args.rounds, args.seconds = args.rounds or 3, args.seconds or 5
-    table = rig.Table()
-    servers = {'apache': start_apache(), 'corral': start_corral()}
-    try:
-        figures = loads(table, args, servers)
-        half_rate(table, args, servers, figures)
-    finally:
-        for server in servers.values():
-            server.close()
-    idle(table, args)
-    cold_start(table, args)
-    if args.big:
-        big(table, args)
-    return 0
+    if not args.against:
+        parser.error('--against is required')
+    if not set(args.only) <= set(LOADS):
+        parser.error('--only accepts ' + ', '.join(LOADS))
+    rounds, seconds = (10, 0.5) if args.quick else (16, 1)
+    table = Table('Load', 'Metric (us)', 'Old', 'New', 'Ratio', 'Interval',
+                  'Verdict')
+    worse = False
+    for name in args.only:
+        results = measure(name, args.against, args.rounds or rounds,
+                          args.seconds or seconds)
+        figures = {'CPU time': results.map(cpu_us)}
+        if name.endswith('-rate'):
+            figures['p50 latency'] = results.map(p50_us)
+        else:
+            figures['elapsed'] = results.map(lambda r: 1e6 / per_second(r))
+        for metric, values in figures.items():
+            row = builds.judge(values.ratios('old', 'new'))
+            worse |= row.worse
+            table.row(name, metric, *values.medians(), times(row.ratio),
+                      '%.2f to %.2f' % (row.least, row.most),
+                      'WORSE' if row.worse else
+                      'unclear' if row.ratio > builds.LIMIT else 'ok')
+    return int(worse)
 
 
 if __name__ == '__main__':

@@ -9,40 +9,29 @@ must serve the same number of znodes. A million znodes need 4 GB of memory and
 
 import argparse
 import os
-import resource
 import subprocess
 import sys
 import tempfile
 import time
-from typing import Tuple
+from typing import List, Tuple
 
-from benchlib import Options
+from benchlib import Options, Table
 from harness import apache_server, zkwire
 from harness.corral_server import CorralServer
 from harness.programs import CORRALD, CORRAL_BENCH
 
 
-def timed(*command: str) -> None:
-    """Runs a command, and prints its elapsed time and CPU time."""
+def measure(*command: str) -> List[float]:
+    """Runs a command, and returns the elapsed seconds, the CPU seconds and the
+    peak memory in MB."""
     began = time.monotonic()
-    before = resource.getrusage(resource.RUSAGE_CHILDREN)
-    done = subprocess.run(['/usr/bin/env', *command], stdout=subprocess.PIPE,
-                          text=True, check=True)
-    after = resource.getrusage(resource.RUSAGE_CHILDREN)
-    print(done.stdout, end='')
-    print('== %.1f s, %.1f s of CPU' % (
-        time.monotonic() - began,
-        after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime))
-
-
-def peak(command: Tuple[str, ...]) -> None:
-    """Also prints the peak memory of the command. An intermediate process runs
-    it, because getrusage() returns the maximum over all children."""
-    code = ('import resource, subprocess, sys; '
-            'subprocess.run(sys.argv[1:], check=True); '
-            'print("== peak memory: %d MB" % (resource.getrusage('
-            'resource.RUSAGE_CHILDREN).ru_maxrss // 1024), flush=True)')
-    timed(sys.executable, '-c', code, *command)
+    process = subprocess.Popen(command, stdout=sys.stderr)
+    _, status, usage = os.wait4(process.pid, 0)
+    process.returncode = os.waitstatus_to_exitcode(status)
+    if process.returncode != 0:
+        raise subprocess.CalledProcessError(process.returncode, command)
+    return [time.monotonic() - began, usage.ru_utime + usage.ru_stime,
+            usage.ru_maxrss * 1024 / 1e6]
 
 
 def count(address: Tuple[str, int]) -> int:
@@ -86,7 +75,8 @@ def run(place: str, args: argparse.Namespace) -> None:
         properties=('zookeeper.forceSync=no',), heap='4g')
     wrote = os.path.join(zookeeper.dir, 'data')
     try:
-        peak((CORRALD, '--export', wrote, config_of(place, 'first')))
+        exported = measure(CORRALD, '--export', wrote,
+                           config_of(place, 'first'))
         began = time.monotonic()
         zookeeper.start(600)
         print('== ZooKeeper serves it after %.1f s' % (
@@ -96,7 +86,8 @@ def run(place: str, args: argparse.Namespace) -> None:
         assert expected > args.znodes
         zookeeper.process.kill()
         zookeeper.process.wait()
-        peak((CORRALD, '--import', wrote, config_of(place, 'second')))
+        imported = measure(CORRALD, '--import', wrote,
+                           config_of(place, 'second'))
     finally:
         zookeeper.close()
     began = time.monotonic()
@@ -105,7 +96,10 @@ def run(place: str, args: argparse.Namespace) -> None:
         print('== corrald serves it after %.1f s, with %d MB' % (
             time.monotonic() - began, server.rss_bytes() // 1048576))
         assert count(server.address) == expected
-    print('%d znodes went there and back' % expected)
+    table = Table('Command', 'Znodes', 'Duration (s)', 'CPU time (s)',
+                  'Peak memory (MB)')
+    table.row('`corrald --export`', args.znodes, *exported)
+    table.row('`corrald --import`', expected, *imported)
 
 
 if __name__ == '__main__':

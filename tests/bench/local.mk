@@ -39,6 +39,10 @@ EXTRA_DIST += tests/bench/recipes.py \
 	tests/bench/recipes_drivers/CuratorDriver.java \
 	tests/bench/recipes_drivers/kazoo_driver.py
 
-# The scripts compile floor.c themselves.
-EXTRA_DIST += tests/bench/floor.c tests/bench/measurements.py \
-	tests/bench/services.py tests/bench/targets.py
+# The scripts compile floor.c and etcd_load.go themselves.
+EXTRA_DIST += tests/bench/etcd.py tests/bench/etcd_load.go tests/bench/floor.c \
+	tests/bench/measurements.py tests/bench/page.py tests/bench/report.py \
+	tests/bench/results.json tests/bench/sections.py tests/bench/services.py \
+	tests/bench/targets.py
+dist_check_SCRIPTS += tests/bench/test_report.py
+TESTS += tests/bench/test_report.py

@@ -6,6 +6,7 @@ order is reversed in every second round."""
 
 import argparse
 import contextlib
+import math
 import sys
 import time
 from typing import Any, Callable, Dict, Iterable, List, Tuple
@@ -14,7 +15,6 @@ import benchlib
 import services
 from benchlib import ABBA, Report, Results
 from harness import zkwire
-from harness.programs import CORRALD
 from services import Sample, Service
 
 Samples = Dict[str, Results]
@@ -27,13 +27,10 @@ HISTORY_CREATES = 500000
 LOCK_CYCLES = 400000
 LOCK_BATCH = 500
 DISK_CREATES = 150000
-
-
-def add_options(parser: benchlib.Options) -> None:
-    parser.add('corrald', CORRALD, 'the server to measure')
-    parser.add('config', [], 'comma-separated KEY=VALUE settings for corrald')
-    parser.add('scale', 1.0, 'a factor for the loads that have a fixed size; '
-               'a small value is only useful for testing the script')
+MEMORY_ZNODES = 500000
+IDLE_SESSIONS = 5000
+# The throughput measurements have no targets, so they use fewer rounds.
+THROUGHPUT_ROUNDS = 3
 
 
 class Bench(contextlib.ExitStack):
@@ -44,7 +41,6 @@ class Bench(contextlib.ExitStack):
         super().__init__()
         self.args = args
         self.rivals = rivals
-        self.versions: Dict[str, str] = {}
         self.shared: Tuple[int, Dict[str, Service]] = 0, {}
 
     def scaled(self, count: int) -> int:
@@ -57,9 +53,7 @@ class Bench(contextlib.ExitStack):
     def start(self, product: str, count: int) -> Service:
         if product == 'Corral':
             return self.corral(count)
-        service = self.rivals.get(product, services.ZooKeeper)(count)
-        self.versions[product] = service.version()
-        return service
+        return self.rivals.get(product, services.ZooKeeper)(count)
 
     def stop_shared(self) -> None:
         self.close()
@@ -74,8 +68,9 @@ class Bench(contextlib.ExitStack):
             for product in 'Corral', *self.rivals:
                 service = self.enter_context(self.start(product, count))
                 self.shared[1][product] = service
-                # Only the JVM needs long, to compile the code that it runs.
-                seconds = (self.args.warm if product == 'ZooKeeper' else
+                # Only the JVMs need long, and their compilers share the cores.
+                seconds = (self.args.warm * math.sqrt(count)
+                           if product == 'ZooKeeper' else
                            min(self.args.warm, 0.5))
                 service.load('populate')
                 for load in PIPELINED + ' set', '-c 50 mixed':
@@ -193,6 +188,90 @@ def light_load(bench: Bench) -> Samples:
         title = '{:,} writes/s'.format(rate)
         samples[title] = bench.rounds(title, ['floor', *running], run)
     return samples
+
+
+def throughput(bench: Bench, count: int, loads: Dict[str, str]) -> Samples:
+    """Spreads the connections of each load over all servers."""
+    running = bench.warmed_up(count)
+    return {title: bench.rounds(
+        title, running, lambda product: running[product].measure(
+            '-t %g --filled %s' % (bench.args.seconds * 0.75, load)),
+        min(bench.args.rounds, THROUGHPUT_ROUNDS))
+        for title, load in loads.items()}
+
+
+def one_server(bench: Bench) -> Samples:
+    return throughput(bench, 1, {'Writes, 10 × 100': PIPELINED + ' set',
+                                 'Reads, 10 × 100': PIPELINED + ' get',
+                                 'Reads, 50 × 1': '-c 50 get'})
+
+
+def three_servers(bench: Bench) -> Samples:
+    return throughput(bench, 3, {'Writes, 12 × 100': '-c 12 -d 100 set',
+                                 'Writes, 48 × 1': '-c 48 set',
+                                 'Reads, 12 × 100': '-c 12 -d 100 get',
+                                 '90% reads, 48 × 1': '-c 48 mixed'})
+
+
+def memory(bench: Bench) -> Samples:
+    """Measures how much a new server grows when it is filled."""
+    def run(product: str) -> Sample:
+        with bench.start(product, 1) as service:
+            empty = service.memory_bytes()
+            service.measure('-k %d populate' % znodes)
+            filled = service.memory_bytes()
+            restart_s = service.restart()
+            service.wait_idle(burst=False)
+            return {'znode_bytes': (filled - empty) / znodes,
+                    'restart_s': restart_s, 'restarted_bytes':
+                    (service.memory_bytes() - empty) / znodes}
+
+    znodes = bench.scaled(MEMORY_ZNODES)
+    title = '{:,} znodes'.format(znodes)
+    bench.stop_shared()
+    return {title: bench.rounds(title, ['Corral', *bench.rivals], run, 1)}
+
+
+def sessions(bench: Bench) -> Samples:
+    """Uses new servers, because a used server would reuse freed memory."""
+    def run(product: str) -> Sample:
+        with bench.start(product, 1) as service:
+            service.load('-c 100 -t 0.2 idle')
+            before = service.memory_bytes()
+            after = service.load('-c %d -t 1 idle' % count)['server_rss_bytes']
+            return {'session_bytes': (after - before) / count}
+
+    count = bench.scaled(IDLE_SESSIONS)
+    title = '{:,} sessions'.format(count)
+    bench.stop_shared()
+    return {title: bench.rounds(title, ['Corral', 'ZooKeeper'], run, 1)}
+
+
+def tree_size(bench: Bench) -> Samples:
+    """Measures the CPU time to create, read and write every znode once, and to
+    restart, for trees of a thousand to ten million znodes."""
+    def run(znodes: int) -> Sample:
+        # Send enough reads and writes to make their CPU time measurable.
+        load = '%s -k %d -n %d --filled ' % (PIPELINED, znodes, min(
+            max(znodes, bench.scaled(100000)), 1000000))
+        with bench.corral(1) as service:
+            service.measure(PIPELINED + ' -t 0.5 --path /warm-up set')
+            empty = service.memory_bytes()
+            costs = {'create': create(service, znodes)}
+            sample = {'znodes': float(znodes),
+                      'memory_bytes': service.memory_bytes() - empty}
+            for work in 'get', 'set':
+                costs[work] = service.measure(load + work)
+            for work, cost in costs.items():
+                sample[work + '_cpu_s'] = cost['cpu_us'] * znodes / 1e6
+            service.restart()
+            return {**sample, 'restart_cpu_s': service.cpu_s()}
+
+    bench.stop_shared()
+    return {str(size): bench.rounds(str(size), ['Corral'],
+                                    lambda _: run(size), 1)
+            for size in (10 ** power for power in range(3, 8))
+            if size <= max(bench.scaled(10 ** 7), 10000)}
 
 
 def figure(results: Dict[str, Any], name: str) -> Results:

@@ -1,14 +1,19 @@
-"""Draws figures against the number of znodes on log-log axes. The SVG follows
-the reader's light or dark color scheme."""
+"""Draws bar charts, and figures against the number of znodes on log-log axes.
+The SVG follows the reader's light or dark color scheme."""
 
 import math
 from typing import Dict, List, NamedTuple, Sequence, Tuple
+
+import page
 
 Points = List[Tuple[float, float]]
 
 WIDTH, HEIGHT = 900, 420
 TOP, BOTTOM = 50, 360
 COLORS = ('#3388d0', '#009e73', '#d55e00', '#a35fd0')
+BAR_COLORS = {'Corral': COLORS[0], 'ZooKeeper': COLORS[2], 'etcd': COLORS[1],
+              'Floor': '#8b949e'}
+BAR_PITCH, BAR_LENGTH = 26, 270
 RAISED = str.maketrans('0123456789', '⁰¹²³⁴⁵⁶⁷⁸⁹')
 STYLE = '''
 svg { --ink: #222; --faint: #ddd; background: #fff }
@@ -28,6 +33,11 @@ class Panel(NamedTuple):
     right: int
     units: Dict[int, str]  # The axis label of each power of ten.
     lines: Dict[str, Points]
+
+
+class Bars(NamedTuple):
+    title: str
+    values: Dict[str, float]
 
 
 def span(values: Sequence[float]) -> Tuple[int, int]:
@@ -85,11 +95,35 @@ def draw(panel: Panel) -> str:
     return out
 
 
-def write(path: str, panels: Sequence[Panel]) -> None:
-    with open(path, 'w') as out:
-        out.write('<svg xmlns="http://www.w3.org/2000/svg" '
-                  'viewBox="0 0 %d %d">\n<style>%s</style>\n' % (
-                      WIDTH, HEIGHT, STYLE))
-        out.write(''.join(map(draw, panels)))
-        out.write('<text x="%d" y="%d" text-anchor="middle">znodes of 100 B'
-                  '</text>\n</svg>\n' % (WIDTH / 2, HEIGHT - 12))
+def svg(height: int, body: str) -> str:
+    return ('<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d">\n'
+            '<style>%s</style>\n%s</svg>\n' % (WIDTH, height, STYLE, body))
+
+
+def log_log(panels: Sequence[Panel]) -> str:
+    return svg(HEIGHT, ''.join(map(draw, panels)) + (
+        '<text x="%d" y="%d" text-anchor="middle">znodes of 100 bytes</text>\n'
+        % (WIDTH / 2, HEIGHT - 12)))
+
+
+def draw_bars(bars: Bars, left: int, top: int) -> str:
+    out = '<text class="title" x="%d" y="%d">%s</text>\n' % (
+        left, top, bars.title)
+    for index, (name, value) in enumerate(bars.values.items()):
+        y = top + 12 + index * BAR_PITCH
+        length = max(value / max(bars.values.values()) * BAR_LENGTH, 1)
+        out += ('<text x="%d" y="%d">%s</text>'
+                '<rect x="%d" y="%d" width="%.1f" height="18" fill="%s"/>'
+                '<text x="%.1f" y="%d">%s</text>\n' % (
+                    left, y + 14, name, left + 80, y, length, BAR_COLORS[name],
+                    left + 86 + length, y + 14, page.number(value)))
+    return out
+
+
+def bar_charts(charts: Sequence[Bars]) -> str:
+    """Arranges the charts in two columns. Each chart has a linear scale that
+    starts at zero."""
+    height = 48 + BAR_PITCH * max(len(bars.values) for bars in charts)
+    return svg(height * math.ceil(len(charts) / 2), ''.join(
+        draw_bars(bars, 12 + index % 2 * WIDTH // 2, 26 + index // 2 * height)
+        for index, bars in enumerate(charts)))

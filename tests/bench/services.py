@@ -47,11 +47,14 @@ def has_active_thread(pid: int) -> bool:
 
 
 def outstanding(report: benchlib.Report) -> int:
-    """Returns the number of requests that were in flight when a pipelined load
-    ended. The report omits them, although the servers have worked on them."""
-    if report.get('workload') in ('get', 'set', 'mixed'):
-        return 0 if report['rate'] else report['connections'] * report['depth']
-    return 0
+    """Returns the number of requests that were in flight when a load ended.
+    The report omits them, although the servers have worked on them."""
+    if report.get('workload') not in ('get', 'set', 'mixed'):
+        return 0
+    if report['rate']:
+        sent = int(report['rate'] * report['seconds'])
+        return max(sent - report['operations'], 0)
+    return report['connections'] * report['depth']
 
 
 class Service:
@@ -72,9 +75,6 @@ class Service:
     @property
     def pids(self) -> List[int]:
         return [server.pid for server in self.ensemble.servers]
-
-    def version(self) -> str:
-        return self.ensemble.leader().info()['Zookeeper version'].split('-')[0]
 
     def cpu_s(self) -> float:
         return sum(map(benchlib.process_cpu_s, self.pids))
@@ -101,14 +101,26 @@ class Service:
             time.sleep(POLL_S)
             used.append(self.cpu_s())
 
+    def restart(self) -> float:
+        """Kills a standalone server, and returns the seconds that it then
+        needs to start serving."""
+        server, = self.ensemble.servers
+        server.kill()
+        began = time.monotonic()
+        server.start()
+        self.ensemble.wait_serving(IDLE_DEADLINE_S)
+        return time.monotonic() - began
+
     def command(self, hosts: str, arguments: str) -> List[str]:
-        return benchlib.bench_command(hosts, '-w 0 --keep ' + arguments)
+        return benchlib.bench_command(hosts, '-w 0 --keep ' + arguments,
+                                      self.pids)
 
     def load(self, arguments: str, hosts: str = '') -> benchlib.Report:
         """Runs the load generator, by default against all servers."""
         report = benchlib.finish_bench(benchlib.start_bench(
             self.command(hosts or self.ensemble.hosts, arguments)))
-        if report['errors'] or not report['operations']:
+        if report['errors'] or not (report['operations'] or
+                                    report['workload'] == 'idle'):
             raise SystemExit('"%s" failed: %d operations, %d errors' % (
                 arguments, report['operations'], report['errors']))
         return report
@@ -188,14 +200,19 @@ class ZooKeeper(Service):
                                       heap=ZOOKEEPER_HEAP))
 
 
-def select_zookeeper() -> None:
+def select_zookeeper() -> str:
     """Makes this process and its children use ZooKeeper 3.9, unless
-    APACHE_JARS selects a release. The first call downloads the jars."""
+    APACHE_JARS selects a release. The first call downloads the jars. Returns
+    the version."""
     directory = os.path.join(TOOLS, holders.ZOOKEEPER.replace(':', '-'))
     jars = os.path.join(directory, 'jars')
     if 'APACHE_JARS' not in os.environ:
         os.environ['APACHE_JARS'] = (jars if os.path.isdir(jars) else
                                      holders.apache_server(directory))
+    for jar in Path(os.environ['APACHE_JARS']).glob('zookeeper-[0-9]*.jar'):
+        return jar.stem.partition('-')[2]
+    raise SystemExit('cannot find zookeeper-VERSION.jar in ' +
+                     os.environ['APACHE_JARS'])
 
 
 def measure_floor(rate: int, seconds: float) -> Sample:

@@ -2,39 +2,28 @@
 """Measures how the costs of one server grow with the number of znodes.
 
     tests/bench/size.py [--sizes 1000000,10000000] [--against OLD_CORRALD]
-    tests/bench/size.py --curve docs/images/size.svg
 
 For each size, the script fills a fresh corrald with znodes of 100 B, updates
 them at a fixed rate for a minute so that checkpoint files are merged, and then
 kills and restarts the server. The figures of an older build appear in
 parentheses. Ten million znodes need 5 GB of memory, 20 GB of disk space and 4
-minutes for each build. The script exits with status 1 if a target is missed.
-
-With --curve, the script instead plots the server's CPU time and memory for a
-thousand to ten million znodes."""
+minutes for each build. The exit status is 1 if a target is missed."""
 
 import argparse
-import os
 import re
 import sys
 import time
 from typing import Callable, Dict, List, NamedTuple, Optional
 
-import plot
 import rig
-from benchlib import Options, Table, cpu_us, shown, times
+from benchlib import Options, Table, cpu_us, shown, times, written_bytes
 from builds import Build
-from compare import written_bytes
 from harness.programs import CORRALD
 
 # The server logs steps of the event loop that take longer than this.
 LOGGED_MS = 20
 # A server that uses less CPU time than this per second is idle.
 QUIET_CPU_S = 0.05
-SECONDS = {-5: '0.01 ms', -4: '0.1 ms', -3: '1 ms', -2: '10 ms', -1: '100 ms',
-           0: '1 s', 1: '10 s', 2: '100 s', 3: '1,000 s'}
-BYTES = {4: '10 kB', 5: '100 kB', 6: '1 MB', 7: '10 MB', 8: '100 MB',
-         9: '1 GB', 10: '10 GB'}
 
 Figures = Dict[str, float]
 
@@ -131,57 +120,12 @@ def show(sizes: List[int], new: List[Figures], old: List[Figures]) -> int:
     return 1 if missed else 0
 
 
-def cpu_s(pid: int) -> float:
-    """Returns the CPU time of a process, more precisely than clock ticks."""
-    total = 0
-    for task in os.listdir('/proc/%d/task' % pid):
-        with open('/proc/%d/task/%s/schedstat' % (pid, task)) as stat:
-            total += int(stat.read().split()[0])
-    return total / 1e9
-
-
-def draw(path: str) -> None:
-    lines: Dict[str, plot.Points] = {
-        name: [] for name in ('create', 'get', 'set', 'restart', 'memory')}
-    for znodes in (10 ** power for power in range(3, 8)):
-        keys = '-c 10 -d 100 --keep -k %d ' % znodes
-        # Send enough requests to make their CPU time measurable.
-        count = min(max(znodes, 100000), 1000000)
-        with Build(CORRALD) as server:
-            server.deadline_s = 600
-            rig.bench([server], 'set -c 10 -d 100 --path /first --keep',
-                      seconds=1)
-            empty = server.rss_bytes()
-            for work, done in (('create', znodes), ('get', count),
-                               ('set', count)):
-                before = cpu_s(server.pid)
-                rig.bench([server], keys + work + (
-                    '' if work == 'create' else ' --filled -n %d' % count),
-                    seconds=3600, warmup=0)
-                lines[work].append(
-                    (znodes, (cpu_s(server.pid) - before) * znodes / done))
-            lines['memory'].append((znodes, server.rss_bytes() - empty))
-            server.kill()
-            start(server)
-            lines['restart'].append((znodes, cpu_s(server.pid)))
-        print(*('%s %s' % (name, shown(line[-1][1]))
-                for name, line in lines.items()), flush=True)
-    memory = {'': lines.pop('memory')}
-    plot.write(path, [
-        plot.Panel('Server CPU for all of them', 70, 430, SECONDS, lines),
-        plot.Panel('Memory', 590, 830, BYTES, memory)])
-
-
 def main() -> int:
     parser = Options(__doc__, rate=20000, seconds=60.0, against=None)
     parser.add_argument('--sizes', default=[1000000, 10000000],
                         type=lambda text: sorted(map(int, text.split(','))))
     parser.add('bytes', 100, 'the bytes of data in each znode')
-    parser.add('curve', None, 'the path of the SVG file to write')
     args = parser.parse_args()
-    if args.curve:
-        draw(args.curve)
-        return 0
     new: List[Figures] = []
     old: List[Figures] = []
     for size in args.sizes:

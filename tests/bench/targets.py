@@ -25,6 +25,7 @@ from typing import Callable, Dict, Iterator, List, NamedTuple, Optional, Tuple
 
 import measurements
 from benchlib import Options, Table
+from harness.programs import CORRALD
 from measurements import Bench, Samples, figure
 
 MB = 1e6
@@ -124,9 +125,10 @@ def print_rows(table: Table, name: str, samples: Samples) -> bool:
 
 def main() -> int:
     parser = Options(__doc__, only=list(CHECKS), rounds=5, seconds=2.0,
-                     verbose=False)
+                     scale=1.0, verbose=False)
     parser.set_defaults(warm=0.5)
-    measurements.add_options(parser)
+    parser.add('corrald', CORRALD, 'the server to measure')
+    parser.add('config', [], 'comma-separated KEY=VALUE settings for corrald')
     args = parser.parse_args()
     if not set(args.only) <= set(CHECKS):
         parser.error('--only accepts ' + ', '.join(CHECKS))

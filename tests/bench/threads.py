@@ -21,15 +21,15 @@ from harness.corral_server import CorralServer
 CONFIG = STANDALONE_CONFIG + 'clientThreads=%d\n'
 WARMUP_S = 0.5
 MISSED = '**missed**'
-ALONE = 'set 100 B, 1 x 1'
+ALONE = 'Writes, 1 × 1'
 # Each load has a label, the arguments of corral-bench, and the highest allowed
 # CPU time of the loop per request with client threads, in microseconds.
 LOADS = [
-    ('get 100 B, 1,000 x 1', 'get -c 1000 -d 1', 0.8),
-    ('set 100 B, 1,000 x 1', 'set -c 1000 -d 1', 2.0),
-    ('get 100 B, 50 x 1', 'get -c 50 -d 1', None),
-    ('set 100 B, 50 x 1', 'set -c 50 -d 1', None),
-    ('get 100 B, 1 x 1', 'get -c 1 -d 1', None),
+    ('Reads, 1,000 × 1', 'get -c 1000 -d 1', 0.8),
+    ('Writes, 1,000 × 1', 'set -c 1000 -d 1', 2.0),
+    ('Reads, 50 × 1', 'get -c 50 -d 1', None),
+    ('Writes, 50 × 1', 'set -c 50 -d 1', None),
+    ('Reads, 1 × 1', 'get -c 1 -d 1', None),
     (ALONE, 'set -c 1 -d 1', None),
 ]
 P50_MOST = 1.3  # For ALONE, relative to a server without client threads.

@@ -187,6 +187,7 @@ class Table:
         self.add('format', 'tests/lint/format.sh .', background=True)
         self.add('mutants-record', 'tests/mutants/test_record.py')
         self.add('bench-builds', 'tests/bench/test_builds.py')
+        self.add('bench-report', 'tests/bench/test_report.py')
         self.add('runner', PYTHON + ' tests/runner/test_runner.py')
 
     def unit(self) -> None:

@@ -1,0 +1,74 @@
+#!/usr/bin/env python3
+"""Tests how results become verdicts and the performance page."""
+import unittest
+from pathlib import Path
+from typing import Any, Dict, List
+
+import benchlib  # noqa: F401 (sets the module path)
+import page
+import report
+import sections
+import targets
+from harness import SOURCE
+
+ROOT = Path(SOURCE)
+
+
+def runs(name: str, *values: float) -> List[Dict[str, float]]:
+    return [{name: value} for value in values]
+
+
+class Page(unittest.TestCase):
+    def test_the_pages_match_the_stored_results(self) -> None:
+        for path, text in report.render(ROOT, report.load(ROOT)).items():
+            self.assertEqual(path.read_text('utf-8'), text,
+                             'run tests/bench/report.py --render')
+
+    def test_every_section_has_one_block(self) -> None:
+        names = [name for path in report.PAGES for name in
+                 page.block_names((ROOT / path).read_text('utf-8'))]
+        self.assertCountEqual(names,
+                              [*sections.SECTIONS, 'machine', 'headline'])
+
+    def test_only_blocks_with_results_are_replaced(self) -> None:
+        text = ('a\n<!-- results: x -->\nold\n<!-- end -->\n'
+                'b\n<!-- results: y -->\nold\n<!-- end -->\n')
+        self.assertEqual(page.replace_blocks(text, {'x': r'\1'}),
+                         text.replace('old\n', '\n\\1\n\n', 1))
+
+    def test_a_section_states_medians_build_and_machine(self) -> None:
+        record = {'date': '2030-01-02', 'options': '', 'machine': {'CPU': 'A'},
+                  'versions': {'Corral': '1 (abc)', 'ZooKeeper': '3.9.3'},
+                  'results': {'Creates': {
+                      'Corral': runs('disk_bytes', 9000, 1234, 1),
+                      'ZooKeeper': runs('disk_bytes', 2, 3, 4)}}}
+        other = {**record, 'machine': {'CPU': 'B'}, 'results': {
+            'Idle': {'Corral': runs('session_bytes', 1)}}}
+        text = report.render(ROOT, {'disk': record, 'sessions': other})[
+            ROOT / report.PAGE]
+        for wanted in ('| Creates | Corral | 1,230 |', '| CPU | A |',
+                       'with Corral 1 (abc) and ZooKeeper 3.9.3.',
+                       'the median of 3 rounds', 'was different: B.'):
+            self.assertIn(wanted, ' '.join(text.split()))
+
+    def test_other_lines_do_not_end_the_first_table(self) -> None:
+        text = '| a |\n|---|\n| 1 |\nbar: ok\n| 2 |\n\n| b |\n|---|\n| 3 |\n'
+        self.assertEqual(page.first_table(text), [['a'], ['1'], ['2']])
+
+
+class Targets(unittest.TestCase):
+    def test_the_median_of_the_paired_ratios_decides(self) -> None:
+        self.assertFalse(targets.Row('', [1, 2, 4], [9, 2, 4], 1.1).missed())
+        self.assertTrue(targets.Row('', [1, 2, 4], [2, 4, 1], 1.1).missed())
+
+    def test_peak_memory_is_judged_by_the_difference(self) -> None:
+        for peak_mb, missed in (25, False), (27, True):
+            samples: Any = {'Locks': {
+                'disabled': [{'cpu_us': 1, 'peak_bytes': 10e6}],
+                'default': [{'cpu_us': 1, 'peak_bytes': peak_mb * 1e6}]}}
+            self.assertEqual([r.missed() for r in targets.lock_rows(samples)],
+                             [False, missed])
+
+
+if __name__ == '__main__':
+    unittest.main()
