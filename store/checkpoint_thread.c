@@ -37,6 +37,20 @@ static int read_snapshot(struct store *store, const struct store_op *op,
     return err;
 }
 
+/* Adds a chunk to the staged snapshot. Discards the snapshot on failure,
+ * because a STORE_SNAP_END may already be queued and would otherwise install an
+ * incomplete tree. */
+static int stage_chunk(struct checkpoint *checkpoint, struct slice records)
+{
+    int err = checkpoint_stage_records(checkpoint, records);
+
+    if (err != 0) {
+        checkpoint_stage_abort(checkpoint);
+        checkpoint->garbage = true;
+    }
+    return err;
+}
+
 /* Executes a checkpoint operation. If the disk is full (ERR_BUSY),
  * store_finish_checkpoint() handles the error later. */
 void store_run_checkpoint(struct store *store, const struct store_op *op,
@@ -61,8 +75,7 @@ void store_run_checkpoint(struct store *store, const struct store_op *op,
                                        blob_bytes(op->payload));
             break;
         case STORE_SNAP_CHUNK:
-            result->err =
-                checkpoint_stage_records(checkpoint, blob_bytes(op->payload));
+            result->err = stage_chunk(checkpoint, blob_bytes(op->payload));
             break;
         case STORE_READ_SNAP:
             result->err = read_snapshot(store, op, result);

@@ -627,6 +627,10 @@ const char *disk_model_do(struct disk_model *model, const struct store_op *op,
                               ? ERR_NOT_FOUND
                               : records_put(model->staging,
                                             blob_bytes(op->payload), &marker);
+            if (result->err != 0 && model->staging != NULL) {
+                records_destroy(model->staging);
+                model->staging = NULL;
+            }
             break;
         }
         case STORE_SNAP_END:

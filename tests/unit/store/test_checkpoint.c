@@ -248,6 +248,25 @@ Test(store_checkpoint, a_snapshot_without_its_marker_does_not_take_over)
     expect_old(&bench);
 }
 
+Test(store_checkpoint, a_snapshot_with_a_rejected_chunk_is_not_installed)
+{
+    struct buf list = {0};
+
+    populate(&bench);
+    receive(&bench, 3);
+    cr_assert_eq(store_run_idle_tasks(bench.store), 0);
+    buf_append_text(&list, "no records");
+    cr_assert_eq(run_list(&bench, STORE_SNAP_CHUNK, 0, &list), ERR_CORRUPT);
+    cr_assert_eq(run_zxid(&bench, STORE_SNAP_END, 2 * E1 + 77), ERR_NOT_FOUND);
+    cr_assert_eq(store_run_idle_tasks(bench.store), 0);
+    cr_assert_not(has_file(&bench, "checkpoint.2"));
+    bench_close(&bench);
+    bench_open(&bench);
+    expect_old(&bench);
+    receive(&bench, 4);
+    cr_assert_eq(read_checkpoint(&bench, 1, 1000, &(zxid_t){0}), 50);
+}
+
 /* Large enough to be written out in parts. */
 static int receive_large(struct bench *b)
 {
