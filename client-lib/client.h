@@ -173,6 +173,9 @@ struct corral {
     _Atomic bool unresponsive;
     /* the thread that is currently running drive_step() */
     _Atomic(pthread_t) stepper;
+    /* See client_history_set_wait_callback(). */
+    _Atomic(void (*)(void *arg, const char *reason)) on_history_wait;
+    _Atomic(void *) history_wait_arg;
 
     /* Only the client's thread may access these fields. */
     struct work work;

@@ -59,6 +59,7 @@ struct history_message {
     /* The number of bytes counted in pending_bytes. */
     size_t size;
     int64_t submitted_ms;
+    struct history_progress progress; /* as of the query's last attempt */
     struct buf bytes; /* the reply, or the path for MESSAGE_NOTIFY */
 };
 
@@ -108,9 +109,12 @@ static void refuse_as_busy(struct history_thread *thread,
                            const struct history_client_query *question,
                            struct history_message *message)
 {
-    history_reject_query(question, ZK_HISTORY_BUSY,
-                         "the history is busy with indexing or other queries",
-                         &message->bytes);
+    history_reject_query(
+        question, ZK_HISTORY_BUSY,
+        message->progress.text[0] != '\0'
+            ? message->progress.text
+            : "the history is busy with indexing or other queries",
+        &message->bytes);
     mailbox_put(&thread->replies, &message->link);
 }
 
@@ -175,6 +179,7 @@ static void run_query(struct history_thread *thread,
     }
     if (!history_answer_query(thread->history, &message->question,
                               &message->bytes)) {
+        message->progress = history_last_progress(thread->history);
         mailbox_put(&thread->queries, &message->link);
         publish_status(thread);
         if (thread->status.state != HISTORY_ON) {
@@ -302,15 +307,16 @@ struct history_thread *history_thread_start(struct event_base *base,
                                             struct loop *loop)
 {
     struct history_thread *thread = MEM_NEW(struct history_thread);
-    struct history_options options = {.data_dir = config->data_dir,
-                                      .log_dir = config->log_dir,
-                                      .store = store_chapters(store),
-                                      .bytes_max = config->history_bytes,
-                                      .days_max = config->history_days,
-                                      .sync = config->force_sync,
-                                      .skip_acl = config->skip_acl,
-                                      .has_archive =
-                                          config->archive_dir != NULL};
+    struct history_options options = {
+        .data_dir = config->data_dir,
+        .log_dir = config->log_dir,
+        .store = store_chapters(store),
+        .bytes_max = config->history_bytes,
+        .days_max = config->history_days,
+        .index_in_advance = config->history_index_in_advance,
+        .sync = config->force_sync,
+        .skip_acl = config->skip_acl,
+        .has_archive = config->archive_dir != NULL};
 
     thread->input = input;
     thread->loop = loop;

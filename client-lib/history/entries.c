@@ -163,8 +163,13 @@ entries_make_zxid_lookup(enum corral_moment moment, int64_t at)
         return (struct corral_history_options){.question =
                                                    CORRAL_HISTORY_CHAPTERS};
     }
-    return (struct corral_history_options){
-        .question = CORRAL_HISTORY_LOG, .moment = moment, .at = at, .limit = 1};
+    /* Exclude all changes, so that the server does not search, and possibly
+     * index, older parts of the history. */
+    return (struct corral_history_options){.question = CORRAL_HISTORY_LOG,
+                                           .moment = moment,
+                                           .at = at,
+                                           .since_zxid = INT64_MAX,
+                                           .limit = 1};
 }
 
 int64_t entries_zxid_from_page(enum corral_moment moment,

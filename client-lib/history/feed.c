@@ -336,6 +336,7 @@ static void build_start_query(const struct feed *feed,
         options->question = CORRAL_HISTORY_LOG;
         options->moment = CORRAL_AT_TIME;
         options->at = feed->at;
+        options->since_zxid = INT64_MAX; /* No changes are needed. */
         options->limit = 1;
     }
 }

@@ -19,6 +19,9 @@
 SIZED_ASSERT_NO_PADDING(struct corral_history_options, wait_ms);
 
 #define FIRST_CHUNK 1024
+/* The delay before a waiting query is first reported, and between reports. */
+#define FIRST_REPORT_MS 1000
+#define REPORT_INTERVAL_MS 2000
 /* The smallest reply size limit that fits a full page plus one znode of the
  * maximum size. */
 #define REPLY_SIZE_MIN (2 << 20)
@@ -31,7 +34,8 @@ struct history_query {
     struct arena *arena; /* holds this struct and the request's data */
     struct client_request request;
     int wait_ms;
-    int64_t sent_ms; /* when the query was first sent */
+    int64_t sent_ms;   /* when the query was first sent */
+    int64_t report_ms; /* when the next report of waiting is due */
     corral_page_fn *done;
     void *arg;
 };
@@ -75,6 +79,20 @@ static void submit_request(struct history_query *question,
     }
 }
 
+static void report_waiting(struct history_query *question, struct slice reason)
+{
+    struct corral *client = question->client;
+    void (*fn)(void *, const char *) = atomic_load(&client->on_history_wait);
+    char text[REASON_SIZE];
+
+    if (fn != NULL && reason.len > 0 &&
+        clock_boot_ms() >= question->report_ms) {
+        question->report_ms = clock_boot_ms() + REPORT_INTERVAL_MS;
+        (void)snprintf(text, sizeof(text), "%.*s", (int)reason.len, reason.ptr);
+        fn(atomic_load(&client->history_wait_arg), text);
+    }
+}
+
 static void on_page(void *arg, const struct corral_result *result)
 {
     struct history_query *question = arg;
@@ -85,6 +103,7 @@ static void on_page(void *arg, const struct corral_result *result)
     } else if (response->outcome == ZK_HISTORY_BUSY &&
                (question->wait_ms <= 0 ||
                 clock_boot_ms() - question->sent_ms < question->wait_ms)) {
+        report_waiting(question, response->reason);
         submit_request(question, &question->request, on_page);
     } else {
         struct corral *client = question->client;
@@ -102,6 +121,7 @@ static void on_page(void *arg, const struct corral_result *result)
 static void send_first_attempt(struct history_query *question)
 {
     question->sent_ms = clock_boot_ms();
+    question->report_ms = question->sent_ms + FIRST_REPORT_MS;
     submit_request(question, &question->request, on_page);
 }
 
@@ -227,6 +247,14 @@ size_t client_history_credential_hashes(const struct corral *client,
 }
 
 /* ---- on any thread ------------------------------------------------------- */
+
+void client_history_set_wait_callback(struct corral *client,
+                                      void (*fn)(void *arg, const char *reason),
+                                      void *arg)
+{
+    atomic_store(&client->history_wait_arg, arg);
+    atomic_store(&client->on_history_wait, fn);
+}
 
 int client_history_validate_time(enum corral_moment moment, int64_t at)
 {

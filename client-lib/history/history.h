@@ -19,6 +19,13 @@ int client_history_query(struct corral *client, const char *path,
  * server supports history queries. Must be called on the client's thread. */
 int client_history_probe(struct corral *client, corral_done_fn *done,
                          void *arg);
+/* Sets a callback that reports why the server is keeping a query waiting, such
+ * as the progress of indexing. The callback runs on the client's thread, first
+ * after about one second and then every few seconds. arg must outlive the
+ * client. */
+void client_history_set_wait_callback(struct corral *client,
+                                      void (*fn)(void *arg, const char *reason),
+                                      void *arg);
 /* Validates a point in time. Returns CORRAL_OK or CORRAL_BAD_ARGUMENTS. */
 int client_history_validate_time(enum corral_moment moment, int64_t at);
 

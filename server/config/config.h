@@ -47,7 +47,9 @@ struct config {
      * the limit from the disk size. */
     uint64_t history_bytes;
     uint32_t history_days; /* the history's age limit; 0 means no limit */
-    char *archive_dir;     /* NULL disables log archiving */
+    /* index the history in the background instead of on demand */
+    bool history_index_in_advance;
+    char *archive_dir; /* NULL disables log archiving */
     /* age at which a log segment is closed for archiving */
     uint32_t archive_seconds;
     uint32_t archive_retain_days; /* 0 keeps archived files forever */

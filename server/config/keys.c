@@ -430,6 +430,7 @@ static const struct config_key keys[] = {
           1),
     RANGE("historyBytes", CONFIG_SIZE, history_bytes, 0, INT64_C(1) << 44, 1),
     RANGE("historyDays", CONFIG_INT, history_days, 0, 36500, 1),
+    WORKS("historyIndexInAdvance", CONFIG_BOOL, history_index_in_advance),
     WORKS("archiveDir", CONFIG_PATH, archive_dir),
     RANGE("archiveSeconds", CONFIG_INT, archive_seconds, 1, 86400, 1),
     RANGE("archiveRetainDays", CONFIG_INT, archive_retain_days, 0, 36500, 1),

@@ -8,9 +8,26 @@
 #include "server/history/leveldb_thread.h"
 #include "store/owner.h"
 
-#define SLICE_CHANGES 4096
+#define SLICE_WORK (4096 * INDEXER_CHANGE_WORK)
+/* The maximum number of path indexes that are built for a chapter. Further
+ * queries build the full index instead, so that clients cannot make the server
+ * read the same log again and again. */
+#define PATH_INDEXES_MAX 8
+/* A full index that lags by at most this many transactions catches up about as
+ * quickly as a path index is built. */
+#define SMALL_LAG 50000
+/* The write buffers of a path index below this size are not worth freeing. */
+#define SMALL_INDEX_BYTES (UINT64_C(1) << 20)
 #define RETRY_MS 5000
 #define ARENA_SIZE ((size_t)16 << 10)
+
+static void remove_database(const struct chapter *chapter, const char *name)
+{
+    char path[STORE_PATH_SIZE];
+
+    store_fs_join_path(path, chapter->dir, name);
+    chapter_remove_database(path);
+}
 
 struct chapter *chapter_create(const char *dir, const struct chapter_head *head)
 {
@@ -19,6 +36,8 @@ struct chapter *chapter_create(const char *dir, const struct chapter_head *head)
     chapter->head = *head;
     chapter->log_end = LOG_END_UNKNOWN;
     chapter_path(dir, head->number, chapter->dir);
+    /* Delete the path index that a crash may have left. */
+    remove_database(chapter, CHAPTER_SCRATCH);
     return chapter;
 }
 
@@ -31,21 +50,31 @@ void chapter_close_index(struct chapter *chapter)
     chapter->index_written = false;
 }
 
-void chapter_destroy(struct chapter *chapter)
+/* Stops using the current index. A path index is deleted, because only the
+ * chapter's memory records the scope. */
+static void release_index(struct chapter *chapter)
 {
     chapter_close_index(chapter);
+    if (chapter->scope != NULL) {
+        remove_database(chapter, CHAPTER_SCRATCH);
+    }
+    mem_free(chapter->scope);
+    chapter->scope = NULL;
+    chapter->has_base = false;
+    chapter->indexed = 0;
+    chapter->records = 0;
+}
+
+void chapter_destroy(struct chapter *chapter)
+{
+    release_index(chapter);
     mem_free(chapter);
 }
 
 void chapter_remove_index(struct chapter *chapter)
 {
-    char path[STORE_PATH_SIZE];
-
-    chapter_close_index(chapter);
-    store_fs_join_path(path, chapter->dir, CHAPTER_INDEX);
-    chapter_remove_database(path);
-    chapter->has_base = false;
-    chapter->indexed = 0;
+    release_index(chapter);
+    remove_database(chapter, CHAPTER_INDEX);
 }
 
 zxid_t chapter_last_zxid(const struct chapter *chapter, zxid_t now)
@@ -155,18 +184,82 @@ int chapter_check_index(struct chapter *chapter,
     return err;
 }
 
+int chapter_update_summary(struct chapter *chapter, zxid_t now,
+                           struct indexing_context *indexing)
+{
+    atomic_store(&indexing->store->files_open, true);
+    return summary_update(&chapter->summary, chapter->dir, &chapter->head,
+                          indexing->segments, chapter_last_zxid(chapter, now));
+}
+
+/* A chapter whose summary has failed is indexed to find the gap, so that the
+ * gap is reported and a new chapter begins after the gap. */
+bool chapter_is_indexed_in_advance(const struct chapter *chapter,
+                                   const struct indexing_context *indexing)
+{
+    return indexing->in_advance || chapter->summary.failed;
+}
+
+/* Returns true if the full index is in use or probably needs little work. */
+static bool full_index_is_available(const struct chapter *chapter, zxid_t now)
+{
+    char path[STORE_PATH_SIZE];
+
+    if (chapter->scope != NULL) {
+        return false;
+    }
+    if (chapter->index != NULL) {
+        return true;
+    }
+    if (chapter->has_base) {
+        return chapter->indexed + SMALL_LAG >= chapter_last_zxid(chapter, now);
+    }
+    store_fs_join_path(path, chapter->dir, CHAPTER_INDEX);
+    return file_dir_bytes(path, NULL) > 0;
+}
+
+void chapter_select_index(struct chapter *chapter,
+                          const struct index_scope *wanted, zxid_t now,
+                          const struct indexing_context *indexing)
+{
+    bool use_path_index;
+
+    if (wanted != NULL && chapter->scope != NULL &&
+        scope_includes(chapter->scope, wanted)) {
+        return;
+    }
+    use_path_index = wanted != NULL &&
+                     chapter->path_indexes < PATH_INDEXES_MAX &&
+                     !chapter_is_indexed_in_advance(chapter, indexing) &&
+                     !full_index_is_available(chapter, now);
+    if (use_path_index || chapter->scope != NULL) {
+        release_index(chapter);
+    }
+    if (use_path_index) {
+        chapter->scope = scope_copy(wanted);
+        chapter->path_indexes++;
+    }
+}
+
 static void open_index(struct chapter *chapter,
                        const struct indexing_context *indexing)
 {
     const struct chapter_head *head = &chapter->head;
+    uint64_t identity = head->salt ^ head->base ^ (uint64_t)head->began_ms;
     char path[STORE_PATH_SIZE];
 
     atomic_store(&indexing->store->files_open, true);
-    store_fs_join_path(path, chapter->dir, CHAPTER_INDEX);
+    /* Give each path index a different identity, so that an earlier path index
+     * that could not be deleted is never used for the wrong znode. */
+    if (chapter->scope != NULL) {
+        identity ^= (indexing->hash_seed << 8) + chapter->path_indexes;
+    }
+    store_fs_join_path(path, chapter->dir,
+                       chapter->scope != NULL ? CHAPTER_SCRATCH
+                                              : CHAPTER_INDEX);
     chapter->is_new = file_dir_bytes(path, NULL) == 0;
-    chapter->index =
-        index_open(path, head->salt ^ head->base ^ (uint64_t)head->began_ms,
-                   indexing->hash_seed);
+    chapter->index = index_open(path, identity, indexing->hash_seed);
+    index_set_scope(chapter->index, chapter->scope);
     owner_inherit_from_parent(path);
     if (!chapter->is_new && index_progress(chapter->index)->has_base == 0) {
         index_invalidate(chapter->index, "the index is incomplete");
@@ -181,7 +274,8 @@ static int load_base(struct chapter *chapter,
     if (chapter->loader == NULL) {
         chapter->loader = base_loader_create(chapter->dir, chapter->head.base);
     }
-    err = base_loader_run(chapter->loader, chapter->index, SLICE_CHANGES);
+    err = base_loader_run(chapter->loader, chapter->index, SLICE_WORK,
+                          &chapter->records);
     if (err != 0) {
         chapter->base_corrupt = err == ERR_CORRUPT;
         (void)fail_and_delay_retry(chapter, indexing,
@@ -204,7 +298,7 @@ static int index_records(struct chapter *chapter, struct segment_reader *reader,
     struct arena *arena = arena_create(ARENA_SIZE);
     int err = 0;
 
-    for (size_t done = 0; done < SLICE_CHANGES && progress->zxid < last &&
+    for (size_t done = 0; done < SLICE_WORK && progress->zxid < last &&
                           index_error(index) == 0;) {
         err = segment_reader_next(reader);
         if (err != 0) {
@@ -218,6 +312,7 @@ static int index_records(struct chapter *chapter, struct segment_reader *reader,
         }
         arena_reset(arena);
         done += indexer_add_txn(index, reader, arena, indexing->listener);
+        chapter->records++;
     }
     arena_destroy(arena);
     if (err == ERR_CORRUPT) {
@@ -299,7 +394,9 @@ int chapter_update_index(struct chapter *chapter, zxid_t now,
         chapter_trim_index(chapter);
         chapter->has_base = index_progress(chapter->index)->has_base != 0;
         chapter->index_written |=
-            chapter->indexed != index_progress(chapter->index)->zxid;
+            chapter->scope != NULL
+                ? index_bytes_written(chapter->index) > SMALL_INDEX_BYTES
+                : chapter->indexed != index_progress(chapter->index)->zxid;
         chapter->indexed = index_progress(chapter->index)->zxid;
     }
     if (chapter->index != NULL && index_error(chapter->index) != 0) {

@@ -1,10 +1,14 @@
 /* A chapter is one section of the history. It consists of a base checkpoint,
  * the transaction log that follows the checkpoint, and an index of both. The
- * index is opened on demand, and is rebuilt whenever it may be corrupt. */
+ * index is built on demand, and is rebuilt whenever it may be corrupt.
+ *
+ * A chapter uses one index at a time: either the full index, or a path index
+ * (scope.h) that answers the first queries while the full index is missing. */
 #ifndef CORRAL_SERVER_HISTORY_CHAPTER_H
 #define CORRAL_SERVER_HISTORY_CHAPTER_H
 
 #include "server/history/indexer.h"
+#include "server/history/summary.h"
 
 /* The value of chapter.log_end when the end of the chapter's log is not
  * known. */
@@ -26,13 +30,22 @@ struct chapter {
     /* The last measured size of all the chapter's files, and of its retained
      * log segments alone. */
     uint64_t bytes, log_bytes;
+    /* The number of bytes by which indexing is expected to enlarge `bytes`. */
+    uint64_t reserved_bytes;
+    struct chapter_summary summary;
 
+    /* The scope of the path index, or NULL if the chapter uses the full index.
+     * The fields from `index` on describe the index that is in use. */
+    struct index_scope *scope;
+    unsigned path_indexes;      /* The number of path indexes started so far. */
     struct index *index;        /* The open index, or NULL. */
     struct base_loader *loader; /* Non-NULL while the base is being indexed. */
     /* True if the base checkpoint is fully indexed. This field and `indexed`,
      * the last indexed zxid, are valid once the index has been opened. */
     bool has_base;
     zxid_t indexed;
+    /* The number of records indexed since startup, for progress reports. */
+    uint64_t records;
     /* True if the open index has been written to, and so holds write
      * buffers. */
     bool index_written;
@@ -51,6 +64,7 @@ struct indexing_context {
     uint64_t hash_seed;
     int64_t now_ms;
     uint64_t rebuilds;
+    bool in_advance; /* True if all chapters are indexed in the background. */
 };
 
 struct chapter *chapter_create(const char *dir,
@@ -77,6 +91,18 @@ void chapter_log_failure(const struct chapter *chapter, const char *reason);
 void chapter_end_at_gap(struct chapter *chapter, zxid_t zxid,
                         const char *reason);
 
+/* Extends the chapter's summary. Returns the result of summary_update(). */
+int chapter_update_summary(struct chapter *chapter, zxid_t now,
+                           struct indexing_context *indexing);
+/* Returns true if the full index is built without waiting for a query. */
+bool chapter_is_indexed_in_advance(const struct chapter *chapter,
+                                   const struct indexing_context *indexing);
+/* Selects the index that chapter_update_index() builds. `wanted` is the scope
+ * that the caller needs, or NULL if the caller needs the full index. May close
+ * the open index, unless that index serves `wanted`. */
+void chapter_select_index(struct chapter *chapter,
+                          const struct index_scope *wanted, zxid_t now,
+                          const struct indexing_context *indexing);
 /* Opens the index and does a bounded amount of indexing toward
  * chapter_last_zxid(), which decreases if a gap is found. Returns 0 if the
  * index is up to date, ERR_BUSY if more calls are needed, or ERR_IO if the
@@ -90,6 +116,7 @@ int chapter_check_index(struct chapter *chapter,
 /* Flushes the index, which must be open, and limits the size of its caches. */
 void chapter_trim_index(struct chapter *chapter);
 void chapter_close_index(struct chapter *chapter);
+/* Deletes both the full index and the path index. */
 void chapter_remove_index(struct chapter *chapter);
 
 #endif

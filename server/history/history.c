@@ -2,6 +2,8 @@
  * background work. */
 #include "server/history/history.h"
 
+#include <stdio.h>
+
 #include "base/err.h"
 #include "base/mem.h"
 #include "server/history/subscribers.h"
@@ -18,8 +20,9 @@ struct history {
     /* The time and zxid at which the transaction rate was last sampled. */
     struct history_now counted;
     bool busy;
-    /* The zxid up to which the current chapter is indexed in the background. */
+    /* The zxid up to which the current chapter is read in the background. */
     zxid_t due;
+    struct history_progress progress;
 };
 
 struct history *history_open(const struct history_options *options)
@@ -35,7 +38,8 @@ struct history *history_open(const struct history_options *options)
         .segments = &sources->retention.segments,
         .store = options->store,
         .listener = {subscribers_record_change, &history->subscribers},
-        .hash_seed = options->hash_seed};
+        .hash_seed = options->hash_seed,
+        .in_advance = options->index_in_advance};
     sources->skip_acl = options->skip_acl;
     history->has_archive = options->has_archive;
     return history;
@@ -91,25 +95,51 @@ void history_apply_redactions(struct history *history,
                               &history->sources.retention, list, arena);
 }
 
-/* Returns true if the chapter needs background indexing. The current chapter is
- * indexed only when one of its log segments has been finished. */
-static bool chapter_needs_indexing(struct history *history,
-                                   const struct chapter *chapter)
+/* Returns true if background work that has reached the zxid `done` should
+ * continue. In the current chapter, work is due only when a log segment has
+ * been finished. */
+static bool work_is_due(struct history *history, const struct chapter *chapter,
+                        bool has_base, zxid_t done)
 {
     struct retention *retention = &history->sources.retention;
-    zxid_t indexed = chapter->has_base ? chapter->indexed : chapter->head.base;
 
-    if (chapter_is_indexed(chapter, retention->now.zxid)) {
+    if (has_base && done >= chapter_last_zxid(chapter, retention->now.zxid)) {
         return false;
     }
     if (chapter != retention_current_chapter(retention)) {
         return true;
     }
-    if (segments_count_after(&retention->segments, &chapter->head, indexed) >
-        1) {
+    done = has_base ? done : chapter->head.base;
+    if (segments_count_after(&retention->segments, &chapter->head, done) > 1) {
         history->due = retention->now.zxid;
     }
-    return chapter->loader != NULL || indexed < history->due;
+    return done < history->due;
+}
+
+/* Does one step of a chapter's background work. Returns false if there is
+ * nothing to do. */
+static bool work_on_chapter(struct history *history, struct chapter *chapter)
+{
+    struct query_sources *sources = &history->sources;
+    const struct chapter_summary *summary = &chapter->summary;
+    zxid_t now = sources->retention.now.zxid;
+
+    if (!summary->failed &&
+        work_is_due(history, chapter, summary->has_base, summary->zxid)) {
+        (void)chapter_update_summary(chapter, now, &sources->indexing);
+        return true;
+    }
+    if (history->busy) {
+        return false;
+    }
+    /* Finish a base checkpoint even if the query has been abandoned, because an
+     * index cannot be closed and resumed before that point. */
+    if (chapter->loader != NULL) {
+        return chapter_update_index(chapter, now, &sources->indexing) != ERR_IO;
+    }
+    return chapter_is_indexed_in_advance(chapter, &sources->indexing) &&
+           work_is_due(history, chapter, chapter->has_base, chapter->indexed) &&
+           query_update_index(sources, chapter, NULL) != ERR_IO;
 }
 
 bool history_do_background_work(struct history *history)
@@ -128,10 +158,7 @@ bool history_do_background_work(struct history *history)
         return false;
     }
     for (struct chapter *c = retention->newest; c != NULL; c = c->older) {
-        if (!history->busy && !c->base_corrupt &&
-            chapter_needs_indexing(history, c) &&
-            chapter_update_index(c, retention->now.zxid, &sources->indexing) !=
-                ERR_IO) {
+        if (!c->base_corrupt && work_on_chapter(history, c)) {
             retention->changed = true;
             return true;
         }
@@ -224,7 +251,7 @@ static void dispatch_query(struct history *history, struct query_context *query)
         query->err =
             retention_current_chapter(retention) == NULL ? ERR_BUSY : 0;
     } else if (!query_find_current_chapter(query)) {
-        return;
+        query_answer_feed_start(query);
     } else if (request->question == ZK_HISTORY_LOG) {
         query_answer_log(query);
     } else if (request->question == ZK_HISTORY_STATE) {
@@ -258,6 +285,53 @@ static bool should_subscribe(const struct query_context *query)
            slice_is_absent(query->response.next);
 }
 
+/* Estimates how much of the chapter has been indexed. */
+static unsigned percent_indexed(const struct chapter *chapter, zxid_t now)
+{
+    const struct chapter_summary *summary = &chapter->summary;
+    zxid_t from = summary->has_base ? summary->zxid : chapter->head.base;
+    zxid_t last = chapter_last_zxid(chapter, now);
+    uint64_t total = summary->records;
+
+    if (last > from) {
+        total += zxid_epoch(from) == zxid_epoch(last) ? last - from
+                                                      : zxid_counter(last);
+    }
+    return chapter->records >= total
+               ? 99
+               : (unsigned)(chapter->records * 100 / total);
+}
+
+/* Numbers the chapters from the newest, which is the order in which a log query
+ * reads them. */
+static struct history_progress
+describe_progress(const struct query_context *query)
+{
+    const struct retention *retention = &query->sources->retention;
+    struct history_progress progress = {""};
+    unsigned number = 0;
+
+    for (const struct chapter *c = query->awaited; c != NULL; c = c->newer) {
+        number++;
+    }
+    if (query->awaits_summary) {
+        (void)snprintf(progress.text, sizeof(progress.text),
+                       "reading history chapter %u of %u", number,
+                       (unsigned)retention->count);
+    } else if (query->awaited != NULL) {
+        (void)snprintf(progress.text, sizeof(progress.text),
+                       "indexing history chapter %u of %u (%u%%)", number,
+                       (unsigned)retention->count,
+                       percent_indexed(query->awaited, retention->now.zxid));
+    }
+    return progress;
+}
+
+struct history_progress history_last_progress(const struct history *history)
+{
+    return history->progress;
+}
+
 bool history_answer_query(struct history *history,
                           const struct history_client_query *question,
                           struct buf *packet)
@@ -268,6 +342,7 @@ bool history_answer_query(struct history *history,
 
     query_context_init(&query, &history->sources, question);
     dispatch_query(history, &query);
+    history->progress = describe_progress(&query);
     if (should_subscribe(&query) &&
         subscribers_add(&history->subscribers, &query)) {
         query.response.notes |= ZK_HISTORY_WATCHING;
@@ -348,7 +423,7 @@ void history_status(const struct history *history,
         .reason = reason == NULL ? "" : reason,
         .bytes = retention->bytes,
         .bytes_max = retention->bytes_max,
-        .indexed = live != NULL ? live->indexed : 0,
+        .indexed = live != NULL && live->scope == NULL ? live->indexed : 0,
         .rebuilds = history->sources.indexing.rebuilds};
     status->chapters_count =
         retention_describe_chapters(retention, status->chapters);

@@ -2,9 +2,9 @@
  * between them. docs/operate/history.md describes its behavior.
  *
  * The history reads the files that the store retains for it (store/chapters.h)
- * and the active log, and indexes both in LevelDB. All calls block, and must be
- * made from one thread. The caller supplies the current time. No failure in
- * this module terminates the process. */
+ * and the active log, and indexes both in LevelDB on demand. All calls block,
+ * and must be made from one thread. The caller supplies the current time. No
+ * failure in this module terminates the process. */
 #ifndef CORRAL_SERVER_HISTORY_HISTORY_H
 #define CORRAL_SERVER_HISTORY_HISTORY_H
 
@@ -31,6 +31,8 @@ struct history_options {
     bool sync; /* False skips all syncs (forceSync=no). */
     bool skip_acl;
     bool has_archive;
+    bool
+        index_in_advance; /* False builds only the indexes that queries need. */
 };
 
 struct history_now {
@@ -39,6 +41,10 @@ struct history_now {
      * tree has been loaded. */
     zxid_t zxid;
     int64_t monotonic_ms, wall_ms;
+};
+
+struct history_progress {
+    char text[64];
 };
 
 struct history *history_open(const struct history_options *options);
@@ -56,8 +62,8 @@ void history_advance(struct history *history, struct history_now now);
  * call this function after history_advance() and before answering queries. */
 void history_apply_redactions(struct history *history,
                               struct redaction_list list, struct arena *arena);
-/* Does a few tens of milliseconds of background work, such as indexing and
- * erasing redacted values. Returns true if more work remains. */
+/* Does a few tens of milliseconds of background work, such as verifying the log
+ * and erasing redacted values. Returns true if more work remains. */
 bool history_do_background_work(struct history *history);
 
 /* Answers a query by appending the complete reply to packet. Returns false if
@@ -66,6 +72,9 @@ bool history_do_background_work(struct history *history);
 bool history_answer_query(struct history *history,
                           const struct history_client_query *question,
                           struct buf *packet);
+/* Describes the indexing that the last history_answer_query() call had to wait
+ * for. The text is empty if that call did not wait for indexing. */
+struct history_progress history_last_progress(const struct history *history);
 /* Appends a reply that rejects the query with the given outcome and reason. May
  * be called from any thread. */
 void history_reject_query(const struct history_client_query *question,

@@ -19,7 +19,6 @@
 #define INDEX_FORMAT 5
 #define FILTER_BITS 10 /* Bloom filter bits per key. */
 #define BLOCK_CACHE_BYTES ((size_t)2 << 20)
-#define WRITE_BUFFER_BYTES ((size_t)8 << 20)
 #define READER_CACHE_BYTES ((size_t)1 << 20)
 #define ARENA_SIZE ((size_t)16 << 10)
 /* The smallest open file limit that LevelDB accepts. It is sufficient because
@@ -121,6 +120,21 @@ const char *index_failure(const struct index *index)
 struct index_progress *index_progress(struct index *index)
 {
     return &index->progress;
+}
+
+void index_set_scope(struct index *index, struct index_scope *scope)
+{
+    index->scope = scope;
+}
+
+struct index_scope *index_scope(const struct index *index)
+{
+    return index->scope;
+}
+
+uint64_t index_bytes_written(const struct index *index)
+{
+    return index->bytes_written;
 }
 
 void index_put(struct index *index, struct slice value)
@@ -312,6 +326,7 @@ static void write_batch(struct index *index)
     }
     leveldb_writebatch_clear(index->batch);
     index->dirty = false;
+    index->bytes_written += index->batch_bytes;
     index->batch_bytes = 0;
     destroy_iterators(index);
 }
@@ -355,7 +370,7 @@ void index_flush_if_large(struct index *index)
 {
     uint64_t has_base = index->progress.has_base;
 
-    if (index->batch_bytes > WRITE_BUFFER_BYTES) {
+    if (index->batch_bytes > INDEX_WRITE_BUFFER_BYTES) {
         index->progress.has_base = 0;
         index_trim(index, true);
         index->progress.has_base = has_base;
@@ -424,7 +439,8 @@ struct index *index_open(const char *dir, uint64_t identity, uint64_t hash_seed)
     leveldb_options_set_create_if_missing(index->options, 1);
     leveldb_options_set_paranoid_checks(index->options, 1);
     leveldb_options_set_cache(index->options, index->blocks);
-    leveldb_options_set_write_buffer_size(index->options, WRITE_BUFFER_BYTES);
+    leveldb_options_set_write_buffer_size(index->options,
+                                          INDEX_WRITE_BUFFER_BYTES);
     leveldb_options_set_max_open_files(index->options, OPEN_FILES);
     index->reading = leveldb_readoptions_create();
     leveldb_readoptions_set_verify_checksums(index->reading, 1);

@@ -10,7 +10,9 @@
 #define CORRAL_SERVER_HISTORY_INDEX_H
 
 #include "base/buf.h"
-#include "proto/history.h"
+#include "server/history/scope.h"
+
+#define INDEX_WRITE_BUFFER_BYTES ((size_t)8 << 20)
 
 struct index;
 
@@ -131,6 +133,14 @@ struct found_change {
  * returns NULL, so the caller must check index_error(). */
 struct index *index_open(const char *dir, uint64_t identity,
                          uint64_t hash_seed);
+/* Declares that the index is a path index with this scope, which must outlive
+ * the index. A lookup outside the scope then makes the index fail, instead of
+ * returning a wrong result. */
+void index_set_scope(struct index *index, struct index_scope *scope);
+/* Returns the scope of a path index, or NULL for a full index. */
+struct index_scope *index_scope(const struct index *index);
+/* Returns the number of bytes written since the index was opened. */
+uint64_t index_bytes_written(const struct index *index);
 /* Closes the index and discards any unflushed changes. */
 void index_close(struct index *index);
 /* Returns 0 if the index is usable. Otherwise the index must be rebuilt:

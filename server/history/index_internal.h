@@ -86,6 +86,7 @@ bool tail_next(struct index_tail *tail, struct found_change *found);
 
 struct index {
     char dir[STORE_PATH_SIZE];
+    struct index_scope *scope; /* NULL for a full index. */
     leveldb_t *db;
     leveldb_options_t *options;
     leveldb_cache_t *blocks;
@@ -99,6 +100,7 @@ struct index {
     uint64_t batches;
     bool dirty; /* True if the batch contains unflushed changes. */
     size_t batch_bytes;
+    uint64_t bytes_written;
     /* True if the batch or the database contains a long key. */
     bool has_long_key;
     bool compressed; /* True if the database was opened with compression. */

@@ -170,10 +170,14 @@ void index_add_time(struct index *index, zxid_t zxid, int64_t time_ms)
     bool first = progress->log.segment == 0;
 
     if (first || time_ms > progress->time_max_ms) {
+        if (first || index->scope == NULL ||
+            scope_has_time_between(index->scope, progress->time_max_ms,
+                                   time_ms)) {
+            key_begin(index, KEY_TIME);
+            key_add_number(index, (uint64_t)time_ms ^ TIME_BIAS);
+            index_put(index, slice_make(&progress->zxid, sizeof(zxid_t)));
+        }
         progress->time_max_ms = time_ms;
-        key_begin(index, KEY_TIME);
-        key_add_number(index, (uint64_t)time_ms ^ TIME_BIAS);
-        index_put(index, slice_make(&progress->zxid, sizeof(zxid_t)));
     }
     if (first || time_ms < progress->time_ms) {
         key_begin(index, KEY_CLOCK_BACK);

@@ -198,6 +198,9 @@ static struct latest_node read_latest_node(struct index *index,
 {
     struct latest_node latest = {.state = NODE_UNKNOWN};
 
+    if (!scope_has_path(index->scope, path)) {
+        index_invalidate(index, "a znode is outside the scope of the index");
+    }
     key_begin(index, KEY_LATEST);
     buf_append(&index->key, path);
     if (index_find(index) && index->value.len == sizeof(latest)) {

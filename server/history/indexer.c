@@ -95,6 +95,9 @@ static void add_change(struct index *index, struct slice path,
          change->kind == ZK_HISTORY_CREATED) &&
         zk_owner_kind(change->node.owner) == ZK_NODE_EPHEMERAL) {
         index_add_ephemeral(index, change->node.owner, path);
+        if (index_scope(index) != NULL) {
+            index_scope(index)->has_ephemerals = true;
+        }
     }
 }
 
@@ -149,6 +152,9 @@ static void add_builtin_nodes(struct base_loader *loader, struct index *index)
         struct znode_record record;
 
         tree_fill_znode_record(tree, node, &path, &record);
+        if (!scope_has_path(index_scope(index), record.path)) {
+            continue;
+        }
         /* This cannot fail, because parents are visited first. Built-in znodes
          * have empty data, so no file location is needed. */
         (void)add_znode(loader, index, &record,
@@ -223,7 +229,7 @@ void base_loader_destroy(struct base_loader *loader)
 }
 
 int base_loader_run(struct base_loader *loader, struct index *index,
-                    size_t count)
+                    size_t work_max, uint64_t *records)
 {
     int err = 0;
 
@@ -231,7 +237,7 @@ int base_loader_run(struct base_loader *loader, struct index *index,
         err = open_base(loader);
         add_builtin_nodes(loader, index);
     }
-    for (size_t done = 0; err == 0 && done < count; done++) {
+    for (size_t done = 0; err == 0 && done < work_max; (*records)++) {
         const struct run_entry *entry = run_merge_entry(&loader->merge);
 
         if (entry == NULL) {
@@ -239,11 +245,14 @@ int base_loader_run(struct base_loader *loader, struct index *index,
             index_progress(index)->zxid = loader->position.zxid;
             break;
         }
-        done += entry->raw.len / BYTES_PER_UNIT +
-                entry->key.len / PATH_BYTES_PER_UNIT;
-        loader->acl_bytes = 0;
-        err = add_checkpoint_entry(loader, index);
-        done += loader->acl_bytes / ACL_BYTES_PER_UNIT;
+        done += 1 + INDEXER_CHANGE_WORK * (entry->raw.len / BYTES_PER_UNIT);
+        if (scope_has_path(index_scope(index), slice_after(entry->key, 1))) {
+            loader->acl_bytes = 0;
+            err = add_checkpoint_entry(loader, index);
+            done += INDEXER_CHANGE_WORK *
+                    (1 + entry->key.len / PATH_BYTES_PER_UNIT +
+                     loader->acl_bytes / ACL_BYTES_PER_UNIT);
+        }
         err = err != 0 ? err : run_merge_next(&loader->merge);
     }
     return err;
@@ -325,18 +334,21 @@ static bool add_deletion(struct txn_indexer *indexer, struct slice path,
 static bool add_op(struct txn_indexer *indexer, const struct txn *op)
 {
     const struct log_walk *walk = &indexer->reader->walk;
-    struct data_location data = locate_value(
-        stored_value_next(&indexer->rest), walk->payload.ptr,
-        (struct data_location){.file = indexer->reader->segment,
-                               .offset = walk->item + LOG_RECORD_HEADER_SIZE,
-                               .kind = LOCATION_SEGMENT});
+    struct stored_value value = stored_value_next(&indexer->rest);
+    struct data_location data;
     struct slice path = txn_path(op);
     struct historical_change change = {0};
     struct historical_node *node = &change.node;
 
-    if (path.len == 0 || op->op == ZK_OP_CHECK) {
+    if (path.len == 0 || op->op == ZK_OP_CHECK ||
+        !scope_has_path(index_scope(indexer->index), path)) {
         return true;
     }
+    data = locate_value(
+        value, walk->payload.ptr,
+        (struct data_location){.file = indexer->reader->segment,
+                               .offset = walk->item + LOG_RECORD_HEADER_SIZE,
+                               .kind = LOCATION_SEGMENT});
     if (op->op == ZK_OP_CREATE) {
         return add_create_op(indexer, op, data);
     }
@@ -389,9 +401,11 @@ static bool add_ephemeral_deletions(struct txn_indexer *indexer)
 static bool add_txn(struct txn_indexer *indexer)
 {
     const struct txn *txn = indexer->txn;
+    const struct index_scope *scope = index_scope(indexer->index);
     bool consistent = true;
 
-    if (txn->op == ZK_OP_CLOSE_SESSION) {
+    if (txn->op == ZK_OP_CLOSE_SESSION &&
+        (scope == NULL || scope->has_ephemerals)) {
         /* Flush, so that the session's newest ephemeral znodes are found. */
         index_flush(indexer->index);
         consistent = add_ephemeral_deletions(indexer);
@@ -427,7 +441,10 @@ size_t indexer_add_txn(struct index *index, const struct segment_reader *reader,
     index_add_time(index, walk->zxid, txn.time_ms);
     index_progress(index)->zxid = walk->zxid;
     index_progress(index)->log = segment_reader_position(reader);
-    return 1 + indexer.position.part + walk->payload.len / BYTES_PER_UNIT +
-           indexer.path_bytes / PATH_BYTES_PER_UNIT +
-           indexer.acl_bytes / ACL_BYTES_PER_UNIT;
+    return 1 +
+           INDEXER_CHANGE_WORK *
+               ((index_scope(index) == NULL || txn.op == ZK_OP_CLOSE_SESSION) +
+                indexer.position.part + walk->payload.len / BYTES_PER_UNIT +
+                indexer.path_bytes / PATH_BYTES_PER_UNIT +
+                indexer.acl_bytes / ACL_BYTES_PER_UNIT);
 }

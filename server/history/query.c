@@ -33,6 +33,7 @@ void query_context_init(struct query_context *query,
             slice_make(question->cluster_id, sizeof(question->cluster_id))};
     CHECK(client_request_decode(question->frame, query->arena, &request) == 0);
     query->request = request.history;
+    query->has_scope = scope_from_request(&query->request, &query->scope);
 }
 
 void query_context_deinit(struct query_context *query)
@@ -51,18 +52,45 @@ void query_context_deinit(struct query_context *query)
     arena_destroy(query->arena);
 }
 
+int query_update_index(struct query_sources *sources, struct chapter *chapter,
+                       const struct index_scope *scope)
+{
+    zxid_t now = sources->retention.now.zxid;
+
+    chapter_select_index(chapter, scope, now, &sources->indexing);
+    sources->retention.changed |= !chapter_is_indexed(chapter, now);
+    return chapter_update_index(chapter, now, &sources->indexing);
+}
+
 struct index *query_get_index(struct query_context *query,
                               struct chapter *chapter)
 {
-    struct query_sources *sources = query->sources;
-    zxid_t now = sources->retention.now.zxid;
-
     if (query->err != 0) {
         return NULL;
     }
-    sources->retention.changed |= !chapter_is_indexed(chapter, now);
-    query->err = chapter_update_index(chapter, now, &sources->indexing);
+    query->err = query_update_index(query->sources, chapter,
+                                    query->has_scope ? &query->scope : NULL);
+    query->awaited = query->err == ERR_BUSY ? chapter : NULL;
     return query->err == 0 ? chapter->index : NULL;
+}
+
+const struct chapter_summary *query_get_summary(struct query_context *query,
+                                                struct chapter *chapter)
+{
+    struct query_sources *sources = query->sources;
+
+    if (query->err != 0 || chapter->newer == NULL) {
+        return NULL;
+    }
+    query->err = chapter_update_summary(chapter, sources->retention.now.zxid,
+                                        &sources->indexing);
+    if (query->err != 0) {
+        sources->retention.changed = true;
+        query->awaited = chapter;
+        query->awaits_summary = true;
+    }
+    return query->err != 0 || chapter->summary.failed ? NULL
+                                                      : &chapter->summary;
 }
 
 bool query_find_current_chapter(struct query_context *query)

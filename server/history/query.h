@@ -88,6 +88,12 @@ struct query_context {
     /* ERR_BUSY if an index is not up to date yet, or ERR_IO if an index cannot
      * be built. In both cases, the response must be discarded. */
     int err;
+    /* The chapter whose index or summary the query is waiting for, or NULL. */
+    const struct chapter *awaited;
+    bool awaits_summary;
+    /* True if a path index that includes `scope` can answer the query. */
+    bool has_scope;
+    struct index_scope scope;
     struct chapter *live;
     bool super;
     struct arena *arena;
@@ -117,10 +123,19 @@ void query_context_init(struct query_context *query,
                         struct query_sources *sources,
                         const struct history_client_query *question);
 void query_context_deinit(struct query_context *query);
+/* Selects an index that serves the scope, which is NULL for the full index, and
+ * returns the result of chapter_update_index(). */
+int query_update_index(struct query_sources *sources, struct chapter *chapter,
+                       const struct index_scope *scope);
 /* Returns the chapter's index if it is up to date. Otherwise does some
  * indexing, sets query->err and returns NULL. */
 struct index *query_get_index(struct query_context *query,
                               struct chapter *chapter);
+/* Returns the summary of a finished chapter. Returns NULL if the caller must
+ * use the index instead, or, after setting query->err, if the summary is not
+ * complete yet. */
+const struct chapter_summary *query_get_summary(struct query_context *query,
+                                                struct chapter *chapter);
 /* Sets query->live to the current chapter. Returns false if there is no current
  * chapter, or if its index is not up to date. */
 bool query_find_current_chapter(struct query_context *query);
@@ -227,6 +242,10 @@ void page_set_cursor(struct query_context *query,
 
 void query_answer_log(struct query_context *query);
 void query_answer_state(struct query_context *query);
+/* Answers a change feed query that starts at the present while the index is not
+ * up to date, with an empty page that fixes the starting point. Otherwise the
+ * subscriber would miss the changes that are made during indexing. */
+void query_answer_feed_start(struct query_context *query);
 /* Answers a change feed query. If `quiet` is not 0, the caller guarantees that
  * there is nothing to report between the requested zxid and `quiet`, so that
  * range is skipped. */

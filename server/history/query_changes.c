@@ -240,6 +240,22 @@ static void mark_transaction_ends(struct query_context *query,
     }
 }
 
+void query_answer_feed_start(struct query_context *query)
+{
+    const struct zk_history_request *request = &query->request;
+
+    if (request->question == ZK_HISTORY_CHANGES && query->awaited != NULL &&
+        request->zxid == ZK_HISTORY_NOW &&
+        (request->options & ZK_HISTORY_BY_TIME) == 0 &&
+        slice_is_absent(request->next) &&
+        retention_current_chapter(&query->sources->retention) != NULL) {
+        query->err = 0;
+        query->response.zxid =
+            chapter_last_zxid(query->live, query->sources->retention.now.zxid);
+        page_set_cursor(query, position_after(query->response.zxid));
+    }
+}
+
 void query_answer_changes(struct query_context *query, zxid_t quiet)
 {
     struct zk_history_response *response = &query->response;

@@ -1,5 +1,6 @@
 /* Answers ZK_HISTORY_LOG queries, which list the changes newest first, together
  * with any gaps in the history. */
+#include "base/err.h"
 #include "base/parse.h"
 #include "server/history/query.h"
 
@@ -15,8 +16,21 @@ struct log_query {
     struct query_context *query;
     /* All changes at or after this position have already been processed. */
     struct change_position before;
+    /* The number of the page's entries that are at or after `before`. */
+    size_t entries;
     size_t steps;
 };
+
+/* Moves past a change or a gap. Does nothing if the query has to wait for an
+ * index, because the entry may then be incomplete or wrongly omitted. */
+static void advance_cursor(struct log_query *log,
+                           struct change_position position)
+{
+    if (log->query->err == 0) {
+        log->before = position;
+        log->entries = log->query->response.entries_count;
+    }
+}
 
 /* Returns true if a change's author matches `user`. The author consists of an
  * address, a space, and comma-separated identities of the form "scheme:name".
@@ -99,12 +113,12 @@ static bool report_changes(struct log_query *log, struct chapter *chapter,
         if (query->interrupted) {
             return false;
         }
-        log->before = found.position;
+        advance_cursor(log, found.position);
         /* Count extra steps toward the page's limit when listing a single
          * znode, because each of its changes needs a LevelDB seek. */
         log->steps += single_node ? 10 : 0;
         more = single_node
-                   ? index_change_before(index, path, log->before, &found)
+                   ? index_change_before(index, path, found.position, &found)
                    : index_walk_back(index, &found);
     }
     return true;
@@ -132,7 +146,7 @@ static bool report_gap(struct log_query *log, struct chapter *chapter)
     page_add_entry(query, ZK_HISTORY_GAP,
                    (struct node_ref){chapter, gap, query->request.path}, NULL)
         ->time = chapter->head.began_ms;
-    log->before = gap;
+    advance_cursor(log, gap);
     return true;
 }
 
@@ -203,7 +217,14 @@ void query_answer_log(struct query_context *query)
         return;
     }
     log.before = position_after(query->response.zxid);
-    if (page_parse_cursor(query, &log.before) && !report_all_chapters(&log)) {
-        page_set_cursor(query, log.before);
+    if (!page_parse_cursor(query, &log.before) ||
+        (report_all_chapters(&log) && query->err == 0)) {
+        return;
     }
+    /* Return the newer changes without waiting for an older chapter's index. */
+    if (query->err == ERR_BUSY && log.entries > 0) {
+        query->err = 0;
+        query->response.entries_count = log.entries;
+    }
+    page_set_cursor(query, log.before);
 }

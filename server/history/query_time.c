@@ -24,8 +24,14 @@ static bool clock_went_back(struct query_context *query,
                             struct chapter *chapter, zxid_t zxid)
 {
     for (; chapter != NULL; chapter = chapter->newer) {
-        struct index *index = query_get_index(query, chapter);
+        const struct chapter_summary *summary =
+            query_get_summary(query, chapter);
+        struct index *index;
 
+        if (summary != NULL && summary->time_min_ms > query->request.time) {
+            continue;
+        }
+        index = query_get_index(query, chapter);
         if (index != NULL &&
             index_clock_went_back(index, zxid, query->request.time)) {
             return true;
@@ -46,8 +52,14 @@ static bool find_zxid_at_time(struct query_context *query, zxid_t *zxid)
     struct chapter *chapter = query->sources->retention.oldest;
 
     for (;; chapter = chapter->newer) {
-        struct index *index = query_get_index(query, chapter);
+        const struct chapter_summary *summary =
+            query_get_summary(query, chapter);
+        struct index *index;
 
+        if (summary != NULL && summary->time_max_ms <= time_ms) {
+            continue;
+        }
+        index = query_get_index(query, chapter);
         if (index == NULL) {
             return false;
         }

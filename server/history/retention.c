@@ -315,6 +315,24 @@ oldest_chapter_using_segment(const struct retention *retention, size_t at)
     return NULL;
 }
 
+/* Measures a chapter whose log_bytes is up to date. Reserves space for the part
+ * of the index that has not been built, because otherwise the first query would
+ * cause the deletion of the oldest chapters, which the query may need. */
+static void measure_chapter(struct chapter *chapter)
+{
+    uint64_t expected = summary_index_bytes(&chapter->summary), index_bytes;
+    char path[STORE_PATH_SIZE];
+
+    store_fs_join_path(path, chapter->dir, CHAPTER_INDEX);
+    index_bytes = file_dir_bytes(path, NULL);
+    store_fs_join_path(path, chapter->dir, CHAPTER_SCRATCH);
+    index_bytes += file_dir_bytes(path, NULL);
+    chapter->bytes =
+        chapter->log_bytes + file_dir_bytes(chapter->dir, NULL) + index_bytes;
+    chapter->reserved_bytes =
+        expected > index_bytes ? expected - index_bytes : 0;
+}
+
 /* Measures the disk usage of each chapter, and deletes the retained segments
  * that no chapter needs. */
 static void measure_disk_usage(struct retention *retention)
@@ -329,7 +347,7 @@ static void measure_disk_usage(struct retention *retention)
     if (atomic_load(&retention->store->additions) != retention->additions) {
         retention_refresh(retention, retention->now);
     }
-    retention->bytes = 0;
+    retention->bytes = retention->reserved_bytes = 0;
     for (struct chapter *c = retention->oldest; c != NULL; c = c->newer) {
         c->log_bytes = 0;
     }
@@ -350,9 +368,8 @@ static void measure_disk_usage(struct retention *retention)
         }
     }
     for (struct chapter *c = retention->oldest; c != NULL; c = c->newer) {
-        store_fs_join_path(path, c->dir, CHAPTER_INDEX);
-        c->bytes = c->log_bytes + file_dir_bytes(c->dir, NULL) +
-                   file_dir_bytes(path, NULL);
+        measure_chapter(c);
+        retention->reserved_bytes += c->reserved_bytes;
         retention->bytes += c->bytes;
     }
     retention->changed = false;
@@ -525,11 +542,20 @@ static void log_pause_or_resume(struct retention *retention)
     }
 }
 
+/* Returns the space that must stay available for indexes that have not been
+ * built. The current chapter is never deleted to obtain that space. */
+static uint64_t space_for_indexes(const struct retention *retention)
+{
+    return retention->oldest != retention->newest ? retention->reserved_bytes
+                                                  : 0;
+}
+
 /* Returns true if the oldest chapter must be deleted to meet the size limit.
  * The live chapter is normally kept until a new chapter replaces it. */
 static bool exceeds_size_limit(const struct retention *retention)
 {
-    return retention->bytes > retention->bytes_max &&
+    return retention->bytes + space_for_indexes(retention) >
+               retention->bytes_max &&
            (retention->oldest != retention_current_chapter(retention) ||
             atomic_load(&retention->store->failure) != NULL);
 }
@@ -554,7 +580,8 @@ static void enforce_size_limits(struct retention *retention)
         if (exceeds_size_limit(retention)) {
             delete_chapter(retention, retention->oldest, LOG_INFO,
                            "the history exceeds historyBytes");
-        } else if (disk_space_left_for_history(retention) < 0) {
+        } else if (disk_space_left_for_history(retention) <
+                   (int64_t)space_for_indexes(retention)) {
             delete_chapter(retention, retention->oldest, LOG_WARN,
                            CHAPTERS_NO_SPACE);
         } else {

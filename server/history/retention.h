@@ -25,6 +25,7 @@ struct retention {
     struct history_now now;
 
     uint64_t bytes, bytes_max;
+    uint64_t reserved_bytes; /* The sum of the chapters' reserved_bytes. */
     int64_t age_ms_max; /* The maximum age of a chapter, or 0 for no limit. */
     /* True if files have changed since their sizes were last measured. */
     bool changed;

@@ -20,8 +20,8 @@ struct history_status {
     /* A static string, which is empty while the history is on. */
     const char *reason;
     uint64_t bytes, bytes_max;
-    /* The last indexed zxid of the current chapter, or 0 if its index has not
-     * been needed yet. */
+    /* The last indexed zxid of the current chapter, or 0 if the full index has
+     * not been needed yet. */
     zxid_t indexed;
     /* The number of failed indexes deleted for rebuilding since startup. */
     uint64_t rebuilds;

@@ -270,12 +270,8 @@ bool subscribers_notify(struct subscribers *subscribers,
             continue;
         }
         subscriber->round = subscribers->round;
-        if (live != NULL && !chapter_is_indexed(live, retention->now.zxid)) {
-            retention->changed = true;
-        }
         if (live != NULL) {
-            int err = chapter_update_index(live, retention->now.zxid,
-                                           &sources->indexing);
+            int err = query_update_index(sources, live, NULL);
 
             live = err == 0 ? retention_current_chapter(retention) : NULL;
         }

@@ -3,12 +3,15 @@
 
     history_costs.py [--only PART[,PART]]
 
-The benchmark has four parts:
+The benchmark has five parts:
 
   instructions  Counts the instructions of a set without and with the history.
                 This part needs valgrind.
   latency       Compares the p99 latency of 5,000 sets/s without and with the
                 history, in alternating rounds.
+  first-query   Fills a history of --history-mb with the workload --fill, and
+                then times the first "corral log PATH", repeated queries, and
+                the progress messages of a query that needs the full index.
   index         Sends --changes sets at 100,000 per second, and then queries
                 the logs of single znodes. Each change takes 400 bytes of disk.
   feed          Measures the p99 latency of gets and sets while 100 subscribers
@@ -21,6 +24,7 @@ import os
 import random
 import selectors
 import statistics
+import subprocess
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -32,7 +36,7 @@ import rig
 from benchlib import BAAB, Options, Table, compare, p99_us, per_second, shown
 from harness import history_wire as h, zkwire
 from harness.corral_server import CorralServer
-from harness.programs import CORRALD
+from harness.programs import CORRAL, CORRALD
 
 CONFIG = 'maxClientCnxns=0\n4lw.commands.whitelist=*\n'
 OFF = 'historyBytes=0\n'
@@ -47,12 +51,12 @@ def below(wire: h.Wire, path: str) -> List[str]:
 
 
 def count_instructions(args: Any, table: Table, verdict: rig.Verdict) -> None:
-    """Counts the instructions of a set, and of indexing it. No log segment is
-    completed, so only a query causes the index to be built."""
+    """Counts the instructions of a set, and of indexing it for a recursive
+    query, which needs the full index."""
     def set_and_ask(server: CorralServer, count: int) -> None:
         instructions.set_data(server, count)
         with h.Wire(server.address) as wire:
-            assert wire.page(h.LOG, '/n', limit=1)['entries']
+            assert wire.page(h.LOG, '/n', depth=h.ALL, limit=1)['entries']
 
     off, on, indexed = [
         min(instructions.per_request(CORRALD, load, args.count,
@@ -65,7 +69,7 @@ def count_instructions(args: Any, table: Table, verdict: rig.Verdict) -> None:
 
 
 def latency(args: Any, table: Table, verdict: rig.Verdict) -> None:
-    """Uses segments of 4 MB, so that indexing occurs in every round."""
+    """Uses segments of 4 MB, so that background work occurs in every round."""
     def run(config: str, _: int) -> float:
         with CorralServer(CONFIG + 'preAllocSize=4096\n' + config) as server:
             return p99_us(rig.bench([server], 'set -c 10 -r 5000 --keep',
@@ -89,8 +93,82 @@ def time_log(wire: h.Wire, path: str) -> Tuple[float, int]:
     page = zkwire.parse_reply(frame, lambda _: 'history').body
     assert page['outcome'] == h.ANSWERED, page
     assert len(page['entries']) == 100 or page['next'] is None, page['next']
-    assert all(len(entry['data']) == 100 for entry in page['entries'])
+    assert all(len(entry['data']) == 100 for entry in page['entries']
+               if entry['kind'] != h.GAP)
     return took_ms, len(page['entries'])
+
+
+def chapters(server: CorralServer) -> List[h.Fields]:
+    with h.Wire(server.address) as wire:
+        return list(wire.page(h.CHAPTERS, '/')['chapters'])
+
+
+def fill_history(server: CorralServer, args: Any) -> None:
+    """Writes until retention has deleted a chapter and the current chapter is
+    nearly full, which is the worst case for the first query."""
+    def length(chapter: h.Fields) -> int:
+        return int(chapter['last'] - chapter['first'])
+
+    while True:
+        rig.bench([server], '%s -c 4 -d 100 -n %d --keep' % (
+            args.fill, args.history_mb * 100), seconds=3600, warmup=0)
+        found = chapters(server)
+        if (len(found) > 1 and found[0]['first'] != 0 and
+                length(found[-1]) >= 0.75 * length(found[-2])):
+            return
+
+
+def time_command(server: CorralServer, table: Table,
+                 *words: str) -> Tuple[float, str]:
+    """Runs "corral log" to the end. Returns the first line of output, and the
+    number of seconds until that line."""
+    began, cpu_s = time.monotonic(), server.cpu_s()
+    with subprocess.Popen([CORRAL, '--servers', server.hosts, 'log', *words],
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                          text=True) as process:
+        assert process.stdout is not None
+        line = process.stdout.readline()
+        first_s, first_cpu_s = time.monotonic() - began, server.cpu_s() - cpu_s
+        rest = process.stdout.read()
+    assert process.returncode == 0, line + rest
+    name = 'corral log ' + ' '.join(words)
+    table.row(name, 'first line: seconds, CPU seconds', first_s, first_cpu_s)
+    table.row(name, 'last line: seconds, CPU seconds',
+              time.monotonic() - began, server.cpu_s() - cpu_s)
+    print('first line: ' + line, end='', flush=True)
+    return first_s, line
+
+
+def first_query(args: Any, table: Table, verdict: rig.Verdict) -> None:
+    """Uses 16 log segments per history size, as the default settings do."""
+    def show_size(when: str) -> List[h.Fields]:
+        found = chapters(server)
+        table.row('the history ' + when, 'chapters, transactions, MB',
+                  len(found), found[-1]['last'] - found[0]['first'],
+                  int(server.metrics()['zk_corral_history_bytes']) >> 20)
+        return found
+
+    with CorralServer(CONFIG + 'historyBytes=%dm\npreAllocSize=%d\n' % (
+            args.history_mb, args.history_mb * 64)) as server:
+        server.corral('create', '/recent')
+        fill_history(server, args)
+        with h.Wire(server.address) as wire:
+            for _ in range(3):
+                wire.must('setData', path='/recent', data=b'x' * 100)
+        before = show_size('before any query')
+        took_s, line = time_command(server, table, args.path)
+        verdict.bar('the first change within 3 s',
+                    took_s <= 3 and args.path in line)
+        with h.Wire(server.address) as wire:
+            times = sorted(time_log(wire, args.path)[0] for _ in range(20))
+        table.row('the same query again', 'ms: median, longest',
+                  statistics.median(times), times[-1])
+        verdict.bar('repeated queries within 20 ms', times[-1] <= 20)
+        took_s, _ = time_command(server, table, '-R', '/missing')
+        verdict.bar('progress or the result within 3 s', took_s <= 3)
+        after = show_size('with all indexes')
+        verdict.bar('the queries deleted no chapter',
+                    after[0]['first'] == before[0]['first'])
 
 
 def index(args: Any, table: Table, verdict: rig.Verdict) -> None:
@@ -106,7 +184,7 @@ def index(args: Any, table: Table, verdict: rig.Verdict) -> None:
             keys = [key for parent in below(wire, KEYS)
                     for key in below(wire, parent)]
             began, cpu_s = time.monotonic(), server.cpu_s()
-            first = wire.page(h.STATE, '/', zxid=h.START)
+            first = wire.page(h.STATE, '/', zxid=h.START, depth=1)
             assert (first['outcome'], first['zxid']) == (h.ANSWERED, 0), first
             took_s = time.monotonic() - began
             table.row('the index catches up', 'seconds, CPU seconds', took_s,
@@ -228,12 +306,15 @@ def feed(args: Any, table: Table, verdict: rig.Verdict) -> None:
 
 
 PARTS = {'instructions': count_instructions, 'latency': latency,
-         'index': index, 'feed': feed}
+         'first-query': first_query, 'index': index, 'feed': feed}
 
 
 def main() -> int:
     parser = Options(__doc__, only=list(PARTS), rounds=5, seconds=10.0)
     parser.add('changes', 10000000, 'the sets of the part "index"')
+    parser.add('history-mb', 1024, 'historyBytes for the part "first-query"')
+    parser.add('fill', 'set -k 10000', 'the workload that fills that history')
+    parser.add('path', '/recent', 'the znode that the first query lists')
     parser.add('count', 2000, 'the sets of the part "instructions"')
     args = parser.parse_args()
     verdict = rig.Verdict()

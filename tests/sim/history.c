@@ -117,7 +117,8 @@ struct histories *histories_create(struct sim *sim)
 
         *mirror = (struct mirror){
             .segment_size = UINT64_C(4096) << history_draw(all, 5),
-            .bytes_max = UINT64_C(1) << (17 + 2 * history_draw(all, 5))};
+            .bytes_max = UINT64_C(1) << (17 + 2 * history_draw(all, 5)),
+            .index_in_advance = id % 3 == 0};
         (void)snprintf(mirror->dir, sizeof(mirror->dir), "%s/%u",
                        sim->options.history_dir, id);
     }

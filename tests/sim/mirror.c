@@ -29,6 +29,7 @@ bool mirror_start(struct mirror *mirror)
                                   .log_dir = mirror->dir,
                                   .store = store_chapters(mirror->store),
                                   .bytes_max = mirror->bytes_max,
+                                  .index_in_advance = mirror->index_in_advance,
                                   .days_max = 30});
     return true;
 }

@@ -10,6 +10,7 @@
 struct mirror {
     char dir[256];
     uint64_t segment_size, bytes_max;
+    bool index_in_advance;
     struct store *store; /* these two are NULL while the server is down */
     struct history *history;
     /* Checkpoints that the simulated disk has only in memory. */

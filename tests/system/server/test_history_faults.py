@@ -38,7 +38,7 @@ def values(conn: zkwire.Conn, path: str) -> List[bytes]:
 
 def test_a_table_that_the_disk_does_not_give() -> None:
     """A mapped file that is cut short raises the same signal."""
-    with CorralServer(CONFIG) as server:
+    with CorralServer(CONFIG + 'historyIndexInAdvance=true\n') as server:
         conn = zkwire.open_session(server.address)
         for i in range(200):
             conn.must('create', path='/%d' % i, data=b'%d' % i)

@@ -40,8 +40,10 @@ static void remove_file(const char *name)
     remove_tree(path);
 }
 
-Test(history_files, finished_segments_are_indexed_without_a_question)
+Test(history_files, finished_segments_can_be_indexed_in_advance)
 {
+    past.options.index_in_advance = true;
+    past_reopen(NULL);
     change("create /a first");
     settle();
     expect_text(files("history/*/index"), "");
@@ -300,6 +302,7 @@ Test(history_files, a_damaged_value_is_named_as_lost)
     change("create /a %01000d", 1);
     fill_segments("/a", 1);
     settle();
+    expect_text(state_of("/a", 1), "/a=000000000000");
     flip_byte("history/log.1.1", 500);
     expect_text(state_of("/a", 1), "/a lost");
 }
@@ -528,6 +531,7 @@ Test(history_files, a_value_that_cannot_be_read_is_not_reported_as_lost)
 {
     retain_first_value();
     settle();
+    expect_text(state_of("/a", 1), "/a=first");
     close_segment();
     expect_text(state_of("/a", 1), "off");
     cr_expect(logged("event=history_failed"));

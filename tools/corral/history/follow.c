@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "client-lib/admin/history_json.h"
 #include "client-lib/history/feed.h"
+#include "tools/corral/history/read_at.h"
 #include "tools/corral/output.h"
 
 enum { OPTION_FROM = CLI_OPTION_LAST, OPTION_STATE, OPTION_ONCE };
@@ -118,6 +119,7 @@ static int resume_subscription(struct subscription *subscription,
     if (client == NULL) {
         return CLI_USAGE;
     }
+    cli_history_show_progress(subscription->cli, client);
     code = corral_follow_continue(client, ended, &subscription->follower);
     corral_follow_stop(ended);
     return cli_fail(subscription->cli, code, "follow", subscription->path);
@@ -258,6 +260,7 @@ static int run_follow(struct cli *cli, const struct cli_args *args)
     if (client == NULL) {
         return status;
     }
+    cli_history_show_progress(cli, client);
     options.with_state = cli_has_opt(args, OPTION_STATE);
     status = cli_fail(cli,
                       corral_follow(client, subscription.path, &options,

@@ -360,6 +360,9 @@ static int print_log_pages(struct log_listing *log)
         if (cli_is_interrupted(log->cli)) {
             return cli_signal_exit_status(log->cli, log->cli->signal);
         }
+        /* The next page may have to wait for indexing. Errors are detected by
+         * ferror() after that page. */
+        (void)fflush(stdout);
         log->options.next = page.next;
         page = fetch_log_page(log->history.client, log);
     }

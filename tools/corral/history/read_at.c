@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "client-lib/admin/history_json.h"
 #include "client-lib/history/entries.h"
+#include "client-lib/history/history.h"
 #include "tools/corral/ensemble/reports.h"
 #include "tools/corral/output.h"
 #include "tools/corral/text.h"
@@ -71,6 +72,16 @@ cli_fetch_history_page(struct corral *client, const char *path,
                          : (struct corral_page){.code = code, .reason = ""};
 }
 
+static void print_progress(void *cli, const char *reason)
+{
+    cli_notice(cli, "waiting for the server: %s", reason);
+}
+
+void cli_history_show_progress(struct cli *cli, struct corral *client)
+{
+    client_history_set_wait_callback(client, print_progress, cli);
+}
+
 static bool should_try_other_servers(int code)
 {
     return code == CORRAL_HISTORY_UNKNOWN || code == CORRAL_HISTORY_OFF ||
@@ -130,10 +141,12 @@ static void append_server_coverage(struct buf *text,
 
 /* Syncs with the leader and runs the query on the given client. A sync error is
  * ignored, because the query fails with the same error if it matters. */
-static struct corral_page query_server(struct cli_history *history,
+static struct corral_page query_server(struct cli *cli,
+                                       struct cli_history *history,
                                        struct corral *client)
 {
     history->client = client;
+    cli_history_show_progress(cli, client);
     (void)corral_sync_wait(client, "/");
     return history->attempt(client, history->arg);
 }
@@ -171,7 +184,7 @@ static struct corral_page query_other_servers(struct cli *cli,
             buf_printf(reach, "; %s is unreachable", server->address);
             continue;
         }
-        page = query_server(history, history->other.client);
+        page = query_server(cli, history, history->other.client);
         if (!should_try_other_servers(page.code)) {
             cli_notice(
                 cli,
@@ -226,7 +239,7 @@ int cli_history_query(struct cli *cli, struct cli_history *history)
     if (client == NULL) {
         return status;
     }
-    page = query_server(history, client);
+    page = query_server(cli, history, client);
     if (should_try_other_servers(page.code)) {
         append_server_coverage(&reach, history, &page);
         page = query_other_servers(cli, history, page.code, &reach);

@@ -49,6 +49,8 @@ int cli_history_report_error(const struct cli *cli,
                              const struct cli_history *history,
                              const struct corral_page *page);
 void cli_history_deinit(struct cli_history *history);
+/* Makes the client print notices while a history query waits for the server. */
+void cli_history_show_progress(struct cli *cli, struct corral *client);
 /* Fetches a page with corral_history_wait(), stores it in *page and frees the
  * previous *page. Returns a shallow copy that is valid as long as *page, or an
  * empty page with the error code if the call produced none. */

@@ -1,0 +1,90 @@
+#!/usr/bin/python3
+"""Tests indexing on demand and in advance, and the notices of a command that
+has to wait."""
+
+import glob
+import os
+import select
+import subprocess
+from typing import List
+
+from harness import named_tests, zkwire
+from harness.checks import equal, wait_for
+from harness.corral_server import CorralServer
+from harness.history_wire import VALUES, Wire
+from harness.programs import CORRAL
+
+CONFIG = 'forceSync=no\npreAllocSize=1024\n4lw.commands.whitelist=*\n'
+
+
+def fill_segments(server: CorralServer) -> None:
+    with Wire(server.address) as wire:
+        wire.must('create', path='/a', data=b'first')
+        wire.must('create', path='/filler', data=b'')
+        for _ in range(40):
+            wire.must('setData', path='/filler', data=bytes(100000))
+        wire.must('setData', path='/a', data=b'second')
+
+
+def indexes(server: CorralServer) -> List[str]:
+    return [os.path.basename(path)
+            for path in glob.glob(server.data_dir + '/history/*/index*')]
+
+
+def unindexed(server: CorralServer) -> int:
+    return int(server.metrics()['zk_corral_history_unindexed'])
+
+
+def test_each_query_builds_only_the_index_that_it_needs() -> None:
+    with CorralServer(CONFIG) as server:
+        fill_segments(server)
+        server.restart()
+        equal(indexes(server), [])
+        log = server.corral('log', '/a')
+        equal([line.split()[2] for line in log.splitlines()],
+              ['set', 'created'])
+        equal(indexes(server), ['index.tmp'])
+        server.kill()
+        server.start()
+        equal(server.corral('log', '-R', '/a'), log)
+        equal(indexes(server), ['index'])
+        equal(server.metrics()['zk_corral_history_rebuilds'], '0')
+
+
+def test_indexing_in_advance_needs_no_query() -> None:
+    with CorralServer(CONFIG + 'historyIndexInAdvance=true\n') as server:
+        fill_segments(server)
+        wait_for(lambda: indexes(server) == ['index'] and
+                 unindexed(server) < 20, 'the index')
+
+
+def test_a_waiting_command_prints_the_reason() -> None:
+    """Blocks the history thread by making it open a pipe instead of a log
+    segment."""
+    with CorralServer(CONFIG) as server:
+        first, second = (zkwire.open_session(server.address) for _ in range(2))
+        server.corral('create', '/a', 'value')
+        server.corral('log', '/a')
+        first.must('history', path='/a')
+        live, = glob.glob(server.data_dir + '/log.1.*')
+        pipe = server.data_dir + '/history/' + os.path.basename(live)
+        os.mkfifo(pipe)
+        for conn in first, second:
+            conn.send_request(1, 'history', path='/a', options=VALUES)
+        assert select.select([first.sock, second.sock], [], [], 20)[0]
+        with subprocess.Popen(
+                [CORRAL, '--servers', server.hosts, 'log', '/a'], text=True,
+                stdout=subprocess.PIPE, stderr=subprocess.PIPE) as command:
+            assert command.stderr is not None
+            notice = command.stderr.readline()
+            writer = os.open(pipe, os.O_RDWR)
+            os.unlink(pipe)
+            output = command.communicate(timeout=60)[0]
+            os.close(writer)
+        equal((command.returncode, output.split()[2:4]),
+              (0, ['created', '/a']))
+        assert notice.startswith('corral: waiting for the server: '), notice
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())
