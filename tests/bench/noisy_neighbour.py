@@ -1,12 +1,13 @@
 #!/usr/bin/python3
 """Measures how a noisy identity affects the latency of a quiet identity.
 
-The noisy ("loud") identity has 1,000 connections that send requests as fast as
-they receive replies. The quiet identity sends 1,000 gets or sets per second on
-one connection, and its latency is counted from the time when a request was
-due. The ratio compares its p99 latency under this load with its p99 latency on
-the idle servers, which is measured before and after. The script exits with
-status 1 if a ratio of the current build exceeds 3.
+The noisy ("loud") identity has 1,000 connections, or 10 in the cases whose
+names end in "-few", and sends requests as fast as it receives replies. The
+quiet identity sends gets or sets at a fixed rate on one connection, and the
+latency is counted from the time when a request was due. The ratio compares the
+p99 latency under this load with the p99 latency on the idle servers. The
+script exits with status 1 if a ratio of the current build exceeds 3. With
+--against, the runs of the two builds alternate.
 
 The script needs root. To keep competition for CPU time out of the results, the
 event loop of the quiet client's server has a dedicated core. On the other
@@ -21,11 +22,12 @@ import statistics
 import struct
 import subprocess
 import sys
-from typing import Dict, Iterator, List, NamedTuple, Optional, Tuple
+from typing import Dict, Iterator, List, NamedTuple, Tuple
 
 import rig
-from benchlib import (Options, Table, bench_command, finish_bench, p99_us,
-                      per_second, shown, start_bench)
+from benchlib import (ABBA, Options, Report, Results, Table, bench_command,
+                      compare, finish_bench, p50_us, p99_us, per_second, shown,
+                      start_bench, times)
 from harness.checks import wait_for
 from harness.ensemble import Ensemble, Member
 from harness.programs import CORRALD
@@ -38,7 +40,8 @@ LONG_SLICE_NS = 100_000_000
 LOOP_CORE = min(os.sched_getaffinity(0))
 OTHER_CORES = os.sched_getaffinity(0) - {LOOP_CORE}
 WARMUP_S = 0.3
-QUIET_WORKS = ('get', 'set')
+SAMPLES_MIN = 20
+FEW_CONNECTIONS = 10
 
 
 class Case(NamedTuple):
@@ -47,6 +50,7 @@ class Case(NamedTuple):
     depth: int
     loud_at: str
     quiet_at: str
+    few: bool = False  # Whether the noisy identity has FEW_CONNECTIONS.
 
 
 CASES = {
@@ -58,13 +62,17 @@ CASES = {
     'leader-set': Case(3, 'set', 100, 'leader', 'leader'),
     'follower-set': Case(3, 'set', 100, 'follower', 'follower'),
     'apart-set': Case(3, 'set', 100, 'other follower', 'follower'),
+    'set-few': Case(1, 'set', 100, 'leader', 'leader', True),
+    'leader-few': Case(3, 'set', 100, 'leader', 'leader', True),
+    'forwarded-few': Case(3, 'set', 100, 'follower', 'leader', True),
+    'apart-few': Case(3, 'set', 100, 'other follower', 'follower', True),
 }
 
 
-class Figures(NamedTuple):
-    calm_us: Dict[str, float]  # The p99 latency for each of QUIET_WORKS.
-    loud_us: Dict[str, float]
-    rate: float                # The throughput of the noisy identity.
+class QuietLoad(NamedTuple):
+    work: str
+    rate: int
+    seconds: float
 
 
 def command(member: Member, user: str, *words: object) -> List[str]:
@@ -138,21 +146,32 @@ def sessions(member: Member) -> int:
     return int(member.metrics().get('zk_global_sessions', 0))
 
 
-def quiet(member: Member, seconds: float) -> Dict[str, float]:
-    return {work: p99_us(finish_bench(start_bench(
-        ['chrt', '--fifo', '10'] + command(
-            member, 'quiet', '--filled', '-c', 1, '-r', 1000, '-w', WARMUP_S,
-            '-t', seconds, work))))
-        for work in QUIET_WORKS}
+def connections(case: Case, args: argparse.Namespace) -> int:
+    return FEW_CONNECTIONS if case.few else int(args.connections)
+
+
+def quiet_loads(args: argparse.Namespace) -> List[QuietLoad]:
+    """Returns the gets first. After a set, the servers limit the noisy writer
+    more strictly for ten seconds, which would flatter the latency of gets."""
+    pairs = sorted(text.split(':') for text in args.quiet)
+    return [QuietLoad(work, int(rate),
+                      max(args.seconds, SAMPLES_MIN / int(rate)))
+            for work, rate in pairs]
+
+
+def quiet(member: Member, load: QuietLoad) -> Report:
+    return finish_bench(start_bench(['chrt', '--fifo', '10'] + command(
+        member, 'quiet', '--filled', '-c', 1, '-r', load.rate, '-w', WARMUP_S,
+        '-t', load.seconds, load.work)))
 
 
 @contextlib.contextmanager
 def loud(member: Member, case: Case, seconds: float,
          args: argparse.Namespace) -> Iterator['subprocess.Popen[str]']:
     """Starts the noisy load, and yields it when all its sessions are open."""
-    goal = sessions(member) + args.connections
+    goal = sessions(member) + connections(case, args)
     with start_bench(
-            command(member, 'loud', '--filled', '-c', args.connections,
+            command(member, 'loud', '--filled', '-c', connections(case, args),
                     '-d', case.depth, '-w', WARMUP_S, '-t', seconds,
                     case.work), start_new_session=True) as process:
         try:
@@ -168,11 +187,7 @@ def loud(member: Member, case: Case, seconds: float,
 def ensemble(servers: int, corrald: str,
              args: argparse.Namespace) -> Iterator[Ensemble]:
     config = CONFIG + ''.join(line + '\n' for line in args.config)
-    with contextlib.ExitStack() as stack:
-        e = stack.enter_context(
-            rig.ensemble('corral', servers, config=config, binary=corrald))
-        for core in OTHER_CORES | {LOOP_CORE} if args.awake else ():
-            stack.enter_context(awake(core))
+    with rig.ensemble('corral', servers, config=config, binary=corrald) as e:
         for member in e.servers:
             set_nice(member.pid, SERVERS_NICE)
         subprocess.run(command(e.servers[0], 'loud', 'populate'), check=True,
@@ -180,68 +195,84 @@ def ensemble(servers: int, corrald: str,
         yield e
 
 
-def beside(e: Ensemble, case: Case,
-           args: argparse.Namespace) -> Tuple[Dict[str, float], float]:
-    """Returns the quiet client's p99 latencies and the noisy client's rate."""
-    seconds = len(QUIET_WORKS) * (WARMUP_S + args.seconds) + args.spare
+def beside(e: Ensemble, case: Case, load: QuietLoad,
+           args: argparse.Namespace) -> Tuple[Report, float]:
+    """Returns the quiet client's report and the noisy client's rate."""
+    seconds = WARMUP_S + load.seconds + args.spare
     member = pin(e, case.quiet_at)
     with loud(place(e, case.loud_at), case, seconds, args) as process:
-        p99 = quiet(member, args.seconds)
+        report = quiet(member, load)
         if process.poll() is not None:
             raise SystemExit('the load ended too early: raise --spare')
-        return p99, per_second(finish_bench(process))
+        return report, per_second(finish_bench(process))
 
 
-def medians(runs: List[Dict[str, float]]) -> Dict[str, float]:
-    return {work: statistics.median(run[work] for run in runs)
-            for work in QUIET_WORKS}
-
-
-def measure(corrald: str, names: List[str], servers: int,
-            args: argparse.Namespace) -> Dict[str, Figures]:
-    places = {CASES[name].quiet_at for name in names}
-    with ensemble(servers, corrald, args) as e:
-        calm = {at: [quiet(pin(e, at), args.seconds)] for at in places}
-        runs: Dict[str, List[Tuple[Dict[str, float], float]]] = {
-            name: [] for name in names}
-        for _ in range(args.rounds):
-            for name in names:
-                runs[name].append(beside(e, CASES[name], args))
-            for at in places:
-                calm[at].append(quiet(pin(e, at), args.seconds))
-    return {name: Figures(medians(calm[CASES[name].quiet_at]),
-                          medians([p99 for p99, _ in runs[name]]),
-                          statistics.median(rate for _, rate in runs[name]))
-            for name in names}
-
-
-def rates_alone(corrald: str, names: List[str], servers: int,
-                args: argparse.Namespace) -> Dict[str, float]:
-    def rate(case: Case) -> float:
-        with loud(pin(e, case.loud_at), case, args.seconds, args) as process:
-            return per_second(finish_bench(process))
-
-    with ensemble(servers, corrald, args) as e:
-        return {name: statistics.median(rate(CASES[name])
-                                        for _ in range(args.rounds))
-                for name in names}
-
-
-def title(case: Case, connections: int) -> str:
-    load = '%s, %s x %d' % (case.work, shown(connections), case.depth)
+def title(case: Case, args: argparse.Namespace) -> str:
+    load = '%s, %s x %d' % (case.work, shown(connections(case, args)),
+                            case.depth)
     if case.servers == 1:
         return load + ', one server'
     if case.loud_at == case.quiet_at:
         return '%s, both at a %s' % (load, case.loud_at)
+    if case.quiet_at == 'leader':
+        return '%s, at a follower, quiet at the leader' % load
     return '%s, at different followers' % load
 
 
-def cells(figures: Optional[Figures], work: str) -> List[str]:
-    if figures is None:
-        return ['-'] * 3
-    calm, beside_loud = figures.calm_us[work], figures.loud_us[work]
-    return ['%s, %s' % (shown(calm), shown(beside_loud)),
-            '%.1f x' % (beside_loud / calm), shown(figures.rate)]
+def measure_latency(builds: Dict[str, Ensemble], case: Case, load: QuietLoad,
+                    args: argparse.Namespace, table: Table) -> bool:
+    """Prints a row for each build. Returns false if the ratio of the current
+    build is too high."""
+    runs = compare(builds, lambda name, _: beside(builds[name], case, load,
+                                                  args), args.rounds, ABBA)
+    calm = Results() if args.no_calm else compare(
+        builds, lambda name, _: p99_us(quiet(pin(builds[name], case.quiet_at),
+                                             load)), args.rounds, ABBA)
+    ratios = {}
+    for name, results in runs.items():
+        p50, p99 = (statistics.median(figure(report) for report, _ in results)
+                    for figure in (p50_us, p99_us))
+        cells = ['-', '-']
+        if name in calm:
+            calm_p99 = statistics.median(calm[name])
+            ratios[name] = p99 / calm_p99
+            cells = [shown(calm_p99), times(ratios[name])]
+        table.row(title(case, args), '%s, %d/s' % (load.work, load.rate), name,
+                  p50, p99, *cells,
+                  statistics.median(rate for _, rate in results))
+    return ratios.get('current', 0.0) <= MOST
+
+
+def measure_alone(builds: Dict[str, Ensemble], case: Case,
+                  args: argparse.Namespace, table: Table) -> None:
+    def rate(name: str, _: int) -> float:
+        with loud(pin(builds[name], case.loud_at), case, args.seconds,
+                  args) as process:
+            return per_second(finish_bench(process))
+
+    rates = compare(builds, rate, args.rounds, ABBA)
+    for name, values in rates.items():
+        table.row(title(case, args), name, statistics.median(values))
+
+
+def measure(cases: List[Case], args: argparse.Namespace, table: Table) -> bool:
+    """Measures cases that have the same number of servers. Returns false if a
+    ratio of the current build is too high."""
+    binaries = {'current': CORRALD}
+    if args.against:
+        binaries['old'] = os.path.abspath(args.against)
+    with contextlib.ExitStack() as stack:
+        builds = {
+            name: stack.enter_context(ensemble(cases[0].servers, path, args))
+            for name, path in binaries.items()}
+        for core in OTHER_CORES | {LOOP_CORE} if args.awake else ():
+            stack.enter_context(awake(core))
+        if args.alone:
+            for case in cases:
+                measure_alone(builds, case, args, table)
+            return True
+        return all([measure_latency(builds, case, load, args, table)
+                    for load in quiet_loads(args) for case in cases])
 
 
 def arguments() -> argparse.Namespace:
@@ -250,6 +281,10 @@ def arguments() -> argparse.Namespace:
     parser.add_argument('cases', nargs='*', metavar='CASE',
                         help=', '.join(CASES))
     parser.add('alone', False, 'measure only the rate of the noisy identity')
+    parser.add('quiet', ['get:1000', 'set:1000'], 'the loads of the quiet '
+               'identity, as WORK:RATE,...; a run lasts for at least %d '
+               'requests (default: get:1000,set:1000)' % SAMPLES_MIN)
+    parser.add('no-calm', False, 'do not measure the idle servers')
     parser.add('awake', False, 'keep all cores busy, for a lower baseline')
     parser.add('spare', 0.7, 'extra seconds of load, in which the quiet '
                'client connects')
@@ -265,36 +300,20 @@ def arguments() -> argparse.Namespace:
 
 def main() -> int:
     args = arguments()
-    new = CORRALD
-    old = args.against and os.path.abspath(args.against)
     missed = False
     if not OTHER_CORES:
         raise SystemExit('two cores are needed')
     os.sched_setaffinity(0, OTHER_CORES)  # The clients inherit this.
     if args.alone:
-        table = Table('alone', 'requests/s', 'old build')
+        table = Table('alone', 'build', 'requests/s')
     else:
-        table = Table('loud', 'quiet', 'p99 us: calm, meanwhile', 'ratio',
-                      'loud/s', 'old build: p99 us', 'ratio', 'loud/s')
+        table = Table('loud', 'quiet', 'build', 'p50 us', 'p99 us',
+                      'calm p99 us', 'ratio', 'loud/s')
     for servers in 1, 3:
-        names = [name for name in args.cases or CASES
+        cases = [CASES[name] for name in args.cases or CASES
                  if CASES[name].servers == servers]
-        if names and args.alone:
-            rates = rates_alone(new, names, servers, args)
-            old_rates = rates_alone(old, names, servers, args) if old else {}
-            for name in names:
-                table.row(title(CASES[name], args.connections), rates[name],
-                          old_rates.get(name, '-'))
-        elif names:
-            ours = measure(new, names, servers, args)
-            theirs = measure(old, names, servers, args) if old else {}
-            for name in names:
-                for work in QUIET_WORKS:
-                    missed |= (ours[name].loud_us[work] >
-                               MOST * ours[name].calm_us[work])
-                    table.row(title(CASES[name], args.connections), work,
-                              *cells(ours[name], work),
-                              *cells(theirs.get(name), work))
+        if cases and not measure(cases, args, table):
+            missed = True
     return 1 if missed else 0
 
 
