@@ -511,7 +511,6 @@ void replica_step(struct replica *r, const struct replica_input *input,
     }
     if (effects->count == 0) {
         effects->merge_at = 0;
-        r->fair_queue.round++;
     }
     if (!r->server.started) {
         r->server.started = true;
@@ -528,12 +527,13 @@ void replica_step(struct replica *r, const struct replica_input *input,
     r->wall_ms = input->wall_ms;
     budget_grant(&r->budget, r->config.slice_units);
     arena_reset(r->arena);
+    fair_queue_begin_step(r, input->type);
     dispatch_input(r, input);
     if (input->type == REPLICA_CONTINUE) {
         scheduler_run(r);
-        /* REPLICA_CONTINUE is the last step in an iteration of the event loop,
-         * so start a new round of fair queuing. */
-        r->fair_queue.round++;
+        /* REPLICA_CONTINUE is the last step in an iteration of the event
+         * loop. */
+        fair_queue_end_round(r);
     } else if (!r->server.work_left && scheduler_has_work(r)) {
         scheduler_run(r);
     }
@@ -565,6 +565,11 @@ bool replica_has_work(const struct replica *r)
 {
     return r->server.work_left && r->server.inspections == 0 &&
            !r->server.fatal;
+}
+
+bool replica_can_defer_effects(const struct replica *r)
+{
+    return r->fair_queue.batch.extended && replica_has_work(r);
 }
 
 bool replica_is_backlogged(const struct replica *r)

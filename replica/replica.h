@@ -371,6 +371,11 @@ const struct budget *replica_budget(const struct replica *replica);
 /* Returns true if work is pending, in which case the caller should soon run a
  * REPLICA_CONTINUE step. */
 bool replica_has_work(const struct replica *replica);
+/* Returns true if the caller may keep the effects for another iteration of the
+ * event loop, because fair queuing has only interrupted a series of writes to
+ * check for other requests. The result is valid only if the last step was a
+ * REPLICA_CONTINUE or no work is pending. */
+bool replica_can_defer_effects(const struct replica *replica);
 /* Returns true if the size of the committed transactions that are waiting to be
  * applied exceeds backlog_max. */
 bool replica_is_backlogged(const struct replica *replica);

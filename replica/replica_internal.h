@@ -192,7 +192,7 @@ static inline bool any_inbox_has_frames(const struct replica *r)
  * the ensemble. */
 static inline bool fair_queue_active(const struct replica *r)
 {
-    return r->now_ms < r->identities.fair_queue_until_ms;
+    return r->now_ms < r->identities.requests.until_ms;
 }
 
 /* Decodes a request into r->arena, and deducts the cost from the step's work

@@ -343,7 +343,8 @@ static void stop_if_handed_over(struct loop *loop)
 }
 
 /* Runs one wake-up of the event loop: passes all pending inputs to the replica,
- * and then runs all resulting effects. */
+ * and then runs all resulting effects, unless fair queuing combines them with
+ * the effects of the next wake-up. */
 static void run_one_wakeup(struct loop *loop)
 {
     bool busy = has_work(loop);
@@ -352,7 +353,11 @@ static void run_one_wakeup(struct loop *loop)
     if (busy) {
         read_clocks(loop);
         loop->steps.what = "peers_waiting";
-        net_peer_work(loop->peers);
+        /* net_peer_work() would run the deferred effects. */
+        if (net_peer_has_work(loop->peers) ||
+            !replica_can_defer_effects(loop->replica)) {
+            net_peer_work(loop->peers);
+        }
         migrate_work(loop->migrate);
         loop->steps.what = "clients_waiting";
         net_client_work(loop->clients);
@@ -374,7 +379,9 @@ static void run_one_wakeup(struct loop *loop)
     if (loop->wakeup.fresh) {
         end_timed_section(loop);
     }
-    loop_run_effects(loop);
+    if (!replica_can_defer_effects(loop->replica)) {
+        loop_run_effects(loop);
+    }
     deferred_timer_set(&loop->deferred_timer,
                        replica_next_deadline_ms(loop->replica), loop->now_ms);
     if (loop->shutdown.handing_over_since_ms != 0) {

@@ -144,7 +144,7 @@ void admit_frames_after_disconnect(struct replica *r, struct conn *conn)
             LIST_ENTRY(conn->inbox.next, struct held_frame, link);
 
         list_remove(&held->link);
-        (void)identity_mark_active(r, conn);
+        (void)identity_mark_active(r, conn, &held->frame);
         /* Queued reads are discarded with the connection, so they must not
          * delay its writes. */
         conn_clear_long_reads(r, conn);

@@ -73,7 +73,7 @@ void digest_send_or_compare(struct replica *r)
             msg->zxid = ours->zxid;
             msg->digest.tree = ours->digest;
             msg->digest.sessions = ours->sessions;
-            msg->digest.turns = fair_queue_active(r);
+            identities_fill_digest(r, msg);
         }
     }
 }
@@ -83,9 +83,7 @@ void digest_send_or_compare(struct replica *r)
  * divergence. */
 void digest_on_message(struct replica *r, const struct peer_msg *msg)
 {
-    if (msg->digest.turns) {
-        fair_queue_activate_for_leader(r);
-    }
+    identities_on_digest(r, msg);
     r->digests.leader_digest = *msg;
     r->digests.leader_digest.payloads_count = 0;
     compare_with_leader(r);

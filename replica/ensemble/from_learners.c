@@ -226,6 +226,7 @@ static void dispatch_learner_request(struct replica *r, uint64_t server_id,
         default:
             UNREACHABLE(); /* is_request_message() has validated the type. */
     }
+    fair_queue_count_shared_work(r);
 }
 
 void from_learner_handle_message(struct replica *r, uint64_t via,
@@ -244,6 +245,7 @@ void from_learner_handle_message(struct replica *r, uint64_t via,
     } else if (is_stale_request(r, server_id, msg)) {
         return;
     } else if (r->learners.requests.count == 0 && can_process_requests(r) &&
+               fair_queue_allows_shared_work(r) &&
                session_state_is_known(r, msg)) {
         dispatch_learner_request(r, server_id, via, msg);
     } else {

@@ -18,7 +18,7 @@ void status_reset(struct replica *r)
     r->status.ticks = 0;
     r->status.due = true;
     r->status.lazy = false;
-    r->identities.for_status = IDENTITY_NONE;
+    identities_reset_status(r);
     r->digests.leader_digest.zxid = 0;
 }
 
@@ -68,7 +68,7 @@ static void send_status(struct replica *r)
 
         msg->status.disk_low = r->server.disk_low;
         msg->status.lazy = r->status.lazy;
-        msg->status.identity = r->identities.for_status;
+        identities_fill_status(r, msg);
         msg->status.owned = size > 0 && r->status.version >= PEER_VERSION_OWNED;
         if (size > 0) {
             peer_attach_payload(
@@ -78,7 +78,7 @@ static void send_status(struct replica *r)
         touched = slice_after(touched, size);
     } while (touched.len > 0);
     buf_clear(&r->status.touched);
-    r->identities.for_status = IDENTITY_NONE;
+    identities_reset_status(r);
     r->status.number++;
     /* While the disk is low, keep reporting so that the leader also learns when
      * it recovers. */
@@ -213,7 +213,7 @@ void status_tick(struct replica *r)
     r->status.ticks = 0;
     if (r->status.touched.len > 0 || r->status.due || r->server.disk_low ||
         r->status.lazy != accepts_delayed_commits(r) ||
-        r->identities.for_status != IDENTITY_NONE) {
+        r->identities.requests.for_status != IDENTITY_NONE) {
         send_status(r);
     }
 }
@@ -255,7 +255,7 @@ void status_on_message(struct replica *r, uint64_t server_id,
     size_t size = peer_status_entry_size(msg);
     struct origin origin = {.id = server_id};
 
-    identities_record_activity(r, msg->status.identity);
+    identities_on_status(r, msg);
     if (msg->observer == 0) {
         record_learner_disk_state(r, server_id, msg->status.disk_low);
         replica_step_zab(

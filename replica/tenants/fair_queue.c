@@ -4,6 +4,18 @@
  * which one queue is being served. See fair_queue.h for the design. */
 #include "replica/replica_internal.h"
 
+/* A connection keeps its place at the front of a write queue until it has used
+ * 1/RUN_PART of a step's budget. Its replies are then consecutive too, so that
+ * one system call can send them. */
+#define RUN_PART 4
+/* A batch ends when it has used 1/BATCH_PART of a step's budget or has output
+ * for BATCH_SOCKETS clients. These limits keep the time for running its effects
+ * short, because a request that arrives in the meantime must wait. */
+#define BATCH_PART 2
+#define BATCH_SOCKETS 4
+/* The number of forwarded requests and committed transactions per round. */
+#define SHARED_WORK_MAX 64
+
 void fair_queue_init(struct replica *r)
 {
     for (size_t i = 0; i < QUEUE_KINDS; i++) {
@@ -18,6 +30,12 @@ static enum queue_kind queue_kind_of_frame(const struct client_frame *frame)
                                  frame->op->kind == ZK_OP_SYNC_KIND)
                ? QUEUE_WRITES
                : QUEUE_READS;
+}
+
+static bool is_in_turn(const struct replica *r, const struct conn *conn)
+{
+    return r->fair_queue.identity == conn->identity &&
+           r->fair_queue.conn == conn;
 }
 
 /* Returns true if the ordering rules allow a request of this kind to be
@@ -52,6 +70,7 @@ enum frame_outcome fair_queue_process_frame(struct replica *r,
     enum frame_outcome outcome;
     struct client_identity *identity;
     struct round_usage *spent;
+    size_t units;
     bool in_turn;
 
     /* Process pings and authentication requests immediately. A client that is
@@ -59,19 +78,22 @@ enum frame_outcome fair_queue_process_frame(struct replica *r,
     if (frame->op != NULL && frame->op->kind == ZK_OP_SESSION) {
         return client_dispatch_request(r, conn, frame);
     }
-    identity = identity_mark_active(r, conn);
+    identity = identity_mark_active(r, conn, frame);
     if (!fair_queue_active(r)) {
         return client_dispatch_request(r, conn, frame);
     }
-    in_turn = r->fair_queue.identity == identity && r->fair_queue.conn == conn;
+    in_turn = is_in_turn(r, conn);
     spent = &identity->queues[in_turn ? r->fair_queue.kind : kind].usage;
     if (!round_usage_below_limit(r, spent) ||
         !may_process_now(r, identity, kind, in_turn)) {
         return FRAME_THROTTLED;
     }
     outcome = client_dispatch_request(r, conn, frame);
-    round_usage_add(r, spent, conn_id(conn), kind,
-                    (size_t)(budget_spent(&r->budget) - before));
+    units = (size_t)(budget_spent(&r->budget) - before);
+    round_usage_add(r, identity, spent, conn_id(conn), kind, units);
+    if (in_turn) {
+        identity->queues[r->fair_queue.kind].run_units += COST_WRITE + units;
+    }
     return outcome;
 }
 
@@ -93,7 +115,13 @@ void fair_queue_enqueue_conn(struct replica *r, struct conn *conn)
     struct identity_queue *queue = &conn->identity->queues[kind];
 
     list_remove(&conn->in_inboxes);
-    list_push_back(&queue->conns, &conn->in_inboxes);
+    if (kind == QUEUE_WRITES && r->fair_queue.kind == QUEUE_WRITES &&
+        is_in_turn(r, conn) &&
+        queue->run_units < r->config.slice_units / RUN_PART) {
+        list_push_front(&queue->conns, &conn->in_inboxes);
+    } else {
+        list_push_back(&queue->conns, &conn->in_inboxes);
+    }
     if (list_empty(&queue->link)) {
         list_push_back(&r->fair_queue.queues[kind], &queue->link);
         r->server.work_left |= fair_queue_has_work(r);
@@ -145,17 +173,21 @@ bool fair_queue_begin_turn(struct replica *r, enum queue_kind kind)
 
 struct conn *fair_queue_next_conn(struct replica *r)
 {
-    const struct client_identity *identity = r->fair_queue.identity;
-    const struct list *conns = &identity->queues[r->fair_queue.kind].conns;
+    struct client_identity *identity = r->fair_queue.identity;
+    struct identity_queue *queue = &identity->queues[r->fair_queue.kind];
     struct conn *conn;
 
-    if (list_empty(conns) ||
+    if (list_empty(&queue->conns) ||
         !can_serve_queue(r, identity, r->fair_queue.kind) ||
         (r->fair_queue.kind == QUEUE_WRITES &&
          !identity_may_write(r, identity))) {
         return NULL;
     }
-    conn = LIST_ENTRY(conns->next, struct conn, in_inboxes);
+    conn = LIST_ENTRY(queue->conns.next, struct conn, in_inboxes);
+    if (queue->run_conn_id != conn_id(conn)) {
+        queue->run_conn_id = conn_id(conn);
+        queue->run_units = 0;
+    }
     r->fair_queue.conn = conn;
     return conn;
 }
@@ -164,4 +196,96 @@ void fair_queue_end_turn(struct replica *r)
 {
     identity_unref(r, r->fair_queue.identity);
     r->fair_queue.identity = NULL;
+}
+
+/* ---- Rounds and batches ---- */
+
+bool fair_queue_allows_shared_work(const struct replica *r)
+{
+    return r->fair_queue.shared_round != r->fair_queue.round ||
+           r->fair_queue.shared_count < SHARED_WORK_MAX;
+}
+
+void fair_queue_count_shared_work(struct replica *r)
+{
+    struct fair_queue *fair = &r->fair_queue;
+
+    if (!fair_queue_active(r) || identities_compete_for_writes(r)) {
+        return;
+    }
+    if (fair->shared_round != fair->round) {
+        fair->shared_round = fair->round;
+        fair->shared_count = 0;
+    }
+    if (++fair->shared_count >= SHARED_WORK_MAX) {
+        fair->batch.round_full = true;
+        budget_yield(&r->budget);
+    }
+}
+
+/* Returns true if the effects of an input must run at the end of the round.
+ * While several identities are writing, any message or disk result may advance
+ * the write of a lightly loaded client. */
+static bool input_is_urgent(const struct replica *r,
+                            enum replica_input_type input)
+{
+    if (input == REPLICA_PEER_MESSAGE || input == REPLICA_STORE_RESULT) {
+        return identities_compete_for_writes(r);
+    }
+    return input != REPLICA_CLIENT_FRAME && input != REPLICA_CONTINUE;
+}
+
+void fair_queue_begin_step(struct replica *r, enum replica_input_type input)
+{
+    struct fair_queue *fair = &r->fair_queue;
+
+    if (r->out->count == 0) {
+        fair->round++;
+        fair->batch =
+            (struct effect_batch){.first_unit = budget_spent(&r->budget)};
+    }
+    fair->batch.urgent |= input_is_urgent(r, input);
+}
+
+/* Counts the sockets that the new effects write to, and marks the batch as
+ * urgent if it has an effect that ordinary writes do not produce. */
+static void examine_effects(struct effect_batch *batch,
+                            const struct replica_effects *effects)
+{
+    for (; batch->examined < effects->count; batch->examined++) {
+        const struct replica_effect *effect = &effects->items[batch->examined];
+        enum replica_effect_type type = effect->type;
+
+        if (type == REPLICA_SEND_CLIENT) {
+            batch->sockets += effect->conn_id != batch->last_conn_id ? 1 : 0;
+            batch->last_conn_id = effect->conn_id;
+        } else if (type != REPLICA_STORE && type != REPLICA_SEND_PEER &&
+                   type != REPLICA_AUDIT && type != REPLICA_PAUSE_CLIENT &&
+                   type != REPLICA_RESUME_CLIENT) {
+            batch->urgent = true;
+        }
+    }
+}
+
+/* Returns true if the batch may remain open for another round. A full round has
+ * spent part of the batch's budget, so every batch ends after a limited number
+ * of rounds. */
+static bool may_extend_batch(struct replica *r)
+{
+    struct effect_batch *batch = &r->fair_queue.batch;
+
+    if (!batch->round_full || batch->urgent || !r->server.work_left ||
+        budget_spent(&r->budget) - batch->first_unit >=
+            r->config.slice_units / BATCH_PART) {
+        return false;
+    }
+    examine_effects(batch, r->out);
+    return !batch->urgent && batch->sockets < BATCH_SOCKETS;
+}
+
+void fair_queue_end_round(struct replica *r)
+{
+    r->fair_queue.batch.extended = may_extend_batch(r);
+    r->fair_queue.batch.round_full = false;
+    r->fair_queue.round++;
 }

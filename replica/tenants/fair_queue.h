@@ -2,13 +2,21 @@
  * Identities are served in round-robin order, and so are the connections of
  * each identity.
  *
- * Socket I/O dominates the cost of a request, and replies are sent only at the
- * end of a wake-up of the event loop, so a lightly loaded client gets low
- * latency only if wake-ups are short. While several identities are active, each
- * may therefore do only a little work per round (one list of effects) and have
- * only a few writes in flight. Its other frames wait in their inboxes. The
- * sockets are still read, because a client that is waiting for replies sends
- * little besides pings.
+ * A lightly loaded client gets low latency only if the wake-ups of the event
+ * loop are short. While several identities are active, each may therefore do
+ * only a little work per round (one wake-up). The identity's other frames wait
+ * in their inboxes. The sockets are still read, because a client that is
+ * waiting for replies sends little besides pings.
+ *
+ * Short rounds are cheap, but sending and syncing a few writes at a time is
+ * expensive. The effects of consecutive rounds therefore form one batch as long
+ * as those rounds serve only the writes of one identity. A request from another
+ * identity ends the batch, so the reply to that request is not delayed.
+ *
+ * A write must also wait for all writes that were proposed before it. While
+ * several identities are writing, each may therefore have only a few writes in
+ * flight. Reads do not wait for the writes of other connections, so the limit
+ * is much higher while only one identity is writing.
  *
  * No limits apply while only one identity is active in the ensemble. */
 #ifndef CORRAL_REPLICA_TENANTS_FAIR_QUEUE_H
@@ -41,6 +49,10 @@ struct identity_queue {
      * fair_queue.full. */
     struct list link;
     struct round_usage usage;
+    /* The connection that was served last, and the work in budget units that it
+     * has caused since another connection was served. */
+    uint64_t run_conn_id;
+    size_t run_units;
     /* True while the queue is in fair_queue.full, because its identity has too
      * many writes in flight. */
     bool full;
@@ -60,12 +72,8 @@ struct client_identity {
     uint32_t refs;
 };
 
-/* Tracks which client identities are active (identities.c). */
-struct identities {
-    struct map by_hash;
-    /* The only active identity, whose requests bypass fair queuing until the
-     * next tick, or NULL. */
-    const struct client_identity *sole_identity;
+/* Detects whether several identities are sending requests at the same time. */
+struct contention {
     /* The hash of the most recently active identity, on this server or on a
      * learner. */
     uint64_t last;
@@ -73,11 +81,38 @@ struct identities {
     /* The identity that was active here since the last STATUS message: a hash,
      * IDENTITY_NONE or IDENTITY_SEVERAL. */
     uint64_t for_status;
-    int64_t fair_queue_until_ms;
+    int64_t until_ms; /* The identities count as competing until this time. */
+};
+
+/* Tracks which client identities are active (identities.c). */
+struct identities {
+    struct map by_hash;
+    /* The only active identity, whose requests bypass fair queuing until the
+     * next tick, or NULL. */
+    const struct client_identity *sole_identity;
+    /* The contention among all requests, and among the requests that go through
+     * the leader. */
+    struct contention requests, writes;
     /* The lowest recent write latency, and the lowest in the period that began
      * at period_ms. */
     uint32_t fastest_ms, period_fastest_ms;
     int64_t period_ms;
+};
+
+/* Describes the effects that the caller of replica_step() has not run yet. */
+struct effect_batch {
+    uint64_t first_unit; /* The value of budget_spent() when the batch began. */
+    uint64_t identity;   /* The hash of the identity whose writes it serves. */
+    /* The number of effects that have been examined, the number of client
+     * sockets that these effects write to, and the last of these sockets. */
+    size_t examined, sockets;
+    uint64_t last_conn_id;
+    /* True if the batch contains anything that must not be delayed. */
+    bool urgent;
+    /* True if writes have reached a limit of the current round. */
+    bool round_full;
+    /* True if the batch was left open at the end of the previous round. */
+    bool extended;
 };
 
 /* The state of the round-robin scheduling (fair_queue.c). */
@@ -93,6 +128,11 @@ struct fair_queue {
     struct client_identity *identity;
     const struct conn *conn;
     enum queue_kind kind;
+    /* The number of forwarded requests and committed transactions that were
+     * handled in the round shared_round. */
+    unsigned shared_count;
+    uint64_t shared_round;
+    struct effect_batch batch;
 };
 
 /* ---- identities.c */
@@ -101,16 +141,23 @@ void identities_init(struct replica *r, uint64_t seed);
  * first. */
 void identities_deinit(struct replica *r);
 void identities_tick(struct replica *r);
-/* Marks the connection's identity as active and returns it. */
+/* Records that the connection's identity has sent this request, and returns
+ * the identity. */
 struct client_identity *identity_mark_active(struct replica *r,
-                                             struct conn *conn);
-/* Records activity of an identity, on this server or reported by a learner, and
- * activates fair queuing if several are active. hash may be an IDENTITY_
- * constant. */
-void identities_record_activity(struct replica *r, uint64_t hash);
-/* Activates fair queuing on a learner because the leader has reported that
- * several identities are active. */
-void fair_queue_activate_for_leader(struct replica *r);
+                                             struct conn *conn,
+                                             const struct client_frame *frame);
+/* Adds the identities that were active since identities_reset_status() to a
+ * STATUS message. */
+void identities_fill_status(const struct replica *r, struct peer_msg *msg);
+void identities_reset_status(struct replica *r);
+/* Records the identities that a learner has reported in a STATUS message. */
+void identities_on_status(struct replica *r, const struct peer_msg *msg);
+/* Tells a learner in a DIGEST message whether identities are competing. */
+void identities_fill_digest(const struct replica *r, struct peer_msg *msg);
+/* Applies the limits that the leader has requested in a DIGEST message. */
+void identities_on_digest(struct replica *r, const struct peer_msg *msg);
+/* Returns true if several identities have sent writes recently. */
+bool identities_compete_for_writes(const struct replica *r);
 /* Clears the connection's cached identity, which may have changed because the
  * client has authenticated. */
 void conn_reset_cached_identity(struct replica *r, struct conn *conn);
@@ -120,10 +167,11 @@ void identity_unref(struct replica *r, struct client_identity *identity);
  * limit. */
 bool round_usage_below_limit(const struct replica *r,
                              const struct round_usage *spent);
-/* Adds a request to an identity's usage for this round. The amount is the fixed
- * cost of a read or write plus `units`. */
-void round_usage_add(const struct replica *r, struct round_usage *spent,
-                     uint64_t conn_id, enum queue_kind kind, size_t units);
+/* Adds a request to an identity's usage for this round and to the current
+ * batch. The amount is the fixed cost of a read or write plus `units`. */
+void round_usage_add(struct replica *r, const struct client_identity *identity,
+                     struct round_usage *spent, uint64_t conn_id,
+                     enum queue_kind kind, size_t units);
 bool identity_may_write(const struct replica *r,
                         const struct client_identity *identity);
 /* Counts a write toward its identity's in-flight limit until
@@ -153,5 +201,15 @@ bool fair_queue_has_work(const struct replica *r);
 bool fair_queue_begin_turn(struct replica *r, enum queue_kind kind);
 struct conn *fair_queue_next_conn(struct replica *r);
 void fair_queue_end_turn(struct replica *r);
+/* Counts a forwarded request or a committed transaction, and ends the step if
+ * the round has handled enough of them. This keeps rounds short on every server
+ * while a single writer is allowed many writes in flight. */
+void fair_queue_count_shared_work(struct replica *r);
+bool fair_queue_allows_shared_work(const struct replica *r);
+/* Must be called before each step. Begins a new round and a new batch if the
+ * caller has run all earlier effects. */
+void fair_queue_begin_step(struct replica *r, enum replica_input_type input);
+/* Ends the round, and decides whether the batch may remain open. */
+void fair_queue_end_round(struct replica *r);
 
 #endif

@@ -18,12 +18,17 @@
  * about 30 microseconds. */
 #define ROUND_PART 32
 #define BYTES_PER_UNIT 1024
+/* Running the effects takes most of the time of a round. A round that only
+ * extends a batch can therefore handle this many times as many writes. */
+#define EXTENDED_ROUND_FACTOR 3
 
 /* An identity may have FLIGHT_WRITES writes in flight, plus another
  * FLIGHT_WRITES for every FLIGHT_MS of the lowest write latency. Slow disks and
  * networks need more writes in flight for the same throughput. */
 #define FLIGHT_WRITES 128U
 #define FLIGHT_MS 2
+/* Replaces FLIGHT_WRITES while no other identity is writing. */
+#define FLIGHT_WRITES_SOLE_WRITER 1024U
 /* A write counts as one more write toward the in-flight limit for every
  * FLIGHT_BYTES of its size. */
 #define FLIGHT_BYTES 1024
@@ -31,6 +36,11 @@
  * many additional writes toward the in-flight limit. */
 #define FLIGHT_SOCKET 3U
 #define FASTEST_PERIOD_MS 100
+
+/* The value of the field `writer` in a STATUS message if no identity has
+ * written. An absent field means that the field `identity` names the writers.
+ */
+#define STATUS_NO_WRITER UINT64_MAX
 
 void identities_init(struct replica *r, uint64_t seed)
 {
@@ -108,37 +118,56 @@ void identity_unref(struct replica *r, struct client_identity *identity)
     mem_free(identity);
 }
 
-static void activate_fair_queue_for(struct replica *r, int64_t ms)
+static void extend_contention(struct replica *r, struct contention *contention,
+                              int64_t ms)
 {
     r->identities.sole_identity = NULL;
-    if (r->identities.fair_queue_until_ms < r->now_ms + ms) {
-        r->identities.fair_queue_until_ms = r->now_ms + ms;
+    if (contention->until_ms < r->now_ms + ms) {
+        contention->until_ms = r->now_ms + ms;
     }
 }
 
-void fair_queue_activate_for_leader(struct replica *r)
+/* Records activity on this server or on a learner. hash may be an IDENTITY_
+ * constant. */
+static void record_activity(struct replica *r, struct contention *contention,
+                            uint64_t hash)
 {
-    activate_fair_queue_for(r, LEADER_HINT_MS);
-}
-
-void identities_record_activity(struct replica *r, uint64_t hash)
-{
-    struct identities *all = &r->identities;
-
     if (hash == IDENTITY_NONE) {
         return;
     }
     if (hash == IDENTITY_SEVERAL ||
-        (hash != all->last && all->last != IDENTITY_NONE &&
-         r->now_ms - all->last_ms < OVERLAP_MS)) {
-        activate_fair_queue_for(r, FAIR_QUEUE_HOLD_MS);
+        (hash != contention->last && contention->last != IDENTITY_NONE &&
+         r->now_ms - contention->last_ms < OVERLAP_MS)) {
+        extend_contention(r, contention, FAIR_QUEUE_HOLD_MS);
     }
-    all->last = hash;
-    all->last_ms = r->now_ms;
+    contention->last = hash;
+    contention->last_ms = r->now_ms;
+}
+
+static void record_local_activity(struct replica *r,
+                                  struct contention *contention, uint64_t hash)
+{
+    contention->for_status = contention->for_status == IDENTITY_NONE ||
+                                     contention->for_status == hash
+                                 ? hash
+                                 : IDENTITY_SEVERAL;
+    record_activity(r, contention, hash);
+}
+
+/* Returns true if the request must wait for the writes of other identities, as
+ * syncs and linearizable reads also do. Closing a session is excluded, because
+ * every short-lived reader would otherwise count as a writer. */
+static bool counts_as_write(const struct replica *r,
+                            const struct client_frame *frame)
+{
+    return frame->op != NULL && frame->op->op != ZK_OP_CLOSE_SESSION &&
+           (frame->op->kind == ZK_OP_WRITE ||
+            frame->op->kind == ZK_OP_SYNC_KIND || r->config.linearizable_reads);
 }
 
 struct client_identity *identity_mark_active(struct replica *r,
-                                             struct conn *conn)
+                                             struct conn *conn,
+                                             const struct client_frame *frame)
 {
     struct identities *all = &r->identities;
     uint64_t hash;
@@ -148,15 +177,65 @@ struct client_identity *identity_mark_active(struct replica *r,
         conn->identity->refs++;
     }
     hash = conn->identity->by_hash.key.number;
-    all->for_status =
-        all->for_status == IDENTITY_NONE || all->for_status == hash
-            ? hash
-            : IDENTITY_SEVERAL;
-    identities_record_activity(r, hash);
+    record_local_activity(r, &all->requests, hash);
+    if (counts_as_write(r, frame)) {
+        record_local_activity(r, &all->writes, hash);
+    }
     if (!fair_queue_active(r)) {
         all->sole_identity = conn->identity;
     }
     return conn->identity;
+}
+
+bool identities_compete_for_writes(const struct replica *r)
+{
+    return r->now_ms < r->identities.writes.until_ms;
+}
+
+void identities_fill_status(const struct replica *r, struct peer_msg *msg)
+{
+    uint64_t writer = r->identities.writes.for_status;
+
+    msg->status.identity = r->identities.requests.for_status;
+    if (writer != msg->status.identity) {
+        msg->status.writer =
+            writer == IDENTITY_NONE ? STATUS_NO_WRITER : writer;
+    }
+}
+
+void identities_reset_status(struct replica *r)
+{
+    r->identities.requests.for_status = IDENTITY_NONE;
+    r->identities.writes.for_status = IDENTITY_NONE;
+}
+
+void identities_on_status(struct replica *r, const struct peer_msg *msg)
+{
+    uint64_t writer = msg->status.writer == IDENTITY_NONE ? msg->status.identity
+                                                          : msg->status.writer;
+
+    record_activity(r, &r->identities.requests, msg->status.identity);
+    if (writer != STATUS_NO_WRITER) {
+        record_activity(r, &r->identities.writes, writer);
+    }
+}
+
+void identities_fill_digest(const struct replica *r, struct peer_msg *msg)
+{
+    msg->digest.turns = fair_queue_active(r);
+    msg->digest.sole_writer =
+        msg->digest.turns && !identities_compete_for_writes(r);
+}
+
+void identities_on_digest(struct replica *r, const struct peer_msg *msg)
+{
+    if (!msg->digest.turns) {
+        return;
+    }
+    extend_contention(r, &r->identities.requests, LEADER_HINT_MS);
+    if (!msg->digest.sole_writer) {
+        extend_contention(r, &r->identities.writes, LEADER_HINT_MS);
+    }
 }
 
 void conn_reset_cached_identity(struct replica *r, struct conn *conn)
@@ -181,28 +260,48 @@ bool round_usage_below_limit(const struct replica *r,
            spent->units <= r->config.slice_units / ROUND_PART;
 }
 
-void round_usage_add(const struct replica *r, struct round_usage *spent,
-                     uint64_t conn_id, enum queue_kind kind, size_t units)
+void round_usage_add(struct replica *r, const struct client_identity *identity,
+                     struct round_usage *spent, uint64_t conn_id,
+                     enum queue_kind kind, size_t units)
 {
+    struct effect_batch *batch = &r->fair_queue.batch;
+    uint64_t hash = identity->by_hash.key.number;
+
+    if (kind == QUEUE_READS ||
+        (batch->identity != IDENTITY_NONE && batch->identity != hash)) {
+        batch->urgent = true;
+    }
+    batch->identity = hash;
+    units += kind == QUEUE_READS ? COST_READ : COST_WRITE;
+    if (batch->extended && !batch->urgent) {
+        units /= EXTENDED_ROUND_FACTOR;
+    }
     if (spent->round != r->fair_queue.round) {
         *spent = (struct round_usage){.round = r->fair_queue.round};
     }
-    spent->units += (kind == QUEUE_READS ? COST_READ : COST_WRITE) + units +
-                    (conn_id != spent->conn_id ? COST_SOCKET : 0);
+    spent->units += units + (conn_id != spent->conn_id ? COST_SOCKET : 0);
     spent->conn_id = conn_id;
+    batch->round_full |= !round_usage_below_limit(r, spent);
 }
 
 /* Returns true if the identity is below its limit of writes in flight. The
- * limit never exceeds half of globalOutstandingLimit, which leaves capacity for
- * other identities. */
+ * limit leaves part of globalOutstandingLimit for other identities: a half if
+ * they are writing, and otherwise an eighth for their first writes. */
 bool identity_may_write(const struct replica *r,
                         const struct client_identity *identity)
 {
     uint64_t times = 1 + (uint64_t)r->identities.fastest_ms / FLIGHT_MS;
+    uint32_t total = r->config.outstanding_max;
 
-    return !fair_queue_active(r) || identity->in_flight == 0 ||
-           (identity->in_flight < times * FLIGHT_WRITES &&
-            identity->in_flight < r->config.outstanding_max / 2);
+    if (!fair_queue_active(r) || identity->in_flight == 0) {
+        return true;
+    }
+    if (identities_compete_for_writes(r)) {
+        return identity->in_flight < times * FLIGHT_WRITES &&
+               identity->in_flight < total / 2;
+    }
+    return identity->in_flight < times * FLIGHT_WRITES_SOLE_WRITER &&
+           identity->in_flight < (uint64_t)total * 7 / 8;
 }
 
 void identity_write_sent(struct replica *r, const struct conn *conn,
@@ -243,8 +342,8 @@ void identity_write_ended(struct replica *r,
         list_push_back(&r->fair_queue.queues[QUEUE_WRITES], &queue->link);
         r->conns.inboxes_wake = true;
     }
-    round_usage_add(r, &identity->answers, wait->conn_id, QUEUE_WRITES,
-                    wait->bytes / BYTES_PER_UNIT);
+    round_usage_add(r, identity, &identity->answers, wait->conn_id,
+                    QUEUE_WRITES, wait->bytes / BYTES_PER_UNIT);
     if (!round_usage_below_limit(r, &identity->answers)) {
         budget_yield(&r->budget);
     }

@@ -441,5 +441,8 @@ bool deliver_continue(struct replica *r)
     /* Clear the zxid even if the delivery is unfinished, because unrelated code
      * runs before the next step. */
     set_applying_zxid(r, 0);
+    if (done) {
+        fair_queue_count_shared_work(r);
+    }
     return done;
 }

@@ -460,7 +460,10 @@ static void wake(struct sim *sim, struct server *server)
         server_input(sim, server, &input);
         server->wake_scheduled = false;
     }
-    carry_out(sim, server);
+    if (incarnation != server->incarnation ||
+        !replica_can_defer_effects(server->replica)) {
+        carry_out(sim, server);
+    }
     if (incarnation == server->incarnation &&
         replica_has_work(server->replica)) {
         server->wake_scheduled = true;

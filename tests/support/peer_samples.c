@@ -162,8 +162,11 @@ static const struct sample samples[] = {
      .payloads_count = 1,
      .payloads = {TEXT("sessionAattachmAsessionBattachmB")}},
     {.msg = {.type = PEER_STATUS, .status = {.identity = MAX64}}},
+    {.msg = {.type = PEER_STATUS, .status = {.identity = 1, .writer = MAX64}}},
     {.msg = {.type = PEER_DIGEST}},
     {.msg = {.type = PEER_DIGEST, .digest = {.turns = true}}},
+    {.msg = {.type = PEER_DIGEST,
+             .digest = {.turns = true, .sole_writer = true}}},
     {.msg = {.type = PEER_DIGEST,
              .zxid = MAX64,
              .digest = {.tree = MAX64, .sessions = MAX64 - 1}}},
@@ -329,11 +332,13 @@ static bool replicas_are_equal(const struct peer_msg *a,
             return a->status.disk_low == b->status.disk_low &&
                    a->status.owned == b->status.owned &&
                    a->status.lazy == b->status.lazy &&
-                   a->status.identity == b->status.identity;
+                   a->status.identity == b->status.identity &&
+                   a->status.writer == b->status.writer;
         case PEER_DIGEST:
             return a->digest.tree == b->digest.tree &&
                    a->digest.sessions == b->digest.sessions &&
-                   a->digest.turns == b->digest.turns;
+                   a->digest.turns == b->digest.turns &&
+                   a->digest.sole_writer == b->digest.sole_writer;
         default:
             return sessions_are_equal(a, b);
     }

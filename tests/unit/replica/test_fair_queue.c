@@ -1,6 +1,7 @@
 /* Identities take turns, then the connections of one identity. The rig holds
  * effects, as the loop does during one wake-up. */
 #include <criterion/criterion.h>
+#include <stdio.h>
 
 #include "tests/unit/replica/peers.h"
 
@@ -70,12 +71,21 @@ static void serve(void)
     quiet = known_as(rig_connect(rig), "quiet:secret");
 }
 
-static void begin_turns(void)
+/* Activates fair queuing with two identities that have only read. */
+static void begin_reading(void)
 {
     get(loud[0], 1);
     get(quiet, 1);
     (void)known_as(loud[0], NULL);
     (void)known_as(quiet, NULL);
+}
+
+/* Activates fair queuing with two identities that count as writers. */
+static void begin_turns(void)
+{
+    rig_ask(rig, loud[0], request_path(ZK_OP_SYNC, "/"));
+    rig_ask(rig, quiet, request_path(ZK_OP_SYNC, "/"));
+    begin_reading();
 }
 
 static size_t loud_answers(void)
@@ -324,7 +334,7 @@ Test(replica_turns, large_writes_count_for_several)
 Test(replica_turns, a_slow_disk_allows_more_writes_in_flight)
 {
     serve();
-    begin_turns();
+    begin_reading();
     set(quiet, 1);
     rig->now_ms += 4;
     rig_settle(rig);
@@ -457,13 +467,165 @@ Test(replica_turns, closed_connections_leave_their_writes_in_flight)
     cr_assert_eq(loud[1]->answers, 1);
 }
 
+/* ---- Batches */
+
+#define PIPELINES 8
+#define DEPTH 100
+
+/* Ends a wake-up as the event loop does. Returns true if the effects ran. */
+static bool end_wakeup(void)
+{
+    rig->hold = true;
+    if (replica_has_work(rig->replica)) {
+        rig_continue(rig);
+    }
+    if (replica_can_defer_effects(rig->replica)) {
+        return false;
+    }
+    rig_flush(rig);
+    return true;
+}
+
+/* Returns the number of batches of effects that the pending work needs. */
+static size_t count_batches(void)
+{
+    size_t batches = 0;
+
+    do {
+        batches += end_wakeup() ? 1 : 0;
+    } while (replica_has_work(rig->replica));
+    return batches;
+}
+
+static void send_pipelined_sets(void)
+{
+    rig->hold = true;
+    for (size_t i = 0; i < PIPELINES; i++) {
+        set(loud[i], DEPTH);
+    }
+}
+
+static void complete_disk_writes(void)
+{
+    rig->hold = true;
+    while (rig_disk(rig)) {
+    }
+}
+
+/* Each batch costs system calls for the disk and for the sockets. With one
+ * batch per round, proposing these writes would take about 100 batches, and
+ * replying to them would take about 50. */
+Test(replica_turns, a_reader_does_not_split_pipelined_writes_into_small_batches)
+{
+    size_t batches;
+
+    serve();
+    begin_reading();
+    send_pipelined_sets();
+    batches = count_batches();
+    cr_expect_leq(batches, 6, "%zu batches of proposals", batches);
+    cr_assert_eq(rig_view(rig).outstanding, PIPELINES * DEPTH);
+    complete_disk_writes();
+    batches = count_batches();
+    cr_expect_leq(batches, 6, "%zu batches of replies", batches);
+    cr_assert_eq(loud_answers(), PIPELINES * DEPTH);
+}
+
+Test(replica_turns, another_identity_or_a_tick_ends_the_batch)
+{
+    serve();
+    begin_reading();
+    send_pipelined_sets();
+    cr_assert(!end_wakeup() && !end_wakeup());
+    cr_assert_lt(rig_view(rig).outstanding, 70);
+    get(quiet, 1);
+    cr_assert(end_wakeup());
+    cr_assert_eq(quiet->answers, 1);
+    cr_assert(!end_wakeup());
+    rig_tick(rig, 0);
+    cr_assert(end_wakeup());
+    cr_assert(!end_wakeup());
+    set(quiet, 1);
+    cr_assert(end_wakeup());
+}
+
+Test(replica_turns, a_batch_has_replies_for_few_sockets)
+{
+    serve();
+    begin_reading();
+    for (size_t i = 0; i < LOUD; i++) {
+        set(loud[i], 1);
+    }
+    complete_disk_writes();
+    while (!end_wakeup()) {
+    }
+    cr_assert_gt(loud_answers(), 0);
+    cr_assert_leq(loud_answers(), 8);
+}
+
+Test(replica_turns, a_connection_cannot_keep_the_front_of_the_write_queue)
+{
+    serve();
+    begin_reading();
+    rig->hold = true;
+    set(loud[0], 500);
+    set(loud[1], 1);
+    (void)count_batches();
+    complete_disk_writes();
+    while (loud[1]->answers == 0) {
+        rig->hold = false;
+        rig_continue(rig);
+    }
+    cr_assert_lt(loud[0]->answers, 250);
+}
+
+Test(replica_turns, the_first_write_of_a_reader_lowers_the_limit_of_writes)
+{
+    rig->config.outstanding_max = 400;
+    serve();
+    begin_reading();
+    set(loud[0], 600);
+    work_without_disk();
+    cr_assert_eq(rig_view(rig).outstanding, 350 - 3); /* One counts as four. */
+    set(quiet, 1);
+    cr_assert_eq(rig_view(rig).outstanding, 350 - 3 + 1);
+    rig_settle(rig);
+    set(loud[0], 600);
+    work_without_disk();
+    cr_assert_eq(rig_view(rig).outstanding, FLIGHT);
+}
+
+Test(replica_turns, a_reader_that_closes_a_session_is_not_a_writer)
+{
+    serve();
+    begin_reading();
+    set(loud[0], 1);
+    rig_ask(rig, quiet, request_plain(ZK_OP_CLOSE_SESSION));
+    set(loud[0], 2 * FLIGHT);
+    work_without_disk();
+    cr_assert_eq(rig_view(rig).outstanding, 2 * FLIGHT);
+}
+
+Test(replica_turns, a_linearizable_reader_counts_as_a_writer)
+{
+    rig->config.linearizable_reads = true;
+    serve();
+    begin_reading();
+    rig_settle(rig);
+    set(loud[0], 2 * FLIGHT);
+    work_without_disk();
+    cr_assert_eq(rig_view(rig).outstanding, FLIGHT);
+}
+
 /* ---- ensembles */
 
-static void report(uint64_t from, uint64_t identity)
+/* Sends a STATUS. A writer of 0 omits the field, as release 0.3.0 does. */
+static void report(uint64_t from, uint64_t identity, uint64_t writer)
 {
     struct peer_msg msg = {.type = PEER_STATUS};
 
     msg.status.identity = identity;
+    msg.status.writer = writer;
     peers_say(&peers, from, &msg);
 }
 
@@ -484,18 +646,43 @@ static bool digest_says_turns(void)
 Test(replica_turns_ensemble, one_identity_at_two_learners_is_alone)
 {
     peers_lead(&peers);
-    report(1, 77);
-    report(2, 77);
-    report(2, 0);
+    report(1, 77, 0);
+    report(2, 77, 0);
+    report(2, 0, 0);
     cr_assert(!digest_says_turns());
 }
 
 Test(replica_turns_ensemble, the_leader_tells_of_identities_at_two_learners)
 {
     peers_lead(&peers);
-    report(1, 77);
-    report(2, 78);
+    report(1, 77, 0);
+    report(2, 78, 0);
     cr_assert(digest_says_turns());
+    cr_assert(!peers.last[PEER_DIGEST].digest.sole_writer);
+}
+
+Test(replica_turns_ensemble, a_round_handles_few_writes_of_a_sole_writer)
+{
+    uint64_t session;
+
+    peers_lead(&peers);
+    session = peers_session(&peers, 1, 100);
+    report(1, 77, 0);
+    report(2, 78, UINT64_MAX);
+    report(2, 1, 77);
+    peers_by_hand(&peers);
+    peers_forget(&peers);
+    rig->hold = true;
+    for (uint64_t i = 1; i <= 300; i++) {
+        peers_request(&peers, 1, session, 100, 100 + i,
+                      request_set("/", "", -1));
+    }
+    rig_flush(rig);
+    cr_assert_lt(peers.last[PEER_PROPOSE].zxid & UINT32_MAX, 100);
+    cr_assert(replica_has_work(rig->replica));
+    peers_settle(&peers);
+    cr_assert_gt(rig_view(rig).zxid & UINT32_MAX, 300);
+    cr_assert(peers.last[PEER_DIGEST].digest.sole_writer);
 }
 
 static void follow(void)
@@ -505,13 +692,68 @@ static void follow(void)
     quiet = known_as(peers_connect(&peers, 2), "quiet:secret");
 }
 
+static void receive_digest(bool sole_writer)
+{
+    peers_say(&peers, 1,
+              &(struct peer_msg){
+                  .type = PEER_DIGEST,
+                  .digest = {.turns = true, .sole_writer = sole_writer}});
+}
+
+Test(replica_turns_ensemble, a_learner_reports_who_is_writing)
+{
+    follow();
+    begin_reading();
+    peers_pass(&peers, 100);
+    cr_assert_eq(peers.last[PEER_STATUS].status.writer, UINT64_MAX);
+    get(quiet, 1);
+    set(loud[0], 1);
+    peers_pass(&peers, 100);
+    cr_assert_eq(peers.last[PEER_STATUS].status.identity, 1);
+    cr_assert_gt(peers.last[PEER_STATUS].status.writer, 1);
+    cr_assert_neq(peers.last[PEER_STATUS].status.writer, UINT64_MAX);
+}
+
+Test(replica_turns_ensemble, a_learner_allows_a_sole_writer_many_writes)
+{
+    follow();
+    receive_digest(true);
+    set(loud[0], 4 * FLIGHT);
+    work_without_disk();
+    cr_assert_eq(rig_view(rig).outstanding, 4 * FLIGHT);
+}
+
+Test(replica_turns_ensemble, a_round_applies_few_writes_of_a_sole_writer)
+{
+    zxid_t first, last = 0;
+
+    follow();
+    receive_digest(true);
+    first = rig_view(rig).zxid;
+    for (int i = 0; i < 100; i++) {
+        char path[16];
+        struct txn txn;
+
+        (void)snprintf(path, sizeof(path), "/n%d", i);
+        txn = rig_txn_create(path);
+        last = peers_propose(&peers, &txn);
+    }
+    rig_settle(rig);
+    rig->hold = true;
+    peers_say(&peers, 1, &(struct peer_msg){.type = PEER_COMMIT, .zxid = last});
+    rig_flush(rig);
+    cr_assert_eq(rig_view(rig).zxid, first + 64);
+    rig_settle(rig);
+    cr_assert_eq(rig_view(rig).zxid, last);
+}
+
 Test(replica_turns_ensemble, a_learner_reports_who_is_active)
 {
     follow();
     get(loud[0], 1);
     peers_pass(&peers, 100);
     cr_assert_gt(peers.last[PEER_STATUS].status.identity, 1);
-    begin_turns();
+    begin_reading();
     peers_pass(&peers, 100);
     cr_assert_eq(peers.last[PEER_STATUS].status.identity, 1);
     rig_send(rig, quiet, request_plain(ZK_OP_PING));
@@ -522,8 +764,7 @@ Test(replica_turns_ensemble, a_learner_reports_who_is_active)
 Test(replica_turns_ensemble, a_learner_holds_writes_at_its_leader_s_word)
 {
     follow();
-    peers_say(&peers, 1,
-              &(struct peer_msg){.type = PEER_DIGEST, .digest.turns = true});
+    receive_digest(false);
     set(loud[0], 2 * FLIGHT);
     work_without_disk();
     cr_assert_eq(rig_view(rig).outstanding, FLIGHT);
@@ -533,7 +774,7 @@ Test(replica_turns_ensemble, half_of_a_learner_s_limit_is_left_for_others)
 {
     rig->config.outstanding_max = 20;
     follow();
-    begin_turns();
+    receive_digest(false);
     set(loud[0], 100);
     set(quiet, 1);
     work_without_disk();
@@ -544,7 +785,7 @@ Test(replica_turns_ensemble, half_of_a_learner_s_limit_is_left_for_others)
 Test(replica_turns_ensemble, a_learner_reports_a_paused_client_as_alive)
 {
     follow();
-    begin_turns();
+    receive_digest(false);
     set(quiet, FLIGHT); /* the leader does not answer */
     loud[1] = known_as(peers_connect(&peers, 3), "quiet:secret");
     while (!loud[1]->paused) {
