@@ -21,12 +21,13 @@ Samples = Dict[str, Results]
 
 PIPELINED = '-c 10 -d 100'
 LIGHT_RATES = 1000, 5000
-# The history indexes only completed log segments in the background, so these
-# loads must fill at least one segment of 64 MB.
+# The history's background work starts when a log segment is completed, so
+# these loads must fill at least one segment of 64 MB.
 HISTORY_CREATES = 500000
 LOCK_CYCLES = 400000
 LOCK_BATCH = 500
-DISK_CREATES = 150000
+# ZooKeeper writes its first snapshot after at most this many transactions.
+DISK_CREATES = 100000
 MEMORY_ZNODES = 500000
 IDLE_SESSIONS = 5000
 # The throughput measurements have no targets, so they use fewer rounds.
