@@ -4,8 +4,6 @@
  * are left to the library, which uses the same encoding. */
 #include "proto/pb_quick.h"
 
-#include "proto/peer.pb-c.h"
-
 #include "base/check.h"
 #include "proto/pb.h"
 #include "proto/record.h"
@@ -211,35 +209,6 @@ size_t pb_quick_put_znode(const Disk__Znode *znode, struct buf *out)
     return out->len - before;
 }
 
-size_t pb_quick_put_head(const Peer__Head *head, struct buf *out)
-{
-    size_t before = out->len;
-    uint8_t *begin, *to;
-
-    if (head->body_case != PEER__HEAD__BODY__NOT_SET || head->has_observer) {
-        return 0;
-    }
-    begin = buf_extend(out, HEAD_MAX + head->n_payload_sizes * VARINT_SIZE_MAX);
-    to = put_varint_field(begin, 1, head->type);
-    to = put_varint_field(to, 2, head->epoch);
-    to = put_fixed64_field(to, 3, head->zxid);
-    if (head->n_payload_sizes > 0) {
-        /* Encode the list at an offset, because the length prefix is not known
-         * yet. */
-        uint8_t *list = to + 1 + VARINT_SIZE_MAX, *end = list;
-
-        for (size_t i = 0; i < head->n_payload_sizes; i++) {
-            end = write_varint(end, head->payload_sizes[i]);
-        }
-        *to++ = TAG(4, BYTES);
-        to = write_varint(to, (size_t)(end - list));
-        memmove(to, list, (size_t)(end - list));
-        to += end - list;
-    }
-    out->len = before + (size_t)(to - begin);
-    return out->len - before;
-}
-
 /* ---- Decoding. */
 
 static inline bool get_varint(struct slice *from, uint64_t *value)
@@ -437,42 +406,5 @@ bool pb_quick_get_znode(struct slice from, struct znode_record *record)
     record->mtime_ms = (int64_t)mtime;
     pb_acl_from_protobuf(NULL, 0, false, NULL, &record->acl,
                          &record->acl_count);
-    return true;
-}
-
-static bool get_uint32(struct slice *from, uint32_t *value)
-{
-    uint64_t number;
-
-    if (!get_varint(from, &number) || number > UINT32_MAX) {
-        return false;
-    }
-    *value = (uint32_t)number;
-    return true;
-}
-
-bool pb_quick_get_head(struct slice from, struct arena *arena, Peer__Head *head)
-{
-    struct slice list = {0};
-
-    *head = (Peer__Head)PEER__HEAD__INIT;
-    if (!consume_tag(&from, TAG(1, VARINT)) ||
-        !get_uint32(&from, &head->type) ||
-        !consume_tag(&from, TAG(2, VARINT)) ||
-        !get_uint32(&from, &head->epoch) ||
-        !consume_tag(&from, TAG(3, FIXED)) ||
-        !get_fixed64(&from, &head->zxid) ||
-        !get_optional_bytes(&from, 4, &list) || from.len > 0) {
-        return false;
-    }
-    if (list.len > 0) {
-        /* Each size occupies at least one byte of the list. */
-        head->payload_sizes = ARENA_NEW(arena, uint32_t, list.len);
-    }
-    while (list.len > 0) {
-        if (!get_uint32(&list, &head->payload_sizes[head->n_payload_sizes++])) {
-            return false;
-        }
-    }
     return true;
 }

@@ -1,6 +1,6 @@
 /* Fast paths, internal to proto/, that encode and decode the most common
- * transactions, znode records and peer message heads. They use the same
- * encoding as protobuf-c and take a tenth of the time.
+ * transactions and znode records. They use the same encoding as protobuf-c and
+ * take a tenth of the time.
  *
  * Each function returns 0 or false if it does not support the message. The
  * encoders then write nothing, and the caller must fall back to protobuf-c. */
@@ -11,7 +11,6 @@
 #include "base/buf.h"
 
 struct Disk__Znode;
-struct Peer__Head;
 struct txn;
 struct znode_record;
 
@@ -28,13 +27,5 @@ size_t pb_quick_put_znode(const struct Disk__Znode *znode, struct buf *out);
  * bytes. Returns false and leaves *record undefined if the fast path does not
  * apply. */
 bool pb_quick_get_znode(struct slice bytes, struct znode_record *record);
-/* Appends the head of a peer message to out, and returns the encoded size.
- * Returns 0 if the head has a body or an observer. */
-size_t pb_quick_put_head(const struct Peer__Head *head, struct buf *out);
-/* Decodes the head of a peer message, and allocates the payload sizes in the
- * arena. Returns false and leaves *head undefined if the fast path does not
- * apply. */
-bool pb_quick_get_head(struct slice bytes, struct arena *arena,
-                       struct Peer__Head *head);
 
 #endif

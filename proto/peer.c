@@ -9,7 +9,6 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "proto/pb.h"
-#include "proto/pb_quick.h"
 #include "proto/peer_body.h"
 #include "proto/server_id.h"
 
@@ -106,21 +105,10 @@ static void copy_payloads(const Peer__Head *head, const uint8_t *bytes,
     }
 }
 
-/* Returns the decoded head, which is either in *storage or in the arena, or
- * NULL if the bytes are malformed. */
-static const Peer__Head *decode_head(struct slice bytes, struct arena *arena,
-                                     Peer__Head *storage)
-{
-    return pb_quick_get_head(bytes, arena, storage)
-               ? storage
-               : pb_unpack(&peer__head__descriptor, arena, bytes);
-}
-
 int peer_msg_decode(struct slice frame, struct arena *arena,
                     struct peer_msg *msg)
 {
     const Peer__Head *head;
-    Peer__Head storage;
     uint32_t head_len;
     struct slice rest;
     int err;
@@ -140,7 +128,8 @@ int peer_msg_decode(struct slice frame, struct arena *arena,
     if (head_len > rest.len) {
         return ERR_MALFORMED;
     }
-    head = decode_head(slice_make(rest.ptr, head_len), arena, &storage);
+    head = pb_unpack(&peer__head__descriptor, arena,
+                     slice_make(rest.ptr, head_len));
     if (head == NULL || head->observer > SERVER_ID_MAX) {
         return ERR_MALFORMED;
     }
@@ -206,11 +195,12 @@ void peer_msg_encode_head(const struct peer_msg *msg, struct buf *out)
     size_t begin = out->len;
     uint32_t few[SIZES_FEW], *many = NULL;
     struct peer_body body;
-    Peer__Head head = PEER__HEAD__INIT;
+    Peer__Head head;
 
     if (msg->payloads_count > SIZES_FEW) {
         many = MEM_ARRAY(uint32_t, msg->payloads_count);
     }
+    peer__head__init(&head);
     head.type = msg->type;
     head.epoch = msg->epoch;
     head.zxid = msg->zxid;
@@ -221,9 +211,7 @@ void peer_msg_encode_head(const struct peer_msg *msg, struct buf *out)
     fill_payload_sizes(msg, head.payload_sizes);
     peer_body_to_protobuf(&body, msg, &head);
     (void)buf_extend(out, LENGTH_SIZE + PREFIX_SIZE);
-    if (pb_quick_put_head(&head, out) == 0) {
-        pb_pack(&head.base, out);
-    }
+    pb_pack(&head.base, out);
     peer_body_deinit(&body);
     mem_free(many);
     write_frame_prefix(msg, out->data + begin,
