@@ -30,7 +30,7 @@ COMMON_OPTIONS = {
     'seconds': 'the duration of each run',
     'sessions': 'the number of sessions',
     'verbose': 'print the individual measurements',
-    'warm': 'the seconds of sets, and then of gets, that warm up the JVM',
+    'warm': 'the seconds for which the JVM is warmed up',
     'znodes': 'the number of znodes',
 }
 

@@ -107,7 +107,8 @@ def measure(table, args, clients, hosts, label):
         title = '%s%s, 1 × %d, from %s' % (
             WORKS[work], label, depth,
             'callbacks' if by == 'callback' else 'the main thread')
-        rates = row(table, title, 'Requests/s', clients, results.map(per_second))
+        rates = row(table, title, 'Requests/s', clients,
+                    results.map(per_second))
         cpus = row(table, title, 'Client CPU time (µs)', clients,
                    results.map(lambda r: r['user_us'] + r['system_us']))
         seen.append((title, rates['libcorral'], cpus['libcorral']))

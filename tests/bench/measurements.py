@@ -6,9 +6,9 @@ order is reversed in every second round."""
 
 import argparse
 import contextlib
-import math
 import sys
 import time
+import traceback
 from typing import Any, Callable, Dict, Iterable, List, Tuple
 
 import benchlib
@@ -69,20 +69,24 @@ class Bench(contextlib.ExitStack):
             for product in 'Corral', *self.rivals:
                 service = self.enter_context(self.start(product, count))
                 self.shared[1][product] = service
-                # Only the JVMs need long, and their compilers share the cores.
-                seconds = (self.args.warm * math.sqrt(count)
-                           if product == 'ZooKeeper' else
-                           min(self.args.warm, 0.5))
                 service.load('populate')
-                for load in PIPELINED + ' set', '-c 50 mixed':
-                    service.load('-t %g --filled %s' % (seconds, load))
-                service.wait_idle()
+                service.warm_up(self.args.warm)
         return self.shared[1]
 
     def rounds(self, title: str, variants: Iterable[str],
                run: Callable[[str], Sample], count: int = 0) -> Results:
         def logged(variant: str, number: int) -> Sample:
-            sample = run(variant)
+            try:
+                sample = run(variant)
+            except (Exception, SystemExit):
+                # An overloaded rival can time out or change leaders. Failures
+                # of Corral are never retried, because they must be noticed.
+                if variant not in self.rivals:
+                    raise
+                traceback.print_exc()
+                print('warning: repeating the failed run of', variant,
+                      file=sys.stderr)
+                sample = run(variant)
             if self.args.verbose:
                 print('%s, %s, round %d:' % (title, variant, number + 1),
                       *('%s=%s' % (name, benchlib.shown(value))

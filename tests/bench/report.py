@@ -2,7 +2,7 @@
 """Runs the benchmarks, and regenerates the tables and charts of
 docs/reference/performance.md and the table in README.md.
 
-    tests/bench/report.py                 the main sections, in 12 minutes
+    tests/bench/report.py                 the main sections, in 14 minutes
     tests/bench/report.py --all           also the slow sections
     tests/bench/report.py --only light    selected sections
     tests/bench/report.py --render        no measurements, only the page
@@ -10,8 +10,9 @@ docs/reference/performance.md and the table in README.md.
 The script builds the programs first. It needs Java, Maven, Go and etcd (in the
 PATH, or named by ETCD). The results of each section are saved in results.json
 when the section ends, and the other sections keep their results. Finally, the
-script checks the new results against the targets of targets.py. The exit
-status is 1 if a section fails, but not if a target is missed."""
+script checks the new results against the targets of targets.py and updates the
+pages; after an interruption, use --render. The exit status is 1 if a section
+fails, but not if a target is missed."""
 
 import argparse
 import datetime
@@ -21,7 +22,6 @@ import platform
 import re
 import resource
 import shutil
-import statistics
 import subprocess
 import sys
 import tempfile
@@ -46,7 +46,6 @@ PAGES = PAGE, 'README.md'
 IMAGES = 'docs/images'
 RESULTS = 'tests/bench/results.json'
 BUSY_SHARE = 0.1
-WARM_SHARE = 0.8
 
 # Maps each section to its results and the circumstances of the measurement.
 Records = Dict[str, Dict[str, Any]]
@@ -122,16 +121,6 @@ def warn_if_busy() -> None:
               % (busy * 100), file=sys.stderr)
 
 
-def warn_if_cold(results: Dict[str, Any]) -> None:
-    """Warns if ZooKeeper became much more efficient from round to round."""
-    for title, variants in results.items():
-        costs = [run['cpu_us'] for run in variants['ZooKeeper']]
-        if costs[-1] < WARM_SHARE * statistics.median(costs):
-            print('warning: ZooKeeper may need a longer --warm; CPU time of '
-                  'the rounds of "%s":' % title, *map(page.number, costs),
-                  file=sys.stderr)
-
-
 def provenance(record: Dict[str, Any], machine: Dict[str, str]) -> str:
     products = ['%s %s' % item for item in record['versions'].items()]
     text = 'Measured on %s with %s.' % (record['date'], ' and '.join(
@@ -189,7 +178,7 @@ def publish(root: Path) -> None:
 
 
 def measure(root: Path, args: argparse.Namespace, options: str) -> List[str]:
-    """Runs and publishes the sections. Returns the names of failed ones."""
+    """Runs and saves the sections. Returns the names of failed ones."""
     corral = build(args.only)
     versions = {product: prepare(product) for product in sections.RIVALS
                 if any(product in SECTIONS[name].products
@@ -214,9 +203,6 @@ def measure(root: Path, args: argparse.Namespace, options: str) -> List[str]:
                     for product in SECTIONS[name].products}},
                 'machine': describe_machine(), 'options': options,
                 'results': results}})
-            publish(root)
-            if bench.shared[1]:
-                warn_if_cold(results)
             print('%s: %.0f s' % (name, time.monotonic() - began), flush=True)
     return failed
 
@@ -237,8 +223,9 @@ def main() -> int:
         '%s\n\nMain sections: %s\nSlow sections: %s' % (
             __doc__, ', '.join(main_sections),
             ', '.join(name for name in SECTIONS if SECTIONS[name].is_slow)),
-        only=main_sections, rounds=5, seconds=2.0, warm=8.0, scale=1.0,
-        verbose=False)
+        only=main_sections, rounds=5, seconds=2.0, scale=1.0, verbose=False)
+    parser.add('warm', 40.0, "the limit for ZooKeeper's warm-up, in seconds "
+               'for each server')
     parser.add('all', False, 'run all sections')
     parser.add('render', False, 'only regenerate the pages from results.json')
     parser.add('output', None, 'write copies of the pages into this directory '
@@ -270,6 +257,7 @@ def main() -> int:
         table = targets.new_table()
         for name in checks:
             targets.print_rows(table, name, load(root)[name]['results'])
+    publish(root)
     if failed:
         print('these sections failed and were not updated:', *failed,
               file=sys.stderr)

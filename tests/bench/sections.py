@@ -73,6 +73,19 @@ def image(charts: Charts, name: str, description: str, svg: str) -> str:
     return '![%s](../images/%s)' % (description, name)
 
 
+def jit_notes(samples: Samples) -> List[str]:
+    """Returns a paragraph if ZooKeeper's warm-up was incomplete."""
+    shares = {title: median(results['ZooKeeper'], 'jit_share')
+              for title, results in samples.items()}
+    cold = ['%.0f%% for "%s"' % (share * 100, title)
+            for title, share in shares.items()
+            if share >= services.WARM_JIT_SHARE]
+    return [page.paragraph(
+        "ZooKeeper was not fully warmed up, so a long-running server would be "
+        "faster. The JIT compiler's share of ZooKeeper's CPU time was %s."
+        % ', '.join(cold))] if cold else []
+
+
 def render_light(samples: Samples, charts: Charts) -> str:
     chart = plot.bar_charts([
         bars('%s: %s' % (title, HEADINGS[name]), results, name)
@@ -88,12 +101,13 @@ def render_light(samples: Samples, charts: Charts) -> str:
             if statistics.median(rates) < 0.9 * rate:
                 parts.append('At %s, %s completed only %s writes/s.' % (
                     title, product, number(statistics.median(rates))))
-    return '\n\n'.join(parts)
+    return '\n\n'.join(parts + jit_notes(samples))
 
 
 def render_throughput(samples: Samples, charts: Charts) -> str:
-    return product_table(samples, 'per_second', 'p50_us', 'p99_us', 'cpu_us',
-                         'disk_bytes')
+    table = product_table(samples, 'per_second', 'p50_us', 'p99_us', 'cpu_us',
+                          'disk_bytes')
+    return '\n\n'.join([table, *jit_notes(samples)])
 
 
 def render_three(samples: Samples, charts: Charts) -> str:
@@ -257,9 +271,10 @@ def headline(results: Dict[str, Any]) -> Optional[str]:
             ('Pipelined durable writes per second', 'three', 'per_second'),
             ('Latency at 1,000 writes/s (p50, µs)', 'light', 'p50_us'),
             ('CPU time per write at that rate (µs)', 'light', 'cpu_us'),
-            ('Bytes written to disk per create', 'disk', 'disk_bytes'),
-            ('Memory per znode or key (one server, bytes)', 'memory',
-             'znode_bytes')):
+            ('Bytes written to disk per pipelined create', 'disk',
+             'disk_bytes'),
+            ('Resident memory per znode or key (one server, bytes)',
+             'memory', 'znode_bytes')):
         if section not in results:
             return None
         samples = next(iter(results[section]['results'].values()))

@@ -2,6 +2,7 @@
 load, which includes the background work that follows the load."""
 
 import contextlib
+import itertools
 import json
 import os
 import subprocess
@@ -28,6 +29,9 @@ POLL_S = 0.1
 IDLE_CORES = 0.03  # A server that uses less CPU time than this is idle.
 IDLE_DEADLINE_S = 600
 BURST_PER_S = 10000
+WARM_UP_LOADS = '-c 12 -d 100 set', '-c 48 mixed', '-c 12 -d 100 get'
+# A JVM is warm when compilation takes less than this share of the CPU time.
+WARM_JIT_SHARE = 0.1
 
 # The figures of one run. cpu_us and disk_bytes are per operation.
 Sample = Dict[str, float]
@@ -125,6 +129,11 @@ class Service:
                 arguments, report['operations'], report['errors']))
         return report
 
+    def warm_up(self, limit_s: float) -> None:
+        for load in WARM_UP_LOADS:
+            self.load('-t %g --filled %s' % (min(limit_s, 0.5), load))
+        self.wait_idle()
+
     def second_identity(self) -> ContextManager[None]:
         return occasional_reads(self.ensemble)
 
@@ -196,8 +205,43 @@ class Corral(Service):
 class ZooKeeper(Service):
     def __init__(self, count: int) -> None:
         select_zookeeper()
-        super().__init__(new_ensemble(count, kind='apache',
-                                      heap=ZOOKEEPER_HEAP))
+        # Keep the compiler threads alive, so that jit_cpu_s() can read them.
+        super().__init__(new_ensemble(
+            count, kind='apache', heap=ZOOKEEPER_HEAP,
+            args=['-XX:-UseDynamicNumberOfCompilerThreads']))
+
+    def jit_cpu_s(self) -> float:
+        """Returns the CPU time of the JVMs' compiler threads."""
+        total_ns = 0
+        for pid in self.pids:
+            for task in Path('/proc/%d/task' % pid).iterdir():
+                with contextlib.suppress(FileNotFoundError,
+                                         ProcessLookupError):
+                    if 'Compiler' in (task / 'comm').read_text():
+                        total_ns += int(
+                            (task / 'schedstat').read_text().split()[0])
+        return total_ns / 1e9
+
+    def measure_call(self, load: Callable[[], benchlib.Report],
+                     identities: int = 2) -> Sample:
+        cpu_s, jit_cpu_s = self.cpu_s(), self.jit_cpu_s()
+        sample = super().measure_call(load, identities)
+        return {**sample, 'jit_share': (
+            self.jit_cpu_s() - jit_cpu_s) / (self.cpu_s() - cpu_s)}
+
+    def warm_up(self, limit_s: float) -> None:
+        """Repeats the loads until the JVMs have compiled them, or for about
+        limit_s for each server. The compilers have the cores to themselves
+        while measure() waits for the servers to become idle."""
+        end = time.monotonic() + limit_s * len(self.pids)
+        shares: List[float] = []
+        for load in itertools.cycle(WARM_UP_LOADS):
+            shares.append(self.measure('-t %g --filled %s' % (
+                min(limit_s, 2), load))['jit_share'])
+            recent = shares[-len(WARM_UP_LOADS):]
+            if len(recent) == len(WARM_UP_LOADS) and (
+                    max(recent) < WARM_JIT_SHARE or time.monotonic() > end):
+                return
 
 
 def select_zookeeper() -> str:

@@ -1,13 +1,19 @@
 #!/usr/bin/env python3
 """Tests how results become verdicts and the performance page."""
+import argparse
+import contextlib
+import io
 import unittest
 from pathlib import Path
 from typing import Any, Dict, List
+from unittest import mock
 
 import benchlib  # noqa: F401 (sets the module path)
+import measurements
 import page
 import report
 import sections
+import services
 import targets
 from harness import SOURCE
 
@@ -54,6 +60,32 @@ class Page(unittest.TestCase):
     def test_other_lines_do_not_end_the_first_table(self) -> None:
         text = '| a |\n|---|\n| 1 |\nbar: ok\n| 2 |\n\n| b |\n|---|\n| 3 |\n'
         self.assertEqual(page.first_table(text), [['a'], ['1'], ['2']])
+
+    def test_an_incomplete_warm_up_is_disclosed(self) -> None:
+        warm: Any = {'Reads': {'ZooKeeper': runs('jit_share', 0.9, 0, 0)}}
+        cold: Any = {'Writes': {'ZooKeeper': runs('jit_share', 0.9, 0.3, 0)}}
+        self.assertEqual(sections.jit_notes(warm), [])
+        note, = sections.jit_notes({**warm, **cold})
+        self.assertIn('was 30% for "Writes".', ' '.join(note.split()))
+
+
+class Measurements(unittest.TestCase):
+    def test_the_warm_up_lasts_until_every_load_is_compiled(self) -> None:
+        service = mock.Mock(pids=[1])
+        service.measure.side_effect = runs('jit_share', 0, 0, 0.4, 0, 0, 0)
+        services.ZooKeeper.warm_up(service, 3600)
+        self.assertEqual(service.measure.call_count, 6)
+
+    def test_only_a_failed_run_of_a_rival_is_repeated(self) -> None:
+        def fail_once(product: str) -> Any:
+            return bench.rounds('', [product], mock.Mock(
+                side_effect=[SystemExit('failed'), {'cpu_us': 1}]), 1)
+
+        bench = measurements.Bench(argparse.Namespace(verbose=False),
+                                   {'etcd': mock.Mock()})
+        with contextlib.redirect_stderr(io.StringIO()):
+            self.assertEqual(fail_once('etcd'), {'etcd': runs('cpu_us', 1)})
+        self.assertRaises(SystemExit, fail_once, 'Corral')
 
 
 class Targets(unittest.TestCase):
