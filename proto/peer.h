@@ -272,9 +272,9 @@ struct peer_msg {
              * several identities, and 0 if there were none or the sender is an
              * older release. */
             uint64_t identity;
-            /* Works like identity, but covers only writes. The value is
-             * UINT64_MAX if there were no writes, and 0 if it would equal
-             * identity or the sender is an older release. */
+            /* Works like identity, but covers only writes and frequent reads.
+             * The value is UINT64_MAX if there were none, and 0 if it would
+             * equal identity or the sender is an older release. */
             uint64_t writer;
         } status;
         /* DIGEST. Carries the digests of the tree and the sessions as of the
@@ -284,7 +284,7 @@ struct peer_msg {
             /* True if several client identities are active in the ensemble,
              * which enables fair queuing. */
             bool turns;
-            /* True if at most one of these identities is writing. */
+            /* True if at most one identity writes or reads frequently. */
             bool sole_writer;
         } digest;
     };

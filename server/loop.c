@@ -342,6 +342,14 @@ static void stop_if_handed_over(struct loop *loop)
     }
 }
 
+/* Returns true if the effects may wait for the next wake-up. During a shutdown,
+ * there may be no next wake-up. */
+static bool can_defer_effects(const struct loop *loop)
+{
+    return replica_can_defer_effects(loop->replica) &&
+           loop->shutdown.started_ms == 0;
+}
+
 /* Runs one wake-up of the event loop: passes all pending inputs to the replica,
  * and then runs all resulting effects, unless fair queuing combines them with
  * the effects of the next wake-up. */
@@ -354,8 +362,7 @@ static void run_one_wakeup(struct loop *loop)
         read_clocks(loop);
         loop->steps.what = "peers_waiting";
         /* net_peer_work() would run the deferred effects. */
-        if (net_peer_has_work(loop->peers) ||
-            !replica_can_defer_effects(loop->replica)) {
+        if (net_peer_has_work(loop->peers) || !can_defer_effects(loop)) {
             net_peer_work(loop->peers);
         }
         migrate_work(loop->migrate);
@@ -379,7 +386,7 @@ static void run_one_wakeup(struct loop *loop)
     if (loop->wakeup.fresh) {
         end_timed_section(loop);
     }
-    if (!replica_can_defer_effects(loop->replica)) {
+    if (!can_defer_effects(loop)) {
         loop_run_effects(loop);
     }
     deferred_timer_set(&loop->deferred_timer,

@@ -4,9 +4,9 @@
  * which one queue is being served. See fair_queue.h for the design. */
 #include "replica/replica_internal.h"
 
-/* A connection keeps its place at the front of a write queue until it has used
- * 1/RUN_PART of a step's budget. Its replies are then consecutive too, so that
- * one system call can send them. */
+/* A sole writer's connection stays at the front of the write queue until it has
+ * used 1/RUN_PART of a step's budget. Its replies are then consecutive too, so
+ * that one system call can send them. */
 #define RUN_PART 4
 /* A batch ends when it has used 1/BATCH_PART of a step's budget or has output
  * for BATCH_SOCKETS clients. These limits keep the time for running its effects
@@ -90,7 +90,7 @@ enum frame_outcome fair_queue_process_frame(struct replica *r,
     }
     outcome = client_dispatch_request(r, conn, frame);
     units = (size_t)(budget_spent(&r->budget) - before);
-    round_usage_add(r, identity, spent, conn_id(conn), kind, units);
+    round_usage_add(r, spent, conn_id(conn), kind, units);
     if (in_turn) {
         identity->queues[r->fair_queue.kind].run_units += COST_WRITE + units;
     }
@@ -116,7 +116,7 @@ void fair_queue_enqueue_conn(struct replica *r, struct conn *conn)
 
     list_remove(&conn->in_inboxes);
     if (kind == QUEUE_WRITES && r->fair_queue.kind == QUEUE_WRITES &&
-        is_in_turn(r, conn) &&
+        is_in_turn(r, conn) && identities_have_sole_writer(r) &&
         queue->run_units < r->config.slice_units / RUN_PART) {
         list_push_front(&queue->conns, &conn->in_inboxes);
     } else {
@@ -210,7 +210,7 @@ void fair_queue_count_shared_work(struct replica *r)
 {
     struct fair_queue *fair = &r->fair_queue;
 
-    if (!fair_queue_active(r) || identities_compete_for_writes(r)) {
+    if (!identities_have_sole_writer(r)) {
         return;
     }
     if (fair->shared_round != fair->round) {
@@ -223,16 +223,11 @@ void fair_queue_count_shared_work(struct replica *r)
     }
 }
 
-/* Returns true if the effects of an input must run at the end of the round.
- * While several identities are writing, any message or disk result may advance
- * the write of a lightly loaded client. */
-static bool input_is_urgent(const struct replica *r,
-                            enum replica_input_type input)
+/* Returns true if the effects of an input must run at the end of the round. */
+static bool input_is_urgent(enum replica_input_type input)
 {
-    if (input == REPLICA_PEER_MESSAGE || input == REPLICA_STORE_RESULT) {
-        return identities_compete_for_writes(r);
-    }
-    return input != REPLICA_CLIENT_FRAME && input != REPLICA_CONTINUE;
+    return input != REPLICA_CLIENT_FRAME && input != REPLICA_CONTINUE &&
+           input != REPLICA_PEER_MESSAGE && input != REPLICA_STORE_RESULT;
 }
 
 void fair_queue_begin_step(struct replica *r, enum replica_input_type input)
@@ -244,7 +239,7 @@ void fair_queue_begin_step(struct replica *r, enum replica_input_type input)
         fair->batch =
             (struct effect_batch){.first_unit = budget_spent(&r->budget)};
     }
-    fair->batch.urgent |= input_is_urgent(r, input);
+    fair->batch.urgent |= input_is_urgent(input);
 }
 
 /* Counts the sockets that the new effects write to, and marks the batch as
@@ -269,12 +264,14 @@ static void examine_effects(struct effect_batch *batch,
 
 /* Returns true if the batch may remain open for another round. A full round has
  * spent part of the batch's budget, so every batch ends after a limited number
- * of rounds. */
+ * of rounds. An empty batch is never extended, because it would begin anew in
+ * every step and could delay the caller's other output without limit. */
 static bool may_extend_batch(struct replica *r)
 {
     struct effect_batch *batch = &r->fair_queue.batch;
 
     if (!batch->round_full || batch->urgent || !r->server.work_left ||
+        r->out->count == 0 || !identities_have_sole_writer(r) ||
         budget_spent(&r->budget) - batch->first_unit >=
             r->config.slice_units / BATCH_PART) {
         return false;

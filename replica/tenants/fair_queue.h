@@ -8,15 +8,15 @@
  * in their inboxes. The sockets are still read, because a client that is
  * waiting for replies sends little besides pings.
  *
- * Short rounds are cheap, but sending and syncing a few writes at a time is
- * expensive. The effects of consecutive rounds therefore form one batch as long
- * as those rounds serve only the writes of one identity. A request from another
- * identity ends the batch, so the reply to that request is not delayed.
+ * A write must also wait for all writes that were proposed before it. Each
+ * identity may therefore have only a few writes in flight.
  *
- * A write must also wait for all writes that were proposed before it. While
- * several identities are writing, each may therefore have only a few writes in
- * flight. Reads do not wait for the writes of other connections, so the limit
- * is much higher while only one identity is writing.
+ * Sending and syncing a few writes at a time is expensive, so these limits
+ * apply in full only while identities compete, which means that several of them
+ * write or read frequently. While the other identities read only occasionally,
+ * a "sole writer" may have many more writes in flight, and the effects of
+ * consecutive rounds form one batch. A read ends the batch, so the reply to the
+ * read is not deferred.
  *
  * No limits apply while only one identity is active in the ensemble. */
 #ifndef CORRAL_REPLICA_TENANTS_FAIR_QUEUE_H
@@ -70,6 +70,9 @@ struct client_identity {
     uint32_t in_flight;
     /* References held by connections, pending requests and the current turn. */
     uint32_t refs;
+    /* The number of reads in the period that ends at reads_until_ms. */
+    uint32_t reads;
+    int64_t reads_until_ms;
 };
 
 /* Detects whether several identities are sending requests at the same time. */
@@ -81,7 +84,7 @@ struct contention {
     /* The identity that was active here since the last STATUS message: a hash,
      * IDENTITY_NONE or IDENTITY_SEVERAL. */
     uint64_t for_status;
-    int64_t until_ms; /* The identities count as competing until this time. */
+    int64_t until_ms; /* Several identities count as active until this time. */
 };
 
 /* Tracks which client identities are active (identities.c). */
@@ -90,8 +93,8 @@ struct identities {
     /* The only active identity, whose requests bypass fair queuing until the
      * next tick, or NULL. */
     const struct client_identity *sole_identity;
-    /* The contention among all requests, and among the requests that go through
-     * the leader. */
+    /* The contention among all requests, and among the requests that count as
+     * writes, which include frequent reads. */
     struct contention requests, writes;
     /* The lowest recent write latency, and the lowest in the period that began
      * at period_ms. */
@@ -102,7 +105,6 @@ struct identities {
 /* Describes the effects that the caller of replica_step() has not run yet. */
 struct effect_batch {
     uint64_t first_unit; /* The value of budget_spent() when the batch began. */
-    uint64_t identity;   /* The hash of the identity whose writes it serves. */
     /* The number of effects that have been examined, the number of client
      * sockets that these effects write to, and the last of these sockets. */
     size_t examined, sockets;
@@ -156,8 +158,9 @@ void identities_on_status(struct replica *r, const struct peer_msg *msg);
 void identities_fill_digest(const struct replica *r, struct peer_msg *msg);
 /* Applies the limits that the leader has requested in a DIGEST message. */
 void identities_on_digest(struct replica *r, const struct peer_msg *msg);
-/* Returns true if several identities have sent writes recently. */
-bool identities_compete_for_writes(const struct replica *r);
+/* Returns true if fair queuing is active, but at most one identity has recently
+ * written or read frequently. */
+bool identities_have_sole_writer(const struct replica *r);
 /* Clears the connection's cached identity, which may have changed because the
  * client has authenticated. */
 void conn_reset_cached_identity(struct replica *r, struct conn *conn);
@@ -167,11 +170,10 @@ void identity_unref(struct replica *r, struct client_identity *identity);
  * limit. */
 bool round_usage_below_limit(const struct replica *r,
                              const struct round_usage *spent);
-/* Adds a request to an identity's usage for this round and to the current
- * batch. The amount is the fixed cost of a read or write plus `units`. */
-void round_usage_add(struct replica *r, const struct client_identity *identity,
-                     struct round_usage *spent, uint64_t conn_id,
-                     enum queue_kind kind, size_t units);
+/* Adds a request to an identity's usage for this round. The amount is the fixed
+ * cost of a read or write plus `units`. */
+void round_usage_add(struct replica *r, struct round_usage *spent,
+                     uint64_t conn_id, enum queue_kind kind, size_t units);
 bool identity_may_write(const struct replica *r,
                         const struct client_identity *identity);
 /* Counts a write toward its identity's in-flight limit until

@@ -13,6 +13,9 @@
 /* How long fair queuing stays active on a learner after the leader has
  * requested it. The leader repeats the request in every DIGEST message. */
 #define LEADER_HINT_MS 1000
+/* An identity reads frequently if it exceeds this number of reads within
+ * OVERLAP_MS. */
+#define OCCASIONAL_READS_MAX 10
 
 /* Each identity may use 1/ROUND_PART of a step's budget per round, which is
  * about 30 microseconds. */
@@ -27,7 +30,7 @@
  * networks need more writes in flight for the same throughput. */
 #define FLIGHT_WRITES 128U
 #define FLIGHT_MS 2
-/* Replaces FLIGHT_WRITES while no other identity is writing. */
+/* Replaces FLIGHT_WRITES for a sole writer. */
 #define FLIGHT_WRITES_SOLE_WRITER 1024U
 /* A write counts as one more write toward the in-flight limit for every
  * FLIGHT_BYTES of its size. */
@@ -154,6 +157,17 @@ static void record_local_activity(struct replica *r,
     record_activity(r, contention, hash);
 }
 
+/* Counts a read, and returns true if the identity reads frequently. */
+static bool count_read(const struct replica *r,
+                       struct client_identity *identity)
+{
+    if (r->now_ms >= identity->reads_until_ms) {
+        identity->reads_until_ms = r->now_ms + OVERLAP_MS;
+        identity->reads = 0;
+    }
+    return ++identity->reads > OCCASIONAL_READS_MAX;
+}
+
 /* Returns true if the request must wait for the writes of other identities, as
  * syncs and linearizable reads also do. Closing a session is excluded, because
  * every short-lived reader would otherwise count as a writer. */
@@ -178,7 +192,7 @@ struct client_identity *identity_mark_active(struct replica *r,
     }
     hash = conn->identity->by_hash.key.number;
     record_local_activity(r, &all->requests, hash);
-    if (counts_as_write(r, frame)) {
+    if (counts_as_write(r, frame) || count_read(r, conn->identity)) {
         record_local_activity(r, &all->writes, hash);
     }
     if (!fair_queue_active(r)) {
@@ -187,9 +201,9 @@ struct client_identity *identity_mark_active(struct replica *r,
     return conn->identity;
 }
 
-bool identities_compete_for_writes(const struct replica *r)
+bool identities_have_sole_writer(const struct replica *r)
 {
-    return r->now_ms < r->identities.writes.until_ms;
+    return fair_queue_active(r) && r->now_ms >= r->identities.writes.until_ms;
 }
 
 void identities_fill_status(const struct replica *r, struct peer_msg *msg)
@@ -223,8 +237,7 @@ void identities_on_status(struct replica *r, const struct peer_msg *msg)
 void identities_fill_digest(const struct replica *r, struct peer_msg *msg)
 {
     msg->digest.turns = fair_queue_active(r);
-    msg->digest.sole_writer =
-        msg->digest.turns && !identities_compete_for_writes(r);
+    msg->digest.sole_writer = identities_have_sole_writer(r);
 }
 
 void identities_on_digest(struct replica *r, const struct peer_msg *msg)
@@ -260,18 +273,12 @@ bool round_usage_below_limit(const struct replica *r,
            spent->units <= r->config.slice_units / ROUND_PART;
 }
 
-void round_usage_add(struct replica *r, const struct client_identity *identity,
-                     struct round_usage *spent, uint64_t conn_id,
-                     enum queue_kind kind, size_t units)
+void round_usage_add(struct replica *r, struct round_usage *spent,
+                     uint64_t conn_id, enum queue_kind kind, size_t units)
 {
     struct effect_batch *batch = &r->fair_queue.batch;
-    uint64_t hash = identity->by_hash.key.number;
 
-    if (kind == QUEUE_READS ||
-        (batch->identity != IDENTITY_NONE && batch->identity != hash)) {
-        batch->urgent = true;
-    }
-    batch->identity = hash;
+    batch->urgent |= kind == QUEUE_READS || !identities_have_sole_writer(r);
     units += kind == QUEUE_READS ? COST_READ : COST_WRITE;
     if (batch->extended && !batch->urgent) {
         units /= EXTENDED_ROUND_FACTOR;
@@ -285,8 +292,8 @@ void round_usage_add(struct replica *r, const struct client_identity *identity,
 }
 
 /* Returns true if the identity is below its limit of writes in flight. The
- * limit leaves part of globalOutstandingLimit for other identities: a half if
- * they are writing, and otherwise an eighth for their first writes. */
+ * limit leaves part of globalOutstandingLimit for other identities: a half
+ * while they compete, and otherwise an eighth for their first writes. */
 bool identity_may_write(const struct replica *r,
                         const struct client_identity *identity)
 {
@@ -296,7 +303,7 @@ bool identity_may_write(const struct replica *r,
     if (!fair_queue_active(r) || identity->in_flight == 0) {
         return true;
     }
-    if (identities_compete_for_writes(r)) {
+    if (!identities_have_sole_writer(r)) {
         return identity->in_flight < times * FLIGHT_WRITES &&
                identity->in_flight < total / 2;
     }
@@ -342,8 +349,8 @@ void identity_write_ended(struct replica *r,
         list_push_back(&r->fair_queue.queues[QUEUE_WRITES], &queue->link);
         r->conns.inboxes_wake = true;
     }
-    round_usage_add(r, identity, &identity->answers, wait->conn_id,
-                    QUEUE_WRITES, wait->bytes / BYTES_PER_UNIT);
+    round_usage_add(r, &identity->answers, wait->conn_id, QUEUE_WRITES,
+                    wait->bytes / BYTES_PER_UNIT);
     if (!round_usage_below_limit(r, &identity->answers)) {
         budget_yield(&r->budget);
     }

@@ -151,12 +151,13 @@ def connections(case: Case, args: argparse.Namespace) -> int:
 
 
 def quiet_loads(args: argparse.Namespace) -> List[QuietLoad]:
-    """Returns the gets first. After a set, the servers limit the noisy writer
-    more strictly for ten seconds, which would flatter the latency of gets."""
-    pairs = sorted(text.split(':') for text in args.quiet)
-    return [QuietLoad(work, int(rate),
-                      max(args.seconds, SAMPLES_MIN / int(rate)))
-            for work, rate in pairs]
+    """Returns the gets first, starting with the lowest rate. After a set or
+    frequent gets, the servers limit the noisy writer more strictly for ten
+    seconds, which would flatter the latency of occasional gets."""
+    pairs = (text.split(':') for text in args.quiet)
+    return sorted(QuietLoad(work, int(rate),
+                            max(args.seconds, SAMPLES_MIN / int(rate)))
+                  for work, rate in pairs)
 
 
 def quiet(member: Member, load: QuietLoad) -> Report:
@@ -271,8 +272,9 @@ def measure(cases: List[Case], args: argparse.Namespace, table: Table) -> bool:
             for case in cases:
                 measure_alone(builds, case, args, table)
             return True
-        return all([measure_latency(builds, case, load, args, table)
-                    for load in quiet_loads(args) for case in cases])
+        passed = [measure_latency(builds, case, load, args, table)
+                  for load in quiet_loads(args) for case in cases]
+    return all(passed)
 
 
 def arguments() -> argparse.Namespace:

@@ -52,7 +52,9 @@ tests_unit_replica_SOURCES = \
 	tests/unit/replica/test_slow.c \
 	tests/unit/replica/test_snap.c \
 	tests/unit/replica/test_random_load.c \
+	tests/unit/replica/fair_queue_fixture.h \
 	tests/unit/replica/test_fair_queue.c \
+	tests/unit/replica/test_fair_queue_ensemble.c \
 	tests/unit/replica/test_watches.c \
 	tests/unit/replica/test_author.c
 tests_unit_replica_CFLAGS = $(test_cflags)

@@ -1,16 +1,8 @@
 /* Identities take turns, then the connections of one identity. The rig holds
  * effects, as the loop does during one wake-up. */
 #include <criterion/criterion.h>
-#include <stdio.h>
 
-#include "tests/unit/replica/peers.h"
-
-#define LOUD 20
-#define FLIGHT 125 /* writes of one identity, on one connection */
-
-static struct peers peers;
-static struct rig *const rig = &peers.rig;
-static struct test_client *loud[LOUD], *quiet;
+#include "tests/unit/replica/fair_queue_fixture.h"
 
 static void begin_alone(void)
 {
@@ -22,44 +14,7 @@ static void end_alone(void)
     rig_finish(rig);
 }
 
-static void begin_ensemble(void)
-{
-    peers_init(&peers, 3, 3, 0);
-}
-
-static void end_ensemble(void)
-{
-    peers_finish(&peers);
-}
-
 TestSuite(replica_turns, .init = begin_alone, .fini = end_alone);
-TestSuite(replica_turns_ensemble, .init = begin_ensemble, .fini = end_ensemble);
-
-static void get(struct test_client *client, int count)
-{
-    for (int i = 0; i < count; i++) {
-        rig_send(rig, client, request_watch(ZK_OP_EXISTS, "/", false));
-    }
-}
-
-static void set(struct test_client *client, int count)
-{
-    for (int i = 0; i < count; i++) {
-        rig_send(rig, client, request_set("/", "", -1));
-    }
-}
-
-/* The client's answers are counted from here on. */
-static struct test_client *known_as(struct test_client *client,
-                                    const char *user)
-{
-    if (user != NULL) {
-        rig_send(rig, client, request_auth("digest", user));
-    }
-    client->answers = 0;
-    buf_clear(&client->text);
-    return client;
-}
 
 /* The loud ones have only their address, and have not asked yet. */
 static void serve(void)
@@ -69,15 +24,6 @@ static void serve(void)
         loud[i] = known_as(rig_connect(rig), NULL);
     }
     quiet = known_as(rig_connect(rig), "quiet:secret");
-}
-
-/* Activates fair queuing with two identities that have only read. */
-static void begin_reading(void)
-{
-    get(loud[0], 1);
-    get(quiet, 1);
-    (void)known_as(loud[0], NULL);
-    (void)known_as(quiet, NULL);
 }
 
 /* Activates fair queuing with two identities that count as writers. */
@@ -106,13 +52,6 @@ static void all_get(int count)
         get(loud[i], count);
     }
     rig_flush(rig);
-}
-
-static void work_without_disk(void)
-{
-    while (replica_has_work(rig->replica)) {
-        rig_continue(rig);
-    }
 }
 
 Test(replica_turns, writes_that_wait_are_done_when_their_client_hangs_up)
@@ -472,20 +411,6 @@ Test(replica_turns, closed_connections_leave_their_writes_in_flight)
 #define PIPELINES 8
 #define DEPTH 100
 
-/* Ends a wake-up as the event loop does. Returns true if the effects ran. */
-static bool end_wakeup(void)
-{
-    rig->hold = true;
-    if (replica_has_work(rig->replica)) {
-        rig_continue(rig);
-    }
-    if (replica_can_defer_effects(rig->replica)) {
-        return false;
-    }
-    rig_flush(rig);
-    return true;
-}
-
 /* Returns the number of batches of effects that the pending work needs. */
 static size_t count_batches(void)
 {
@@ -547,6 +472,48 @@ Test(replica_turns, another_identity_or_a_tick_ends_the_batch)
     cr_assert(!end_wakeup());
     set(quiet, 1);
     cr_assert(end_wakeup());
+}
+
+/* Checks that no effects are deferred, that the connections of the busy
+ * identity alternate, and that the low limit on writes in flight applies. */
+static void expect_small_batches(void)
+{
+    send_pipelined_sets();
+    do {
+        cr_assert(end_wakeup());
+    } while (replica_has_work(rig->replica));
+    cr_assert_leq(rig_view(rig).outstanding, FLIGHT + 3);
+    complete_disk_writes();
+    (void)count_batches();
+    cr_assert_gt(loud[3]->answers, 0);
+}
+
+Test(replica_turns, a_second_writer_keeps_the_batches_small)
+{
+    serve();
+    begin_turns();
+    expect_small_batches();
+}
+
+Test(replica_turns, a_frequent_reader_keeps_the_batches_small)
+{
+    serve();
+    begin_reading();
+    get(quiet, 10);
+    expect_small_batches();
+}
+
+Test(replica_turns, ten_reads_in_every_second_allow_large_batches)
+{
+    serve();
+    for (int i = 0; i < 3; i++) {
+        rig->now_ms += 1000;
+        set(loud[0], 1);
+        get(quiet, 10);
+        rig_settle(rig);
+    }
+    send_pipelined_sets();
+    cr_assert(!end_wakeup());
 }
 
 Test(replica_turns, a_batch_has_replies_for_few_sockets)
@@ -615,185 +582,4 @@ Test(replica_turns, a_linearizable_reader_counts_as_a_writer)
     set(loud[0], 2 * FLIGHT);
     work_without_disk();
     cr_assert_eq(rig_view(rig).outstanding, FLIGHT);
-}
-
-/* ---- ensembles */
-
-/* Sends a STATUS. A writer of 0 omits the field, as release 0.3.0 does. */
-static void report(uint64_t from, uint64_t identity, uint64_t writer)
-{
-    struct peer_msg msg = {.type = PEER_STATUS};
-
-    msg.status.identity = identity;
-    msg.status.writer = writer;
-    peers_say(&peers, from, &msg);
-}
-
-/* The leader sends a DIGEST after each 128th txn. */
-static bool digest_says_turns(void)
-{
-    uint64_t session = peers_session(&peers, 1, 100);
-
-    for (uint64_t i = 1; i <= 128; i++) {
-        peers_request(&peers, 1, session, 100, 100 + i,
-                      request_set("/", "", -1));
-        peers_settle(&peers);
-    }
-    cr_assert_eq(peers.last[PEER_DIGEST].type, PEER_DIGEST);
-    return peers.last[PEER_DIGEST].digest.turns;
-}
-
-Test(replica_turns_ensemble, one_identity_at_two_learners_is_alone)
-{
-    peers_lead(&peers);
-    report(1, 77, 0);
-    report(2, 77, 0);
-    report(2, 0, 0);
-    cr_assert(!digest_says_turns());
-}
-
-Test(replica_turns_ensemble, the_leader_tells_of_identities_at_two_learners)
-{
-    peers_lead(&peers);
-    report(1, 77, 0);
-    report(2, 78, 0);
-    cr_assert(digest_says_turns());
-    cr_assert(!peers.last[PEER_DIGEST].digest.sole_writer);
-}
-
-Test(replica_turns_ensemble, a_round_handles_few_writes_of_a_sole_writer)
-{
-    uint64_t session;
-
-    peers_lead(&peers);
-    session = peers_session(&peers, 1, 100);
-    report(1, 77, 0);
-    report(2, 78, UINT64_MAX);
-    report(2, 1, 77);
-    peers_by_hand(&peers);
-    peers_forget(&peers);
-    rig->hold = true;
-    for (uint64_t i = 1; i <= 300; i++) {
-        peers_request(&peers, 1, session, 100, 100 + i,
-                      request_set("/", "", -1));
-    }
-    rig_flush(rig);
-    cr_assert_lt(peers.last[PEER_PROPOSE].zxid & UINT32_MAX, 100);
-    cr_assert(replica_has_work(rig->replica));
-    peers_settle(&peers);
-    cr_assert_gt(rig_view(rig).zxid & UINT32_MAX, 300);
-    cr_assert(peers.last[PEER_DIGEST].digest.sole_writer);
-}
-
-static void follow(void)
-{
-    peers_follow(&peers, 1);
-    loud[0] = known_as(peers_connect(&peers, 1), NULL);
-    quiet = known_as(peers_connect(&peers, 2), "quiet:secret");
-}
-
-static void receive_digest(bool sole_writer)
-{
-    peers_say(&peers, 1,
-              &(struct peer_msg){
-                  .type = PEER_DIGEST,
-                  .digest = {.turns = true, .sole_writer = sole_writer}});
-}
-
-Test(replica_turns_ensemble, a_learner_reports_who_is_writing)
-{
-    follow();
-    begin_reading();
-    peers_pass(&peers, 100);
-    cr_assert_eq(peers.last[PEER_STATUS].status.writer, UINT64_MAX);
-    get(quiet, 1);
-    set(loud[0], 1);
-    peers_pass(&peers, 100);
-    cr_assert_eq(peers.last[PEER_STATUS].status.identity, 1);
-    cr_assert_gt(peers.last[PEER_STATUS].status.writer, 1);
-    cr_assert_neq(peers.last[PEER_STATUS].status.writer, UINT64_MAX);
-}
-
-Test(replica_turns_ensemble, a_learner_allows_a_sole_writer_many_writes)
-{
-    follow();
-    receive_digest(true);
-    set(loud[0], 4 * FLIGHT);
-    work_without_disk();
-    cr_assert_eq(rig_view(rig).outstanding, 4 * FLIGHT);
-}
-
-Test(replica_turns_ensemble, a_round_applies_few_writes_of_a_sole_writer)
-{
-    zxid_t first, last = 0;
-
-    follow();
-    receive_digest(true);
-    first = rig_view(rig).zxid;
-    for (int i = 0; i < 100; i++) {
-        char path[16];
-        struct txn txn;
-
-        (void)snprintf(path, sizeof(path), "/n%d", i);
-        txn = rig_txn_create(path);
-        last = peers_propose(&peers, &txn);
-    }
-    rig_settle(rig);
-    rig->hold = true;
-    peers_say(&peers, 1, &(struct peer_msg){.type = PEER_COMMIT, .zxid = last});
-    rig_flush(rig);
-    cr_assert_eq(rig_view(rig).zxid, first + 64);
-    rig_settle(rig);
-    cr_assert_eq(rig_view(rig).zxid, last);
-}
-
-Test(replica_turns_ensemble, a_learner_reports_who_is_active)
-{
-    follow();
-    get(loud[0], 1);
-    peers_pass(&peers, 100);
-    cr_assert_gt(peers.last[PEER_STATUS].status.identity, 1);
-    begin_reading();
-    peers_pass(&peers, 100);
-    cr_assert_eq(peers.last[PEER_STATUS].status.identity, 1);
-    rig_send(rig, quiet, request_plain(ZK_OP_PING));
-    peers_pass(&peers, 100);
-    cr_assert_eq(peers.last[PEER_STATUS].status.identity, 0);
-}
-
-Test(replica_turns_ensemble, a_learner_holds_writes_at_its_leader_s_word)
-{
-    follow();
-    receive_digest(false);
-    set(loud[0], 2 * FLIGHT);
-    work_without_disk();
-    cr_assert_eq(rig_view(rig).outstanding, FLIGHT);
-}
-
-Test(replica_turns_ensemble, half_of_a_learner_s_limit_is_left_for_others)
-{
-    rig->config.outstanding_max = 20;
-    follow();
-    receive_digest(false);
-    set(loud[0], 100);
-    set(quiet, 1);
-    work_without_disk();
-    cr_assert_eq(rig_view(rig).outstanding, 7 + 1); /* one counts as four */
-    cr_assert(!loud[0]->paused);
-}
-
-Test(replica_turns_ensemble, a_learner_reports_a_paused_client_as_alive)
-{
-    follow();
-    receive_digest(false);
-    set(quiet, FLIGHT); /* the leader does not answer */
-    loud[1] = known_as(peers_connect(&peers, 3), "quiet:secret");
-    while (!loud[1]->paused) {
-        set(loud[1], 1);
-    }
-    peers_pass(&peers, 200);
-    peers_forget(&peers);
-    peers_pass(&peers, 600);
-    cr_assert_not_null(
-        memmem(peers.lines.data, peers.lines.len, "0x300000000000003", 17));
 }
