@@ -389,17 +389,24 @@ bool history_notify_subscribers(struct history *history,
                               arg);
 }
 
+/* Returns true if the part of the path before `end` ends with `suffix`. */
+static bool has_suffix_at(const char *path, const char *end, const char *suffix)
+{
+    size_t len = strlen(suffix);
+
+    return (size_t)(end - path) >= len && memcmp(end - len, suffix, len) == 0;
+}
+
 /* Marks all indexes as corrupt, because LevelDB's checksums might not detect
  * the unreadable page once it is replaced with zeros. A data block would fail
  * its checksum, but a table's Bloom filter is verified only once. */
 bool history_recover_from_sigbus(const char *file)
 {
     const char *name = strrchr(file, '/');
-    size_t len = strlen("/index");
 
-    if (name == NULL || (size_t)(name - file) < len ||
-        memcmp(name - len, "/index", len) != 0 ||
-        strstr(name, ".ldb") == NULL) {
+    if (name == NULL || strstr(name, ".ldb") == NULL ||
+        (!has_suffix_at(file, name, "/" CHAPTER_INDEX) &&
+         !has_suffix_at(file, name, "/" CHAPTER_SCRATCH))) {
         return false;
     }
     index_invalidate_all();

@@ -43,8 +43,9 @@ struct txn_indexer {
      * consumed yet. */
     struct slice rest;
     struct change_position position;
-    /* The total size of the paths and ACLs indexed so far. */
-    size_t path_bytes, acl_bytes;
+    /* The number of changes indexed so far, and the total size of their paths
+     * and ACLs. */
+    size_t changes, path_bytes, acl_bytes;
 };
 
 /* Returns the on-disk location of a value within `message`. The argument `in`
@@ -284,6 +285,7 @@ static void record_txn_change(struct txn_indexer *indexer, struct slice path,
                               fences ? SLICE_LITERAL("") : path,
                               indexer->position.zxid);
     indexer->position.part++;
+    indexer->changes++;
     indexer->path_bytes += path.len;
 }
 
@@ -340,8 +342,13 @@ static bool add_op(struct txn_indexer *indexer, const struct txn *op)
     struct historical_change change = {0};
     struct historical_node *node = &change.node;
 
-    if (path.len == 0 || op->op == ZK_OP_CHECK ||
-        !scope_has_path(index_scope(indexer->index), path)) {
+    if (path.len == 0 || op->op == ZK_OP_CHECK) {
+        return true;
+    }
+    if (!scope_has_path(index_scope(indexer->index), path)) {
+        /* Number the changes as the full index does, because a page cursor may
+         * be used with either index. */
+        indexer->position.part++;
         return true;
     }
     data = locate_value(
@@ -444,7 +451,7 @@ size_t indexer_add_txn(struct index *index, const struct segment_reader *reader,
     return 1 +
            INDEXER_CHANGE_WORK *
                ((index_scope(index) == NULL || txn.op == ZK_OP_CLOSE_SESSION) +
-                indexer.position.part + walk->payload.len / BYTES_PER_UNIT +
+                indexer.changes + walk->payload.len / BYTES_PER_UNIT +
                 indexer.path_bytes / PATH_BYTES_PER_UNIT +
                 indexer.acl_bytes / ACL_BYTES_PER_UNIT);
 }

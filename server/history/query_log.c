@@ -83,6 +83,27 @@ static bool should_report_change(struct query_context *query,
            access_allowed_to_ancestors(query, ref);
 }
 
+/* Finds the requested znode's last change before the cursor. A path index and
+ * the full index number the deletions of a closed session differently, and the
+ * cursor may come from either index. Such a transaction changes the znode only
+ * once, so a cursor inside the transaction has already passed that change. */
+static bool find_change_before_cursor(const struct log_query *log,
+                                      struct index *index,
+                                      struct found_change *found)
+{
+    struct slice path = log->query->request.path;
+
+    if (!index_change_before(index, path, log->before, found)) {
+        return false;
+    }
+    if (found->change.kind == ZK_HISTORY_EXPIRED &&
+        found->position.zxid == log->before.zxid &&
+        log->before.part < GAP_PART) {
+        return index_change_before(index, path, found->position, found);
+    }
+    return true;
+}
+
 /* Adds the chapter's changes that are newer than the zxid `after` to the page,
  * newest first. Returns false if the page ends first. */
 static bool report_changes(struct log_query *log, struct chapter *chapter,
@@ -93,9 +114,8 @@ static bool report_changes(struct log_query *log, struct chapter *chapter,
     struct index *index = chapter->index;
     bool single_node = query->request.depth == 0;
     struct found_change found;
-    bool more = single_node
-                    ? index_change_before(index, path, log->before, &found)
-                    : index_walk_back_from(index, log->before, &found);
+    bool more = single_node ? find_change_before_cursor(log, index, &found)
+                            : index_walk_back_from(index, log->before, &found);
 
     while (more && found.position.zxid > after) {
         struct node_ref ref = {chapter, found.position, found.path};

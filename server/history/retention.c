@@ -321,6 +321,8 @@ oldest_chapter_using_segment(const struct retention *retention, size_t at)
 static void measure_chapter(struct chapter *chapter)
 {
     uint64_t expected = summary_index_bytes(&chapter->summary), index_bytes;
+    bool is_built = chapter->scope == NULL && chapter->has_base &&
+                    chapter->indexed >= chapter->summary.zxid;
     char path[STORE_PATH_SIZE];
 
     store_fs_join_path(path, chapter->dir, CHAPTER_INDEX);
@@ -330,7 +332,7 @@ static void measure_chapter(struct chapter *chapter)
     chapter->bytes =
         chapter->log_bytes + file_dir_bytes(chapter->dir, NULL) + index_bytes;
     chapter->reserved_bytes =
-        expected > index_bytes ? expected - index_bytes : 0;
+        !is_built && expected > index_bytes ? expected - index_bytes : 0;
 }
 
 /* Measures the disk usage of each chapter, and deletes the retained segments

@@ -3,19 +3,21 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "proto/path.h"
 #include "proto/txn.h"
 #include "store/checkpoint.h"
 
 /* The amount of log that one call reads, which takes about 10 ms. */
 #define SLICE_BYTES ((size_t)8 << 20)
 #define ARENA_SIZE ((size_t)16 << 10)
-/* The approximate space in the compressed index for a checkpoint record, for a
- * change to an existing znode, and for a creation or a deletion. The last two
- * exclude the path. The values are about 10% above those measured for sets,
- * creates and locks. */
+/* The average space in the compressed index for a checkpoint record, and for
+ * each kind of change excluding the path, as measured for sets, creates and
+ * locks. There is no safety margin, because an estimate that is too high
+ * shortens the retention window of every server. */
 #define RECORD_INDEX_BYTES 150
-#define UPDATE_INDEX_BYTES 110
-#define CHILD_INDEX_BYTES 90
+#define UPDATE_INDEX_BYTES 95
+#define CREATE_INDEX_BYTES 125
+#define DELETE_INDEX_BYTES 25
 
 static int count_base(struct chapter_summary *summary, const char *dir,
                       struct store_fs *fs)
@@ -34,13 +36,19 @@ static int count_base(struct chapter_summary *summary, const char *dir,
     return err;
 }
 
+/* A new name is stored in several keys, whereas the rest of a path repeats and
+ * therefore compresses well. */
 static uint64_t estimate_table_bytes(const struct txn *op)
 {
+    struct slice path = txn_path(op);
+
     if (op->op == ZK_OP_CREATE || op->op == ZK_OP_DELETE) {
-        return CHILD_INDEX_BYTES + txn_path(op).len * 5 / 2;
+        return (op->op == ZK_OP_CREATE ? CREATE_INDEX_BYTES
+                                       : DELETE_INDEX_BYTES) +
+               3 * path_name(path).len + path.len / 4;
     }
     return op->op == ZK_OP_SET_DATA || op->op == ZK_OP_SET_ACL
-               ? UPDATE_INDEX_BYTES + txn_path(op).len
+               ? UPDATE_INDEX_BYTES + path.len / 4
                : 0;
 }
 
@@ -84,14 +92,14 @@ static int add_records(struct chapter_summary *summary,
 }
 
 /* Adds the extra space for the newest part of the index, which LevelDB keeps
- * uncompressed in a write-ahead log. */
+ * uncompressed in a write-ahead log. On average, that log is half full, and a
+ * table would need a third of the space. */
 uint64_t summary_index_bytes(const struct chapter_summary *summary)
 {
     uint64_t extra = 2 * summary->table_bytes;
+    uint64_t extra_max = INDEX_WRITE_BUFFER_BYTES / 3;
 
-    return summary->table_bytes + (extra < INDEX_WRITE_BUFFER_BYTES
-                                       ? extra
-                                       : INDEX_WRITE_BUFFER_BYTES);
+    return summary->table_bytes + (extra < extra_max ? extra : extra_max);
 }
 
 int summary_update(struct chapter_summary *summary, const char *dir,

@@ -6,6 +6,7 @@
 #include "fixture.h"
 #include "proto/fence.h"
 #include "proto/path.h"
+#include "store/chapters.h"
 #include "znode/tree.h"
 
 #define PATH_INDEXES "history/*/index.tmp"
@@ -216,7 +217,79 @@ Test(history_on_demand, the_first_query_deletes_no_chapter)
     cr_expect_eq(status().chapters[0].first, before.chapters[0].first);
 }
 
+Test(history_on_demand, long_paths_do_not_reserve_too_much_space)
+{
+    char path[202];
+
+    (void)snprintf(path, sizeof(path), "/%0200d", 0);
+    past.options.bytes_max = 10 << 20;
+    past_reopen(NULL);
+    change("create /a; create %s", path);
+    for (int i = 0; i < 10; i++) {
+        set_many_times(path, 1);
+        fill_segments("/a", 1);
+        settle();
+    }
+    cr_assert_gt(status().chapters_count, 1);
+    cr_expect_eq(status().chapters[0].first, 0);
+}
+
+Test(history_on_demand, a_bus_error_in_a_path_index_is_not_fatal)
+{
+    change("create /a 1");
+    expect_text(single_log("/a"), "created /a=1@1");
+    cr_expect_not(history_recover_from_sigbus("/history/1/other/000005.ldb"));
+    cr_expect(history_recover_from_sigbus("/history/1/index.tmp/000005.ldb"));
+    expect_text(single_log("/a"), "created /a=1@1");
+    cr_expect_eq(status().rebuilds, 1);
+}
+
 /* ---- A path index and the full index give the same replies. */
+
+static void remove_full_index(void)
+{
+    char path[sizeof(past.dir) + 32];
+
+    (void)snprintf(path, sizeof(path), "%s/history/1/index", past.dir);
+    chapter_remove_database(path);
+}
+
+/* Reads the first change of /a's log from one kind of index, and returns the
+ * remaining changes according to the other kind. */
+static const char *continue_with_other_index(bool begin_with_full_index)
+{
+    struct zk_history_request request =
+        single(ZK_HISTORY_LOG, "/a", past.now.zxid);
+    uint8_t next[12];
+
+    past.options.index_in_advance = begin_with_full_index;
+    past_reopen(remove_full_index);
+    request.limit = 1;
+    (void)ask(request);
+    cr_assert_eq(past.reply.history.next.len, sizeof(next));
+    memcpy(next, past.reply.history.next.ptr, sizeof(next));
+    past.options.index_in_advance = !begin_with_full_index;
+    past_reopen(remove_full_index);
+    request.limit = 0;
+    request.next = slice_make(next, sizeof(next));
+    return ask_all(request);
+}
+
+Test(history_on_demand, a_cursor_inside_a_multi_is_valid_in_both_indexes)
+{
+    change("create /b; set /b 1; create /a 1; set /a 2; set /a 3");
+    expect_text(continue_with_other_index(false), "set /a=2@1, created /a=1@1");
+    expect_text(continue_with_other_index(true), "set /a=2@1, created /a=1@1");
+}
+
+Test(history_on_demand, a_cursor_after_an_expiry_is_valid_in_both_indexes)
+{
+    change("ephemeral /0");
+    change("ephemeral /a 1");
+    change("close");
+    expect_text(continue_with_other_index(false), "created /a=1@2");
+    expect_text(continue_with_other_index(true), "created /a=1@2");
+}
 
 static const char *const paths[] = {
     "/",      "/a",        "/a/b",
