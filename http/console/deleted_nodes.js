@@ -4,8 +4,8 @@
 import { linkTo, parentOf } from "./api.js";
 import { field, formValue, runAndReportErrors } from "./dialogs.js";
 import { button, h, labelCells, setChildren } from "./dom.js";
-import { gapText, hidesAuthors, historyErrorNotice, Log, renderAuthor, renderTime }
-    from "./history.js";
+import { gapText, hidesAuthors, historyErrorNotice, loadingNotice, Log, renderAuthor,
+    renderTime } from "./history.js";
 import { adminOnlyHint } from "./login.js";
 import { undelete } from "./plans.js";
 import { escapeInvisible, formatDate, pluralize } from "./text.js";
@@ -83,7 +83,7 @@ export class DeletedNodes {
             user: formValue(this.form, "user").trim() || false });
         this.rows = [];
         this.byPath.clear();
-        setChildren(this.body, h("p", { class: "empty" }, "Loading the history…"));
+        setChildren(this.body);
         return this.loadMore();
     }
 
@@ -127,10 +127,12 @@ export class DeletedNodes {
 
     async loadMore() {
         const { log } = this, wanted = this.rows.length + ROWS;
+        const status = loadingNotice();
 
+        this.body.append(status);
         try {
             for (let i = 0; i < PAGES && this.rows.length < wanted && !log.ended; i++) {
-                const page = await log.nextPage();
+                const page = await log.nextPage(status);
 
                 if (log !== this.log) {
                     return;

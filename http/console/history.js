@@ -2,7 +2,7 @@
  * authors, times and error messages. */
 import { api, ApiError, apiPath, isForbidden, linkToSessions } from "./api.js";
 import { messageOf } from "./dialogs.js";
-import { h } from "./dom.js";
+import { h, setChildren } from "./dom.js";
 import { logInHint } from "./login.js";
 import { escapeInvisible, formatAge, formatDate } from "./text.js";
 
@@ -29,6 +29,9 @@ import { escapeInvisible, formatAge, formatDate } from "./text.js";
  */
 /** @typedef {Event & State} Change */
 
+// How long one request waits for indexing before the progress is shown.
+const WAIT_MS = 1000;
+
 /** Reads the change log of a path one page at a time, newest first. */
 export class Log {
     /**
@@ -46,16 +49,34 @@ export class Log {
 
     /**
      * Fetches the next page. A page can be empty even if more pages follow.
+     * While the server is indexing, shows the progress and repeats the request.
+     * @param {HTMLElement} status the element that shows the progress; removing
+     *     it from the document stops the retries
      * @returns {Promise<Change[]>}
      */
-    async nextPage() {
-        const { changes, next } = await api.json(apiPath("log", this.path),
-            { query: { ...this.query, next: this.next } });
+    async nextPage(status) {
+        for (;;) {
+            try {
+                const { changes, next } = await api.json(apiPath("log", this.path),
+                    { query: { ...this.query, next: this.next, wait: WAIT_MS } });
 
-        this.next = next ?? false;
-        this.ended = next === null;
-        return changes;
+                this.next = next ?? false;
+                this.ended = next === null;
+                return changes;
+            } catch (error) {
+                if (!(error instanceof ApiError) || error.name !== "OPERATION_TIMEOUT" ||
+                    !status.isConnected) {
+                    throw error;
+                }
+                setChildren(status, `Waiting for the server: ${error.message}`);
+            }
+        }
     }
+}
+
+/** Returns the status element for Log.nextPage(). */
+export function loadingNotice() {
+    return h("p", { class: "empty" }, "Loading the history…");
 }
 
 /**

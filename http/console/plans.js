@@ -34,6 +34,8 @@ import { escapeInvisible, formatCount, pluralize } from "./text.js";
 // The maximum number of steps listed, and the largest plan whose steps start
 // expanded.
 const SHOWN = 200, OPENED = 3;
+// The delay after which a dialog explains why the preview is slow.
+const SLOW_MS = 2000;
 
 /** @type {Record<string, string>} */
 const VERBS = { create: "create", set: "update", "set-acl": "change the ACL of",
@@ -144,6 +146,13 @@ class ShownPlan {
 
     /** @param {Record<string, string | boolean>} query */
     async load(query) {
+        const timer = setTimeout(() => {
+            if (query === this.query) {
+                setChildren(this.element, h("p", {}, "Preparing a preview… This can "
+                    + "take a while if the server has to index the history first."));
+            }
+        }, SLOW_MS);
+
         this.query = query;
         this.plan = null;
         try {
@@ -157,6 +166,8 @@ class ShownPlan {
             if (query === this.query) {
                 setChildren(this.element, h("p", { class: "error" }, messageOf(error)));
             }
+        } finally {
+            clearTimeout(timer);
         }
     }
 

@@ -3,8 +3,8 @@
 import { api, apiPath, linkTo, linkToDeleted } from "./api.js";
 import { messageOf, runAndReportErrors } from "./dialogs.js";
 import { button, h, setChildren } from "./dom.js";
-import { gapText, hidesAuthors, historyErrorNotice, isDeletion, Log, previousZxid,
-    renderAuthor, renderTime } from "./history.js";
+import { gapText, hidesAuthors, historyErrorNotice, isDeletion, loadingNotice, Log,
+    previousZxid, renderAuthor, renderTime } from "./history.js";
 import { adminOnlyHint } from "./login.js";
 import { aclDifference, dataDifference, revert, undelete, undo } from "./plans.js";
 import { escapeInvisible } from "./text.js";
@@ -104,14 +104,14 @@ export class Timeline {
     }
 
     async loadMore() {
-        const { log } = this;
+        const { log } = this, status = loadingNotice();
         /** @type {Change[]} */
         let page = [];
 
-        setChildren(this.end, h("p", { class: "empty" }, "Loading the history…"));
+        setChildren(this.end, status);
         try {
             while (page.length === 0 && !log.ended && log === this.log) {
-                page = await log.nextPage();
+                page = await log.nextPage(status);
             }
         } catch (error) {
             if (log === this.log) {

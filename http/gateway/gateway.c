@@ -63,7 +63,7 @@ static const struct route {
     {"fences", HTTP_POST, REQUIRED_PATH, api_fences_post, ""},
     {"fences", HTTP_DELETE, REQUIRED_PATH, api_fences_delete, "trial"},
     {"log", HTTP_GET, PATH, api_log_get,
-     "recursive values deleted at since user limit next"},
+     "recursive values deleted at since user limit next wait"},
     {"history", HTTP_GET, 0, api_history_get, ""},
     {"diff", HTTP_GET, PATH, api_diff_get, "at to recursive nodata"},
     {"undo", HTTP_GET, PATH, api_undo, "zxid nodata"},

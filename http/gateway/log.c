@@ -113,11 +113,12 @@ static bool parse_log_parameters(struct call *call,
 {
     struct moment at = {CORRAL_AT_NOW, 0}, since = {CORRAL_AT_START, 0};
     const char *wrong = NULL;
-    int64_t limit = PAGE;
+    int64_t limit = PAGE, wait_ms = HISTORY_WAIT_MS;
 
     if (!call_parse_point_in_time(call, "at", &at) ||
         !call_parse_point_in_time(call, "since", &since) ||
-        !call_parse_number(call, "limit", 1, PAGE_MAX, &limit)) {
+        !call_parse_number(call, "limit", 1, PAGE_MAX, &limit) ||
+        !call_parse_number(call, "wait", 1, HISTORY_WAIT_MS, &wait_ms)) {
         return false;
     }
     options->moment = at.kind;
@@ -127,6 +128,7 @@ static bool parse_log_parameters(struct call *call,
                           : since.kind == CORRAL_AT_NOW ? clock_wall_ms()
                                                         : 0;
     options->limit = (int)limit;
+    options->wait_ms = (int)wait_ms;
     options->user = http_query(call->request, "user");
     options->next = http_query(call->request, "next");
     if (options->user != NULL && options->user[0] == '\0') {
@@ -144,10 +146,8 @@ static bool parse_log_parameters(struct call *call,
 
 void api_log_get(struct call *call)
 {
-    struct corral_history_options options = {.question = CORRAL_HISTORY_LOG,
-                                             .depth =
-                                                 call_recursion_depth(call),
-                                             .wait_ms = HISTORY_WAIT_MS};
+    struct corral_history_options options = {
+        .question = CORRAL_HISTORY_LOG, .depth = call_recursion_depth(call)};
     struct log_query *log;
 
     if (!parse_log_parameters(call, &options)) {

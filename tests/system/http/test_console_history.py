@@ -14,6 +14,7 @@ from harness.corral_cli import CONFIG, Cli
 from harness.corral_server import CorralServer
 from harness.corral_web import Web
 from harness.fenced import SUPER, SUPER_CONFIG, basic
+from harness.history_faults import blocked_history
 
 ODD = '<img src=x onerror=alert(1)>'
 
@@ -169,6 +170,19 @@ def test_a_gap() -> None:
     page.driver.refresh()
     show_history('/config')
     page.see(r'restored(?s:.*)Gap in the history: (?s:.*)typo', '.timeline')
+
+
+def test_a_waiting_page_shows_the_reason_and_then_the_result() -> None:
+    anna('create', '/config', 'value')
+    anna('delete', '/config')
+    with blocked_history(server, '/config'):
+        page.go('deleted')
+        page.see('Waiting for the server: .*indexing', '.page')
+        page.go('/config')
+        page.see('Waiting for the server: .*indexing', '.timeline')
+    page.find('.is-deleted')
+    page.go('deleted')
+    page.see('/config', '.deletions')
 
 
 def test_a_server_without_history() -> None:

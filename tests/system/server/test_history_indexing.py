@@ -4,14 +4,14 @@ has to wait."""
 
 import glob
 import os
-import select
 import subprocess
 from typing import List
 
-from harness import named_tests, zkwire
+from harness import named_tests
 from harness.checks import equal, wait_for
 from harness.corral_server import CorralServer
-from harness.history_wire import VALUES, Wire
+from harness.history_faults import blocked_history
+from harness.history_wire import Wire
 from harness.programs import CORRAL
 
 CONFIG = 'forceSync=no\npreAllocSize=1024\n4lw.commands.whitelist=*\n'
@@ -59,28 +59,15 @@ def test_indexing_in_advance_needs_no_query() -> None:
 
 
 def test_a_waiting_command_prints_the_reason() -> None:
-    """Blocks the history thread by making it open a pipe instead of a log
-    segment."""
     with CorralServer(CONFIG) as server:
-        first, second = (zkwire.open_session(server.address) for _ in range(2))
         server.corral('create', '/a', 'value')
-        server.corral('log', '/a')
-        first.must('history', path='/a')
-        live, = glob.glob(server.data_dir + '/log.1.*')
-        pipe = server.data_dir + '/history/' + os.path.basename(live)
-        os.mkfifo(pipe)
-        for conn in first, second:
-            conn.send_request(1, 'history', path='/a', options=VALUES)
-        assert select.select([first.sock, second.sock], [], [], 20)[0]
-        with subprocess.Popen(
+        with blocked_history(server, '/a'):
+            command = subprocess.Popen(
                 [CORRAL, '--servers', server.hosts, 'log', '/a'], text=True,
-                stdout=subprocess.PIPE, stderr=subprocess.PIPE) as command:
+                stdout=subprocess.PIPE, stderr=subprocess.PIPE)
             assert command.stderr is not None
             notice = command.stderr.readline()
-            writer = os.open(pipe, os.O_RDWR)
-            os.unlink(pipe)
-            output = command.communicate(timeout=60)[0]
-            os.close(writer)
+        output = command.communicate(timeout=60)[0]
         equal((command.returncode, output.split()[2:4]),
               (0, ['created', '/a']))
         assert notice.startswith('corral: waiting for the server: '), notice
