@@ -154,6 +154,15 @@ static void pipe_schedule(struct sim *sim, struct wire *wire, unsigned from)
     }
 }
 
+/* Returns the number of bytes in flight above which the wire is reset. A quorum
+ * link has corrald's limit (PEER_UNSENT_MAX), so that the link can hold all
+ * requests that a learner's flow control allows. */
+static size_t capacity(const struct sim *sim, const struct wire *wire)
+{
+    return wire->kind == WIRE_QUORUM ? 3 * (size_t)PEER_FRAME_SIZE_MAX
+                                     : sim->pipe_bytes_max;
+}
+
 void wire_send(struct sim *sim, struct wire *wire, unsigned part,
                struct packet *packet)
 {
@@ -164,7 +173,7 @@ void wire_send(struct sim *sim, struct wire *wire, unsigned part,
     if (wire->ends[part] == END_CLOSED) {
         return;
     }
-    if (pipe->bytes + packet->len > sim->pipe_bytes_max) {
+    if (pipe->bytes + packet->len > capacity(sim, wire)) {
         sim_count(sim, "links over their buffer");
         wire_reset(sim, wire, &sim->prngs[PRNG_NET]);
         return;
