@@ -213,7 +213,8 @@ look_after() {
         say "To restart it, run: $bin $dir/$id/zoo.cfg" \
             ">>$dir/$id/corrald.log 2>&1"
     done
-    [ $left -gt 0 ]
+    # Ctrl-C can also kill seq, in which case no server has been counted.
+    [ $left -gt 0 ] || [ -n "$stop" ]
 }
 
 # Sleeps in the background, so that a signal interrupts the wait immediately.
