@@ -220,9 +220,11 @@ def test_nohup_without_a_running_command() -> None:
         case.site.zk.create(case.path + '/a__lock__', sequence=True,
                             makepath=True)
         corral = case.start('nohup', CORRAL, *(words % case.path).split())
-        wait_for(lambda: signal_set(corral.pid, 'SigBlk') >> (SIGTERM - 1) & 1
-                 and not signal_set(corral.pid, 'SigBlk') >> (SIGUSR1 - 1) & 1,
-                 'the start')
+        # Read the mask only once per attempt, because corral briefly blocks
+        # all signals while it creates the client.
+        term, usr1 = 1 << (SIGTERM - 1), 1 << (SIGUSR1 - 1)
+        wait_for(lambda: signal_set(corral.pid, 'SigBlk') & (term | usr1)
+                 == term, 'the start')
         corral.send_signal(SIGHUP)
         corral.terminate()
         equal(corral.wait(DEADLINE_S), 128 + SIGTERM)
