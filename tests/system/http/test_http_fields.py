@@ -87,7 +87,7 @@ CALLS = {
     ('DELETE', 'fences'): Row('/g', {'trial': ''}),
     ('GET', 'log'): Row('/n', dict(
         AT, recursive='', values='', deleted='', since='1h', user='bob',
-        limit='5', next=UNKNOWN)),
+        limit='5', next=UNKNOWN, wait='5000')),
     ('GET', 'history'): Row(''),
     ('GET', 'diff'): Row('/n', dict(AT, to='now', recursive='', nodata=''),
                          needs=('at',)),
