@@ -92,14 +92,18 @@ static const char *on_snap(struct zab *zab, zxid_t zxid,
     return NULL;
 }
 
-/* Makes this server recovering if the snapshot ends before the history that it
- * replaces. The server may have acknowledged the transactions in between, so it
- * must not vote until NEW_LEADER confirms that it has received them again. The
- * store makes the epochs durable before it executes a later STORE_SNAP_END. */
+/* Makes this server recovering if the snapshot rolls back a restore. The server
+ * may have acknowledged the transactions between the snapshot and the restore,
+ * so it must not vote until NEW_LEADER confirms that it has received them
+ * again. The store makes the epochs durable before it executes a later
+ * STORE_SNAP_END.
+ *
+ * Any other snapshot discards only records that the leader does not have. Such
+ * records were never committed, so the server keeps its vote. */
 static void suspend_vote_for_older_snapshot(struct zab *zab,
                                             struct zab_effects *effects)
 {
-    if (zab->snap.zxid < zab->logged && zab->requested.current != 0) {
+    if (zab->snap.zxid < zab->committed && zab->requested.current != 0) {
         zab_store_epochs(zab, zab->requested.accepted, 0, effects);
         /* After an empty snapshot, --bootstrap would allow a vote. */
         zab->config.bootstrap = false;

@@ -381,6 +381,18 @@ Test(zab_sync_learner, new_leader_restores_the_vote_after_an_older_snapshot)
     fixture_finish(f);
 }
 
+Test(zab_sync_learner, discarding_uncommitted_records_keeps_the_vote)
+{
+    begin_with_log();
+    receive_snapshot(Z(3, 2), 1);
+    fixture_settle(f);
+    cr_assert_eq(zab_last_logged_zxid(f->zab), Z(3, 2));
+    fixture_link(f, PEER_LINK_LEADER, FIXTURE_LEADER_ID, false);
+    run_to_follower_info(f);
+    cr_assert(fixture_message(f, PEER_FOLLOWER_INFO)->follower_info.voting);
+    fixture_finish(f);
+}
+
 /* A lagging observer master sends such a snapshot. */
 Test(zab_sync_learner, a_checkpoint_of_the_leaders_epoch_is_not_rolled_back)
 {
