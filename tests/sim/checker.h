@@ -68,6 +68,7 @@ void checker_settled(struct checker *checker, unsigned server,
 
 /* Returns the last committed zxid. */
 zxid_t checker_committed(const struct checker *checker);
+bool checker_is_committed(const struct checker *checker, zxid_t zxid);
 /* Returns true if the zxid is committed and no server had other digests. */
 bool checker_state_matches(struct checker *checker, zxid_t zxid,
                            uint64_t tree_digest, uint64_t session_digest);

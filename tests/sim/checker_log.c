@@ -432,6 +432,11 @@ zxid_t checker_committed(const struct checker *c)
     return runs_last(&c->committed);
 }
 
+bool checker_is_committed(const struct checker *c, zxid_t zxid)
+{
+    return runs_has(&c->committed, zxid);
+}
+
 bool checker_state_matches(struct checker *c, zxid_t zxid, uint64_t tree_digest,
                            uint64_t session_digest)
 {

@@ -325,6 +325,20 @@ static void restart(struct sim *sim, struct prng *prng)
     }
 }
 
+/* Returns true if the server's checkpoint is a restore that is not committed.
+ * Rolling back the restore can cost the server its vote, so the server cannot
+ * compensate for the loss of another server's data. */
+static bool has_uncommitted_restore(const struct sim *sim,
+                                    const struct server *server)
+{
+    const struct zab *zab = server_zab(server);
+    zxid_t checkpoint = zab != NULL
+                            ? zab->log.checkpoint
+                            : disk_durable(server->disk)->zxid_checkpoint;
+
+    return checkpoint != 0 && !checker_is_committed(sim->checker, checkpoint);
+}
+
 static bool is_whole(const void *context, unsigned id, bool wiped)
 {
     const struct but *but = context;
@@ -335,7 +349,8 @@ static bool is_whole(const void *context, unsigned id, bool wiped)
     return !wiped && id != but->id &&
            change_machine(but->sim, server->number) == id &&
            disk_whole(server->disk) && change_may_lead(server) &&
-           (zab == NULL || !zab_is_recovering(zab));
+           (zab == NULL || !zab_is_recovering(zab)) &&
+           !has_uncommitted_restore(but->sim, server);
 }
 
 bool faults_may_lose(const struct sim *sim, unsigned id)
