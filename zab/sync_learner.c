@@ -55,7 +55,8 @@ static const char *on_trunc(struct zab *zab, zxid_t zxid,
 
 /* Returns true if the history may be a restored backup that was never
  * committed. Such a history is a checkpoint with no later records. A restore
- * ends an epoch, so a checkpoint from the leader's epoch does not qualify. */
+ * is followed by an epoch change, so a checkpoint from the leader's epoch does
+ * not qualify. */
 static bool may_be_uncommitted_restore(const struct zab *zab)
 {
     return zab->logged == zab->log.checkpoint &&

@@ -8,9 +8,9 @@
  * used 1/RUN_PART of a step's budget. Its replies are then consecutive too, so
  * that one system call can send them. */
 #define RUN_PART 4
-/* A batch ends when it has used 1/BATCH_PART of a step's budget or has output
- * for BATCH_SOCKETS clients. These limits keep the time for running its effects
- * short, because a request that arrives in the meantime must wait. */
+/* A batch is flushed when it has used 1/BATCH_PART of a step's budget or has
+ * output for BATCH_SOCKETS clients. These limits keep the time for running its
+ * effects short, because a request that arrives in the meantime must wait. */
 #define BATCH_PART 2
 #define BATCH_SOCKETS 4
 /* The number of forwarded requests and committed transactions per round. */
@@ -263,9 +263,9 @@ static void examine_effects(struct effect_batch *batch,
 }
 
 /* Returns true if the batch may remain open for another round. A full round has
- * spent part of the batch's budget, so every batch ends after a limited number
- * of rounds. An empty batch is never extended, because it would begin anew in
- * every step and could delay the caller's other output without limit. */
+ * spent part of the batch's budget, so every batch is flushed after a limited
+ * number of rounds. An empty batch is never extended, because it would begin
+ * anew in every step and could delay the caller's other output indefinitely. */
 static bool may_extend_batch(struct replica *r)
 {
     struct effect_batch *batch = &r->fair_queue.batch;

@@ -15,8 +15,8 @@
  * apply in full only while identities compete, which means that several of them
  * write or read frequently. While the other identities read only occasionally,
  * a "sole writer" may have many more writes in flight, and the effects of
- * consecutive rounds form one batch. A read ends the batch, so the reply to the
- * read is not deferred.
+ * consecutive rounds form one batch. A read causes the batch to be flushed, so
+ * the reply to the read is not deferred.
  *
  * No limits apply while only one identity is active in the ensemble. */
 #ifndef CORRAL_REPLICA_TENANTS_FAIR_QUEUE_H
@@ -70,7 +70,7 @@ struct client_identity {
     uint32_t in_flight;
     /* References held by connections, pending requests and the current turn. */
     uint32_t refs;
-    /* The number of reads in the period that ends at reads_until_ms. */
+    /* The number of reads in the period that expires at reads_until_ms. */
     uint32_t reads;
     int64_t reads_until_ms;
 };
@@ -203,15 +203,15 @@ bool fair_queue_has_work(const struct replica *r);
 bool fair_queue_begin_turn(struct replica *r, enum queue_kind kind);
 struct conn *fair_queue_next_conn(struct replica *r);
 void fair_queue_end_turn(struct replica *r);
-/* Counts a forwarded request or a committed transaction, and ends the step if
- * the round has handled enough of them. This keeps rounds short on every server
- * while a single writer is allowed many writes in flight. */
+/* Counts a forwarded request or a committed transaction, and makes the step
+ * yield if the round has handled enough of them. This keeps rounds short on
+ * every server while a single writer is allowed many writes in flight. */
 void fair_queue_count_shared_work(struct replica *r);
 bool fair_queue_allows_shared_work(const struct replica *r);
 /* Must be called before each step. Begins a new round and a new batch if the
  * caller has run all earlier effects. */
 void fair_queue_begin_step(struct replica *r, enum replica_input_type input);
-/* Ends the round, and decides whether the batch may remain open. */
+/* Completes the round, and decides whether the batch may remain open. */
 void fair_queue_end_round(struct replica *r);
 
 #endif

@@ -12,7 +12,7 @@ struct chapter_summary {
      * until then. */
     bool has_base;
     /* True if a file is missing, corrupt or unreadable. The summary then stays
-     * incomplete, and only indexing can determine where the chapter ends. */
+     * incomplete, and only indexing can determine the chapter's last zxid. */
     bool failed;
     zxid_t zxid; /* The last zxid that the summary covers. */
     struct log_resume_point log;

@@ -40,7 +40,7 @@ struct log {
     off_t end;
 };
 
-/* The two ends of a TCP connection. */
+/* The two endpoints of a TCP connection. */
 struct connection {
     int sender, receiver;
 };
@@ -193,7 +193,7 @@ static void lead(const struct connection connections[SERVERS], struct log *log)
 }
 
 /* Starts the leader (server 0) and the followers, and returns the client's
- * socket. Server i receives writes on connection i. Unused sending ends are
+ * socket. Server i receives writes on connection i. Unused sending sockets are
  * closed, so that the servers exit in turn after the client disconnects. */
 static int start_servers(void)
 {

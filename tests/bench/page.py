@@ -42,7 +42,8 @@ def table(rows: Sequence[Sequence[str]]) -> str:
 
 def first_table(text: str) -> Rows:
     """Parses the first Markdown table in the output of a script. Scripts print
-    other lines between the rows, so only a second table ends the first."""
+    other lines between the rows, so only a second table terminates the
+    first."""
     rows: Rows = []
     for line in text.splitlines():
         if line.startswith('|---'):

@@ -9,10 +9,10 @@ docs/reference/performance.md and the table in README.md.
 
 The script builds the programs first. It needs Java, Maven, Go and etcd (in the
 PATH, or named by ETCD). The results of each section are saved in results.json
-when the section ends, and the other sections keep their results. Finally, the
-script checks the new results against the targets of targets.py and updates the
-pages; after an interruption, use --render. The exit status is 1 if a section
-fails, but not if a target is missed."""
+when the section completes, and the other sections keep their results. Finally,
+the script checks the new results against the targets of targets.py and updates
+the pages; after an interruption, use --render. The exit status is 1 if a
+section fails, but not if a target is missed."""
 
 import argparse
 import datetime

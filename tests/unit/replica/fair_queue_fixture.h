@@ -53,7 +53,7 @@ static inline void work_without_disk(void)
     }
 }
 
-/* Ends a wake-up as the event loop does. Returns true if the effects ran. */
+/* Completes a wake-up like the event loop. Returns true if the effects ran. */
 static inline bool end_wakeup(void)
 {
     rig->hold = true;
