@@ -193,7 +193,10 @@ static void read_request(struct jute_reader *reader, struct arena *arena,
 
     request->xid = xid;
     request->op = (enum zk_op)type;
-    /* Clear the fields that only createTTL and setWatches2 contain. */
+    /* Clear the fields that only createTTL, listWithData and setWatches2
+     * contain. */
+    request->list.with_stat = false;
+    request->list.with_data = false;
     request->create.ttl = 0;
     request->set_watches.persistent = NULL;
     request->set_watches.persistent_count = 0;
@@ -222,7 +225,8 @@ static void read_multi_requests(struct jute_reader *reader, struct arena *arena,
 
     while (read_next_multi_header(reader, &type)) {
         if (!is_allowed_in_multi(multi->op, type) ||
-            count == ZK_MULTI_PARTS_MAX) {
+            (multi->op == ZK_OP_MULTI_READ &&
+             count == ZK_MULTI_READ_PARTS_MAX)) {
             jute_reader_fail(reader);
             break;
         }

@@ -18,6 +18,7 @@
  * other records from client_records.def. */
 #define RECORD(name) struct zk_##name {
 #define BOOL(name) bool name;
+#define BYTE(name) uint8_t name;
 #define INT(name) int32_t name;
 #define LONG(name) int64_t name;
 #define ULONG(name) uint64_t name;
@@ -40,10 +41,14 @@ struct zk_auth {
     bool super; /* the ID has superuser privileges and bypasses every ACL */
 };
 
-/* The maximum number of operations in a multi or multiRead, which is processed
- * as a unit. Without this limit, a frame of jute.maxbuffer bytes could contain
- * 60,000 operations. */
+/* The maximum number of operations in a multi or multiRead in releases up to
+ * 0.3.0. Later releases limit a multi only by the size of its request. */
 #define ZK_MULTI_PARTS_MAX 10000
+/* The maximum number of operations in a multiRead. */
+#define ZK_MULTI_READ_PARTS_MAX 65536
+/* The maximum number of znodes that the removeRecursive operations of one
+ * request delete. */
+#define ZK_REMOVE_RECURSIVE_MAX 10000
 /* The maximum number of results in a multi reply that a client accepts. This is
  * twice the number of operations that fit into a 1 MB request. Without a limit,
  * decoding a reply could take 50 times the frame's size in memory. */
@@ -62,7 +67,10 @@ struct client_request {
         struct zk_create_ttl_request create;
         struct zk_path_version path_version;
         struct zk_check_stat_request check_stat;
+        struct zk_check_full_stat_request check_full_stat;
+        struct zk_remove_recursive_request remove_recursive;
         struct zk_path_watch path_watch;
+        struct zk_list_request list;
         struct zk_page_request page;
         struct zk_backup_request backup;
         struct zk_restore_request restore;
@@ -106,6 +114,7 @@ struct client_reply {
         struct zk_acl_response acl;
         struct zk_strings_response names;
         struct zk_children2_response children2;
+        struct zk_list_response list;
         struct zk_page_response page;
         struct zk_backup_response backup;
         struct zk_restore_response restore;

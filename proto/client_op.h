@@ -51,6 +51,12 @@ extern const struct client_op client_ops[CLIENT_OPS_COUNT];
 /* Returns the table entry for an opcode, or NULL if the opcode is unknown. */
 const struct client_op *client_op_find(int32_t op);
 
+/* Returns true for the Keeper extensions that are valid in a multi. */
+static inline bool zk_op_is_keeper_write(enum zk_op op)
+{
+    return op >= ZK_OP_CHECK_NOT_EXISTS && op <= ZK_OP_TRY_REMOVE;
+}
+
 #define ZK_CODE_MAP(X)                                                   \
     X(ZK_OK, 0, "ok")                                                    \
     X(ZK_SYSTEM_ERROR, -1, "system error")                               \
@@ -107,6 +113,13 @@ enum zk_create_flag {
     ZK_CONTAINER = 4,
     ZK_PERSISTENT_TTL = 5,
     ZK_PERSISTENT_SEQUENTIAL_TTL = 6,
+};
+
+/* Selects the children that filteredList and listWithData return. */
+enum zk_list_filter {
+    ZK_LIST_ALL = 0,
+    ZK_LIST_NON_EPHEMERAL = 1,
+    ZK_LIST_EPHEMERAL = 2,
 };
 
 enum zk_event_type {

@@ -64,6 +64,7 @@ static inline void write_strings(struct jute_writer *writer,
     {                                                                \
         size_t size = 0;
 #define BOOL(name) size += 1;
+#define BYTE(name) size += 1;
 #define INT(name) size += 4;
 #define LONG(name) size += 8;
 #define ULONG(name) size += 8;
@@ -95,6 +96,7 @@ static inline void write_strings(struct jute_writer *writer,
                                    struct zk_##name *record)   \
     {
 #define BOOL(name) record->name = jute_read_bool(reader);
+#define BYTE(name) record->name = jute_read_byte(reader);
 #define INT(name) record->name = jute_read_int(reader);
 #define LONG(name) record->name = jute_read_long(reader);
 #define ULONG(name) record->name = (uint64_t)jute_read_long(reader);
@@ -134,6 +136,7 @@ static inline void write_strings(struct jute_writer *writer,
                                     const struct zk_##name *record) \
     {
 #define BOOL(name) jute_write_bool(writer, record->name);
+#define BYTE(name) jute_write_byte(writer, record->name);
 #define INT(name) jute_write_int(writer, record->name);
 #define LONG(name) jute_write_long(writer, record->name);
 #define ULONG(name) jute_write_long(writer, (int64_t)record->name);

@@ -47,11 +47,16 @@ static inline const uint8_t *jute_consume(struct jute_reader *reader, size_t n)
     return at;
 }
 
-static inline bool jute_read_bool(struct jute_reader *reader)
+static inline uint8_t jute_read_byte(struct jute_reader *reader)
 {
     const uint8_t *at = jute_consume(reader, 1);
 
-    return at != NULL && *at != 0;
+    return at == NULL ? 0 : *at;
+}
+
+static inline bool jute_read_bool(struct jute_reader *reader)
+{
+    return jute_read_byte(reader) != 0;
 }
 
 static inline int32_t jute_read_int(struct jute_reader *reader)
@@ -87,6 +92,11 @@ static inline struct slice jute_read_bytes(struct jute_reader *reader)
 struct jute_writer {
     uint8_t *at;
 };
+
+static inline void jute_write_byte(struct jute_writer *writer, uint8_t value)
+{
+    *writer->at++ = value;
+}
 
 static inline void jute_write_bool(struct jute_writer *writer, bool value)
 {

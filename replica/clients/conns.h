@@ -160,6 +160,9 @@ struct conn {
     /* True for connections from this server's HTTP API, which a leader accepts
      * even with leaderServes=no. */
     bool internal;
+    /* True if the client has identified itself as a client of ClickHouse Keeper
+     * by reading the feature flags in its first request. */
+    bool keeper_mode;
     bool guarded; /* True if each frame must pass auth_check_frame(). */
     /* True if the ConnectRequest included the readOnly field, in which case the
      * response must include it too. */

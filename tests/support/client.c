@@ -113,6 +113,15 @@ static void write_children2_response(struct buf *text,
     write_stat(text, &reply->stat);
 }
 
+static void write_list_response(struct buf *text,
+                                const struct zk_list_response *reply)
+{
+    write_names(text, reply->names, reply->names_count);
+    write_stat(text, &reply->stat);
+    buf_printf(text, " stats=%zu data=%zu", reply->stats_count,
+               reply->data_count);
+}
+
 static void write_page_response(struct buf *text,
                                 const struct zk_page_response *reply)
 {

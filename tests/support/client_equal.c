@@ -26,6 +26,7 @@ static bool strings_equal(const struct slice *a, size_t a_count,
     {                                                   \
         bool equal = true;
 #define BOOL(name) equal = equal && a->name == b->name;
+#define BYTE(name) equal = equal && a->name == b->name;
 #define INT(name) equal = equal && a->name == b->name;
 #define LONG(name) equal = equal && a->name == b->name;
 #define ULONG(name) equal = equal && a->name == b->name;
