@@ -32,7 +32,7 @@ struct series {
 };
 /* A request counter. As in ZooKeeper, one counter covers all variants of an
  * operation. */
-#define OP_SERIES_OPS 4
+#define OP_SERIES_OPS 5
 struct op_series {
     struct series series;
     enum zk_op ops[OP_SERIES_OPS]; /* unused entries are 0 */
