@@ -140,13 +140,11 @@ static bool is_multi_op(enum zk_op op)
 
 /* Reads the header of the next operation of a multi. Returns false at the end
  * of the multi or on an error. */
-static bool read_next_multi_header(struct jute_reader *reader, int32_t *type)
+static bool read_next_multi_header(struct jute_reader *reader,
+                                   struct zk_multi_header *header)
 {
-    struct zk_multi_header header;
-
-    read_multi_header(reader, NULL, &header);
-    *type = header.type;
-    return reader->err == 0 && !header.done;
+    read_multi_header(reader, NULL, header);
+    return reader->err == 0 && !header->done;
 }
 
 static void write_multi_op_header(struct jute_writer *writer, int32_t type,
@@ -221,9 +219,11 @@ static void read_multi_requests(struct jute_reader *reader, struct arena *arena,
 {
     struct client_request *ops = NULL, *op;
     size_t count = 0, capacity = 0;
-    int32_t type;
+    struct zk_multi_header header;
 
-    while (read_next_multi_header(reader, &type)) {
+    while (read_next_multi_header(reader, &header)) {
+        int32_t type = header.type;
+
         if (!is_allowed_in_multi(multi->op, type) ||
             (multi->op == ZK_OP_MULTI_READ &&
              count == ZK_MULTI_READ_PARTS_MAX)) {
@@ -233,9 +233,6 @@ static void read_multi_requests(struct jute_reader *reader, struct arena *arena,
         ops = grow_arena_array(arena, ops, count, &capacity, sizeof(*ops));
         op = &ops[count++];
         read_request(reader, arena, multi->xid, type, op);
-        if (multi->op == ZK_OP_MULTI_READ) {
-            op->path_watch.watch = false;
-        }
         /* ZooKeeper converts these flags to a CreateMode while decoding, so
          * invalid flags cause a marshalling error instead of BadArguments. */
         if ((type == ZK_OP_CREATE || type == ZK_OP_CREATE2 ||
@@ -350,9 +347,11 @@ static void read_multi_results(struct jute_reader *reader, struct arena *arena,
 {
     struct client_reply *parts = NULL, *part;
     size_t count = 0, capacity = 0;
-    int32_t type;
+    struct zk_multi_header header;
 
-    while (read_next_multi_header(reader, &type)) {
+    while (read_next_multi_header(reader, &header)) {
+        int32_t type = header.type;
+
         if (count == ZK_MULTI_REPLY_PARTS_MAX) {
             jute_reader_fail(reader);
             break;
@@ -366,6 +365,9 @@ static void read_multi_results(struct jute_reader *reader, struct arena *arena,
         part->code = ZK_OK;
         if (type == ZK_OP_ERROR) {
             part->code = jute_read_int(reader);
+        } else if (multi->op == ZK_OP_MULTI_READ && header.err != ZK_OK &&
+                   is_allowed_in_multi(ZK_OP_MULTI_READ, type)) {
+            part->code = header.err; /* Keeper's encoding has no body. */
         } else if (is_allowed_in_multi(ZK_OP_MULTI, type) ||
                    is_allowed_in_multi(ZK_OP_MULTI_READ, type)) {
             read_reply(reader, arena, part);

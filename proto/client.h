@@ -58,8 +58,8 @@ struct zk_auth {
  * namely the request record that client_ops.def lists for `op`.
  *
  * create.ttl is 0 except for CREATE_TTL. The lists of persistent and recursive
- * watches in set_watches are empty except for SET_WATCHES2. The watch flags of
- * the operations of a multiRead are always false. */
+ * watches in set_watches are empty except for SET_WATCHES2. list.with_stat and
+ * list.with_data are false for FILTERED_LIST. */
 struct client_request {
     int32_t xid;
     enum zk_op op;
@@ -183,6 +183,8 @@ size_t client_reply_size(const struct client_reply *reply);
 void client_reply_write(const struct client_reply *reply, uint8_t *to);
 /* Decodes a reply from a frame without its length prefix. op is the opcode of
  * the corresponding request. Returns ERR_MALFORMED if the frame is invalid.
+ * A failed operation of a multiRead has the op ZK_OP_ERROR in ZooKeeper's
+ * encoding, and keeps its own op in ClickHouse Keeper's encoding.
  * Used by clients. */
 int client_reply_decode(struct slice frame, enum zk_op op, struct arena *arena,
                         struct client_reply *reply);

@@ -18,11 +18,15 @@ OPS = {
     'addWatch': 106, 'whoAmI': 107, 'sessions': 1005, 'endSession': 1006,
     'load': 1007, 'find': 1008, 'history': 1009, 'checkStat': 1010,
     'closeSession': -11, 'createSession': -10,
+    'filteredList': 500, 'checkNotExists': 501, 'createIfNotExists': 502,
+    'removeRecursive': 503, 'checkFullStat': 504, 'tryRemove': 505,
+    'listWithData': 506,
 }
 NAMES = {number: name for name, number in OPS.items()}
 
 # The error codes of replies.
 RUNTIME_INCONSISTENCY = -2
+CONNECTION_LOSS = -4
 MARSHALLING_ERROR = -5
 UNIMPLEMENTED = -6
 OPERATION_TIMEOUT = -7
@@ -45,6 +49,13 @@ QUOTA_EXCEEDED = -125
 MULTI_END = b'\xff\xff\xff\xff\1\xff\xff\xff\xff'
 OPEN_ACL = [(31, 'world', 'anyone')]
 MOST = (1 << 63) - 1
+STAT_FIELDS = ('czxid', 'mzxid', 'ctime', 'mtime', 'version', 'cversion',
+               'aversion', 'ephemeralOwner', 'dataLength', 'numChildren',
+               'pzxid')
+STAT_FORMAT = '>qqqqiiiqiiq'
+
+# The filters of filteredList and listWithData.
+LIST_ALL, LIST_NON_EPHEMERAL, LIST_EPHEMERAL = range(3)
 
 # The xid of a notification is -1.
 Reply = collections.namedtuple('Reply', 'xid zxid err body')
@@ -101,14 +112,28 @@ def connect(timeout=30000, session=0, password=b'\0' * 16, last_zxid=0,
 def body_of(op, **f):
     """The record behind the request header."""
     path = blob(f.get('path'))
-    if op in ('create', 'create2', 'createContainer', 'createTTL'):
+    if op in ('create', 'create2', 'createContainer', 'createTTL',
+              'createIfNotExists'):
         body = (path + blob(f.get('data', b'')) +
                 acl_vector(f.get('acl', OPEN_ACL)) + i32(f.get('flags', 0)))
         if op == 'createTTL':
             body += i64(f.get('ttl', 0))
         return body
-    if op in ('delete', 'check'):
+    if op in ('delete', 'check', 'checkNotExists', 'tryRemove'):
         return path + i32(f.get('version', -1))
+    if op == 'removeRecursive':
+        return path + struct.pack('>I', f.get('limit', -1) & 0xffffffff)
+    if op == 'checkFullStat':  # Omitted fields of the stat match any value.
+        stat = [f.get('stat', {}).get(name, -1) for name in STAT_FIELDS]
+        return (path + i32(f.get('version', -1)) +
+                struct.pack(STAT_FORMAT, *stat))
+    if op in ('filteredList', 'listWithData'):
+        body = (path + boolean(f.get('watch', False)) +
+                bytes([f.get('filter', LIST_ALL)]))
+        if op == 'listWithData':
+            body += (boolean(f.get('withStat', True)) +
+                     boolean(f.get('withData', True)))
+        return body
     if op == 'checkStat':
         return path + i64(f.get('czxid', 0)) + i32(f.get('version', -1)) + \
             i32(f.get('aversion', -1))
@@ -133,11 +158,9 @@ def body_of(op, **f):
         return i64(f.get('zxid', 0)) + \
             b''.join(vector(paths, blob) for paths in lists)
     if op in ('multi', 'multiRead'):
-        out = b''
-        for name, fields in f['ops']:
-            out += i32(OPS[name]) + boolean(False) + i32(-1)
-            out += body_of(name, **fields)
-        return out + i32(-1) + boolean(True) + i32(-1)
+        return b''.join(
+            i32(OPS[name]) + boolean(False) + i32(-1) + body_of(name, **fields)
+            for name, fields in f['ops']) + MULTI_END
     if op == 'auth':
         return i32(0) + blob(f['scheme']) + blob(f['auth'])
     if op == 'reconfig':
@@ -204,10 +227,8 @@ class Reader:
         return None if n == -1 else [decode() for _ in range(n)]
 
     def stat(self):
-        names = ('czxid', 'mzxid', 'ctime', 'mtime', 'version', 'cversion',
-                 'aversion', 'ephemeralOwner', 'dataLength', 'numChildren',
-                 'pzxid')
-        return dict(zip(names, struct.unpack('>qqqqiiiqiiq', self.take(68))))
+        values = struct.unpack(STAT_FORMAT, self.take(68))
+        return dict(zip(STAT_FIELDS, values))
 
     def acl(self):
         return (self.i32(), self.blob(), self.blob())
@@ -218,7 +239,7 @@ class Reader:
 
 
 def parse_body(op, r):
-    if op in ('create', 'sync'):
+    if op in ('create', 'createIfNotExists', 'sync'):
         return {'path': r.blob()}
     if op in ('create2', 'createContainer', 'createTTL'):
         return {'path': r.blob(), 'stat': r.stat()}
@@ -230,7 +251,10 @@ def parse_body(op, r):
         return {'acl': r.vector(r.acl), 'stat': r.stat()}
     if op in ('getChildren', 'getEphemerals'):
         return {'names': r.vector(r.blob)}
-    if op == 'getChildren2':
+    if op == 'listWithData':
+        return {'names': r.vector(r.blob), 'stat': r.stat(),
+                'stats': r.vector(r.stat), 'data': r.vector(r.blob)}
+    if op in ('getChildren2', 'filteredList'):
         return {'names': r.vector(r.blob), 'stat': r.stat()}
     if op in ('getAllChildrenNumber', 'addWatch'):
         return {'value': r.i32()}
@@ -257,11 +281,11 @@ def parse_body(op, r):
                     'who': r.blob(), 'data': r.blob(), 'acl': r.vector(r.acl),
                     'stat': r.stat(), 'owner': r.i64()})}
     if op in ('multi', 'multiRead'):
-        return {'results': parse_multi(r)}
+        return {'results': parse_multi(op, r)}
     return {}
 
 
-def parse_multi(r):
+def parse_multi(op, r):
     results = []
     while True:
         kind, done, err = r.i32(), r.boolean(), r.i32()
@@ -269,6 +293,9 @@ def parse_multi(r):
             return results
         if kind == -1:
             results.append((kind, err, {'err': r.i32()}))
+        elif err != 0 and op == 'multiRead':
+            # In Keeper's encoding, a failed read has its opcode and no body.
+            results.append((kind, err, {}))
         elif kind in NAMES:
             results.append((kind, err, parse_body(NAMES[kind], r)))
         else:

@@ -80,6 +80,27 @@ static const struct zk_client_info infos[] = {
     {                                                       \
         .xid = 8, .op = (kind), .path_type = { T("/a"), 5 } \
     }
+#define REMOVE_RECURSIVE                                              \
+    {                                                                 \
+        .xid = 4, .op = ZK_OP_REMOVE_RECURSIVE, .remove_recursive = { \
+            T("/a"),                                                  \
+            1000                                                      \
+        }                                                             \
+    }
+#define TRY_REMOVE                                                       \
+    {                                                                    \
+        .xid = 4, .op = ZK_OP_TRY_REMOVE, .path_version = { T("/a"), 2 } \
+    }
+#define LIST(kind, with_data)             \
+    {                                     \
+        .xid = 6, .op = (kind), .list = { \
+            T("/a"),                      \
+            true,                         \
+            ZK_LIST_EPHEMERAL,            \
+            false,                        \
+            (with_data)                   \
+        }                                 \
+    }
 #define NOTHING(number, kind)         \
     {                                 \
         .xid = (number), .op = (kind) \
@@ -97,9 +118,19 @@ static const struct client_request multi[] = {
     DELETE,
     DELETE, /* more than the first array of a decoder holds */
 };
+static const struct client_request keeper_multi[] = {
+    {.xid = 4, .op = ZK_OP_CHECK_NOT_EXISTS, .path_version = {T("/a"), -1}},
+    CREATE(ZK_OP_CREATE_IF_NOT_EXISTS),
+    REMOVE_RECURSIVE,
+    {.xid = 4,
+     .op = ZK_OP_CHECK_FULL_STAT,
+     .check_full_stat = {T("/a"), 1, STAT}},
+    TRY_REMOVE,
+};
 static const struct client_request multi_read[] = {
-    WATCH(ZK_OP_GET_DATA, false),
-    WATCH(ZK_OP_GET_CHILDREN, false),
+    WATCH(ZK_OP_GET_DATA, false),     WATCH(ZK_OP_GET_CHILDREN, false),
+    WATCH(ZK_OP_EXISTS, true),        WATCH(ZK_OP_GET_CHILDREN2, true),
+    LIST(ZK_OP_FILTERED_LIST, false), LIST(ZK_OP_LIST_WITH_DATA, true),
 };
 
 const struct client_request client_sample_requests[] = {
@@ -187,6 +218,14 @@ const struct client_request client_sample_requests[] = {
     {.xid = 15,
      .op = ZK_OP_MULTI_READ,
      .multi = {multi_read, COUNT(multi_read)}},
+    LIST(ZK_OP_FILTERED_LIST, false),
+    LIST(ZK_OP_LIST_WITH_DATA, true),
+    CREATE(ZK_OP_CREATE_IF_NOT_EXISTS),
+    REMOVE_RECURSIVE,
+    TRY_REMOVE,
+    {.xid = 16,
+     .op = ZK_OP_MULTI,
+     .multi = {keeper_multi, COUNT(keeper_multi)}},
 };
 const size_t client_sample_requests_count = COUNT(client_sample_requests);
 
@@ -194,6 +233,8 @@ const size_t client_sample_requests_count = COUNT(client_sample_requests);
 #define HEAD(kind, error) \
     .xid = 1, .op = (kind), .zxid = UINT64_C(0x10000002a), .code = (error)
 
+static const struct zk_stat stats[] = {STAT, STAT, {.czxid = 1}};
+static const struct slice values[] = {T("hi"), ABSENT, EMPTY};
 static const struct zk_found found[] = {
     {T("/a"), 1, STAT, 3, 1000000000000},
     {.path = T("/a/b"), .nodes = 1},
@@ -207,6 +248,11 @@ static const struct client_reply multi_done[] = {
     {HEAD(ZK_OP_DELETE, 0)},
     {HEAD(ZK_OP_SET_DATA, 0), .stat = STAT},
     {HEAD(ZK_OP_CHECK, 0)},
+    {HEAD(ZK_OP_CHECK_NOT_EXISTS, 0)},
+    {HEAD(ZK_OP_CREATE_IF_NOT_EXISTS, 0), .path = {T("/a")}},
+    {HEAD(ZK_OP_REMOVE_RECURSIVE, 0)},
+    {HEAD(ZK_OP_CHECK_FULL_STAT, 0)},
+    {HEAD(ZK_OP_TRY_REMOVE, 0)},
 };
 static const struct client_reply multi_failed[] = {
     {HEAD(ZK_OP_ERROR, ZK_OK)},
@@ -216,6 +262,11 @@ static const struct client_reply multi_failed[] = {
 static const struct client_reply reads_done[] = {
     {HEAD(ZK_OP_GET_DATA, 0), .data = {T("hi"), STAT}},
     {HEAD(ZK_OP_GET_DATA, ZK_NO_AUTH)},
+    {HEAD(ZK_OP_EXISTS, 0), .stat = STAT},
+    {HEAD(ZK_OP_GET_CHILDREN2, 0), .children2 = {names, COUNT(names), STAT}},
+    {HEAD(ZK_OP_FILTERED_LIST, 0), .children2 = {no_names, 0, STAT}},
+    {HEAD(ZK_OP_LIST_WITH_DATA, 0),
+     .list = {names, COUNT(names), STAT, stats, 0, values, COUNT(values)}},
     {HEAD(ZK_OP_GET_CHILDREN, 0), .names = {names, COUNT(names)}},
 };
 
@@ -265,5 +316,12 @@ const struct client_reply client_sample_replies[] = {
     {HEAD(ZK_OP_MULTI, 0)},
     {HEAD(ZK_OP_MULTI, ZK_MARSHALLING_ERROR)},
     {HEAD(ZK_OP_MULTI_READ, 0), .multi = {reads_done, COUNT(reads_done)}},
+    {HEAD(ZK_OP_FILTERED_LIST, 0), .children2 = {names, COUNT(names), STAT}},
+    {HEAD(ZK_OP_LIST_WITH_DATA, 0),
+     .list = {names, COUNT(names), STAT, stats, COUNT(stats), values,
+              COUNT(values)}},
+    {HEAD(ZK_OP_CREATE_IF_NOT_EXISTS, 0), .path = {T("/a")}},
+    {HEAD(ZK_OP_REMOVE_RECURSIVE, 0)},
+    {HEAD(ZK_OP_TRY_REMOVE, 0)},
 };
 const size_t client_sample_replies_count = COUNT(client_sample_replies);

@@ -196,10 +196,10 @@ Test(proto_client_malformed, a_multi_nests_only_its_own_kind)
                             "ffffffff01ffffffff",
                             &request),
                  ERR_MALFORMED);
-    /* exists in a multiRead */
+    /* getACL in a multiRead */
     cr_assert_eq(decode_hex("0000000400000016"
-                            "0000000300ffffffff"
-                            "000000022f6100"
+                            "0000000600ffffffff"
+                            "000000022f61"
                             "ffffffff01ffffffff",
                             &request),
                  ERR_MALFORMED);
@@ -260,7 +260,7 @@ Test(proto_client_malformed, unknown_create_flags_are_so_only_in_a_multi)
                  ERR_MALFORMED);
 }
 
-Test(proto_client_malformed, reads_in_a_multi_set_no_watches)
+Test(proto_client_malformed, reads_in_a_multi_keep_their_watch_flags)
 {
     struct client_request request;
 
@@ -273,42 +273,63 @@ Test(proto_client_malformed, reads_in_a_multi_set_no_watches)
                             &request),
                  0);
     cr_assert_eq(request.multi.count, 2);
-    cr_assert_not(request.multi.ops[0].path_watch.watch);
-    cr_assert_not(request.multi.ops[1].path_watch.watch);
+    cr_assert(request.multi.ops[0].path_watch.watch);
+    cr_assert(request.multi.ops[1].path_watch.watch);
 }
 
-static void put_tiny_ops(size_t count)
+Test(proto_client_malformed, a_failed_read_is_decoded_in_both_encodings)
 {
-    struct slice op = bytes_from_hex(arena, "0000000d00ffffffff"
-                                            "ffffffff00000000");
+    struct client_reply reply;
+    struct slice frame =
+        bytes_from_hex(arena, "00000001000000000000000200000000"
+                              "0000000400ffffff9b"
+                              "ffffffff00ffffff9affffff9a"
+                              "ffffffff01ffffffff");
+
+    cr_assert_eq(client_reply_decode(frame, ZK_OP_MULTI_READ, arena, &reply),
+                 0);
+    cr_assert_eq(reply.multi.count, 2);
+    cr_assert_eq(reply.multi.parts[0].op, ZK_OP_GET_DATA);
+    cr_assert_eq(reply.multi.parts[0].code, ZK_NO_NODE);
+    cr_assert_eq(reply.multi.parts[1].op, ZK_OP_ERROR);
+    cr_assert_eq(reply.multi.parts[1].code, ZK_NO_AUTH);
+}
+
+/* Fills `out` with a multi or multiRead that repeats one operation. */
+static void put_ops(const char *header_hex, const char *op_hex, size_t count)
+{
+    struct slice op = bytes_from_hex(arena, op_hex);
 
     buf_clear(&out);
-    buf_append(&out, bytes_from_hex(arena, "000000040000000e"));
+    buf_append(&out, bytes_from_hex(arena, header_hex));
     for (size_t i = 0; i < count; i++) {
         buf_append(&out, op);
     }
     buf_append(&out, bytes_from_hex(arena, "ffffffff01ffffffff"));
-    cr_assert_lt(out.len, 1048575);
 }
 
-/* The limit is what one step can process; memory grows with the parts, not with
- * their square. */
-Test(proto_client_malformed, a_multi_has_ten_thousand_parts_and_no_more)
+Test(proto_client_malformed, a_multi_of_any_length_uses_linear_memory)
 {
     struct client_request request;
-    size_t count = ZK_MULTI_PARTS_MAX;
+    size_t count = 70000;
 
-    put_tiny_ops(count);
+    put_ops("000000040000000e", "0000000d00ffffffffffffffff00000000", count);
     cr_assert_eq(client_request_decode(buf_bytes(&out), arena, &request), 0);
     cr_assert_eq(request.multi.count, count);
     cr_assert_eq(request.multi.ops[count - 1].op, ZK_OP_CHECK);
     cr_assert_lt(arena_used(arena), 4 * count * sizeof(request));
-    put_tiny_ops(count + 1);
-    cr_assert_eq(client_request_decode(buf_bytes(&out), arena, &request),
-                 ERR_MALFORMED);
-    put_tiny_ops(61000);
-    cr_assert_eq(client_request_decode(buf_bytes(&out), arena, &request),
-                 ERR_MALFORMED);
+}
+
+Test(proto_client_malformed, the_operations_of_a_multi_read_are_limited)
+{
+    struct client_request request;
+
+    for (size_t over = 0; over < 2; over++) {
+        put_ops("0000000400000016", "0000000400ffffffff000000012f00",
+                ZK_MULTI_READ_PARTS_MAX + over);
+        cr_assert_eq(client_request_decode(buf_bytes(&out), arena, &request),
+                     over == 0 ? 0 : ERR_MALFORMED);
+    }
 }
 
 /* Replies may answer what other servers take, but not without a bound. */
