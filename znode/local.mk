@@ -18,7 +18,8 @@ znode_libznode_a_SOURCES = \
 	znode/pending_internal.h znode/pending_undo.c \
 	znode/pending_usage.c znode/pending_usage.h \
 	znode/prep.c znode/prep.h \
-	znode/prep_internal.h znode/prep_multi.c znode/prep_rules.c \
+	znode/prep_internal.h znode/prep_multi.c \
+	znode/prep_request.c znode/prep_rules.c \
 	znode/quota.c znode/quota.h \
 	znode/replay.c \
 	znode/tree.c znode/tree.h znode/tree_internal.h \

@@ -1,45 +1,16 @@
-/* Validates write requests on the leader and turns them into transactions. */
+/* Validates single operations on the leader and turns them into changes. */
 #include "znode/prep_internal.h"
 
-#include "base/check.h"
-#include "base/mem.h"
 #include "proto/path.h"
 #include "proto/redaction.h"
 #include "znode/acl.h"
 
-/* Upper bounds for the encoded size of a transaction, a multi operation and an
- * ACL entry, excluding their paths, data and IDs. */
-#define TXN_OVERHEAD ((size_t)128)
-#define PART_OVERHEAD ((size_t)96)
-#define ACL_OVERHEAD ((size_t)32)
 /* Closing a session holds the paths of all of its ephemeral znodes in memory,
  * so their total length is limited. The limit is EPHEMERAL_PATH_BYTES times
  * ephemerals_max, or EPHEMERAL_BYTES_MIN, whichever is greater. */
 #define EPHEMERAL_PATH_BYTES ((size_t)320)
 #define EPHEMERAL_BYTES_MIN ((size_t)32 * 1024 * 1024)
 #define LENGTH_SIZE ((size_t)4) /* the length prefix of each child's name */
-
-struct prep *prep_create(const struct tree *tree, uint64_t hash_seed)
-{
-    struct prep *prep = MEM_NEW(struct prep);
-
-    prep->tree = tree;
-    prep->hash_seed = hash_seed;
-    pending_init(&prep->pending, tree, hash_seed);
-    pending_usage_init(&prep->usage, tree, hash_seed);
-    return prep;
-}
-
-void prep_destroy(struct prep *prep)
-{
-    if (prep == NULL) {
-        return;
-    }
-    prep_cancel(prep);
-    pending_deinit(&prep->pending);
-    pending_usage_deinit(&prep->usage);
-    mem_free(prep);
-}
 
 /* Returns the opcode that determines the format of the reply to a create.
  * Within a multi, ZooKeeper's reply includes a stat unless the operation
@@ -139,10 +110,7 @@ static bool parent_can_add_child(const struct prep_work *work,
            context->children_bytes_max;
 }
 
-/* Checks the usage that the request has added so far against the quotas. If a
- * hard limit is exceeded, sets *part to the index of the operation to
- * reject. */
-static enum zk_code check_quotas(const struct prep_work *work, size_t *part)
+enum zk_code prep_check_quotas(const struct prep_work *work, size_t *part)
 {
     struct usage_excess excess =
         pending_usage_exceeded_limit(&work->prep->usage);
@@ -169,7 +137,7 @@ static enum zk_code charge_quota(const struct prep_work *work,
     }
     pending_usage_add(&work->prep->usage, path,
                       (struct tree_usage){count_change, bytes_change});
-    return work->nested ? ZK_OK : check_quotas(work, &part);
+    return work->nested ? ZK_OK : prep_check_quotas(work, &part);
 }
 
 static bool may_add_ephemeral(const struct prep_work *work, uint64_t owner,
@@ -208,8 +176,8 @@ static enum zk_code check_create_limits(const struct prep_work *work,
     return charge_quota(work, path, 1, (int64_t)data_len);
 }
 
-static bool has_permission(const struct prep_work *work,
-                           const struct pending_view *view, enum zk_perm perm)
+bool prep_has_permission(const struct prep_work *work,
+                         const struct pending_view *view, enum zk_perm perm)
 {
     const struct acl_author *author = &work->context->author;
 
@@ -218,8 +186,8 @@ static bool has_permission(const struct prep_work *work,
                               author->auth_count);
 }
 
-static void add_to_size_bounds(struct prep_work *work, size_t texts,
-                               const struct zk_acl *acl, size_t acl_count)
+void prep_add_size(struct prep_work *work, size_t texts,
+                   const struct zk_acl *acl, size_t acl_count)
 {
     size_t size_before = work->size_max;
 
@@ -277,7 +245,7 @@ static enum zk_code prepare_create(struct prep_work *work,
         return ZK_NO_NODE;
     }
     parent = pending_view(parent_entry);
-    if (!has_permission(work, parent, ZK_PERM_CREATE)) {
+    if (!prep_has_permission(work, parent, ZK_PERM_CREATE)) {
         return ZK_NO_AUTH;
     }
     if (sequential) {
@@ -304,8 +272,8 @@ static enum zk_code prepare_create(struct prep_work *work,
     txn->create.data = create->data;
     txn->create.ephemeral_owner = owner;
     txn->create.parent_sequence = parent->sequence + 1;
-    add_to_size_bounds(work, path.len + create->data.len, txn->create.acl,
-                       txn->create.acl_count);
+    prep_add_size(work, path.len + create->data.len, txn->create.acl,
+                  txn->create.acl_count);
     pending_create(pending, parent_entry, entry, txn, work->context->time_ms);
     return ZK_OK;
 }
@@ -345,7 +313,7 @@ static enum zk_code prepare_delete(struct prep_work *work,
     if (!pending_find(pending, path_parent(path), &parent)) {
         return ZK_NO_NODE;
     }
-    if (!has_permission(work, &parent, ZK_PERM_DELETE)) {
+    if (!prep_has_permission(work, &parent, ZK_PERM_DELETE)) {
         return ZK_NO_AUTH;
     }
     if (!pending_find(pending, path, &node)) {
@@ -360,7 +328,7 @@ static enum zk_code prepare_delete(struct prep_work *work,
     }
     txn->op = ZK_OP_DELETE;
     txn->remove.path = path;
-    add_to_size_bounds(work, path.len, NULL, 0);
+    prep_add_size(work, path.len, NULL, 0);
     pending_delete(pending, path);
     return charge_quota(work, path, -1, -(int64_t)node.data_len);
 }
@@ -385,7 +353,7 @@ static enum zk_code prepare_set_data(struct prep_work *work,
         return path_is_valid(set->path) ? ZK_NO_NODE : ZK_BAD_ARGUMENTS;
     }
     node = pending_view(entry);
-    if (!has_permission(work, node, ZK_PERM_WRITE)) {
+    if (!prep_has_permission(work, node, ZK_PERM_WRITE)) {
         return ZK_NO_AUTH;
     }
     code = charge_quota(work, set->path, 0,
@@ -400,7 +368,7 @@ static enum zk_code prepare_set_data(struct prep_work *work,
     txn->op = ZK_OP_SET_DATA;
     txn->set_data.path = set->path;
     txn->set_data.data = set->data;
-    add_to_size_bounds(work, set->path.len + set->data.len, NULL, 0);
+    prep_add_size(work, set->path.len + set->data.len, NULL, 0);
     pending_set_data(entry, txn, work->context->time_ms);
     return ZK_OK;
 }
@@ -429,7 +397,7 @@ static enum zk_code prepare_set_acl(struct prep_work *work,
     if (!pending_find(pending, set->path, &node)) {
         return ZK_NO_NODE;
     }
-    if (!has_permission(work, &node, ZK_PERM_ADMIN)) {
+    if (!prep_has_permission(work, &node, ZK_PERM_ADMIN)) {
         return ZK_NO_AUTH;
     }
     code = next_version(node.aversion, set->version, &txn->set_acl.version);
@@ -438,8 +406,8 @@ static enum zk_code prepare_set_acl(struct prep_work *work,
     }
     txn->op = ZK_OP_SET_ACL;
     txn->set_acl.path = set->path;
-    add_to_size_bounds(work, set->path.len, txn->set_acl.acl,
-                       txn->set_acl.acl_count);
+    prep_add_size(work, set->path.len, txn->set_acl.acl,
+                  txn->set_acl.acl_count);
     pending_set_acl(pending, txn);
     return ZK_OK;
 }
@@ -466,12 +434,12 @@ static enum zk_code prepare_check(struct prep_work *work,
     if (!pending_find(&work->prep->pending, path, &node)) {
         return ZK_NO_NODE;
     }
-    if (!has_permission(work, &node, ZK_PERM_READ)) {
+    if (!prep_has_permission(work, &node, ZK_PERM_READ)) {
         return ZK_NO_AUTH;
     }
     txn->op = txn->request_op = ZK_OP_CHECK;
     txn->check.path = path;
-    add_to_size_bounds(work, path.len, NULL, 0);
+    prep_add_size(work, path.len, NULL, 0);
     if (request->op == ZK_OP_CHECK) {
         return next_version(node.version, request->path_version.version, &next);
     }
@@ -507,227 +475,4 @@ enum zk_code prep_single_op(struct prep_work *work,
         default: /* The client sent an unknown operation. */
             return ZK_UNIMPLEMENTED;
     }
-}
-
-bool prep_txn_fits(const struct prep_work *work, const struct txn *txn)
-{
-    size_t max = work->context->txn_size_max;
-
-    return work->size_min <= max &&
-           (work->size_max <= max || txn_encoded_size(txn) <= max);
-}
-
-static void begin_txn(struct prep *prep, const struct prep_context *context,
-                      struct txn *txn)
-{
-    CHECK(prep->work.request == NULL);
-    *txn = (struct txn){.session_id = context->session_id,
-                        .origin_id = context->origin_id,
-                        .origin_request = context->origin_request,
-                        .cxid = context->cxid,
-                        .time_ms = context->time_ms};
-    pending_begin_savepoint(&prep->pending, context->zxid);
-}
-
-static enum zk_code end_txn(struct prep *prep, enum zk_code code)
-{
-    prep->work.request = NULL;
-    if (code == ZK_OK) {
-        pending_usage_keep_request(&prep->usage, prep->pending.zxid);
-        pending_keep_savepoint(&prep->pending);
-    } else {
-        pending_usage_undo(&prep->usage);
-        pending_undo(&prep->pending);
-    }
-    return code;
-}
-
-void prep_close_session(struct prep *prep, struct prep_context *context,
-                        struct txn *txn)
-{
-    begin_txn(prep, context, txn);
-    txn->op = txn->request_op = ZK_OP_CLOSE_SESSION;
-    pending_close_session(&prep->pending, context->session_id);
-    (void)end_txn(prep, ZK_OK);
-}
-
-void prep_begin(struct prep *prep, const struct client_request *request,
-                struct prep_context *context, struct arena *arena,
-                struct txn *txn)
-{
-    context->quota_path = (struct slice){NULL, 0};
-    context->over_budget = NULL;
-    context->fence_verdict = FENCE_PASSES;
-    begin_txn(prep, context, txn);
-    prep->work = (struct prep_work){.prep = prep,
-                                    .context = context,
-                                    .arena = arena,
-                                    .request = request,
-                                    .txn = txn,
-                                    .size_max = TXN_OVERHEAD};
-}
-
-bool prep_continue(struct prep *prep, uint64_t units,
-                   struct prep_result *result)
-{
-    struct prep_work *work = &prep->work;
-    const struct client_request *request = work->request;
-
-    *result = (struct prep_result){ZK_OK, SIZE_MAX};
-    if (request->op == ZK_OP_MULTI) {
-        if (!prep_multi(work, units, result)) {
-            return false;
-        }
-        if (result->code == ZK_OK) {
-            result->code = check_quotas(work, &result->failed_index);
-        }
-    } else if (request->op == ZK_OP_CHECK || request->op == ZK_OP_CHECK_STAT) {
-        /* Checks are valid only inside a multi (ZOOKEEPER-2623). */
-        result->code = ZK_UNIMPLEMENTED;
-    } else {
-        result->code = prep_single_op(work, request, work->txn);
-    }
-    if (result->code == ZK_OK && !prep_txn_fits(work, work->txn)) {
-        result->code = ZK_MARSHALLING_ERROR;
-    }
-    if (result->code == ZK_OK && prep_changes_fences_or_quotas(request)) {
-        prep->rules_zxid = work->context->zxid;
-    }
-    (void)end_txn(prep, result->code);
-    return true;
-}
-
-void prep_cancel(struct prep *prep)
-{
-    if (prep->work.request != NULL) {
-        (void)end_txn(prep, ZK_CONNECTION_LOSS);
-    }
-}
-
-enum zk_code prep_request(struct prep *prep,
-                          const struct client_request *request,
-                          struct prep_context *context, struct arena *arena,
-                          struct txn *txn, size_t *failed_index)
-{
-    struct prep_result result = {ZK_OK, SIZE_MAX};
-
-    if (request->op == ZK_OP_CLOSE_SESSION) {
-        prep_close_session(prep, context, txn);
-    } else {
-        prep_begin(prep, request, context, arena, txn);
-        CHECK(prep_continue(prep, UINT64_MAX, &result));
-    }
-    *failed_index = result.failed_index;
-    return result.code;
-}
-
-bool prep_can_accept_request(const struct prep *prep)
-{
-    return prep->rules_zxid == 0;
-}
-
-bool prep_may_write(struct prep *prep, struct prep_context *context,
-                    struct slice path)
-{
-    struct prep_work work = {.prep = prep, .context = context};
-    struct pending_view view;
-
-    return pending_find(&prep->pending, path, &view) &&
-           has_permission(&work, &view, ZK_PERM_WRITE);
-}
-
-void prep_create_session(struct prep *prep, struct prep_context *context,
-                         int32_t timeout_ms, const uint8_t password[16],
-                         struct txn *txn)
-{
-    begin_txn(prep, context, txn);
-    txn->op = txn->request_op = ZK_OP_CREATE_SESSION;
-    txn->create_session.timeout_ms = timeout_ms;
-    memcpy(txn->create_session.password, password,
-           sizeof(txn->create_session.password));
-    (void)end_txn(prep, ZK_OK);
-}
-
-void prep_move_session(struct prep *prep, struct prep_context *context,
-                       struct txn *txn)
-{
-    begin_txn(prep, context, txn);
-    txn->op = txn->request_op = ZK_OP_MOVE_SESSION;
-    (void)end_txn(prep, ZK_OK);
-}
-
-/* Returns true if a container or TTL znode is still eligible for deletion. For
- * a TTL znode, and for a container that never had a child, this depends on the
- * time since its last modification. */
-static bool is_expired(const struct prep *prep,
-                       const struct prep_context *context, struct slice path,
-                       const struct pending_view *view)
-{
-    enum zk_node_kind kind = zk_owner_kind(view->owner);
-    int64_t age_ms, due_ms;
-
-    if (kind == ZK_NODE_CONTAINER && view->sequence > 0) {
-        return true;
-    }
-    due_ms = kind == ZK_NODE_TTL ? zk_owner_ttl_ms(view->owner)
-                                 : context->container_never_used_ms;
-    if ((kind != ZK_NODE_TTL && kind != ZK_NODE_CONTAINER) || due_ms <= 0) {
-        return false;
-    }
-    if (view->mtime_ms == PENDING_MTIME_OF_TREE) {
-        struct zk_stat stat;
-
-        znode_stat(tree_find(prep->tree, path), &stat);
-        age_ms = context->time_ms - stat.mtime;
-    } else {
-        age_ms = context->time_ms - view->mtime_ms;
-    }
-    return age_ms > due_ms;
-}
-
-enum zk_code prep_delete_container(struct prep *prep,
-                                   struct prep_context *context,
-                                   struct slice path, struct txn *txn)
-{
-    struct pending_view view;
-
-    if (!pending_find(&prep->pending, path, &view)) {
-        return ZK_NO_NODE;
-    }
-    if (pending_has_children(&prep->pending, path)) {
-        return ZK_NOT_EMPTY;
-    }
-    if (path_is_builtin(path) || !is_expired(prep, context, path, &view)) {
-        return ZK_BAD_VERSION;
-    }
-    begin_txn(prep, context, txn);
-    txn->op = ZK_OP_DELETE;
-    txn->request_op = ZK_OP_DELETE_CONTAINER;
-    txn->remove.path = path;
-    pending_delete(&prep->pending, path);
-    return end_txn(prep, ZK_OK);
-}
-
-void prep_discard_committed(struct prep *prep, zxid_t zxid)
-{
-    CHECK(prep->work.request == NULL);
-    pending_discard_committed(&prep->pending, zxid);
-    pending_usage_discard_committed(&prep->usage, zxid);
-    if (zxid >= prep->rules_zxid) {
-        prep->rules_zxid = 0;
-    }
-}
-
-void prep_discard_all_pending(struct prep *prep)
-{
-    prep_cancel(prep);
-    pending_deinit(&prep->pending);
-    pending_init(&prep->pending, prep->tree, prep->hash_seed);
-    pending_usage_discard_committed(&prep->usage, UINT64_MAX);
-    prep->rules_zxid = 0;
-}
-
-size_t prep_pending_count(const struct prep *prep)
-{
-    return pending_count(&prep->pending);
 }

@@ -6,6 +6,12 @@
 #include "znode/pending_usage.h"
 #include "znode/prep.h"
 
+/* Upper bounds for the encoded size of a transaction, a multi operation and an
+ * ACL entry, excluding their paths, data and IDs. */
+#define TXN_OVERHEAD ((size_t)128)
+#define PART_OVERHEAD ((size_t)96)
+#define ACL_OVERHEAD ((size_t)32)
+
 /* The request being prepared. */
 struct prep_work {
     struct prep *prep;
@@ -39,6 +45,17 @@ struct prep {
 enum zk_code prep_single_op(struct prep_work *work,
                             const struct client_request *request,
                             struct txn *txn);
+/* Returns true if the znode's own ACL grants the permission to the client. */
+bool prep_has_permission(const struct prep_work *work,
+                         const struct pending_view *view, enum zk_perm perm);
+/* Adds one change to the bounds of the transaction's size. texts is the total
+ * length of the change's path and data. */
+void prep_add_size(struct prep_work *work, size_t texts,
+                   const struct zk_acl *acl, size_t acl_count);
+/* Checks the usage that the request has added so far against the quotas. If a
+ * hard limit is exceeded, sets *part to the index of the operation to
+ * reject. */
+enum zk_code prep_check_quotas(const struct prep_work *work, size_t *part);
 /* Continues to prepare a multi within the caller's savepoint. See
  * prep_continue(). */
 bool prep_multi(struct prep_work *work, uint64_t units,
