@@ -94,6 +94,17 @@ struct client_request {
     };
 };
 
+/* Returns the operation of a multi at index, or NULL if there is none. Any
+ * other request is treated as a multi with one operation. */
+static inline const struct client_request *
+client_request_op(const struct client_request *request, size_t index)
+{
+    if (request->op != ZK_OP_MULTI) {
+        return index == 0 ? request : NULL;
+    }
+    return index < request->multi.count ? &request->multi.ops[index] : NULL;
+}
+
 /* A reply, or the result of one operation of a multi. Only the union member for
  * the record that client_ops.def lists for op is valid.
  *

@@ -57,6 +57,13 @@ static inline bool zk_op_is_keeper_write(enum zk_op op)
     return op >= ZK_OP_CHECK_NOT_EXISTS && op <= ZK_OP_TRY_REMOVE;
 }
 
+/* Returns true if a request with this opcode produces a MULTI transaction. */
+static inline bool zk_op_becomes_multi(enum zk_op op)
+{
+    return op == ZK_OP_MULTI || op == ZK_OP_CREATE_IF_NOT_EXISTS ||
+           op == ZK_OP_REMOVE_RECURSIVE || op == ZK_OP_TRY_REMOVE;
+}
+
 #define ZK_CODE_MAP(X)                                                   \
     X(ZK_OK, 0, "ok")                                                    \
     X(ZK_SYSTEM_ERROR, -1, "system error")                               \

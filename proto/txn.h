@@ -95,6 +95,15 @@ struct txn {
  * multi or a session transaction. */
 struct slice txn_path(const struct txn *txn);
 
+/* Returns true if a change in a multi is the last one that a client's operation
+ * produced. removeRecursive produces any number of DELETEs followed by a CHECK,
+ * and every other operation produces one change. */
+static inline bool txn_change_completes_op(const struct txn *change,
+                                           enum zk_op op)
+{
+    return op != ZK_OP_REMOVE_RECURSIVE || change->op == ZK_OP_CHECK;
+}
+
 /* ephemeralOwner encodes container and TTL znodes in the same way as
  * ZooKeeper's EphemeralType. */
 #define ZK_OWNER_CONTAINER (UINT64_C(1) << 63)

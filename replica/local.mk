@@ -76,6 +76,7 @@ replica_libreplica_a_SOURCES = \
 	replica/write/forwarded.c \
 	replica/write/lost_replies.c \
 	replica/write/resend.c replica/write/resend.h \
+	replica/write/txn_reply.c \
 	replica/write/write.c
 EXTRA_DIST += replica/README
 # zab, znode, session and apache do not depend on one another. The libraries

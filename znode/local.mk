@@ -15,10 +15,11 @@ znode_libznode_a_SOURCES = \
 	znode/load.c \
 	znode/node.c znode/node.h \
 	znode/pending.c znode/pending.h \
-	znode/pending_internal.h znode/pending_undo.c \
+	znode/pending_internal.h znode/pending_query.c znode/pending_undo.c \
 	znode/pending_usage.c znode/pending_usage.h \
 	znode/prep.c znode/prep.h \
 	znode/prep_internal.h znode/prep_multi.c \
+	znode/prep_conditional.c znode/prep_recursive.c \
 	znode/prep_request.c znode/prep_rules.c \
 	znode/quota.c znode/quota.h \
 	znode/replay.c \

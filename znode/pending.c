@@ -11,14 +11,6 @@ static struct pending_entry *create_entry(struct pending *pending,
                                           struct slice path,
                                           const struct znode *node);
 
-static struct pending_entry *find_entry(const struct pending *pending,
-                                        struct slice path)
-{
-    struct map_link *link = map_find_bytes(&pending->entries, path);
-
-    return link == NULL ? NULL : MAP_ENTRY(link, struct pending_entry, link);
-}
-
 static bool session_is_closing(const struct pending *pending, uint64_t owner)
 {
     const struct pending_owner *found;
@@ -48,7 +40,7 @@ static void fill_view_from_znode(const struct znode *node,
 bool pending_find(const struct pending *pending, struct slice path,
                   struct pending_view *view)
 {
-    const struct pending_entry *entry = find_entry(pending, path);
+    const struct pending_entry *entry = pending_entry_find(pending, path);
     const struct znode *node;
 
     if (entry != NULL) {
@@ -94,7 +86,7 @@ bool pending_acl_allows(const struct pending *pending,
 static size_t count_children(const struct pending *pending, struct slice path,
                              const struct znode *node)
 {
-    const struct pending_entry *entry = find_entry(pending, path);
+    const struct pending_entry *entry = pending_entry_find(pending, path);
     int64_t children = entry == NULL ? 0 : entry->children_change;
 
     if (node != NULL) {
@@ -229,7 +221,7 @@ static void count_rewritten_acl(struct pending *pending,
 struct pending_entry *pending_entry_for_change(struct pending *pending,
                                                struct slice path)
 {
-    struct pending_entry *entry = find_entry(pending, path);
+    struct pending_entry *entry = pending_entry_find(pending, path);
 
     if (entry != NULL) {
         save_entry_for_undo(pending, entry);
@@ -250,7 +242,7 @@ struct pending_entry *pending_entry_for_change(struct pending *pending,
 static struct pending_entry *get_entry_for_update(struct pending *pending,
                                                   struct slice path)
 {
-    struct pending_entry *entry = find_entry(pending, path);
+    struct pending_entry *entry = pending_entry_find(pending, path);
 
     if (entry == NULL) {
         return create_entry(pending, path, tree_find(pending->tree, path));
@@ -372,11 +364,17 @@ void pending_create(struct pending *pending, struct pending_entry *parent,
     CHECK(parent->exists);
     CHECK(!entry->exists);
     parent->view.sequence = txn->create.parent_sequence;
+    parent->view.pzxid = pending->zxid;
+    list_remove(&entry->sibling);
+    list_push_back(&parent->created, &entry->sibling);
     entry->exists = true;
     pending_acl_unref(entry->view.acl);
     entry->view = (struct pending_view){
         .owner = txn->create.ephemeral_owner,
         .czxid = pending->zxid,
+        .mzxid = pending->zxid,
+        .pzxid = pending->zxid,
+        .ctime_ms = time_ms,
         .mtime_ms = time_ms,
         .data_len = txn->create.data.len,
     };
@@ -396,6 +394,7 @@ static void mark_entry_deleted(struct pending *pending,
     /* Update the counts first, because pending_set_owner() may free the owner
      * when it removes the entry from the owner's list. */
     parent = get_entry_for_update(pending, path_parent(entry->link.key.bytes));
+    parent->view.pzxid = pending->zxid;
     count_rewritten_acl(pending, parent);
     adjust_child_counts(pending, parent, owner, -1);
     pending_set_owner(pending, entry);
@@ -409,12 +408,14 @@ void pending_delete(struct pending *pending, struct slice path)
     mark_entry_deleted(pending, entry);
 }
 
-void pending_set_data(struct pending_entry *entry, const struct txn *txn,
+void pending_set_data(const struct pending *pending,
+                      struct pending_entry *entry, const struct txn *txn,
                       int64_t time_ms)
 {
     CHECK(entry->exists);
     entry->view.version = txn->set_data.version;
     entry->view.data_len = txn->set_data.data.len;
+    entry->view.mzxid = pending->zxid;
     entry->view.mtime_ms = time_ms;
 }
 
@@ -468,6 +469,9 @@ static void detach_closing_ephemeral(struct pending *pending,
     CHECK(owner != NULL);
     entry->detached = true;
     parent->children_change--;
+    if (owner->zxid > parent->view.pzxid) {
+        parent->view.pzxid = owner->zxid;
+    }
     owner->parents =
         mem_grow(owner->parents, &owner->parents_capacity,
                  owner->parents_count + 1, sizeof(struct pending_entry *));
@@ -488,6 +492,8 @@ static struct pending_entry *create_entry(struct pending *pending,
     memcpy(entry->path, path.ptr, path.len);
     list_init(&entry->queue);
     list_init(&entry->owned);
+    list_init(&entry->created);
+    list_init(&entry->sibling);
     map_add_bytes(&pending->entries, &entry->link,
                   slice_make(entry->path, path.len));
     append_undo_record(pending,

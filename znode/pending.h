@@ -12,7 +12,7 @@
  * znodes it deletes. A znode in the tree counts as deleted if its owner is
  * closing. Ephemeral znodes that already have an entry are marked as deleted
  * individually. The remaining ones are examined only when a request tries to
- * delete a parent that still has children. */
+ * delete a parent that still has children, or checks a parent's stat. */
 #ifndef CORRAL_ZNODE_PENDING_H
 #define CORRAL_ZNODE_PENDING_H
 
@@ -33,6 +33,10 @@ struct pending_change;
 struct pending_view {
     uint64_t sequence, owner;
     zxid_t czxid;
+    /* These three fields are 0 unless an in-flight transaction has set them.
+     * Use pending_stat() to get the actual values. */
+    zxid_t mzxid, pzxid;
+    int64_t ctime_ms;
     int64_t mtime_ms;
     size_t data_len;
     int32_t version, aversion;
@@ -96,6 +100,27 @@ uint64_t pending_ephemeral_count(const struct pending *pending,
 bool pending_session_is_closing(const struct pending *pending,
                                 uint64_t session_id);
 
+/* Computes the stat of a znode for which pending_find() returns true. */
+void pending_stat(const struct pending *pending, struct slice path,
+                  struct zk_stat *stat);
+
+/* An iterator over a znode's children, including in-flight changes. It is valid
+ * until the tree or the pending state changes. */
+struct pending_children {
+    const struct znode *in_tree;
+    struct list *created;
+    const struct list *created_end;
+};
+void pending_children_begin(const struct pending *pending, struct slice path,
+                            struct pending_children *children);
+/* Examines one possible child, and returns false if there are no more. Sets
+ * *path to the child's path, allocated in the arena, or to an absent slice if
+ * the caller must skip this child. Leaving the skipping to the caller bounds
+ * the work of each call. */
+bool pending_children_next(const struct pending *pending,
+                           struct pending_children *children,
+                           struct arena *arena, struct slice *path);
+
 /* Starts a savepoint for one transaction. zxid must be greater than that of all
  * earlier transactions. Make the changes, and then call
  * pending_keep_savepoint() to keep them or pending_undo() to roll them back. A
@@ -122,7 +147,8 @@ void pending_create(struct pending *pending, struct pending_entry *parent,
                     struct pending_entry *entry, const struct txn *txn,
                     int64_t time_ms);
 void pending_delete(struct pending *pending, struct slice path);
-void pending_set_data(struct pending_entry *entry, const struct txn *txn,
+void pending_set_data(const struct pending *pending,
+                      struct pending_entry *entry, const struct txn *txn,
                       int64_t time_ms);
 void pending_set_acl(struct pending *pending, const struct txn *txn);
 void pending_close_session(struct pending *pending, uint64_t session_id);

@@ -40,6 +40,12 @@ struct pending_entry {
      * created the entry. */
     struct list queue;
     struct list owned; /* the link in owner->entries */
+    /* The entries of all children whose creation is in flight. The list may
+     * also contain children that have been committed or deleted since. */
+    struct list created;
+    /* The link in the parent's `created` list. If the parent's entry is freed
+     * first, the siblings remain linked only to one another. */
+    struct list sibling;
     /* The owning session if the znode exists and is ephemeral, otherwise
      * NULL. */
     struct pending_owner *owner;
@@ -79,6 +85,14 @@ struct pending_undo {
      * closing_owner->parents. */
     struct pending_owner *closing_owner;
 };
+
+static inline struct pending_entry *
+pending_entry_find(const struct pending *pending, struct slice path)
+{
+    struct map_link *link = map_find_bytes(&pending->entries, path);
+
+    return link == NULL ? NULL : MAP_ENTRY(link, struct pending_entry, link);
+}
 
 static inline struct pending_owner *
 pending_owner_find(const struct pending *pending, uint64_t session_id)

@@ -135,6 +135,8 @@ static void entry_destroy(struct pending *pending, struct pending_entry *entry)
     pending_set_owner(pending, entry);
     pending_acl_unref(entry->view.acl);
     list_remove(&entry->queue);
+    list_remove(&entry->created);
+    list_remove(&entry->sibling);
     map_remove(&pending->entries, &entry->link);
     mem_free(entry);
 }

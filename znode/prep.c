@@ -162,6 +162,9 @@ static enum zk_code check_create_limits(const struct prep_work *work,
 {
     struct slice parent = path_parent(path);
 
+    if (work->context->disk_low) {
+        return ZK_QUOTA_EXCEEDED;
+    }
     if (zk_owner_kind(owner) == ZK_NODE_EPHEMERAL &&
         !may_add_ephemeral(work, owner, path)) {
         return ZK_QUOTA_EXCEEDED;
@@ -204,6 +207,19 @@ void prep_add_size(struct prep_work *work, size_t texts,
     budget_charge(tree_budget(work->prep->tree), acl_count / 2);
     budget_charge_bytes(tree_budget(work->prep->tree),
                         work->size_max - size_before);
+}
+
+struct txn *prep_append_part(struct prep_work *work)
+{
+    if (work->parts_count == work->parts_capacity) {
+        const struct txn *old = work->parts;
+
+        work->parts_capacity *= 2;
+        work->parts = ARENA_NEW(work->arena, struct txn, work->parts_capacity);
+        memcpy(work->parts, old, work->parts_count * sizeof(*old));
+    }
+    work->parts[work->parts_count] = (struct txn){0};
+    return &work->parts[work->parts_count++];
 }
 
 /* Prepares a create, following ZooKeeper's
@@ -293,6 +309,13 @@ static enum zk_code next_version(int32_t current, int32_t expected,
     return ZK_OK;
 }
 
+enum zk_code prep_record_delete(struct prep_work *work, struct slice path,
+                                size_t data_len)
+{
+    pending_delete(&work->prep->pending, path);
+    return charge_quota(work, path, -1, -(int64_t)data_len);
+}
+
 static enum zk_code prepare_delete(struct prep_work *work,
                                    const struct client_request *request,
                                    struct txn *txn)
@@ -329,8 +352,7 @@ static enum zk_code prepare_delete(struct prep_work *work,
     txn->op = ZK_OP_DELETE;
     txn->remove.path = path;
     prep_add_size(work, path.len, NULL, 0);
-    pending_delete(pending, path);
-    return charge_quota(work, path, -1, -(int64_t)node.data_len);
+    return prep_record_delete(work, path, node.data_len);
 }
 
 static enum zk_code prepare_set_data(struct prep_work *work,
@@ -369,7 +391,7 @@ static enum zk_code prepare_set_data(struct prep_work *work,
     txn->set_data.path = set->path;
     txn->set_data.data = set->data;
     prep_add_size(work, set->path.len + set->data.len, NULL, 0);
-    pending_set_data(entry, txn, work->context->time_ms);
+    pending_set_data(pending, entry, txn, work->context->time_ms);
     return ZK_OK;
 }
 

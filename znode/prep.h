@@ -22,6 +22,12 @@ struct prep;
 
 struct prep_context {
     uint32_t txn_size_max; /* the maximum encoded size of a transaction */
+    /* The number of bytes by which a multi may exceed txn_size_max. Each
+     * operation of the multi must still fit into txn_size_max. */
+    uint32_t multi_size_extra;
+    /* True if a disk is nearly full. Creating a znode then fails with
+     * ZK_QUOTA_EXCEEDED. */
+    bool disk_low;
     bool ttl_nodes, hard_quotas, skip_acl;
     /* True if every server runs a release that supports subtree ACLs. */
     bool fences_known;
@@ -99,10 +105,11 @@ enum zk_code prep_request(struct prep *prep,
                           struct prep_context *context, struct arena *arena,
                           struct txn *txn, size_t *failed_index);
 
-/* A large multi is prepared in several calls instead, so that it does not block
- * the event loop. Call prep_begin(), and then prep_continue() until it returns
- * true, or until you call prep_cancel(). In the meantime, the arguments must
- * remain valid, the tree must not change, and no other request may be prepared.
+/* A large multi or recursive delete is prepared in several calls instead, so
+ * that it does not block the event loop. Call prep_begin(), and then
+ * prep_continue() until it returns true, or until you call prep_cancel(). In
+ * the meantime, the arguments must remain valid, the tree must not change, and
+ * no other request may be prepared.
  *
  * Each call of prep_continue() spends about the given number of units of the
  * tree's budget. The result is the same as that of prep_request(). */

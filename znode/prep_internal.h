@@ -12,6 +12,29 @@
 #define PART_OVERHEAD ((size_t)96)
 #define ACL_OVERHEAD ((size_t)32)
 
+#define TXN_TOO_LARGE                                                       \
+    "the transaction is too large; send less data in one request or raise " \
+    "jute.maxbuffer"
+
+enum removal_phase {
+    REMOVAL_IDLE,
+    REMOVAL_AUTHORIZING,
+    REMOVAL_LISTING,
+    REMOVAL_DELETING,
+};
+
+/* The removeRecursive operation being prepared. */
+struct prep_removal {
+    enum removal_phase phase;
+    struct slice root;
+    uint32_t limit; /* The client's limit on the number of znodes. */
+    bool too_large;
+    /* Indexes into prep_work.parts: the operation's first znode, the next znode
+     * to handle, and the first znode of the next level of the subtree. */
+    size_t first, next, level_end;
+    struct pending_children children;
+};
+
 /* The request being prepared. */
 struct prep_work {
     struct prep *prep;
@@ -24,7 +47,10 @@ struct prep_work {
     size_t size_min, size_max;
     /* The remaining fields are used only for a multi. */
     struct txn *parts;
-    size_t parts_done;
+    size_t parts_count, parts_capacity;
+    size_t ops_done;
+    struct prep_removal removal;
+    size_t removed; /* the znodes deleted by all removeRecursive operations */
     size_t quotas_created;
     uint64_t units; /* the cost of preparing the operations so far */
 };
@@ -39,6 +65,14 @@ struct prep {
     uint64_t hash_seed;
 };
 
+/* Returns the maximum encoded size of the transaction being prepared. */
+static inline size_t prep_size_limit(const struct prep_work *work)
+{
+    return (size_t)work->context->txn_size_max +
+           (work->nested ? work->context->multi_size_extra : 0);
+}
+
+/* ---- Functions defined in prep.c. */
 /* Prepares a single operation, which may be part of a multi. Validates the
  * operation, fills in the op, request_op and body of txn, and records the
  * pending changes in the caller's savepoint. */
@@ -56,13 +90,39 @@ void prep_add_size(struct prep_work *work, size_t texts,
  * hard limit is exceeded, sets *part to the index of the operation to
  * reject. */
 enum zk_code prep_check_quotas(const struct prep_work *work, size_t *part);
+/* Appends a zeroed change to work->parts, which may move. */
+struct txn *prep_append_part(struct prep_work *work);
+/* Records an authorized delete in the pending state and the quota usage. */
+enum zk_code prep_record_delete(struct prep_work *work, struct slice path,
+                                size_t data_len);
+
+/* ---- Functions defined in prep_multi.c. */
 /* Continues to prepare a multi within the caller's savepoint. See
  * prep_continue(). */
 bool prep_multi(struct prep_work *work, uint64_t units,
                 struct prep_result *result);
-/* Returns true if the encoded transaction does not exceed txn_size_max. The
- * exact size is computed only if the bounds are inconclusive. */
-bool prep_txn_fits(const struct prep_work *work, const struct txn *txn);
+
+/* ---- Functions defined in prep_conditional.c. */
+/* Returns true if Keeper's write operations accept the path. They reject paths
+ * at and below /zookeeper, so they never change subtree ACLs or quotas. */
+bool prep_is_valid_keeper_path(struct slice path);
+/* Fills in txn for an operation that succeeds without a change. Returns
+ * ZK_OK. */
+enum zk_code prep_no_change(struct prep_work *work, struct slice path,
+                            struct txn *txn);
+/* Works like prep_single_op() for checkNotExists, createIfNotExists,
+ * checkFullStat and tryRemove. */
+enum zk_code prep_conditional_op(struct prep_work *work,
+                                 const struct client_request *request,
+                                 struct txn *txn);
+
+/* ---- Functions defined in prep_recursive.c. */
+/* Begins or continues a removeRecursive, and appends its changes to
+ * work->parts. Repeat the call until it fails or work->removal.phase is
+ * REMOVAL_IDLE. */
+enum zk_code
+prep_continue_removal(struct prep_work *work,
+                      const struct zk_remove_recursive_request *request);
 
 /* ---- Functions defined in prep_rules.c. */
 /* Checks the client's permission for path against the subtree ACLs and the

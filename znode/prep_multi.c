@@ -9,6 +9,7 @@
 
 /* Costs in the units of base/budget.h. */
 #define COST_PART 8
+#define COST_REMOVAL_STEP 2
 /* The number of ACL bytes that a checkpoint can write for one unit of the work
  * budget. */
 #define REWRITTEN_BYTES_PER_UNIT 64
@@ -54,18 +55,58 @@ static const char *check_cost(const struct prep_work *work)
     return NULL;
 }
 
-/* Prepares the next operation of the multi, which sees the pending changes of
- * the preceding operations. */
-static void prepare_next_op(struct prep_work *work, struct prep_result *result)
+/* Continues a removeRecursive. An operation that is too expensive fails like
+ * one that exceeds the client's limit, so that the client deletes the znodes
+ * individually. */
+static void continue_removal(struct prep_work *work,
+                             const struct client_request *op,
+                             struct prep_result *result)
 {
     struct budget *budget = tree_budget(work->prep->tree);
     uint64_t before = budget_spent(budget);
-    size_t index = work->parts_done++;
-    struct txn *part = &work->parts[index];
 
-    *part = (struct txn){0};
-    work->prep->usage.part = index;
-    result->code = prep_single_op(work, &work->request->multi.ops[index], part);
+    result->code = prep_continue_removal(work, &op->remove_recursive);
+    budget_charge(budget, COST_REMOVAL_STEP);
+    work->units += budget_spent(budget) - before;
+    if (result->code == ZK_OK && check_cost(work) != NULL) {
+        result->code = ZK_NOT_EMPTY;
+        work->context->over_budget =
+            "deleting the subtree in one transaction takes too long; delete "
+            "smaller subtrees first";
+    }
+    if (result->code != ZK_OK) {
+        result->failed_index = work->ops_done;
+    } else if (work->removal.phase == REMOVAL_IDLE) {
+        work->ops_done++;
+    }
+}
+
+/* Returns true if the change creates a larger znode than a single request could
+ * create. size_max is an upper bound for the encoded size of the change. */
+static bool creates_oversized_znode(const struct prep_work *work,
+                                    const struct txn *part, size_t size_max)
+{
+    size_t limit = work->context->txn_size_max;
+
+    return part->op == ZK_OP_CREATE && size_max > limit &&
+           txn_encoded_size(part) > limit;
+}
+
+/* Prepares the next operation of the multi, which sees the pending changes of
+ * the preceding operations. */
+static void prepare_next_op(struct prep_work *work,
+                            const struct client_request *op,
+                            struct prep_result *result)
+{
+    struct budget *budget = tree_budget(work->prep->tree);
+    uint64_t before = budget_spent(budget);
+    size_t size_before = work->size_max;
+    size_t index = work->ops_done++;
+    struct txn *part = prep_append_part(work);
+
+    result->code = zk_op_is_keeper_write(op->op)
+                       ? prep_conditional_op(work, op, part)
+                       : prep_single_op(work, op, part);
     budget_charge(budget, COST_PART);
     work->units += budget_spent(budget) - before;
     if (result->code != ZK_OK) {
@@ -75,7 +116,9 @@ static void prepare_next_op(struct prep_work *work, struct prep_result *result)
     /* Stop as soon as the transaction is too large. An "auth" ACL entry expands
      * to all IDs of the connection, so an operation can become many times
      * larger than its request. */
-    if (work->size_min > work->context->txn_size_max) {
+    if (work->size_min > prep_size_limit(work) ||
+        creates_oversized_znode(work, part, work->size_max - size_before)) {
+        work->context->over_budget = TXN_TOO_LARGE;
         result->code = ZK_MARSHALLING_ERROR;
         return;
     }
@@ -92,24 +135,31 @@ static void prepare_next_op(struct prep_work *work, struct prep_result *result)
 bool prep_multi(struct prep_work *work, uint64_t units,
                 struct prep_result *result)
 {
-    size_t count = work->request->multi.count;
+    const struct client_request *request = work->request, *op;
     uint64_t before = work->units;
 
     if (!work->nested) {
         work->nested = true;
-        work->parts = ARENA_NEW(work->arena, struct txn, count);
+        work->parts_capacity =
+            request->op == ZK_OP_MULTI ? request->multi.count : 1;
+        work->parts = ARENA_NEW(work->arena, struct txn, work->parts_capacity);
     }
-    while (work->parts_done < count) {
+    while ((op = client_request_op(request, work->ops_done)) != NULL) {
         if (work->units - before >= units) {
             return false;
         }
-        prepare_next_op(work, result);
+        work->prep->usage.part = work->ops_done;
+        if (op->op == ZK_OP_REMOVE_RECURSIVE) {
+            continue_removal(work, op, result);
+        } else {
+            prepare_next_op(work, op, result);
+        }
         if (result->code != ZK_OK) {
             return true;
         }
     }
     work->txn->op = work->txn->request_op = ZK_OP_MULTI;
     work->txn->multi.ops = work->parts;
-    work->txn->multi.count = count;
+    work->txn->multi.count = work->parts_count;
     return true;
 }

@@ -27,9 +27,11 @@ void prep_destroy(struct prep *prep)
     mem_free(prep);
 }
 
-bool prep_txn_fits(const struct prep_work *work, const struct txn *txn)
+/* Returns true if the encoded transaction does not exceed its size limit. The
+ * exact size is computed only if the bounds are inconclusive. */
+static bool txn_fits(const struct prep_work *work, const struct txn *txn)
 {
-    size_t max = work->context->txn_size_max;
+    size_t max = prep_size_limit(work);
 
     return work->size_min <= max &&
            (work->size_max <= max || txn_encoded_size(txn) <= max);
@@ -92,7 +94,7 @@ bool prep_continue(struct prep *prep, uint64_t units,
     const struct client_request *request = work->request;
 
     *result = (struct prep_result){ZK_OK, SIZE_MAX};
-    if (request->op == ZK_OP_MULTI) {
+    if (zk_op_becomes_multi(request->op)) {
         if (!prep_multi(work, units, result)) {
             return false;
         }
@@ -105,8 +107,9 @@ bool prep_continue(struct prep *prep, uint64_t units,
     } else {
         result->code = prep_single_op(work, request, work->txn);
     }
-    if (result->code == ZK_OK && !prep_txn_fits(work, work->txn)) {
+    if (result->code == ZK_OK && !txn_fits(work, work->txn)) {
         result->code = ZK_MARSHALLING_ERROR;
+        work->context->over_budget = TXN_TOO_LARGE;
     }
     if (result->code == ZK_OK && prep_changes_fences_or_quotas(request)) {
         prep->rules_zxid = work->context->zxid;

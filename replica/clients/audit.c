@@ -91,8 +91,7 @@ static struct slice created_path(const struct client_request *request,
     if (reply == NULL || reply->code != ZK_OK) {
         return request->create.path;
     }
-    return request->op == ZK_OP_CREATE ? reply->path.path
-                                       : reply->path_stat.path;
+    return reply->path.path; /* Every reply to a create begins with the path. */
 }
 
 /* Appends the acl field to the audit line. Password hashes are masked, as they
@@ -150,14 +149,17 @@ static void audit_operation(struct replica *r, struct slice who,
         case ZK_OP_CREATE2:
         case ZK_OP_CREATE_CONTAINER:
         case ZK_OP_CREATE_TTL:
+        case ZK_OP_CREATE_IF_NOT_EXISTS:
             buf_append_text(line, "\toperation=create");
             append_field(line, "znode", created_path(request, reply));
             buf_printf(line, "\tznode_type=%s",
                        create_mode_name(request->create.flags));
             break;
         case ZK_OP_DELETE:
+        case ZK_OP_REMOVE_RECURSIVE:
+        case ZK_OP_TRY_REMOVE:
             buf_append_text(line, "\toperation=delete");
-            append_field(line, "znode", request->path_version.path);
+            append_field(line, "znode", request->path.path);
             break;
         case ZK_OP_SET_DATA:
             buf_append_text(line, "\toperation=setData");
@@ -195,22 +197,18 @@ static void audit_operation(struct replica *r, struct slice who,
                                         : "failure");
 }
 
-/* Writes a line for each operation of a successful multi. A failed multi gets a
- * single line, because it changed nothing. */
-static void audit_multi_operations(struct replica *r, struct slice who,
-                                   const struct client_request *request,
-                                   const struct client_reply *reply)
+/* Writes the line for one change that the operation op of a committed multi
+ * produced. An operation that changed nothing has no line. */
+static void audit_change(struct replica *r, struct slice who,
+                         const struct client_request *op,
+                         const struct txn *change)
 {
-    const struct client_reply *parts = reply->multi.parts;
+    struct client_reply reply = {.path.path = txn_path(change)};
+    struct client_request deletion = {.op = ZK_OP_DELETE, .path = reply.path};
 
-    if (reply->multi.count > 0 && parts[0].op == ZK_OP_ERROR) {
-        audit_operation(
-            r, who, request,
-            &(struct client_reply){.code = ZK_RUNTIME_INCONSISTENCY});
-        return;
-    }
-    for (size_t i = 0; i < reply->multi.count; i++) {
-        audit_operation(r, who, &request->multi.ops[i], &parts[i]);
+    if (change->op != ZK_OP_CHECK) {
+        audit_operation(r, who, change->op == ZK_OP_DELETE ? &deletion : op,
+                        &reply);
     }
 }
 
@@ -235,29 +233,34 @@ bool audit_decode_saved_request(const struct blob *kept, struct arena *arena,
 void audit_log_reply(struct replica *r, const struct blob *kept,
                      const struct client_reply *reply)
 {
+    const struct client_reply failure = {.code = ZK_RUNTIME_INCONSISTENCY};
     struct client_request request;
 
     if (!audit_decode_saved_request(kept, r->arena, &request)) {
         return; /* Not expected, because the request was decoded on arrival. */
     }
-    if (request.op == ZK_OP_MULTI && reply != NULL && reply->code == ZK_OK) {
-        audit_multi_operations(r, saved_client_fields(kept), &request, reply);
-    } else {
-        audit_operation(r, saved_client_fields(kept), &request, reply);
+    /* The reply to a failed multi has its errors only in the results. */
+    if (request.op == ZK_OP_MULTI && reply != NULL) {
+        reply = &failure;
     }
+    audit_operation(r, saved_client_fields(kept), &request, reply);
 }
 
 bool audit_continue_logging_multi(struct replica *r, struct audit_multi *multi)
 {
-    while (multi->kept != NULL && multi->written < multi->reply.multi.count) {
+    const struct client_request *op;
+
+    while (multi->kept != NULL && multi->written < multi->txn->multi.count &&
+           (op = client_request_op(&multi->request, multi->ops_done)) != NULL) {
+        const struct txn *change = &multi->txn->multi.ops[multi->written];
+
         if (budget_exhausted(&r->budget)) {
             return false;
         }
-        audit_operation(r, saved_client_fields(multi->kept),
-                        &multi->request.multi.ops[multi->written],
-                        &multi->reply.multi.parts[multi->written]);
+        audit_change(r, saved_client_fields(multi->kept), op, change);
         budget_charge(&r->budget, COST_AUDIT_LINE);
         multi->written++;
+        multi->ops_done += txn_change_completes_op(change, op->op) ? 1 : 0;
     }
     return true;
 }

@@ -93,7 +93,8 @@ static bool creates_ephemeral(const struct client_request *request)
     }
     /* Inside a multi, createTTL can also create an ephemeral znode. */
     return (request->op == ZK_OP_CREATE || request->op == ZK_OP_CREATE2 ||
-            request->op == ZK_OP_CREATE_TTL) &&
+            request->op == ZK_OP_CREATE_TTL ||
+            request->op == ZK_OP_CREATE_IF_NOT_EXISTS) &&
            (request->create.flags == ZK_EPHEMERAL ||
             request->create.flags == ZK_EPHEMERAL_SEQUENTIAL);
 }

@@ -40,7 +40,7 @@ void leader_handle_request(struct replica *r, const struct origin *origin,
         members_handle_request(r, origin, &request->members);
     } else if (request->op == ZK_OP_END_SESSION && !origin->session_closing) {
         expire_session_on_request(r, origin, request->session.session_id);
-    } else if (request->op == ZK_OP_MULTI) {
+    } else if (zk_op_becomes_multi(request->op)) {
         multi_propose(r, origin, request, frame);
     } else {
         CHECK(propose_request(r, origin, request));

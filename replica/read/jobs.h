@@ -248,6 +248,12 @@ bool job_data_is_unchanged(const struct replica *r);
 bool job_may_begin(const struct replica *r);
 void job_cancel(struct replica *r);
 
+/* ---- txn_reply.c */
+/* Builds the reply to the pending request that r->delivery answers. The reply
+ * may refer to wait->frame, and is valid only during the current step. */
+void txn_reply_build(struct replica *r, const struct forwarded_request *wait,
+                     struct client_reply *reply);
+
 /* ---- deliver.c, load.c */
 void deliver_init(struct replica *r);
 void deliver_deinit(struct replica *r);

@@ -40,8 +40,9 @@ struct counts {
  * audited when its reply is sent. The caller owns the result. */
 struct blob *audit_save_request(struct replica *r, const struct conn *conn,
                                 struct slice frame);
-/* Writes the audit line for a completed write, or one line per operation for a
- * successful multi. reply is NULL if the leader was lost before it replied. */
+/* Writes the audit line for a completed write. reply is NULL if the leader was
+ * lost before it replied. For a committed multi, use
+ * audit_continue_logging_multi() instead. */
 void audit_log_reply(struct replica *r, const struct blob *kept,
                      const struct client_reply *reply);
 
@@ -51,8 +52,9 @@ struct audit_multi {
      * to write. */
     struct blob *kept;
     struct client_request request;
-    struct client_reply reply;
-    size_t written; /* The number of operations audited so far. */
+    const struct txn *txn;
+    size_t written;  /* The number of changes of txn audited so far. */
+    size_t ops_done; /* The number of operations that those changes complete. */
 };
 /* Writes lines until the budget is exhausted. Returns true if all are written.
  */

@@ -214,10 +214,11 @@ static bool audit_deleted_ephemerals(struct replica *r)
 /* Returns true if a transaction that was created for request_op is the answer
  * to a request with the opcode `asked`. The transaction that completes a
  * membership change answers both ZooKeeper's reconfig request and Corral's
- * members request. */
+ * members request. A standalone Keeper operation is executed as a multi. */
 static bool txn_answers_op(enum zk_op asked, enum zk_op request_op)
 {
     return asked == request_op ||
+           (request_op == ZK_OP_MULTI && zk_op_becomes_multi(asked)) ||
            (asked == ZK_OP_MEMBERS && request_op == ZK_OP_RECONFIG);
 }
 
@@ -241,41 +242,6 @@ static bool take_pending_request(struct replica *r, const struct txn *txn,
     return forwarded_take_request(r, txn->origin_request, wait);
 }
 
-static void fill_reply(struct replica *r, const struct apply_result *result,
-                       struct client_reply *reply)
-{
-    struct client_reply *parts;
-
-    switch ((int)result->op) {
-        case ZK_OP_CREATE:
-            reply->path.path = result->path;
-            break;
-        case ZK_OP_CREATE2:
-        case ZK_OP_CREATE_CONTAINER:
-        case ZK_OP_CREATE_TTL:
-            reply->path_stat.path = result->path;
-            reply->path_stat.stat = result->stat;
-            break;
-        case ZK_OP_SET_DATA:
-        case ZK_OP_SET_ACL:
-            reply->stat = result->stat;
-            break;
-        case ZK_OP_MULTI:
-            parts = ARENA_NEW(r->delivery.arena, struct client_reply,
-                              result->multi_count + 1);
-            for (size_t i = 0; i < result->multi_count; i++) {
-                parts[i].op = result->multi[i].op;
-                parts[i].code = ZK_OK;
-                fill_reply(r, &result->multi[i], &parts[i]);
-            }
-            reply->multi.parts = parts;
-            reply->multi.count = result->multi_count;
-            break;
-        default: /* Replies to delete and check have no body. */
-            break;
-    }
-}
-
 /* Moves the audit record of a local client's multi from the pending request to
  * the delivery, because writing a line for every operation takes too long for
  * one step. */
@@ -290,17 +256,16 @@ static void begin_multi_audit(struct replica *r)
     if (entry == NULL || entry->audit == NULL ||
         !txn_answers_op(entry->op, d->txn.request_op) ||
         !audit_decode_saved_request(entry->audit, d->arena,
-                                    &d->audit.request) ||
-        d->audit.request.op != ZK_OP_MULTI) {
+                                    &d->audit.request)) {
         return;
     }
-    fill_reply(r, &d->result, &d->audit.reply);
+    d->audit.txn = &d->txn;
+    d->audit.ops_done = 0;
     d->audit.written = 0;
     d->audit.kept = forwarded_take_audit(r, d->txn.origin_request);
 }
 
-static void reply_to_client(struct replica *r, const struct txn *txn,
-                            const struct apply_result *result)
+static void reply_to_client(struct replica *r, const struct txn *txn)
 {
     struct forwarded_request wait;
     struct client_reply reply;
@@ -313,16 +278,7 @@ static void reply_to_client(struct replica *r, const struct txn *txn,
                            wait.kind == WAIT_END ? 0 : txn->session_id);
         return;
     }
-    reply.xid = wait.xid;
-    reply.op = wait.op;
-    reply.zxid = r->zxid_delivered;
-    reply.code = ZK_OK;
-    if (txn->request_op == ZK_OP_RECONFIG) {
-        reply.data.data = txn->set_data.data;
-        reply.data.stat = result->stat;
-    } else {
-        fill_reply(r, result, &reply);
-    }
+    txn_reply_build(r, &wait, &reply);
     replies_complete_request(r, txn->origin_request, &wait, &reply);
     blob_unref(wait.frame);
 }
@@ -340,14 +296,14 @@ static void close_session(struct replica *r, const struct txn *txn)
         session_remove(r->sessions, session);
     }
     if (conn == NULL || conn->state != CONN_OPEN) {
-        reply_to_client(r, txn, &r->delivery.result);
+        reply_to_client(r, txn);
         return;
     }
     conn->session = NULL;
     if (conn->close_received && txn->origin_id == r->self_id &&
         txn->origin_request != 0) {
         conn->state = CONN_CLOSING;
-        reply_to_client(r, txn, &r->delivery.result);
+        reply_to_client(r, txn);
     } else {
         conn_close(r, conn, "session expired");
     }
@@ -389,7 +345,7 @@ static void complete_delivery(struct replica *r)
     if (d->txn.op == ZK_OP_CLOSE_SESSION) {
         close_session(r, &d->txn);
     } else {
-        reply_to_client(r, &d->txn, &d->result);
+        reply_to_client(r, &d->txn);
     }
     if (members_payload_has_record(blob_bytes(d->payload))) {
         members_on_record_applied(r);

@@ -1,4 +1,4 @@
-/* Prepares a large multi on the leader over several steps.
+/* Prepares a large multi or recursive delete on the leader over several steps.
  *
  * The tree and the pending changes must not change until the multi is complete,
  * so the leader neither applies nor proposes any other transaction in the
@@ -77,6 +77,7 @@ void large_multi_continue(struct replica *r)
     } else if (!multi->preparing) {
         multi->preparing = true;
         propose_init_context(r, &multi->origin, &multi->context);
+        multi->context.disk_low = status_disk_low(r);
         prep_begin(r->prep, &multi->request, &multi->context, multi->arena,
                    &multi->txn);
     } else if (!zab_can_propose(r->zab) ||

@@ -7,7 +7,7 @@
 #include "znode/queue_lock.h"
 
 /* The amount by which a transaction may exceed jute.maxbuffer. */
-#define TXN_SIZE_EXTRA (64 * 1024)
+#define TXN_SIZE_EXTRA ((size_t)64 * 1024)
 #define QUOTA_LOG_MS 10000
 #define EXPENSIVE_LOG_MS 1000
 /* The leader stops accepting requests when this many bytes of committed
@@ -40,22 +40,21 @@ static unsigned enabled_acl_schemes(const struct replica_config *config)
            (config->x509_by_san ? ACL_X509_ANY : 0U);
 }
 
-/* Returns the maximum size of a transaction. It must fit into a message between
- * servers, or learners would repeatedly drop their link to the leader. The
- * author field is not counted, because it fits into PEER_HEADER_RESERVE. */
-static uint32_t txn_size_max(const struct replica *r)
-{
-    uint32_t max = r->config.frame_size_max + TXN_SIZE_EXTRA;
-    uint32_t readable = peer_payload_max(r);
-
-    return max < readable ? max : readable;
-}
-
 void propose_init_context(const struct replica *r, const struct origin *origin,
                           struct prep_context *context)
 {
+    /* A transaction must fit into a message between servers, or learners would
+     * repeatedly drop their link to the leader. The author field is not
+     * counted, because it fits into PEER_HEADER_RESERVE. */
+    size_t readable = peer_payload_max(r);
+    size_t frame_max = r->config.frame_size_max;
+    size_t size_max = min_size(frame_max + TXN_SIZE_EXTRA, readable);
+
     *context = (struct prep_context){
-        .txn_size_max = txn_size_max(r),
+        .txn_size_max = (uint32_t)size_max,
+        /* As in ZooKeeper, a multi may double in size, because each "auth" ACL
+         * entry is replaced by the client's IDs. */
+        .multi_size_extra = (uint32_t)min_size(frame_max, readable - size_max),
         .ttl_nodes = r->config.ttl_nodes,
         .hard_quotas = r->config.hard_quotas,
         .skip_acl = r->config.skip_acl,
@@ -319,7 +318,7 @@ bool propose_request(struct replica *r, const struct origin *origin,
     struct prep_context context;
     struct prep_result result;
     struct txn txn;
-    bool exempt;
+    bool exempt, disk_low;
 
     /* No request may follow a closeSession that has already been proposed. */
     if (origin->session_closing) {
@@ -331,7 +330,8 @@ bool propose_request(struct replica *r, const struct origin *origin,
         return true;
     }
     exempt = is_exempt_from_limits(r, origin, request);
-    if (status_disk_low(r) && !exempt) {
+    disk_low = status_disk_low(r) && !exempt;
+    if (disk_low) {
         size_t failed = first_op_adding_data(request);
 
         if (failed != SIZE_MAX) {
@@ -341,6 +341,8 @@ bool propose_request(struct replica *r, const struct origin *origin,
     }
     propose_init_context(r, origin, &context);
     context.hard_quotas = context.hard_quotas && !exempt;
+    /* Whether createIfNotExists adds data depends on the tree. */
+    context.disk_low = disk_low;
     prep_begin(r->prep, request, &context, r->arena, &txn);
     if (!prep_continue(r->prep, r->config.slice_units, &result)) {
         prep_cancel(r->prep);

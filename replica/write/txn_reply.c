@@ -1,0 +1,83 @@
+/* Builds the reply to a write from the result of applying its transaction. */
+#include "base/check.h"
+#include "replica/replica_internal.h"
+
+static void fill_body(const struct apply_result *result,
+                      struct client_reply *reply)
+{
+    switch ((int)result->op) {
+        case ZK_OP_CREATE:
+            reply->path.path = result->path;
+            break;
+        case ZK_OP_CREATE2:
+        case ZK_OP_CREATE_CONTAINER:
+        case ZK_OP_CREATE_TTL:
+            reply->path_stat.path = result->path;
+            reply->path_stat.stat = result->stat;
+            break;
+        case ZK_OP_SET_DATA:
+        case ZK_OP_SET_ACL:
+            reply->stat = result->stat;
+            break;
+        default: /* Replies to delete and check have no body. */
+            break;
+    }
+}
+
+/* Fills in one result for each operation of a multi. The request is needed
+ * because a transaction does not record Keeper's opcodes. */
+static void fill_multi_results(struct replica *r, const struct blob *frame,
+                               struct client_reply *reply)
+{
+    const struct delivery *d = &r->delivery;
+    struct client_request request = {.op = ZK_OP_MULTI};
+    struct client_reply *parts =
+        ARENA_NEW(d->arena, struct client_reply, d->txn.multi.count + 1);
+    size_t count = 0;
+
+    /* A multi that the server generates itself has no frame. A client's frame
+     * was decoded successfully on arrival. */
+    if (frame != NULL) {
+        CHECK(request_decode(r, blob_bytes(frame), &request) == 0);
+    }
+    for (size_t i = 0; i < d->txn.multi.count; i++) {
+        const struct client_request *op = client_request_op(&request, count);
+        const struct txn *change = &d->txn.multi.ops[i];
+        struct client_reply *part = &parts[count];
+
+        part->code = ZK_OK;
+        if (op != NULL && zk_op_is_keeper_write(op->op)) {
+            part->op = op->op;
+            part->path.path = txn_path(change);
+        } else {
+            part->op = change->request_op;
+            fill_body(&d->result.multi[i], part);
+        }
+        count += txn_change_completes_op(change, part->op) ? 1 : 0;
+    }
+    reply->multi.parts = parts;
+    reply->multi.count = count;
+}
+
+void txn_reply_build(struct replica *r, const struct forwarded_request *wait,
+                     struct client_reply *reply)
+{
+    const struct delivery *d = &r->delivery;
+    struct client_request request;
+
+    reply->xid = wait->xid;
+    reply->op = wait->op;
+    reply->zxid = r->zxid_delivered;
+    reply->code = ZK_OK;
+    if (d->txn.request_op == ZK_OP_RECONFIG) {
+        reply->data.data = d->txn.set_data.data;
+        reply->data.stat = d->result.stat;
+    } else if (wait->op == ZK_OP_MULTI) {
+        fill_multi_results(r, wait->frame, reply);
+    } else if (wait->op == ZK_OP_CREATE_IF_NOT_EXISTS) {
+        CHECK(request_decode(r, blob_bytes(wait->frame), &request) == 0);
+        reply->path.path = request.create.path;
+    } else {
+        fill_body(&d->result, reply);
+    }
+}
