@@ -46,7 +46,9 @@ static void propose(struct leader *leader)
     cr_assert_lt(leader->flights_count, FLIGHTS_MAX);
     txn_encode(&leader->txn, &leader->flights[at]);
     cr_assert_eq(leader->flights[at].len, txn_encoded_size(&leader->txn));
-    cr_assert_leq(leader->flights[at].len, leader->context.txn_size_max);
+    cr_assert_leq(leader->flights[at].len,
+                  leader->context.txn_size_max +
+                      leader->context.multi_size_extra);
     leader->flights_count++;
     leader->proposed++;
 }
