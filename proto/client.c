@@ -7,7 +7,6 @@
 
 #define LENGTH_SIZE 4
 #define PASSWORD_SIZE 16
-#define REQUEST_HEADER_SIZE 8
 #define MULTI_HEADER_SIZE 9
 #define EVENT_SIZE 12 /* the size of a watch event, excluding its path */
 #define MULTI_FIRST_CAPACITY 8
@@ -258,6 +257,24 @@ int client_request_decode(struct slice frame, struct arena *arena,
     return reader.err;
 }
 
+int client_multi_read_next(struct slice *left, struct client_request *op)
+{
+    struct jute_reader reader;
+    struct zk_multi_header header;
+
+    jute_reader_init(&reader, *left);
+    if (!read_next_multi_header(&reader, &header)) {
+        return reader.err;
+    }
+    if (!is_allowed_in_multi(ZK_OP_MULTI_READ, header.type)) {
+        return ERR_MALFORMED;
+    }
+    /* These operations contain no arrays, so they need no arena. */
+    read_request(&reader, NULL, 0, header.type, op);
+    *left = reader.left;
+    return reader.err == 0 ? 1 : reader.err;
+}
+
 static size_t request_size(const struct client_request *request)
 {
     const void *record = &request->path;
@@ -302,7 +319,7 @@ static void write_request(struct jute_writer *writer,
 
 size_t client_request_size(const struct client_request *request)
 {
-    return LENGTH_SIZE + REQUEST_HEADER_SIZE + request_size(request);
+    return LENGTH_SIZE + ZK_REQUEST_HEADER_SIZE + request_size(request);
 }
 
 void client_request_encode(const struct client_request *request,

@@ -168,6 +168,7 @@ int client_connect_decode_reply(struct slice frame,
                                 struct zk_connect_response *response,
                                 bool *read_only);
 
+#define ZK_REQUEST_HEADER_SIZE 8
 /* Decodes only the xid and the type of a request, without validating the body.
  * Returns ERR_MALFORMED if the frame is shorter than a header. */
 int client_header_decode(struct slice frame, struct zk_request_header *header);
@@ -181,6 +182,10 @@ int client_header_decode(struct slice frame, struct zk_request_header *header);
  * flags or an operation that is not allowed in a multi. */
 int client_request_decode(struct slice frame, struct arena *arena,
                           struct client_request *request);
+/* Decodes the next operation of a multiRead and advances *left, which initially
+ * holds the bytes after the request header. Returns 1 if it has decoded an
+ * operation, 0 at the end of the request, or ERR_MALFORMED. */
+int client_multi_read_next(struct slice *left, struct client_request *op);
 /* Returns the number of bytes that client_request_encode() would append. */
 size_t client_request_size(const struct client_request *request);
 /* Appends the request with its length prefix to out. The request must not

@@ -55,6 +55,8 @@ replica_libreplica_a_SOURCES = \
 	replica/read/read.c \
 	replica/read/job.c \
 	replica/read/list.c \
+	replica/read/child_list.c \
+	replica/read/multi_read.c \
 	replica/read/page.c \
 	replica/stats/sessions.c \
 	replica/stats/usage.c \

@@ -158,6 +158,9 @@ struct slice path_of_read_request(const struct client_request *request)
         case ZK_OP_GET_CHILDREN:
         case ZK_OP_GET_CHILDREN2:
             return request->path_watch.path;
+        case ZK_OP_FILTERED_LIST:
+        case ZK_OP_LIST_WITH_DATA:
+            return request->list.path;
         case ZK_OP_GET_ACL:
         case ZK_OP_GET_ALL_CHILDREN_NUMBER:
             return request->path.path;

@@ -9,6 +9,9 @@
  * header holds two 8-byte values: the arrival time, and the round of leader
  * confirmation that the read must wait for (linearizable.c). */
 #define HELD_PREFIX ((size_t)16)
+/* The server stops reading from a connection whose reply queue exceeds this
+ * size. Counting the reads is not enough, because a multiRead can be large. */
+#define HELD_BYTES_MAX ((size_t)16 * 1024 * 1024)
 
 static bool run_read(struct replica *r, struct conn *conn,
                      const struct client_frame *frame)
@@ -147,7 +150,8 @@ void replies_flush(struct replica *r, struct conn *conn)
         conn_clear_long_reads(r, conn);
         r->conns.inboxes_wake |= !list_empty(&conn->inbox);
     }
-    if (reply_queue_read_count(conn->replies) <= r->config.reads_held_max / 2) {
+    if (reply_queue_read_count(conn->replies) <= r->config.reads_held_max / 2 &&
+        reply_queue_bytes(conn->replies) <= HELD_BYTES_MAX) {
         conn_resume(r, conn, PAUSE_READS);
     }
     if (conn->state == CONN_CLOSING && reply_queue_empty(conn->replies)) {
@@ -287,13 +291,15 @@ static void enqueue_read(struct replica *r, struct conn *conn,
     bytes_store64(bytes, (uint64_t)frame->received_ms);
     bytes_store64(bytes + 8, linear_required_round(r, conn));
     memcpy(bytes + HELD_PREFIX, frame->bytes.ptr, frame->bytes.len);
+    budget_charge_bytes(&r->budget, frame->bytes.len);
     reply_queue_push_frame(conn_reply_queue(r, conn), held);
     conn_inc_outstanding(r, conn);
     if (conn->long_reads < LONG_READS_MAX && read_may_be_long(r, frame)) {
         r->conns.long_readers += conn->long_reads == 0;
         conn->long_reads++;
     }
-    if (reply_queue_read_count(conn->replies) >= r->config.reads_held_max) {
+    if (reply_queue_read_count(conn->replies) >= r->config.reads_held_max ||
+        reply_queue_bytes(conn->replies) > HELD_BYTES_MAX) {
         conn_pause(r, conn, PAUSE_READS);
     }
 }

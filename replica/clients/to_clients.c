@@ -44,6 +44,13 @@ void reply_reject_oversized(struct replica *r, struct conn *conn, size_t size,
      * react to it by reading each znode separately. */
     reply->code = reply->op == ZK_OP_MULTI_READ ? ZK_CONNECTION_LOSS
                                                 : ZK_MARSHALLING_ERROR;
+    if (is_keeper_multi_read(conn, reply->op)) {
+        replica_log(r, REPLICA_WARN, "reply_too_big",
+                    "session=0x%llx op=multiRead bytes=%zu limit=%zu%s",
+                    (unsigned long long)conn->session_id, size,
+                    KEEPER_REPLY_SIZE_MAX, KEEPER_BATCH_HINT);
+        return;
+    }
     replica_log(r, REPLICA_WARN, "reply_too_big",
                 "session=0x%llx op=%s bytes=%zu limit=%u path=%s",
                 (unsigned long long)conn->session_id,

@@ -2,9 +2,9 @@
  * is at most one job at a time.
  *
  * Most jobs are exclusive: no transaction is applied until the job finishes. A
- * list of children is read optimistically instead, because most transactions do
- * not affect it. Each slice checks whether the list has changed, and if so, the
- * read is restarted as an exclusive job. */
+ * list of child names is read optimistically instead, because most transactions
+ * do not affect it. Each slice checks whether the list has changed, and if so,
+ * the read is restarted as an exclusive job. */
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/mem.h"
@@ -17,6 +17,10 @@
 /* A job's buffer is freed instead of being reused if it has grown beyond this
  * size. */
 #define KEPT_MAX ((size_t)256 * 1024)
+
+/* The work that job_try_in_one_step() may do, as a multiple of a step's budget.
+ */
+#define ATTEMPT_SLICES 2
 
 #define ARENA_SIZE ((size_t)4 * 1024)
 
@@ -41,6 +45,8 @@ static void job_end(struct replica *r)
     buf_deinit(&job->verdicts);
     mem_free(job->page.items);
     job->page = (struct job_page){0};
+    mem_free(job->multi.watches);
+    job->multi = (struct job_multi){0};
     if (job->bytes.capacity > KEPT_MAX) {
         buf_deinit(&job->bytes);
     }
@@ -66,6 +72,8 @@ static enum job_type job_type_for_op(enum zk_op op)
             return JOB_PAGE;
         case ZK_OP_GET_CHILDREN:
         case ZK_OP_GET_CHILDREN2:
+        case ZK_OP_FILTERED_LIST:
+        case ZK_OP_LIST_WITH_DATA:
             return JOB_NAMES;
         case ZK_OP_GET_EPHEMERALS:
             return JOB_EPHEMERALS;
@@ -89,9 +97,11 @@ static struct list_version list_version_of(const struct replica *r,
                                  r->fences.table->changes};
 }
 
-static bool job_lists_children(const struct job *job)
+/* Returns true if the job reads only what a struct list_version covers. */
+static bool job_lists_only_names(const struct job *job)
 {
-    return job->type == JOB_NAMES || job->type == JOB_PAGE;
+    return job->type == JOB_PAGE ||
+           (job->type == JOB_NAMES && !child_list_reads_children(&job->list));
 }
 
 bool job_may_begin(const struct replica *r)
@@ -114,7 +124,7 @@ bool job_data_is_unchanged(const struct replica *r)
     if (job->zxid == r->zxid_delivered) {
         return true;
     }
-    if (!job_lists_children(job) ||
+    if (!job_lists_only_names(job) ||
         read_lookup_znode(r, path_of_read_request(&job->request), &node) !=
             ZK_OK) {
         return false;
@@ -125,31 +135,35 @@ bool job_data_is_unchanged(const struct replica *r)
            now.fence_changes == job->version.fence_changes;
 }
 
-void read_job_begin(struct replica *r, struct conn *conn,
-                    const struct client_frame *frame, struct blob *held)
+static void prepare_read(struct replica *r, struct job *job, struct conn *conn,
+                         const struct client_frame *frame)
 {
-    struct job *job = &r->job;
     const struct znode *node = NULL;
     size_t head = HEAD_SIZE;
-    int err;
 
-    CHECK(job->type == JOB_NONE);
-    arena_reset(r->job.arena);
     job->conn = conn;
-    job->frame = blob_ref(held);
     job->received_ms = frame->received_ms;
-    err = client_request_decode(frame->bytes, r->job.arena, &job->request);
-    /* The frame was decoded successfully when it was classified as a long
-     * read. */
-    CHECK(err == 0);
-    job->type = job_type_for_op(job->request.op);
+    job->type = job_type_for_op(frame->op->op);
+    if (job->type == JOB_MULTI_READ) {
+        job->request = (struct client_request){.xid = frame->header.xid,
+                                               .op = ZK_OP_MULTI_READ};
+        multi_read_begin(job, frame->bytes);
+    } else {
+        /* run_read_request() has already decoded the frame successfully. */
+        CHECK(client_request_decode(frame->bytes, job->arena, &job->request) ==
+              0);
+    }
     job->zxid = r->zxid_delivered;
-    job->exclusive = !job_lists_children(job);
     job->root = NULL;
     job->at = NULL;
     job->index = 0;
     job->count = 0;
     job->failed = false;
+    job->size_max = is_keeper_multi_read(conn, job->request.op)
+                        ? KEEPER_REPLY_SIZE_MAX
+                        : r->config.reply_size_max;
+    job->size_rejected = 0;
+    job->code = ZK_OK;
     buf_clear(&job->bytes);
     if (job->type == JOB_NAMES || job->type == JOB_COUNT ||
         job->type == JOB_PAGE) {
@@ -159,11 +173,38 @@ void read_job_begin(struct replica *r, struct conn *conn,
         job->version = list_version_of(r, node);
         job->at = job->type == JOB_COUNT ? node : NULL;
     }
-    if (job->type == JOB_NAMES || job->type == JOB_EPHEMERALS ||
-        job->type == JOB_PAGE) {
+    if (job->type == JOB_NAMES) {
+        child_list_begin(job, &job->request, node);
+    } else if (job->type == JOB_EPHEMERALS || job->type == JOB_PAGE) {
         head += COUNT_SIZE;
     }
     memset(buf_extend(&job->bytes, head), 0, head);
+}
+
+void read_job_begin(struct replica *r, struct conn *conn,
+                    const struct client_frame *frame, struct blob *held)
+{
+    struct job *job = &r->job;
+
+    CHECK(job->type == JOB_NONE);
+    arena_reset(job->arena);
+    job->frame = blob_ref(held);
+    prepare_read(r, job, conn, frame);
+    job->exclusive = !job_lists_only_names(job);
+}
+
+static bool continue_standalone_list(struct replica *r, struct job *job)
+{
+    if (!continue_child_list(r, job)) {
+        return false;
+    }
+    if (job->list.pass == PASS_DENIED) {
+        job->code = ZK_NO_AUTH;
+    } else if (!job->failed && job->list.request.watch) {
+        watch_add(r->watches, WATCH_CHILD, job->list.request.path,
+                  conn_id(job->conn));
+    }
+    return true;
 }
 
 static bool continue_job_by_type(struct replica *r, struct job *job)
@@ -172,8 +213,9 @@ static bool continue_job_by_type(struct replica *r, struct job *job)
         case JOB_CHECKPOINT:
             return checkpoint_continue(r, job);
         case JOB_NAMES:
+            return continue_standalone_list(r, job);
         case JOB_EPHEMERALS:
-            return continue_list_read(r, job);
+            return continue_ephemerals(r, job);
         case JOB_PAGE:
             return continue_children_page(r, job);
         case JOB_COUNT:
@@ -194,25 +236,8 @@ static void send_collected_reply(struct replica *r, struct job *job)
     struct jute_writer writer;
     struct zk_stat stat;
 
-    if (job->request.op == ZK_OP_MULTI_READ) {
-        writer.at = buf_extend(&job->bytes, 4 + 1 + 4);
-        jute_write_int(&writer, -1);
-        jute_write_bool(&writer, true);
-        jute_write_int(&writer, -1);
-    } else {
+    if (job->type == JOB_EPHEMERALS || job->type == JOB_PAGE) {
         bytes_store32(job->bytes.data + HEAD_SIZE, (uint32_t)job->count);
-    }
-    if (job->type == JOB_NAMES) {
-        struct slice path = job->request.path_watch.path;
-
-        if (job->request.path_watch.watch) {
-            watch_add(r->watches, WATCH_CHILD, path, conn_id(job->conn));
-        }
-        if (job->request.op == ZK_OP_GET_CHILDREN2) {
-            znode_stat(job->root, &stat);
-            writer.at = buf_extend(&job->bytes, ZK_STAT_SIZE);
-            client_write_stat(&writer, &stat);
-        }
     }
     if (job->type == JOB_PAGE) {
         znode_stat(job->root, &stat);
@@ -235,11 +260,11 @@ static void send_job_reply(struct replica *r, struct job *job)
 {
     struct client_reply reply = {.xid = job->request.xid,
                                  .op = job->request.op,
-                                 .zxid = r->zxid_delivered};
+                                 .zxid = r->zxid_delivered,
+                                 .code = job->code};
 
     r->reading = path_of_read_request(&job->request);
     count_reply(r, job->conn, reply.op, reply.xid, job->received_ms);
-    activity_record_long_read(r, job->conn, r->reading, job->bytes.len);
     switch (job->type) {
         case JOB_COUNT:
             reply.value.value = (int32_t)job->count;
@@ -252,7 +277,10 @@ static void send_job_reply(struct replica *r, struct job *job)
         case JOB_EPHEMERALS:
         case JOB_MULTI_READ:
             if (job->failed) {
-                reply_reject_oversized(r, job->conn, job->bytes.len, &reply);
+                reply_reject_oversized(
+                    r, job->conn, job->bytes.len + job->size_rejected, &reply);
+            }
+            if (reply.code != ZK_OK) {
                 reply_send(r, job->conn, &reply);
             } else {
                 send_collected_reply(r, job);
@@ -267,6 +295,29 @@ static void send_job_reply(struct replica *r, struct job *job)
     }
 }
 
+bool job_try_in_one_step(struct replica *r, struct conn *conn,
+                         const struct client_frame *frame)
+{
+    struct job job = {.arena = r->arena};
+    uint64_t step_limit = r->budget.limit;
+    bool done;
+
+    prepare_read(r, &job, conn, frame);
+    budget_grant(&r->budget, (uint64_t)ATTEMPT_SLICES * r->config.slice_units);
+    /* Do not give up while registering watches, because their events must not
+     * precede the reply. The watches cost no more than the reads did. */
+    do {
+        done = continue_job_by_type(r, &job);
+    } while (!done && job.multi.phase == MULTI_READ_WATCHES);
+    r->budget.limit = step_limit;
+    if (done) {
+        send_job_reply(r, &job);
+    }
+    mem_free(job.multi.watches);
+    buf_deinit(&job.bytes);
+    return done;
+}
+
 bool job_continue(struct replica *r)
 {
     struct job *job = &r->job;
@@ -277,6 +328,8 @@ bool job_continue(struct replica *r)
     }
     budget_charge(&r->budget, r->config.slice_units / 4);
     if (job->type != JOB_CHECKPOINT) {
+        activity_record_long_read(
+            r, job->conn, path_of_read_request(&job->request), job->bytes.len);
         send_job_reply(r, job);
     }
     job_end(r);

@@ -42,7 +42,7 @@ struct delivery {
 enum job_type {
     JOB_NONE,
     JOB_CHECKPOINT,
-    JOB_NAMES,      /* getChildren or getChildren2 with a long list */
+    JOB_NAMES,      /* a list of children (child_list.c) */
     JOB_PAGE,       /* childrenPage */
     JOB_EPHEMERALS, /* getEphemerals with a long list */
     JOB_COUNT,      /* getAllChildrenNumber of a large subtree */
@@ -75,13 +75,44 @@ struct list_version {
     int32_t aversion;
     uint64_t fence_changes;
 };
+/* The state of a list of children (child_list.c). */
+enum list_pass {
+    PASS_PERMISSIONS,
+    PASS_NAMES,
+    PASS_STATS,
+    PASS_DATA,
+    PASS_DONE,
+    PASS_DENIED, /* The client may not read one of the children. */
+};
+struct job_list {
+    enum zk_op op;
+    struct zk_list_request request;
+    enum list_pass pass;
+    size_t count_at; /* The offset of the current array in the reply. */
+};
+/* The state of a multiRead (multi_read.c). */
+enum multi_read_phase {
+    MULTI_READ_VALIDATES,
+    MULTI_READ_RUNS,
+    MULTI_READ_LISTS, /* The current operation is listing children. */
+    MULTI_READ_WATCHES,
+    MULTI_READ_DONE,
+};
+struct job_multi {
+    enum multi_read_phase phase;
+    /* All encoded operations, and those that this phase has not yet read. */
+    struct slice ops, left;
+    struct requested_watch *watches; /* Freed with the job. */
+    size_t watches_count, watches_capacity;
+};
 struct job {
     struct arena *arena;
     enum job_type type;
     struct conn *conn;  /* the connection that sent this read */
     struct blob *frame; /* The request frame of a read. */
     int64_t received_ms;
-    /* Decoded from frame, and allocated in arena. */
+    /* Decoded from frame, and allocated in arena. For a multiRead, only the
+     * xid and the opcode are set. */
     struct client_request request;
     /* These pointers into the tree are valid only while job_data_is_unchanged()
      * returns true, which is checked each time before the job continues. */
@@ -92,11 +123,43 @@ struct job {
     /* Blocks transactions from being applied until the job finishes. */
     bool exclusive;
     size_t index, count;
-    struct buf bytes; /* the reply, or a part of the checkpoint's records */
-    bool failed;      /* True if the reply exceeds the size limit. */
+    struct buf bytes;     /* the reply, or a part of the checkpoint's records */
+    bool failed;          /* True if the reply exceeds the size limit. */
+    size_t size_max;      /* The size limit of the reply. */
+    size_t size_rejected; /* The number of bytes that did not fit. */
+    enum zk_code code;    /* Any other error that fails the whole request. */
+    struct job_list list;
+    struct job_multi multi;
     struct job_page page;
     struct buf verdicts; /* Cached ACL checks, for watches.c. */
 };
+
+/* The number of znodes visited per budget unit, at about 100 ns each. */
+#define NAMES_PER_UNIT 2
+
+/* Appends `size` bytes to the job's reply and returns their address. If the
+ * reply would exceed its limit, sets job->failed and returns NULL. */
+static inline uint8_t *job_extend_reply(struct job *job, size_t size)
+{
+    if (job->bytes.len + size > job->size_max) {
+        job->failed = true;
+        job->size_rejected += size;
+        return NULL;
+    }
+    return buf_extend(&job->bytes, size);
+}
+
+/* The maximum size of the reply to a multiRead in Keeper mode. ClickHouse never
+ * splits a batch of reads, so a scan fails if its reply does not fit. */
+#define KEEPER_REPLY_SIZE_MAX ((size_t)64 * 1024 * 1024)
+/* Ends the log line about a batch of reads from ClickHouse that is too large.
+ */
+#define KEEPER_BATCH_HINT " hint=\"reduce max_block_size in ClickHouse\""
+
+static inline bool is_keeper_multi_read(const struct conn *conn, enum zk_op op)
+{
+    return conn->keeper_mode && op == ZK_OP_MULTI_READ;
+}
 
 /* The state of loading the tree from disk (load.c). */
 struct load {
@@ -170,12 +233,42 @@ bool access_may_redact(const struct replica *r, const struct conn *conn,
  * request. */
 struct slice path_of_read_request(const struct client_request *request);
 
+/* ---- child_list.c */
+/* Validates a request for a list of children, and looks up the parent. The
+ * caller must already have checked the parent against the subtree ACLs. */
+enum zk_code child_list_find_parent(const struct replica *r,
+                                    const struct conn *conn,
+                                    const struct client_request *request,
+                                    const struct znode **parent);
+/* Prepares the job to append the result of the request to its reply. */
+void child_list_begin(struct job *job, const struct client_request *request,
+                      const struct znode *parent);
+/* Continues the list until the budget is exhausted. Returns true if the list is
+ * complete, too large or denied. The caller registers the watch. */
+bool continue_child_list(struct replica *r, struct job *job);
+/* Returns true if the list reveals more about the children than their names. */
+bool child_list_reads_children(const struct job_list *list);
+/* These functions append one field to the reply with job_extend_reply(). */
+void job_append_bytes(struct replica *r, struct job *job, struct slice bytes);
+void job_append_stat(struct job *job, const struct znode *node);
+
+/* ---- multi_read.c */
+/* Prepares the job to run a multiRead. The frame must outlive the job. */
+void multi_read_begin(struct job *job, struct slice frame);
+/* Continues the multiRead until the budget is exhausted. Returns true if it has
+ * finished. */
+bool continue_multi_read(struct replica *r, struct job *job);
+
 /* ---- list.c, page.c, watches.c
  *
- * The result of starting a read. READ_LONG means that it must run as a job. */
-enum read_status { READ_ANSWER, READ_LONG };
+ * The result of starting a read. */
+enum read_status {
+    READ_ANSWER,
+    READ_LONG,        /* The read must run as a job. */
+    READ_INCREMENTAL, /* The read is valid, and needs job_try_in_one_step(). */
+};
 /* The following functions try to complete a read in one step. They fill in
- * *reply and return READ_ANSWER, or return READ_LONG. */
+ * *reply and return READ_ANSWER, or return how the read must continue. */
 enum read_status read_children(struct replica *r, struct conn *conn,
                                const struct client_request *request,
                                struct client_reply *reply);
@@ -188,9 +281,9 @@ enum read_status read_ephemerals(struct replica *r, struct conn *conn,
 enum read_status read_descendant_count(struct replica *r, struct conn *conn,
                                        const struct client_request *request,
                                        struct client_reply *reply);
-enum read_status read_multi(struct replica *r, struct conn *conn,
-                            const struct client_request *request,
-                            struct client_reply *reply);
+enum read_status read_filtered_list(struct replica *r, struct conn *conn,
+                                    const struct client_request *request,
+                                    struct client_reply *reply);
 enum read_status
 handle_set_watches_request(struct replica *r, struct conn *conn,
                            const struct client_request *request,
@@ -202,10 +295,9 @@ handle_check_or_remove_watches(struct replica *r, struct conn *conn,
                                const struct client_request *request);
 /* The following functions continue a job until the budget is exhausted, and
  * return true if it has finished. */
-bool continue_list_read(struct replica *r, struct job *job);
+bool continue_ephemerals(struct replica *r, struct job *job);
 bool continue_children_page(struct replica *r, struct job *job);
 bool continue_descendant_count(struct replica *r, struct job *job);
-bool continue_multi_read(struct replica *r, struct job *job);
 bool continue_set_watches(struct replica *r, struct job *job);
 /* Returns true if the znode has too many children to list in one step. */
 bool child_list_is_too_long_for_step(const struct replica *r,
@@ -236,6 +328,11 @@ void job_deinit(struct replica *r);
  * the job keeps a reference to it. */
 void read_job_begin(struct replica *r, struct conn *conn,
                     const struct client_frame *frame, struct blob *held);
+/* Runs a multiRead or a list of children as a temporary job, and sends the
+ * reply. Returns false, without replying or setting watches, if the read takes
+ * too long. Another job may be running at the same time. */
+bool job_try_in_one_step(struct replica *r, struct conn *conn,
+                         const struct client_frame *frame);
 /* Runs the job for one step. Returns true if it has finished. */
 bool job_continue(struct replica *r);
 /* Returns true if committed transactions may be applied, which is the case

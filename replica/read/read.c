@@ -118,6 +118,9 @@ static enum read_status dispatch_read(struct replica *r, struct conn *conn,
         case ZK_OP_GET_CHILDREN:
         case ZK_OP_GET_CHILDREN2:
             return read_children(r, conn, request, reply);
+        case ZK_OP_FILTERED_LIST:
+        case ZK_OP_LIST_WITH_DATA:
+            return read_filtered_list(r, conn, request, reply);
         case ZK_OP_CHILDREN_PAGE:
             return read_children_page(r, conn, request, reply);
         case ZK_OP_FIND:
@@ -131,8 +134,6 @@ static enum read_status dispatch_read(struct replica *r, struct conn *conn,
             return read_ephemerals(r, conn, request, reply);
         case ZK_OP_GET_ALL_CHILDREN_NUMBER:
             return read_descendant_count(r, conn, request, reply);
-        case ZK_OP_MULTI_READ:
-            return read_multi(r, conn, request, reply);
         case ZK_OP_SET_WATCHES:
         case ZK_OP_SET_WATCHES2:
             return handle_set_watches_request(r, conn, request, reply);
@@ -152,7 +153,7 @@ static enum read_status dispatch_read(struct replica *r, struct conn *conn,
             reply->code =
                 report_handle_request(r, conn, request, &reply->report);
             break;
-        default: /* The opcode table contains no other reads. */
+        default: /* The callers handle all other reads. */
             UNREACHABLE();
     }
     return READ_ANSWER;
@@ -180,6 +181,8 @@ bool read_may_be_long(struct replica *r, const struct client_frame *frame)
         case ZK_OP_CHILDREN_PAGE:
         case ZK_OP_GET_EPHEMERALS:
         case ZK_OP_GET_ALL_CHILDREN_NUMBER:
+        case ZK_OP_FILTERED_LIST:
+        case ZK_OP_LIST_WITH_DATA:
         case ZK_OP_MULTI_READ:
         case ZK_OP_SET_WATCHES:
         case ZK_OP_SET_WATCHES2:
@@ -194,7 +197,14 @@ bool run_read_request(struct replica *r, struct conn *conn,
 {
     struct client_request request;
     struct client_reply reply;
+    enum read_status status = READ_ANSWER;
 
+    if (frame->header.type == ZK_OP_MULTI_READ) {
+        /* Skip the attempt if looking up the paths would take a whole step. */
+        return frame->bytes.len / BUDGET_PATH_BYTES_PER_UNIT <=
+                   r->config.slice_units &&
+               job_try_in_one_step(r, conn, frame);
+    }
     reply.code = ZK_OK;
     if (request_decode(r, frame->bytes, &request) != 0) {
         reply.code = ZK_MARSHALLING_ERROR;
@@ -208,9 +218,13 @@ bool run_read_request(struct replica *r, struct conn *conn,
         if (!slice_is_absent(r->reading) &&
             !fence_authorize_read(r, conn, r->reading)) {
             reply.code = ZK_NO_AUTH;
-        } else if (dispatch_read(r, conn, &request, &reply) == READ_LONG) {
-            return false;
+        } else {
+            status = dispatch_read(r, conn, &request, &reply);
         }
+    }
+    if (status != READ_ANSWER) {
+        return status == READ_INCREMENTAL &&
+               job_try_in_one_step(r, conn, frame);
     }
     reply_send(r, conn, &reply);
     count_reply(r, conn, request.op, request.xid, frame->received_ms);

@@ -1,0 +1,185 @@
+/* Encodes a list of children incrementally, for getChildren, getChildren2,
+ * filteredList and listWithData. The reply has separate arrays for names, stats
+ * and data, so each array takes its own pass over the children. */
+#include "base/bytes.h"
+#include "base/check.h"
+#include "proto/jute.h"
+#include "replica/replica_internal.h"
+
+#define COUNT_SIZE ((size_t)4)
+
+static bool has_filter_field(enum zk_op op)
+{
+    return op == ZK_OP_FILTERED_LIST || op == ZK_OP_LIST_WITH_DATA;
+}
+
+enum zk_code child_list_find_parent(const struct replica *r,
+                                    const struct conn *conn,
+                                    const struct client_request *request,
+                                    const struct znode **parent)
+{
+    if (has_filter_field(request->op) &&
+        request->list.filter > ZK_LIST_EPHEMERAL) {
+        return ZK_BAD_ARGUMENTS;
+    }
+    return read_lookup_with_acl_check(r, conn, path_of_read_request(request),
+                                      parent);
+}
+
+bool child_list_reads_children(const struct job_list *list)
+{
+    return list->request.filter != ZK_LIST_ALL || list->request.with_stat ||
+           list->request.with_data;
+}
+
+/* Starts an array of the reply. end_pass() fills in the number of elements. */
+static void begin_array(struct job *job, enum list_pass pass)
+{
+    job->list.pass = pass;
+    job->list.count_at = job->bytes.len;
+    job->count = 0;
+    (void)job_extend_reply(job, COUNT_SIZE);
+}
+
+void child_list_begin(struct job *job, const struct client_request *request,
+                      const struct znode *parent)
+{
+    job->root = parent;
+    job->at = NULL;
+    job->list = (struct job_list){.op = request->op, .pass = PASS_PERMISSIONS};
+    if (has_filter_field(request->op)) {
+        job->list.request = request->list;
+    } else {
+        job->list.request.path = request->path_watch.path;
+        job->list.request.watch = request->path_watch.watch;
+    }
+}
+
+void job_append_bytes(struct replica *r, struct job *job, struct slice bytes)
+{
+    struct jute_writer writer = {job_extend_reply(job, jute_size_bytes(bytes))};
+
+    if (writer.at != NULL) {
+        jute_write_bytes(&writer, bytes);
+        budget_charge_bytes(&r->budget, bytes.len);
+    }
+}
+
+void job_append_stat(struct job *job, const struct znode *node)
+{
+    struct jute_writer writer = {job_extend_reply(job, ZK_STAT_SIZE)};
+    struct zk_stat stat;
+
+    if (writer.at != NULL) {
+        znode_stat(node, &stat);
+        client_write_stat(&writer, &stat);
+    }
+}
+
+/* Returns true if the client may read a child of a znode that it may read. A
+ * denial by a subtree ACL is recorded, because it fails the request. */
+static bool may_read_child(struct replica *r, struct conn *conn,
+                           const struct znode *child)
+{
+    if (fences_exist(r->fences.table) && znode_may_be_fenced(child) &&
+        !fence_authorize_read(
+            r, conn, tree_build_znode_path(r->tree, child, r->arena))) {
+        return false;
+    }
+    return read_allowed(r, conn, znode_acl_id(child), ZK_PERM_READ);
+}
+
+static bool matches_filter(const struct znode *child, uint8_t filter)
+{
+    struct zk_stat stat;
+
+    if (filter == ZK_LIST_ALL) {
+        return true;
+    }
+    znode_stat(child, &stat);
+    return (stat.ephemeral_owner != 0) == (filter == ZK_LIST_EPHEMERAL);
+}
+
+static void visit_child(struct replica *r, struct job *job,
+                        const struct znode *child)
+{
+    struct job_list *list = &job->list;
+
+    budget_charge(&r->budget, child_list_reads_children(list) ||
+                                  (job->count + 1) % NAMES_PER_UNIT == 0);
+    if (list->pass == PASS_PERMISSIONS) {
+        if (!may_read_child(r, job->conn, child)) {
+            list->pass = PASS_DENIED;
+        }
+    } else if (matches_filter(child, list->request.filter)) {
+        job->count++;
+        if (list->pass == PASS_STATS) {
+            job_append_stat(job, child);
+        } else {
+            job_append_bytes(r, job,
+                             list->pass == PASS_NAMES ? znode_name(child)
+                                                      : znode_data(child));
+        }
+    }
+}
+
+/* Returns true if the request needs the current pass to visit the children. */
+static bool pass_is_requested(const struct job_list *list)
+{
+    switch (list->pass) {
+        case PASS_PERMISSIONS:
+            return child_list_reads_children(list);
+        case PASS_NAMES:
+            return true;
+        case PASS_STATS:
+            return list->request.with_stat;
+        case PASS_DATA:
+            return list->request.with_data;
+        case PASS_DONE:
+        case PASS_DENIED:
+            break;
+    }
+    UNREACHABLE();
+}
+
+static void end_pass(struct job *job)
+{
+    struct job_list *list = &job->list;
+
+    if (list->pass == PASS_PERMISSIONS) {
+        begin_array(job, PASS_NAMES);
+        return;
+    }
+    bytes_store32(job->bytes.data + list->count_at, (uint32_t)job->count);
+    if (list->pass == PASS_NAMES && list->op != ZK_OP_GET_CHILDREN) {
+        job_append_stat(job, job->root);
+    }
+    if (list->op != ZK_OP_LIST_WITH_DATA || list->pass == PASS_DATA) {
+        list->pass = PASS_DONE;
+    } else {
+        begin_array(job, list->pass == PASS_NAMES ? PASS_STATS : PASS_DATA);
+    }
+}
+
+/* Pauses only after visiting a child. A list of names therefore finishes in the
+ * step that reads the parent's stat, which matters because transactions may
+ * change the parent's data between the steps of such a list. */
+bool continue_child_list(struct replica *r, struct job *job)
+{
+    struct job_list *list = &job->list;
+
+    while (!job->failed && list->pass != PASS_DONE &&
+           list->pass != PASS_DENIED) {
+        job->at = pass_is_requested(list) ? znode_child_next(job->root, job->at)
+                                          : NULL;
+        if (job->at == NULL) {
+            end_pass(job);
+            continue;
+        }
+        visit_child(r, job, job->at);
+        if (budget_exhausted(&r->budget)) {
+            return false;
+        }
+    }
+    return true;
+}
