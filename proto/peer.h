@@ -38,6 +38,9 @@ enum peer_link {
  * sent. */
 #define PEER_EPOCH_ENDS_MAX 4096
 #define PEER_PAYLOADS_MAX 65536
+/* A lower bound for the encoded size of an operation in a multi: its header and
+ * the length of its path. */
+#define PEER_MULTI_OP_SIZE_MIN 13U
 /* The maximum number of auth IDs in a REQUEST. A connection has up to 64, plus
  * one for its address. */
 #define PEER_AUTH_MAX 128
@@ -55,14 +58,17 @@ enum peer_link {
  * - Version 3 adds sessions that are local to a learner, followers that act as
  *   observer masters, and membership records.
  * - Version 4 allows frames longer than PEER_FRAME_SIZE_OLD.
- * - Version 5 adds subtree ACLs and the checkStat operation. */
+ * - Version 5 adds subtree ACLs and the checkStat operation.
+ * - Version 6 adds the write operations of ClickHouse Keeper, multis with more
+ *   than ZK_MULTI_PARTS_MAX operations, and struct peer_versions. */
 #define PEER_VERSION_MIN 1U
 #define PEER_VERSION_OWNED 2U
 #define PEER_VERSION_MEMBERS 3U
 #define PEER_VERSION_LONG 4U
 #define PEER_VERSION_FENCES 5U
 #define PEER_VERSION_CHECK_STAT 5U
-#define PEER_VERSION_MAX 5U
+#define PEER_VERSION_KEEPER 6U
+#define PEER_VERSION_MAX 6U
 
 #define PEER_MSG_MAP(X)                                              \
     X(PEER_VOTE, 1, "vote")                                          \
@@ -120,6 +126,15 @@ enum peer_state {
     PEER_ESTABLISHED,
 };
 
+/* The protocol versions in use in the ensemble. A leader or an observer master
+ * reports them in every zab message to its learners. A field may be 0 if the
+ * version is at least that of the link, so the report takes no space while all
+ * servers run the same release. */
+struct peer_versions {
+    uint8_t oldest; /* the lowest version that any server is known to use */
+    uint8_t leader; /* the leader's version, if the sender is not the leader */
+};
+
 struct peer_msg {
     enum peer_msg_type type;
     uint32_t epoch;
@@ -134,6 +149,7 @@ struct peer_msg {
     /* The number of payloads. In PROPOSE and INFORM, the payloads are
      * transactions with consecutive zxids, starting at the message's zxid. */
     uint32_t payloads_count;
+    struct peer_versions versions;
     union {
         /* VOTE. epoch and zxid are the candidate's current epoch and last
          * zxid. */

@@ -72,15 +72,14 @@ static int check_snap(const struct peer_msg *msg)
     return msg->snap.number != 0 ? 0 : ERR_MALFORMED;
 }
 
-/* Validates a REFUSED message. Its number of multi operations has the same
- * limit as a client's multi, because the reply to the client will contain one
- * result per operation. */
+/* Validates a REFUSED message. The rejected multi cannot have more operations
+ * than fit into the frame that carried it to the leader. */
 static int check_refused(const struct peer_msg *msg)
 {
     uint32_t count = msg->refused.parts_count,
              failed = msg->refused.part_failed;
 
-    if (count > ZK_MULTI_PARTS_MAX) {
+    if (count > PEER_FRAME_SIZE_MAX / PEER_MULTI_OP_SIZE_MIN) {
         return ERR_TOO_BIG;
     }
     return failed == 0 || failed < count ? 0 : ERR_MALFORMED;

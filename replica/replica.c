@@ -290,6 +290,9 @@ static void handle_peer_input(struct replica *r,
     if (input->type == REPLICA_PEER_MESSAGE) {
         in.type = ZAB_IN_MESSAGE;
         in.message = input->message;
+        if (input->link == PEER_LINK_LEADER) {
+            peer_versions_on_message(r, input->message);
+        }
     } else {
         in.type =
             input->type == REPLICA_PEER_UP ? ZAB_IN_PEER_UP : ZAB_IN_PEER_DOWN;

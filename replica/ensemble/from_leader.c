@@ -125,7 +125,7 @@ static void handle_refused_msg(struct replica *r, const struct peer_msg *msg)
                          "the leader sent an invalid rejection of a request");
     } else if (barrier.parts_count > 0 &&
                (wait->op != ZK_OP_MULTI ||
-                barrier.parts_count > ZK_MULTI_PARTS_MAX ||
+                barrier.parts_count > wait->bytes / PEER_MULTI_OP_SIZE_MIN ||
                 barrier.part_failed >= barrier.parts_count)) {
         drop_leader_link(
             r, "the leader rejected a multi with an invalid operation count");

@@ -28,6 +28,10 @@ struct status {
      * read, were last reported as alive. */
     uint32_t unread_ticks;
     uint32_t version; /* The protocol version of the link to the leader. */
+    /* The versions that the last leader reported. A field is 0 unless it is
+     * below PEER_VERSION_MAX. The values are kept when the link closes, because
+     * the server may serve clients for a little longer. */
+    struct peer_versions reported;
     /* True if a STATUS must be sent even without live sessions, to tell the
      * leader this server's disk state and whether it accepts delayed
      * commits. */
@@ -63,6 +67,16 @@ bool peer_version_is_older(const struct replica *r, uint64_t server_id,
                            uint32_t version);
 /* Returns true if no member is known to use a protocol older than version. */
 bool peers_support_version(const struct replica *r, uint32_t version);
+/* Returns the versions that a leader reports to its learners. */
+struct peer_versions peer_versions_as_leader(const struct replica *r);
+/* Records the versions in a zab message from the leader or observer master. */
+void peer_versions_on_message(struct replica *r, const struct peer_msg *msg);
+/* Returns true if the leader knows of no server with an older version. Unlike
+ * peers_support_version(), this has the same result on every server. */
+bool ensemble_supports_version(const struct replica *r, uint32_t version);
+/* Returns true if the leader supports the version, and so does this server's
+ * observer master if it has one. */
+bool leader_supports_version(const struct replica *r, uint32_t version);
 /* Returns the largest transaction payload that all members can receive. */
 uint32_t peer_payload_max(const struct replica *r);
 /* Returns false if the leader's release does not support the request, or one of

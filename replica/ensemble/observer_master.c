@@ -81,6 +81,7 @@ static void route_effect(struct replica *r, struct zab_effect *effect)
     switch ((int)effect->type) {
         case ZAB_SEND:
             effect->peers = slots_to_member_bitmap(r, effect->peers);
+            effect->message.versions = r->status.reported;
             peer_send_zab_message(r, effect);
             r->out->items[r->out->count - 1].feeds = true;
             break;

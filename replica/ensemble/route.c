@@ -90,7 +90,7 @@ static void queue_role_change(struct replica *r,
     }
 }
 
-static void route_effect(struct replica *r, const struct zab_effect *effect)
+static void route_effect(struct replica *r, struct zab_effect *effect)
 {
     switch (effect->type) {
         case ZAB_STORE:
@@ -102,6 +102,9 @@ static void route_effect(struct replica *r, const struct zab_effect *effect)
                 effect->store.type == STORE_SNAP_END && zab_has_tree(r->zab);
             break;
         case ZAB_SEND:
+            if (effect->link == PEER_LINK_LEARNER) {
+                effect->message.versions = peer_versions_as_leader(r);
+            }
             peer_send_zab_message(r, effect);
             break;
         case ZAB_CONNECT:

@@ -22,33 +22,97 @@ bool peer_version_is_older(const struct replica *r, uint64_t server_id,
            r->members.last_versions[server_id] < version;
 }
 
-bool peers_support_version(const struct replica *r, uint32_t version)
+/* Returns the lowest version that any member has used on its last link to this
+ * server. */
+static uint8_t oldest_peer_version(const struct replica *r)
 {
+    uint8_t oldest = PEER_VERSION_MAX;
+
     for (size_t i = 0; r->members.any_older && i < zab_slots_count(r->zab);
          i++) {
-        if (peer_version_is_older(r, zab_member_id(r->zab, i), version)) {
-            return false;
+        uint64_t id = zab_member_id(r->zab, i);
+
+        if (peer_version_is_older(r, id, oldest)) {
+            oldest = r->members.last_versions[id];
         }
     }
-    return true;
+    return oldest;
+}
+
+bool peers_support_version(const struct replica *r, uint32_t version)
+{
+    return oldest_peer_version(r) >= version;
+}
+
+/* Converts a version to a field of struct peer_versions. */
+static uint8_t version_if_older(size_t version)
+{
+    return version < PEER_VERSION_MAX ? (uint8_t)version : 0;
+}
+
+struct peer_versions peer_versions_as_leader(const struct replica *r)
+{
+    return (struct peer_versions){.oldest =
+                                      version_if_older(oldest_peer_version(r))};
+}
+
+/* Limits a reported version to the version of the link that carried it. */
+static uint8_t limit_to_link_version(const struct replica *r, uint8_t reported)
+{
+    size_t link = max_size(r->status.version, PEER_VERSION_MIN);
+
+    return version_if_older(reported == 0 ? link : min_size(reported, link));
+}
+
+void peer_versions_on_message(struct replica *r, const struct peer_msg *msg)
+{
+    r->status.reported.oldest = limit_to_link_version(r, msg->versions.oldest);
+    r->status.reported.leader = limit_to_link_version(r, msg->versions.leader);
+}
+
+bool ensemble_supports_version(const struct replica *r, uint32_t version)
+{
+    uint8_t oldest = r->status.reported.oldest;
+
+    return r->role.leading ? peers_support_version(r, version)
+                           : oldest == 0 || oldest >= version;
+}
+
+bool leader_supports_version(const struct replica *r, uint32_t version)
+{
+    uint8_t leader = r->status.reported.leader;
+
+    return r->role.leading || leader == 0 || leader >= version;
+}
+
+/* Returns the first protocol version in which a leader accepts the request, or
+ * 0 if every version does. Ignores the operations inside a multi. */
+static uint32_t version_required_for(const struct client_request *request)
+{
+    if (zk_op_is_keeper_write(request->op) ||
+        (request->op == ZK_OP_MULTI &&
+         request->multi.count > ZK_MULTI_PARTS_MAX)) {
+        return PEER_VERSION_KEEPER;
+    }
+    if (request->op == ZK_OP_CHECK_STAT) {
+        return PEER_VERSION_CHECK_STAT;
+    }
+    return request->op == ZK_OP_END_SESSION ? PEER_VERSION_LONG : 0;
 }
 
 bool leader_supports_request(const struct replica *r,
                              const struct client_request *request)
 {
-    if (r->role.leading || r->status.version >= PEER_VERSION_CHECK_STAT) {
+    if (r->role.leading || r->status.version >= PEER_VERSION_MAX) {
         return true;
-    }
-    if (request->op == ZK_OP_END_SESSION) {
-        return r->status.version >= PEER_VERSION_LONG;
     }
     for (size_t i = 0; request->op == ZK_OP_MULTI && i < request->multi.count;
          i++) {
-        if (request->multi.ops[i].op == ZK_OP_CHECK_STAT) {
+        if (r->status.version < version_required_for(&request->multi.ops[i])) {
             return false;
         }
     }
-    return true;
+    return r->status.version >= version_required_for(request);
 }
 
 uint32_t peer_payload_max(const struct replica *r)

@@ -14,8 +14,7 @@ static struct conn *find_open_conn(const struct replica *r,
 
 /* Returns true if this server is an observer that may reach the leader through
  * an observer master. Resending is unsafe then, because a leader or an observer
- * master of release 0.3.0 may let a delayed original take effect as well, and
- * the peer version does not identify that release. */
+ * master of release 0.3.0 may let a delayed original take effect as well. */
 static bool may_use_observer_master(const struct replica *r)
 {
     return (r->config.zab.fed || r->config.zab.observers_fed) &&

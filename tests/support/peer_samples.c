@@ -163,6 +163,7 @@ static const struct sample samples[] = {
      .payloads = {TEXT("sessionAattachmAsessionBattachmB")}},
     {.msg = {.type = PEER_STATUS, .status = {.identity = MAX64}}},
     {.msg = {.type = PEER_STATUS, .status = {.identity = 1, .writer = MAX64}}},
+    {.msg = {.type = PEER_COMMIT, .versions = {.oldest = 1, .leader = 255}}},
     {.msg = {.type = PEER_DIGEST}},
     {.msg = {.type = PEER_DIGEST, .digest = {.turns = true}}},
     {.msg = {.type = PEER_DIGEST,
@@ -347,7 +348,9 @@ static bool replicas_are_equal(const struct peer_msg *a,
 bool peer_msg_is_equal(const struct peer_msg *a, const struct peer_msg *b)
 {
     if (a->type != b->type || a->epoch != b->epoch || a->zxid != b->zxid ||
-        a->observer != b->observer || !payloads_are_equal(a, b)) {
+        a->observer != b->observer ||
+        a->versions.oldest != b->versions.oldest ||
+        a->versions.leader != b->versions.leader || !payloads_are_equal(a, b)) {
         return false;
     }
     return peer_msg_is_for_replica(a->type) ? replicas_are_equal(a, b)

@@ -599,7 +599,10 @@ Test(proto_peer, a_refused_part_is_one_of_the_parts)
     msg.refused.part_failed = 1;
     encode(&msg);
     cr_assert_eq(decode(), ERR_MALFORMED);
-    msg.refused.parts_count = ZK_MULTI_PARTS_MAX + 1;
+    msg.refused.parts_count = PEER_FRAME_SIZE_MAX / PEER_MULTI_OP_SIZE_MIN;
+    encode(&msg);
+    cr_assert_eq(decode(), 0);
+    msg.refused.parts_count++;
     encode(&msg);
     cr_assert_eq(decode(), ERR_TOO_BIG);
 }

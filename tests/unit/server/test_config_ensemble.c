@@ -164,8 +164,8 @@ Test(server_config_ensemble, settings_that_break_one_are_refused)
         {PAIR "sessionPasswords=plain",
          "E z:7: sessionPasswords: invalid value \"plain\": expected random or "
          "zookeeper\n" TWO},
-        {PAIR "peerProtocolVersion=6",
-         "E z:7: peerProtocolVersion: 6 is not between 1 and 5\n" TWO},
+        {PAIR "peerProtocolVersion=7",
+         "E z:7: peerProtocolVersion: 7 is not between 1 and 6\n" TWO},
         {PAIR "group.1=1:2\nweight.2=3", TWO},
         {PAIR "weight.3=2\ngroup.1=1:2",
          TWO "E z: group.N, weight.N: a weight is set for an unknown server\n"},
@@ -233,7 +233,7 @@ Test(server_config_ensemble, keys_of_ensembles_reach_their_fields)
 
     config_rig_accept(&config, CONFIG_BASE);
     cr_expect_eq(config.election_bind_retries, 3);
-    cr_expect_eq(config.peer_version_max, 5);
+    cr_expect_eq(config.peer_version_max, 6);
     cr_expect(config.standalone_enabled);
     cr_expect_not(config.read_only_mode || config.linearizable_reads ||
                   config.quorum_listen_on_all || config.observer_wanted);
