@@ -192,6 +192,20 @@ void arena_take(struct arena *arena, void *memory, size_t size)
     arena->used_before += size;
 }
 
+void *arena_release(struct arena *arena, const void *memory)
+{
+    for (struct adopted_block *taken = arena->taken; taken != NULL;
+         taken = taken->next) {
+        void *released = taken->memory;
+
+        if (released == memory) {
+            taken->memory = NULL;
+            return released;
+        }
+    }
+    return NULL;
+}
+
 size_t arena_used(const struct arena *arena)
 {
     return arena->used_before + arena->used;

@@ -25,6 +25,9 @@ struct slice arena_copy(struct arena *arena, struct slice bytes);
 /* Takes ownership of memory from mem_alloc(), which is then freed together with
  * the arena's objects. */
 void arena_take(struct arena *arena, void *memory, size_t size);
+/* Reverses arena_take(), and returns the memory, which the caller must free.
+ * Returns NULL if `memory` was not passed to arena_take(). */
+void *arena_release(struct arena *arena, const void *memory);
 /* Returns the number of bytes allocated or added by arena_take() since the last
  * reset. */
 size_t arena_used(const struct arena *arena);

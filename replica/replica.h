@@ -181,6 +181,9 @@ enum replica_input_type {
 /* Used instead of REPLICA_TOO_BIG for a multi, whose error reply has a
  * different format. */
 #define REPLICA_MULTI_TOO_BIG (INT32_MIN + 2)
+/* Used instead of REPLICA_TOO_BIG for a multiRead, whose limit is the greater
+ * of frame_size_max and reply_size_max. */
+#define REPLICA_MULTI_READ_TOO_BIG (INT32_MIN + 3)
 
 /* The result of verifying a client's SASL token. */
 enum replica_sasl_outcome {

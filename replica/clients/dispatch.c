@@ -36,6 +36,15 @@ static void handle_ping_or_auth(struct replica *r, struct conn *conn,
     }
 }
 
+static uint32_t exceeded_size_limit(const struct replica *r,
+                                    const struct client_frame *frame)
+{
+    return frame->header.type == REPLICA_MULTI_READ_TOO_BIG &&
+                   r->config.reply_size_max > r->config.frame_size_max
+               ? r->config.reply_size_max
+               : r->config.frame_size_max;
+}
+
 /* Rejects an oversized request. The reply ends with the size limit, which
  * clients that do not expect it ignore. */
 static void reject_oversized_request(struct replica *r, struct conn *conn,
@@ -50,7 +59,7 @@ static void reject_oversized_request(struct replica *r, struct conn *conn,
     struct slice packet = slice_make(bytes, limit_at + 4);
 
     client_reply_write(&reply, bytes);
-    bytes_store32(bytes + limit_at, r->config.frame_size_max);
+    bytes_store32(bytes + limit_at, exceeded_size_limit(r, frame));
     bytes_store32(bytes, (uint32_t)packet.len - 4);
     count_reply(r, conn, ZK_OP_ERROR, frame->header.xid, frame->received_ms);
     if (conn_reply_queue_is_empty(conn)) {
@@ -80,7 +89,8 @@ enum frame_outcome client_dispatch_request(struct replica *r, struct conn *conn,
     }
     if (frame->op == NULL) {
         if (frame->header.type == REPLICA_TOO_BIG ||
-            frame->header.type == REPLICA_MULTI_TOO_BIG) {
+            frame->header.type == REPLICA_MULTI_TOO_BIG ||
+            frame->header.type == REPLICA_MULTI_READ_TOO_BIG) {
             reject_oversized_request(r, conn, frame);
         } else {
             replies_send_error(r, conn, frame, ZK_UNIMPLEMENTED);

@@ -15,6 +15,9 @@
  * connection is served. */
 #define TURN_FRAMES 2048
 #define LENGTH_SIZE 4
+/* The size above which copying a reply would noticeably delay the event loop.
+ */
+#define COPIED_REPLY_MAX ((size_t)4 * 1024 * 1024)
 
 /* ---- Connection table ---- */
 
@@ -145,12 +148,31 @@ void client_conn_close_after_output(struct client_conn *conn, const char *why)
                      &(struct message){.type = SOCKET_FINISH, .why = why});
 }
 
+/* Transfers the memory of a large reply to a socket on the loop thread. Returns
+ * false if the socket must copy whatever it cannot send immediately. */
+static bool transfer_large_reply(struct net_client *net,
+                                 struct client_conn *conn, struct slice frame)
+{
+    uint8_t *packet;
+
+    if (frame.len <= COPIED_REPLY_MAX || conn->io_thread->thread != NULL) {
+        return false;
+    }
+    packet = arena_release(loop_output_arena(net->loop), frame.ptr);
+    if (packet == NULL) {
+        return false;
+    }
+    client_socket_queue_owned(conn->sock, packet, frame.len);
+    return true;
+}
+
 void net_client_send(struct net_client *net, uint64_t conn_id,
                      struct slice frame)
 {
     struct client_conn *conn = client_conn_find(net, conn_id);
 
-    if (conn == NULL || conn->closing) {
+    if (conn == NULL || conn->closing ||
+        transfer_large_reply(net, conn, frame)) {
         return;
     }
     client_conn_send(conn,

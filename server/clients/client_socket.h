@@ -66,7 +66,9 @@ struct net_from {
 struct net_chunk {
     struct net_chunk *next;
     uint32_t start, len, capacity; /* bytes sent, filled and allocated */
-    uint8_t bytes[];
+    /* Points to `storage`, or to a packet that the chunk owns. */
+    uint8_t *bytes;
+    uint8_t storage[];
 };
 
 /* A frame to send at the end of this wake-up. */
@@ -81,6 +83,9 @@ struct socket_output {
     struct net_chunk *first_chunk, *last_chunk;
     size_t unsent; /* unsent bytes in the chunks */
     size_t queued; /* bytes queued since the last CONN_OUTPUT_SENT */
+    /* The size of the largest unsent reply that exceeds replySizeMax, which a
+     * multiRead in Keeper mode may. It does not count toward outputMax. */
+    size_t exempt;
 };
 
 /* The position within the frame that is being encrypted. The output queue does
@@ -274,6 +279,10 @@ void client_socket_free_input(struct client_socket *sock);
 /* Queues a packet without copying it. The packet must remain valid until
  * client_sockets_flush(). */
 void client_socket_queue(struct client_socket *sock, struct slice packet);
+/* Works like client_socket_queue(), but takes ownership of a packet from
+ * mem_alloc(), so that the unsent part does not have to be copied. */
+void client_socket_queue_owned(struct client_socket *sock, uint8_t *packet,
+                               size_t len);
 /* Schedules the socket for the next client_sockets_flush(). */
 void client_socket_mark_dirty(struct client_socket *sock);
 /* Sends as much of a packet as the socket accepts immediately, and returns the

@@ -41,7 +41,9 @@ void net_client_adopt(struct net_client *net, int fd,
 /* Reloads the TLS certificates. Existing connections keep the old ones. */
 void net_client_reload(struct net_client *net);
 /* Queues a frame, which must remain valid until net_client_flush(). Does
- * nothing if the connection does not exist. */
+ * nothing if the connection does not exist. If the frame was added to
+ * loop_output_arena() with arena_take(), the caller must not access it again.
+ */
 void net_client_send(struct net_client *net, uint64_t conn_id,
                      struct slice frame);
 /* Stops passing a connection's frames and events to the replica, because the

@@ -16,6 +16,7 @@
 /* Size of a frame's length, xid and type fields, which the replica needs in
  * order to reject a request. */
 #define HEAD_SIZE 12
+#define OPCODE_AT 8
 /* A frame that exceeds the configured limit is skipped only up to this size,
  * which is the largest possible jute.maxbuffer. A longer frame cannot be a real
  * request. */
@@ -52,6 +53,22 @@ static uint32_t frame_size_max(const struct client_socket *sock)
 
     return sock->established || size_max < FIRST_FRAME_MAX ? size_max
                                                            : FIRST_FRAME_MAX;
+}
+
+/* Returns the size limit of the frame at the start of bytes. A multiRead is
+ * never replicated, so it may also be as large as a reply. Returns the ordinary
+ * limit until the opcode has arrived. */
+static uint32_t request_size_max(const struct client_socket *sock,
+                                 struct slice bytes)
+{
+    const struct config *config = sock->sockets->config;
+
+    if (sock->established && bytes.len >= HEAD_SIZE &&
+        bytes_load32(bytes.ptr + OPCODE_AT) == ZK_OP_MULTI_READ &&
+        config->reply_size_max > config->frame_size_max) {
+        return config->reply_size_max;
+    }
+    return frame_size_max(sock);
 }
 
 /* Returns true if an oversized frame can be rejected and skipped without
@@ -103,6 +120,19 @@ static void close_for_bad_length(struct client_socket *sock, uint32_t len)
     client_socket_close(sock, why);
 }
 
+/* Returns the opcode that reports an oversized request to the replica. */
+static int32_t oversized_opcode(uint32_t op)
+{
+    switch (op) {
+        case ZK_OP_MULTI:
+            return REPLICA_MULTI_TOO_BIG;
+        case ZK_OP_MULTI_READ:
+            return REPLICA_MULTI_READ_TOO_BIG;
+        default:
+            return REPLICA_TOO_BIG;
+    }
+}
+
 /* Handles an oversized frame at the start of bytes, and returns the number of
  * bytes consumed. Normally, the replica rejects the request in order and the
  * connection stays open. For auth and setWatches requests the connection is
@@ -110,6 +140,7 @@ static void close_for_bad_length(struct client_socket *sock, uint32_t len)
 static size_t refuse_frame(struct client_socket *sock, struct slice bytes)
 {
     uint32_t len = bytes_load32(bytes.ptr);
+    uint32_t max = request_size_max(sock, bytes);
     uint8_t head[HEAD_SIZE];
 
     if (!can_skip_oversized_frame(sock, len)) {
@@ -124,14 +155,14 @@ static size_t refuse_frame(struct client_socket *sock, struct slice bytes)
         return 0;
     }
     net_log_too_big("request_refused", &sock->from,
-                    &(struct net_size){"request is too large", len,
-                                       sock->sockets->config->frame_size_max,
-                                       "jute.maxbuffer"});
+                    &(struct net_size){"request is too large", len, max,
+                                       max == frame_size_max(sock)
+                                           ? "jute.maxbuffer"
+                                           : "replySizeMax"});
     memcpy(head, bytes.ptr, sizeof(head));
     bytes_store32(head, HEAD_SIZE - LENGTH_SIZE);
-    bytes_store32(head + 8, bytes_load32(head + 8) == ZK_OP_MULTI
-                                ? (uint32_t)REPLICA_MULTI_TOO_BIG
-                                : (uint32_t)REPLICA_TOO_BIG);
+    bytes_store32(head + OPCODE_AT,
+                  (uint32_t)oversized_opcode(bytes_load32(head + OPCODE_AT)));
     sock->skipped = len - (HEAD_SIZE - LENGTH_SIZE);
     client_socket_notify(sock, CONN_FRAMES, slice_make(head, sizeof(head)));
     return HEAD_SIZE;
@@ -157,7 +188,8 @@ static size_t measure_complete_frames(struct client_socket *sock,
     while (bytes.len - end >= LENGTH_SIZE) {
         uint32_t len = bytes_load32(bytes.ptr + end);
 
-        if (len > frame_size_max(sock)) {
+        if (len > frame_size_max(sock) &&
+            len > request_size_max(sock, slice_after(bytes, end))) {
             *too_big = true;
             break;
         }
@@ -245,11 +277,15 @@ static bool complete_buffered_frame(struct client_socket *sock,
     if (len <= frame_size_max(sock)) {
         return fill_input(sock, LENGTH_SIZE + (size_t)len, bytes);
     }
-    if (can_skip_oversized_frame(sock, len)) {
-        return fill_input(sock, HEAD_SIZE, bytes);
+    if (!can_skip_oversized_frame(sock, len)) {
+        close_for_bad_length(sock, len);
+        return false;
     }
-    close_for_bad_length(sock, len);
-    return false;
+    if (sock->input.len < HEAD_SIZE && !fill_input(sock, HEAD_SIZE, bytes)) {
+        return false;
+    }
+    return len > request_size_max(sock, buf_bytes(&sock->input)) ||
+           fill_input(sock, LENGTH_SIZE + (size_t)len, bytes);
 }
 
 static void handle_input(struct client_socket *sock, struct slice bytes)

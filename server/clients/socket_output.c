@@ -63,7 +63,11 @@ static void update_state_after_write(struct client_socket *sock)
         close_gracefully(sock);
         return;
     }
-    if (sock->output.unsent > sock->sockets->config->output_max &&
+    if (sock->output.unsent == 0 && sock->output.first_item == 0) {
+        sock->output.exempt = 0;
+    }
+    if (sock->output.unsent >
+            sock->sockets->config->output_max + sock->output.exempt &&
         !sock->got_command && !sock->closing) {
         client_socket_refuse(
             sock, "too much output is waiting for the client to read it");
@@ -82,6 +86,17 @@ static void update_state_after_write(struct client_socket *sock)
 
 /* ---- Buffered output ---- */
 
+static void link_chunk(struct client_socket *sock, struct net_chunk *chunk)
+{
+    client_socket_add_memory(sock, sizeof(*chunk) + chunk->capacity);
+    if (sock->output.last_chunk == NULL) {
+        sock->output.first_chunk = chunk;
+    } else {
+        sock->output.last_chunk->next = chunk;
+    }
+    sock->output.last_chunk = chunk;
+}
+
 static struct net_chunk *add_chunk(struct client_socket *sock, size_t wanted)
 {
     struct net_chunk *last = sock->output.last_chunk;
@@ -91,14 +106,9 @@ static struct net_chunk *add_chunk(struct client_socket *sock, size_t wanted)
     size = max_size(size, wanted);
     size = min_size(size, CHUNK_MAX);
     chunk = mem_alloc(sizeof(*chunk) + size);
-    client_socket_add_memory(sock, sizeof(*chunk) + size);
-    *chunk = (struct net_chunk){.capacity = (uint32_t)size};
-    if (last == NULL) {
-        sock->output.first_chunk = chunk;
-    } else {
-        last->next = chunk;
-    }
-    sock->output.last_chunk = chunk;
+    *chunk =
+        (struct net_chunk){.capacity = (uint32_t)size, .bytes = chunk->storage};
+    link_chunk(sock, chunk);
     return chunk;
 }
 
@@ -110,20 +120,25 @@ static void record_activity(struct client_socket *sock, int64_t now_ms)
     }
 }
 
+static void count_unsent_bytes(struct client_socket *sock, size_t len)
+{
+    if (sock->output.unsent == 0 && !sock->closing) {
+        record_activity(sock, clock_monotonic_ms());
+        list_remove(&sock->timed);
+        list_push_back(&sock->sockets->stuck, &sock->timed);
+    }
+    sock->output.unsent += len;
+    (void)atomic_fetch_add_explicit(&sock->sockets->total->unsent, len,
+                                    memory_order_relaxed);
+}
+
 /* Copies bytes to the end of the unsent output. */
 static void buffer_output(struct client_socket *sock, struct slice bytes)
 {
     if (bytes.len == 0) {
         return;
     }
-    if (sock->output.unsent == 0 && !sock->closing) {
-        record_activity(sock, clock_monotonic_ms());
-        list_remove(&sock->timed);
-        list_push_back(&sock->sockets->stuck, &sock->timed);
-    }
-    sock->output.unsent += bytes.len;
-    (void)atomic_fetch_add_explicit(&sock->sockets->total->unsent, bytes.len,
-                                    memory_order_relaxed);
+    count_unsent_bytes(sock, bytes.len);
     while (bytes.len > 0) {
         struct net_chunk *chunk = sock->output.last_chunk;
         size_t room;
@@ -159,6 +174,9 @@ static void drop_sent_bytes(struct client_socket *sock, size_t sent)
                 sock->output.last_chunk = NULL;
             }
             client_socket_sub_memory(sock, sizeof(*chunk) + chunk->capacity);
+            if (chunk->bytes != chunk->storage) {
+                mem_free(chunk->bytes);
+            }
             mem_free(chunk);
         }
     }
@@ -219,6 +237,14 @@ void client_socket_mark_dirty(struct client_socket *sock)
     }
 }
 
+static void count_queued_packet(struct client_socket *sock, size_t len)
+{
+    sock->output.queued += sock->got_command ? 0 : len;
+    if (len > sock->sockets->config->reply_size_max) {
+        sock->output.exempt = max_size(sock->output.exempt, len);
+    }
+}
+
 void client_socket_queue(struct client_socket *sock, struct slice packet)
 {
     struct client_sockets *sockets = sock->sockets;
@@ -227,7 +253,7 @@ void client_socket_queue(struct client_socket *sock, struct slice packet)
     if (sock->closing) {
         return;
     }
-    sock->output.queued += sock->got_command ? 0 : packet.len;
+    count_queued_packet(sock, packet.len);
     if (sock->output.unsent > 0 ||
         (!list_empty(&sock->dirty) && sock->output.first_item == 0)) {
         /* The packet must follow the output that is already buffered. */
@@ -285,6 +311,26 @@ static void buffer_queued_frames(struct client_socket *sock, size_t offset)
         offset = 0;
         sock->output.first_item = item->next;
     }
+}
+
+void client_socket_queue_owned(struct client_socket *sock, uint8_t *packet,
+                               size_t len)
+{
+    struct net_chunk *chunk;
+
+    if (sock->stream.fd < 0 || sock->closing) {
+        mem_free(packet);
+        return;
+    }
+    buffer_queued_frames(sock, 0); /* They must be sent first. */
+    count_queued_packet(sock, len);
+    count_unsent_bytes(sock, len);
+    chunk = MEM_NEW(struct net_chunk);
+    chunk->bytes = mem_realloc(packet, len); /* Free the spare capacity. */
+    chunk->len = (uint32_t)len;
+    chunk->capacity = (uint32_t)len;
+    link_chunk(sock, chunk);
+    client_socket_mark_dirty(sock);
 }
 
 /* The queued frames that are written by one writev() call. Small frames are

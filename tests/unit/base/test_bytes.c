@@ -185,6 +185,20 @@ Test(base_arena, memory_that_was_taken_goes_with_the_objects)
     arena_destroy(arena);
 }
 
+Test(base_arena, released_memory_outlives_the_arena)
+{
+    struct arena *arena = arena_create(16);
+    uint8_t *memory = mem_zalloc(1);
+
+    arena_take(arena, memory, 1);
+    arena_take(arena, mem_zalloc(1), 1);
+    cr_assert_null(arena_release(arena, arena_alloc(arena, 1, 1)));
+    cr_assert_eq(arena_release(arena, memory), memory);
+    cr_assert_null(arena_release(arena, memory));
+    arena_destroy(arena);
+    mem_free(memory);
+}
+
 Test(base_arena, copies_keep_absent_absent)
 {
     struct arena *arena = arena_create(16);

@@ -181,6 +181,7 @@ struct loop *rig_new(void)
     loop->config.listen_backlog = -1;
     loop->config.handshake_timeout_ms = 10000;
     loop->config.frame_size_max = 0xfffff;
+    loop->config.reply_size_max = 16 << 20;
     loop->config.output_mark = 1 << 20;
     loop->config.output_max = 32 << 20;
     loop->config.client_threads = RIG_THREADS;

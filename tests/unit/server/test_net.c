@@ -75,6 +75,52 @@ Test(server_net, keeps_order_and_bytes_of_a_flood_in_small_turns)
     rig_destroy(loop);
 }
 
+static void append_request(struct buf *bytes, enum zk_op op, uint32_t size)
+{
+    uint8_t *frame = buf_extend(bytes, 4 + size);
+
+    memset(frame, 0, 4 + size);
+    bytes_store32(frame, size);
+    bytes_store32(frame + 8, (uint32_t)op);
+}
+
+Test(server_net, only_a_multi_read_may_be_as_large_as_a_reply)
+{
+    static const size_t write_sizes[] = {1, 5, 11, 1000};
+    struct loop *loop = rig_new();
+    struct buf sent = {0};
+    int fd;
+
+    loop->config.frame_size_max = 20;
+    loop->config.reply_size_max = 40;
+    cr_assert_eq(rig_listen(loop), 0);
+    fd = rig_connect(loop);
+    rig_write_frame(fd, "connect");
+    RIG_UNTIL(loop, loop->frames == 1);
+    append_request(&sent, ZK_OP_MULTI_READ, 41);
+    append_request(&sent, ZK_OP_GET_DATA, 21);
+    append_request(&sent, ZK_OP_MULTI_READ, 40);
+    for (size_t i = 0; i < sizeof(write_sizes) / sizeof(*write_sizes); i++) {
+        loop->frames = 0;
+        buf_clear(&loop->received);
+        for (size_t at = 0; at < sent.len; at += write_sizes[i]) {
+            rig_write(fd, sent.data + at,
+                      min_size(write_sizes[i], sent.len - at));
+            rig_turn(loop);
+        }
+        RIG_UNTIL(loop, loop->frames == 3);
+        cr_assert_eq(loop->received.len, 8 + 8 + 40);
+        cr_assert_eq((int32_t)bytes_load32(loop->received.data + 4),
+                     REPLICA_MULTI_READ_TOO_BIG);
+        cr_assert_eq((int32_t)bytes_load32(loop->received.data + 12),
+                     REPLICA_TOO_BIG);
+        cr_assert_eq(bytes_load32(loop->received.data + 20), ZK_OP_MULTI_READ);
+    }
+    buf_deinit(&sent);
+    (void)close(fd);
+    rig_destroy(loop);
+}
+
 static void expect_closed_on(const char *bytes, size_t size)
 {
     struct loop *loop = rig_create();
