@@ -10,6 +10,7 @@ proto_libproto_a_SOURCES = \
 	proto/fence.c proto/fence.h \
 	proto/find.c proto/find.h \
 	proto/frame.c proto/frame.h \
+	proto/keeper.h \
 	proto/hello.c proto/hello.h \
 	proto/history.c proto/history.h \
 	proto/jute.c proto/jute.h \

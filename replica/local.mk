@@ -32,6 +32,7 @@ replica_libreplica_a_SOURCES = \
 	replica/write/redactions.c \
 	replica/tenants/identities.c \
 	replica/clients/inbox.c \
+	replica/clients/keeper_mode.c \
 	replica/costs.h \
 	replica/inspect.c replica/inspect.h \
 	replica/ensemble/members_record.c \

@@ -45,6 +45,8 @@ struct replica_config {
     /* Random bytes from the kernel, used for the cluster ID and for hash
      * seeds. */
     uint8_t entropy[32];
+    /* The features not to advertise to ClickHouse (enum keeper_feature). */
+    uint32_t keeper_features_disabled;
     bool ttl_nodes, hard_quotas, skip_acl, digest_enabled;
     /* True if quotas and disk limits also apply to the writes that lock queue
      * items (see znode/queue_lock.h). */

@@ -174,6 +174,7 @@ static void fill_replica_config(const struct config *config,
     replica->backlog_max = memory_usable() / BACKLOG_SHARE;
     replica->slow_request_ms = config->slow_request_ms;
     fill_random(replica->entropy, sizeof(replica->entropy));
+    replica->keeper_features_disabled = config->keeper_features_disabled;
     replica->ttl_nodes = config->ttl_nodes;
     replica->hard_quotas = config->hard_quotas;
     replica->limit_queue_marks = config->limit_queue_marks;

@@ -150,8 +150,11 @@ struct conn {
     uint8_t random[16];
     enum conn_state state;
     enum conn_sasl sasl;
-    int32_t sasl_xid;    /* The xid of the SASL token being verified. */
-    uint16_t port;       /* The client's port number. */
+    int32_t sasl_xid; /* The xid of the SASL token being verified. */
+    uint16_t port;    /* The client's port number. */
+    /* The advertised features (enum keeper_feature), or 0 outside Keeper mode.
+     */
+    uint16_t keeper_features;
     uint8_t sasl_tokens; /* The number of SASL tokens received. */
     uint8_t pauses;
     /* The number of potentially long reads that were queued since the
@@ -163,6 +166,8 @@ struct conn {
     /* True if the client has identified itself as a client of ClickHouse Keeper
      * by reading the feature flags in its first request. */
     bool keeper_mode;
+    /* True in Keeper mode, and in a new session that can still enter it. */
+    bool may_be_keeper_client;
     bool guarded; /* True if each frame must pass auth_check_frame(). */
     /* True if the ConnectRequest included the readOnly field, in which case the
      * response must include it too. */
@@ -626,6 +631,19 @@ void auth_handle_sasl_token(struct replica *r, struct conn *conn,
                             const struct client_request *request);
 void auth_handle_sasl_result(struct replica *r,
                              const struct replica_input *input);
+
+/* ---- keeper_mode.c */
+/* Closes the connection and returns true if the frame is one of ClickHouse
+ * Keeper's handshake variants, which cannot be decoded as a ConnectRequest. */
+bool keeper_reject_handshake(struct replica *r, struct conn *conn,
+                             struct slice frame);
+/* Replies and returns true if the request reads a virtual znode. Call this for
+ * every request while conn->may_be_keeper_client is set. */
+bool keeper_handle_request(struct replica *r, struct conn *conn,
+                           const struct client_frame *frame);
+/* Closes the connections whose advertised features the new leader lacks, so
+ * that their clients read the feature flags again. */
+void keeper_close_unsupported_conns(struct replica *r);
 
 /* ---- dispatch.c */
 /* Dispatches a request to the handler for its opcode. */

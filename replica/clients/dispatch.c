@@ -58,6 +58,11 @@ static void reject_oversized_request(struct replica *r, struct conn *conn,
     uint8_t *bytes = arena_alloc(r->arena, limit_at + 4, 1);
     struct slice packet = slice_make(bytes, limit_at + 4);
 
+    if (conn->keeper_mode) {
+        /* ClickHouse does not ignore the limit, but closes the connection. */
+        replies_send_error(r, conn, frame, ZK_BAD_ARGUMENTS);
+        return;
+    }
     client_reply_write(&reply, bytes);
     bytes_store32(bytes + limit_at, exceeded_size_limit(r, frame));
     bytes_store32(bytes, (uint32_t)packet.len - 4);
@@ -86,6 +91,9 @@ enum frame_outcome client_dispatch_request(struct replica *r, struct conn *conn,
     }
     if (conn->guarded && !auth_check_frame(r, conn, frame, &taken)) {
         return taken;
+    }
+    if (conn->may_be_keeper_client && keeper_handle_request(r, conn, frame)) {
+        return FRAME_HANDLED;
     }
     if (frame->op == NULL) {
         if (frame->header.type == REPLICA_TOO_BIG ||

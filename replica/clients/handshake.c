@@ -204,11 +204,17 @@ enum frame_outcome handshake_handle_connect(struct replica *r,
                                      .kind = WAIT_NEW_SESSION};
     struct session *local;
 
+    if (keeper_reject_handshake(r, conn, frame->bytes)) {
+        return FRAME_HANDLED;
+    }
     if (client_connect_decode(frame->bytes, &connect) != 0) {
         r->counts.connections_refused++;
         conn_close(r, conn, "malformed handshake");
         return FRAME_HANDLED;
     }
+    /* ClickHouse never resumes a session. */
+    conn->may_be_keeper_client =
+        connect.request.session_id == 0 && !conn->internal;
     if (r->service.read_only && connect.read_only) {
         /* Make the client try another server if this server's data is too old
          * for it. */

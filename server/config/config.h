@@ -112,6 +112,8 @@ struct config {
     /* threshold for logging a slow request; 0 disables it */
     uint32_t slow_request_ms;
     uint32_t proposals_inflight_max;
+    /* The features that keeperFeatures disables (enum keeper_feature). */
+    uint32_t keeper_features_disabled;
     bool force_sync, ttl_nodes, hard_quotas, skip_acl, digest_enabled;
     bool limit_queue_marks;
     /* if false, servers without the secret are accepted */

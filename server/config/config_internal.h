@@ -39,6 +39,7 @@ enum config_type {
     CONFIG_LINES,    /* text; each value adds a line to the field */
     CONFIG_IDS,      /* identities, stored as one "SCHEME:ID" per line */
     CONFIG_PROVIDER, /* the Java class of one of ZooKeeper's own providers */
+    CONFIG_FEATURES, /* Keeper features, stored as the set of disabled ones */
     CONFIG_SERVER,   /* server.N */
     CONFIG_VOTES,    /* group.N, weight.N */
     CONFIG_SOURCE    /* migrateFrom.server.N */
@@ -226,6 +227,12 @@ void config_lines_print(const char *family, const char *lines, struct buf *out);
 bool config_add_provider(struct config_parser *parser, uint32_t *providers,
                          const struct config_entry *entry);
 void config_provider_print(uint32_t providers, struct buf *out);
+
+/* Parses keeperFeatures into the set of disabled features. Returns false if the
+ * value is invalid. */
+bool config_parse_keeper_features(const char *text, uint32_t *disabled);
+void config_keeper_features_print(const char *key, uint32_t disabled,
+                                  struct buf *out);
 
 /* Checks that the keys for SASL and for required authentication schemes are
  * consistent. */

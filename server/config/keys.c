@@ -413,6 +413,7 @@ static const struct config_key keys[] = {
      .type = CONFIG_CHOICE,
      FIELD(zookeeper_passwords),
      .choices = passwords},
+    WORKS("keeperFeatures", CONFIG_FEATURES, keeper_features_disabled),
     RANGE("replySizeMax", CONFIG_SIZE, reply_size_max, 4096, 67108864, 1),
     RANGE("diskReserve", CONFIG_SIZE, disk_reserve, 0, INT64_C(1) << 40, 1),
     RANGE("readsHeldMax", CONFIG_INT, reads_held_max, 1, 65536, 1),

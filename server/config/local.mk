@@ -6,6 +6,7 @@ server_config_sources = \
 	server/config/edit.c \
 	server/config/ensemble.c \
 	server/config/jaas.c server/config/jaas.h \
+	server/config/keeper_features.c \
 	server/config/keys.c \
 	server/config/prefix.c \
 	server/config/report.c \

@@ -357,6 +357,20 @@ static bool set_choice_value(struct config_parser *parser,
     return false;
 }
 
+static bool set_keeper_features(struct config_parser *parser,
+                                const struct config_key *key,
+                                const struct config_entry *entry)
+{
+    if (!config_parse_keeper_features(entry->value,
+                                      config_field(parser, key))) {
+        report_bad_value(parser, key, entry,
+                         "all, none, or a list of features to disable, such as "
+                         "-multi_read,-check_stat");
+        return false;
+    }
+    return true;
+}
+
 bool config_value_store(struct config_parser *parser,
                         const struct config_key *key,
                         const struct config_entry *entry)
@@ -408,6 +422,8 @@ bool config_value_store(struct config_parser *parser,
         case CONFIG_PROVIDER:
             return config_add_provider(parser, config_field(parser, key),
                                        entry);
+        case CONFIG_FEATURES:
+            return set_keeper_features(parser, key, entry);
         case CONFIG_SERVER:
             config_add_server(parser, entry);
             return true;
@@ -508,6 +524,10 @@ void config_value_print(const struct config *config,
         case CONFIG_PROVIDER:
             config_provider_print((uint32_t)load_int(field_ptr, key->width),
                                   out);
+            return;
+        case CONFIG_FEATURES:
+            config_keeper_features_print(
+                key->name, (uint32_t)load_int(field_ptr, key->width), out);
             return;
         case CONFIG_FLOAT:
         case CONFIG_DURATION:

@@ -65,7 +65,8 @@ void fuzz_seeds(fuzz_seed_fn *give, void *arg)
         "dataDir=/d\nserver.3=c:1:2\nserver.1=a:1:2;[::]:4\ninitLimit=1\n"
         "server.2=[::1]:1:2:observer;3\nsyncLimit=1\npeerType=observer\n",
         "dataDir=/d\nclientPort=1\ndynamicConfigFile=/c/z.dynamic.1f\n"
-        "standaloneEnabled=false\nlinearizableReads=all\n",
+        "standaloneEnabled=false\nlinearizableReads=all\n"
+        "keeperFeatures=-multi_read, -try_remove\n",
         "zookeeper.dataDir=a\\\\b\nclientPort=0\n4lw.commands.whitelist=*\n"
         "preAllocSize=64\ndiskReserve=4k\nforceSync=no\nskipACL=yes\n"
         "logLevel=debug\nsnapCount=7\nautopurge.purgeInterval=5m\n",
