@@ -4,6 +4,10 @@ cause, with the requests of tests/harness/expensive_requests.py.
 
     tests/bench/steps.py [--no-audit] [OPERATION...]
 
+In addition to the operations, you can name the cases largestMulti (as many
+operations as fit into a request) and largestMultiRead (65,536 operations).
+The case removeRecursive deletes 10,000 znodes.
+
 A step is all work between two waits for events, and is measured
 in CPU time on each of three servers. Each operation is sent to the leader and
 to a follower, in three rounds, and the table shows the median of the rounds.
@@ -50,7 +54,7 @@ def main() -> int:
     if args.no_audit:
         table.CONFIG = table.CONFIG.replace('audit.enable=true',
                                             'audit.enable=false')
-    unknown = set(args.operations) - set(table.ROWS)
+    unknown = set(args.operations) - set(table.CASES)
     if unknown:
         sys.exit('unknown operation: ' + ', '.join(sorted(unknown)))
     worst = 0.0
@@ -59,8 +63,8 @@ def main() -> int:
         with table.start(loops.env) as ensemble:
             table.build(ensemble.leader().address)
             output = Table('Operation', 'Longest step (ms of CPU time)')
-            for name in args.operations or table.ROWS:
-                requests = table.ROWS[name]()
+            for name in args.operations or table.CASES:
+                requests = table.CASES[name]()
                 step_ms = statistics.median(
                     longest_step_ms(name, requests, ensemble, loops)
                     for _ in range(ROUNDS))

@@ -26,6 +26,8 @@ CONFIG = ('reconfigEnabled=true\nextendedTypesEnabled=true\nforceSync=no\n'
 
 FRAME = 1000000  # just below jute.maxbuffer
 PARTS = 10000
+READ_PARTS = 65536  # the limit of a multiRead
+READ_FRAME = 16000000  # just below the size limit of a multiRead
 CHILDREN = 100000
 DEPTH = 2000
 OWNED = 100  # znodes that share the ACL of the client's own ids
@@ -143,6 +145,7 @@ def build(address: Address) -> None:
                 for n in range(2))
     client.must(request('create', path='/own/%d' % n, acl=OWN_ACL)
                 for n in range(OWNED))
+    client.must([request('create', path='/row', data=b'v' * 900)])
     client.must([request('create', path='/value', data=b'v' * FRAME,
                          acl=OWN_ACL)])
     client.close()
@@ -199,6 +202,49 @@ def multis() -> List[bytes]:
         request('multi', ops=[
             ('create', {'path': '/zookeeper/quota/wide'})] +
             [('create', {'path': stats}), ('delete', {'path': stats})] * 4000)]
+
+
+def largest_multis() -> List[bytes]:
+    """Returns multis with as many operations as fit into a frame."""
+    def filled(op: str, path: str) -> bytes:
+        size = len(multi(op, [path])) - len(multi(op, []))
+        return multi(op, [path] * (FRAME // size))
+
+    size = len(multi('create', ['/new/0000'])) - len(multi('create', []))
+    names = ['/new/%04x' % n for n in range(FRAME // size)]
+    return [filled('check', '/'), filled('setData', '/'), filled('check', '?'),
+            multi('create', names), multi('delete', names)]
+
+
+def largest_multi_reads() -> List[bytes]:
+    """Returns the largest requests of a client in Keeper mode: a table scan
+    with watches, and the largest reply and request."""
+    rows = ['/wide/%x' % n for n in range(READ_PARTS)]
+    missing = '/' + 'x' * (READ_FRAME // READ_PARTS - 15)
+    return [request('getData', path='/keeper/feature_flags'),
+            multi('getData', rows, 'multiRead', watch=True),
+            multi('getData', ['/row'] * READ_PARTS, 'multiRead'),
+            multi('exists', [missing] * READ_PARTS, 'multiRead')]
+
+
+def conditional(op: str, **fields: Any) -> List[bytes]:
+    """Returns requests that succeed without changing anything."""
+    return [multi(op, ['/acl0', '/acl1'] * (PARTS // 2), **fields),
+            multi(op, [DEEP] * (FRAME // len(DEEP) - 10), **fields)]
+
+
+def recursive_deletes() -> List[bytes]:
+    """Deletes the largest and a very deep subtree, and tries subtrees that
+    have too many znodes or too long paths."""
+    root = '/new/tree'
+    remove = request('removeRecursive', path=root)
+    wide = [root] + ['%s/%d' % (root, n) for n in range(PARTS - 1)]
+    deep = [root + DEEP[:2 * n] for n in range(DEPTH // 2)]
+    return [*batches(wide, 1000), remove, *batches(deep, 100), remove,
+            *batches(wide, 1000), multi('removeRecursive', wide[::-1]), remove,
+            request('removeRecursive', path='/wide'),
+            request('removeRecursive', path='/names'),
+            request('removeRecursive', path='/d', limit=DEPTH - 1)]
 
 
 def servers(count: int) -> str:
@@ -267,6 +313,20 @@ ROWS: Dict[str, Callable[[], List[bytes]]] = {
         multi('setData', ['/acl0', '/acl1'] * 1000),
         request('setData', path=DEEP)],
     'whoAmI': lambda: [request('whoAmI')] * 100,
+    'filteredList': lambda: reads('filteredList', watch=True) + [
+        request('filteredList', path=path, filter=zkwire.LIST_EPHEMERAL)
+        for path in ('/wide', '/own', '/')] + [
+        multi('filteredList', ['/wide'] * PARTS, 'multiRead',
+              filter=zkwire.LIST_EPHEMERAL)],
+    'listWithData': lambda: reads('listWithData', watch=True) + [
+        multi('listWithData', ['/wide', '/own'] * 100, 'multiRead')],
+    'checkNotExists': lambda: conditional('checkNotExists', version=1 << 30),
+    'createIfNotExists': lambda: (creates('createIfNotExists', 1) +
+                                  conditional('createIfNotExists')),
+    'removeRecursive': recursive_deletes,
+    'checkFullStat': lambda: conditional('checkFullStat'),
+    'tryRemove': lambda: (reads('tryRemove', version=1 << 30) +
+                          conditional('tryRemove', version=1 << 30)),
     'childrenPage': lambda: [page('/wide'), page('/names'), page('')],
     'backup': lambda: [raw('backup', i32(1))],
     'restore': lambda: [raw('restore', i32(1) + blob(b'x' * FRAME))],
@@ -282,6 +342,13 @@ ROWS: Dict[str, Callable[[], List[bytes]]] = {
     'history': lambda: [request('history', question=question, path=path,
                                 depth=-1, limit=1 << 30)
                         for question in (1, 2, 3) for path in ('/', DEEP)],
+}
+
+# The rows, and further cases that are run and measured separately.
+CASES: Dict[str, Callable[[], List[bytes]]] = {
+    **ROWS,
+    'largestMulti': largest_multis,
+    'largestMultiRead': largest_multi_reads,
 }
 
 

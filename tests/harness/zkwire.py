@@ -362,7 +362,7 @@ class Conn:
                 raise socket.timeout('no frame within the deadline')
             self.sock.settimeout(left)
             try:
-                more = self.sock.recv(1 << 16)
+                more = self.sock.recv(max(1 << 16, len(self.buffer)))
             except ConnectionError:
                 more = b''
             if not more:

@@ -399,7 +399,8 @@ class Run:
         if op == 'multiRead':
             names = ['getData', 'getChildren']
             if r.random() < 0.05:
-                names = ['getData', 'create', 'exists']
+                # Not exists, which only Corral accepts in a multiRead.
+                names = ['getData', 'create', 'getACL']
             ops = []
             for _ in range(r.randrange(0, 5)):
                 name = r.choice(names)

@@ -39,6 +39,10 @@ PATHS = (HERE, CLOSED, GONE, LIMITS, FENCE, HERE + '/', '/' + HERE,
          BELL + '/../shop/here', FENCED)
 # Where walks begin.
 ROOTS = (ABOVE, QUOTA, HERE, FENCED)
+# Znodes that have a protected child.
+PARENTS = (ABOVE, os.path.dirname(QUOTA), FENCES)
+READ_PARTS = ('exists', 'getData', 'getChildren', 'getChildren2',
+              'filteredList', 'listWithData')
 
 Ask = Callable[[Asker], Any]
 Variants = Tuple[Dict[str, Any], ...]
@@ -129,6 +133,22 @@ def in_multi(name: str, *parts: str) -> Ask:
     return on_wire(lambda client: [
         client.ask(name, ops=[first] * before + [(part, {'path': path})])
         for part in parts for before in (0, 1) for path in PATHS])
+
+
+def watches_in_multi_read(client: Client) -> Any:
+    """Only a connection in Keeper mode can set these watches."""
+    client.must('getData', path='/keeper/feature_flags')
+    return client.ask('multiRead', ops=[
+        (part, {'path': path, 'watch': True})
+        for part in READ_PARTS for path in PATHS + PARENTS])
+
+
+def alone_and_in_multi(name: str, *variants: Dict[str, Any],
+                       paths: Any = PATHS) -> Ask:
+    return on_wire(lambda client: [
+        (client.ask('multi', ops=[(name, dict(fields, path=path))]),
+         client.ask(name, path=path, **fields))
+        for fields in variants or ({},) for path in paths])
 
 
 def set_watches(name: str, *lists: str) -> Ask:
@@ -235,6 +255,9 @@ def restore_begins(asker: Asker) -> Any:
 WATCH: Variants = ({}, {'watch': True})
 VERSIONS: Variants = ({'version': 1}, {'version': 7}, {})
 NEW = PATHS + (HERE + '/new', FENCED + '/new', QUOTA + '/new')
+FILTERS: Variants = ({'filter': 1}, {'filter': 2}, {'filter': 3})
+# The limit at which the error changes must not reveal the number of znodes.
+DELETE_LIMITS: Variants = tuple({'limit': limit} for limit in range(20))
 SEARCHES: Variants = (
     {}, {'depth': 0}, {'depth': 2}, {'name': 'h*'}, {'text': 'secre'},
     {'kinds': 2}, {'sizeMin': 1}, {'childrenMin': 1})
@@ -263,7 +286,22 @@ PROTOCOL = {
     'check': Row(several(op('check'), in_multi('multi', 'check'))),
     'checkStat': Row(several(op('checkStat'), in_multi('multi', 'checkStat'))),
     'multi': Row(in_multi('multi', 'create', 'setData', 'delete')),
-    'multiRead': Row(in_multi('multiRead', 'getData', 'getChildren')),
+    'multiRead': Row(several(in_multi('multiRead', *READ_PARTS),
+                             on_wire(watches_in_multi_read, stirred=True))),
+    'filteredList': Row(op('filteredList', *WATCH, *FILTERS,
+                           paths=PATHS + PARENTS + (LOCK,))),
+    'listWithData': Row(op('listWithData', *WATCH, *FILTERS,
+                           {'withStat': False}, {'withData': False},
+                           paths=PATHS + PARENTS)),
+    'checkNotExists': Row(alone_and_in_multi('checkNotExists', *VERSIONS)),
+    'createIfNotExists': Row(alone_and_in_multi(
+        'createIfNotExists', {}, {'flags': 1}, {'flags': 2}, {'acl': []},
+        paths=NEW)),
+    'removeRecursive': Row(alone_and_in_multi(
+        'removeRecursive', *DELETE_LIMITS, {}, paths=(ABOVE,) + PATHS)),
+    'checkFullStat': Row(alone_and_in_multi(
+        'checkFullStat', *VERSIONS, {'stat': {'numChildren': 0}})),
+    'tryRemove': Row(alone_and_in_multi('tryRemove', *VERSIONS)),
     'addWatch': Row(op('addWatch', {'mode': 0}, {'mode': 1},
                        paths=PATHS + ROOTS + ('/',))),
     'setWatches': Row(set_watches('setWatches', 'data', 'exist', 'child')),

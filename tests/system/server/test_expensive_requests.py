@@ -31,7 +31,7 @@ def epochs(ensemble: Ensemble) -> List[int]:
 
 
 def run_row(name: str, member: Member, writers: List[Background]) -> None:
-    requests = table.ROWS[name]()
+    requests = table.CASES[name]()
     client = table.connect(name, member.address)
     before = [writer.count for writer in writers]
 
@@ -63,7 +63,7 @@ def test_servers_survive_every_operation() -> None:
         first_epochs = epochs(ensemble)
         writers = [start_writer(leader.address),
                    start_writer(follower.address)]
-        for name in os.environ.get('ROWS', '').split() or table.ROWS:
+        for name in os.environ.get('ROWS', '').split() or table.CASES:
             for member in (leader, follower):
                 run_row(name, member, writers)
             assert all(member.alive() for member in ensemble.servers), name

@@ -161,7 +161,7 @@ def deep_paths(server):
 
 
 def full_multis(server):
-    """As many parts as a multi may have; one more is refused."""
+    """Large multis succeed, and a multiRead has a limit of its own."""
     conn = session(server)
     assert pipelined(conn, [('create', {'path': '/m'})]) == 0
     paths = ['/m/%d' % i for i in range(10000)]
@@ -169,9 +169,11 @@ def full_multis(server):
                        ('check', {}), ('delete', {})):
         assert pipelined(conn, multis(paths, op, 10000, **fields)) == 0, op
     reply = conn.ask('multi', ops=[('check', {'path': '/m'})] * 10001)
+    assert reply.err == 0 and len(reply.body['results']) == 10001
+    reply = conn.ask('multiRead', ops=[('getData', {'path': '/m'})] * 65537)
     assert reply.err == zkwire.MARSHALLING_ERROR, reply[:3]
-    reply = conn.ask('multiRead', ops=[('getData', {'path': '/m'})] * 10000)
-    assert reply.err == 0 and len(reply.body['results']) == 10000
+    reply = conn.ask('multiRead', ops=[('getData', {'path': '/m'})] * 65536)
+    assert reply.err == 0 and len(reply.body['results']) == 65536
     conn.close()
 
 

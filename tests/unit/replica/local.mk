@@ -34,6 +34,7 @@ tests_unit_replica_SOURCES = \
 	tests/unit/replica/test_delayed_commit.c \
 	tests/unit/replica/test_learner.c \
 	tests/unit/replica/test_limits.c \
+	tests/unit/replica/test_keeper_reads.c \
 	tests/unit/replica/test_linearizable.c \
 	tests/unit/replica/test_local.c \
 	tests/unit/replica/test_members.c \

@@ -1,0 +1,123 @@
+#!/usr/bin/python3
+"""Lists with data, and multiRead requests of the sizes that ClickHouse
+sends."""
+
+import contextlib
+from typing import Any, Dict, List, Tuple
+
+from harness import named_tests, zkwire
+from harness.checks import equal
+from harness.corral_server import CorralServer
+
+MIB = 1 << 20
+VALUE = bytes(range(250)) * 4000
+
+
+def keeper_session(server: CorralServer) -> zkwire.Conn:
+    conn: zkwire.Conn = zkwire.open_session(server.address)
+    conn.must('getData', path='/keeper/feature_flags')
+    return conn
+
+
+def gets(paths: List[str]) -> List[Tuple[str, Dict[str, Any]]]:
+    return [('getData', {'path': path, 'watch': True}) for path in paths]
+
+
+def test_stats_and_data_are_in_the_order_of_the_names() -> None:
+    with CorralServer('extendedTypesEnabled=true\n') as server, \
+            zkwire.open_session(server.address) as conn:
+        conn.must('create', path='/p')
+        conn.must('create', path='/p/null', data=None)
+        conn.must('create', path='/p/ephemeral', data='e', flags=1)
+        conn.must('createContainer', path='/p/container', data='c', flags=4)
+        conn.must('createTTL', path='/p/ttl', flags=5, ttl=600000)
+        lasting = {b'null', b'container', b'ttl'}
+        for kind, names in ((zkwire.LIST_ALL, lasting | {b'ephemeral'}),
+                            (zkwire.LIST_NON_EPHEMERAL, lasting),
+                            (zkwire.LIST_EPHEMERAL, {b'ephemeral'})):
+            body = conn.must('listWithData', path='/p', filter=kind).body
+            equal(sorted(body['names']), sorted(names))
+            equal(body['stat'], conn.must('exists', path='/p').body['stat'])
+            equal([{'data': data, 'stat': stat}
+                   for data, stat in zip(body['data'], body['stats'])],
+                  [conn.must('getData', path=b'/p/' + name).body
+                   for name in body['names']])
+
+
+def test_a_table_scan_may_exceed_jute_maxbuffer() -> None:
+    paths = ['/table-row-%014d' % row for row in range(65409)]
+    request = zkwire.request(1, 'multiRead', ops=gets(paths))
+    with CorralServer() as server, keeper_session(server) as conn:
+        limit = conn.must('getData', path='/keeper/max_request_size').body
+        assert 2 * MIB < len(request) < int(limit['data'])
+        conn.must('create', path=paths[-1], data='last')
+        results = conn.must('multiRead', ops=gets(paths)).body['results']
+        equal(results.pop()[2]['data'], b'last')
+        equal(results, [(zkwire.OPS['getData'], zkwire.NO_NODE, {})] * 65408)
+
+
+def test_an_oversized_request_is_rejected_with_its_limit() -> None:
+    with CorralServer('replySizeMax=2M\n') as server, \
+            zkwire.open_session(server.address) as conn:
+        conn.send_request(1, 'multiRead', ops=gets(['/' + 'x' * 999] * 2100))
+        reply = conn.read_raw_reply()
+        equal((reply.err, reply.body),
+              (zkwire.BAD_ARGUMENTS, zkwire.i32(2 * MIB)))
+        server.wait_log('key=replySizeMax')
+        conn.must('exists', path='/')
+
+
+def check_largest_reply(config: str) -> None:
+    with CorralServer(config) as server, keeper_session(server) as conn:
+        conn.must('create', path='/v', data=VALUE)
+        equal(conn.ask('multiRead', ops=gets(['/v'] * 68)).err,
+              zkwire.CONNECTION_LOSS)
+        server.wait_log('max_block_size')
+        equal(conn.ask('checkWatches', path='/v').err, zkwire.NO_WATCHER)
+        with zkwire.open_session(server.address) as other:
+            equal(other.ask('multiRead', ops=gets(['/v'] * 17)).err,
+                  zkwire.CONNECTION_LOSS)
+        counts = (1, 67, 5, 1)
+        for count in counts:
+            conn.send_request(count, 'multiRead', ops=gets(['/v'] * count))
+        for count in counts:
+            results = conn.read_reply().body['results']
+            equal([body['data'] == VALUE for _, _, body in results],
+                  [True] * count)
+
+
+def test_a_reply_in_keeper_mode_may_have_64_mib() -> None:
+    check_largest_reply('')
+
+
+def test_a_client_thread_sends_a_reply_of_64_mib() -> None:
+    check_largest_reply('clientThreads=1\n')
+
+
+def check_memory_is_bounded(request: bytes) -> None:
+    """Sends the request on many connections that never read."""
+    with CorralServer('clientMemoryMax=48M\n') as server, \
+            contextlib.ExitStack() as stack:
+        other = stack.enter_context(zkwire.open_session(server.address))
+        other.must('create', path='/v', data=VALUE)
+        for _ in range(8):
+            conn = stack.enter_context(keeper_session(server))
+            with contextlib.suppress(ConnectionError):
+                conn.send(request)
+        server.wait_log('client_memory')
+        other.must('exists', path='/')
+
+
+def test_incomplete_requests_count_toward_the_memory_limit() -> None:
+    paths = ['/' + 'x' * 100000] * 150
+    request = zkwire.request(1, 'multiRead', ops=gets(paths))
+    check_memory_is_bounded(request[:-1])
+
+
+def test_unread_replies_count_toward_the_memory_limit() -> None:
+    check_memory_is_bounded(
+        zkwire.request(1, 'multiRead', ops=gets(['/v'] * 30)))
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())
