@@ -7,6 +7,10 @@
 #include "replica/replica_internal.h"
 
 #define COUNT_SIZE ((size_t)4)
+/* The work that one request may spend on reading children, about 2 s. No writes
+ * are applied meanwhile. The size limit of the reply does not bound this work,
+ * because filters and permission checks produce no output. */
+#define LIST_UNITS_MAX ((uint64_t)2000 * SLICE_UNITS)
 
 static bool has_filter_field(enum zk_op op)
 {
@@ -46,7 +50,9 @@ void child_list_begin(struct job *job, const struct client_request *request,
 {
     job->root = parent;
     job->at = NULL;
-    job->list = (struct job_list){.op = request->op, .pass = PASS_PERMISSIONS};
+    job->list = (struct job_list){.op = request->op,
+                                  .pass = PASS_PERMISSIONS,
+                                  .readable_acl_id = znode_acl_id(parent)};
     if (has_filter_field(request->op)) {
         job->list.request = request->list;
     } else {
@@ -78,15 +84,22 @@ void job_append_stat(struct job *job, const struct znode *node)
 
 /* Returns true if the client may read a child of a znode that it may read. A
  * denial by a subtree ACL is recorded, because it fails the request. */
-static bool may_read_child(struct replica *r, struct conn *conn,
+static bool may_read_child(struct replica *r, struct job *job,
                            const struct znode *child)
 {
+    uint32_t acl_id = znode_acl_id(child);
+
     if (fences_exist(r->fences.table) && znode_may_be_fenced(child) &&
         !fence_authorize_read(
-            r, conn, tree_build_znode_path(r->tree, child, r->arena))) {
+            r, job->conn, tree_build_znode_path(r->tree, child, r->arena))) {
         return false;
     }
-    return read_allowed(r, conn, znode_acl_id(child), ZK_PERM_READ);
+    if (acl_id != job->list.readable_acl_id &&
+        !read_allowed(r, job->conn, acl_id, ZK_PERM_READ)) {
+        return false;
+    }
+    job->list.readable_acl_id = acl_id;
+    return true;
 }
 
 static bool matches_filter(const struct znode *child, uint8_t filter)
@@ -108,7 +121,7 @@ static void visit_child(struct replica *r, struct job *job,
     budget_charge(&r->budget, child_list_reads_children(list) ||
                                   (job->count + 1) % NAMES_PER_UNIT == 0);
     if (list->pass == PASS_PERMISSIONS) {
-        if (!may_read_child(r, job->conn, child)) {
+        if (!may_read_child(r, job, child)) {
             list->pass = PASS_DENIED;
         }
     } else if (matches_filter(child, list->request.filter)) {
@@ -164,7 +177,7 @@ static void end_pass(struct job *job)
 /* Pauses only after visiting a child. A list of names therefore finishes in the
  * step that reads the parent's stat, which matters because transactions may
  * change the parent's data between the steps of such a list. */
-bool continue_child_list(struct replica *r, struct job *job)
+static bool run_passes(struct replica *r, struct job *job)
 {
     struct job_list *list = &job->list;
 
@@ -181,5 +194,25 @@ bool continue_child_list(struct replica *r, struct job *job)
             return false;
         }
     }
+    return true;
+}
+
+bool continue_child_list(struct replica *r, struct job *job)
+{
+    uint64_t before = budget_spent(&r->budget);
+    bool done = run_passes(r, job);
+
+    if (child_list_reads_children(&job->list)) {
+        job->list_units += budget_spent(&r->budget) - before;
+    }
+    if (job->list_units <= LIST_UNITS_MAX) {
+        return done;
+    }
+    replica_log(r, REPLICA_WARN, "request_too_expensive",
+                "session=0x%llx reason=\"reading the children takes too long\" "
+                "path=%s",
+                (unsigned long long)job->conn->session_id,
+                quote_for_log(r, job->list.request.path));
+    job->code = ZK_BAD_ARGUMENTS;
     return true;
 }

@@ -164,6 +164,7 @@ static void prepare_read(struct replica *r, struct job *job, struct conn *conn,
                         : r->config.reply_size_max;
     job->size_rejected = 0;
     job->code = ZK_OK;
+    job->list_units = 0;
     buf_clear(&job->bytes);
     if (job->type == JOB_NAMES || job->type == JOB_COUNT ||
         job->type == JOB_PAGE) {
@@ -200,7 +201,7 @@ static bool continue_standalone_list(struct replica *r, struct job *job)
     }
     if (job->list.pass == PASS_DENIED) {
         job->code = ZK_NO_AUTH;
-    } else if (!job->failed && job->list.request.watch) {
+    } else if (job_may_succeed(job) && job->list.request.watch) {
         watch_add(r->watches, WATCH_CHILD, job->list.request.path,
                   conn_id(job->conn));
     }

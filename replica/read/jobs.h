@@ -89,6 +89,8 @@ struct job_list {
     struct zk_list_request request;
     enum list_pass pass;
     size_t count_at; /* The offset of the current array in the reply. */
+    uint32_t
+        readable_acl_id; /* The last ACL that allowed the client to read. */
 };
 /* The state of a multiRead (multi_read.c). */
 enum multi_read_phase {
@@ -129,6 +131,8 @@ struct job {
     size_t size_rejected; /* The number of bytes that did not fit. */
     enum zk_code code;    /* Any other error that fails the whole request. */
     struct job_list list;
+    /* The budget units that the request's lists have spent reading children. */
+    uint64_t list_units;
     struct job_multi multi;
     struct job_page page;
     struct buf verdicts; /* Cached ACL checks, for watches.c. */
@@ -136,6 +140,12 @@ struct job {
 
 /* The number of znodes visited per budget unit, at about 100 ns each. */
 #define NAMES_PER_UNIT 2
+
+/* Returns false once the job's request has failed as a whole. */
+static inline bool job_may_succeed(const struct job *job)
+{
+    return !job->failed && job->code == ZK_OK;
+}
 
 /* Appends `size` bytes to the job's reply and returns their address. If the
  * reply would exceed its limit, sets job->failed and returns NULL. */
@@ -244,7 +254,7 @@ enum zk_code child_list_find_parent(const struct replica *r,
 void child_list_begin(struct job *job, const struct client_request *request,
                       const struct znode *parent);
 /* Continues the list until the budget is exhausted. Returns true if the list is
- * complete, too large or denied. The caller registers the watch. */
+ * complete or has failed. The caller registers the watch. */
 bool continue_child_list(struct replica *r, struct job *job);
 /* Returns true if the list reveals more about the children than their names. */
 bool child_list_reads_children(const struct job_list *list);

@@ -23,12 +23,6 @@ void multi_read_begin(struct job *job, struct slice frame)
         .phase = MULTI_READ_VALIDATES, .ops = ops, .left = ops};
 }
 
-static void reject_request(struct job *job, enum zk_code code)
-{
-    job->code = code;
-    job->multi.phase = MULTI_READ_DONE;
-}
-
 static void validate_next_op(struct replica *r, struct job *job)
 {
     struct client_request op;
@@ -36,7 +30,7 @@ static void validate_next_op(struct replica *r, struct job *job)
 
     budget_charge(&r->budget, job->index % 2);
     if (found < 0) {
-        reject_request(job, ZK_MARSHALLING_ERROR);
+        job->code = ZK_MARSHALLING_ERROR;
     } else if (found == 0) {
         job->multi.left = job->multi.ops;
         job->multi.phase = MULTI_READ_RUNS;
@@ -47,7 +41,7 @@ static void validate_next_op(struct replica *r, struct job *job)
             "limit=%d%s",
             (unsigned long long)job->conn->session_id, ZK_MULTI_READ_PARTS_MAX,
             job->conn->keeper_mode ? KEEPER_BATCH_HINT : "");
-        reject_request(job, ZK_MARSHALLING_ERROR);
+        job->code = ZK_MARSHALLING_ERROR;
     } else if (path_of_read_request(&op).len > r->config.frame_size_max) {
         /* The lookup of one path cannot be split into steps, so a path may not
          * be longer here than in any other request. */
@@ -56,7 +50,7 @@ static void validate_next_op(struct replica *r, struct job *job)
                     "bytes=%zu limit=%u key=jute.maxbuffer",
                     (unsigned long long)job->conn->session_id,
                     path_of_read_request(&op).len, r->config.frame_size_max);
-        reject_request(job, ZK_BAD_ARGUMENTS);
+        job->code = ZK_BAD_ARGUMENTS;
     }
 }
 
@@ -213,7 +207,7 @@ bool continue_multi_read(struct replica *r, struct job *job)
             case MULTI_READ_DONE:
                 break;
         }
-        if (job->failed || job->multi.phase == MULTI_READ_DONE) {
+        if (!job_may_succeed(job) || job->multi.phase == MULTI_READ_DONE) {
             return true;
         }
     } while (!budget_exhausted(&r->budget));

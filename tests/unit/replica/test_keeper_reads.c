@@ -163,6 +163,18 @@ Test(replica_keeper_reads, an_oversized_list_sets_no_watch)
     cr_assert_eq(rig_view(&rig).watches, 0);
 }
 
+Test(replica_keeper_reads, lists_that_return_nothing_have_a_work_limit)
+{
+    struct client_request none = list(ZK_LIST_EPHEMERAL, false, false);
+
+    create_children(1000);
+    rig_ask(&rig, reader, repeated(none, 1000));
+    expect_reply_contains("[filteredList () v0 c1000]\n");
+    rig_ask(&rig, reader, repeated(none, ZK_MULTI_READ_PARTS_MAX));
+    expect_reply_contains(" -8\n");
+    rig_expect_log(&rig, "request_too_expensive");
+}
+
 Test(replica_keeper_reads, keeper_mode_changes_errors_and_enables_watches)
 {
     struct client_request ops[] = {
