@@ -48,6 +48,8 @@ tests_sim_libsim_a_SOURCES = \
 	tests/sim/model_report.c \
 	tests/sim/model_tree.c \
 	tests/sim/model_write.c tests/sim/model_write.h \
+	tests/sim/model_write_internal.h \
+	tests/sim/model_write_ops.c \
 	tests/sim/net.c \
 	tests/sim/operator.c tests/sim/operator.h \
 	tests/sim/operator_internal.h \
