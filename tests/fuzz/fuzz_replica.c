@@ -209,6 +209,22 @@ static void send_frame(struct run *run, const struct connection *conn)
     blob_unref(frame);
 }
 
+/* Reduces an oversized frame to its header, as server/ does. */
+static void limit_frame_size(struct run *run, enum zk_op op)
+{
+    size_t max = run->config.frame_size_max;
+    int32_t type = op == ZK_OP_MULTI ? REPLICA_MULTI_TOO_BIG : REPLICA_TOO_BIG;
+
+    if (op == ZK_OP_MULTI_READ) {
+        max = max_size(max, run->config.reply_size_max);
+        type = REPLICA_MULTI_READ_TOO_BIG;
+    }
+    if (run->frame.len - LENGTH_PREFIX > max) {
+        run->frame.len = LENGTH_PREFIX + 8;
+        bytes_store32(run->frame.data + LENGTH_PREFIX + 4, (uint32_t)type);
+    }
+}
+
 static void send_request(struct run *run, struct connection *conn,
                          struct client_request *request, bool may_truncate)
 {
@@ -223,14 +239,7 @@ static void send_request(struct run *run, struct connection *conn,
     } else {
         client_request_encode(request, &run->frame);
     }
-    if (run->frame.len - LENGTH_PREFIX > run->config.frame_size_max) {
-        /* Pass on only the header, as server/ does. */
-        run->frame.len = LENGTH_PREFIX + 8;
-        bytes_store32(run->frame.data + LENGTH_PREFIX + 4,
-                      (uint32_t)(request->op == ZK_OP_MULTI
-                                     ? REPLICA_MULTI_TOO_BIG
-                                     : REPLICA_TOO_BIG));
-    }
+    limit_frame_size(run, request->op);
     send_frame(run, conn);
     arena_reset(run->gen.arena);
 }
@@ -259,6 +268,18 @@ static void send_heavy_requests(struct run *run, struct connection *conn)
 
         (void)load_stream_next(&run->load, &conn->stream, run->gen.arena,
                                &request);
+        send_request(run, conn, &request, false);
+    }
+}
+
+/* Reads a virtual znode, as a client of ClickHouse Keeper does first. */
+static void send_discovery(struct run *run, struct connection *conn,
+                           const char *path)
+{
+    struct client_request request = {.op = ZK_OP_GET_DATA,
+                                     .path_watch = {slice_from_text(path)}};
+
+    if (can_send(run, conn)) {
         send_request(run, conn, &request, false);
     }
 }
@@ -298,6 +319,10 @@ static void connect_to(struct run *run, struct connection *conn,
     buf_clear(&run->frame);
     client_connect_encode(&connect, &run->frame);
     send_frame(run, conn);
+    if (one_in(run, 3)) {
+        send_discovery(run, conn, GEN_KEEPER_FLAGS);
+        send_discovery(run, conn, GEN_KEEPER_SIZE);
+    }
 }
 
 /* Reads the connection's output, and answers for SASL and the history. */
@@ -391,6 +416,9 @@ static void inject_fault(struct run *run)
             break;
         case 2:
             crash(run, id);
+            if (one_in(run, 2)) {
+                ensemble_switch_release(run->ensemble, id);
+            }
             ensemble_start(run->ensemble, id);
             break;
         case 3:

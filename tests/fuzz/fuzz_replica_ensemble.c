@@ -34,6 +34,7 @@ struct link_end {
 };
 
 struct node {
+    bool older; /* Its links use the peer protocol of release 0.3.0. */
     struct replica *replica; /* NULL while the server is down. */
     struct cost_checker cost;
     struct fake_disk *disk;
@@ -299,7 +300,9 @@ static void deliver_event(struct ensemble *e, unsigned id, enum peer_link link,
 
     if (event->type == REPLICA_PEER_UP) {
         end->established = event->connection;
-        input.version = link == PEER_LINK_ELECTION ? 0 : PEER_VERSION_MAX;
+        input.version = e->nodes[id].older || e->nodes[from].older
+                            ? PEER_VERSION_KEEPER - 1
+                            : PEER_VERSION_MAX;
     } else if (event->connection != end->established) {
         return;
     } else if (event->type == REPLICA_PEER_DOWN) {
@@ -396,6 +399,12 @@ void ensemble_start(struct ensemble *e, unsigned id)
     node->replica = cost_create_replica(&node->cost, &config,
                                         fake_disk_durable(node->disk));
     ensemble_input(e, id, (struct replica_input){.type = REPLICA_TICK});
+}
+
+void ensemble_switch_release(struct ensemble *e, unsigned id)
+{
+    CHECK(e->nodes[id].replica == NULL);
+    e->nodes[id].older = !e->nodes[id].older;
 }
 
 void ensemble_isolate(struct ensemble *e, unsigned id, bool isolated)

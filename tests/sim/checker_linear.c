@@ -78,6 +78,12 @@ static bool is_redaction_of(const struct ask *ask, const struct txn *txn)
                           SLICE_LITERAL(REDACTIONS_PATH));
 }
 
+/* Returns the opcode that the transaction of a request must record. */
+static enum zk_op request_op_of(const struct client_request *request)
+{
+    return zk_op_is_keeper_write(request->op) ? ZK_OP_MULTI : request->op;
+}
+
 /* Each txn of a session must belong to a pending request on the client's
  * current connection, once that connection has received a reply (ZOOKEEPER-417:
  * a late request of the old connection). */
@@ -110,7 +116,7 @@ void linear_committed(void *context, zxid_t zxid, const struct txn *txn)
                 return;
             }
             if (ask->request.xid == txn->cxid &&
-                ask->request.op == txn->request_op) {
+                request_op_of(&ask->request) == txn->request_op) {
                 note_committed(clients, client, ask, zxid, txn);
                 return;
             }

@@ -11,6 +11,8 @@
 /* The offset of the error code in an encoded reply, which follows the xid and
  * the zxid. */
 #define CODE_AT 12U
+/* A time that no checkFullStat expects. */
+#define TIME_UNKNOWN INT64_MIN
 
 void replies_fail(struct clients *clients, const struct client *client,
                   const struct ask *ask, zxid_t zxid, const char *what)
@@ -68,7 +70,9 @@ bool replies_predict(struct clients *clients, const struct client *client,
         client_view(clients, client, zxid - 1, ask->ids_count);
     struct model_outcome outcome;
 
-    if (ask->malformed || txn->request_op == ZK_OP_RECONFIG) {
+    if (ask->malformed ||
+        client_op_find(ask->request.op)->kind == ZK_OP_NESTED ||
+        txn->request_op == ZK_OP_RECONFIG) {
         return false;
     }
     view.arena = ask->arena;
@@ -134,6 +138,32 @@ static const char *check_accepted(const struct client *client,
                : "Acknowledged: the result differs from the model";
 }
 
+/* Returns true if the model predicts the result when the leader's clock shows
+ * one of the times in the request. A checkFullStat sees that clock if an
+ * earlier operation of the multi has changed the znode. */
+static bool matches_at_checked_time(const struct model_view *view,
+                                    const struct client_request *request,
+                                    struct slice result)
+{
+    for (size_t i = 0; request->op == ZK_OP_MULTI && i < request->multi.count;
+         i++) {
+        const struct client_request *op = &request->multi.ops[i];
+        const struct zk_stat *stat = &op->check_full_stat.stat;
+        struct model_outcome outcome;
+
+        if (op->op != ZK_OP_CHECK_FULL_STAT) {
+            continue;
+        }
+        model_predict_write(view, request, view->zxid + 1,
+                            stat->mtime != -1 ? stat->mtime : stat->ctime,
+                            &outcome);
+        if (slice_equal(result, encode_result(&outcome.reply, view->arena))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* A rejected write has a position in the order of transactions, and the model
  * must predict the same error there. */
 static const char *check_rejected(const struct clients *clients,
@@ -159,13 +189,23 @@ static const char *check_rejected(const struct clients *clients,
         adds_data(&ask->request)) {
         return NULL;
     }
+    if (reply->code == ZK_UNIMPLEMENTED && clients->has_release_before_keeper &&
+        model_needs_keeper_version(&ask->request)) {
+        return client->keeper.has_writes
+                   ? "Keeper: an advertised operation is rejected"
+                   : NULL;
+    }
     do {
-        model_predict_write(&view, &ask->request, view.zxid + 1, 0, &outcome);
+        model_predict_write(&view, &ask->request, view.zxid + 1, TIME_UNKNOWN,
+                            &outcome);
+        outcome.may_exceed_quota |=
+            outcome.creates_missing && clients->disk_was_low;
         if (code == ZK_UNIMPLEMENTED && outcome.may_be_unimplemented) {
             return NULL; /* A learner may return this without the leader. */
         }
         if ((code == ZK_QUOTA_EXCEEDED && outcome.may_exceed_quota) ||
-            slice_equal(result, encode_result(&outcome.reply, view.arena))) {
+            slice_equal(result, encode_result(&outcome.reply, view.arena)) ||
+            matches_at_checked_time(&view, &ask->request, result)) {
             return reply->zxid < ask->seen
                        ? "Linearizable: a refusal is older than what was seen"
                        : NULL;
@@ -247,6 +287,9 @@ static const char *check_read(struct clients *clients, struct client *client,
     const char *wrong;
     char text[128];
 
+    if (keeper_reads_virtual_znode(client, ask)) {
+        return keeper_check_virtual_read(clients, client, ask, reply);
+    }
     if (ask->request.op != ZK_OP_HISTORY) {
         if (clients->linear && !client->read_only && reply->zxid < ask->seen) {
             return "Linearizable: a read is older than what was seen";
@@ -276,7 +319,8 @@ static enum zk_code fixed_error(const struct client *client,
     const struct client_op *row = client_op_find(op);
 
     if (op == REPLICA_TOO_BIG || op == REPLICA_MULTI_TOO_BIG ||
-        op == ZK_OP_CREATE_SESSION || op == ZK_OP_DELETE_CONTAINER) {
+        op == REPLICA_MULTI_READ_TOO_BIG || op == ZK_OP_CREATE_SESSION ||
+        op == ZK_OP_DELETE_CONTAINER) {
         return ZK_BAD_ARGUMENTS;
     }
     if (row == NULL || row->kind == ZK_OP_INTERNAL ||
@@ -317,6 +361,10 @@ static const char *check_reply(struct clients *clients, struct client *client,
     const struct client_op *row = client_op_find(request->op);
     enum zk_code fixed = fixed_error(client, ask);
 
+    if (client->keeper.active && reply->code != ZK_OK &&
+        result.len > sizeof(int32_t)) {
+        return "Keeper: an error reply has a body";
+    }
     if (fixed != ZK_OK) {
         return reply->code == fixed && ask->committed == 0
                    ? NULL

@@ -432,12 +432,13 @@ static void add_one_shot(struct watches *watches,
 {
     struct slice path = request->path_watch.path;
     enum zk_op op = request->op;
-    bool child = op == ZK_OP_GET_CHILDREN || op == ZK_OP_GET_CHILDREN2;
+    bool child = op == ZK_OP_GET_CHILDREN || op == ZK_OP_GET_CHILDREN2 ||
+                 op == ZK_OP_FILTERED_LIST || op == ZK_OP_LIST_WITH_DATA;
     enum watch_bit kind = child ? WATCH_BIT_CHILD : WATCH_BIT_DATA;
 
     if ((!child && op != ZK_OP_GET_DATA && op != ZK_OP_EXISTS) ||
         !request->path_watch.watch || slice_is_absent(path) ||
-        slice_equal_text(path, ZK_HISTORY_PROBE)) {
+        (reply->code == ZK_OK && slice_equal_text(path, ZK_HISTORY_PROBE))) {
         return;
     }
     if (reply->code == ZK_OK ||
@@ -447,6 +448,16 @@ static void add_one_shot(struct watches *watches,
         /* The server may have set the watch before it found the reply too
          * large. */
         watches_add(watches, path)->possible |= kind;
+    }
+}
+
+static void add_multi_read_watches(struct watches *watches,
+                                   const struct client_request *request,
+                                   const struct client_reply *reply)
+{
+    for (size_t i = 0; i < min_size(request->multi.count, reply->multi.count);
+         i++) {
+        add_one_shot(watches, &request->multi.ops[i], &reply->multi.parts[i]);
     }
 }
 
@@ -468,6 +479,12 @@ bool watches_take_read(struct clients *clients, struct client *client,
         case ZK_OP_CHECK_WATCHES:
         case ZK_OP_REMOVE_WATCHES:
             code = change_watch(watches, &view, &ask->request, reply);
+            break;
+        case ZK_OP_MULTI_READ:
+            if (view.keeper && code == ZK_OK) {
+                add_multi_read_watches(watches, &ask->request, reply);
+            }
+            handled = false;
             break;
         default:
             add_one_shot(watches, &ask->request, reply);

@@ -95,6 +95,11 @@ void clients_note_low_disk(struct clients *clients)
     clients->disk_was_low = true;
 }
 
+void clients_note_release_before_keeper(struct clients *clients)
+{
+    clients->has_release_before_keeper = true;
+}
+
 const char *clients_reply_counter(const struct clients *clients, size_t row,
                                   uint64_t *count)
 {
@@ -337,6 +342,10 @@ void client_connected(struct clients *clients, unsigned index, uint64_t conn_id)
     if (client->conn_id != conn_id || client->state != CLIENT_DIALING) {
         return;
     }
+    /* ClickHouse abandons its session when it loses the connection. */
+    if (client->reads_flags && !clients->winding && !client_draw(client, 4)) {
+        client_session_ended(client);
+    }
     client->state = CLIENT_SHAKING;
     client->until_us = sim_now_us(clients->sim) + timeout_us(clients, client);
     shake(clients, client);
@@ -489,6 +498,7 @@ struct model_view client_view(const struct clients *clients,
                                .local =
                                    model_session_is_local(client->session_id) &&
                                    !clients->upgrades,
+                               .keeper = client->keeper.active,
                                .ids = client->ids.items,
                                .ids_count = ids_count,
                                .arena = clients->arena};
@@ -555,6 +565,9 @@ void client_opened(struct clients *clients, struct client *client)
     buf_clear(&clients->out);
     auth_begin(clients, client);
     watches_restore(clients, client);
+    if (client->reads_flags) {
+        keeper_begin(clients, client);
+    }
     if (client->notes_pings && client->asks_count > 0) {
         send_ping(clients, client);
     }

@@ -91,7 +91,8 @@ static bool has_long_read(struct client *client)
 
         if (op == ZK_OP_MULTI_READ || op == ZK_OP_GET_EPHEMERALS ||
             op == ZK_OP_GET_ALL_CHILDREN_NUMBER || op == ZK_OP_SET_WATCHES ||
-            op == ZK_OP_SET_WATCHES2) {
+            op == ZK_OP_SET_WATCHES2 || op == ZK_OP_FILTERED_LIST ||
+            op == ZK_OP_LIST_WITH_DATA) {
             return true;
         }
     }

@@ -45,6 +45,7 @@ void generated_init(struct clients *clients, struct client *client)
                              .author = client->index};
     if (clients->features.generated_percent > 0) {
         client->credentials = credentials[prng_below(&client->prng, 5)];
+        client->reads_flags = client_draw(client, 4);
     }
 }
 
@@ -74,8 +75,9 @@ static uint64_t omitted_now(const struct clients *clients,
         omitted |= GEN_ENSEMBLE_OPS;
     }
     if (client->watches.count >= WATCHED_PATHS_MAX) {
-        omitted |=
-            GEN_BIT(ADD_WATCH) | GEN_BIT(SET_WATCHES) | GEN_BIT(SET_WATCHES2);
+        omitted |= GEN_BIT(ADD_WATCH) | GEN_BIT(SET_WATCHES) |
+                   GEN_BIT(SET_WATCHES2) |
+                   (client->keeper.active ? GEN_BIT(MULTI_READ) : 0);
     }
     return omitted;
 }
@@ -85,6 +87,25 @@ static struct slice draw_watched_path(struct client *client)
     size_t index = prng_below(&client->prng, client->watches.count);
 
     return arena_copy(client->gen.arena, client->watches.items[index].path);
+}
+
+/* Replaces the operations of a multi by checks. Their number is the limit of
+ * release 0.3.0, or one more. */
+static void make_oversized(struct client *client, struct client_request *multi)
+{
+    size_t count = ZK_MULTI_PARTS_MAX + (client_draw(client, 4) ? 0U : 1U);
+    struct client_request *ops =
+        ARENA_NEW(client->gen.arena, struct client_request, count);
+
+    for (size_t i = 0; i < count; i++) {
+        ops[i] = (struct client_request){
+            .op = ZK_OP_CHECK, .path_version = {SLICE_LITERAL("/"), -1}};
+    }
+    if (client_draw(client, 2)) {
+        ops[count - 1].path_version.version = INT32_MAX;
+    }
+    multi->multi.ops = ops;
+    multi->multi.count = count;
 }
 
 /* Adapts a request to what only the client knows. */
@@ -102,8 +123,27 @@ static void adapt(const struct clients *clients, struct client *client,
         case ZK_OP_GET_DATA:
         case ZK_OP_GET_CHILDREN:
         case ZK_OP_GET_CHILDREN2:
+        case ZK_OP_FILTERED_LIST:
+        case ZK_OP_LIST_WITH_DATA:
             request->path_watch.watch &=
                 client->watches.count < WATCHED_PATHS_MAX;
+            break;
+        case ZK_OP_REMOVE_RECURSIVE:
+            /* All clients keep creating children of these znodes. The children
+             * of /l are ephemeral, so closing sessions delete them too. */
+            if (client_draw(client, 4)) {
+                request->remove_recursive =
+                    (struct zk_remove_recursive_request){
+                        slice_from_text(client_draw(client, 4) ? "/q" : "/l"),
+                        -1};
+            }
+            break;
+        case ZK_OP_MULTI:
+            if (client_draw(client, 2000)) {
+                make_oversized(client, request);
+                sim_count(clients->sim,
+                          "multis with 10,000 operations or more");
+            }
             break;
         case ZK_OP_HISTORY:
             /* The checks of the history do not model redactions. */

@@ -116,6 +116,14 @@ struct identity_list {
     bool sasl_done;
 };
 
+/* The state of a connection with respect to Keeper mode. */
+struct keeper_state {
+    /* The session is new, and no request has been answered yet. */
+    bool eligible;
+    bool active;
+    bool has_writes; /* the server has advertised Keeper's writes */
+};
+
 enum client_state { CLIENT_DOWN, CLIENT_DIALING, CLIENT_SHAKING, CLIENT_OPEN };
 
 struct client {
@@ -158,6 +166,7 @@ struct client {
     uint64_t serial;
     uint32_t pings; /* not answered yet */
     struct identity_list ids;
+    struct keeper_state keeper;
     struct watches watches;
     struct request_gen gen;
     struct model_walk walk;
@@ -182,6 +191,7 @@ struct client {
     uint64_t pace_us;
     uint32_t depth;
     bool watches_much, writes_much, large;
+    bool reads_flags; /* asks for the feature flags, as ClickHouse does */
     const char *credentials; /* that most connections send first, or NULL */
     /* Also records the zxids of pings as seen, as some clients do. */
     bool notes_pings;
@@ -212,6 +222,7 @@ struct clients {
     struct arena *arena;
     bool history;      /* the run checks the servers' histories */
     bool disk_was_low; /* a server has reported a nearly full disk */
+    bool has_release_before_keeper; /* such a server has been started */
     uint64_t replies[CLIENT_OPS_COUNT];
 };
 
@@ -260,6 +271,19 @@ void auth_take_reply(struct clients *clients, struct client *client,
                      int32_t code);
 /* Returns the author that the server must record for a write (proto/txn.h). */
 struct slice auth_author(const struct client *client, struct arena *arena);
+
+/* ---- client_keeper.c: feature discovery by clients of ClickHouse Keeper */
+/* Reads the virtual znodes on a new connection. */
+void keeper_begin(struct clients *clients, struct client *client);
+/* Returns true if the server must answer the request without using the tree. */
+bool keeper_reads_virtual_znode(const struct client *client,
+                                const struct ask *ask);
+/* Checks the reply to such a request and records that the connection is in
+ * Keeper mode. Returns NULL, or a description of what is wrong. */
+const char *keeper_check_virtual_read(struct clients *clients,
+                                      struct client *client,
+                                      const struct ask *ask,
+                                      const struct client_reply *reply);
 
 /* ---- client_work.c: the mix of requests, and simple reads and writes */
 void work_draw(struct clients *clients, struct client *client);

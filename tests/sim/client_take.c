@@ -51,6 +51,7 @@ static void take_handshake(struct clients *clients, struct client *client,
         client->session_id = response.session_id;
         memcpy(client->password, response.password.ptr, 16);
     }
+    client->keeper = (struct keeper_state){.eligible = fresh};
     client_opened(clients, client);
 }
 
@@ -186,6 +187,7 @@ static void take_answer(struct clients *clients, struct client *client,
         clients->replies[row - client_ops]++;
     }
     replies_check(clients, client, ask, &reply, frame);
+    client->keeper.eligible = false;
     if (ask->committed != 0 && !ask->doubtful) {
         client->written = ask->committed;
     }

@@ -12,6 +12,7 @@ struct sim_options;
 
 #define FEATURES_X509_SUPER "CN=root"
 #define FEATURES_EPHEMERALS_MAX 1000U
+#define FEATURES_FRAME_SIZE_MAX (1U << 20)
 #define FEATURES_REPLY_SIZE_MAX (16U * 1024 * 1024)
 
 struct sim_features {
@@ -19,8 +20,9 @@ struct sim_features {
      * requests are simple reads and writes that conflict often. */
     unsigned generated_percent;
     uint64_t omitted; /* the operations that the generator omits */
-    /* Clients create subtree ACLs, so no server runs an older release. */
+    /* Clients create subtree ACLs, so no server runs a release before 0.3.0. */
     bool fences;
+    bool same_release; /* all servers run the current release */
     bool skip_acl, no_ttl, audit, sasl_failed_stay, limit_queue_marks;
     bool optional_schemes; /* ACLs may use the sasl and x509 schemes */
     bool named_ensemble;   /* the ensemble is called GEN_ENSEMBLE */

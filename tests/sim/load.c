@@ -125,6 +125,7 @@ void load_adjust_options(struct sim_options *options)
         .session_timeout_ms = SESSION_TIMEOUT_MS,
         .linear_reads = drawn.linear_reads,
         .fed = drawn.fed,
+        .features.same_release = drawn.features.same_release,
         .unnamed = drawn.unnamed,
         .prompt = true,
         .trace = drawn.trace,

@@ -33,6 +33,7 @@ enum kind {
     KIND_PAGE,
     KIND_SCAN,
     KIND_WATCH,
+    KIND_LIST_WITH_DATA,
     KINDS_COUNT
 };
 
@@ -386,6 +387,12 @@ static void make_read(struct load_requests *load,
     if (kind == KIND_LIST) {
         request->op = ZK_OP_GET_CHILDREN2;
         request->path_watch = (struct zk_path_watch){path, one_in(load, 4)};
+    } else if (kind == KIND_LIST_WITH_DATA) {
+        request->op = ZK_OP_LIST_WITH_DATA;
+        request->list = (struct zk_list_request){.path = path};
+        request->list.filter = (uint8_t)choose(load, 3);
+        request->list.with_stat = one_in(load, 2);
+        request->list.with_data = one_in(load, 2);
     } else if (kind == KIND_PAGE) {
         request->op = ZK_OP_CHILDREN_PAGE;
         request->page = (struct zk_page_request){
@@ -411,7 +418,7 @@ static void make_contending(struct load_requests *load,
     /* Pages are preferred, because they are long reads in small directories
      * too. */
     static const enum kind reads[] = {KIND_LIST, KIND_PAGE, KIND_PAGE,
-                                      KIND_SCAN};
+                                      KIND_SCAN, KIND_LIST_WITH_DATA};
     struct load_series *series = &stream->series;
 
     if (series->op == ZK_OP_DELETE) {
@@ -429,6 +436,34 @@ static void make_contending(struct load_requests *load,
         return;
     }
     next_op(load, stream, arena, request);
+}
+
+/* Generates a multi that deletes the stream's directory recursively and then
+ * creates all directories again. */
+static void make_recursive_delete(struct load_requests *load,
+                                  const struct load_stream *stream,
+                                  struct arena *arena,
+                                  struct client_request *request)
+{
+    const struct load_series open = {.acl_entries = 1};
+    struct client_request *ops =
+        ARENA_NEW(arena, struct client_request, LOAD_DIRECTORIES);
+
+    ops[0] = (struct client_request){
+        .op = ZK_OP_REMOVE_RECURSIVE,
+        .remove_recursive = {directory_path(stream->directory), -1}};
+    for (unsigned i = 1; i < LOAD_DIRECTORIES; i++) {
+        ops[i] = (struct client_request){
+            .op = ZK_OP_CREATE_IF_NOT_EXISTS,
+            .create = {.path = directory_path(i),
+                       .acl = make_acl(load, &open, arena),
+                       .acl_count = 1}};
+        for (size_t k = 0; i >= stream->directory && k < LOAD_BATCHES; k++) {
+            load->batches[i][k].exists = false;
+        }
+    }
+    *request = (struct client_request){.op = ZK_OP_MULTI,
+                                       .multi = {ops, LOAD_DIRECTORIES}};
 }
 
 /* Generates the first requests of a connection, which authenticate the client
@@ -484,6 +519,10 @@ size_t load_stream_next(struct load_requests *load, struct load_stream *stream,
         make_read(load, stream, (enum kind)kind, arena, request);
         return client_request_size(request);
     }
+    if (kind == KIND_DELETE && stream->directory > 0 && one_in(load, 8)) {
+        make_recursive_delete(load, stream, arena, request);
+        return client_request_size(request);
+    }
     stream->series = choose_series(load, stream, (enum kind)kind);
     return begin_series(load, stream, arena, request);
 }
@@ -493,6 +532,8 @@ size_t load_stream_next(struct load_requests *load, struct load_stream *stream,
 bool load_request_lists_all(const struct client_request *request)
 {
     return request->op == ZK_OP_GET_CHILDREN2 ||
+           (request->op == ZK_OP_LIST_WITH_DATA &&
+            request->list.filter == ZK_LIST_ALL) ||
            (request->op == ZK_OP_CHILDREN_PAGE && request->page.after.len == 0);
 }
 

@@ -19,6 +19,7 @@ tests_sim_libsim_a_SOURCES = \
 	tests/sim/client.c tests/sim/client.h tests/sim/client_internal.h \
 	tests/sim/client_auth.c \
 	tests/sim/client_generated.c \
+	tests/sim/client_keeper.c \
 	tests/sim/client_send.c \
 	tests/sim/client_take.c \
 	tests/sim/client_text.c \
@@ -49,6 +50,7 @@ tests_sim_libsim_a_SOURCES = \
 	tests/sim/model_tree.c \
 	tests/sim/model_write.c tests/sim/model_write.h \
 	tests/sim/model_write_internal.h \
+	tests/sim/model_write_keeper.c \
 	tests/sim/model_write_ops.c \
 	tests/sim/net.c \
 	tests/sim/operator.c tests/sim/operator.h \

@@ -11,7 +11,8 @@ struct model_view {
     zxid_t zxid;
     const struct sim_features *features;
     uint64_t session_id;
-    bool local; /* the session is local and cannot be upgraded */
+    bool local;  /* the session is local and cannot be upgraded */
+    bool keeper; /* the connection is in Keeper mode */
     const struct zk_auth *ids;
     size_t ids_count;
     struct arena *arena; /* for results and temporary data */

@@ -12,11 +12,16 @@
 #define OVERHEAD_MAX 100U
 #define LENGTH_SIZE 4U
 #define PART_HEADER_SIZE 9U
+#define KEEPER_MULTI_READ_SIZE_MAX ((size_t)64 * 1024 * 1024)
 
 /* The check of one reply. */
 struct read {
     const struct model_view *view;
-    size_t size;  /* the expected size of the body, apart from fixed fields */
+    size_t size; /* the expected size of the body, apart from fixed fields */
+    /* The size that the body can reach before a list fails at an unreadable
+     * child. The server may stop at the size limit first. */
+    size_t discarded_size;
+    bool nested;  /* the request is a multiRead */
     bool differs; /* the body is wrong */
 };
 
@@ -104,12 +109,12 @@ static enum zk_code check_exists(struct read *read, struct slice path,
     const struct model_state *state = state_of(read->view, path);
     enum zk_code code = access_code(read->view, path, state, ZK_PERM_READ);
 
-    if (slice_equal_text(path, ZK_HISTORY_PROBE)) {
+    if (!read->nested && slice_equal_text(path, ZK_HISTORY_PROBE)) {
         /* The mzxid must not precede the last change to the subtree ACLs. */
         const struct model_state *fences =
             model_state(model_fences(read->view->model), read->view->zxid);
 
-        read->differs =
+        read->differs |=
             reply != NULL &&
             (reply->stat.mzxid > read->view->zxid ||
              (fences->sequence > 0 && reply->stat.mzxid < fences->pzxid));
@@ -118,7 +123,7 @@ static enum zk_code check_exists(struct read *read, struct slice path,
     if (code == ZK_NO_NODE && memchr(path.ptr, '\0', path.len) != NULL) {
         return ZK_BAD_ARGUMENTS;
     }
-    read->differs = reply != NULL && !model_stat_matches(state, &reply->stat);
+    read->differs |= reply != NULL && !model_stat_matches(state, &reply->stat);
     return code;
 }
 
@@ -155,6 +160,93 @@ static enum zk_code check_children(struct read *read, struct slice path,
                      (reply->op == ZK_OP_GET_CHILDREN2 &&
                       !model_stat_matches(state, &reply->children2.stat));
     return code;
+}
+
+/* Compares the stats and the data in a reply to listWithData with those of the
+ * children that the reply names. */
+static bool details_match(const struct model_view *view,
+                          const struct zk_list_request *request,
+                          const struct zk_list_response *list)
+{
+    bool matches =
+        list->stats_count == (request->with_stat ? list->names_count : 0) &&
+        list->data_count == (request->with_data ? list->names_count : 0);
+    struct buf path = {0};
+
+    for (size_t i = 0; matches && i < list->names_count; i++) {
+        const struct model_state *state;
+
+        buf_clear(&path);
+        if (request->path.len > 1) {
+            buf_append(&path, request->path);
+        }
+        buf_append_text(&path, "/");
+        buf_append(&path, list->names[i]);
+        state = state_of(view, buf_bytes(&path));
+        matches =
+            (!request->with_stat ||
+             model_stat_matches(state, &list->stats[i])) &&
+            (!request->with_data || model_value_matches(state, list->data[i]));
+    }
+    buf_deinit(&path);
+    return matches;
+}
+
+/* Checks a filteredList or a listWithData. */
+static enum zk_code check_list(struct read *read,
+                               const struct client_request *request,
+                               const struct client_reply *reply)
+{
+    const struct model_view *view = read->view;
+    const struct zk_list_request *list = &request->list;
+    const struct model_path *parent = model_lookup(view, list->path),
+                            *child = NULL;
+    bool inspects =
+        list->filter != ZK_LIST_ALL || list->with_stat || list->with_data;
+    bool detailed = request->op == ZK_OP_LIST_WITH_DATA;
+    enum zk_code code = model_read_code(view, list->path);
+    size_t count = 0, size = detailed ? 3 * LENGTH_SIZE : LENGTH_SIZE;
+    uint64_t sum = 0;
+
+    if (list->filter > ZK_LIST_EPHEMERAL &&
+        (slice_is_absent(list->path) ||
+         model_fences_allow(view, list->path, ZK_PERM_READ))) {
+        return ZK_BAD_ARGUMENTS;
+    }
+    if (code != ZK_OK) {
+        return code;
+    }
+    while ((child = model_next_child(parent, child, view->zxid)) != NULL) {
+        const struct model_state *state =
+            model_visible_state(view->model, child, view->zxid);
+        bool ephemeral = zk_owner_kind(state->owner) == ZK_NODE_EPHEMERAL;
+
+        if (inspects &&
+            access_code(view, child->path, state, ZK_PERM_READ) != ZK_OK) {
+            code = ZK_NO_AUTH;
+        } else if (list->filter == ZK_LIST_ALL ||
+                   ephemeral == (list->filter == ZK_LIST_EPHEMERAL)) {
+            count++;
+            sum += child->name_hash;
+            size += LENGTH_SIZE + child->name.len +
+                    (list->with_stat ? ZK_STAT_SIZE : 0U) +
+                    (list->with_data ? LENGTH_SIZE + state->data_len : 0);
+        }
+    }
+    if (code != ZK_OK) {
+        read->discarded_size =
+            max_size(read->discarded_size, read->size + size);
+        return code;
+    }
+    read->size += size;
+    /* Both replies begin with the names and the stat of the parent. */
+    read->differs |=
+        reply != NULL &&
+        (reply->list.names_count != count ||
+         hash_names(reply->list.names, count) != sum ||
+         !model_stat_matches(state_of(view, list->path), &reply->list.stat) ||
+         (detailed && !details_match(view, list, &reply->list)));
+    return ZK_OK;
 }
 
 /* A page must be sorted, and must contain every child from request->after to
@@ -284,6 +376,29 @@ static int32_t count_descendants(const struct model_view *view,
     return count;
 }
 
+/* Checks an operation that is valid both alone and in a multiRead. */
+static enum zk_code check_part(struct read *read,
+                               const struct client_request *request,
+                               const struct client_reply *reply)
+{
+    struct slice path = request->path.path;
+
+    switch ((int)request->op) {
+        case ZK_OP_EXISTS:
+            return check_exists(read, path, reply);
+        case ZK_OP_GET_DATA:
+            return check_data(read, path, reply);
+        case ZK_OP_GET_CHILDREN:
+        case ZK_OP_GET_CHILDREN2:
+            return check_children(read, path, reply);
+        case ZK_OP_FILTERED_LIST:
+        case ZK_OP_LIST_WITH_DATA:
+            return check_list(read, request, reply);
+        default:
+            UNREACHABLE(); /* The model lacks a rule for this read. */
+    }
+}
+
 static enum zk_code check_multi_read(struct read *read,
                                      const struct client_request *request,
                                      const struct client_reply *reply)
@@ -297,16 +412,21 @@ static enum zk_code check_multi_read(struct read *read,
         const struct client_reply *part =
             reply == NULL ? NULL : &reply->multi.parts[i];
         const struct client_reply *body =
-            part != NULL && part->op == op->op ? part : NULL;
-        bool data = op->op == ZK_OP_GET_DATA;
-        enum zk_code code = data ? check_data(read, op->path.path, body)
-                                 : check_children(read, op->path.path, body);
+            part != NULL && part->op == op->op && part->code == ZK_OK ? part
+                                                                      : NULL;
+        enum zk_code code = check_part(read, op, body);
+        /* In Keeper mode, a failed operation keeps its type and has no body. */
+        enum zk_op type =
+            code == ZK_OK || read->view->keeper ? op->op : ZK_OP_ERROR;
 
-        read->size += PART_HEADER_SIZE + (code != ZK_OK ? LENGTH_SIZE
-                                          : data        ? ZK_STAT_SIZE
-                                                        : 0);
-        read->differs |= part != NULL && (part->code != code ||
-                                          (code == ZK_OK && body == NULL));
+        read->size += PART_HEADER_SIZE;
+        if (type == ZK_OP_ERROR) {
+            read->size += LENGTH_SIZE;
+        } else if (code == ZK_OK && type != ZK_OP_GET_CHILDREN) {
+            read->size += ZK_STAT_SIZE;
+        }
+        read->differs |=
+            part != NULL && (part->code != code || part->op != type);
     }
     return ZK_OK;
 }
@@ -335,13 +455,6 @@ static enum zk_code check_operation(struct read *read,
     struct slice path = request->path.path;
 
     switch ((int)request->op) {
-        case ZK_OP_EXISTS:
-            return check_exists(read, path, reply);
-        case ZK_OP_GET_DATA:
-            return check_data(read, path, reply);
-        case ZK_OP_GET_CHILDREN:
-        case ZK_OP_GET_CHILDREN2:
-            return check_children(read, path, reply);
         case ZK_OP_GET_ACL:
             return check_acl(read, path, reply);
         case ZK_OP_GET_EPHEMERALS:
@@ -363,7 +476,7 @@ static enum zk_code check_operation(struct read *read,
                 reply != NULL && !identities_match(view, &reply->infos);
             return ZK_OK;
         default:
-            UNREACHABLE(); /* The model lacks a rule for this read. */
+            return check_part(read, request, reply);
     }
 }
 
@@ -371,16 +484,21 @@ const char *model_check_read(const struct model_view *view,
                              const struct client_request *request,
                              const struct client_reply *reply)
 {
-    struct read read = {.view = view};
-    size_t max = features_reply_size_max(view->features);
+    struct read read = {.view = view,
+                        .nested = request->op == ZK_OP_MULTI_READ};
+    size_t max = view->keeper && request->op == ZK_OP_MULTI_READ
+                     ? KEEPER_MULTI_READ_SIZE_MAX
+                     : features_reply_size_max(view->features);
     enum zk_code code =
         check_operation(&read, request, reply->code == ZK_OK ? reply : NULL);
     enum zk_code too_large = request->op == ZK_OP_MULTI_READ
                                  ? ZK_CONNECTION_LOSS
                                  : ZK_MARSHALLING_ERROR;
 
-    if (code == ZK_OK && reply->code == too_large &&
-        read.size + OVERHEAD_MAX > max) {
+    if (reply->code == too_large &&
+        max_size(code == ZK_OK ? read.size : 0, read.discarded_size) +
+                OVERHEAD_MAX >
+            max) {
         return NULL;
     }
     if (reply->code != code) {

@@ -10,6 +10,9 @@ static enum zk_code evaluate(struct write *w,
                              struct txn *txn, struct client_reply *reply)
 {
     *reply = (struct client_reply){.op = request->op};
+    if (zk_op_is_keeper_write(request->op)) {
+        return write_keeper_op(w, request, txn, reply);
+    }
     switch ((int)request->op) {
         case ZK_OP_CREATE:
         case ZK_OP_CREATE2:
@@ -28,6 +31,31 @@ static enum zk_code evaluate(struct write *w,
         default:
             UNREACHABLE(); /* The model lacks a rule for this write. */
     }
+}
+
+/* Returns one multi with the changes of all operations, some of which may be
+ * multis themselves. */
+static struct txn flatten(const struct txn *ops, size_t count,
+                          struct arena *arena)
+{
+    struct txn *changes;
+    size_t total = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        total += ops[i].op == ZK_OP_MULTI ? ops[i].multi.count : 1;
+    }
+    changes = ARENA_NEW(arena, struct txn, total);
+    total = 0;
+    for (size_t i = 0; i < count; i++) {
+        if (ops[i].op != ZK_OP_MULTI) {
+            changes[total++] = ops[i];
+            continue;
+        }
+        for (size_t k = 0; k < ops[i].multi.count; k++) {
+            changes[total++] = ops[i].multi.ops[k];
+        }
+    }
+    return (struct txn){.op = ZK_OP_MULTI, .multi = {changes, total}};
 }
 
 static void evaluate_multi(struct write *w, const struct client_request *multi)
@@ -59,7 +87,9 @@ static void evaluate_multi(struct write *w, const struct client_request *multi)
                 i == failed ? outcome->code : ZK_RUNTIME_INCONSISTENCY;
         }
     }
-    outcome->txn = (struct txn){.op = ZK_OP_MULTI, .multi = {ops, count}};
+    if (failed == NONE) {
+        outcome->txn = flatten(ops, count, w->view->arena);
+    }
     outcome->reply =
         (struct client_reply){.op = ZK_OP_MULTI, .multi = {parts, count}};
 }
@@ -82,11 +112,62 @@ void model_predict_write(const struct model_view *view,
         outcome->code = evaluate(&w, request, &outcome->txn, &outcome->reply);
         outcome->reply.code = outcome->code;
     }
+    if (outcome->code == ZK_OK && zk_op_is_keeper_write(request->op)) {
+        outcome->txn = flatten(&outcome->txn, 1, view->arena);
+    }
+}
+
+bool model_needs_keeper_version(const struct client_request *request)
+{
+    bool found = zk_op_is_keeper_write(request->op);
+
+    for (size_t i = 0; request->op == ZK_OP_MULTI && i < request->multi.count;
+         i++) {
+        found |= i >= ZK_MULTI_PARTS_MAX ||
+                 zk_op_is_keeper_write(request->multi.ops[i].op);
+    }
+    return found;
 }
 
 static bool values_equal(struct slice a, struct slice b)
 {
     return slice_is_absent(a) == slice_is_absent(b) && slice_equal(a, b);
+}
+
+static size_t depth_of(struct slice path)
+{
+    size_t depth = 0;
+
+    for (size_t i = 0; i < path.len; i++) {
+        depth += path.ptr[i] == '/';
+    }
+    return depth;
+}
+
+/* Compares the changes of two multis. A recursive delete may delete the znodes
+ * of one level in any order, so the paths are compared by the sum of their
+ * hashes at the check that follows the deletes. */
+static bool changes_equal(const struct txn *predicted, const struct txn *actual,
+                          size_t count)
+{
+    uint64_t difference = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        struct slice a = txn_path(&predicted[i]), b = txn_path(&actual[i]);
+        bool equal;
+
+        if (predicted[i].request_op == ZK_OP_REMOVE_RECURSIVE) {
+            difference += model_hash(a) - model_hash(b);
+            equal = actual[i].op == ZK_OP_DELETE && depth_of(a) == depth_of(b);
+        } else {
+            equal =
+                difference == 0 && model_txns_equal(&predicted[i], &actual[i]);
+        }
+        if (!equal) {
+            return false;
+        }
+    }
+    return true;
 }
 
 bool model_txns_equal(const struct txn *a, const struct txn *b)
@@ -108,13 +189,8 @@ bool model_txns_equal(const struct txn *a, const struct txn *b)
                 &(struct model_acl){a->set_acl.acl, a->set_acl.acl_count},
                 &(struct model_acl){b->set_acl.acl, b->set_acl.acl_count});
         case ZK_OP_MULTI:
-            for (size_t i = 0; i < min_size(a->multi.count, b->multi.count);
-                 i++) {
-                if (!model_txns_equal(&a->multi.ops[i], &b->multi.ops[i])) {
-                    return false;
-                }
-            }
-            return a->multi.count == b->multi.count;
+            return a->multi.count == b->multi.count &&
+                   changes_equal(a->multi.ops, b->multi.ops, a->multi.count);
         default:
             return true;
     }

@@ -17,14 +17,20 @@ struct model_outcome {
     /* The server may also return ZK_UNIMPLEMENTED, because the write needs a
      * feature that another server might lack. */
     bool may_be_unimplemented;
+    /* A createIfNotExists found no znode, and therefore needs disk space. */
+    bool creates_missing;
 };
 
-/* Evaluates a create, delete, setData, setACL or multi in the view's state.
+/* Evaluates a write to the tree in the view's state.
  * zxid and time_ms are those that the transaction would get. */
 void model_predict_write(const struct model_view *view,
                          const struct client_request *request, zxid_t zxid,
                          int64_t time_ms, struct model_outcome *outcome);
-/* Returns true if both transactions make the same changes to the tree. */
+/* Returns true if the transaction b makes the same changes to the tree as the
+ * predicted transaction a. */
 bool model_txns_equal(const struct txn *a, const struct txn *b);
+/* Returns true if the request is or contains one of Keeper's writes, or is a
+ * multi with more operations than release 0.3.0 accepts. */
+bool model_needs_keeper_version(const struct client_request *request);
 
 #endif

@@ -30,6 +30,7 @@ struct write {
     bool nested, exempt; /* exempt: hard quotas do not have to be enforced */
     size_t index;        /* of the current operation of a multi */
     int64_t ephemerals;  /* the change in the session's ephemeral znodes */
+    size_t removed;      /* the znodes that recursive deletes have deleted */
     struct draft *drafts;
     struct charge *charges;
 };
@@ -57,5 +58,13 @@ enum zk_code write_set_acl(struct write *w,
                            struct txn *txn, struct client_reply *reply);
 enum zk_code write_check(struct write *w, const struct client_request *request,
                          struct txn *txn, struct client_reply *reply);
+
+/* ---- model_write_keeper.c */
+
+/* Evaluates one of the operations 501 to 505. For a recursive delete, txn is a
+ * multi whose deletes have the request_op ZK_OP_REMOVE_RECURSIVE. */
+enum zk_code write_keeper_op(struct write *w,
+                             const struct client_request *request,
+                             struct txn *txn, struct client_reply *reply);
 
 #endif

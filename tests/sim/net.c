@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "proto/peer.h"
+#include "tests/sim/model_write.h"
 #include "tests/sim/sim_internal.h"
 #include "tests/support/peer_text.h"
 
@@ -52,8 +53,8 @@ void sim_peer_up(struct sim *sim, struct wire *wire, unsigned part)
     slot->stamp = wire->stamp;
     slot->changed_at = server->effects.count;
     input.type = REPLICA_PEER_UP;
+    input.version = wire->version;
     if (wire->kind == WIRE_QUORUM) {
-        input.version = wire->version;
         input.to_feeder =
             part == 1 && server_is_fed(server_of(sim, wire->parts[0]));
     }
@@ -122,6 +123,10 @@ void sim_peer_frame(struct sim *sim, struct wire *wire, unsigned part,
     if (sim->trap == msg.type) {
         faults_message(sim, wire, part, msg.type);
     }
+    if (wire->version < PEER_VERSION_KEEPER) {
+        /* An older release neither sends nor reads this field. */
+        msg.versions = (struct peer_versions){0};
+    }
     if (msg.type == PEER_PROPOSE && sim->breaks_due > 0) {
         faults_break_links(sim, other);
     }
@@ -150,6 +155,18 @@ static struct wire *effect_wire(struct sim *sim, struct server *server,
     return wire;
 }
 
+static bool request_needs_keeper_version(const struct peer_msg *msg)
+{
+    struct arena *arena = arena_create(1024);
+    struct client_request request;
+    bool needs = client_request_decode(blob_bytes(msg->payloads[0]), arena,
+                                       &request) == 0 &&
+                 model_needs_keeper_version(&request);
+
+    arena_destroy(arena);
+    return needs;
+}
+
 /* Checks that a server of an earlier version understands the message. */
 static void check_version(struct sim *sim, const struct wire *wire,
                           unsigned from, const struct peer_msg *msg)
@@ -164,6 +181,13 @@ static void check_version(struct sim *sim, const struct wire *wire,
           msg->open_session.session_id != 0))) {
         sim_fail(sim, "Codec: server %u says %s of version 3 on a link of %u",
                  from, peer_msg_name(msg->type), wire->version);
+    }
+    if (wire->version < PEER_VERSION_KEEPER && msg->type == PEER_REQUEST &&
+        request_needs_keeper_version(msg)) {
+        sim_fail(sim,
+                 "Codec: server %u forwards a request of version 6 on a link "
+                 "of version %u",
+                 from, wire->version);
     }
 }
 

@@ -8,6 +8,7 @@
 
 #define QUOTAS "/zookeeper/quota"
 #define DEPTH_MAX 4
+#define STAT_FIELDS 11
 /* Longer than the buffers that the server keeps on the stack for paths. */
 #define LONG_NAME_SIZE 300
 #define ACL_ENTRIES_MAX 1000 /* the server's limit */
@@ -300,6 +301,49 @@ int32_t gen_version(struct request_gen *gen, int32_t current)
         return choice < 10 ? -1 : current;
     }
     return GEN_PICK(gen, wrong);
+}
+
+/* The changes to the fields of a stat, with one bit for each field. */
+struct variation {
+    uint64_t ignored, wrong;
+};
+
+/* Varies the next field. A wrong value is too low, so that it cannot be the
+ * zxid that the request itself gets. */
+static int64_t vary(struct variation *variation, int64_t value)
+{
+    if ((variation->wrong & 1) != 0) {
+        value -= value == 0 ? 2 : 1;
+    } else if ((variation->ignored & 1) != 0) {
+        value = -1;
+    }
+    variation->wrong >>= 1;
+    variation->ignored >>= 1;
+    return value;
+}
+
+void gen_vary_stat(struct request_gen *gen, struct zk_stat *stat)
+{
+    uint64_t field = UINT64_C(1) << gen_below(&gen->source, STAT_FIELDS);
+    const struct variation variations[] = {
+        {0},
+        {0},
+        {.wrong = field},
+        {.ignored = ~field},
+        {.ignored = gen_below(&gen->source, 1U << STAT_FIELDS)}};
+    struct variation v = GEN_PICK(gen, variations);
+
+    stat->czxid = (uint64_t)vary(&v, (int64_t)stat->czxid);
+    stat->mzxid = (uint64_t)vary(&v, (int64_t)stat->mzxid);
+    stat->pzxid = (uint64_t)vary(&v, (int64_t)stat->pzxid);
+    stat->ephemeral_owner = (uint64_t)vary(&v, (int64_t)stat->ephemeral_owner);
+    stat->ctime = vary(&v, stat->ctime);
+    stat->mtime = vary(&v, stat->mtime);
+    stat->version = (int32_t)vary(&v, stat->version);
+    stat->cversion = (int32_t)vary(&v, stat->cversion);
+    stat->aversion = (int32_t)vary(&v, stat->aversion);
+    stat->data_length = (int32_t)vary(&v, stat->data_length);
+    stat->num_children = (int32_t)vary(&v, stat->num_children);
 }
 
 /* ---- ACLs */

@@ -36,6 +36,9 @@ struct slice gen_data(struct request_gen *gen);
 struct slice gen_limits(struct request_gen *gen);
 /* Returns an expected version, given the current version. */
 int32_t gen_version(struct request_gen *gen, int32_t current);
+/* Converts a current stat into an expected stat. The result is often unchanged.
+ * Otherwise, some fields are -1 or one field is wrong. */
+void gen_vary_stat(struct request_gen *gen, struct zk_stat *stat);
 
 extern const struct zk_acl gen_open_acl;
 /* Returns an ACL for the znode at path. Some of the ACLs are invalid. */

@@ -6,6 +6,7 @@
 #include "base/bytes.h"
 #include "proto/find.h"
 #include "proto/history.h"
+#include "proto/path.h"
 #include "proto/txn.h"
 #include "replica/replica.h"
 #include "tests/sim/request_fields.h"
@@ -63,6 +64,9 @@ static int32_t draw_create_flags(struct request_gen *gen, enum zk_op op)
 
     if (one_in(gen, 16)) {
         return below(gen, 9) - 1;
+    }
+    if (op == ZK_OP_CREATE_IF_NOT_EXISTS) {
+        return one_in(gen, 4) ? ZK_EPHEMERAL : ZK_PERSISTENT;
     }
     if (op == ZK_OP_CREATE_TTL) {
         return ZK_PERSISTENT_TTL + below(gen, 2);
@@ -164,8 +168,45 @@ static void draw_check_stat(struct request_gen *gen,
     check->aversion = gen_version(gen, stat.aversion);
 }
 
-/* Generates an operation that the table allows in the given multi. */
-static void draw_part(struct request_gen *gen, enum zk_op multi,
+static void draw_check_not_exists(struct request_gen *gen,
+                                  struct client_request *request)
+{
+    if (one_in(gen, 3)) {
+        draw_check(gen, request);
+    } else {
+        request->path_version.path = gen_create_path(gen);
+        request->path_version.version = below(gen, 3) - 1;
+    }
+}
+
+static void draw_check_full_stat(struct request_gen *gen,
+                                 struct client_request *request)
+{
+    struct zk_check_full_stat_request *check = &request->check_full_stat;
+
+    check->path = draw_target(gen, &check->stat);
+    check->version = gen_version(gen, check->stat.version);
+    gen_vary_stat(gen, &check->stat);
+}
+
+static void draw_remove_recursive(struct request_gen *gen,
+                                  struct client_request *request)
+{
+    static const int32_t limits[] = {1000, INT32_MAX, INT32_MIN, -1};
+    struct zk_remove_recursive_request *remove = &request->remove_recursive;
+    struct zk_stat stat;
+    bool small;
+
+    remove->path = draw_target(gen, &stat);
+    /* Delete the whole tree only rarely, so that it has time to grow. */
+    small = !one_in(gen, slice_equal_text(remove->path, GEN_ROOT) ? 16 : 2);
+    remove->limit =
+        small ? stat.num_children + below(gen, 4) : GEN_PICK(gen, limits);
+}
+
+/* Generates an operation that the table allows in the given multi. `keeper`
+ * includes Keeper's writes. */
+static void draw_part(struct request_gen *gen, enum zk_op multi, bool keeper,
                       struct client_request *part)
 {
     enum client_op_row rows[CLIENT_OPS_COUNT];
@@ -173,6 +214,7 @@ static void draw_part(struct request_gen *gen, enum zk_op multi,
 
     for (enum client_op_row row = 0; row < CLIENT_OPS_COUNT; row++) {
         if (client_ops[row].use != ZK_OP_ALONE &&
+            (keeper || !zk_op_is_keeper_write(client_ops[row].op)) &&
             (client_ops[row].kind == ZK_OP_READ) ==
                 (multi == ZK_OP_MULTI_READ)) {
             rows[count++] = row;
@@ -203,6 +245,64 @@ static void draw_dependent_part(struct request_gen *gen, struct slice path,
     }
 }
 
+/* Generates one of Keeper's writes for the znode of an earlier operation in the
+ * same multi, or for that znode's parent. */
+static void draw_dependent_keeper_part(struct request_gen *gen,
+                                       struct slice path,
+                                       struct client_request *part)
+{
+    static const enum client_op_row rows[] = {
+        CLIENT_OP_CHECK_NOT_EXISTS, CLIENT_OP_CREATE_IF_NOT_EXISTS,
+        CLIENT_OP_REMOVE_RECURSIVE, CLIENT_OP_CHECK_FULL_STAT,
+        CLIENT_OP_TRY_REMOVE};
+
+    request_gen_draw_op(gen, GEN_PICK(gen, rows), part);
+    part->path.path = one_in(gen, 2) && path_parent(path).len > strlen(GEN_ROOT)
+                          ? path_parent(path)
+                          : path;
+    if (part->op == ZK_OP_CHECK_FULL_STAT) {
+        (void)gen_stat(gen, part->path.path, &part->check_full_stat.stat);
+        gen_vary_stat(gen, &part->check_full_stat.stat);
+    }
+}
+
+/* Generates two operations: a change to a znode's data or children, and a check
+ * of the resulting stat. The check leaves out the zxid and the time of the
+ * change, which the client cannot know. */
+static void draw_checked_change(struct request_gen *gen,
+                                struct client_request *parts)
+{
+    struct slice path = gen_tree_path(gen), data = gen_data(gen);
+    struct slice child = gen_join(gen, path, SLICE_LITERAL("/b"));
+    struct zk_stat stat;
+    bool deletes = gen_stat(gen, child, &stat);
+
+    (void)gen_stat(gen, path, &stat);
+    if (one_in(gen, 2)) {
+        parts[0] = (struct client_request){.op = ZK_OP_SET_DATA,
+                                           .set_data = {path, data, -1}};
+        stat.version++;
+        stat.data_length = (int32_t)data.len;
+        stat.mzxid = UINT64_MAX;
+        stat.mtime = -1;
+    } else {
+        if (deletes) {
+            parts[0] = (struct client_request){.op = ZK_OP_REMOVE_RECURSIVE,
+                                               .remove_recursive = {child, -1}};
+        } else {
+            parts[0] = (struct client_request){
+                .op = ZK_OP_CREATE_IF_NOT_EXISTS,
+                .create = {child, data, &gen_open_acl, 1, 0, 0}};
+        }
+        stat.cversion++;
+        stat.num_children += deletes ? -1 : 1;
+        stat.pzxid = UINT64_MAX;
+    }
+    gen_vary_stat(gen, &stat);
+    parts[1] = (struct client_request){.op = ZK_OP_CHECK_FULL_STAT,
+                                       .check_full_stat = {path, -1, stat}};
+}
+
 /* Fills a multi with many operations that are likely to succeed together: it
  * creates children of one znode, and deletes most of them again. */
 static void draw_batch(struct request_gen *gen, struct client_request *parts,
@@ -231,6 +331,8 @@ static void draw_batch(struct request_gen *gen, struct client_request *parts,
 static void draw_multi(struct request_gen *gen, struct client_request *request)
 {
     bool writes = request->op == ZK_OP_MULTI, large = one_in(gen, 24);
+    /* An older leader rejects any multi that contains a write of Keeper. */
+    bool keeper = writes && one_in(gen, 2);
     size_t count = (size_t)below(gen, large ? 100 : 5);
     struct client_request *parts =
         ARENA_NEW(gen->arena, struct client_request, count + 1);
@@ -239,20 +341,33 @@ static void draw_multi(struct request_gen *gen, struct client_request *request)
     request->multi.count = count;
     if (writes && large) {
         draw_batch(gen, parts, count);
+        if (keeper && count > 1) {
+            draw_dependent_keeper_part(gen, parts[0].path.path,
+                                       &parts[count - 1]);
+        }
+        return;
+    }
+    if (keeper && count == 2 && one_in(gen, 2)) {
+        draw_checked_change(gen, parts);
         return;
     }
     for (size_t i = 0; i < count; i++) {
         /* Every operation of a multi begins with its path. */
         struct slice earlier = i == 0 ? (struct slice){0}
                                       : parts[below(gen, (int32_t)i)].path.path;
+        bool depends = writes &&
+                       slice_starts_with(earlier, SLICE_LITERAL(GEN_ROOT)) &&
+                       one_in(gen, 2);
 
-        if (writes && slice_starts_with(earlier, SLICE_LITERAL(GEN_ROOT)) &&
-            one_in(gen, 2)) {
+        if (depends && keeper && one_in(gen, 2)) {
+            draw_dependent_keeper_part(gen, earlier, &parts[i]);
+        } else if (depends) {
             draw_dependent_part(gen, earlier, &parts[i]);
         } else if (one_in(gen, 128)) {
-            request_gen_draw_op(gen, CLIENT_OP_EXISTS, &parts[i]);
+            request_gen_draw_op(
+                gen, writes ? CLIENT_OP_EXISTS : CLIENT_OP_GET_ACL, &parts[i]);
         } else {
-            draw_part(gen, request->op, &parts[i]);
+            draw_part(gen, request->op, keeper, &parts[i]);
         }
     }
 }
@@ -269,6 +384,19 @@ static void draw_path_watch(struct request_gen *gen,
 {
     request->path_watch.path = gen_read_path(gen);
     request->path_watch.watch = one_in(gen, 3);
+}
+
+static void draw_list(struct request_gen *gen, struct client_request *request)
+{
+    struct zk_list_request *list = &request->list;
+
+    list->path = gen_read_path(gen);
+    list->watch = one_in(gen, 3);
+    list->filter = (uint8_t)below(gen, one_in(gen, 32) ? 256 : 3);
+    if (request->op == ZK_OP_LIST_WITH_DATA) {
+        list->with_stat = one_in(gen, 2);
+        list->with_data = one_in(gen, 2);
+    }
 }
 
 static void draw_prefix(struct request_gen *gen, struct client_request *request)
@@ -509,7 +637,7 @@ static void draw_end_session(struct request_gen *gen,
 #define GENERATE_PING 2, draw_nothing
 #define GENERATE_GET_CHILDREN2 20, draw_path_watch
 #define GENERATE_CHECK 1, draw_check
-#define GENERATE_MULTI 70, draw_multi
+#define GENERATE_MULTI 100, draw_multi
 #define GENERATE_CREATE2 50, draw_create
 #define GENERATE_RECONFIG 3, draw_reconfig
 #define GENERATE_CHECK_WATCHES 12, draw_watcher
@@ -517,7 +645,7 @@ static void draw_end_session(struct request_gen *gen,
 #define GENERATE_CREATE_CONTAINER 20, draw_create
 #define GENERATE_DELETE_CONTAINER 1, draw_nothing
 #define GENERATE_CREATE_TTL 20, draw_create
-#define GENERATE_MULTI_READ 20, draw_multi
+#define GENERATE_MULTI_READ 30, draw_multi
 #define GENERATE_AUTH 3, draw_auth
 #define GENERATE_SET_WATCHES 4, draw_set_watches
 #define GENERATE_SASL 1, draw_sasl
@@ -526,6 +654,13 @@ static void draw_end_session(struct request_gen *gen,
 #define GENERATE_SET_WATCHES2 4, draw_set_watches
 #define GENERATE_ADD_WATCH 12, draw_add_watch
 #define GENERATE_WHO_AM_I 4, draw_nothing
+#define GENERATE_FILTERED_LIST 10, draw_list
+#define GENERATE_CHECK_NOT_EXISTS 1, draw_check_not_exists
+#define GENERATE_CREATE_IF_NOT_EXISTS 30, draw_create
+#define GENERATE_REMOVE_RECURSIVE 15, draw_remove_recursive
+#define GENERATE_CHECK_FULL_STAT 1, draw_check_full_stat
+#define GENERATE_TRY_REMOVE 15, draw_delete
+#define GENERATE_LIST_WITH_DATA 20, draw_list
 #define GENERATE_CHILDREN_PAGE 10, draw_page
 #define GENERATE_BACKUP 2, draw_backup
 #define GENERATE_RESTORE 2, draw_restore
@@ -572,8 +707,12 @@ static int32_t weight_of(const struct request_gen *gen, enum client_op_row row)
 
 void request_gen_draw(struct request_gen *gen, struct client_request *request)
 {
-    static const int32_t unknown[] = {10, 999, INT32_MAX, REPLICA_TOO_BIG,
-                                      REPLICA_MULTI_TOO_BIG};
+    static const int32_t unknown[] = {10,
+                                      999,
+                                      INT32_MAX,
+                                      REPLICA_TOO_BIG,
+                                      REPLICA_MULTI_TOO_BIG,
+                                      REPLICA_MULTI_READ_TOO_BIG};
     int32_t total = 0, choice;
 
     for (enum client_op_row row = 0; row < CLIENT_OPS_COUNT; row++) {

@@ -12,6 +12,9 @@
 #include "proto/client.h"
 
 #define GEN_ROOT "/t"
+/* The virtual znodes that a client of ClickHouse Keeper reads first. */
+#define GEN_KEEPER_FLAGS "/keeper/feature_flags"
+#define GEN_KEEPER_SIZE "/keeper/max_request_size"
 
 /* Digest credentials that the generator sends in auth packets, and the IDs that
  * they produce. Generated ACLs refer to these IDs. Use GEN_SUPER_ID as the

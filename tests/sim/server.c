@@ -504,6 +504,25 @@ static struct slice members_text(struct sim *sim, struct server *server)
     return buf_bytes(&sim->scratch);
 }
 
+/* Returns the peer protocol version of a new process. */
+static uint32_t draw_version(const struct sim *sim, struct server *server)
+{
+    const struct sim_options *options = &sim->options;
+    /* The membership can change only if all servers support that. */
+    uint32_t oldest =
+        options->spares > 0 ? PEER_VERSION_MEMBERS : PEER_VERSION_MIN;
+
+    if (options->clients_idle || options->features.same_release ||
+        prng_below(&server->prng, 3) != 0) {
+        return PEER_VERSION_MAX;
+    }
+    if (options->fed || options->features.fences) {
+        oldest = PEER_VERSION_FENCES;
+    }
+    return oldest +
+           (uint32_t)prng_below(&server->prng, PEER_VERSION_MAX - oldest);
+}
+
 void server_start(struct sim *sim, struct server *server)
 {
     struct replica_config config = sim->config;
@@ -515,18 +534,10 @@ void server_start(struct sim *sim, struct server *server)
     server->incarnation++;
     server->up = true;
     server->started_us = sim->now_us;
-    server->version = PEER_VERSION_MAX;
-    /* Subtree ACLs shut older releases out. */
-    if (!sim->options.clients_idle && !sim->options.fed &&
-        !sim->options.features.fences && prng_below(&server->prng, 3) == 0) {
-        /* The membership can change only if all servers support that. */
-        uint32_t oldest =
-            sim->options.spares > 0 ? PEER_VERSION_MEMBERS : PEER_VERSION_MIN;
-
-        server->version =
-            oldest +
-            (uint32_t)prng_below(&server->prng, PEER_VERSION_MAX - oldest);
-        sim->has_old_releases = true;
+    server->version = draw_version(sim, server);
+    sim->has_old_releases |= server->version < PEER_VERSION_FENCES;
+    if (server->version < PEER_VERSION_KEEPER) {
+        clients_note_release_before_keeper(sim->clients);
     }
     config.zab.self_id = server->number;
     config.zab.members = server->files;
@@ -536,14 +547,9 @@ void server_start(struct sim *sim, struct server *server)
     server->fed = sim->options.fed && observes(server);
     config.zab.fed = server->fed;
     config.zab.seed = prng_next(&server->prng);
-    /* Release 0.3.0 has the current peer version, but like all earlier releases
-     * it closes the connections that have a request in flight. */
-    config.never_resends = server->version < PEER_VERSION_MAX;
-    if (!config.never_resends && !sim->options.clients_idle &&
-        config.zab.seed % 5 == 0) {
-        config.never_resends = true;
-        sim_count(sim, "servers started as release 0.3.0");
-    }
+    /* Releases up to 0.3.0 close the connections that have a request in flight.
+     */
+    config.never_resends = server->version < PEER_VERSION_KEEPER;
     for (size_t i = 0; i < sizeof(config.entropy); i += 8) {
         bytes_store64(config.entropy + i, prng_next(&server->prng));
     }

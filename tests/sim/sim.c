@@ -105,7 +105,7 @@ static void config_make(struct sim *sim)
         .tick_ms = 20,
         .session_timeout_ms_min = 40,
         .session_timeout_ms_max = 60000,
-        .frame_size_max = 1024 * 1024,
+        .frame_size_max = FEATURES_FRAME_SIZE_MAX,
         .outstanding_max = 1000,
         .reads_held_max = 64,
         .output_mark = 64 * 1024,

@@ -238,7 +238,7 @@ struct sim {
     struct histories *histories; /* NULL without options.history_dir */
     /* The stamps of the timers. Operators are numbered from CLIENTS_MAX. */
     uint64_t client_stamps[CLIENTS_MAX + OPERATORS];
-    bool has_old_releases; /* a process has used an older peer version */
+    bool has_old_releases; /* a process has run a release before 0.3.0 */
 
     struct wire **wires;
     size_t wires_count, wires_capacity;

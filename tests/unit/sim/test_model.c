@@ -227,3 +227,42 @@ Test(sim_model, a_closed_sessions_child_counts_until_the_leader_has_applied)
     cr_assert(may_exceed_children_max(4));
     cr_assert_not(may_exceed_children_max(5));
 }
+
+/* Returns true if the model lets a recursive delete of /a delete these three
+ * paths in this order. */
+static bool accepts_deletes(const char *first, const char *second,
+                            const char *third)
+{
+    const struct slice path = SLICE_LITERAL("/a");
+    const struct sim_features features = {0};
+    const struct model_view view = {.model = model,
+                                    .zxid = model_zxid(model),
+                                    .features = &features,
+                                    .arena = arena};
+    const struct client_request request = {.op = ZK_OP_REMOVE_RECURSIVE,
+                                           .remove_recursive = {path, 3}};
+    struct txn changes[] = {
+        {.op = ZK_OP_DELETE, .remove = {slice_from_text(first)}},
+        {.op = ZK_OP_DELETE, .remove = {slice_from_text(second)}},
+        {.op = ZK_OP_DELETE, .remove = {slice_from_text(third)}},
+        {.op = ZK_OP_CHECK, .check = {path}}};
+    const struct txn txn = {.op = ZK_OP_MULTI, .multi = {changes, 4}};
+    struct model_outcome outcome;
+
+    model_predict_write(&view, &request, view.zxid + 1, 0, &outcome);
+    cr_assert_eq(outcome.code, ZK_OK);
+    return model_txns_equal(&outcome.txn, &txn);
+}
+
+Test(sim_model, a_recursive_delete_may_reorder_only_znodes_of_one_level)
+{
+    cr_assert_null(apply(1, rig_session(&rig, SESSION)));
+    cr_assert_null(apply(2, rig_create(&rig, SESSION, 1, "/a", "")));
+    cr_assert_null(apply(3, rig_create(&rig, SESSION, 2, "/a/b", "")));
+    cr_assert_null(apply(4, rig_create(&rig, SESSION, 3, "/a/c", "")));
+    cr_assert(accepts_deletes("/a/b", "/a/c", "/a"));
+    cr_assert(accepts_deletes("/a/c", "/a/b", "/a"));
+    cr_assert_not(accepts_deletes("/a/b", "/a", "/a/c"));
+    cr_assert_not(accepts_deletes("/a/b", "/a/b", "/a"));
+    cr_assert_not(accepts_deletes("/a/b", "/x/c", "/a"));
+}
