@@ -87,7 +87,7 @@ static struct slice path_of_plain_get_data(struct replica *r,
 
 static void send_virtual_znode(struct replica *r, struct conn *conn,
                                const struct client_frame *frame,
-                               struct slice data)
+                               struct slice path, struct slice data)
 {
     struct client_reply reply = {
         .xid = frame->header.xid,
@@ -97,6 +97,7 @@ static void send_virtual_znode(struct replica *r, struct conn *conn,
                  .stat.data_length = (int32_t)data.len},
     };
 
+    r->reading = path;
     replies_send_in_order(r, conn, &reply, frame->received_ms);
 }
 
@@ -114,7 +115,8 @@ bool keeper_handle_request(struct replica *r, struct conn *conn,
         }
         flags[0] = (uint8_t)(conn->keeper_features >> 8);
         flags[1] = (uint8_t)conn->keeper_features;
-        send_virtual_znode(r, conn, frame, slice_make(flags, sizeof(flags)));
+        send_virtual_znode(r, conn, frame, path,
+                           slice_make(flags, sizeof(flags)));
         return true;
     }
     if (!conn->keeper_mode) {
@@ -130,7 +132,7 @@ bool keeper_handle_request(struct replica *r, struct conn *conn,
         buf_printf(
             &r->scratch, "%zu",
             max_size(r->config.reply_size_max, r->config.frame_size_max));
-        send_virtual_znode(r, conn, frame, buf_bytes(&r->scratch));
+        send_virtual_znode(r, conn, frame, path, buf_bytes(&r->scratch));
         return true;
     }
     return false;
