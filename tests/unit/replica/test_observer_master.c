@@ -132,6 +132,24 @@ Test(replica_feed, an_older_leader_is_not_asked_to_end_a_session)
         "4 refused z1 -6\n");
 }
 
+Test(replica_feed, an_older_leader_is_reported_and_gets_no_keeper_write)
+{
+    struct client_request request = request_delete("/x", -1);
+
+    peers.version = PEER_VERSION_KEEPER - 1;
+    peers_follow(&peers, 3);
+    synchronize();
+    cr_assert_eq(peers.last[PEER_UP_TO_DATE].versions.leader, peers.version);
+    cr_assert_eq(peers.last[PEER_UP_TO_DATE].versions.oldest, peers.version);
+    deliver("/x");
+    peers_forget(&peers);
+    request.op = ZK_OP_TRY_REMOVE;
+    peers_request(&peers, OBSERVER, 0x77, 5, 50, request);
+    peers_request(&peers, OBSERVER, 0x77, 5, 51,
+                  request_multi(ZK_OP_MULTI, &request, 1));
+    peers_expect_order(&peers, "4 refused z1 -6\n4 refused z1 -6\n");
+}
+
 static const struct client_request check_stat = {
     .op = ZK_OP_CHECK_STAT, .check_stat.path = {(const uint8_t *)"/x", 2}};
 

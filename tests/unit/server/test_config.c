@@ -694,3 +694,30 @@ Test(server_config, administrators_are_named_as_in_acls)
                       "expected USER:HASH, where HASH is the output of printf "
                       "USER:PASSWORD | openssl sha1 -binary | base64\n");
 }
+
+Test(server_config, keeper_features_are_parsed_and_printed)
+{
+    static const char *const values[][2] = {
+        {CONFIG_BASE, "keeperFeatures=all\n"},
+        {CONFIG_BASE "keeperFeatures=all\n", "keeperFeatures=all\n"},
+        {CONFIG_BASE "keeperFeatures=none\n", "keeperFeatures=none\n"},
+        {CONFIG_BASE "keeperFeatures=-TRY_REMOVE, -multi_read\n",
+         "keeperFeatures=-multi_read,-try_remove\n"},
+    };
+
+    for (size_t i = 0; i < sizeof(values) / sizeof(values[0]); i++) {
+        struct config config = {0};
+        struct buf text = {0};
+
+        config_rig_accept(&config, values[i][0]);
+        config_print(&config, &text);
+        buf_append(&text, slice_make("", 1));
+        cr_expect_not_null(strstr((const char *)text.data, values[i][1]));
+        buf_deinit(&text);
+        config_deinit(&config);
+    }
+    config_rig_expect(CONFIG_BASE "keeperFeatures=multi_read\n",
+                      "E z:3: keeperFeatures: invalid value \"multi_read\": "
+                      "expected all, none, or a list of features to disable, "
+                      "such as -multi_read,-check_stat\n");
+}

@@ -1,0 +1,141 @@
+#!/usr/bin/python3
+"""Keeper's write features are advertised only while every server supports
+them, during a rolling upgrade from release 0.3.0 and during a rollback.
+
+    [CORRALD_RELEASED=PATH] test_keeper_upgrade.py
+
+CORRALD_RELEASED is the corrald of release 0.3.0. Without it, the older servers
+run the current release with peer protocol version 5."""
+
+import os
+from typing import Any, List, Tuple
+
+from harness import named_tests, zkwire
+from harness.checks import equal
+from harness.ensemble import Ensemble, Member
+
+RELEASED = os.environ.get('CORRALD_RELEASED')
+OLD_CONFIG = 'peerProtocolVersion=5\n'
+ALL_FEATURES = b'\xff\xea'
+WITHOUT_WRITES = b'\xc5\xaa'
+ROWS = 10001  # One more operation than a multi can have in release 0.3.0.
+
+
+def select_release(member: Member, old: bool) -> None:
+    member.config = OLD_CONFIG if old else ''
+    member.binary = os.path.abspath(RELEASED) if old and RELEASED else None
+
+
+def restart(member: Member, old: bool) -> None:
+    equal(member.stop(), 0)
+    select_release(member, old)
+    member.start()
+    member.ensemble.wait_serving()
+
+
+def make_leader(member: Member) -> None:
+    if member.ensemble.leader() is not member:
+        member.corral('leader', 'move', str(member.id))
+    member.ensemble.wait_serving()
+
+
+def keeper_session(member: Member, flags: bytes) -> zkwire.Conn:
+    conn = zkwire.open_session(member.address)
+    reply = conn.must('getData', path='/keeper/feature_flags')
+    equal(reply.body['data'], flags, member)
+    return conn
+
+
+def check_flags(e: Ensemble) -> None:
+    new = [member for member in e.servers if member.config != OLD_CONFIG]
+    flags = ALL_FEATURES if new == e.servers else WITHOUT_WRITES
+    for member in new:
+        keeper_session(member, flags).close()
+
+
+def creates(parent: str) -> List[Tuple[str, Any]]:
+    return [('create', {'path': '%s/%d' % (parent, i)}) for i in range(ROWS)]
+
+
+def check_replicated(e: Ensemble, path: str, children: int) -> None:
+    for member in e.servers:
+        with zkwire.open_session(member.address) as conn:
+            names = conn.must('getChildren', path=path).body['names']
+            equal(len(names), children, member)
+
+
+def test_rolling_upgrade_and_rollback() -> None:
+    with Ensemble(observers=1) as e:
+        for member in e.servers:
+            select_release(member, old=True)
+        e.start().wait_serving()
+        for member in e.servers:
+            restart(member, old=False)
+            check_flags(e)
+        with keeper_session(e.observers[0], ALL_FEATURES) as conn:
+            conn.must('createIfNotExists', path='/a')
+            conn.must('multi', ops=creates('/a'))
+            conn.must('removeRecursive', path='/a/0')
+            conn.must('tryRemove', path='/a/0')
+            # The leader's rejection also has more than 10,000 operations.
+            results = conn.must('multi', ops=creates('/a')).body['results']
+            equal((len(results), results[1][1]), (ROWS, zkwire.NODE_EXISTS))
+        for member in e.servers:
+            restart(member, old=True)
+            check_flags(e)
+        check_replicated(e, '/a', ROWS - 1)
+
+
+def test_an_older_leader_closes_only_the_affected_connections() -> None:
+    with Ensemble().running() as e:
+        home, leader, old = e.servers
+        make_leader(leader)
+        with keeper_session(home, ALL_FEATURES) as affected:
+            restart(old, old=True)
+            # An older follower can apply the transactions.
+            affected.must('createIfNotExists', path='/a')
+            affected.must('multi', ops=creates('/a'))
+            affected.must('removeRecursive', path='/a/0')
+            check_replicated(e, '/a', ROWS - 1)
+            with keeper_session(home, WITHOUT_WRITES) as conn:
+                make_leader(old)
+                assert affected.at_end()
+                home.wait_log('event=keeper_clients_closed connections=1 ')
+                equal(conn.ask('tryRemove', path='/a').err,
+                      zkwire.UNIMPLEMENTED)
+                equal(conn.ask('multi', ops=creates('/b')).err,
+                      zkwire.UNIMPLEMENTED)
+                conn.must('create', path='/b')
+
+
+def test_a_restarted_server_learns_of_a_stopped_older_server() -> None:
+    with Ensemble(observers=1) as e:
+        select_release(e.observers[0], old=True)
+        e.start().wait_serving()
+        e.observers[0].stop()
+        follower = e.followers()[0]
+        follower.stop()
+        follower.start().wait_serving()
+        keeper_session(follower, WITHOUT_WRITES).close()
+
+
+def test_all_features_immediately_after_a_start_or_an_election() -> None:
+    # A local session is opened without any message from the leader.
+    with Ensemble(config='localSessionsEnabled=true') as e:
+        for member in e.servers[:2]:
+            member.start()
+        for member in e.servers[:2]:
+            member.wait_serving()
+            keeper_session(member, ALL_FEATURES).close()
+        e.servers[2].start().wait_serving()
+        check_flags(e)
+        survivors = e.followers()
+        e.leader().kill()
+        e.leader()
+        for member in survivors:
+            member.wait_serving()
+            keeper_session(member, ALL_FEATURES).close()
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())
