@@ -14,6 +14,7 @@ client_sources = \
 	client-lib/submit.c \
 	client-lib/backup.h \
 	client-lib/caller.c client-lib/caller.h \
+	client-lib/children_data.c client-lib/children_data.h \
 	client-lib/client.c client-lib/client.h \
 	client-lib/code.c \
 	client-lib/history/compare.c \
@@ -32,6 +33,7 @@ client_sources = \
 	client-lib/history/page.c client-lib/history/page.h \
 	client-lib/hosts.c client-lib/hosts.h \
 	client-lib/input.c \
+	client-lib/keeper_ops.c client-lib/keeper_ops.h \
 	client-lib/auth/library.c client-lib/auth/library.h \
 	client-lib/listeners.c \
 	client-lib/auth/login.c \

@@ -198,6 +198,32 @@ struct found_node found_node(const struct corral_result *part)
     return node;
 }
 
+/* Converts a listWithData reply, for which the client always requests both the
+ * stats and the data. */
+static void convert_list_reply(const struct zk_list_response *list,
+                               struct arena *arena,
+                               struct corral_result *result)
+{
+    size_t count = list->names_count;
+    struct corral_result *parts;
+
+    if (list->stats_count != count || list->data_count != count) {
+        result->code = CORRAL_MARSHALLING_ERROR;
+        return;
+    }
+    parts = ARENA_NEW(arena, struct corral_result, count);
+    for (size_t i = 0; i < count; i++) {
+        parts[i] = (struct corral_result){
+            .zxid = result->zxid, .stat = copy_stat(&list->stats[i], arena)};
+        set_result_data(list->data[i], &parts[i]);
+    }
+    set_result_names(list->names, count, arena, result);
+    result->stat = copy_stat(&list->stat, arena);
+    result->parts = parts;
+    result->parts_count = count;
+    result->number = 1; /* All children were read at the same point in time. */
+}
+
 static void convert_reply_body(const struct client_reply *reply,
                                size_t chroot_len, struct arena *arena,
                                struct corral_result *result)
@@ -240,6 +266,9 @@ static void convert_reply_body(const struct client_reply *reply,
                              result);
             result->stat = copy_stat(&reply->page.stat, arena);
             result->number = reply->page.left;
+            return;
+        case ZK_OP_LIST_WITH_DATA:
+            convert_list_reply(&reply->list, arena, result);
             return;
         case ZK_OP_FIND:
             convert_find_reply(&reply->find, chroot_len, arena, result);

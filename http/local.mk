@@ -21,6 +21,7 @@ http_libgateway_a_SOURCES = \
 	http/gateway/call.c \
 	http/gateway/changes.c \
 	http/gateway/children.c \
+	http/gateway/children_values.c \
 	http/gateway/conditions.c \
 	http/gateway/ensemble.c \
 	http/gateway/etag.c http/gateway/etag.h \

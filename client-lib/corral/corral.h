@@ -522,6 +522,22 @@ CORRAL_API int corral_children_page(struct corral *client, const char *path,
                                     const char *after, corral_done_fn *done,
                                     void *arg);
 
+/* Lists a znode's children with their data and stats. The result contains
+ * `names` (unsorted), the parent's `stat`, and one entry in `parts` for each
+ * name, with the child's `data` and `stat`. The call fails with NO_AUTH if the
+ * client may not read the parent or one of the children.
+ *
+ * A Corral server reads all children at the same point in time, and the
+ * result's `number` is then 1. On Apache ZooKeeper, on Corral 0.3.0 or older,
+ * or if the reply would exceed the server's replySizeMax, the library reads the
+ * children individually and omits those that have been deleted. `number` is
+ * then 0.
+ *
+ * The call can take several requests, so it may complete after later calls and
+ * see their changes. */
+CORRAL_API int corral_children_data(struct corral *client, const char *path,
+                                    corral_done_fn *done, void *arg);
+
 /* Reads a znode's ACL. The result contains acl and stat. */
 CORRAL_API int corral_get_acl(struct corral *client, const char *path,
                               corral_done_fn *done, void *arg);
@@ -681,6 +697,9 @@ CORRAL_API int corral_children_wait(struct corral *client, const char *path,
                                     struct corral_result **result);
 CORRAL_API int corral_children_page_wait(struct corral *client,
                                          const char *path, const char *after,
+                                         struct corral_result **result);
+CORRAL_API int corral_children_data_wait(struct corral *client,
+                                         const char *path,
                                          struct corral_result **result);
 CORRAL_API int corral_get_acl_wait(struct corral *client, const char *path,
                                    struct corral_result **result);

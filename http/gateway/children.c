@@ -211,7 +211,7 @@ static void request_child_stats(struct call *call,
 }
 
 /* Replies with the first page of the range, and reads the children's stats
- * first if the request asks for them. */
+ * or data first if the request asks for them. */
 static void reply_with_range(struct call *call, const struct child_range *part)
 {
     struct child_range shown = *part;
@@ -224,6 +224,15 @@ static void reply_with_range(struct call *call, const struct child_range *part)
     if (shown.count > (size_t)limit) {
         shown.remaining += shown.count - (size_t)limit;
         shown.count = (size_t)limit;
+    }
+    if (http_query(call->request, "values") != NULL && shown.count > 0) {
+        const struct corral_result list = {.names = shown.items,
+                                           .names_count = shown.count,
+                                           .number = (int32_t)shown.remaining,
+                                           .stat = shown.stat};
+
+        children_reply_with_values(call, &list, (size_t)limit);
+        return;
     }
     if (http_query(call->request, "stat") != NULL && shown.count > 0) {
         request_child_stats(call, &shown);

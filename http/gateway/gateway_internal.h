@@ -276,6 +276,10 @@ void subtree_find(struct call *call, const struct search_request *asked);
 struct export_node;
 void subtree_write_export(struct call *call, const struct export_node *node);
 
+/* Replies with at most limit children, including their data and stats. list
+ * describes the page like a result of corral_children_page(), and is copied. */
+void children_reply_with_values(struct call *call,
+                                const struct corral_result *list, size_t limit);
 /* Frees the session's cached list of children. */
 void api_children_drop_cache(struct api_session *session);
 /* Destroys the session's locks. Must be called before its client is closed. */

@@ -316,6 +316,12 @@ static void handle_children_page(struct historical_read *reader,
 
 void historical_children_get(struct call *call)
 {
+    if (http_query(call->request, "values") != NULL) {
+        call_refuse(call, 400, "BAD_ARGUMENTS",
+                    "the parameters values and at cannot be combined (use "
+                    "/v1/export to read past data)");
+        return;
+    }
     start_historical_read(call, handle_children_page, 1, 0);
 }
 

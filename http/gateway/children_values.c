@@ -1,0 +1,118 @@
+/* Adds the data and the stat of each child to a page of /v1/children.
+ *
+ * A page that contains all children is read with one listWithData request. That
+ * operation cannot select a range of names, so the children of other pages are
+ * read individually. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "client-lib/children_data.h"
+#include "client-lib/keeper_ops.h"
+#include "client-lib/result.h"
+#include "http/gateway/gateway_internal.h"
+
+/* Ends a page early to bound its memory, because each child can hold 1 MB. */
+static const struct children_read_limits read_limits = {.window = 8,
+                                                        .bytes = 1 << 20};
+/* The approximate memory for one child, excluding its data. */
+enum { CHILD_BYTES = 512 };
+
+struct values_page {
+    struct call *call;
+    struct corral_result *list; /* as for children_reply_with_values() */
+    size_t limit;
+};
+
+struct child {
+    const char *name;
+    const struct corral_result *content;
+};
+
+static int compare_children(const void *a, const void *b)
+{
+    return strcmp(((const struct child *)a)->name,
+                  ((const struct child *)b)->name);
+}
+
+static void write_child(struct json *json, const struct child *child)
+{
+    const struct corral_result *content = child->content;
+
+    json_open(json, NULL, '{');
+    json_text(json, "name", child->name);
+    if (content->code == CORRAL_OK) {
+        json_bytes(json, "data", slice_make(content->data, content->data_len));
+    }
+    json_stat(json, content->stat);
+    json_close(json, '}');
+}
+
+static void send_page(const struct values_page *page,
+                      const struct corral_result *result)
+{
+    struct json *json = call_begin_reply(page->call, page->call->path);
+    struct child *children = MEM_ARRAY(struct child, result->parts_count + 1);
+    /* Children may have been created since the names were listed. */
+    size_t count = min_size(result->parts_count, page->limit);
+
+    for (size_t i = 0; i < result->parts_count; i++) {
+        children[i] = (struct child){result->names[i], &result->parts[i]};
+    }
+    qsort(children, result->parts_count, sizeof(*children), compare_children);
+    json_open(json, "children", '[');
+    for (size_t i = 0; i < count; i++) {
+        write_child(json, &children[i]);
+    }
+    json_close(json, ']');
+    json_int(json, "left",
+             page->list->number + (int64_t)(result->names_count - count));
+    json_stat(json, result->stat);
+    call_reply(page->call, 200);
+    mem_free(children);
+}
+
+static void finish_page(void *arg, const struct corral_result *result)
+{
+    struct values_page *page = arg;
+
+    if (call_check_result(page->call, result->code)) {
+        send_page(page, result);
+    }
+    corral_result_free(page->list);
+    mem_free(page);
+}
+
+static void read_individually(struct values_page *page)
+{
+    children_read_each(page->call->client, page->call->path, page->list,
+                       read_limits, finish_page, page);
+}
+
+static void on_list_with_data(void *arg, const struct corral_result *result)
+{
+    /* An unreadable child fails the request, but must not fail the page. */
+    if (keeper_op_needs_fallback(result->code) ||
+        result->code == CORRAL_NO_AUTH) {
+        read_individually(arg);
+    } else {
+        finish_page(arg, result);
+    }
+}
+
+void children_reply_with_values(struct call *call,
+                                const struct corral_result *list, size_t limit)
+{
+    struct values_page *page = MEM_NEW(struct values_page);
+    bool has_all =
+        list->number == 0 && http_query(call->request, "after") == NULL;
+
+    *page = (struct values_page){call, result_copy(list), limit};
+    http_set_handler_memory(call->request, read_limits.bytes +
+                                               list->names_count * CHILD_BYTES);
+    if (!has_all ||
+        client_list_with_data(call->client, call->path, on_list_with_data,
+                              page) != CORRAL_OK) {
+        read_individually(page);
+    }
+}
