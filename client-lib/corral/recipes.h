@@ -502,16 +502,23 @@ CORRAL_API int corral_counter_add_wait(struct corral *client, const char *path,
 /* ---- recursive delete ---------------------------------------------------- */
 
 /* Deletes a znode and all of its descendants, including znodes that other
- * clients create during the call. The deletion is not atomic, so part of the
- * subtree may remain after an error. It continues after a connection loss.
+ * clients create during the call. The call continues after a connection loss.
+ *
+ * The deletion is atomic if the subtree has at most 10,000 znodes and their
+ * paths fit in one transaction. In larger subtrees, below /zookeeper, on Apache
+ * ZooKeeper and on Corral 0.3.0 or older, the znodes are deleted individually,
+ * so part of the subtree may remain after an error.
  *
  * If the call finds that the znode has been deleted and created again, the call
- * succeeds and leaves the new subtree in place. Deletes are not conditional, so
- * a new znode can still be deleted if the call had already listed that path.
+ * succeeds and leaves the new subtree in place. Individual deletes are not
+ * conditional, so they can still delete a new znode at a path that the call had
+ * already listed.
  *
- * The result's `number` is the count of deleted znodes, excluding those for
- * which the reply was lost. After an error, the result's `path` is the znode at
- * which the first error occurred. Errors include:
+ * The result's `number` is the count of deleted znodes. An atomic deletion
+ * counts the znodes that were listed just before it, and individual deletes are
+ * counted unless their reply was lost. After an error, the result's `path` is
+ * the znode at which the first error occurred, or the root of the subtree if an
+ * atomic deletion failed. Errors include:
  *
  * - NO_NODE: the subtree did not exist.
  * - NO_AUTH: the client may not list or delete a znode. Nothing is deleted

@@ -1,6 +1,9 @@
-/* Deletes a subtree. Each pass lists the subtree and then deletes the listed
- * znodes in reverse order, so that children precede their parents. Another pass
- * follows if other clients have created znodes in the meantime.
+/* Deletes a subtree. The subtree is listed first, which counts its znodes and
+ * verifies that they are readable, and is then deleted in one transaction.
+ *
+ * If the servers cannot do that, the listed znodes are deleted in reverse
+ * order, so that children precede their parents. Another pass of listing and
+ * deleting follows if other clients have created znodes in the meantime.
  *
  * After a transient error, the deletion pauses until a sync request succeeds,
  * and then repeats the failed requests. The sync waits for a connection, and
@@ -15,9 +18,11 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "client-lib/keeper_ops.h"
 #include "client-lib/recipes/retry.h"
 #include "client-lib/wait.h"
 #include "client-lib/walk.h"
+#include "proto/client.h"
 
 enum {
     WINDOW = 2000, /* the maximum number of outstanding requests */
@@ -39,6 +44,8 @@ struct deletion {
     bool listing; /* the walk has not finished */
     bool syncing; /* the deletion is paused for a sync and an exists */
     bool stopped; /* no further requests may be sent */
+    bool atomic;  /* the next request deletes the whole subtree */
+    bool atomic_reply_lost; /* such a request may have been applied */
     int passes, pauses;
     size_t listed; /* the number of znodes that this pass has listed */
     size_t deleted, total;
@@ -92,6 +99,17 @@ static void report_progress(struct deletion *job)
     }
 }
 
+/* Stops with success because the root no longer exists. If the reply to an
+ * atomic delete was lost, assumes that this request deleted the subtree. */
+static void stop_after_root_deleted(struct deletion *job)
+{
+    if (job->atomic && job->atomic_reply_lost) {
+        job->deleted = job->listed;
+        report_progress(job);
+    }
+    stop_deletion(job);
+}
+
 static int send_sync(void *arg, corral_done_fn *done, void *done_arg)
 {
     const struct deletion *job = arg;
@@ -131,7 +149,7 @@ static void on_root_checked(void *arg, const struct corral_result *result)
         result->code == CORRAL_OK && result->stat->czxid != job->root_czxid;
 
     if (job->root_found && (replaced || result->code == CORRAL_NO_NODE)) {
-        stop_deletion(job);
+        stop_after_root_deleted(job);
     } else if (result->code != CORRAL_OK) {
         stop_with_error(job, result->code, job->path);
     } else {
@@ -225,6 +243,8 @@ static void on_listing_done(void *arg)
     struct deletion *job = arg;
 
     job->listing = false;
+    job->atomic = job->passes == 1 && job->listed > 0 &&
+                  job->listed <= ZK_REMOVE_RECURSIVE_MAX;
     job->unsent = job->unanswered = job->paths.len;
     if (!job->stopped) {
         job->total = job->deleted + job->listed;
@@ -330,10 +350,51 @@ static void on_deleted(void *arg, const struct corral_result *result)
     send_deletes(job);
 }
 
-/* Sends as many delete requests as the window allows, and finishes the pass if
- * no work remains. */
+static void handle_atomic_delete_reply(struct deletion *job, int code)
+{
+    if (code == CORRAL_OK) {
+        job->deleted = job->listed;
+        stop_deletion(job);
+    } else if (recipe_may_retry(code)) {
+        job->atomic_reply_lost |= code == CORRAL_CONNECTION_LOSS;
+        pause_deletion(job, code, job->path);
+    } else if (code == CORRAL_NO_NODE || code == CORRAL_BAD_VERSION) {
+        stop_after_root_deleted(job);
+    } else if (keeper_op_needs_fallback(code)) {
+        job->atomic = false;
+    } else {
+        if (code == CORRAL_NO_AUTH) {
+            reason_set(DELETE_TREE_DENIED);
+        }
+        stop_with_error(job, code, job->path);
+    }
+}
+
+static void on_deleted_atomically(void *arg, const struct corral_result *result)
+{
+    struct deletion *job = arg;
+
+    job->outstanding--;
+    handle_atomic_delete_reply(job, result->code);
+    report_progress(job);
+    send_deletes(job);
+}
+
+/* Sends the atomic delete, or as many individual deletes as the window allows.
+ * Finishes the pass if no work remains. */
 static void send_deletes(struct deletion *job)
 {
+    if (job->atomic && !job->syncing && !job->stopped) {
+        int code =
+            client_remove_recursive(job->client, job->path, &job->root_czxid,
+                                    on_deleted_atomically, job);
+
+        if (code == CORRAL_OK) {
+            job->outstanding++;
+            return;
+        }
+        handle_atomic_delete_reply(job, code);
+    }
     while (job->unsent > 0 && job->outstanding < WINDOW && !job->syncing &&
            !job->stopped) {
         const char *path = last_path(job, job->unsent);

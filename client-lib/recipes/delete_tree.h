@@ -5,6 +5,11 @@
 
 #include <corral/corral.h>
 
+/* The reason for NO_AUTH from an atomic delete, which names no znode. */
+#define DELETE_TREE_DENIED                                                   \
+    "no permission to delete at least one znode of the subtree, so nothing " \
+    "was deleted"
+
 /* Returns BAD_ARGUMENTS and sets corral_reason() if path is the root of a
  * subtree that must not be deleted. */
 int delete_tree_check_path(const struct corral *client, const char *path);

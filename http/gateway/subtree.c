@@ -7,9 +7,12 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "client-lib/admin/export_json.h"
+#include "client-lib/keeper_ops.h"
+#include "client-lib/reason.h"
 #include "client-lib/recipes/delete_tree.h"
 #include "client-lib/walk.h"
 #include "http/gateway/gateway_internal.h"
+#include "proto/client.h"
 
 enum {
     WINDOW = 64, /* znodes that are read or deleted concurrently */
@@ -35,11 +38,13 @@ struct subtree {
     int64_t nodes, limit; /* reported znodes, and their maximum */
     int code;             /* the first error */
     char *about;          /* the path that caused the first error */
-    /* DELETE collects all paths first, and then deletes them in reverse. */
+    /* DELETE collects all paths first, and then deletes them atomically or in
+     * reverse order. */
     struct buf to_delete; /* NUL-terminated paths */
     size_t deletions;     /* outstanding delete requests */
     int64_t deleted, progress_ms;
     bool deleting;
+    bool deleting_atomically; /* a removeRecursive request is outstanding */
     /* The remaining fields are for FIND. */
     struct search_request find;
     struct found_totals totals;
@@ -347,6 +352,40 @@ static void delete_next_batch(struct subtree *job)
     }
 }
 
+static void on_deleted_atomically(void *arg, const struct corral_result *result)
+{
+    struct subtree *job = arg;
+
+    if (result->code == CORRAL_OK) {
+        job->deleted = job->nodes;
+        stop_job(job);
+    } else if (!keeper_op_needs_fallback(result->code)) {
+        if (result->code == CORRAL_NO_AUTH) {
+            reason_set(DELETE_TREE_DENIED);
+        }
+        fail_job(job, result->code, job->call->path);
+    }
+    job->deleting_atomically = false;
+    delete_next_batch(job);
+}
+
+static void start_deletion(struct subtree *job)
+{
+    int code;
+
+    /* No paths remain if the traversal has failed or was canceled. */
+    if (job->to_delete.len == 0 || job->nodes > ZK_REMOVE_RECURSIVE_MAX) {
+        delete_next_batch(job);
+        return;
+    }
+    job->deleting_atomically = true;
+    code = client_remove_recursive(job->call->client, job->call->path, NULL,
+                                   on_deleted_atomically, job);
+    if (code != CORRAL_OK) {
+        on_deleted_atomically(job, &(struct corral_result){.code = code});
+    }
+}
+
 /* ---- calls --------------------------------------------------------------- */
 
 static void on_traversal_done(void *arg)
@@ -355,7 +394,7 @@ static void on_traversal_done(void *arg)
 
     job->deleting = job->kind == DELETE;
     if (job->deleting) {
-        delete_next_batch(job);
+        start_deletion(job);
     } else {
         finish_job(job);
     }
@@ -368,10 +407,10 @@ static void resume_job(void *arg)
     if (http_is_disconnected(job->call->request)) {
         stop_job(job);
     }
-    if (job->deleting) {
-        delete_next_batch(job);
-    } else {
+    if (!job->deleting) {
         walk_resume(&job->walk);
+    } else if (!job->deleting_atomically) {
+        delete_next_batch(job);
     }
 }
 

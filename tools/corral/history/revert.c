@@ -245,9 +245,26 @@ static void suggest_export_import(const struct plan_job *job)
     mem_free(top);
 }
 
+/* Returns true if the transaction that deleted the znode plan->cause also
+ * deleted the parent of that znode, as an atomic deleteall does. */
+static bool deleted_with_parent(const struct corral_plan *plan)
+{
+    struct slice path = slice_from_text(plan->cause->path);
+
+    for (size_t i = 0; i < plan->steps_count && path.len > 1; i++) {
+        const struct corral_step *step = &plan->steps[i];
+
+        if (slice_equal_text(path_parent(path), step->path)) {
+            return step->action == CORRAL_STEP_CREATE &&
+                   step->why != CORRAL_WHY_PARENT;
+        }
+    }
+    return false;
+}
+
 /* Suggests "revert --deleted" if the undone transaction deleted a znode whose
- * children were deleted earlier. Undoing the last transaction of a deleteall
- * restores only the root of the subtree, and not its descendants. */
+ * children were deleted earlier. Undoing the last transaction of a non-atomic
+ * deleteall restores only the root of the subtree, and not its descendants. */
 static void suggest_revert_deleted(const struct plan_job *job)
 {
     const struct corral_plan *plan = job->plan;
@@ -256,7 +273,7 @@ static void suggest_revert_deleted(const struct plan_job *job)
 
     if (job->options.kind == CORRAL_PLAN_UNDO &&
         cause->kind == CORRAL_ENTRY_DELETED && cause->stat.cversion > 0 &&
-        cause->stat.pzxid != cause->zxid) {
+        cause->stat.pzxid != cause->zxid && !deleted_with_parent(plan)) {
         cli_word_quote(&quoted, cause->path);
         cli_notice(job->cli,
                    "the znode's children were deleted by other transactions; "
