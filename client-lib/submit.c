@@ -34,12 +34,33 @@ static void append_inbox_item(struct inbox *inbox,
     }
 }
 
+static void encode_request_locked(struct corral *client,
+                                  struct client_request *request,
+                                  const struct completion *asked, size_t size)
+{
+    if (request->op != ZK_OP_AUTH) {
+        request->xid = client_next_xid_locked(client);
+    }
+    client_request_encode(request, &client->inbox.bytes);
+    client->asked.count++;
+    client->asked.bytes += size;
+    append_inbox_item(&client->inbox, request, asked, size);
+}
+
+/* Returns true if a server would treat this client as ClickHouse if the request
+ * were the first on a connection. */
+static bool could_enable_keeper_mode(const struct client_request *request)
+{
+    return request->op == ZK_OP_GET_DATA &&
+           slice_equal(request->path_watch.path,
+                       SLICE_LITERAL("/keeper/feature_flags"));
+}
+
 static int enqueue_request_locked(struct corral *client,
                                   struct client_request *request,
                                   const struct completion *asked)
 {
     const struct corral_options *options = &client->options;
-    struct inbox *inbox = &client->inbox;
     size_t count =
         client->asked.count -
         atomic_load_explicit(&client->done.count, memory_order_acquire);
@@ -59,13 +80,17 @@ static int enqueue_request_locked(struct corral *client,
         reason_set("");
         return CORRAL_BUSY;
     }
-    if (request->op != ZK_OP_AUTH) {
-        request->xid = client_next_xid_locked(client);
+    if (could_enable_keeper_mode(request)) {
+        /* Send another request first, because Keeper mode hides the real znode
+         * and changes later replies. Requests that are queued together use the
+         * same connection. */
+        struct client_request exists = {
+            .op = ZK_OP_EXISTS, .path_watch.path = request->path_watch.path};
+
+        encode_request_locked(client, &exists, &(struct completion){0},
+                              client_request_size(&exists));
     }
-    client_request_encode(request, &inbox->bytes);
-    client->asked.count++;
-    client->asked.bytes += size;
-    append_inbox_item(inbox, request, asked, size);
+    encode_request_locked(client, request, asked, size);
     return CORRAL_OK;
 }
 
