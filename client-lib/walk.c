@@ -62,6 +62,12 @@ static const char *dequeue_path(struct walk *walk)
     return path;
 }
 
+static bool skips_top_level_znode(const struct walk *walk, const char *name)
+{
+    return (walk->without_system && strcmp(name, "zookeeper") == 0) ||
+           (walk->without_keeper && strcmp(name, "keeper") == 0);
+}
+
 static void enqueue_children(const struct step *step,
                              const struct corral_result *result)
 {
@@ -76,8 +82,7 @@ static void enqueue_children(const struct step *step,
     for (size_t i = 0; i < result->names_count; i++) {
         /* Ignore invalid names, which only a faulty server would send. */
         if (names[i][0] != '\0' && strchr(names[i], '/') == NULL &&
-            !(walk->without_system && top &&
-              strcmp(names[i], "zookeeper") == 0)) {
+            !(top && skips_top_level_znode(walk, names[i]))) {
             buf_printf(&walk->queue, "%s/%s", top ? "" : step->path, names[i]);
             buf_append(&walk->queue, slice_make("", 1));
         }

@@ -30,6 +30,7 @@ struct walk {
     enum walk_reads reads;
     size_t window; /* the maximum number of znodes that are read at once */
     bool without_system; /* skips /zookeeper if the traversal starts at / */
+    bool without_keeper; /* skips /keeper if the traversal starts at / */
     /* Lists the children of every znode without waiting for its stat. This
      * saves a round trip and detects unreadable leaves, but costs more
      * requests. A znode is then visited only after the reply to its listing. */

@@ -9,6 +9,7 @@
 #include "client-lib/admin/export_json.h"
 #include "client-lib/keeper_ops.h"
 #include "client-lib/reason.h"
+#include "client-lib/recipes/common.h"
 #include "client-lib/recipes/delete_tree.h"
 #include "client-lib/walk.h"
 #include "http/gateway/gateway_internal.h"
@@ -414,10 +415,8 @@ static void resume_job(void *arg)
     }
 }
 
-/* Starts a call. find is NULL unless kind is FIND. The strings in find must
- * live as long as the request. */
-static void start_job(struct call *call, enum kind kind, int64_t limit,
-                      const struct search_request *find)
+static struct subtree *create_job(struct call *call, enum kind kind,
+                                  int64_t limit)
 {
     struct subtree *job = MEM_NEW(struct subtree);
 
@@ -436,19 +435,25 @@ static void start_job(struct call *call, enum kind kind, int64_t limit,
                  .queued = on_path_queued,
                  .done = on_traversal_done,
                  .arg = job}};
-    if (find != NULL) {
-        job->find = *find;
-        job->walk.reads = find->find.text.len > 0 ? WALK_DATA : WALK_STAT;
-    }
     map_init(&job->sums, 0);
-    walk_init(&job->walk, call->path);
-    call_set_resume_callback(call, resume_job, job);
+    return job;
+}
+
+static void start_job(struct subtree *job)
+{
+    walk_init(&job->walk, job->call->path);
+    call_set_resume_callback(job->call, resume_job, job);
     resume_job(job);
 }
 
+/* The strings in asked must live as long as the request. */
 void subtree_find(struct call *call, const struct search_request *asked)
 {
-    start_job(call, FIND, asked->limit, asked);
+    struct subtree *job = create_job(call, FIND, asked->limit);
+
+    job->find = *asked;
+    job->walk.reads = asked->find.text.len > 0 ? WALK_DATA : WALK_STAT;
+    start_job(job);
 }
 
 void api_tree_get(struct call *call)
@@ -456,13 +461,38 @@ void api_tree_get(struct call *call)
     int64_t limit = INT64_MAX;
 
     if (call_parse_number(call, "limit", 1, INT64_MAX, &limit)) {
-        start_job(call, LIST, limit, NULL);
+        start_job(create_job(call, LIST, limit));
+    }
+}
+
+/* Starts the export, unless it would be an unsafe copy from Keeper. */
+static void on_keeper_checked(void *arg, const struct corral_result *result)
+{
+    struct call *call = arg;
+    bool keeper = result->code == CORRAL_OK;
+
+    if (!keeper && result->code != CORRAL_NO_NODE) {
+        call_fail(call, result->code, call->path);
+    } else if (keeper &&
+               client_is_keeper_system_path(call->client, call->path)) {
+        call_refuse(call, 400, "BAD_ARGUMENTS", EXPORT_KEEPER_SYSTEM);
+    } else if (keeper && http_query(call->request, "force") == NULL) {
+        call_refuse(call, 400, "BAD_ARGUMENTS",
+                    EXPORT_KEEPER_RISK
+                    " (use /v1/export with the parameter force to export "
+                    "anyway, without /keeper)");
+    } else {
+        struct subtree *job = create_job(call, EXPORT, INT64_MAX);
+
+        job->walk.without_keeper = keeper && !client_has_chroot(call->client);
+        start_job(job);
     }
 }
 
 void api_export_get(struct call *call)
 {
-    start_job(call, EXPORT, INT64_MAX, NULL);
+    call_fail_on_error(
+        call, client_detect_keeper(call->client, on_keeper_checked, call));
 }
 
 void api_tree_delete(struct call *call)
@@ -470,6 +500,6 @@ void api_tree_delete(struct call *call)
     if (delete_tree_check_path(call->client, call->path) != CORRAL_OK) {
         call_refuse(call, 400, "BAD_ARGUMENTS", corral_reason());
     } else {
-        start_job(call, DELETE, INT64_MAX, NULL);
+        start_job(create_job(call, DELETE, INT64_MAX));
     }
 }

@@ -74,6 +74,7 @@ struct cli_walk {
     const char *what; /* names the operation in errors and progress */
     enum walk_reads reads;
     bool without_system; /* skips /zookeeper */
+    bool without_keeper; /* skips /keeper */
     void (*visit)(void *arg, const struct walk_node *node);
     void *arg;
 };

@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "client-lib/admin/export_json.h"
+#include "client-lib/keeper_ops.h"
 #include "proto/record.h"
 #include "tools/corral/atomic_file.h"
 #include "tools/corral/backup/backup.h"
@@ -32,8 +33,14 @@ struct export
 #define NO_ACL_OPTION \
     CLI_ROW(CLI_OPTION_NO_ACL, "no-acl", .help = "omit ACLs from the export")
 
+enum { OPTION_FORCE = CLI_OPTION_LAST };
+
 static const struct cli_option export_options[] = {
-    NO_ACL_OPTION, CLI_AT_OPTION, {0}};
+    NO_ACL_OPTION,
+    CLI_AT_OPTION,
+    CLI_ROW(OPTION_FORCE, "force",
+            .help = "export even if the server is ClickHouse Keeper"),
+    {0}};
 static const struct cli_option backup_export_options[] = {NO_ACL_OPTION, {0}};
 
 static void write_line(struct export *export, struct export_node node)
@@ -166,13 +173,42 @@ static int export_from_history(struct cli *cli, const struct cli_args *args,
 
 /* ---- export -------------------------------------------------------------- */
 
+/* Refuses an unsafe export from ClickHouse Keeper. Sets *without_keeper if the
+ * export is allowed but would include Keeper's system znodes. */
+static int check_keeper(struct cli *cli, const struct cli_args *args,
+                        bool *without_keeper)
+{
+    const char *path = args->words[0];
+    int code = client_detect_keeper_wait(cli->client);
+
+    if (code != CORRAL_OK) {
+        return code == CORRAL_NO_NODE ? CLI_OK
+                                      : cli_fail(cli, code, "export", path);
+    }
+    if (client_is_keeper_system_path(cli->client, path)) {
+        return cli_error(cli, CLI_FAILED, "export: " EXPORT_KEEPER_SYSTEM);
+    }
+    if (!cli_has_opt(args, OPTION_FORCE)) {
+        return cli_error(cli, CLI_FAILED,
+                         "export: " EXPORT_KEEPER_RISK
+                         " (use --force to export anyway)");
+    }
+    *without_keeper = strcmp(path, "/") == 0 && cli_get_chroot(cli)[0] == '\0';
+    if (*without_keeper) {
+        (void)cli_error(cli, CLI_OK,
+                        "export: skipping /keeper, which contains the system "
+                        "znodes of ClickHouse Keeper");
+    }
+    return CLI_OK;
+}
+
 static int export_to_file(struct cli *cli, struct corral *client,
                           const struct cli_args *args, FILE *file)
 {
     const char *path = args->words[0];
     struct export export = {.file = file,
                             .no_acl = cli_has_opt(args, CLI_OPTION_NO_ACL)};
-    const struct cli_walk walk = {
+    struct cli_walk walk = {
         .path = path,
         .what = "export",
         .reads = WALK_DATA_AND_ACL,
@@ -185,8 +221,11 @@ static int export_to_file(struct cli *cli, struct corral *client,
     if (cli_has_opt(args, CLI_OPTION_AT)) {
         status = export_from_history(cli, args, &export);
     } else {
-        write_header(file, path);
-        status = cli_walk(cli, client, &walk);
+        status = check_keeper(cli, args, &walk.without_keeper);
+        if (status == CLI_OK) {
+            write_header(file, path);
+            status = cli_walk(cli, client, &walk);
+        }
     }
     if (status == CLI_OK && export.masked != NULL) {
         status = cli_error_about(cli, CLI_NO_AUTH,
@@ -357,7 +396,7 @@ static int run_backup_export(struct cli *cli, const struct cli_args *args)
 }
 
 const struct cli_command cli_copy_commands[] = {
-    {"export", "[--no-acl] [--at TIME|ZXID] PATH [FILE]",
+    {"export", "[--no-acl] [--at TIME|ZXID] [--force] PATH [FILE]",
      "Export a subtree as JSON lines.", export_options, 1, 2, run_export,
      CLI_CLIENT, .example = "export /app app.jsonl"},
     {"import",
