@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "client-lib/client.h"
 #include "client-lib/reason.h"
+#include "proto/keeper.h"
 #include "proto/path.h"
 
 /* The initial capacity of the inbox's item array. */
@@ -53,7 +54,7 @@ static bool could_enable_keeper_mode(const struct client_request *request)
 {
     return request->op == ZK_OP_GET_DATA &&
            slice_equal(request->path_watch.path,
-                       SLICE_LITERAL("/keeper/feature_flags"));
+                       SLICE_LITERAL(KEEPER_FEATURE_FLAGS_PATH));
 }
 
 static int enqueue_request_locked(struct corral *client,

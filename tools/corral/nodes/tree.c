@@ -368,6 +368,9 @@ static int delete_subtree(struct cli *cli, struct corral *client,
     if (pipe.total == 0) {
         return status; /* The subtree could not be listed. */
     }
+    if (status == CLI_NO_AUTH && pipe.done == 0 && !cli->json) {
+        cli_notice(cli, DELETE_TREE_DENIED);
+    }
     if (cli->json) {
         cli_print_number(cli, path, "deleted", (int64_t)pipe.done);
     } else {
