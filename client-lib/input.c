@@ -162,6 +162,31 @@ static void on_auth_reply(struct corral *client, int32_t code)
 /* The size of the error result and the end marker of a rejected multi. */
 #define MULTI_ERROR_SIZE 22
 
+/* Explains why a server rejected a multi that has more operations than release
+ * 0.3.0 accepts. The reply does not show which release the server runs. */
+static void set_large_multi_reason(const struct pending *pending, int32_t code)
+{
+    bool reads = pending->op == ZK_OP_MULTI_READ;
+
+    if (code == CORRAL_UNIMPLEMENTED) {
+        (void)reason_bad_arguments(
+            "too many operations in one multi: %u, but the limit is %d until "
+            "the servers are upgraded to peer protocol version 6",
+            pending->parts, ZK_MULTI_PARTS_MAX);
+    } else if (reads && pending->parts > ZK_MULTI_READ_PARTS_MAX) {
+        (void)reason_bad_arguments(
+            "too many operations in one multi: %u, but servers accept at most "
+            "%d reads (%d up to Corral 0.3.0)",
+            pending->parts, ZK_MULTI_READ_PARTS_MAX, ZK_MULTI_PARTS_MAX);
+    } else {
+        (void)reason_bad_arguments(
+            "too many operations in one multi: %u (Corral 0.3.0 and older "
+            "accept at most %d, and later releases are limited by %s)",
+            pending->parts, ZK_MULTI_PARTS_MAX,
+            reads ? "replySizeMax" : "jute.maxbuffer");
+    }
+}
+
 /* Sets the corral_reason() message that explains a reply's error code. If the
  * request was too large, the message includes the server's size limit, which
  * the server appends to the reply (docs/internals/wire-protocol.md). */
@@ -174,15 +199,16 @@ static void set_reason(const struct pending *pending, struct slice frame,
         (body == 4 || body == MULTI_ERROR_SIZE + 4)) {
         (void)reason_too_big(pending->size - 4,
                              bytes_load32(frame.ptr + frame.len - 4),
-                             "the server's jute.maxbuffer");
+                             pending->op == ZK_OP_MULTI_READ
+                                 ? "the server's replySizeMax or jute.maxbuffer"
+                                 : "the server's jute.maxbuffer");
     } else if (code == CORRAL_QUOTA_EXCEEDED) {
         reason_set(REASON_NO_SPACE);
-    } else if (code == CORRAL_MARSHALLING_ERROR &&
-               pending->parts > ZK_MULTI_PARTS_MAX) {
-        (void)reason_bad_arguments(
-            "too many operations in one multi: %u, but the server "
-            "accepts at most %d",
-            pending->parts, ZK_MULTI_PARTS_MAX);
+    } else if ((code == CORRAL_MARSHALLING_ERROR ||
+                code == CORRAL_UNIMPLEMENTED) &&
+               pending->parts > ZK_MULTI_PARTS_MAX &&
+               body <= MULTI_ERROR_SIZE) {
+        set_large_multi_reason(pending, code);
     } else if (code == CORRAL_MARSHALLING_ERROR) {
         const struct client_op *op = client_op_find(pending->op);
 
@@ -225,8 +251,8 @@ static void on_reply(struct corral *client, struct slice frame,
     if (pending.extra != NULL) {
         outbox->extras--;
     }
-    if (client_reply_decode(frame, (enum zk_op)pending.op, conn->arena,
-                            &reply) == 0) {
+    if (client_reply_decode_parts(frame, (enum zk_op)pending.op, pending.parts,
+                                  conn->arena, &reply) == 0) {
         result_from_reply(&reply, client->chroot_len, conn->arena, &result);
     } else {
         client_log(client, CORRAL_LOG_WARN, "malformed reply (opcode %d)",

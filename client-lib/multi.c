@@ -35,11 +35,11 @@ static int validate_ops(const struct corral *client,
     size_t max = client->options.request_size_max;
 
     *reads = false;
-    if (given->count > ZK_MULTI_REPLY_PARTS_MAX) {
-        /* The client could not decode a reply with this many results. */
-        return reason_bad_arguments(
-            "too many operations in one multi: %zu, but the limit is %d",
-            given->count, ZK_MULTI_REPLY_PARTS_MAX);
+    if (given->count > max) {
+        /* Fail before memory is allocated for each operation. */
+        return reason_bad_arguments("too many operations in one multi: %zu do "
+                                    "not fit in %zu bytes (request_size_max)",
+                                    given->count, max);
     }
     for (size_t i = 0; i < given->count; i++) {
         struct corral_op op;

@@ -337,18 +337,12 @@ void client_request_encode(const struct client_request *request,
     CHECK(writer.at == out->data + out->len);
 }
 
-static void read_multi_results(struct jute_reader *reader, struct arena *arena,
-                               struct client_reply *multi);
-
+/* Reads the body of any reply except that of a multi or multiRead. */
 static void read_reply(struct jute_reader *reader, struct arena *arena,
                        struct client_reply *reply)
 {
     void *record = &reply->path;
 
-    if (is_multi_op(reply->op)) {
-        read_multi_results(reader, arena, reply);
-        return;
-    }
     switch (reply->op) {
 #define OP(name, number, text, lop, kind, use, asked, type) \
     case ZK_OP_##name:                                      \
@@ -360,7 +354,7 @@ static void read_reply(struct jute_reader *reader, struct arena *arena,
 }
 
 static void read_multi_results(struct jute_reader *reader, struct arena *arena,
-                               struct client_reply *multi)
+                               size_t parts_max, struct client_reply *multi)
 {
     struct client_reply *parts = NULL, *part;
     size_t count = 0, capacity = 0;
@@ -369,7 +363,7 @@ static void read_multi_results(struct jute_reader *reader, struct arena *arena,
     while (read_next_multi_header(reader, &header)) {
         int32_t type = header.type;
 
-        if (count == ZK_MULTI_REPLY_PARTS_MAX) {
+        if (count == parts_max) {
             jute_reader_fail(reader);
             break;
         }
@@ -396,8 +390,8 @@ static void read_multi_results(struct jute_reader *reader, struct arena *arena,
     multi->multi.count = reader->err == 0 ? count : 0;
 }
 
-int client_reply_decode(struct slice frame, enum zk_op op, struct arena *arena,
-                        struct client_reply *reply)
+int client_reply_decode_parts(struct slice frame, enum zk_op op, size_t parts,
+                              struct arena *arena, struct client_reply *reply)
 {
     struct jute_reader reader;
     struct zk_reply_header header;
@@ -408,10 +402,19 @@ int client_reply_decode(struct slice frame, enum zk_op op, struct arena *arena,
     reply->op = op;
     reply->zxid = header.zxid;
     reply->code = header.err;
-    if (header.err == ZK_OK) {
+    if (header.err == ZK_OK && is_multi_op(op)) {
+        read_multi_results(&reader, arena,
+                           max_size(parts, ZK_MULTI_REPLY_PARTS_MAX), reply);
+    } else if (header.err == ZK_OK) {
         read_reply(&reader, arena, reply);
     }
     return reader.err;
+}
+
+int client_reply_decode(struct slice frame, enum zk_op op, struct arena *arena,
+                        struct client_reply *reply)
+{
+    return client_reply_decode_parts(frame, op, 0, arena, reply);
 }
 
 /* Returns true if the result must be encoded as an error. In a failed multi,

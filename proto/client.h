@@ -49,9 +49,9 @@ struct zk_auth {
 /* The maximum number of znodes that the removeRecursive operations of one
  * request delete. */
 #define ZK_REMOVE_RECURSIVE_MAX 10000
-/* The maximum number of results in a multi reply that a client accepts. This is
- * twice the number of operations that fit into a 1 MB request. Without a limit,
- * decoding a reply could take 50 times the frame's size in memory. */
+/* The maximum number of results in a multi reply that a client accepts, unless
+ * its request had more operations. Without a limit, decoding a reply could take
+ * 50 times the frame's size in memory. */
 #define ZK_MULTI_REPLY_PARTS_MAX 131072
 
 /* A request, or one operation of a multi. Only one union member is valid,
@@ -204,6 +204,10 @@ void client_reply_write(const struct client_reply *reply, uint8_t *to);
  * Used by clients. */
 int client_reply_decode(struct slice frame, enum zk_op op, struct arena *arena,
                         struct client_reply *reply);
+/* Like client_reply_decode(), for a request with `parts` operations. Accepts
+ * that many results even if they exceed ZK_MULTI_REPLY_PARTS_MAX. */
+int client_reply_decode_parts(struct slice frame, enum zk_op op, size_t parts,
+                              struct arena *arena, struct client_reply *reply);
 /* Decodes only the header of a reply. Returns ERR_MALFORMED if the frame is too
  * short. Used by clients. */
 int client_reply_header_decode(struct slice frame,

@@ -630,8 +630,10 @@ struct corral_op {
 };
 
 /* Executes several operations in one request. Writes are applied atomically,
- * whereas reads succeed or fail individually. A Corral server accepts at most
- * 10,000 operations, and the client library accepts at most 131,072.
+ * whereas reads succeed or fail individually. The number of writes is limited
+ * only by the size of the request, and a Corral server accepts up to 65,536
+ * reads. Corral 0.3.0 and older accept at most 10,000 operations of either
+ * kind.
  *
  * Each operation has an entry, with a `code`, in parts. CREATE also sets `path`
  * and stat; SET sets `stat`; GET sets `data` and stat; CHILDREN sets `names`.

@@ -136,7 +136,12 @@ static void report_op_failure(struct plan *plan, const struct corral_op *op,
  * size limit or a lost connection. */
 static void report_multi_failure(struct plan *plan, int code)
 {
-    if (code == CORRAL_BAD_ARGUMENTS && reason_is_too_big()) {
+    /* Older servers limit the operations, and the dry run adds one. */
+    bool too_many =
+        plan->ops_count + !plan->sent > ZK_MULTI_PARTS_MAX &&
+        (code == CORRAL_MARSHALLING_ERROR || code == CORRAL_UNIMPLEMENTED);
+
+    if (too_many || (code == CORRAL_BAD_ARGUMENTS && reason_is_too_big())) {
         fail_too_large(plan, corral_reason());
     } else if (code == CORRAL_MARSHALLING_ERROR) {
         fail_too_large(plan, "the request exceeds the leader's jute.maxbuffer");
@@ -206,15 +211,6 @@ void plan_dry_run(struct plan *plan)
 
     if (plan->ops_count == 0) {
         invoke_callback(plan);
-        return;
-    }
-    if (plan->ops_count >= ZK_MULTI_PARTS_MAX) {
-        char how[80];
-
-        (void)snprintf(how, sizeof(how),
-                       "%zu operations including checks, but the limit is %d",
-                       plan->ops_count, ZK_MULTI_PARTS_MAX - 1);
-        fail_too_large(plan, how);
         return;
     }
     plan->ops[plan->ops_count] =

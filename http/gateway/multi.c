@@ -9,8 +9,6 @@
 #include "http/gateway/gateway_internal.h"
 #include "http/gateway/input.h"
 
-enum { OPS_MAX = 10000 };
-
 /* The operations to pass to corral_multi(). Their strings and data point into
  * the parsed JSON. */
 struct ops {
@@ -314,11 +312,11 @@ void api_multi_post(struct call *call)
     if (json == NULL) {
         return;
     }
-    if (!cJSON_IsArray(json) || count == 0 || count > OPS_MAX) {
+    if (!cJSON_IsArray(json) || count == 0) {
         cJSON_Delete(json);
         call_refuse(
             call, 400, "BAD_ARGUMENTS",
-            "the request body must be a JSON array of 1 to 10,000 operations");
+            "the request body must be a JSON array of one or more operations");
         return;
     }
     ops.items = MEM_ARRAY(struct corral_op, (size_t)count);

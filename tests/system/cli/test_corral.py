@@ -244,7 +244,7 @@ def test_what_is_too_much_is_told() -> None:
                 ('queue put /q -', big, rb'too large: 11\d+ .* 1048575'),
                 ('import --to /i', b'{"path":"/i","data":"%s"}' % big,
                  rb'too large: 11000\d\d .* 1048575'),
-                ('multi', b'check /\n' * 10001, rb'too many.* 10001 .*10000'),
+                ('multi', b'check /\n' * 60000, rb'too large: .* 1048575'),
                 ('semaphore -n 2 /s -- true', b'', rb'3 leases, not 2')):
             code, out, err = cli.result(*args.split(), stdin=stdin)
             equal((args, code), (args, 2))

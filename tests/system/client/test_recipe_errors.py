@@ -558,11 +558,11 @@ def test_reasons_name_the_cause() -> None:
         assert 'deleted' in holder.communicate(timeout=DEADLINE_S)[1]
         equal(holder.returncode, 120)
 
-        checks = (libcorral.Operation * 10001)(
-            *[libcorral.Operation(3, b'/', version=-1)] * 10001)
-        equal(call('multi_wait', client.handle, checks, 10001, None),
-              libcorral.MARSHALLING_ERROR)
-        assert 'at most 10000' in reason(), reason()
+        checks = (libcorral.Operation * 60000)(
+            *[libcorral.Operation(3, b'/', version=-1)] * 60000)
+        equal(call('multi_wait', client.handle, checks, 60000, None),
+              libcorral.BAD_ARGUMENTS)
+        assert 'request_size_max' in reason(), reason()
 
         other = ctypes.byref(libcorral.Handle())
         equal(call('connect', world.hosts, -1, other), libcorral.BAD_ARGUMENTS)
