@@ -33,11 +33,23 @@ class Options(ctypes.Structure):
                 ('tls_ca_to_helper', Handle * 11), ('default_acl', Handle)]
 
 
+class Stat(ctypes.Structure):
+    """The leading fields of struct corral_stat."""
+    _fields_ = [('czxid_to_mtime', ctypes.c_int64 * 4),
+                ('versions', ctypes.c_int32 * 3),
+                ('ephemeral_owner', ctypes.c_int64),
+                ('data_length', ctypes.c_int32)]
+
+
 class Result(ctypes.Structure):
-    """The leading fields of struct corral_result."""
+    """struct corral_result."""
     _fields_ = [('code', ctypes.c_int), ('zxid', ctypes.c_int64),
-                ('path', ctypes.c_char_p), ('data_to_acl_count', Handle * 7),
-                ('number', ctypes.c_int32)]
+                ('path', ctypes.c_char_p), ('data', Handle),
+                ('data_len', ctypes.c_size_t), ('stat', ctypes.POINTER(Stat)),
+                ('names', ctypes.POINTER(ctypes.c_char_p)),
+                ('names_count', ctypes.c_size_t), ('acl', Handle),
+                ('acl_count', ctypes.c_size_t), ('number', ctypes.c_int32),
+                ('parts', Handle), ('parts_count', ctypes.c_size_t)]
 
 
 class ClaimOptions(ctypes.Structure):

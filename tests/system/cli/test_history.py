@@ -255,7 +255,7 @@ def test_the_commands_of_the_docs_bring_a_subtree_back() -> None:
         before = nodes(zk, '/app')
         zk.create('/app/held', ephemeral=True)
         cli(*BOB, 'deleteall', '/app')
-        assert 'revert --deleted /app' in said(
+        assert 'revert --deleted' not in said(
             cli, 'undo', '--dry-run',
             cli.json('log', '/app')[0]['zxid'], status=0)
 
@@ -442,13 +442,52 @@ def test_a_refusal_names_a_way_that_works() -> None:
 
 
 def test_too_many_operations_are_refused() -> None:
-    with world() as (_, zk, cli, _):
+    with world('jute.maxbuffer=100000\n') as (_, zk, cli, _):
         zxid = last(zk)
         create_many(zk, '/many', 5000, b'')
         error = said(cli, 'revert', '/', '-R', '--at', zxid, '-y',
                      status=1)
-        assert '10002 operations' in error and 'deleteall' in error, error
+        assert 'jute.maxbuffer' in error and 'deleteall' in error, error
         assert 'import' not in error, error
+
+
+def test_undo_of_the_largest_atomic_deleteall() -> None:
+    with world() as (_, zk, cli, _):
+        create_many(zk, '/many', 9999, b'value')
+        before = cli('export', '/many')
+        equal(cli.json('deleteall', '/many')[0]['deleted'], 10000)
+        cli('undo', hex(zk.exists('/').pzxid), '-y')
+        assert cli('export', '/many') == before
+
+        # With one more znode, the deletion takes many transactions.
+        zk.create('/many/extra')
+        equal(cli.json('deleteall', '/many')[0]['deleted'], 10001)
+        assert 'revert --deleted /many' in said(
+            cli, 'undo', '--dry-run', hex(zk.exists('/').pzxid), status=0)
+        cli('revert', '--deleted', '/many', '-y')
+        equal(zk.exists('/many').numChildren, 10000)
+
+
+def test_undo_of_a_deleteall_ignores_earlier_deletions() -> None:
+    with world() as (_, zk, cli, _):
+        zk.create('/app/queue/done', makepath=True)
+        zk.delete('/app/queue/done')
+        before = nodes(zk, '/app')
+        cli('deleteall', '/app')
+        assert 'revert --deleted' not in said(
+            cli, 'undo', hex(zk.exists('/').pzxid), '-y', status=0)
+        equal(nodes(zk, '/app'), before)
+
+
+def test_undo_of_a_deleteall_that_exceeds_a_request() -> None:
+    with world() as (_, zk, cli, _):
+        create_many(zk, '/large', 30, b'x' * 40000)
+        before = nodes(zk, '/large')
+        cli('deleteall', '/large')
+        error = said(cli, 'undo', hex(zk.exists('/').pzxid), '-y', status=1)
+        assert 'jute.maxbuffer' in error and not zk.exists('/large'), error
+        copy_as_told(cli, error)
+        assert nodes(zk, '/large') == before
 
 
 def test_undo_below_an_unreadable_root() -> None:

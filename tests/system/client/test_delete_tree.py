@@ -3,6 +3,7 @@
 
 import contextlib
 import ctypes
+import itertools
 import queue
 from typing import Any, Callable, List, Optional, Tuple
 
@@ -10,7 +11,7 @@ from kazoo.security import make_acl
 
 from harness import libcorral, named_tests, zkwire
 from harness.checks import equal
-from harness.claim_servers import Server, each_server_if_long
+from harness.claim_servers import Server, each_server_if_long, servers
 from harness.corral_cli import Cli
 from harness.libcorral import (BAD_ARGUMENTS, CLOSING, CONNECTION_LOSS,
                                NO_AUTH, NO_NODE, NOT_EMPTY, OK, Client, Handle,
@@ -50,7 +51,31 @@ def branches(count: int) -> List[str]:
     return [name % i for i in range(count) for name in ('%d', '%d/a', '%d/b')]
 
 
-class Interfering(Proxy):
+class NonAtomic(Proxy):
+    """Hides that the server is Corral, which forces individual deletes."""
+
+    def _pass(self, data: bytes, sink: Any, way: str) -> bool:
+        return super()._pass(
+            data.replace(b'corral:history', b'corral:unknown'), sink, way)
+
+
+class BeforeAtomicDelete(Proxy):
+    """Calls interfere() before it forwards the first atomic delete of path."""
+
+    def __init__(self, s: Server, path: str,
+                 interfere: Callable[[], object]) -> None:
+        self.record = zkwire.request(0, 'removeRecursive', path=path,
+                                     limit=10000)[12:]
+        self.pending = [interfere]
+        super().__init__(s.address)
+
+    def _pass(self, data: bytes, sink: Any, way: str) -> bool:
+        if way == 'up' and self.record in data and self.pending:
+            self.pending.pop()()
+        return super()._pass(data, sink, way)
+
+
+class Interfering(NonAtomic):
     """Calls interfere() before it forwards a request to delete path."""
 
     def __init__(self, s: Server, path: str,
@@ -69,8 +94,10 @@ class Interfering(Proxy):
 def test_wide_and_deep_trees(s: Server) -> None:
     wide = ['%d' % i for i in range(4500)]  # more than two request windows
     deep = ['/'.join('d' * depth) for depth in range(1, 500)]
-    with Client(s.hosts) as client:
-        for names in (['leaf'], wide, deep):
+    with contextlib.closing(NonAtomic(s.address)) as proxy, \
+            Client(s.hosts) as direct, Client(proxy.hosts) as non_atomic:
+        for client, names in itertools.product((direct, non_atomic),
+                                               (['leaf'], wide, deep)):
             top = create_tree(s, names)
             s.zk.ensure_path(top + '-sibling')
             equal(delete_tree(client, top), (OK, len(names) + 1, None))
@@ -92,7 +119,8 @@ def test_system_znodes_and_chroots(s: Server) -> None:
 @each_server_if_long
 def test_denied_access(s: Server) -> None:
     top = create_tree(s, branches(3))
-    with Client(s.hosts) as client:
+    with contextlib.closing(NonAtomic(s.address)) as proxy, \
+            Client(proxy.hosts) as client:
         s.zk.set_acls(top + '/1', [make_acl('world', 'anyone', admin=True)])
         equal(delete_tree(client, top), (NO_AUTH, 0, top + '/1'))
         equal(len(s.children(top + '/2')), 2)
@@ -103,10 +131,11 @@ def test_denied_access(s: Server) -> None:
 
 @each_server_if_long
 def test_client_limits(s: Server) -> None:
-    for limit in (1, 7):
-        with Client(s.hosts, outstanding_max=limit) as client:
-            equal(delete_tree(client, create_tree(s, branches(15))),
-                  (OK, 46, None), limit)
+    with contextlib.closing(NonAtomic(s.address)) as proxy:
+        for hosts, limit in itertools.product((s.hosts, proxy.hosts), (1, 7)):
+            with Client(hosts, outstanding_max=limit) as client:
+                equal(delete_tree(client, create_tree(s, branches(15))),
+                      (OK, 46, None), limit)
 
 
 @each_server_if_long
@@ -176,7 +205,7 @@ def test_a_writer_that_never_stops(s: Server) -> None:
 @each_server_if_long
 def test_lost_connections(s: Server) -> None:
     """Cuts the connection at points throughout the listing and deletion."""
-    with contextlib.closing(Proxy(s.address)) as proxy:
+    with contextlib.closing(NonAtomic(s.address)) as proxy:
         for way in ('up', 'down'):
             for count in range(1, 100000, 173):
                 top, cuts = create_tree(s, branches(4)), proxy.cuts
@@ -206,6 +235,36 @@ def test_an_unreachable_server_or_a_closed_client(s: Server) -> None:
         check('delete_tree', client.handle, top, done, None)
     equal(outcomes.get_nowait(), (CLOSING, 0, top))
     assert outcomes.empty() and s.zk.exists(top)
+
+
+def test_atomic_delete_includes_new_znodes() -> None:
+    s = servers('corral')
+    top = create_tree(s, branches(2))
+    proxy = BeforeAtomicDelete(s, top, lambda: s.zk.create(top + '/0/new'))
+    with contextlib.closing(proxy), Client(proxy.hosts) as client:
+        equal(delete_tree(client, top)[0], OK)
+    assert not proxy.pending and not s.zk.exists(top)
+
+
+def test_atomic_delete_keeps_a_new_tree() -> None:
+    s = servers('corral')
+    top = create_tree(s, branches(2))
+    proxy = BeforeAtomicDelete(s, top, lambda: replace_tree(s, top, ['new']))
+    with contextlib.closing(proxy), Client(proxy.hosts) as client:
+        equal(delete_tree(client, top), (OK, 0, None))
+    equal(s.children(top), ['new'])
+
+
+def test_atomic_delete_after_a_lost_request_or_reply() -> None:
+    s = servers('corral')
+    for way in ('up', 'down'):
+        top = create_tree(s, branches(2))
+        proxy: Proxy = BeforeAtomicDelete(s, top,
+                                          lambda: proxy.cut_after(0, way))
+        with contextlib.closing(proxy), Client(proxy.hosts) as client:
+            equal(delete_tree(client, top), (OK, 7, None), way)
+            equal(proxy.cuts, 1)
+        assert not s.zk.exists(top)
 
 
 if __name__ == '__main__':

@@ -1,0 +1,71 @@
+#!/usr/bin/python3
+"""Tests that the CLI and the HTTP API refuse to export from ClickHouse Keeper.
+A Corral server with the znode /keeper/api_version stands in for Keeper."""
+
+import json
+import os
+from typing import List
+
+from harness import named_tests
+from harness.checks import equal
+from harness.corral_cli import Cli
+from harness.corral_server import CorralServer
+from harness.corral_web import Web, server_and_web
+
+
+def paths(export: str) -> List[str]:
+    return [json.loads(line)['path'] for line in export.splitlines()[1:-1]]
+
+
+def imitate_keeper(server: CorralServer) -> None:
+    for path in '/keeper/api_version', '/app/keeper', '/keepers':
+        Cli(server.hosts)('create', '-p', path, '2')
+
+
+def test_export_requires_force() -> None:
+    with CorralServer() as server:
+        imitate_keeper(server)
+        for chroot, expected in (
+                ('', ['/', '/app', '/keepers', '/app/keeper']),
+                ('/app', ['/', '/keeper'])):
+            cli = Cli(server.hosts + chroot)
+            status, out, error = cli.result('export', '/')
+            equal((status, out), (1, b''))
+            assert b'sequence numbers' in error and b'--force' in error, error
+            status, out, error = cli.result('-q', 'export', '--force', '/')
+            equal((status, paths(out.decode())), (0, expected))
+            equal(b'skipping /keeper' in error, not chroot)
+            with Web('--servers', server.hosts + chroot) as web:
+                reply = web('GET', '/v1/export/')
+                equal(reply.status, 400)
+                assert 'sequence numbers' in reply.json['message']
+                equal(paths(web('GET', '/v1/export/?force').text), expected)
+        file = os.path.join(server.directory, 'export')
+        Cli(server.hosts)('export', '/app', file, status=1)
+        assert not os.path.exists(file)
+
+
+def test_system_znodes_are_never_exported() -> None:
+    with server_and_web() as (server, web):
+        imitate_keeper(server)
+        for chroot, path in (('', '/keeper'), ('', '/keeper/api_version'),
+                             ('/keeper', '/')):
+            cli = Cli(server.hosts + chroot)
+            equal(cli('export', '--force', path, status=1), '')
+        equal(web('GET', '/v1/export/keeper?force').status, 400)
+
+
+def test_an_ordinary_keeper_znode_is_exported() -> None:
+    with server_and_web() as (server, web):
+        cli = Cli(server.hosts)
+        cli('create', '-p', '/keeper/goal')
+        for export in (cli('export', '/'), cli('export', '--force', '/'),
+                       web('GET', '/v1/export/?force').text):
+            equal(paths(export), ['/', '/keeper', '/keeper/goal'])
+        cli('create', '-p', '/app/keeper/api_version')
+        equal(paths(Cli(server.hosts + '/app')('export', '/')),
+              ['/', '/keeper', '/keeper/api_version'])
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())

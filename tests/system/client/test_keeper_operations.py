@@ -1,0 +1,277 @@
+#!/usr/bin/python3
+"""Tests how libcorral, the CLI and the HTTP API use removeRecursive,
+listWithData and large multis, on servers with and without these features.
+
+    [CORRALD_RELEASED=PATH] test_keeper_operations.py
+
+CORRALD_RELEASED is the corrald of release 0.3.0. If it is set, that release is
+also tested, both as the connected server and as the leader."""
+
+import contextlib
+import ctypes
+import json
+import os
+from typing import Any, Dict, List, Optional, Tuple
+
+from kazoo.security import make_acl
+
+from harness import apache_server, libcorral, named_tests, zkwire
+from harness.checks import equal
+from harness.corral_cli import Cli
+from harness.corral_server import CorralServer
+from harness.corral_web import Web, server_and_web
+from harness.ensemble import Ensemble
+from harness.kazoo_client import Kazoo
+from harness.libcorral import (BAD_ARGUMENTS, CONNECTION_LOSS, NO_AUTH,
+                               NO_NODE, OK, Client, Result, call)
+from harness.proxy import Proxy
+
+Values = Dict[str, Optional[bytes]]
+VALUES: Values = {'text': b'one', 'binary': b'\xff\0', 'empty': b'',
+                  'null': None}
+UNREADABLE = [make_acl('world', 'anyone', admin=True)]
+CHECK, GET = 3, 4  # enum corral_op_type
+
+
+def create_children(zk: Kazoo, parent: str, values: Values) -> None:
+    zk.ensure_path(parent)
+    for name, data in values.items():
+        zk.create(parent + '/' + name, data)
+
+
+def children_data(client: Client, path: str) -> Tuple[int, bool, Values]:
+    """Returns the code, whether the listing was atomic, and the data."""
+    pointer = ctypes.POINTER(Result)()
+    code = call('children_data_wait', client.handle, path,
+                ctypes.byref(pointer))
+    result = pointer.contents if pointer else Result()
+    equal(result.parts_count, result.names_count)
+    values: Values = {}
+    for i in range(result.names_count):
+        part = ctypes.cast(result.parts, ctypes.POINTER(Result))[i]
+        equal(part.stat.contents.data_length, part.data_len)
+        values[result.names[i].decode()] = (
+            part.data and ctypes.string_at(part.data, part.data_len))
+    atomic = result.number == 1
+    call('result_free', pointer)
+    return code, atomic, values
+
+
+def multi(client: Client, kind: int, count: int) -> Tuple[int, int]:
+    """Returns the code and the number of results."""
+    operations = (libcorral.Operation * count)(
+        *[libcorral.Operation(kind, b'/', version=-1)] * count)
+    result = ctypes.POINTER(Result)()
+    code = call('multi_wait', client.handle, operations, count,
+                ctypes.byref(result))
+    results = result.contents.parts_count if result else 0
+    call('result_free', result)
+    return code, results
+
+
+def check_listing(zk: Kazoo, client: Client, web: Web, atomic: bool) -> None:
+    create_children(zk, '/list', VALUES)
+    equal(children_data(client, '/list'), (OK, atomic, VALUES))
+    equal(children_data(client, '/list/text'), (OK, atomic, {}))
+    equal(children_data(client, '/'), (OK, atomic, {'list': b''}))
+    equal(children_data(client, '/missing')[0], NO_NODE)
+    equal(children_data(client, 'relative')[0], BAD_ARGUMENTS)
+
+    def page(query: str) -> Tuple[List[Any], int]:
+        reply = web('GET', '/v1/children/list?values' + query).json
+        equal(reply['stat']['children'], len(VALUES))
+        return reply['children'], reply['left']
+
+    expected = []
+    for name in sorted(VALUES):
+        node = web('GET', '/v1/node/list/' + name).json
+        del node['path']
+        expected.append(dict(node, name=name))
+    equal(page(''), (expected, 0))
+    equal(page('&limit=2&after=binary'), (expected[1:3], 1))
+    equal(page('&after=text'), ([], 0))
+    equal(web('GET', '/v1/children/missing?values').status, 404)
+
+    zk.set_acls('/list/text', UNREADABLE)
+    equal(children_data(client, '/list'), (NO_AUTH, False, {}))
+    equal(page(''), (expected[:3] + [{'name': 'text', 'stat': None}], 0))
+
+
+def check_deletion(zk: Kazoo, cli: Cli, client: Client, web: Web,
+                   atomic: bool) -> None:
+    for delete, expected in (
+            (lambda: call('delete_tree_wait', client.handle, '/tree', None),
+             OK),
+            (lambda: cli.json('deleteall', '/tree'),
+             [{'path': '/tree', 'deleted': 6}]),
+            (lambda: web('DELETE', '/v1/tree/tree').lines()[-1],
+             {'found': 6, 'deleted': 6, 'done': True})):
+        create_children(zk, '/tree/branch', VALUES)
+        before = zk.last_zxid
+        equal(delete(), expected)
+        assert not zk.exists('/tree')
+        # The CLI needs one more transaction to create its session.
+        equal(zk.exists('/').pzxid - before <= 2, atomic)
+    cli('deleteall', '/tree', status=3)
+    equal(web('DELETE', '/v1/tree/tree').status, 404)
+
+
+def check_tools(server: Any, chroot: str, atomic_list: bool,
+                atomic_delete: bool) -> None:
+    """Also checks that the server closes none of the connections."""
+    Cli(server.hosts)('create', chroot)
+    with contextlib.closing(Proxy(server.address)) as proxy, \
+            Kazoo(server.hosts + chroot) as zk, \
+            Client(proxy.hosts + chroot, outstanding_max=2) as client, \
+            Web('--servers', proxy.hosts + chroot) as web:
+        equal(web('GET', '/v1/node/').status, 200)
+        connections = list(proxy.pairs)
+        check_listing(zk, client, web, atomic_list)
+        check_deletion(zk, Cli(server.hosts + chroot), client, web,
+                       atomic_delete)
+        equal(proxy.pairs, connections)
+
+
+def check_old_multi_limit(server: Any) -> None:
+    cli = Cli(server.hosts)
+    status, _, error = cli.result('multi', stdin=b'check /\n' * 10001)
+    assert status == 2 and b'10001' in error and b'10000' in error, error
+    cli('create', '/many')
+    zxid = cli.json('stat', '/many')[0]['stat']['czxid']
+    cli('multi', stdin=b''.join(b'create /many/%d\n' % i for i in range(5001)))
+    status, _, error = cli.result('revert', '-R', '/many', '--at', zxid, '-y')
+    assert status == 1 and b'10000' in error and b'deleteall' in error, error
+    assert b'import' not in error, error
+    equal(cli.json('deleteall', '/many')[0]['deleted'], 5002)
+
+
+def test_corral() -> None:
+    with CorralServer() as server:
+        check_tools(server, '/app', True, True)
+
+
+def test_apache_zookeeper() -> None:
+    apache_server.require()
+    with apache_server.ApacheServer() as server:
+        check_tools(server, '/app', False, False)
+        Cli(server.hosts)('multi', stdin=b'check /\n' * 10001)
+
+
+def test_older_peer_protocol() -> None:
+    with Ensemble(config='peerProtocolVersion=5').running() as ensemble:
+        follower = ensemble.followers()[0]
+        check_tools(follower, '/app', True, False)
+        check_old_multi_limit(follower)
+
+
+def test_released_leader() -> None:
+    released = os.environ.get('CORRALD_RELEASED')
+    if not released:
+        raise named_tests.Skip('CORRALD_RELEASED is not set')
+    ensemble = Ensemble()
+    for member in ensemble.servers:
+        member.binary = released
+    with ensemble.running():
+        old, upgraded = ensemble.followers()
+        upgraded.kill()
+        upgraded.binary = None
+        upgraded.start().wait_serving()
+        check_tools(old, '/old', False, False)
+        check_tools(upgraded, '/upgraded', True, False)
+        check_old_multi_limit(old)
+        check_old_multi_limit(upgraded)
+
+
+def test_listing_larger_than_a_reply() -> None:
+    values: Values = {'%02d' % i: b'%02d' % i * 100000 for i in range(30)}
+    with server_and_web('replySizeMax=2000000\n') as (server, web), \
+            Kazoo(server.hosts) as zk, Client(server.hosts) as client:
+        create_children(zk, '/large', values)
+        assert children_data(client, '/large') == (OK, False, values)
+        found: Values = {}
+        while len(found) < len(values):
+            page = web('GET', '/v1/children/large?values' +
+                       ('&after=' + max(found) if found else '')).json
+            assert 0 < len(page['children']) < len(values)
+            found.update((child['name'], child['data'].encode())
+                         for child in page['children'])
+            equal(page['left'], len(values) - len(found))
+        assert found == values
+        equal(web('GET', '/v1/children/large?values&at=now').status, 400)
+
+
+def test_changes_between_individual_reads() -> None:
+    request = zkwire.request(0, 'getData', path='/large/a', watch=False)[8:]
+
+    class Interfering(Proxy):
+        def _pass(self, data: bytes, sink: Any, way: str) -> bool:
+            if request in data and self.cuts == 0:
+                self.cut_after(0, 'up')
+            elif request in data:
+                zk.delete('/large/a')
+            return super()._pass(data, sink, way)
+
+    kept: Values = {'b': bytes(900000), 'c': bytes(900000)}
+    with CorralServer('replySizeMax=2000000\n') as server, \
+            Kazoo(server.hosts) as zk, \
+            contextlib.closing(Interfering(server.address)) as proxy, \
+            Client(proxy.hosts) as client:
+        create_children(zk, '/large', dict(kept, a=bytes(900000)))
+        equal(children_data(client, '/large'), (CONNECTION_LOSS, False, {}))
+        assert children_data(client, '/large') == (OK, False, kept)
+
+
+def test_denied_deletion_changes_nothing() -> None:
+    with server_and_web() as (server, web), Kazoo(server.hosts) as zk:
+        create_children(zk, '/tree/closed', VALUES)
+        create_children(zk, '/tree/open', VALUES)
+        zk.set_acls('/tree/closed', [make_acl('world', 'anyone', read=True)])
+        status, _, error = Cli(server.hosts).result('deleteall', '/tree')
+        assert status == 6 and b'nothing was deleted' in error, error
+        line = web('DELETE', '/v1/tree/tree').lines()[-1]
+        equal(line['error'], 'NO_AUTH')
+        assert 'nothing was deleted' in line['message'], line
+        equal(len(zk.get_children('/tree/open')), len(VALUES))
+
+
+def test_paths_that_exceed_a_transaction() -> None:
+    values: Values = {'%d%s' % (i, 'x' * 9000): b'' for i in range(30)}
+    with server_and_web('jute.maxbuffer=20000\n') as (server, web), \
+            Kazoo(server.hosts) as zk:
+        create_children(zk, '/cli', values)
+        create_children(zk, '/http', values)
+        equal(Cli(server.hosts).json('deleteall', '/cli')[0]['deleted'], 31)
+        equal(web('DELETE', '/v1/tree/http').lines()[-1]['deleted'], 31)
+        equal(zk.get_children('/'), ['zookeeper'])
+
+
+def test_large_multis() -> None:
+    with server_and_web('jute.maxbuffer=4000000\n') as (server, web), \
+            Client(server.hosts, request_size_max=4000000) as client:
+        equal(multi(client, CHECK, 140000), (OK, 140000))
+        equal(multi(client, GET, 10001), (OK, 10001))
+        equal(multi(client, GET, 65537), (libcorral.MARSHALLING_ERROR, 0))
+        assert 'at most 65536' in libcorral.reason(), libcorral.reason()
+        Cli(server.hosts)('multi', stdin=b'check /\n' * 10001)
+        reply = web('POST', '/v1/multi', json.dumps(
+            [{'op': 'check', 'path': '/', 'version': 0}] * 10001))
+        equal((reply.status, len(reply.json['results'])), (200, 10001))
+
+
+def test_reading_the_flags_does_not_enable_keeper_mode() -> None:
+    with CorralServer() as server:
+        cli = Cli(server.hosts)
+        cli('get', '/keeper/feature_flags', status=3)
+        cli('create', '-p', '/keeper/feature_flags', 'mine')
+        equal(cli('get', '/keeper/feature_flags'), 'mine')
+        with Client(server.hosts + '/keeper', 'bob:secret',
+                    outstanding_max=1) as client:
+            equal(call('get_wait', client.handle, '/feature_flags', None,
+                       None), OK)
+            # In Keeper mode, this znode would exist.
+            equal(call('get_wait', client.handle, '/max_request_size', None,
+                       None), NO_NODE)
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())
