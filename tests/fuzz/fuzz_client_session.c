@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "client-lib/client.h"
+#include "client-lib/keeper_ops.h"
 #include "client-lib/result.h"
 #include "client-lib/watches.h"
 #include "tests/fuzz/fuzz.h"
@@ -111,6 +112,8 @@ static void ask_plain(struct fuzz *fuzz)
     code |= corral_reconfig(client, &change, done, call(fuzz));
     code |= corral_multi(client, writes, 4, done, call(fuzz));
     code |= corral_multi(client, reads, 2, done, call(fuzz));
+    client->conn.link.has_history = true; /* Skip the probe. */
+    code |= client_list_with_data(client, "/n", done, call(fuzz));
     CHECK(code == CORRAL_OK);
 }
 
@@ -150,11 +153,11 @@ static const enum zk_op session_ops[] = {
     ZK_OP_GET_EPHEMERALS, ZK_OP_GET_ALL_CHILDREN_NUMBER,
     ZK_OP_WHO_AM_I,       ZK_OP_RECONFIG,
     ZK_OP_MULTI,          ZK_OP_MULTI_READ,
-    ZK_OP_EXISTS,         ZK_OP_GET_DATA,
-    ZK_OP_GET_CHILDREN2,  ZK_OP_ADD_WATCH,
-    ZK_OP_ADD_WATCH,      ZK_OP_AUTH,
-    ZK_OP_REMOVE_WATCHES, ZK_OP_CREATE2,
-    ZK_OP_DELETE};
+    ZK_OP_LIST_WITH_DATA, ZK_OP_EXISTS,
+    ZK_OP_GET_DATA,       ZK_OP_GET_CHILDREN2,
+    ZK_OP_ADD_WATCH,      ZK_OP_ADD_WATCH,
+    ZK_OP_AUTH,           ZK_OP_REMOVE_WATCHES,
+    ZK_OP_CREATE2,        ZK_OP_DELETE};
 
 /* Connected already: how servers are found is for other tests. */
 static void begin(struct fuzz *fuzz, uint8_t how)

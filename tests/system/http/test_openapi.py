@@ -167,6 +167,7 @@ def call_znodes(call: Checked) -> None:
     call(404, 'POST /v1/multi', [{'op': 'check', 'path': '/app'},
                                  {'op': 'delete', 'path': '/missing'}])
     for rest in ('children/app', 'children/app?stat', 'children/app?at=now',
+                 'children/app?values', 'export/app?force',
                  'count/app', 'tree/app?limit=2', 'tree/app?at=now',
                  'find/app', 'find/app?limit=1', 'du/app', 'export/app?stat',
                  'export/app?at=now', 'acl/app', 'acl/app?at=now'):

@@ -430,6 +430,7 @@ HTTP = {
     'DELETE node': Row(several(call('DELETE node', '?version=7', ''),
                                call('DELETE node', If_Match='*'))),
     'GET children': Row(call('GET children', '', '?stat', '?stat&at=now',
+                             '?values', '?values&limit=1',
                              paths=ROOTS)),
     'GET count': Row(call('GET count', paths=ROOTS + ('/',))),
     'GET tree': Row(call('GET tree', '', '?match=here', '?at=now',

@@ -8,11 +8,12 @@ from typing import List
 
 from harness import dropin, libcorral, named_tests, zkwire
 from harness.checks import equal, wait_for
+from harness.corral_cli import Cli
 from harness.corral_server import CorralServer
 from harness.ensemble import Ensemble
-from harness.libcorral import BAD_ARGUMENTS, MARSHALLING_ERROR, OK
+from harness.libcorral import BAD_ARGUMENTS, OK
 from harness.processes import capture
-from harness.zkwire import NOT_READ_ONLY
+from harness.zkwire import NOT_READ_ONLY, UNIMPLEMENTED
 
 SET_DATA = 2
 
@@ -28,8 +29,16 @@ def check_codes(hosts: str, multis: List[str], codes: List[int]) -> None:
 
 
 def test_too_many_operations() -> None:
+    """The limit applies only while the leader uses an older protocol."""
+    with Ensemble(config='peerProtocolVersion=5').running() as e:
+        check_codes(e.followers()[0].hosts, ['10001:0'], [UNIMPLEMENTED])
+
+
+def test_many_operations() -> None:
     with CorralServer() as server:
-        check_codes(server.hosts, ['10001:0'], [MARSHALLING_ERROR])
+        Cli(server.hosts)('multi', stdin=b''.join(
+            b'create /%d\n' % number for number in range(10001)))
+        check_codes(server.hosts, ['10001:0'], [OK])
 
 
 def test_oversized_request() -> None:
