@@ -229,6 +229,10 @@ static void read_multi_requests(struct jute_reader *reader, struct arena *arena,
             jute_reader_fail(reader);
             break;
         }
+        if (count == ZK_MULTI_WRITE_PARTS_MAX) {
+            reader->err = ERR_TOO_BIG;
+            break;
+        }
         ops = grow_arena_array(arena, ops, count, &capacity, sizeof(*ops));
         op = &ops[count++];
         read_request(reader, arena, multi->xid, type, op);

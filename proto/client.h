@@ -42,8 +42,12 @@ struct zk_auth {
 };
 
 /* The maximum number of operations in a multi or multiRead in releases up to
- * 0.3.0. Later releases limit a multi only by the size of its request. */
+ * 0.3.0. */
 #define ZK_MULTI_PARTS_MAX 10000
+/* The maximum number of operations in a multi, which is more than fit into a
+ * request of 4 MiB. A transaction is encoded and decoded in one step, so
+ * millions of operations would stall the leader until it is replaced. */
+#define ZK_MULTI_WRITE_PARTS_MAX 262144
 /* The maximum number of operations in a multiRead. */
 #define ZK_MULTI_READ_PARTS_MAX 65536
 /* The maximum number of znodes that the removeRecursive operations of one
@@ -179,7 +183,8 @@ int client_header_decode(struct slice frame, struct zk_request_header *header);
  *
  * Returns ERR_MALFORMED if the request is invalid, which the server reports as
  * ZK_MARSHALLING_ERROR. This includes a multi that contains unknown create
- * flags or an operation that is not allowed in a multi. */
+ * flags or an operation that is not allowed in a multi. Returns ERR_TOO_BIG if
+ * a multi has more than ZK_MULTI_WRITE_PARTS_MAX operations. */
 int client_request_decode(struct slice frame, struct arena *arena,
                           struct client_request *request);
 /* Decodes the next operation of a multiRead and advances *left, which initially

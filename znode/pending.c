@@ -108,19 +108,21 @@ static bool all_children_deleted(const struct pending *pending,
 {
     size_t entries = map_count(&pending->entries);
     /* Number of children in the tree whose session is not closing. */
-    size_t left = 0;
+    size_t left = 0, visited = 0;
 
-    budget_charge(tree_budget(pending->tree),
-                  (entries + znode_children_count(node)) / 4);
     for (const struct znode *child = NULL;
          left <= entries && (child = znode_child_next(node, child)) != NULL;) {
         left += session_is_closing(pending, znode_owner(child)) ? 0 : 1;
+        visited++;
     }
-    if (left > entries) {
-        /* At most one child per pending entry can be deleted, so some children
-         * must remain. */
+    budget_charge(tree_budget(pending->tree), visited / 4);
+    /* Some children must remain if they outnumber the pending entries, each of
+     * which deletes at most one, or the children of closing sessions. */
+    if (left > entries ||
+        count_children(pending, path, node) > visited - left) {
         return false;
     }
+    budget_charge(tree_budget(pending->tree), entries / 4);
     for (struct map_link *link = map_first(&pending->entries); link != NULL;
          link = map_next(&pending->entries, link)) {
         const struct pending_entry *entry =

@@ -100,9 +100,11 @@ uint64_t pending_ephemeral_count(const struct pending *pending,
 bool pending_session_is_closing(const struct pending *pending,
                                 uint64_t session_id);
 
-/* Computes the stat of a znode for which pending_find() returns true. */
+/* Computes the stat of a znode for which pending_find() returns true. The
+ * fields cversion, num_children and pzxid are exact only if with_children is
+ * set, which requires a scan while sessions are closing. */
 void pending_stat(const struct pending *pending, struct slice path,
-                  struct zk_stat *stat);
+                  bool with_children, struct zk_stat *stat);
 
 /* An iterator over a znode's children, including in-flight changes. It is valid
  * until the tree or the pending state changes. */

@@ -134,7 +134,7 @@ static void subtract_closing_children(const struct pending *pending,
 }
 
 void pending_stat(const struct pending *pending, struct slice path,
-                  struct zk_stat *stat)
+                  bool with_children, struct zk_stat *stat)
 {
     const struct znode *node = tree_find(pending->tree, path);
     struct pending_view view;
@@ -157,7 +157,7 @@ void pending_stat(const struct pending *pending, struct slice path,
         zk_owner_kind(view.owner) == ZK_NODE_EPHEMERAL ? view.owner : 0;
     stat->data_length = (int32_t)view.data_len;
     stat->num_children = (int32_t)pending_children_count(pending, path);
-    if (node != NULL && pending->closing_in_tree > 0) {
+    if (with_children && node != NULL && pending->closing_in_tree > 0) {
         subtract_closing_children(pending, path, node, stat);
     }
     /* Each child counts once for its creation, and again if it was deleted. */

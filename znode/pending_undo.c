@@ -230,6 +230,7 @@ static void undo_entry(struct pending *pending, struct pending_undo *undo)
 
 void pending_undo(struct pending *pending)
 {
+    budget_charge(tree_budget(pending->tree), pending->undo_count);
     undo_changes(pending);
     for (size_t i = pending->undo_count; i > 0; i--) {
         undo_entry(pending, &pending->undo[i - 1]);

@@ -40,27 +40,40 @@ static enum zk_code check_not_exists(struct prep_work *work,
     return prep_no_change(work, check->path, txn);
 }
 
+/* Evaluates the subtree ACLs of path and the ACL of the znode at acl_path,
+ * without recording a refusal. */
+static enum fence_verdict probe_access(const struct prep_work *work,
+                                       struct slice path, struct slice acl_path,
+                                       enum zk_perm perm)
+{
+    const struct acl_author *author = &work->context->author;
+    struct fence_request request = {path, perm, author->auth,
+                                    author->auth_count};
+    enum fence_verdict verdict = fences_check(work->prep->tree, &request);
+    struct pending_view view;
+
+    return verdict != FENCE_REFUSES &&
+                   pending_find(&work->prep->pending, acl_path, &view) &&
+                   prep_has_permission(work, &view, perm)
+               ? verdict
+               : FENCE_REFUSES;
+}
+
 /* Returns true if the client may learn that the znode exists, which either a
  * read or a create would reveal. Keeper always requires CREATE permission, but
  * ClickHouse could then not start if the root's ACL is restricted. */
-static bool may_confirm_existence(struct prep_work *work, struct slice path,
-                                  const struct pending_view *node)
+static bool may_confirm_existence(struct prep_work *work, struct slice path)
 {
-    const struct acl_author *author = &work->context->author;
-    struct fence_request read = {path, ZK_PERM_READ, author->auth,
-                                 author->auth_count};
-    struct pending_view parent;
+    enum fence_verdict read = probe_access(work, path, path, ZK_PERM_READ);
+    enum fence_verdict create = FENCE_REFUSES;
 
-    /* Try the read without recording a refusal, because CREATE permission may
-     * still authorize the request. */
-    if (fences_check(work->prep->tree, &read) != FENCE_REFUSES &&
-        prep_has_permission(work, node, ZK_PERM_READ)) {
-        return prep_authorize_path(work, path, ZK_PERM_READ) == ZK_OK;
+    if (read != FENCE_PASSES && path.len > 1) {
+        create = probe_access(work, path, path_parent(path), ZK_PERM_CREATE);
     }
-    return prep_authorize_path(work, path, ZK_PERM_CREATE) == ZK_OK &&
-           path.len > 1 &&
-           pending_find(&work->prep->pending, path_parent(path), &parent) &&
-           prep_has_permission(work, &parent, ZK_PERM_CREATE);
+    /* Record only the more permissive verdict, because it decides. */
+    (void)prep_authorize_path(work, path,
+                              read < create ? ZK_PERM_READ : ZK_PERM_CREATE);
+    return read != FENCE_REFUSES || create != FENCE_REFUSES;
 }
 
 static enum zk_code
@@ -75,7 +88,7 @@ create_if_not_exists(struct prep_work *work,
         return ZK_BAD_ARGUMENTS;
     }
     if (pending_find(&work->prep->pending, create->path, &node)) {
-        return may_confirm_existence(work, create->path, &node)
+        return may_confirm_existence(work, create->path)
                    ? prep_no_change(work, create->path, txn)
                    : ZK_NO_AUTH;
     }
@@ -116,12 +129,15 @@ check_full_stat(struct prep_work *work,
     struct client_request request = {
         .op = ZK_OP_CHECK, .path_version = {check->path, check->version}};
     enum zk_code code = prep_single_op(work, &request, txn);
+    bool with_children = check->stat.cversion != -1 ||
+                         check->stat.num_children != -1 ||
+                         check->stat.pzxid != UINT64_MAX;
     struct zk_stat stat;
 
     if (code != ZK_OK) {
         return code;
     }
-    pending_stat(&work->prep->pending, check->path, &stat);
+    pending_stat(&work->prep->pending, check->path, with_children, &stat);
     return stat_matches(&check->stat, &stat) ? ZK_OK : ZK_BAD_VERSION;
 }
 

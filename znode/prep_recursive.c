@@ -86,17 +86,21 @@ static enum zk_code authorize_next_znode(struct prep_work *work)
     const struct pending *pending = &work->prep->pending;
     struct prep_removal *removal = &work->removal;
     struct slice path = work->parts[removal->next++].remove.path;
+    size_t children;
 
     if (prep_authorize_path(work, path, ZK_PERM_DELETE) != ZK_OK) {
         return ZK_NO_AUTH;
     }
-    if (pending_children_count(pending, path) == 0) {
+    children = pending_children_count(pending, path);
+    if (children == 0) {
         return ZK_OK;
     }
     if (!may_delete_children(work, path)) {
         /* The count includes the ephemeral znodes of closing sessions. */
         return pending_has_children(pending, path) ? ZK_NO_AUTH : ZK_OK;
     }
+    /* Do not list children that certainly exceed the client's limit. */
+    removal->too_large |= children > removal->limit + pending->closing_in_tree;
     pending_children_begin(pending, path, &removal->children);
     removal->phase = REMOVAL_LISTING;
     return ZK_OK;

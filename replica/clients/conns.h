@@ -248,6 +248,10 @@ struct forwarded_request {
     uint32_t auth_count;
     enum zk_op op;
     enum forwarded_kind kind;
+    /* The most znodes that the request's removeRecursive operations can
+     * delete. */
+    uint16_t removals_max;
+    bool has_keeper_ops; /* True if the write has any Keeper operation. */
 };
 struct forwarded_requests {
     /* A queue of struct forwarded_request with consecutive request IDs. */

@@ -26,7 +26,8 @@ static void fill_body(const struct apply_result *result,
 
 /* Fills in one result for each operation of a multi. The request is needed
  * because a transaction does not record Keeper's opcodes. */
-static void fill_multi_results(struct replica *r, const struct blob *frame,
+static void fill_multi_results(struct replica *r,
+                               const struct forwarded_request *wait,
                                struct client_reply *reply)
 {
     const struct delivery *d = &r->delivery;
@@ -35,10 +36,9 @@ static void fill_multi_results(struct replica *r, const struct blob *frame,
         ARENA_NEW(d->arena, struct client_reply, d->txn.multi.count + 1);
     size_t count = 0;
 
-    /* A multi that the server generates itself has no frame. A client's frame
-     * was decoded successfully on arrival. */
-    if (frame != NULL) {
-        CHECK(request_decode(r, blob_bytes(frame), &request) == 0);
+    if (wait->has_keeper_ops) {
+        /* The frame was decoded successfully on arrival. */
+        CHECK(request_decode(r, blob_bytes(wait->frame), &request) == 0);
     }
     for (size_t i = 0; i < d->txn.multi.count; i++) {
         const struct client_request *op = client_request_op(&request, count);
@@ -73,7 +73,7 @@ void txn_reply_build(struct replica *r, const struct forwarded_request *wait,
         reply->data.data = d->txn.set_data.data;
         reply->data.stat = d->result.stat;
     } else if (wait->op == ZK_OP_MULTI) {
-        fill_multi_results(r, wait->frame, reply);
+        fill_multi_results(r, wait, reply);
     } else if (wait->op == ZK_OP_CREATE_IF_NOT_EXISTS) {
         CHECK(request_decode(r, blob_bytes(wait->frame), &request) == 0);
         reply->path.path = request.create.path;

@@ -1,5 +1,6 @@
 /* Forwards the writes and syncs of this server's clients to the leader, and
  * registers each as a pending request. */
+#include "base/err.h"
 #include "replica/replica_internal.h"
 
 static void reply_malformed_request(struct replica *r, struct conn *conn,
@@ -44,15 +45,31 @@ static bool handle_end_local_session(struct replica *r, struct conn *conn,
     return true;
 }
 
+static void record_keeper_ops(const struct client_request *request,
+                              struct forwarded_request *wait)
+{
+    const struct client_request *op;
+
+    for (size_t i = 0; (op = client_request_op(request, i)) != NULL; i++) {
+        wait->has_keeper_ops |= zk_op_is_keeper_write(op->op);
+        if (op->op == ZK_OP_REMOVE_RECURSIVE) {
+            size_t left = (size_t)ZK_REMOVE_RECURSIVE_MAX - wait->removals_max;
+
+            wait->removals_max +=
+                (uint16_t)min_size(left, (uint32_t)op->remove_recursive.limit);
+        }
+    }
+}
+
 /* Registers a pending request, through which the leader's result will reach the
  * client, and reserves its position in the connection's reply queue. Returns
  * the request's copy of the frame, which the pending request owns. */
-static struct blob *register_pending_request(struct replica *r,
-                                             struct conn *conn,
-                                             const struct client_frame *frame,
-                                             enum forwarded_kind kind,
-                                             struct origin *origin)
+static struct blob *register_pending_request(
+    struct replica *r, struct conn *conn, const struct client_frame *frame,
+    const struct client_request *request, struct origin *origin)
 {
+    enum forwarded_kind kind =
+        request->op == ZK_OP_SYNC ? WAIT_SYNC : WAIT_WRITE;
     struct forwarded_request wait = {.conn_id = conn_id(conn),
                                      .received_ms = frame->received_ms,
                                      .frame = blob_copy(frame->bytes),
@@ -74,6 +91,7 @@ static struct blob *register_pending_request(struct replica *r,
     if (kind == WAIT_WRITE && !slice_is_absent(r->config.audit_user)) {
         wait.audit = audit_save_request(r, conn, frame->bytes);
     }
+    record_keeper_ops(request, &wait);
     if (fair_queue_active(r)) {
         identity_write_sent(r, conn, &wait);
     }
@@ -81,6 +99,22 @@ static struct blob *register_pending_request(struct replica *r,
     reply_queue_push_placeholder(conn_reply_queue(r, conn), origin->request);
     conn_inc_outstanding(r, conn);
     return wait.frame;
+}
+
+static bool decode_write(struct replica *r, const struct conn *conn,
+                         const struct client_frame *frame,
+                         struct client_request *request)
+{
+    int err = request_decode(r, frame->bytes, request);
+
+    if (err == ERR_TOO_BIG) {
+        replica_log(r, REPLICA_WARN, "request_refused",
+                    "session=0x%llx reason=\"multi has too many operations\" "
+                    "limit=%d",
+                    (unsigned long long)conn->session_id,
+                    ZK_MULTI_WRITE_PARTS_MAX);
+    }
+    return err == 0;
 }
 
 enum frame_outcome write_handle_request(struct replica *r, struct conn *conn,
@@ -94,7 +128,7 @@ enum frame_outcome write_handle_request(struct replica *r, struct conn *conn,
     if (!to_leader_can_send(r) || replies_must_delay_write(r, conn)) {
         return FRAME_DEFERRED;
     }
-    if (request_decode(r, frame->bytes, &request) != 0 ||
+    if (!decode_write(r, conn, frame, &request) ||
         !leader_accepts_frame_size(r, frame->bytes.len)) {
         reply_malformed_request(r, conn, frame);
         return FRAME_HANDLED;
@@ -129,7 +163,7 @@ enum frame_outcome write_handle_request(struct replica *r, struct conn *conn,
         /* The session has moved, so its connection has been closed. */
         return FRAME_HANDLED;
     }
-    copy = register_pending_request(r, conn, frame, WAIT_WRITE, &origin);
+    copy = register_pending_request(r, conn, frame, &request, &origin);
     if (changes_rules) {
         forwarded_record_rule_change(r, origin.request);
     }
@@ -152,7 +186,7 @@ enum frame_outcome sync_handle_request(struct replica *r, struct conn *conn,
         reply_malformed_request(r, conn, frame);
         return FRAME_HANDLED;
     }
-    (void)register_pending_request(r, conn, frame, WAIT_SYNC, &origin);
+    (void)register_pending_request(r, conn, frame, &request, &origin);
     to_leader_send_sync(r, &origin);
     return FRAME_HANDLED;
 }

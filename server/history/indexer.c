@@ -421,6 +421,7 @@ static bool add_txn(struct txn_indexer *indexer)
     }
     for (size_t i = 0; txn->op == ZK_OP_MULTI && i < txn->multi.count; i++) {
         consistent = consistent && add_op(indexer, &txn->multi.ops[i]);
+        index_flush_if_large(indexer->index);
     }
     if (!slice_is_absent(txn->who)) {
         index_add_author(indexer->index, txn->session_id,

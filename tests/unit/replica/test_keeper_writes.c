@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/array_size.h"
+#include "base/mem.h"
 #include "tests/unit/replica/rig.h"
 
 static struct rig rig;
@@ -155,4 +156,33 @@ Test(replica_keeper_writes, reads_are_served_while_a_large_delete_is_prepared)
     rig_expect(client, "5003 removeRecursive z5005\n");
     rig_expect(reader, "event deleted /a/b z5005\nevent deleted /a z5005\n"
                        "3 create z5005 -101\n");
+}
+
+Test(replica_keeper_writes, a_multi_with_too_many_operations_is_logged)
+{
+    size_t count = ZK_MULTI_WRITE_PARTS_MAX + 1;
+    struct client_request *ops = MEM_ARRAY(struct client_request, count);
+
+    for (size_t i = 0; i < count; i++) {
+        ops[i] = make_op(ZK_OP_CHECK, "/");
+    }
+    rig_ask(&rig, client, request_multi(ZK_OP_MULTI, ops, count));
+    rig_expect(client, "3 multi z3 -5\n");
+    rig_expect_log(&rig, "multi has too many operations");
+    mem_free(ops);
+}
+
+Test(replica_keeper_writes, pipelined_recursive_deletes_let_other_writers_pass)
+{
+    struct test_client *other = rig_connect(&rig);
+
+    rig_ask(&rig, other, request_auth("digest", "bob:secret"));
+    rig_ask(&rig, other, request_set("/a", "", -1));
+    buf_clear(&other->text);
+    for (int i = 0; i < 20; i++) {
+        rig_send(&rig, client, make_op(ZK_OP_REMOVE_RECURSIVE, "/missing"));
+        rig_continue(&rig);
+    }
+    rig_ask(&rig, other, request_delete("/a/b", -1));
+    rig_expect(other, "2 delete z7\n");
 }

@@ -178,6 +178,17 @@ Test(replica_local, the_first_ephemeral_makes_it_known_to_all)
     rig_expect(client, "1 create z2 /e\n2 exists z2 v0 c0\n");
 }
 
+Test(replica_local, an_ephemeral_create_if_not_exists_upgrades_the_session)
+{
+    struct client_request request = request_create("/e", "", ZK_EPHEMERAL);
+
+    follow();
+    request.op = ZK_OP_CREATE_IF_NOT_EXISTS;
+    rig_send(rig, client, request);
+    cr_assert_eq(peers.last[PEER_OPEN_SESSION].open_session.session_id,
+                 client->session_id);
+}
+
 Test(replica_local, who_comes_back_during_an_upgrade_waits_for_it)
 {
     struct txn txn;

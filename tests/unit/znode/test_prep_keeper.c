@@ -259,6 +259,27 @@ Test(znode_prep_keeper, a_multi_may_be_larger_than_any_znode)
     cr_expect_eq(ask_ops(ops, 2), ZK_OK);
 }
 
+Test(znode_prep_keeper, an_unrelated_session_close_does_not_fail_a_multi)
+{
+    static struct client_request ops[2000];
+    char path[32];
+
+    create_children("/wide", 2000);
+    create_children("/narrow", 1);
+    for (int i = 0; i < 4000; i++) {
+        (void)snprintf(path, sizeof(path), "/e%d", i);
+        cr_assert_eq(ask_create(leader, path, ZK_EPHEMERAL), ZK_OK);
+    }
+    deliver(leader, 2000);
+    ask_close(leader, leader->context.session_id++);
+    for (size_t i = 0; i < ARRAY_SIZE(ops); i += 2) {
+        ops[i] = make_op(ZK_OP_CHECK_FULL_STAT, "/wide", 0);
+        memset(&ops[i].check_full_stat.stat, 0xff, sizeof(struct zk_stat));
+        ops[i + 1] = make_op(ZK_OP_TRY_REMOVE, "/narrow", -1);
+    }
+    cr_expect_eq(ask_ops(ops, ARRAY_SIZE(ops)), ZK_OK);
+}
+
 static const char *const random_paths[] = {
     "/", "/a", "/b", "/a/a", "/a/b", "/a/c", "/b/a", "/a/a/a", "/a/a/b"};
 
