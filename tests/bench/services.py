@@ -208,6 +208,8 @@ class ZooKeeper(Service):
         # Keep the compiler threads alive, so that jit_cpu_s() can read them.
         super().__init__(new_ensemble(
             count, kind='apache', heap=ZOOKEEPER_HEAP,
+            # Java's default of 50 overflows when thousands of clients connect.
+            config='clientPortListenBacklog=4096\n',
             args=['-XX:-UseDynamicNumberOfCompilerThreads']))
 
     def jit_cpu_s(self) -> float:
