@@ -91,8 +91,7 @@ static int start_op(struct keeper_op *op, corral_done_fn *done, void *arg)
 }
 
 int client_remove_recursive(struct corral *client, const char *path,
-                            const int64_t *czxid, corral_done_fn *done,
-                            void *arg)
+                            int64_t czxid, corral_done_fn *done, void *arg)
 {
     struct keeper_op *op = NULL;
     int code = create_op(client, path, &op);
@@ -100,17 +99,14 @@ int client_remove_recursive(struct corral *client, const char *path,
     if (code != CORRAL_OK) {
         return code;
     }
-    op->request = (struct client_request){
+    op->parts[0] = (struct client_request){
+        .op = ZK_OP_CHECK_STAT,
+        .check_stat = {op->path, (uint64_t)czxid, -1, -1}};
+    op->parts[1] = (struct client_request){
         .op = ZK_OP_REMOVE_RECURSIVE,
         .remove_recursive = {op->path, ZK_REMOVE_RECURSIVE_MAX}};
-    if (czxid != NULL) {
-        op->parts[0] = (struct client_request){
-            .op = ZK_OP_CHECK_STAT,
-            .check_stat = {op->path, (uint64_t)*czxid, -1, -1}};
-        op->parts[1] = op->request;
-        op->request = (struct client_request){
-            .op = ZK_OP_MULTI, .multi = {.ops = op->parts, .count = 2}};
-    }
+    op->request = (struct client_request){
+        .op = ZK_OP_MULTI, .multi = {.ops = op->parts, .count = 2}};
     return start_op(op, done, arg);
 }
 

@@ -10,12 +10,11 @@
 #include <corral/corral.h>
 
 /* Deletes a subtree of up to ZK_REMOVE_RECURSIVE_MAX znodes in one transaction.
- * Unless czxid is NULL, fails with NO_NODE or BAD_VERSION if the root of the
- * subtree is not the znode that was created at *czxid. Must be called on the
+ * Fails with NO_NODE or BAD_VERSION if the root of the
+ * subtree is not the znode that was created at czxid. Must be called on the
  * client's thread. */
 int client_remove_recursive(struct corral *client, const char *path,
-                            const int64_t *czxid, corral_done_fn *done,
-                            void *arg);
+                            int64_t czxid, corral_done_fn *done, void *arg);
 
 /* Lists the children of a znode with their data and stats in one request. The
  * result is as for corral_children_data(). Must be called on the client's

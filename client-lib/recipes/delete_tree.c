@@ -386,7 +386,7 @@ static void send_deletes(struct deletion *job)
 {
     if (job->atomic && !job->syncing && !job->stopped) {
         int code =
-            client_remove_recursive(job->client, job->path, &job->root_czxid,
+            client_remove_recursive(job->client, job->path, job->root_czxid,
                                     on_deleted_atomically, job);
 
         if (code == CORRAL_OK) {

@@ -25,7 +25,7 @@ const PAUSE_MS = 10000;
 
 /**
  * Returns true if two deletions appear to be part of the same recursive delete,
- * which removes znodes one at a time, children first.
+ * which may remove znodes one at a time, children first.
  * @param {Change} older
  * @param {Change} newer
  */

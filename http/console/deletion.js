@@ -94,6 +94,14 @@ function describeDeletion(all) {
 }
 
 /**
+ * @param {unknown} error
+ * @param {string} name
+ */
+function hasErrorName(error, name) {
+    return error instanceof Error && error.name === name;
+}
+
+/**
  * Deletes one subtree, atomically if it is small enough.
  * @param {Found} found
  * @param {HTMLElement} status
@@ -113,11 +121,12 @@ async function deleteSubtree({ path, copy, nodes: number }, status, signal) {
                 + "removed znodes in it. Close this dialog and try again.");
         }
     }
-    let done = 0;
+    let done = 0, started = false;
 
     try {
         for await (const line of api.streamJson(apiPath("tree", path),
             { method: "DELETE", signal })) {
+            started = true;
             done = line.deleted;
             showProgress(status,
                 `Deleted ${formatCount(done)} of ${formatCount(line.found)} znodes`,
@@ -126,7 +135,10 @@ async function deleteSubtree({ path, copy, nodes: number }, status, signal) {
     } catch (error) {
         if (done > 0) {
             /* Offer to undo the partial deletion. */
-            deleted.add(path, seen, false);
+            deleted.add(path, seen, "Deleted part of");
+        } else if (started && !hasErrorName(error, "NO_AUTH")) {
+            /* An atomic delete may have been applied without a reply. */
+            deleted.add(path, seen, "May have deleted");
         }
         throw error;
     }
@@ -168,7 +180,7 @@ export async function deleteNodes(paths) {
         while (all.length > 0) {
             const copy = await deleteSubtree(all[0], status, signal);
 
-            deleted.add(all[0].path, copy, true);
+            deleted.add(all[0].path, copy, "Deleted");
             all.shift();
         }
         return true;
@@ -179,8 +191,14 @@ export async function deleteNodes(paths) {
 async function pathsBelow(path) {
     const paths = new Set();
 
-    for await (const line of api.streamJson(apiPath("tree", path))) {
-        paths.add(line.path);
+    try {
+        for await (const line of api.streamJson(apiPath("tree", path))) {
+            paths.add(line.path);
+        }
+    } catch (error) {
+        if (!hasErrorName(error, "NO_NODE")) {
+            throw error;
+        }
     }
     return paths;
 }
@@ -200,17 +218,17 @@ class Deleted {
      * Adds a deletion to the list.
      * @param {string} path
      * @param {Copy | null} copy null if the deletion cannot be undone
-     * @param {boolean} all false if the subtree was only partly deleted
+     * @param {"Deleted" | "Deleted part of" | "May have deleted"} outcome
      */
-    add(path, copy, all) {
+    add(path, copy, outcome) {
         const status = h("span");
         /** @type {HTMLElement} */
-        const line = h("div", {}, h("span", {}, `Deleted ${all ? "" : "part of "}${escapeInvisible(path)}${
+        const line = h("div", {}, h("span", {}, `${outcome} ${escapeInvisible(path)}${
             copy !== null && copy.nodes.length > 1
                 ? ` and ${pluralize(copy.nodes.length - 1, "descendant")}` : ""}.`),
         copy !== null && copy.nodes.length > 0 && button("undo", "Undo", () =>
             runAndReportErrors(async () => {
-                const there = all ? new Set() : await pathsBelow(path);
+                const there = outcome === "Deleted" ? new Set() : await pathsBelow(path);
 
                 await createNodes(copy.nodes.filter((node) => !there.has(node.path)),
                     (same) => same, status);

@@ -44,6 +44,7 @@ struct subtree {
     struct buf to_delete; /* NUL-terminated paths */
     size_t deletions;     /* outstanding delete requests */
     int64_t deleted, progress_ms;
+    int64_t root_czxid; /* identifies the root from before the traversal */
     bool deleting;
     bool deleting_atomically; /* a removeRecursive request is outstanding */
     /* The remaining fields are for FIND. */
@@ -357,9 +358,12 @@ static void on_deleted_atomically(void *arg, const struct corral_result *result)
 {
     struct subtree *job = arg;
 
-    if (result->code == CORRAL_OK) {
+    if (result->code == CORRAL_OK || result->code == CORRAL_NO_NODE) {
         job->deleted = job->nodes;
         stop_job(job);
+    } else if (result->code == CORRAL_BAD_VERSION) {
+        reason_set("another client has deleted and re-created the subtree");
+        fail_job(job, CORRAL_NOT_EMPTY, job->call->path);
     } else if (!keeper_op_needs_fallback(result->code)) {
         if (result->code == CORRAL_NO_AUTH) {
             reason_set(DELETE_TREE_DENIED);
@@ -380,8 +384,8 @@ static void start_deletion(struct subtree *job)
         return;
     }
     job->deleting_atomically = true;
-    code = client_remove_recursive(job->call->client, job->call->path, NULL,
-                                   on_deleted_atomically, job);
+    code = client_remove_recursive(job->call->client, job->call->path,
+                                   job->root_czxid, on_deleted_atomically, job);
     if (code != CORRAL_OK) {
         on_deleted_atomically(job, &(struct corral_result){.code = code});
     }
@@ -495,11 +499,22 @@ void api_export_get(struct call *call)
         call, client_detect_keeper(call->client, on_keeper_checked, call));
 }
 
+static void on_root_to_delete(void *arg, const struct corral_result *result)
+{
+    if (call_check_result(arg, result->code)) {
+        struct subtree *job = create_job(arg, DELETE, INT64_MAX);
+
+        job->root_czxid = result->stat->czxid;
+        start_job(job);
+    }
+}
+
 void api_tree_delete(struct call *call)
 {
     if (delete_tree_check_path(call->client, call->path) != CORRAL_OK) {
         call_refuse(call, 400, "BAD_ARGUMENTS", corral_reason());
     } else {
-        start_job(create_job(call, DELETE, INT64_MAX));
+        call_fail_on_error(call, corral_exists(call->client, call->path, NULL,
+                                               on_root_to_delete, call));
     }
 }
