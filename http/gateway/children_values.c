@@ -53,16 +53,18 @@ static void send_page(const struct values_page *page,
 {
     struct json *json = call_begin_reply(page->call, page->call->path);
     struct child *children = MEM_ARRAY(struct child, result->parts_count + 1);
-    /* Children may have been created since the names were listed. */
-    size_t count = min_size(result->parts_count, page->limit);
+    size_t count = 0, bytes = 0;
 
     for (size_t i = 0; i < result->parts_count; i++) {
         children[i] = (struct child){result->names[i], &result->parts[i]};
     }
     qsort(children, result->parts_count, sizeof(*children), compare_children);
     json_open(json, "children", '[');
-    for (size_t i = 0; i < count; i++) {
-        write_child(json, &children[i]);
+    /* The reply to listWithData can exceed both limits of a page. */
+    while (count < result->parts_count && count < page->limit &&
+           bytes < read_limits.bytes) {
+        bytes += children[count].content->data_len;
+        write_child(json, &children[count++]);
     }
     json_close(json, ']');
     json_int(json, "left",

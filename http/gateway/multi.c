@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "http/gateway/gateway_internal.h"
 #include "http/gateway/input.h"
+#include "proto/client.h"
 
 /* The operations to pass to corral_multi(). Their strings and data point into
  * the parsed JSON. */
@@ -312,11 +313,12 @@ void api_multi_post(struct call *call)
     if (json == NULL) {
         return;
     }
-    if (!cJSON_IsArray(json) || count == 0) {
+    if (!cJSON_IsArray(json) || count == 0 ||
+        count > ZK_MULTI_WRITE_PARTS_MAX) {
         cJSON_Delete(json);
         call_refuse(
             call, 400, "BAD_ARGUMENTS",
-            "the request body must be a JSON array of one or more operations");
+            "the request body must be a JSON array of 1 to 262,144 operations");
         return;
     }
     ops.items = MEM_ARRAY(struct corral_op, (size_t)count);
