@@ -167,17 +167,18 @@ static void on_auth_reply(struct corral *client, int32_t code)
 static void set_large_multi_reason(const struct pending *pending, int32_t code)
 {
     bool reads = pending->op == ZK_OP_MULTI_READ;
+    uint32_t max = reads ? ZK_MULTI_READ_PARTS_MAX : ZK_MULTI_WRITE_PARTS_MAX;
 
     if (code == CORRAL_UNIMPLEMENTED) {
         (void)reason_bad_arguments(
             "too many operations in one multi: %u, but the limit is %d until "
             "the servers are upgraded to peer protocol version 6",
             pending->parts, ZK_MULTI_PARTS_MAX);
-    } else if (reads && pending->parts > ZK_MULTI_READ_PARTS_MAX) {
+    } else if (pending->parts > max) {
         (void)reason_bad_arguments(
             "too many operations in one multi: %u, but servers accept at most "
-            "%d reads (%d up to Corral 0.3.0)",
-            pending->parts, ZK_MULTI_READ_PARTS_MAX, ZK_MULTI_PARTS_MAX);
+            "%u (%d up to Corral 0.3.0)",
+            pending->parts, max, ZK_MULTI_PARTS_MAX);
     } else {
         (void)reason_bad_arguments(
             "too many operations in one multi: %u (Corral 0.3.0 and older "

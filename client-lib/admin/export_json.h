@@ -50,8 +50,9 @@ void export_json_node(struct json *json, const struct export_node *node,
 /* The reasons for refusing an export from ClickHouse Keeper. */
 #define EXPORT_KEEPER_RISK                                                     \
     "the server appears to be ClickHouse Keeper, because /keeper/api_version " \
-    "exists. Keeper does not expose its sequence counters, so a copy can "     \
-    "reuse sequence numbers, which makes ClickHouse drop inserts silently"
+    "exists (on other servers, delete that znode). Keeper does not expose "    \
+    "its sequence counters, so a copy can reuse sequence numbers, which "      \
+    "makes ClickHouse drop inserts silently"
 #define EXPORT_KEEPER_SYSTEM                                                   \
     "/keeper cannot be exported from ClickHouse Keeper, because a copy would " \
     "advertise features that the destination may not support"

@@ -531,7 +531,8 @@ CORRAL_API int corral_children_page(struct corral *client, const char *path,
  * result's `number` is then 1. On Apache ZooKeeper, on Corral 0.3.0 or older,
  * or if the reply would exceed the server's replySizeMax, the library reads the
  * children individually and omits those that have been deleted. `number` is
- * then 0.
+ * then 0. As with any request, a reply that exceeds the client's reply_size_max
+ * causes CONNECTION_LOSS.
  *
  * The call can take several requests, so it may complete after later calls and
  * see their changes. */
@@ -630,10 +631,9 @@ struct corral_op {
 };
 
 /* Executes several operations in one request. Writes are applied atomically,
- * whereas reads succeed or fail individually. The number of writes is limited
- * only by the size of the request, and a Corral server accepts up to 65,536
- * reads. Corral 0.3.0 and older accept at most 10,000 operations of either
- * kind.
+ * whereas reads succeed or fail individually. If the request fits the size
+ * limit, a Corral server accepts up to 262,144 writes or 65,536 reads. Corral
+ * 0.3.0 and older accept at most 10,000 operations of either kind.
  *
  * Each operation has an entry, with a `code`, in parts. CREATE also sets `path`
  * and stat; SET sets `stat`; GET sets `data` and stat; CHILDREN sets `names`.

@@ -320,8 +320,8 @@ static void begin_revert(struct plan_reader *job, enum corral_moment moment,
  * deletion (plan->out.cause) back to entry. Returns false if the deletion began
  * after entry.
  *
- * A recursive deletion consists of one transaction per znode, children first.
- * The session IDs in the entries are 0 unless the client is an
+ * A non-atomic recursive deletion consists of one transaction per znode,
+ * children first. The session IDs in the entries are 0 unless the client is an
  * administrator. */
 static bool trace_back_recursive_deletion(struct plan *plan,
                                           const struct corral_entry *entry)

@@ -6,9 +6,9 @@
 #include <corral/corral.h>
 
 /* The reason for NO_AUTH from an atomic delete, which names no znode. */
-#define DELETE_TREE_DENIED                                                   \
-    "no permission to delete at least one znode of the subtree, so nothing " \
-    "was deleted"
+#define DELETE_TREE_DENIED                                               \
+    "nothing was deleted, because DELETE permission is required on the " \
+    "parent of the subtree and on each of its znodes that has children"
 
 /* Returns BAD_ARGUMENTS and sets corral_reason() if path is the root of a
  * subtree that must not be deleted. */

@@ -474,8 +474,8 @@ def test_undo_of_a_deleteall_ignores_earlier_deletions() -> None:
         zk.delete('/app/queue/done')
         before = nodes(zk, '/app')
         cli('deleteall', '/app')
-        assert 'revert --deleted' not in said(
-            cli, 'undo', hex(zk.exists('/').pzxid), '-y', status=0)
+        hint = said(cli, 'undo', hex(zk.exists('/').pzxid), '-y', status=0)
+        assert re.search('if the subtree .* --deleted /app\n', hint), hint
         equal(nodes(zk, '/app'), before)
 
 

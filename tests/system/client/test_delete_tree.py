@@ -13,6 +13,7 @@ from harness import libcorral, named_tests, zkwire
 from harness.checks import equal
 from harness.claim_servers import Server, each_server_if_long, servers
 from harness.corral_cli import Cli
+from harness.corral_web import Web
 from harness.libcorral import (BAD_ARGUMENTS, CLOSING, CONNECTION_LOSS,
                                NO_AUTH, NO_NODE, NOT_EMPTY, OK, Client, Handle,
                                Result, call, check)
@@ -252,6 +253,15 @@ def test_atomic_delete_keeps_a_new_tree() -> None:
     proxy = BeforeAtomicDelete(s, top, lambda: replace_tree(s, top, ['new']))
     with contextlib.closing(proxy), Client(proxy.hosts) as client:
         equal(delete_tree(client, top), (OK, 0, None))
+    equal(s.children(top), ['new'])
+
+
+def test_atomic_delete_over_http_keeps_a_new_tree() -> None:
+    s = servers('corral')
+    top = create_tree(s, branches(2))
+    proxy = BeforeAtomicDelete(s, top, lambda: replace_tree(s, top, ['new']))
+    with contextlib.closing(proxy), Web('--servers', proxy.hosts) as web:
+        equal(web('DELETE', '/v1/tree' + top).lines()[-1]['code'], NOT_EMPTY)
     equal(s.children(top), ['new'])
 
 

@@ -197,6 +197,9 @@ def test_listing_larger_than_a_reply() -> None:
                          for child in page['children'])
             equal(page['left'], len(values) - len(found))
         assert found == values
+        # The size limit of a page also applies if one reply has all children.
+        create_children(zk, '/medium', dict.fromkeys('abc', b'x' * 600000))
+        equal(web('GET', '/v1/children/medium?values').json['left'], 1)
         equal(web('GET', '/v1/children/large?values&at=now').status, 400)
 
 
@@ -256,6 +259,8 @@ def test_large_multis() -> None:
         reply = web('POST', '/v1/multi', json.dumps(
             [{'op': 'check', 'path': '/', 'version': 0}] * 10001))
         equal((reply.status, len(reply.json['results'])), (200, 10001))
+        assert '262,144' in web('POST', '/v1/multi',
+                                json.dumps([0] * 262145)).json['message']
 
 
 def test_reading_the_flags_does_not_enable_keeper_mode() -> None:

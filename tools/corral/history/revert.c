@@ -271,16 +271,29 @@ static void suggest_revert_deleted(const struct plan_job *job)
     const struct corral_entry *cause = plan->cause;
     struct buf quoted = {0};
 
-    if (job->options.kind == CORRAL_PLAN_UNDO &&
-        cause->kind == CORRAL_ENTRY_DELETED && cause->stat.cversion > 0 &&
-        cause->stat.pzxid != cause->zxid && !deleted_with_parent(plan)) {
+    if (job->options.kind != CORRAL_PLAN_UNDO ||
+        cause->kind != CORRAL_ENTRY_DELETED || cause->stat.cversion <= 0 ||
+        cause->stat.pzxid == cause->zxid) {
+        return;
+    }
+    if (deleted_with_parent(plan)) {
+        /* The last batch of a deletion looks like an atomic deletion. */
+        char *top = find_common_ancestor(plan);
+
+        cli_word_quote(&quoted, top);
+        cli_notice(job->cli,
+                   "if the subtree was deleted in several transactions, "
+                   "restore all of it with: corral revert --deleted %s",
+                   buf_text(&quoted));
+        mem_free(top);
+    } else {
         cli_word_quote(&quoted, cause->path);
         cli_notice(job->cli,
                    "the znode's children were deleted by other transactions; "
                    "to restore them too, run: corral revert --deleted %s",
                    buf_text(&quoted));
-        buf_deinit(&quoted);
     }
+    buf_deinit(&quoted);
 }
 
 static void print_suggestions(const struct plan_job *job)
