@@ -96,7 +96,7 @@ static void add_path_length(struct fences *fences, size_t len)
  * /zookeeper/quota, if they exist. */
 static void flag_fenced_znodes(struct tree *tree, struct slice key)
 {
-    uint8_t text[FENCE_PATH_MAX + 32];
+    uint8_t text[FENCE_PATH_MAX + 32] = {0};
     struct slice paths[] = {key, slice_make(text, QUOTA_ROOT.len + key.len)};
 
     memcpy(text, QUOTA_ROOT.ptr, QUOTA_ROOT.len);

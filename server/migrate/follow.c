@@ -420,7 +420,7 @@ static int follow_step(struct follow *follow)
 
 void follow_run(struct follow *follow)
 {
-    uint8_t not_counted[4];
+    uint8_t not_counted[4] = {0};
     struct quorum_packet packet = {.type = QUORUM_ACK_EPOCH,
                                    .data = slice_make(not_counted, 4)};
     int err = source_wait(follow->source, &follow->last);
