@@ -44,10 +44,11 @@ def install() -> str:
                 [sys.executable, '-m', 'pip', 'install', '--quiet',
                  '--no-deps', '--only-binary=:all:', '--target',
                  scratch + '/new', 'chdb-core==' + VERSION],
-                merge=True, timeout=600)
-            if done.returncode != 0:
-                raise named_tests.Skip('cannot install chdb-core: ' +
-                                       done.stdout[-500:])
+                merge=True, timeout=300)
+            if 'from versions: none' in done.stdout:
+                raise named_tests.Skip('PyPI is unreachable, or has no '
+                                       'chdb-core for this platform')
+            assert done.returncode == 0, done.stdout
             os.rename(scratch + '/new', target)
     return str(target)
 

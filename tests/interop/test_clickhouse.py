@@ -19,6 +19,7 @@ from harness.ensemble import Ensemble
 from harness.mock_s3 import MockS3
 from harness.server_process import ServerProcess
 
+CONFIG = '4lw.commands.whitelist=cons,mntr\n'
 CREATE_MAP = ('CREATE TABLE map (k UInt64, v String) '
               "ENGINE=KeeperMap('/one') PRIMARY KEY k")
 INSERT = "INSERT INTO map SELECT number, 'x' FROM numbers(%d, %d)"
@@ -63,7 +64,7 @@ def check_map(house: ClickHouse, rows: int) -> None:
 
 
 def test_keeper_map_and_transactions() -> None:
-    with CorralServer() as server, ClickHouse(server.address) as house:
+    with CorralServer(CONFIG) as server, ClickHouse(server.address) as house:
         check_map(house, 100)
         house.query("ALTER TABLE map UPDATE v = 'y' WHERE k < 10")
         house.query('DELETE FROM map WHERE k >= 90')
@@ -75,13 +76,14 @@ def test_keeper_map_and_transactions() -> None:
 
 
 def test_large_table_needs_few_requests() -> None:
-    with CorralServer() as server, ClickHouse(server.address) as house:
+    with CorralServer(CONFIG) as server, ClickHouse(server.address) as house:
         check_map(house, 70000)
         requests = int(server.metrics()['zk_packets_received'])
         assert requests < 200, requests
 
 
 def test_identity_chroot_and_restricted_root() -> None:
+    named_tests.require_long()
     login = 'house:secret'
     with Ensemble().running() as e:
         server = e.followers()[0]
@@ -106,7 +108,7 @@ def test_identity_chroot_and_restricted_root() -> None:
 def test_oversized_requests_keep_the_session() -> None:
     insert = ("INSERT INTO map SELECT number + 100, repeat('y', 600000) "
               'FROM numbers(%d)')
-    with CorralServer() as server, ClickHouse(server.address) as house:
+    with CorralServer(CONFIG) as server, ClickHouse(server.address) as house:
         check_map(house, 100)
         before = sessions(server)
         error = house.error(insert % 2)
@@ -120,7 +122,7 @@ def test_oversized_requests_keep_the_session() -> None:
 
 
 def test_compression_falls_back_to_the_plain_protocol() -> None:
-    with CorralServer() as server, \
+    with CorralServer(CONFIG) as server, \
             ClickHouse(server.address, use_compression='true') as house:
         check_map(house, 100)
         server.wait_log('disable use_compression')
@@ -128,9 +130,10 @@ def test_compression_falls_back_to_the_plain_protocol() -> None:
 
 
 def test_unsupported_handshake_names_the_setting() -> None:
+    named_tests.require_long()  # The client retries for about half a minute.
     for setting in 'use_xid_64', 'pass_opentelemetry_tracing_context':
         settings = {'use_xid_64': 'true', setting: 'true'}
-        with CorralServer() as server, \
+        with CorralServer(CONFIG) as server, \
                 ClickHouse(server.address, **settings) as house:
             house.error(CREATE_MAP)
             server.wait_log('disable ' + setting)
@@ -138,7 +141,7 @@ def test_unsupported_handshake_names_the_setting() -> None:
 
 
 def test_disabled_features_override_copied_znodes() -> None:
-    with CorralServer('keeperFeatures=none\n') as server:
+    with CorralServer(CONFIG + 'keeperFeatures=none\n') as server:
         with zkwire.open_session(server.address) as conn:
             conn.must('create', path='/keeper')
             conn.must('create', path='/keeper/api_version', data=b'2')

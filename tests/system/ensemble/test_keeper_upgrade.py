@@ -53,8 +53,9 @@ def check_flags(e: Ensemble) -> None:
         keeper_session(member, flags).close()
 
 
-def creates(parent: str) -> List[Tuple[str, Any]]:
-    return [('create', {'path': '%s/%d' % (parent, i)}) for i in range(ROWS)]
+def creates(parent: str, **fields: Any) -> List[Tuple[str, Any]]:
+    return [('create', {'path': '%s/%d' % (parent, i), **fields})
+            for i in range(ROWS)]
 
 
 def check_replicated(e: Ensemble, path: str, children: int) -> None:
@@ -94,9 +95,16 @@ def test_an_older_leader_closes_only_the_affected_connections() -> None:
             restart(old, old=True)
             # An older follower can apply the transactions.
             affected.must('createIfNotExists', path='/a')
-            affected.must('multi', ops=creates('/a'))
-            affected.must('removeRecursive', path='/a/0')
-            check_replicated(e, '/a', ROWS - 1)
+            affected.must('createIfNotExists', path='/a/b')
+            # The expanded ACLs make the transaction larger than any that
+            # release 0.3.0 would propose.
+            affected.must('auth', scheme='digest', auth='u' * 90 + ':secret')
+            affected.must('multi', ops=creates('/a/b', acl=[(31, 'auth', '')]))
+            check_replicated(e, '/a/b', ROWS)
+            for path in '/a/b/0', '/a/b/1', '/a/b':
+                affected.must('removeRecursive', path=path)
+            check_replicated(e, '/a', 0)
+            assert 'event=diverged' not in old.log_text()
             with keeper_session(home, WITHOUT_WRITES) as conn:
                 make_leader(old)
                 assert affected.at_end()
@@ -121,7 +129,11 @@ def test_a_restarted_server_learns_of_a_stopped_older_server() -> None:
 
 def test_all_features_immediately_after_a_start_or_an_election() -> None:
     # A local session is opened without any message from the leader.
-    with Ensemble(config='localSessionsEnabled=true') as e:
+    with Ensemble(config='localSessionsEnabled=true').running() as e:
+        check_flags(e)
+        for member in e.servers:
+            member.kill()
+        # The leader does not know the version of the third server.
         for member in e.servers[:2]:
             member.start()
         for member in e.servers[:2]:

@@ -123,7 +123,7 @@ def test_error_replies_have_a_body_only_outside_keeper_mode() -> None:
 
 
 def test_handshake_variants_are_rejected() -> None:
-    with CorralServer() as server:
+    with CorralServer('4lw.commands.whitelist=mntr\n') as server:
         for version, extra, setting in [
                 (10, b'', 'use_compression'), (11, b'\1', 'use_xid_64'),
                 (12, b'\1\0', 'pass_opentelemetry_tracing_context')]:
