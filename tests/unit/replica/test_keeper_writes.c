@@ -61,7 +61,7 @@ Test(replica_keeper_writes, standalone_operations_have_plain_replies)
 }
 
 #define AUDIT_LINE(fields)                                   \
-    "session=0x100000000000001\tuser=127.0.0.1\tip=127.0.0." \
+    "session=0x100000100000001\tuser=127.0.0.1\tip=127.0.0." \
     "1\toperation=" fields "\tresult=success\n"
 
 Test(replica_keeper_writes, results_follow_operations_and_audit_follows_changes)
@@ -108,7 +108,7 @@ Test(replica_keeper_writes, a_full_disk_rejects_only_an_actual_create)
 {
     struct replica_input space = {.type = REPLICA_DISK_SPACE};
 
-    space.disk.free_bytes = 1000;
+    space.disk.low = true;
     rig_step(&rig, &space);
     ask(ZK_OP_CREATE_IF_NOT_EXISTS, "/a");
     ask(ZK_OP_CREATE_IF_NOT_EXISTS, "/c");
