@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "proto/history.h"
 #include "tests/sim/client_internal.h"
+#include "tests/sim/request_fields.h"
 
 /* A client that watches this many paths removes watches, which keeps the number
  * of events moderate. */
@@ -108,6 +109,23 @@ static void make_oversized(struct client *client, struct client_request *multi)
     multi->multi.count = count;
 }
 
+/* Replaces the operations of a multi by a checkFullStat of /l, whose stat also
+ * depends on the sessions that are being closed. */
+static void make_stat_check(struct client *client, struct client_request *multi)
+{
+    struct client_request *op =
+        ARENA_NEW(client->gen.arena, struct client_request, 1);
+    struct zk_check_full_stat_request *check = &op->check_full_stat;
+
+    *op = (struct client_request){
+        .op = ZK_OP_CHECK_FULL_STAT,
+        .check_full_stat = {.path = SLICE_LITERAL("/l"), .version = -1}};
+    (void)gen_stat(&client->gen, check->path, &check->stat);
+    gen_vary_stat(&client->gen, &check->stat);
+    multi->multi.ops = op;
+    multi->multi.count = 1;
+}
+
 /* Adapts a request to what only the client knows. */
 static void adapt(const struct clients *clients, struct client *client,
                   struct client_request *request)
@@ -143,6 +161,8 @@ static void adapt(const struct clients *clients, struct client *client,
                 make_oversized(client, request);
                 sim_count(clients->sim,
                           "multis with 10,000 operations or more");
+            } else if (client_draw(client, 8)) {
+                make_stat_check(client, request);
             }
             break;
         case ZK_OP_HISTORY:

@@ -29,6 +29,9 @@ void keeper_begin(struct clients *clients, struct client *client)
     }
     send_get_data(clients, client, GEN_KEEPER_FLAGS, client_draw(client, 16));
     send_get_data(clients, client, GEN_KEEPER_SIZE, false);
+    if (client_draw(client, 4)) {
+        send_get_data(clients, client, GEN_KEEPER_FLAGS, false);
+    }
 }
 
 bool keeper_reads_virtual_znode(const struct client *client,
@@ -39,7 +42,7 @@ bool keeper_reads_virtual_znode(const struct client *client,
     if (ask->request.op != ZK_OP_GET_DATA || request->watch) {
         return false;
     }
-    return (client->keeper.eligible &&
+    return ((client->keeper.eligible || client->keeper.active) &&
             slice_equal_text(request->path, GEN_KEEPER_FLAGS)) ||
            (client->keeper.active &&
             slice_equal_text(request->path, GEN_KEEPER_SIZE));
@@ -51,14 +54,17 @@ static const char *check_flags(struct clients *clients, struct client *client,
     unsigned expected = ALL_FLAGS & ~(clients->features.no_ttl ? TTL_FLAG : 0);
     unsigned flags = data.len == 2 ? data.ptr[0] * 256U + data.ptr[1] : 0;
 
-    client->keeper.active = true;
-    client->keeper.has_writes = (flags & WRITE_FLAGS) != 0;
+    if (!client->keeper.active) { /* The flags are fixed from then on. */
+        client->keeper.active = true;
+        client->keeper.has_writes = (flags & WRITE_FLAGS) != 0;
+        sim_count(clients->sim,
+                  client->keeper.has_writes
+                      ? "connections in Keeper mode with writes"
+                      : "connections in Keeper mode without writes");
+    }
     if (!client->keeper.has_writes && clients->has_release_before_keeper) {
         expected &= ~WRITE_FLAGS;
     }
-    sim_count(clients->sim, client->keeper.has_writes
-                                ? "connections in Keeper mode with writes"
-                                : "connections in Keeper mode without writes");
     return flags == expected ? NULL : "Keeper: the feature flags are wrong";
 }
 

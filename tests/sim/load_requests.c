@@ -20,6 +20,8 @@
 #define TEXT_EXTRA 64
 /* The approximate size of an operation without its strings. */
 #define OP_BYTES 64
+/* The encoded size of a check of the deepest directory. */
+#define CHECK_BYTES 21
 
 enum kind {
     KIND_CREATE,
@@ -340,7 +342,10 @@ static struct load_series choose_series(struct load_requests *load,
     if (kind == KIND_CHANGE_BATCH || kind == KIND_READ_BATCH) {
         batch = choose_batch(load, stream, true);
     } else if (kind == KIND_REPEAT_WRITE || kind == KIND_REPEAT_READ) {
-        series.count = load_choose_size(load, scaled(load, ZK_MULTI_PARTS_MAX));
+        series.count =
+            load_choose_size(load, scaled(load, series.op == ZK_OP_CHECK
+                                                    ? FRAME_BYTES / CHECK_BYTES
+                                                    : ZK_MULTI_PARTS_MAX));
     }
     if (batch != NULL) {
         series.batch = batch;
@@ -439,7 +444,8 @@ static void make_contending(struct load_requests *load,
 }
 
 /* Generates a multi that deletes the stream's directory recursively and then
- * creates all directories again. */
+ * creates all directories again. Some of these multis fail at the end, so that
+ * the leader has to undo the deletes. */
 static void make_recursive_delete(struct load_requests *load,
                                   const struct load_stream *stream,
                                   struct arena *arena,
@@ -447,7 +453,8 @@ static void make_recursive_delete(struct load_requests *load,
 {
     const struct load_series open = {.acl_entries = 1};
     struct client_request *ops =
-        ARENA_NEW(arena, struct client_request, LOAD_DIRECTORIES);
+        ARENA_NEW(arena, struct client_request, LOAD_DIRECTORIES + 1);
+    bool fails = one_in(load, 2);
 
     ops[0] = (struct client_request){
         .op = ZK_OP_REMOVE_RECURSIVE,
@@ -459,11 +466,14 @@ static void make_recursive_delete(struct load_requests *load,
                        .acl = make_acl(load, &open, arena),
                        .acl_count = 1}};
         for (size_t k = 0; i >= stream->directory && k < LOAD_BATCHES; k++) {
-            load->batches[i][k].exists = false;
+            load->batches[i][k].exists &= fails;
         }
     }
+    ops[LOAD_DIRECTORIES] = (struct client_request){
+        .op = fails ? ZK_OP_CHECK_NOT_EXISTS : ZK_OP_CHECK,
+        .path_version = {directory_path(0), -1}};
     *request = (struct client_request){.op = ZK_OP_MULTI,
-                                       .multi = {ops, LOAD_DIRECTORIES}};
+                                       .multi = {ops, LOAD_DIRECTORIES + 1}};
 }
 
 /* Generates the first requests of a connection, which authenticate the client
@@ -519,7 +529,7 @@ size_t load_stream_next(struct load_requests *load, struct load_stream *stream,
         make_read(load, stream, (enum kind)kind, arena, request);
         return client_request_size(request);
     }
-    if (kind == KIND_DELETE && stream->directory > 0 && one_in(load, 8)) {
+    if (kind == KIND_DELETE && stream->directory > 0 && one_in(load, 4)) {
         make_recursive_delete(load, stream, arena, request);
         return client_request_size(request);
     }

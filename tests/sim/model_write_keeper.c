@@ -184,18 +184,15 @@ find_subtree(struct write *w, const struct zk_remove_recursive_request *request,
     if (write_draft(w, path)->exists) {
         add_found(w, subtree, path);
     }
-    while (subtree->last != done) {
+    while (subtree->last != done && subtree->count <= limit) {
         const struct found *level_end = subtree->last;
 
         if (!add_next_level(w, subtree, done)) {
             return ZK_NO_AUTH;
         }
-        if (subtree->count > limit) {
-            return ZK_NOT_EMPTY;
-        }
         done = level_end;
     }
-    return ZK_OK;
+    return subtree->count > limit ? ZK_NOT_EMPTY : ZK_OK;
 }
 
 static enum zk_code
