@@ -5,8 +5,9 @@ cause, with the requests of tests/harness/expensive_requests.py.
     tests/bench/steps.py [--no-audit] [OPERATION...]
 
 In addition to the operations, you can name the cases largestMulti (as many
-operations as fit into a request) and largestMultiRead (65,536 operations).
-The case removeRecursive deletes 10,000 znodes.
+operations as fit into a request), largestMultiRead (65,536 operations),
+largestReadFrame (a multiRead of 16 MB) and failingDeletes. The case
+removeRecursive deletes 10,000 znodes.
 
 A step is all work between two waits for events, and is measured
 in CPU time on each of three servers. Each operation is sent to the leader and
@@ -35,7 +36,7 @@ def longest_step_ms(name: str, requests: List[bytes], ensemble: Ensemble,
     for member in (ensemble.leader(), ensemble.followers()[0]):
         client = table.connect(name, member.address)
         before = loops.read(ensemble)
-        table.send(client, requests)
+        table.check_errors(name, table.send(client, requests))
         table.disconnect(name, client)
         for server in ensemble.servers:  # Wait until all have applied it.
             other = table.Client(server.address, logins=0)

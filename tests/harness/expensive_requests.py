@@ -64,8 +64,16 @@ def operations() -> Dict[str, int]:
 NUMBERS = operations()
 
 
+def multi_code(body: bytes) -> int:
+    """Returns the code of the operation that failed in a multi, or 0."""
+    if not body.startswith(i32(-1) + b'\0'):
+        return 0
+    results = struct.iter_unpack('>i?ii', body[:-len(zkwire.MULTI_END)])
+    return next(int(code) for _, _, code, _ in results if code != 0)
+
+
 class Client:
-    """Sends requests without parsing the bodies of the replies."""
+    """Sends requests and extracts only the result codes of the replies."""
 
     def __init__(self, address: Address, logins: int = 60) -> None:
         self.sock = socket.create_connection(address, 120)
@@ -87,9 +95,13 @@ class Client:
         self.sock.sendall(b''.join(requests))
         codes: List[int] = []
         while len(codes) < len(requests):
-            xid, _, code = struct.unpack_from('>iqi', self.frame())
-            if xid != -1:
-                codes.append(code)
+            reply = self.frame()
+            xid, _, code = struct.unpack_from('>iqi', reply)
+            if xid == -1:
+                continue
+            if requests[len(codes)][8:12] == i32(NUMBERS['multi']):
+                code = code or multi_code(reply[16:])
+            codes.append(code)
         return codes
 
     def must(self, requests: Iterable[bytes]) -> None:
@@ -130,6 +142,11 @@ def start(env: Optional[Dict[str, str]] = None, servers: int = 3,
     return ensemble
 
 
+def largest_subtree(root: str) -> List[str]:
+    """Returns as many paths as one removeRecursive can delete."""
+    return [root] + ['%s/%d' % (root, n) for n in range(PARTS - 1)]
+
+
 def build(address: Address) -> None:
     client = Client(address)
     client.must(request('create', path=path)
@@ -145,6 +162,7 @@ def build(address: Address) -> None:
                 for n in range(2))
     client.must(request('create', path='/own/%d' % n, acl=OWN_ACL)
                 for n in range(OWNED))
+    client.must(batches(largest_subtree('/tree'), PARTS))
     client.must([request('create', path='/row', data=b'v' * 900)])
     client.must([request('create', path='/value', data=b'v' * FRAME,
                          acl=OWN_ACL)])
@@ -218,31 +236,42 @@ def largest_multis() -> List[bytes]:
 
 def largest_multi_reads() -> List[bytes]:
     """Returns the largest requests of a client in Keeper mode: a table scan
-    with watches, and the largest reply and request."""
+    with watches, and the largest reply."""
     rows = ['/wide/%x' % n for n in range(READ_PARTS)]
-    missing = '/' + 'x' * (READ_FRAME // READ_PARTS - 15)
     return [request('getData', path='/keeper/feature_flags'),
             multi('getData', rows, 'multiRead', watch=True),
-            multi('getData', ['/row'] * READ_PARTS, 'multiRead'),
-            multi('exists', [missing] * READ_PARTS, 'multiRead')]
+            multi('getData', ['/row'] * READ_PARTS, 'multiRead')]
+
+
+def largest_read_frame() -> List[bytes]:
+    missing = '/' + 'x' * (READ_FRAME // READ_PARTS - 15)
+    return [multi('exists', [missing] * READ_PARTS, 'multiRead')]
 
 
 def conditional(op: str, **fields: Any) -> List[bytes]:
-    """Returns requests that succeed without changing anything."""
+    """Returns multis that change nothing. The first exceeds the work limit if
+    the operation checks the znode's own ACL."""
     return [multi(op, ['/acl0', '/acl1'] * (PARTS // 2), **fields),
+            multi(op, largest_subtree('/tree'), **fields),
             multi(op, [DEEP] * (FRAME // len(DEEP) - 10), **fields)]
 
 
 def recursive_deletes() -> List[bytes]:
-    """Deletes the largest and a very deep subtree, and tries subtrees that
-    have too many znodes or too long paths."""
+    """Creates and deletes the largest subtree and a very deep subtree."""
     root = '/new/tree'
     remove = request('removeRecursive', path=root)
-    wide = [root] + ['%s/%d' % (root, n) for n in range(PARTS - 1)]
+    wide = largest_subtree(root)
     deep = [root + DEEP[:2 * n] for n in range(DEPTH // 2)]
     return [*batches(wide, 1000), remove, *batches(deep, 100), remove,
-            *batches(wide, 1000), multi('removeRecursive', wide[::-1]), remove,
-            request('removeRecursive', path='/wide'),
+            *batches(wide, 1000), multi('removeRecursive', wide[::-1])]
+
+
+def failing_deletes() -> List[bytes]:
+    """Returns small requests that fail only after much work, so that a client
+    can repeat them in a pipeline."""
+    undone = request('multi', ops=[('removeRecursive', {'path': '/tree'}),
+                                   ('check', {'path': '/missing'})])
+    return [*[undone] * 128, *[request('removeRecursive', path='/wide')] * 128,
             request('removeRecursive', path='/names'),
             request('removeRecursive', path='/d', limit=DEPTH - 1)]
 
@@ -349,7 +378,30 @@ CASES: Dict[str, Callable[[], List[bytes]]] = {
     **ROWS,
     'largestMulti': largest_multis,
     'largestMultiRead': largest_multi_reads,
+    'largestReadFrame': largest_read_frame,
+    'failingDeletes': failing_deletes,
 }
+
+# The errors that these cases must produce, in order. A request that fails for
+# another reason would not do the work that the case is meant to cause.
+ERRORS: Dict[str, List[int]] = {
+    'filteredList': [zkwire.NO_NODE, zkwire.BAD_ARGUMENTS],
+    'listWithData': [zkwire.NO_NODE, zkwire.CONNECTION_LOSS],
+    'checkNotExists': [zkwire.BAD_ARGUMENTS],
+    'createIfNotExists': [zkwire.BAD_ARGUMENTS],
+    'removeRecursive': [],
+    'checkFullStat': [zkwire.BAD_ARGUMENTS],
+    'tryRemove': [zkwire.BAD_ARGUMENTS],  # the empty path
+    'largestMulti': [zkwire.BAD_ARGUMENTS],
+    'largestMultiRead': [],
+    'largestReadFrame': [],
+    'failingDeletes': [zkwire.NO_NODE] * 128 + [zkwire.NOT_EMPTY] * 130,
+}
+
+
+def check_errors(name: str, codes: List[int]) -> None:
+    errors = [code for code in codes if code != 0]
+    assert errors == ERRORS.get(name, errors), (name, codes)
 
 
 def connect(name: str, address: Address) -> Client:

@@ -5,15 +5,16 @@ sends."""
 import contextlib
 from typing import Any, Dict, List, Tuple
 
-from harness import named_tests, zkwire
+from harness import expensive_requests, named_tests, zkwire
 from harness.checks import equal
 from harness.corral_server import CorralServer
+from harness.server_process import ServerProcess
 
 MIB = 1 << 20
 VALUE = bytes(range(250)) * 4000
 
 
-def keeper_session(server: CorralServer) -> zkwire.Conn:
+def keeper_session(server: ServerProcess) -> zkwire.Conn:
     conn: zkwire.Conn = zkwire.open_session(server.address)
     conn.must('getData', path='/keeper/feature_flags')
     return conn
@@ -95,17 +96,21 @@ def test_a_client_thread_sends_a_reply_of_64_mib() -> None:
 
 
 def check_memory_is_bounded(request: bytes) -> None:
-    """Sends the request on many connections that never read."""
-    with CorralServer('clientMemoryMax=48M\n') as server, \
+    """Sends the request on many connections that never read. Together, they
+    would need more memory than the server is allowed to allocate."""
+    with expensive_requests.start(servers=1, limit=256 * MIB,
+                                  config='clientMemoryMax=48M\n') as servers, \
             contextlib.ExitStack() as stack:
+        server = servers.leader()
         other = stack.enter_context(zkwire.open_session(server.address))
         other.must('create', path='/v', data=VALUE)
-        for _ in range(8):
+        for _ in range(24):
             conn = stack.enter_context(keeper_session(server))
             with contextlib.suppress(ConnectionError):
                 conn.send(request)
         server.wait_log('client_memory')
-        other.must('exists', path='/')
+        # This read is long, so it waits for those of the other connections.
+        other.must('multiRead', ops=gets(['/'] * 10000))
 
 
 def test_incomplete_requests_count_toward_the_memory_limit() -> None:

@@ -42,6 +42,7 @@ def run_row(name: str, member: Member, writers: List[Background]) -> None:
                    for writer, count in zip(writers, before))
 
     codes = table.send(client, requests)
+    table.check_errors(name, codes)
     assert name in MAY_BE_TOO_LARGE or MARSHALLING_ERROR not in codes, (
         name, codes)
     if name in ('closeSession', 'sasl'):  # they cannot be repeated

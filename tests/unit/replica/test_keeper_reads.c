@@ -16,6 +16,7 @@ static struct client_request parts[ZK_MULTI_READ_PARTS_MAX + 1];
 static void begin(void)
 {
     rig_init(&rig);
+    rig.config.output_mark = UINT32_MAX; /* The rig never drains output. */
     rig_serve(&rig);
     reader = rig_connect(&rig);
     writer = rig_connect(&rig);

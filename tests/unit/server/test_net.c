@@ -333,6 +333,7 @@ Test(server_net, too_much_unread_output_closes)
     int fd;
 
     loop->config.output_max = 2 << 20;
+    loop->config.reply_size_max = 32 << 20;
     loop->reply_size = 30 << 20; /* more than two sockets hold */
     cr_assert_eq(rig_listen(loop), 0);
     fd = rig_connect(loop);
