@@ -255,7 +255,7 @@ def restore_begins(asker: Asker) -> Any:
 WATCH: Variants = ({}, {'watch': True})
 VERSIONS: Variants = ({'version': 1}, {'version': 7}, {})
 NEW = PATHS + (HERE + '/new', FENCED + '/new', QUOTA + '/new')
-FILTERS: Variants = ({'filter': 1}, {'filter': 2}, {'filter': 3})
+LIST_FILTERS: Variants = ({'filter': 1}, {'filter': 2}, {'filter': 3})
 # The limit at which the error changes must not reveal the number of znodes.
 DELETE_LIMITS: Variants = tuple({'limit': limit} for limit in range(20))
 SEARCHES: Variants = (
@@ -288,9 +288,9 @@ PROTOCOL = {
     'multi': Row(in_multi('multi', 'create', 'setData', 'delete')),
     'multiRead': Row(several(in_multi('multiRead', *READ_PARTS),
                              on_wire(watches_in_multi_read, stirred=True))),
-    'filteredList': Row(op('filteredList', *WATCH, *FILTERS,
+    'filteredList': Row(op('filteredList', *WATCH, *LIST_FILTERS,
                            paths=PATHS + PARENTS + (LOCK,))),
-    'listWithData': Row(op('listWithData', *WATCH, *FILTERS,
+    'listWithData': Row(op('listWithData', *WATCH, *LIST_FILTERS,
                            {'withStat': False}, {'withData': False},
                            paths=PATHS + PARENTS)),
     'checkNotExists': Row(alone_and_in_multi('checkNotExists', *VERSIONS)),
