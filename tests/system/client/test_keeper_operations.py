@@ -137,7 +137,7 @@ def check_old_multi_limit(server: Any) -> None:
     status, _, error = cli.result('multi', stdin=b'check /\n' * 10001)
     assert status == 2 and b'10001' in error and b'10000' in error, error
     cli('create', '/many')
-    zxid = cli.json('stat', '/many')[0]['stat']['czxid']
+    zxid = cli.json('log', '/many')[0]['zxid']
     cli('multi', stdin=b''.join(b'create /many/%d\n' % i for i in range(5001)))
     status, _, error = cli.result('revert', '-R', '/many', '--at', zxid, '-y')
     assert status == 1 and b'10000' in error and b'deleteall' in error, error

@@ -93,7 +93,7 @@ def act(button: str, path: str, target: str) -> None:
 
 
 def test_copies_and_moves_are_whole() -> None:
-    for i, many in enumerate((0, 450)):  # at once, and in pieces
+    for i, many in enumerate((0, 450)):  # with a multi, and with /v1/tree
         root = '/whole%d' % i
         fill(root, many)
         before = nodes(root)
@@ -170,6 +170,34 @@ def test_a_deletion_is_taken_back() -> None:
         page.click('.deleted button', 'Undo')
         page.see('^' + root[1:], '.node h1')
         equal(nodes(root), before)
+
+
+def test_undo_after_the_reply_to_a_deletion_is_lost() -> None:
+    fill('/unsure', 450)
+    before = nodes('/unsure')
+    page.open_node('/unsure')
+    page.driver.execute_script(r"""
+        const real = window.fetch;
+        window.fetch = async (url, options) => {
+            const response = await real(url, options);
+            if (options?.method !== "DELETE") {
+                return response;
+            }
+            window.fetch = real;
+            const [first] = (await response.text()).split("\n");
+            return new Response(
+                first + '\n{"error":"CONNECTION_LOSS","message":"lost"}\n');
+        };""")
+    page.choose('Delete')
+    page.type('dialog input', 'unsure')
+    page.click('dialog button.primary')
+    page.see('May have deleted /unsure', '.deleted')
+    page.click('dialog button', 'Cancel')
+    equal(web('GET', '/v1/node/unsure').status, 404)
+    page.click('.deleted button', 'Undo')
+    page.until(lambda: 'May have' not in page.text(page.find('body')),
+               'the end of the undo')
+    equal(nodes('/unsure'), before)
 
 
 def test_whose_ephemerals_go() -> None:
