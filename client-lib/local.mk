@@ -14,7 +14,6 @@ client_sources = \
 	client-lib/submit.c \
 	client-lib/backup.h \
 	client-lib/caller.c client-lib/caller.h \
-	client-lib/children_data.c client-lib/children_data.h \
 	client-lib/client.c client-lib/client.h \
 	client-lib/code.c \
 	client-lib/history/compare.c \

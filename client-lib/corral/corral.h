@@ -522,23 +522,6 @@ CORRAL_API int corral_children_page(struct corral *client, const char *path,
                                     const char *after, corral_done_fn *done,
                                     void *arg);
 
-/* Lists a znode's children with their data and stats. The result contains
- * `names` (unsorted), the parent's `stat`, and one entry in `parts` for each
- * name, with the child's `data` and `stat`. The call fails with NO_AUTH if the
- * client may not read the parent or one of the children.
- *
- * A Corral server reads all children at the same point in time, and the
- * result's `number` is then 1. On Apache ZooKeeper, on Corral 0.3.0 or older,
- * or if the reply would exceed the server's replySizeMax, the library reads the
- * children individually and omits those that have been deleted. `number` is
- * then 0. As with any request, a reply that exceeds the client's reply_size_max
- * causes CONNECTION_LOSS.
- *
- * The call can take several requests, so it may complete after later calls and
- * see their changes. */
-CORRAL_API int corral_children_data(struct corral *client, const char *path,
-                                    corral_done_fn *done, void *arg);
-
 /* Reads a znode's ACL. The result contains acl and stat. */
 CORRAL_API int corral_get_acl(struct corral *client, const char *path,
                               corral_done_fn *done, void *arg);
@@ -631,9 +614,8 @@ struct corral_op {
 };
 
 /* Executes several operations in one request. Writes are applied atomically,
- * whereas reads succeed or fail individually. If the request fits the size
- * limit, a Corral server accepts up to 262,144 writes or 65,536 reads. Corral
- * 0.3.0 and older accept at most 10,000 operations of either kind.
+ * whereas reads succeed or fail individually. A Corral server accepts at most
+ * 262,144 writes or 65,536 reads (10,000 of either up to release 0.3.0).
  *
  * Each operation has an entry, with a `code`, in parts. CREATE also sets `path`
  * and stat; SET sets `stat`; GET sets `data` and stat; CHILDREN sets `names`.
@@ -699,9 +681,6 @@ CORRAL_API int corral_children_wait(struct corral *client, const char *path,
                                     struct corral_result **result);
 CORRAL_API int corral_children_page_wait(struct corral *client,
                                          const char *path, const char *after,
-                                         struct corral_result **result);
-CORRAL_API int corral_children_data_wait(struct corral *client,
-                                         const char *path,
                                          struct corral_result **result);
 CORRAL_API int corral_get_acl_wait(struct corral *client, const char *path,
                                    struct corral_result **result);

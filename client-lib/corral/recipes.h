@@ -499,6 +499,28 @@ CORRAL_API int corral_counter_add_wait(struct corral *client, const char *path,
                                        enum corral_layout layout, int64_t add,
                                        int64_t *value);
 
+/* ---- children with data -------------------------------------------------- */
+
+/* Lists a znode's children with their data and stats. The result contains
+ * `names` (unsorted), the parent's `stat`, and one entry in `parts` for each
+ * name, with the child's `data` and `stat`. The call fails with NO_AUTH if the
+ * client may not read the parent or one of the children.
+ *
+ * A Corral server reads all children at the same point in time, and the
+ * result's `number` is then 1. On Apache ZooKeeper, on Corral 0.3.0 or older,
+ * or if the reply would exceed the server's replySizeMax, the library reads the
+ * children individually and omits those that have been deleted. `number` is
+ * then 0. As with any request, a reply that exceeds the client's reply_size_max
+ * causes CONNECTION_LOSS.
+ *
+ * The call can take several requests, so it may complete after later calls and
+ * see their changes. It is not retried after a connection loss. */
+CORRAL_API int corral_children_data(struct corral *client, const char *path,
+                                    corral_done_fn *done, void *arg);
+CORRAL_API int corral_children_data_wait(struct corral *client,
+                                         const char *path,
+                                         struct corral_result **result);
+
 /* ---- recursive delete ---------------------------------------------------- */
 
 /* Deletes a znode and all of its descendants, including znodes that other

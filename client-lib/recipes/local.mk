@@ -7,6 +7,8 @@ recipes_sources = \
 	client-lib/recipes/cache_read.c \
 	client-lib/recipes/child_watch.c \
 	client-lib/recipes/child_watch.h \
+	client-lib/recipes/children_data.c \
+	client-lib/recipes/children_data.h \
 	client-lib/recipes/claim.c \
 	client-lib/recipes/claim.h \
 	client-lib/recipes/claim_api.c \

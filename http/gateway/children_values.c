@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "client-lib/children_data.h"
 #include "client-lib/keeper_ops.h"
+#include "client-lib/recipes/children_data.h"
 #include "client-lib/result.h"
 #include "http/gateway/gateway_internal.h"
 

@@ -206,6 +206,8 @@ RECIPES = {
                       'counter PATH 1', True),
     'delete': Recipe('delete', direct('delete_tree_wait', None),
                      'deleteall PATH', False),
+    'children': Recipe('children', direct('children_data_wait', None), '',
+                       False),
     'cache': Recipe('cache', cache, '', False)}
 WAITING = {name: row for name, row in RECIPES.items() if row.block}
 STATUS = {NO_AUTH: (6, 'permission denied'), QUOTA: (9, 'quota|disk'),

@@ -1,6 +1,6 @@
 /* The part of corral_children_data() that the HTTP API also uses. */
-#ifndef CORRAL_CLIENT_CHILDREN_DATA_H
-#define CORRAL_CLIENT_CHILDREN_DATA_H
+#ifndef CORRAL_RECIPES_CHILDREN_DATA_H
+#define CORRAL_RECIPES_CHILDREN_DATA_H
 
 #include <corral/corral.h>
 

@@ -1,12 +1,14 @@
 /* Lists the children of a znode with their data. Uses one listWithData request
  * if possible, and otherwise reads the children individually. */
-#include "client-lib/children_data.h"
+#include "client-lib/recipes/children_data.h"
 
 #include <stdio.h>
+#include <string.h>
 
+#include "base/buf.h"
 #include "base/mem.h"
-#include "client-lib/client.h"
 #include "client-lib/keeper_ops.h"
+#include "client-lib/recipes/common.h"
 #include "client-lib/result.h"
 #include "client-lib/wait.h"
 
@@ -214,19 +216,10 @@ static void start_listing(void *arg)
 int corral_children_data(struct corral *client, const char *path,
                          corral_done_fn *done, void *arg)
 {
-    struct full_path whole;
     struct listing *job;
-    int code = full_path_init(&whole, client, path, false);
+    int code = recipe_check_client_path(client, path);
 
     if (code != CORRAL_OK) {
-        return code;
-    }
-    full_path_deinit(&whole);
-    /* Fail immediately, so that a callback that repeats the call cannot keep a
-     * closed client busy. */
-    code = client_state_error(client);
-    if (code != CORRAL_OK) {
-        reason_set("");
         return code;
     }
     job = MEM_NEW(struct listing);
