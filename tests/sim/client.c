@@ -239,6 +239,23 @@ static void new_process(struct client *client)
     watches_clear(&client->watches);
 }
 
+/* Lets the other active clients race with the closing of a session. */
+static void race_close(struct clients *clients)
+{
+    uint64_t now_us = sim_now_us(clients->sim);
+
+    for (unsigned i = 0; i < clients->count; i++) {
+        struct client *other = &clients->items[i];
+
+        if (other->state == CLIENT_OPEN && !other->ends &&
+            now_us >= other->until_us && now_us >= other->quiet_us &&
+            other->asks_count <= other->depth) {
+            generated_race_close(clients, other);
+            client_say(clients, other);
+        }
+    }
+}
+
 /* Returns false if the client continues as before. */
 static bool misbehave(struct clients *clients, struct client *client)
 {
@@ -270,11 +287,13 @@ static bool misbehave(struct clients *clients, struct client *client)
             new_process(client);
             return true;
         case 5:
-            if (!client_draw(client, 4) || client->asks_count == ASKS_MAX) {
+            if (!client_draw(client, client->reads_flags ? 1 : 4) ||
+                client->asks_count == ASKS_MAX) {
                 return false;
             }
             send_close(clients, client);
             client_say(clients, client);
+            race_close(clients);
             client_later(clients, client, timeout_us(clients, client));
             return true;
         /* Only reads for a while: the leader receives nothing from it. */

@@ -220,6 +220,20 @@ void generated_draw(struct clients *clients, struct client *client)
     }
 }
 
+void generated_race_close(struct clients *clients, struct client *client)
+{
+    struct client_request request = {
+        .op = ZK_OP_REMOVE_RECURSIVE,
+        .remove_recursive = {SLICE_LITERAL("/l"), -1}};
+
+    client->gen.arena = send_begin(client);
+    if (!client_draw(client, 4)) {
+        request.op = ZK_OP_MULTI;
+        make_stat_check(client, &request);
+    }
+    (void)send_request(clients, client, &request);
+}
+
 void generated_take_reply(struct client *client, const struct ask *ask,
                           const struct client_reply *reply)
 {

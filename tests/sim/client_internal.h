@@ -292,6 +292,9 @@ void work_wind_up(struct clients *clients, struct client *client);
 /* ---- client_generated.c: requests from request_gen.h */
 void generated_init(struct clients *clients, struct client *client);
 void generated_draw(struct clients *clients, struct client *client);
+/* Sends a write whose result depends on the ephemeral znodes of a session that
+ * another client is closing. */
+void generated_race_close(struct clients *clients, struct client *client);
 /* Prepares the request for the next page, if the reply has a cursor. */
 void generated_take_reply(struct client *client, const struct ask *ask,
                           const struct client_reply *reply);

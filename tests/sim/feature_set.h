@@ -23,6 +23,7 @@ struct sim_features {
     /* Clients create subtree ACLs, so no server runs a release before 0.3.0. */
     bool fences;
     bool same_release; /* all servers run the current release */
+    bool rolls_back;   /* servers run an older release only after a restart */
     bool skip_acl, no_ttl, audit, sasl_failed_stay, limit_queue_marks;
     bool optional_schemes; /* ACLs may use the sasl and x509 schemes */
     bool named_ensemble;   /* the ensemble is called GEN_ENSEMBLE */

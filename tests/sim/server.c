@@ -516,6 +516,9 @@ static uint32_t draw_version(const struct sim *sim, struct server *server)
         prng_below(&server->prng, 3) != 0) {
         return PEER_VERSION_MAX;
     }
+    if (options->features.rolls_back && server->incarnation == 1) {
+        return PEER_VERSION_MAX;
+    }
     if (options->fed || options->features.fences) {
         oldest = PEER_VERSION_FENCES;
     }
