@@ -10,6 +10,8 @@
 #define MULTI_HEADER_SIZE 9
 #define EVENT_SIZE 12 /* the size of a watch event, excluding its path */
 #define MULTI_FIRST_CAPACITY 8
+/* The number of operations from which the length of a multi is estimated. */
+#define MULTI_SAMPLE_COUNT 1024
 
 int client_connect_decode(struct slice frame, struct client_connect *connect)
 {
@@ -160,16 +162,19 @@ static void write_multi_terminator(struct jute_writer *writer)
 /* Returns an array that contains the items and has space for at least one more.
  * A multi does not announce its number of operations, so the array doubles as
  * they are read. The abandoned arrays together are smaller than the final
- * array, and are freed with the arena. */
+ * array, and are freed with the arena. If `expected` is larger than the doubled
+ * capacity, the array grows to that number of items at once. */
 static void *grow_arena_array(struct arena *arena, void *items, size_t count,
-                              size_t *capacity, size_t item_size)
+                              size_t expected, size_t *capacity,
+                              size_t item_size)
 {
     void *more;
 
     if (count < *capacity) {
         return items;
     }
-    *capacity = count == 0 ? MULTI_FIRST_CAPACITY : count * 2;
+    *capacity =
+        count == 0 ? MULTI_FIRST_CAPACITY : max_size(count * 2, expected);
     more = arena_alloc(arena, *capacity * item_size, 16);
     if (count > 0) {
         memcpy(more, items, count * item_size);
@@ -217,7 +222,7 @@ static void read_multi_requests(struct jute_reader *reader, struct arena *arena,
                                 struct client_request *multi)
 {
     struct client_request *ops = NULL, *op;
-    size_t count = 0, capacity = 0;
+    size_t count = 0, capacity = 0, expected = 0, size = reader->left.len;
     struct zk_multi_header header;
 
     while (read_next_multi_header(reader, &header)) {
@@ -233,7 +238,15 @@ static void read_multi_requests(struct jute_reader *reader, struct arena *arena,
             reader->err = ERR_TOO_BIG;
             break;
         }
-        ops = grow_arena_array(arena, ops, count, &capacity, sizeof(*ops));
+        if (count == MULTI_SAMPLE_COUNT) {
+            /* Estimate the total with a margin, because doubling alone needs up
+             * to four times the memory. */
+            expected = size / ((size - reader->left.len) / count);
+            expected =
+                min_size(expected + expected / 8, ZK_MULTI_WRITE_PARTS_MAX);
+        }
+        ops = grow_arena_array(arena, ops, count, expected, &capacity,
+                               sizeof(*ops));
         op = &ops[count++];
         read_request(reader, arena, multi->xid, type, op);
         /* ZooKeeper converts these flags to a CreateMode while decoding, so
@@ -372,7 +385,7 @@ static void read_multi_results(struct jute_reader *reader, struct arena *arena,
             break;
         }
         parts =
-            grow_arena_array(arena, parts, count, &capacity, sizeof(*parts));
+            grow_arena_array(arena, parts, count, 0, &capacity, sizeof(*parts));
         part = &parts[count++];
         part->xid = multi->xid;
         part->zxid = multi->zxid;

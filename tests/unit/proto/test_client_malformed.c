@@ -332,6 +332,19 @@ Test(proto_client_malformed, the_operations_of_a_multi_read_are_limited)
     }
 }
 
+Test(proto_client_malformed, a_long_multi_is_decoded_with_little_spare_memory)
+{
+    const size_t count = 33000;
+    struct client_request request;
+    size_t before;
+
+    put_ops("000000040000000e", "0000000d00ffffffff000000012fffffffff", count);
+    before = arena_used(arena);
+    cr_assert_eq(client_request_decode(buf_bytes(&out), arena, &request), 0);
+    cr_assert_eq(request.multi.count, count);
+    cr_assert_lt(arena_used(arena) - before, count * sizeof(request) * 3 / 2);
+}
+
 /* Replies may answer what other servers take, but not without a bound. */
 Test(proto_client_malformed, parts_of_a_reply_have_their_limit_too)
 {
