@@ -34,6 +34,11 @@
 /* The same factor for requests and transactions that wait in a queue. It covers
  * the leader's record of pending changes. */
 #define QUEUED_FACTOR 16
+/* DECODED_FACTOR covers multis of up to ZK_MULTI_PARTS_MAX operations. Each
+ * further operation may take this much memory. */
+#define DECODED_OP_BYTES KB
+/* A request or transaction with more operations is at least this large. */
+#define LONG_MULTI_BYTES_MIN ((size_t)6 * ZK_MULTI_PARTS_MAX)
 /* The limits of replica/snapshot/checkpoint.c. */
 #define PART_BYTES_PER_UNIT 256
 #define PARTS_UNWRITTEN_MAX 16
@@ -64,6 +69,33 @@ static void note_input_size(struct cost_checker *checker, size_t size)
     checker->largest_input = max_size(checker->largest_input, size);
 }
 
+/* Records the number of operations if the bytes are a long multi, either as a
+ * request or as a transaction. */
+static void note_long_multi(struct cost_checker *checker, struct slice bytes)
+{
+    struct zk_request_header header;
+    struct client_request request;
+    struct arena *arena;
+    struct txn txn;
+    size_t count = 0;
+
+    if (bytes.len < LONG_MULTI_BYTES_MIN) {
+        return;
+    }
+    arena = arena_create(KB);
+    if (client_header_decode(bytes, &header) == 0 &&
+        header.type == ZK_OP_MULTI &&
+        client_request_decode(bytes, arena, &request) == 0) {
+        count = request.multi.count;
+    } else if (txn_decode(bytes, arena, &txn) == 0 && txn.op == ZK_OP_MULTI) {
+        count = txn.multi.count;
+    }
+    arena_destroy(arena);
+    if (count > ZK_MULTI_PARTS_MAX + checker->extra_ops) {
+        checker->extra_ops = count - ZK_MULTI_PARTS_MAX;
+    }
+}
+
 /* Counts a payload toward the server, which may keep a reference to it. */
 static void note_payload(struct cost_checker *checker,
                          const struct blob *payload)
@@ -72,6 +104,7 @@ static void note_payload(struct cost_checker *checker,
         size_t size = blob_bytes(payload).len;
 
         note_input_size(checker, size);
+        note_long_multi(checker, blob_bytes(payload));
         meter_add_block(&checker->meter, payload, size);
     }
 }
@@ -84,6 +117,7 @@ static void note_input(struct cost_checker *checker,
         checker->largest_input = PEER_FRAME_SIZE_MAX;
     } else if (input->type == REPLICA_CLIENT_FRAME) {
         note_input_size(checker, input->frame.len);
+        note_long_multi(checker, input->frame);
     } else if (input->type == REPLICA_STORE_RESULT) {
         note_payload(checker, input->result->payload);
     } else if (input->type == REPLICA_PEER_MESSAGE) {
@@ -245,6 +279,7 @@ static size_t busy_limit(const struct cost_checker *checker,
 
     return idle_limit(checker, r) + 2 * clients + job_bytes(checker, r) +
            DECODED_FACTOR * min_size(checker->largest_input, 256 * KB) +
+           DECODED_OP_BYTES * checker->extra_ops +
            QUEUED_FACTOR * queued_bytes(r);
 }
 
