@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "proto/record.h"
 #include "replica/inspect.h"
 #include "replica/replica_internal.h"
 #include "zab/zab_internal.h"
@@ -96,6 +97,21 @@ static void note_long_multi(struct cost_checker *checker, struct slice bytes)
     }
 }
 
+static void note_log_records(struct cost_checker *checker,
+                             const struct store_result *result)
+{
+    struct slice list, payload;
+    zxid_t zxid;
+
+    if (result->type != STORE_READ_LOG || result->payload == NULL) {
+        return;
+    }
+    list = blob_bytes(result->payload);
+    while (record_next_log(&list, &zxid, &payload) == 0) {
+        note_long_multi(checker, payload);
+    }
+}
+
 /* Counts a payload toward the server, which may keep a reference to it. */
 static void note_payload(struct cost_checker *checker,
                          const struct blob *payload)
@@ -104,7 +120,6 @@ static void note_payload(struct cost_checker *checker,
         size_t size = blob_bytes(payload).len;
 
         note_input_size(checker, size);
-        note_long_multi(checker, blob_bytes(payload));
         meter_add_block(&checker->meter, payload, size);
     }
 }
@@ -120,9 +135,11 @@ static void note_input(struct cost_checker *checker,
         note_long_multi(checker, input->frame);
     } else if (input->type == REPLICA_STORE_RESULT) {
         note_payload(checker, input->result->payload);
+        note_log_records(checker, input->result);
     } else if (input->type == REPLICA_PEER_MESSAGE) {
         for (uint32_t i = 0; i < input->message->payloads_count; i++) {
             note_payload(checker, input->message->payloads[i]);
+            note_long_multi(checker, blob_bytes(input->message->payloads[i]));
         }
     }
 }
