@@ -20,6 +20,7 @@ http_libgateway_a_SOURCES = \
 	http/gateway/background.c http/gateway/background.h \
 	http/gateway/call.c \
 	http/gateway/changes.c \
+	http/gateway/child_cache.c http/gateway/child_cache.h \
 	http/gateway/children.c \
 	http/gateway/children_values.c \
 	http/gateway/conditions.c \

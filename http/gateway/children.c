@@ -1,35 +1,19 @@
 /* Implements /v1/children, which lists a znode's children in pages, and
- * /v1/count.
- *
- * Servers return the complete list, unsorted. Each session therefore caches the
- * last list that it read, and reuses it while the znode's stat shows no change.
- * Paging through 100,000 children then requires only one listing from the
- * servers. */
+ * /v1/count. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "http/gateway/child_cache.h"
 #include "http/gateway/gateway_internal.h"
 
 enum {
     PAGE = 1000,
     PAGE_MAX = 10000,
-    CACHE_LIST_MAX =
-        4 << 20, /* the maximum size of one cached list, in bytes */
-    /* the maximum size of all sessions' cached lists, in bytes */
-    CACHE_TOTAL_MAX = 32 << 20,
     /* the approximate bytes that the client library uses per outstanding
      * request */
     REQUEST_BYTES = 256,
-};
-
-struct child_list {
-    char *path;
-    struct corral_stat stat; /* the parent's stat when the list was read */
-    struct buf text;         /* the NUL-terminated names */
-    const char **items;      /* pointers into text, sorted by name */
-    size_t count;
 };
 
 /* A page of children for which the stats are being read. */
@@ -54,58 +38,6 @@ struct child_range {
     size_t count, remaining;
     const struct corral_stat *stat;
 };
-
-static void child_list_free(struct child_list *names)
-{
-    mem_free(names->path);
-    buf_deinit(&names->text);
-    mem_free(names->items);
-    mem_free(names);
-}
-
-static size_t child_list_size(const struct child_list *names)
-{
-    return names->text.capacity + names->count * sizeof(*names->items);
-}
-
-void api_children_drop_cache(struct api_session *session)
-{
-    if (session->names != NULL) {
-        session->gateway->child_cache_bytes -= child_list_size(session->names);
-        child_list_free(session->names);
-        session->names = NULL;
-    }
-}
-
-/* Replaces the session's cached list with names and takes ownership of it.
- * Returns false, without taking ownership, if a cache size limit would be
- * exceeded. */
-static bool cache_child_list(struct api_session *session,
-                             struct child_list *names)
-{
-    size_t size = child_list_size(names);
-
-    api_children_drop_cache(session);
-    if (size > CACHE_LIST_MAX ||
-        session->gateway->child_cache_bytes + size > CACHE_TOTAL_MAX) {
-        return false;
-    }
-    session->names = names;
-    session->gateway->child_cache_bytes += size;
-    return true;
-}
-
-/* Returns true if names is the cached list for path, and neither the children
- * nor the ACL have changed since it was read. */
-static bool is_cache_valid(const struct child_list *names, const char *path,
-                           const struct corral_stat *stat)
-{
-    return names != NULL && strcmp(names->path, path) == 0 &&
-           names->stat.czxid == stat->czxid &&
-           names->stat.pzxid == stat->pzxid &&
-           names->stat.cversion == stat->cversion &&
-           names->stat.aversion == stat->aversion;
-}
 
 static void copy_sorted_names(struct child_list *names,
                               const struct corral_result *result)
@@ -310,7 +242,7 @@ static void on_children(void *arg, const struct corral_result *result)
     names->path = mem_copy_text(call->path);
     names->stat = *result->stat;
     copy_sorted_names(names, result);
-    kept = cache_child_list(call->session, names);
+    kept = child_cache_store(call->session, names);
     reply_from_child_list(call, names);
     if (!kept) {
         child_list_free(names);
@@ -331,7 +263,7 @@ static void on_parent_stat(void *arg, const struct corral_result *result)
     if (!call_check_result(call, result->code)) {
         return;
     }
-    if (is_cache_valid(names, call->path, result->stat)) {
+    if (child_cache_is_valid(names, call->path, result->stat)) {
         reply_from_child_list(call, names);
     } else {
         list_children(call);
