@@ -277,7 +277,7 @@ static void send_discovery(struct run *run, struct connection *conn,
                            const char *path)
 {
     struct client_request request = {.op = ZK_OP_GET_DATA,
-                                     .path_watch = {slice_from_text(path)}};
+                                     .path_watch.path = slice_from_text(path)};
 
     if (can_send(run, conn)) {
         send_request(run, conn, &request, false);
