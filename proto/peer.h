@@ -128,7 +128,7 @@ enum peer_state {
 
 /* The protocol versions in use in the ensemble. A leader or an observer master
  * reports them in every zab message to its learners. A field may be 0 if the
- * version is at least that of the link, so the report takes no space while all
+ * version is at least that of the link, so the report adds no bytes while all
  * servers run the same release. */
 struct peer_versions {
     uint8_t oldest; /* the lowest version that any server is known to use */

@@ -108,7 +108,7 @@ static void scan_closing_sessions(struct stat_scan *scan)
 }
 
 /* Accounts for the children that closing sessions delete. Scans either the
- * children or the znodes of those sessions, whichever takes less work. */
+ * children or the znodes of those sessions, whichever requires less work. */
 static void subtract_closing_children(const struct pending *pending,
                                       struct slice path,
                                       const struct znode *parent,

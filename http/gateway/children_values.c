@@ -12,7 +12,7 @@
 #include "client-lib/result.h"
 #include "http/gateway/gateway_internal.h"
 
-/* Ends a page early to bound its memory, because each child can hold 1 MB. */
+/* Limits the memory usage of a page, because each child can hold 1 MB. */
 static const struct children_read_limits read_limits = {.window = 8,
                                                         .bytes = 1 << 20};
 /* The approximate memory for one child, excluding its data. */

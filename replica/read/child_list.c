@@ -1,6 +1,6 @@
 /* Encodes a list of children incrementally, for getChildren, getChildren2,
  * filteredList and listWithData. The reply has separate arrays for names, stats
- * and data, so each array takes its own pass over the children. */
+ * and data, so each array requires a separate pass over the children. */
 #include "base/bytes.h"
 #include "base/check.h"
 #include "proto/jute.h"

@@ -162,8 +162,8 @@ static inline uint8_t *job_extend_reply(struct job *job, size_t size)
 /* The maximum size of the reply to a multiRead in Keeper mode. ClickHouse never
  * splits a batch of reads, so a scan fails if its reply does not fit. */
 #define KEEPER_REPLY_SIZE_MAX ((size_t)64 * 1024 * 1024)
-/* Ends the log line about a batch of reads from ClickHouse that is too large.
- */
+/* The suffix of the log message that reports an oversized batch of reads from
+ * ClickHouse. */
 #define KEEPER_BATCH_HINT " hint=\"reduce max_block_size in ClickHouse\""
 
 static inline bool is_keeper_multi_read(const struct conn *conn, enum zk_op op)
@@ -339,8 +339,8 @@ void job_deinit(struct replica *r);
 void read_job_begin(struct replica *r, struct conn *conn,
                     const struct client_frame *frame, struct blob *held);
 /* Runs a multiRead or a list of children as a temporary job, and sends the
- * reply. Returns false, without replying or setting watches, if the read takes
- * too long. Another job may be running at the same time. */
+ * reply. Returns false, without replying or setting watches, if the read
+ * exceeds its work budget. Another job may be running at the same time. */
 bool job_try_in_one_step(struct replica *r, struct conn *conn,
                          const struct client_frame *frame);
 /* Runs the job for one step. Returns true if it has finished. */
