@@ -1,0 +1,43 @@
+#!/usr/bin/python3
+"""Memory usage and audit records of the largest transactions."""
+
+from harness import expensive_requests as table, named_tests
+from harness.checks import wait_for
+from harness.ensemble import Ensemble
+from harness.programs import CORRALD, uses_asan
+
+CONFIG = 'audit.enable=true\nleaderTimeoutMs=20000\nsyncLimit=20\n'
+MEMORY_LIMIT = 256 << 20
+
+
+def test_abandoned_multis_are_audited_within_the_memory_limit() -> None:
+    """The server discards all requests in one step. If it decoded each of them
+    for the audit log, it would exceed its memory limit."""
+    count = 30
+    # The invalid path saves the leader the work of preparing the multis.
+    multi = table.multi('check', ['?'] * 55000)
+    with Ensemble(5, config=CONFIG) as ensemble:
+        if not uses_asan(CORRALD):  # AddressSanitizer reserves terabytes.
+            for member in ensemble.servers:
+                member.prefix = ['prlimit', '--data=%d' % MEMORY_LIMIT]
+        ensemble.running()
+        leader = ensemble.leader()
+        follower, *others = ensemble.followers()
+        client = table.Client(follower.address, logins=0)
+        for other in others:  # Without a quorum, the multis stay in flight.
+            other.pause()
+        client.sock.sendall(multi * count)
+        wait_for(lambda: follower.info(30).get('Outstanding') == str(count),
+                 'the follower to forward the multis')
+        client.close()
+        wait_for(lambda: 'sid=' not in follower.word('cons'),
+                 'the follower to close the connection')
+        leader.kill()
+        follower.wait_until(
+            lambda: follower.log_text().count(
+                'operation=multiOperation\tresult=invoked') == count,
+            'an audit record for each multi', 60)
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())
