@@ -221,27 +221,31 @@ static struct slice saved_client_fields(const struct blob *kept)
     return slice_make(bytes.ptr + LENGTH_SIZE, bytes_load32(bytes.ptr));
 }
 
+static struct slice saved_frame(const struct blob *kept)
+{
+    return slice_after(blob_bytes(kept),
+                       LENGTH_SIZE + saved_client_fields(kept).len);
+}
+
 bool audit_decode_saved_request(const struct blob *kept, struct arena *arena,
                                 struct client_request *request)
 {
-    struct slice frame = slice_after(
-        blob_bytes(kept), LENGTH_SIZE + saved_client_fields(kept).len);
-
-    return client_request_decode(frame, arena, request) == 0;
+    return client_request_decode(saved_frame(kept), arena, request) == 0;
 }
 
 void audit_log_reply(struct replica *r, const struct blob *kept,
                      const struct client_reply *reply)
 {
     const struct client_reply failure = {.code = ZK_RUNTIME_INCONSISTENCY};
-    struct client_request request;
+    struct client_request request = {.op = ZK_OP_MULTI};
 
-    if (!audit_decode_saved_request(kept, r->arena, &request)) {
+    /* Do not decode a multi, because its line omits the operations, and one
+     * step can discard many large multis. */
+    if (frame_decode(saved_frame(kept), 0).header.type == ZK_OP_MULTI) {
+        /* The reply to a failed multi has its errors only in the results. */
+        reply = reply == NULL ? NULL : &failure;
+    } else if (!audit_decode_saved_request(kept, r->arena, &request)) {
         return; /* Not expected, because the request was decoded on arrival. */
-    }
-    /* The reply to a failed multi has its errors only in the results. */
-    if (request.op == ZK_OP_MULTI && reply != NULL) {
-        reply = &failure;
     }
     audit_operation(r, saved_client_fields(kept), &request, reply);
 }
