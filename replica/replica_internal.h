@@ -46,6 +46,10 @@
  * limit keeps a stalled disk or busy learners from exhausting the leader's
  * memory. */
 #define WAITS_BYTES_MAX ((size_t)32 * 1024 * 1024)
+/* The limit on the number of znodes that the waiting requests may delete
+ * recursively. Without it, a client could queue many seconds of work on the
+ * leader before fair queuing becomes active. */
+#define WAITS_REMOVALS_MAX ((size_t)16 * ZK_REMOVE_RECURSIVE_MAX)
 /* The space in a message between servers that is reserved for the header and
  * the client's credentials. The rest is available for a request or a
  * transaction. */

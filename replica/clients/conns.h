@@ -256,9 +256,10 @@ struct forwarded_request {
 struct forwarded_requests {
     /* A queue of struct forwarded_request with consecutive request IDs. */
     struct ring entries;
-    uint64_t base;  /* The first request ID that this process assigned. */
-    uint64_t first; /* The request ID of the oldest entry. */
-    size_t bytes;   /* The total size of the pending requests. */
+    uint64_t base;   /* The first request ID that this process assigned. */
+    uint64_t first;  /* The request ID of the oldest entry. */
+    size_t bytes;    /* The total size of the pending requests. */
+    size_t removals; /* The sum of removals_max over the pending requests. */
     /* Rate limiting for changes to subtree ACLs and quotas: the ID and send
      * time of the last such request, and the earliest time for the next one. */
     uint64_t rules_request;
@@ -357,8 +358,7 @@ void reply_send_packet(struct replica *r, struct conn *conn,
  * buffer's memory instead of copying it. The buffer is left empty. */
 void reply_send_owned_packet(struct replica *r, struct conn *conn,
                              struct buf *packet);
-/* Converts an oversized read reply into an error and logs a warning. The error
- * is ZK_MARSHALLING_ERROR, or ZK_CONNECTION_LOSS for a multiRead. */
+/* Converts an oversized read reply into an error and logs a warning. */
 void reply_reject_oversized(struct replica *r, struct conn *conn, size_t size,
                             struct client_reply *reply);
 void event_send(struct replica *r, struct conn *conn, enum zk_event_type type,

@@ -19,6 +19,7 @@ bool to_leader_is_ready(const struct replica *r)
 bool to_leader_can_send(const struct replica *r)
 {
     return r->resend.phase == RESEND_IDLE && r->waits.bytes < WAITS_BYTES_MAX &&
+           r->waits.removals < WAITS_REMOVALS_MAX &&
            (r->role.leading ||
             r->waits.entries.count < r->config.outstanding_max) &&
            to_leader_is_ready(r);

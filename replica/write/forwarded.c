@@ -22,6 +22,7 @@ uint64_t forwarded_add(struct replica *r, const struct forwarded_request *wait)
 {
     *(struct forwarded_request *)ring_push(&r->waits.entries) = *wait;
     r->waits.bytes += wait->bytes;
+    r->waits.removals += wait->removals_max;
     return r->waits.first + r->waits.entries.count - 1;
 }
 
@@ -111,6 +112,7 @@ bool forwarded_take_request(struct replica *r, uint64_t origin_request,
         ring_at(&r->waits.entries, (size_t)(origin_request - r->waits.first));
     *wait = *entry;
     r->waits.bytes -= entry->bytes;
+    r->waits.removals -= entry->removals_max;
     if (entry->identity != NULL) {
         identity_write_ended(r, entry);
     }

@@ -186,3 +186,14 @@ Test(replica_keeper_writes, pipelined_recursive_deletes_let_other_writers_pass)
     rig_ask(&rig, other, request_delete("/a/b", -1));
     rig_expect(other, "2 delete z7\n");
 }
+
+Test(replica_keeper_writes, recursive_deletes_are_limited_without_fair_queuing)
+{
+    for (int i = 0; i < 50; i++) {
+        rig_send(&rig, client, make_op(ZK_OP_REMOVE_RECURSIVE, "/missing"));
+        rig_continue(&rig);
+    }
+    cr_assert_eq(rig_view(&rig).outstanding, 16);
+    rig_settle(&rig);
+    cr_assert_eq(client->asked_count, 0);
+}
