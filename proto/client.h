@@ -48,7 +48,7 @@ struct zk_auth {
  * request of 4 MiB. A transaction is encoded and decoded in one step, so
  * millions of operations would stall the leader until it is replaced. */
 #define ZK_MULTI_WRITE_PARTS_MAX 262144
-/* The maximum number of operations in a multiRead. */
+/* The maximum number of operations in a multiRead outside Keeper mode. */
 #define ZK_MULTI_READ_PARTS_MAX 65536
 /* The maximum number of znodes that the removeRecursive operations of one
  * request delete. */

@@ -20,21 +20,25 @@ static bool run_read(struct replica *r, struct conn *conn,
     return run_read_request(r, conn, frame);
 }
 
-/* Removes the body from the reply to a multi that was rejected as a whole,
- * because ClickHouse closes the connection if an error reply has a body. */
-static void omit_error_body_in_keeper_mode(const struct conn *conn,
-                                           struct client_reply *reply)
+/* Adapts the reply to a multi that was rejected as a whole. ClickHouse abandons
+ * its session if an error reply has a body or reports ZK_MARSHALLING_ERROR. */
+static void adapt_error_to_keeper_mode(const struct conn *conn,
+                                       struct client_reply *reply)
 {
-    if (conn->keeper_mode && reply->code != ZK_OK) {
-        reply->op = ZK_OP_ERROR;
+    if (!conn->keeper_mode || reply->code == ZK_OK) {
+        return;
     }
+    if (reply->op == ZK_OP_MULTI && reply->code == ZK_MARSHALLING_ERROR) {
+        reply->code = ZK_BAD_ARGUMENTS;
+    }
+    reply->op = ZK_OP_ERROR;
 }
 
 void replies_send_in_order(struct replica *r, struct conn *conn,
                            struct client_reply *reply, int64_t received_ms)
 {
     count_reply(r, conn, reply->op, reply->xid, received_ms);
-    omit_error_body_in_keeper_mode(conn, reply);
+    adapt_error_to_keeper_mode(conn, reply);
     if (conn_reply_queue_is_empty(conn)) {
         reply_send(r, conn, reply);
     } else {
@@ -226,7 +230,7 @@ void replies_complete_request(struct replica *r, uint64_t origin_request,
         return;
     }
     count_reply(r, conn, wait->op, wait->xid, wait->received_ms);
-    omit_error_body_in_keeper_mode(conn, reply);
+    adapt_error_to_keeper_mode(conn, reply);
     if (reply_queue_head(conn->replies, &head) &&
         head.type == REPLY_QUEUE_WAITING &&
         head.origin_request == origin_request && !conn_awaits_events(r, conn)) {

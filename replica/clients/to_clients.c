@@ -42,8 +42,9 @@ void reply_reject_oversized(struct replica *r, struct conn *conn, size_t size,
     /* ZooKeeper sends a multiRead reply of any size, and its client then closes
      * the connection. Report the same connection loss, because applications
      * react to it by reading each znode separately. */
-    reply->code = reply->op == ZK_OP_MULTI_READ ? ZK_CONNECTION_LOSS
-                                                : ZK_MARSHALLING_ERROR;
+    reply->code = reply->op == ZK_OP_MULTI_READ && !conn->keeper_mode
+                      ? ZK_CONNECTION_LOSS
+                      : read_limit_error(conn);
     if (is_keeper_multi_read(conn, reply->op)) {
         replica_log(r, REPLICA_WARN, "reply_too_big",
                     "session=0x%llx op=multiRead bytes=%zu limit=%zu%s",

@@ -162,6 +162,10 @@ static inline uint8_t *job_extend_reply(struct job *job, size_t size)
 /* The maximum size of the reply to a multiRead in Keeper mode. ClickHouse never
  * splits a batch of reads, so a scan fails if its reply does not fit. */
 #define KEEPER_REPLY_SIZE_MAX ((size_t)64 * 1024 * 1024)
+/* The maximum number of operations in a multiRead in Keeper mode. A replicated
+ * table reads its whole queue in one request when it starts. With paths of 50
+ * bytes or more, the default replySizeMax is the tighter limit. */
+#define KEEPER_MULTI_READ_PARTS_MAX 262144
 /* The suffix of the log message that reports an oversized batch of reads from
  * ClickHouse. */
 #define KEEPER_BATCH_HINT " hint=\"reduce max_block_size in ClickHouse\""
@@ -169,6 +173,13 @@ static inline uint8_t *job_extend_reply(struct job *job, size_t size)
 static inline bool is_keeper_multi_read(const struct conn *conn, enum zk_op op)
 {
     return conn->keeper_mode && op == ZK_OP_MULTI_READ;
+}
+
+/* Returns the error for a read that exceeds a limit. ClickHouse would react to
+ * ZK_MARSHALLING_ERROR by abandoning the session that all its tables share. */
+static inline enum zk_code read_limit_error(const struct conn *conn)
+{
+    return conn->keeper_mode ? ZK_BAD_ARGUMENTS : ZK_MARSHALLING_ERROR;
 }
 
 /* The state of loading the tree from disk (load.c). */

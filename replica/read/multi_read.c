@@ -27,6 +27,8 @@ static void validate_next_op(struct replica *r, struct job *job)
 {
     struct client_request op;
     int found = client_multi_read_next(&job->multi.left, &op);
+    size_t limit = job->conn->keeper_mode ? KEEPER_MULTI_READ_PARTS_MAX
+                                          : ZK_MULTI_READ_PARTS_MAX;
 
     budget_charge(&r->budget, job->index % 2);
     if (found < 0) {
@@ -34,14 +36,14 @@ static void validate_next_op(struct replica *r, struct job *job)
     } else if (found == 0) {
         job->multi.left = job->multi.ops;
         job->multi.phase = MULTI_READ_RUNS;
-    } else if (++job->index > ZK_MULTI_READ_PARTS_MAX) {
+    } else if (++job->index > limit) {
         replica_log(
             r, REPLICA_WARN, "request_refused",
             "session=0x%llx reason=\"multiRead has too many operations\" "
-            "limit=%d%s",
-            (unsigned long long)job->conn->session_id, ZK_MULTI_READ_PARTS_MAX,
+            "limit=%zu%s",
+            (unsigned long long)job->conn->session_id, limit,
             job->conn->keeper_mode ? KEEPER_BATCH_HINT : "");
-        job->code = ZK_MARSHALLING_ERROR;
+        job->code = read_limit_error(job->conn);
     } else if (path_of_read_request(&op).len > r->config.frame_size_max) {
         /* The lookup of one path cannot be split into steps, so a path may not
          * be longer here than in any other request. */

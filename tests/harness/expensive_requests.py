@@ -27,6 +27,7 @@ CONFIG = ('reconfigEnabled=true\nextendedTypesEnabled=true\nforceSync=no\n'
 FRAME = 1000000  # just below jute.maxbuffer
 PARTS = 10000
 READ_PARTS = 65536  # the limit of a multiRead
+KEEPER_READ_PARTS = 262144  # the same limit in Keeper mode
 READ_FRAME = 16000000  # just below the size limit of a multiRead
 CHILDREN = 100000
 DEPTH = 2000
@@ -236,11 +237,13 @@ def largest_multis() -> List[bytes]:
 
 def largest_multi_reads() -> List[bytes]:
     """Returns the largest requests of a client in Keeper mode: a table scan
-    with watches, and the largest reply."""
+    with watches, the largest reply, and the most operations."""
     rows = ['/wide/%x' % n for n in range(READ_PARTS)]
     return [request('getData', path='/keeper/feature_flags'),
             multi('getData', rows, 'multiRead', watch=True),
-            multi('getData', ['/row'] * READ_PARTS, 'multiRead')]
+            multi('getData', ['/row'] * READ_PARTS, 'multiRead'),
+            multi('exists', ['/row'] * KEEPER_READ_PARTS, 'multiRead',
+                  watch=True)]
 
 
 def largest_read_frame() -> List[bytes]:

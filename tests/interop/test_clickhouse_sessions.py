@@ -30,6 +30,7 @@ def check_failure_keeps_session(server: CorralServer, house: ClickHouse,
     is ConnectionLoss or MarshallingError."""
     session, = re.findall(r'sid=\w+', server.word('cons'))
     error = house.error(sql)
+    assert 'Bad arguments' in error, error
     house.query('SELECT v FROM map WHERE k = 1000')
     equal(re.findall(r'sid=\w+', server.word('cons')), [session], error)
 
@@ -48,6 +49,16 @@ def test_insert_of_too_many_rows_keeps_the_session() -> None:
     with CorralServer(CONFIG) as server, ClickHouse(server.address) as house:
         house.query(CREATE_MAP)
         check_failure_keeps_session(server, house, INSERT % 70000)
+
+
+def test_lookup_of_many_keys_is_limited_only_beyond_262144() -> None:
+    lookup = ('SELECT count() FROM map WHERE k IN (SELECT * FROM numbers(%d)) '
+              'SETTINGS max_block_size=300000')
+    with CorralServer(CONFIG) as server, ClickHouse(server.address) as house:
+        house.query(CREATE_MAP)
+        house.query(INSERT % 100)
+        equal(house.query(lookup % 262144), '100')
+        check_failure_keeps_session(server, house, lookup % 262145)
 
 
 def test_live_migration_enables_transactions() -> None:

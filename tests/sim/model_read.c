@@ -491,7 +491,8 @@ const char *model_check_read(const struct model_view *view,
                      : features_reply_size_max(view->features);
     enum zk_code code =
         check_operation(&read, request, reply->code == ZK_OK ? reply : NULL);
-    enum zk_code too_large = request->op == ZK_OP_MULTI_READ
+    enum zk_code too_large = view->keeper ? ZK_BAD_ARGUMENTS
+                             : request->op == ZK_OP_MULTI_READ
                                  ? ZK_CONNECTION_LOSS
                                  : ZK_MARSHALLING_ERROR;
 

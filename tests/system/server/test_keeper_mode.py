@@ -118,7 +118,8 @@ def test_error_replies_have_a_body_only_outside_keeper_mode() -> None:
                 for packet, code in requests:
                     conn.send(packet)
                     reply = conn.read_raw_reply()
-                    equal(reply.err, code)
+                    equal(reply.err,
+                          zkwire.BAD_ARGUMENTS if first == FLAGS else code)
                     equal(reply.body == b'', first == FLAGS, reply)
 
 

@@ -11,7 +11,7 @@
 
 static struct rig rig;
 static struct test_client *reader, *writer;
-static struct client_request parts[ZK_MULTI_READ_PARTS_MAX + 1];
+static struct client_request parts[KEEPER_MULTI_READ_PARTS_MAX + 1];
 
 static void begin(void)
 {
@@ -245,15 +245,15 @@ Test(replica_keeper_reads, a_rejected_multi_read_sets_no_watches)
     uint8_t *path = mem_zalloc(len);
 
     enter_keeper_mode();
-    rig_ask(&rig, reader, repeated(get, ZK_MULTI_READ_PARTS_MAX + 1));
-    rig_expect_log(&rig, "too many operations\" limit=65536 hint=");
+    rig_ask(&rig, reader, repeated(get, KEEPER_MULTI_READ_PARTS_MAX + 1));
+    rig_expect_log(&rig, "too many operations\" limit=262144 hint=");
     parts[1].path_watch.path = slice_make(path, len);
     rig_ask(&rig, reader, request_multi(ZK_OP_MULTI_READ, parts, 2));
     rig_expect_log(&rig, "path in multiRead is too long");
     parts[1] = request_delete("/p", -1);
     rig_ask(&rig, reader, request_multi(ZK_OP_MULTI_READ, parts, 2));
     rig_expect(reader,
-               "1 multiRead z3 -5\n2 multiRead z3 -8\n3 multiRead z3 -5\n");
+               "1 multiRead z3 -8\n2 multiRead z3 -8\n3 multiRead z3 -5\n");
     cr_assert_eq(rig_view(&rig).watches, 0);
     mem_free(path);
 }
