@@ -40,35 +40,35 @@ static enum zk_code check_not_exists(struct prep_work *work,
     return prep_no_change(work, check->path, txn);
 }
 
-/* Evaluates the subtree ACLs of path and the ACL of the znode at acl_path,
- * without recording a refusal. */
-static enum fence_verdict probe_access(const struct prep_work *work,
-                                       struct slice path, struct slice acl_path,
-                                       enum zk_perm perm)
+/* Evaluates the subtree ACLs of path without recording a refusal. */
+static enum fence_verdict probe_fences(const struct prep_work *work,
+                                       struct slice path, enum zk_perm perm)
 {
     const struct acl_author *author = &work->context->author;
     struct fence_request request = {path, perm, author->auth,
                                     author->auth_count};
-    enum fence_verdict verdict = fences_check(work->prep->tree, &request);
-    struct pending_view view;
 
-    return verdict != FENCE_REFUSES &&
-                   pending_find(&work->prep->pending, acl_path, &view) &&
-                   prep_has_permission(work, &view, perm)
-               ? verdict
-               : FENCE_REFUSES;
+    return fences_check(work->prep->tree, &request);
 }
 
-/* Returns true if the client may learn that the znode exists, which either a
- * read or a create would reveal. Keeper always requires CREATE permission, but
- * ClickHouse could then not start if the root's ACL is restricted. */
+/* Returns true if the client may learn that the znode exists, which either an
+ * exists or a create would reveal. The znode's own ACL is irrelevant, because
+ * exists distinguishes an unreadable znode from a missing znode. Keeper always
+ * requires CREATE permission, but ClickHouse could then not create a table
+ * below an ancestor with a restricted ACL. */
 static bool may_confirm_existence(struct prep_work *work, struct slice path)
 {
-    enum fence_verdict read = probe_access(work, path, path, ZK_PERM_READ);
+    enum fence_verdict read = probe_fences(work, path, ZK_PERM_READ);
     enum fence_verdict create = FENCE_REFUSES;
+    struct pending_view parent;
 
     if (read != FENCE_PASSES && path.len > 1) {
-        create = probe_access(work, path, path_parent(path), ZK_PERM_CREATE);
+        create = probe_fences(work, path, ZK_PERM_CREATE);
+    }
+    if (create != FENCE_REFUSES &&
+        !(pending_find(&work->prep->pending, path_parent(path), &parent) &&
+          prep_has_permission(work, &parent, ZK_PERM_CREATE))) {
+        create = FENCE_REFUSES;
     }
     /* Record only the more permissive verdict, because it decides. */
     (void)prep_authorize_path(work, path,

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""ClickHouse keeps its session if a query exceeds a limit, and detects the
-Keeper extensions after a live migration from ZooKeeper.
+"""Tests ClickHouse at the request limits, with restricted ACLs, and during a
+live migration from ZooKeeper.
 
     [LONG=yes] [CHDB=DIRECTORY] test_clickhouse_sessions.py"""
 
@@ -59,6 +59,18 @@ def test_lookup_of_many_keys_is_limited_only_beyond_262144() -> None:
         house.query(INSERT % 100)
         equal(house.query(lookup % 262144), '100')
         check_failure_keeps_session(server, house, lookup % 262145)
+
+
+def test_a_table_can_have_an_unreadable_ancestor() -> None:
+    with CorralServer() as server:
+        server.corral('create', '-p', '/maps/team')
+        server.corral('create', '/clickhouse')
+        server.corral('setacl', '/maps', 'world:anyone:a')
+        server.corral('setacl', '/', 'world:anyone:r')
+        with ClickHouse(server.address) as house:
+            house.query(CREATE_MAP.replace('/one', '/team/db/one'))
+            house.query(INSERT % 3)
+            equal(house.query('SELECT count() FROM map'), '3')
 
 
 def test_live_migration_enables_transactions() -> None:

@@ -92,8 +92,9 @@ static enum zk_code create_if_not_exists(struct write *w,
             path.len > 1 &&
             allows(w, write_draft(w, path_parent(path)), path, ZK_PERM_CREATE);
 
-        return may_create || allows(w, node, path, ZK_PERM_READ) ? ZK_OK
-                                                                 : ZK_NO_AUTH;
+        return may_create || model_fences_allow(w->view, path, ZK_PERM_READ)
+                   ? ZK_OK
+                   : ZK_NO_AUTH;
     }
     if (!model_fences_allow(w->view, path, ZK_PERM_CREATE)) {
         return ZK_NO_AUTH;

@@ -126,7 +126,7 @@ Test(znode_prep_keeper, check_not_exists_accepts_another_version)
     cr_expect_eq(ask_op(ZK_OP_CHECK_NOT_EXISTS, "/a", 1), ZK_NO_AUTH);
 }
 
-Test(znode_prep_keeper, an_existing_znode_needs_read_or_create_permission)
+Test(znode_prep_keeper, create_if_not_exists_ignores_acls_of_existing_znodes)
 {
     const enum zk_op op = ZK_OP_CREATE_IF_NOT_EXISTS;
 
@@ -138,10 +138,9 @@ Test(znode_prep_keeper, an_existing_znode_needs_read_or_create_permission)
     cr_assert_eq(ask_op(op, "/a", 0), ZK_OK);
     expect_changes("check /a");
     cr_expect_eq(ask_op(op, "/b", 0), ZK_NO_AUTH);
-    cr_expect_eq(ask_op(op, "/", 0), ZK_NO_AUTH);
+    cr_expect_eq(ask_op(op, "/", 0), ZK_OK);
     permit_only("/a", 0);
-    cr_expect_eq(ask_op(op, "/a", 0), ZK_NO_AUTH);
-    permit_only("/", ZK_PERM_CREATE);
+    cr_expect_eq(ask_op(op, "/a/b", 0), ZK_NO_AUTH);
     cr_expect_eq(ask_op(op, "/a", 0), ZK_OK);
 }
 
