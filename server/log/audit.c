@@ -14,10 +14,14 @@
 #include "server/log/log_writer.h"
 
 #define USER_SIZE 64
+/* The queue holds the records of a 1 MB multi from a user with a short name,
+ * which the server can produce faster than the disk accepts them. */
+#define QUEUE_SIZE ((size_t)8 << 20)
 
 static size_t format_lost_lines_record(char *text, uint64_t lines);
 
 static struct line_writer writer = {.fd = -1,
+                                    .queue_size = QUEUE_SIZE,
                                     .lost_line = format_lost_lines_record,
                                     .what = "audit",
                                     .failed = "audit_not_reopened"};

@@ -18,7 +18,6 @@
 #include "io/thread.h"
 #include "store/owner.h"
 
-#define QUEUE_SIZE ((size_t)1 << 20)
 #define POLL_INTERVAL_MS                                 \
     1000 /* polling interval for reporting dropped lines \
           */
@@ -213,8 +212,8 @@ int line_writer_start(struct line_writer *writer)
     }
     CHECK(pthread_mutex_init(&writer->mutex, NULL) == 0);
     atomic_flag_clear(&writer->has_last);
-    writer->queue = mem_alloc(QUEUE_SIZE);
-    writer->writing = mem_alloc(QUEUE_SIZE);
+    writer->queue = mem_alloc(writer->queue_size);
+    writer->writing = mem_alloc(writer->queue_size);
     CHECK(sem_init(&writer->wake, 0, 0) == 0);
     atomic_store(&writer->started, true);
     thread_start(&thread, writer_thread_main, writer);
@@ -234,7 +233,7 @@ void line_writer_put(struct line_writer *writer, struct slice lines)
     }
     CHECK(pthread_mutex_lock(&writer->mutex) == 0);
     wake = writer->len == 0;
-    if (writer->dropped > 0 || lines.len > QUEUE_SIZE - writer->len) {
+    if (writer->dropped > 0 || lines.len > writer->queue_size - writer->len) {
         uint64_t count = count_lines((const char *)lines.ptr, lines.len);
 
         writer->dropped += count;

@@ -19,8 +19,9 @@
 struct line_writer {
     /* The caller sets the first group of fields before line_writer_start(). The
      * structure must be static, because signal handlers use it. */
-    const char *file; /* the file to open as fd, or NULL to use fd as is */
-    int fd;           /* the output descriptor, or -1 to allocate a new one */
+    const char *file;  /* the file to open as fd, or NULL to use fd as is */
+    int fd;            /* the output descriptor, or -1 to allocate a new one */
+    size_t queue_size; /* the capacity of the queue, in bytes */
     /* Formats the line that reports the number of lost lines, in at most
      * LINE_WRITER_LINE_MAX bytes including the newline. Returns its length, or
      * 0 to omit the report. */

@@ -34,6 +34,7 @@ static size_t format_lost_lines_warning(char *text, uint64_t lines)
 
 /* A single writer suffices, because base/log.h has only one sink. */
 static struct line_writer writer = {.fd = STDERR_FILENO,
+                                    .queue_size = (size_t)1 << 20,
                                     .lost_line = format_lost_lines_warning,
                                     .on_wakeup = log_report_suppressed,
                                     .what = "log",

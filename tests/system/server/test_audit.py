@@ -147,7 +147,7 @@ def test_a_reader_that_stops_holds_nobody() -> None:
     server.start()
     try:
         conn = zkwire.open_session(server.address)
-        for xid in range(1, 4001):
+        for xid in range(1, 20001):
             conn.send_request(xid, 'delete', path='/' + LONG)
             if xid % 100 == 0:
                 for _ in range(100):
@@ -170,7 +170,7 @@ def test_a_reader_that_stops_holds_nobody() -> None:
         missing = sum(int(fields['lines']) for fields in map(fields_of, lines)
                       if fields['operation'] == 'linesLost')
         deletes = sum('operation=delete' in line for line in lines)
-        assert missing > 0 and missing + deletes == 4000, (missing, deletes)
+        assert missing > 0 and missing + deletes == 20000, (missing, deletes)
     finally:
         os.close(reader)
         server.close()

@@ -1,8 +1,11 @@
 #!/usr/bin/python3
 """Memory usage and audit records of the largest transactions."""
 
-from harness import expensive_requests as table, named_tests
+import os
+
+from harness import expensive_requests as table, named_tests, zkwire
 from harness.checks import wait_for
+from harness.corral_server import CorralServer
 from harness.ensemble import Ensemble
 from harness.programs import CORRALD, uses_asan
 
@@ -37,6 +40,22 @@ def test_abandoned_multis_are_audited_within_the_memory_limit() -> None:
             lambda: follower.log_text().count(
                 'operation=multiOperation\tresult=invoked') == count,
             'an audit record for each multi', 60)
+
+
+def test_the_audit_queue_holds_the_records_of_a_large_multi() -> None:
+    count = 45000
+    server = CorralServer('audit.enable=true\n', start=False)
+    path = os.path.join(server.directory, 'pipe')
+    os.mkfifo(path)
+    server.config += 'audit.file=%s\n' % path
+    with server, open(os.open(path, os.O_RDWR), 'rb') as pipe:
+        server.start()
+        with zkwire.open_session(server.address) as conn:
+            conn.must('multi', ops=[('setData', {'path': '/'})] * count)
+        assert b'operation=serverStart' in pipe.readline()
+        for _ in range(count):
+            line = pipe.readline()
+            assert b'operation=setData' in line, line
 
 
 if __name__ == '__main__':
