@@ -8,7 +8,8 @@
 /* The reason for NO_AUTH from an atomic delete, which names no znode. */
 #define DELETE_TREE_DENIED                                               \
     "nothing was deleted, because DELETE permission is required on the " \
-    "parent of the subtree and on each of its znodes that has children"
+    "parent of the subtree, and READ and DELETE on each of its znodes "  \
+    "that has children"
 
 /* Returns BAD_ARGUMENTS and sets corral_reason() if path is the root of a
  * subtree that must not be deleted. */
