@@ -17,8 +17,12 @@ static const struct children_read_limits read_limits = {.window = 8,
                                                         .bytes = 1 << 20};
 /* The approximate memory for one child, excluding its data. */
 enum { CHILD_BYTES = 512 };
+/* The number of pages that are read from an ensemble at a time. The replies for
+ * one page can be as large as the server's replySizeMax. */
+enum { RUNNING_MAX = 4 };
 
 struct values_page {
+    struct list link; /* in values_queue.waiting */
     struct call *call;
     struct corral_result *list; /* as for children_reply_with_values() */
     size_t limit;
@@ -28,6 +32,8 @@ struct child {
     const char *name;
     const struct corral_result *content;
 };
+
+static void start_waiting_pages(struct values_queue *queue);
 
 static int compare_children(const void *a, const void *b)
 {
@@ -74,15 +80,23 @@ static void send_page(const struct values_page *page,
     mem_free(children);
 }
 
+static void free_page(struct values_page *page)
+{
+    corral_result_free(page->list);
+    mem_free(page);
+}
+
 static void finish_page(void *arg, const struct corral_result *result)
 {
     struct values_page *page = arg;
+    struct values_queue *queue = &page->call->session->ensemble->values_queue;
 
     if (call_check_result(page->call, result->code)) {
         send_page(page, result);
     }
-    corral_result_free(page->list);
-    mem_free(page);
+    free_page(page);
+    queue->running--;
+    start_waiting_pages(queue);
 }
 
 static void read_individually(struct values_page *page)
@@ -102,19 +116,51 @@ static void on_list_with_data(void *arg, const struct corral_result *result)
     }
 }
 
-void children_reply_with_values(struct call *call,
-                                const struct corral_result *list, size_t limit)
+static void start_page(struct values_page *page)
 {
-    struct values_page *page = MEM_NEW(struct values_page);
+    struct call *call = page->call;
     bool has_all =
-        list->number == 0 && http_query(call->request, "after") == NULL;
+        page->list->number == 0 && http_query(call->request, "after") == NULL;
 
-    *page = (struct values_page){call, result_copy(list), limit};
-    http_set_handler_memory(call->request, read_limits.bytes +
-                                               list->names_count * CHILD_BYTES);
+    if (call->session->closing || http_is_disconnected(call->request)) {
+        call_fail(call, CORRAL_CLOSING, call->path);
+        free_page(page);
+        return;
+    }
+    call->session->ensemble->values_queue.running++;
     if (!has_all ||
         client_list_with_data(call->client, call->path, on_list_with_data,
                               page) != CORRAL_OK) {
         read_individually(page);
     }
+}
+
+static void start_waiting_pages(struct values_queue *queue)
+{
+    /* Avoid recursion, because a page can complete immediately. */
+    if (queue->starting) {
+        return;
+    }
+    queue->starting = true;
+    while (queue->running < RUNNING_MAX && !list_empty(&queue->waiting)) {
+        struct values_page *page =
+            LIST_ENTRY(queue->waiting.next, struct values_page, link);
+
+        list_remove(&page->link);
+        start_page(page);
+    }
+    queue->starting = false;
+}
+
+void children_reply_with_values(struct call *call,
+                                const struct corral_result *list, size_t limit)
+{
+    struct values_queue *queue = &call->session->ensemble->values_queue;
+    struct values_page *page = MEM_NEW(struct values_page);
+
+    *page = (struct values_page){
+        .call = call, .list = result_copy(list), .limit = limit};
+    http_set_handler_memory(call->request, list->names_count * CHILD_BYTES);
+    list_push_back(&queue->waiting, &page->link);
+    start_waiting_pages(queue);
 }

@@ -386,6 +386,7 @@ struct gateway *gateway_create(struct http *http,
             gateway->ensembles[i].operator_file =
                 mem_copy_text(ensembles[i].operator_file);
         }
+        list_init(&gateway->ensembles[i].values_queue.waiting);
         status_poll_init(&gateway->ensembles[i].status_polls[0]);
         status_poll_init(&gateway->ensembles[i].status_polls[1]);
     }

@@ -31,6 +31,13 @@ struct status_poll {
     struct background *poller; /* the running poll, or NULL */
 };
 
+/* The pages of /v1/children?values that are in progress (children_values.c). */
+struct values_queue {
+    struct list waiting;
+    size_t running;
+    bool starting; /* True while waiting pages are being started. */
+};
+
 struct ensemble {
     char *name;
     struct corral_options options;
@@ -39,6 +46,7 @@ struct ensemble {
     /* Use SASL for Basic credentials, unless a request selects digest. */
     bool sasl;
     char *operator_file; /* the file with the operator credentials, or NULL */
+    struct values_queue values_queue;
     /* The following fields belong to ensemble.c. */
     struct buf members; /* the last known content of /zookeeper/config */
     /* Index 1 is for callers who may read /zookeeper/config, and index 0 for

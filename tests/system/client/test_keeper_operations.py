@@ -7,10 +7,13 @@ listWithData and large multis, on servers with and without these features.
 CORRALD_RELEASED is the corrald of release 0.3.0. If it is set, that release is
 also tested, both as the connected server and as the leader."""
 
+import base64
 import contextlib
 import ctypes
 import json
 import os
+import resource
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any, Dict, List, Optional, Tuple
 
 from kazoo.security import make_acl
@@ -24,6 +27,7 @@ from harness.ensemble import Ensemble
 from harness.kazoo_client import Kazoo
 from harness.libcorral import (BAD_ARGUMENTS, CONNECTION_LOSS, NO_AUTH,
                                NO_NODE, OK, Client, Result, call)
+from harness.programs import CORRAL, uses_asan
 from harness.proxy import Proxy
 
 Values = Dict[str, Optional[bytes]]
@@ -246,6 +250,24 @@ def test_paths_that_exceed_a_transaction() -> None:
         equal(Cli(server.hosts).json('deleteall', '/cli')[0]['deleted'], 31)
         equal(web('DELETE', '/v1/tree/http').lines()[-1]['deleted'], 31)
         equal(zk.get_children('/'), ['zookeeper'])
+
+
+def test_concurrent_pages_of_large_values_use_little_memory() -> None:
+    def count_children(number: int) -> int:
+        user = base64.b64encode(b'user%d:secret' % number).decode()
+        reply = web('GET', '/v1/children/p?values&limit=%d' % limit,
+                    Authorization='Basic ' + user)
+        equal(reply.status, 200)
+        return len(reply.json['children']) + reply.json['left']
+
+    with server_and_web() as (server, web), Kazoo(server.hosts) as zk, \
+            ThreadPoolExecutor(40) as pool:
+        create_children(zk, '/p', {str(i): b'v' * 1000000 for i in range(10)})
+        if not uses_asan(CORRAL):  # AddressSanitizer reserves terabytes.
+            resource.prlimit(web.process.pid, resource.RLIMIT_DATA,
+                             (256 << 20, 256 << 20))
+        for limit in 9, 10:  # The second page has a single listWithData.
+            equal(list(pool.map(count_children, range(40))), [10] * 40)
 
 
 def test_large_multis() -> None:
