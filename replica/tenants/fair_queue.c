@@ -8,10 +8,10 @@
  * used 1/RUN_PART of a step's budget. Its replies are then consecutive too, so
  * that one system call can send them. */
 #define RUN_PART 4
-/* A batch is flushed when it has used 1/BATCH_PART of a step's budget or has
+/* A batch is flushed when it has used the budget of BATCH_STEPS steps or has
  * output for BATCH_SOCKETS clients. These limits keep the time for running its
  * effects short, because a request that arrives in the meantime must wait. */
-#define BATCH_PART 2
+#define BATCH_STEPS 2
 #define BATCH_SOCKETS 4
 /* The number of forwarded requests and committed transactions per round. */
 #define SHARED_WORK_MAX 64
@@ -273,7 +273,7 @@ static bool may_extend_batch(struct replica *r)
     if (!batch->round_full || batch->urgent || !r->server.work_left ||
         r->out->count == 0 || !identities_have_sole_writer(r) ||
         budget_spent(&r->budget) - batch->first_unit >=
-            r->config.slice_units / BATCH_PART) {
+            (uint64_t)r->config.slice_units * BATCH_STEPS) {
         return false;
     }
     examine_effects(batch, r->out);
