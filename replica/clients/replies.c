@@ -20,15 +20,19 @@ static bool run_read(struct replica *r, struct conn *conn,
     return run_read_request(r, conn, frame);
 }
 
-/* Adapts the reply to a multi that was rejected as a whole. ClickHouse abandons
- * its session if an error reply has a body or reports ZK_MARSHALLING_ERROR. */
+/* Adapts an error reply for ClickHouse, which abandons its session if the reply
+ * has a body or if a write fails with ZK_MARSHALLING_ERROR. */
 static void adapt_error_to_keeper_mode(const struct conn *conn,
                                        struct client_reply *reply)
 {
+    const struct client_op *op;
+
     if (!conn->keeper_mode || reply->code == ZK_OK) {
         return;
     }
-    if (reply->op == ZK_OP_MULTI && reply->code == ZK_MARSHALLING_ERROR) {
+    op = client_op_find(reply->op);
+    if (op != NULL && op->kind == ZK_OP_WRITE &&
+        reply->code == ZK_MARSHALLING_ERROR) {
         reply->code = ZK_BAD_ARGUMENTS;
     }
     reply->op = ZK_OP_ERROR;

@@ -242,8 +242,8 @@ def largest_multi_reads() -> List[bytes]:
     return [request('getData', path='/keeper/feature_flags'),
             multi('getData', rows, 'multiRead', watch=True),
             multi('getData', ['/row'] * READ_PARTS, 'multiRead'),
-            multi('exists', ['/row'] * KEEPER_READ_PARTS, 'multiRead',
-                  watch=True)]
+            multi('exists', ['/wide/%x' % n for n in range(KEEPER_READ_PARTS)],
+                  'multiRead', watch=True)]
 
 
 def largest_read_frame() -> List[bytes]:
@@ -396,7 +396,7 @@ ERRORS: Dict[str, List[int]] = {
     'checkFullStat': [zkwire.BAD_ARGUMENTS],
     'tryRemove': [zkwire.BAD_ARGUMENTS],  # the empty path
     'largestMulti': [zkwire.BAD_ARGUMENTS],
-    'largestMultiRead': [],
+    'largestMultiRead': [zkwire.NO_NODE],
     'largestReadFrame': [],
     'failingDeletes': [zkwire.NO_NODE] * 128 + [zkwire.NOT_EMPTY] * 130,
 }

@@ -330,7 +330,8 @@ static enum zk_code fixed_error(const struct client *client,
     if (client->read_only && row->kind != ZK_OP_READ) {
         return ZK_NOT_READ_ONLY;
     }
-    if (ask->malformed && client->keeper.active && op == ZK_OP_MULTI) {
+    if (ask->malformed && client->keeper.active && row->kind == ZK_OP_WRITE &&
+        op != ZK_OP_RESTORE) {
         return ZK_BAD_ARGUMENTS;
     }
     return ask->malformed ? ZK_MARSHALLING_ERROR : ZK_OK;

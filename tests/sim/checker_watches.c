@@ -426,7 +426,7 @@ static enum zk_code change_watch(struct watches *watches,
 }
 
 /* Records the one-shot watch that a read has set. */
-static void add_one_shot(struct watches *watches,
+static void add_one_shot(struct watches *watches, bool keeper,
                          const struct client_request *request,
                          const struct client_reply *reply)
 {
@@ -444,7 +444,8 @@ static void add_one_shot(struct watches *watches,
     if (reply->code == ZK_OK ||
         (reply->code == ZK_NO_NODE && op == ZK_OP_EXISTS)) {
         watches_add(watches, path)->set |= kind;
-    } else if (reply->code == ZK_MARSHALLING_ERROR) {
+    } else if (reply->code ==
+               (keeper ? ZK_BAD_ARGUMENTS : ZK_MARSHALLING_ERROR)) {
         /* The server may have set the watch before it found the reply too
          * large. */
         watches_add(watches, path)->possible |= kind;
@@ -457,7 +458,8 @@ static void add_multi_read_watches(struct watches *watches,
 {
     for (size_t i = 0; i < min_size(request->multi.count, reply->multi.count);
          i++) {
-        add_one_shot(watches, &request->multi.ops[i], &reply->multi.parts[i]);
+        add_one_shot(watches, true, &request->multi.ops[i],
+                     &reply->multi.parts[i]);
     }
 }
 
@@ -487,7 +489,7 @@ bool watches_take_read(struct clients *clients, struct client *client,
             handled = false;
             break;
         default:
-            add_one_shot(watches, &ask->request, reply);
+            add_one_shot(watches, view.keeper, &ask->request, reply);
             handled = false;
             break;
     }

@@ -130,9 +130,10 @@ static enum zk_code report_code(const struct model_view *view,
         return ZK_BAD_ARGUMENTS;
     }
     /* The load report has a single page, which can exceed a small limit. */
-    return view->features->reply_size_max != 0 && reply->code != ZK_OK
-               ? ZK_MARSHALLING_ERROR
-               : ZK_OK;
+    if (view->features->reply_size_max == 0 || reply->code == ZK_OK) {
+        return ZK_OK;
+    }
+    return view->keeper ? ZK_BAD_ARGUMENTS : ZK_MARSHALLING_ERROR;
 }
 
 static const char *check_lines(const struct model_view *view,

@@ -110,6 +110,9 @@ void model_predict_write(const struct model_view *view,
         evaluate_multi(&w, request);
     } else {
         outcome->code = evaluate(&w, request, &outcome->txn, &outcome->reply);
+        if (view->keeper && outcome->code == ZK_MARSHALLING_ERROR) {
+            outcome->code = ZK_BAD_ARGUMENTS;
+        }
         outcome->reply.code = outcome->code;
     }
     if (outcome->code == ZK_OK && zk_op_is_keeper_write(request->op)) {

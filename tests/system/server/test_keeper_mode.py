@@ -123,6 +123,21 @@ def test_error_replies_have_a_body_only_outside_keeper_mode() -> None:
                     equal(reply.body == b'', first == FLAGS, reply)
 
 
+def test_oversized_transactions_and_replies_are_bad_arguments() -> None:
+    # Each entry of this ACL expands to the long user name.
+    acl = [(perms, 'auth', '') for perms in range(1, 32)]
+    with CorralServer('jute.maxbuffer=20000\nreplySizeMax=4096\n') as server:
+        for first, code in ((FLAGS, zkwire.BAD_ARGUMENTS),
+                            ('/', zkwire.MARSHALLING_ERROR)):
+            with zkwire.open_session(server.address) as conn:
+                get(conn, first)
+                conn.must('auth', scheme='digest', auth=b'u' * 4000 + b':p')
+                equal(conn.ask('create', path='/a', acl=acl).err, code)
+                conn.must('setData', path='/', data=bytes(5000))
+                equal(conn.ask('getData', path='/').err, code)
+                conn.must('setData', path='/', data=b'')
+
+
 def test_handshake_variants_are_rejected() -> None:
     with CorralServer('4lw.commands.whitelist=mntr\n') as server:
         for version, extra, setting in [
