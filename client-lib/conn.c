@@ -190,6 +190,11 @@ void conn_handle_io(struct corral *client, bool readable, bool writable)
     if ((readable || link->held) && !link->input_left && link->stream.fd >= 0) {
         read_from_socket(client);
     }
+    /* Shrink the buffer after a large reply, because the client may be idle for
+     * a long time. */
+    if (conn->in_capacity > IN_SIZE && link->in_at == link->in_end) {
+        reserve_input_space(client);
+    }
 }
 
 /* ---- sending ------------------------------------------------------------- */
