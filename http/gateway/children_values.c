@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/mem.h"
 #include "client-lib/keeper_ops.h"
 #include "client-lib/recipes/children_data.h"
@@ -17,15 +18,18 @@ static const struct children_read_limits read_limits = {.window = 8,
                                                         .bytes = 1 << 20};
 /* The approximate memory for one child, excluding its data. */
 enum { CHILD_BYTES = 512 };
-/* The number of pages that are read from an ensemble at a time. The replies for
- * one page can be as large as the server's replySizeMax. */
+/* The maximum number of pages that are read from an ensemble at a time. The
+ * replies for one page can be as large as the server's replySizeMax. */
 enum { RUNNING_MAX = 4 };
+/* A page that has waited this long is rejected instead of being read. */
+enum { WAIT_MS_MAX = 30000 };
 
 struct values_page {
     struct list link; /* in values_queue.waiting */
     struct call *call;
     struct corral_result *list; /* as for children_reply_with_values() */
     size_t limit;
+    int64_t deadline_ms;
 };
 
 struct child {
@@ -91,6 +95,7 @@ static void finish_page(void *arg, const struct corral_result *result)
     struct values_page *page = arg;
     struct values_queue *queue = &page->call->session->ensemble->values_queue;
 
+    page->call->session->reading_values = false;
     if (call_check_result(page->call, result->code)) {
         send_page(page, result);
     }
@@ -122,12 +127,14 @@ static void start_page(struct values_page *page)
     bool has_all =
         page->list->number == 0 && http_query(call->request, "after") == NULL;
 
-    if (call->session->closing || http_is_disconnected(call->request)) {
-        call_fail(call, CORRAL_CLOSING, call->path);
+    if (call->session->closing || http_is_disconnected(call->request) ||
+        clock_monotonic_ms() > page->deadline_ms) {
+        call_reply_busy(call);
         free_page(page);
         return;
     }
     call->session->ensemble->values_queue.running++;
+    call->session->reading_values = true;
     if (!has_all ||
         client_list_with_data(call->client, call->path, on_list_with_data,
                               page) != CORRAL_OK) {
@@ -135,17 +142,31 @@ static void start_page(struct values_page *page)
     }
 }
 
+/* Returns the oldest page that may start, or NULL. Each session reads one page
+ * at a time, so that a slow session cannot block the other sessions. */
+static struct values_page *find_next_page(struct values_queue *queue)
+{
+    LIST_EACH (&queue->waiting, at, after) {
+        struct values_page *page = LIST_ENTRY(at, struct values_page, link);
+
+        if (!page->call->session->reading_values) {
+            return page;
+        }
+    }
+    return NULL;
+}
+
 static void start_waiting_pages(struct values_queue *queue)
 {
+    struct values_page *page;
+
     /* Avoid recursion, because a page can complete immediately. */
     if (queue->starting) {
         return;
     }
     queue->starting = true;
-    while (queue->running < RUNNING_MAX && !list_empty(&queue->waiting)) {
-        struct values_page *page =
-            LIST_ENTRY(queue->waiting.next, struct values_page, link);
-
+    while (queue->running < RUNNING_MAX &&
+           (page = find_next_page(queue)) != NULL) {
         list_remove(&page->link);
         start_page(page);
     }
@@ -158,8 +179,11 @@ void children_reply_with_values(struct call *call,
     struct values_queue *queue = &call->session->ensemble->values_queue;
     struct values_page *page = MEM_NEW(struct values_page);
 
-    *page = (struct values_page){
-        .call = call, .list = result_copy(list), .limit = limit};
+    *page =
+        (struct values_page){.call = call,
+                             .list = result_copy(list),
+                             .limit = limit,
+                             .deadline_ms = clock_monotonic_ms() + WAIT_MS_MAX};
     http_set_handler_memory(call->request, list->names_count * CHILD_BYTES);
     list_push_back(&queue->waiting, &page->link);
     start_waiting_pages(queue);

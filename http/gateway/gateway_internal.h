@@ -110,7 +110,8 @@ struct api_session {
      * unimplemented. The gateway then uses only standard ZooKeeper requests in
      * place of both. */
     bool uses_fallbacks;
-    size_t users; /* the number of calls in progress */
+    bool reading_values; /* True while a page of child values is being read. */
+    size_t users;        /* the number of calls in progress */
     /* The session has ended, and closes when its last call completes. */
     bool ended;
     /* whether the client is being closed, and whether it has been closed */

@@ -254,7 +254,7 @@ def test_paths_that_exceed_a_transaction() -> None:
 
 def test_concurrent_pages_of_large_values_use_little_memory() -> None:
     def count_children(number: int) -> int:
-        user = base64.b64encode(b'user%d:secret' % number).decode()
+        user = base64.b64encode(b'user%d:secret' % (number % 35)).decode()
         reply = web('GET', '/v1/children/p?values&limit=%d' % limit,
                     Authorization='Basic ' + user)
         equal(reply.status, 200)
