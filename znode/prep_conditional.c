@@ -52,10 +52,10 @@ static enum fence_verdict probe_fences(const struct prep_work *work,
 }
 
 /* Returns true if the client may learn that the znode exists, which either an
- * exists or a create would reveal. The znode's own ACL is irrelevant, because
- * exists distinguishes an unreadable znode from a missing znode. Keeper always
- * requires CREATE permission, but ClickHouse could then not create a table
- * below an ancestor with a restricted ACL. */
+ * exists or a create request would reveal. The znode's own ACL is irrelevant,
+ * because exists distinguishes an unreadable znode from a missing znode. Keeper
+ * always requires CREATE permission, but ClickHouse could then not create a
+ * table below an ancestor with a restricted ACL. */
 static bool may_confirm_existence(struct prep_work *work, struct slice path)
 {
     enum fence_verdict read = probe_fences(work, path, ZK_PERM_READ);

@@ -14,8 +14,8 @@
 #include "server/log/log_writer.h"
 
 #define USER_SIZE 64
-/* The queue holds the records of a 1 MB multi from a user with a short name,
- * which the server can produce faster than the disk accepts them. */
+/* The server can produce the records of a multi faster than the disk accepts
+ * them. This size suffices for a 1 MB multi if the user name is short. */
 #define QUEUE_SIZE ((size_t)8 << 20)
 
 static size_t format_lost_lines_record(char *text, uint64_t lines);
