@@ -396,7 +396,7 @@ ERRORS: Dict[str, List[int]] = {
     'checkFullStat': [zkwire.BAD_ARGUMENTS],
     'tryRemove': [zkwire.BAD_ARGUMENTS],  # the empty path
     'largestMulti': [zkwire.BAD_ARGUMENTS],
-    'largestMultiRead': [zkwire.NO_NODE],
+    'largestMultiRead': [],
     'largestReadFrame': [],
     'failingDeletes': [zkwire.NO_NODE] * 128 + [zkwire.NOT_EMPTY] * 130,
 }
