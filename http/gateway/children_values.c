@@ -127,9 +127,8 @@ static void start_page(struct values_page *page)
     bool has_all =
         page->list->number == 0 && http_query(call->request, "after") == NULL;
 
-    if (call->session->closing || http_is_disconnected(call->request) ||
-        clock_monotonic_ms() > page->deadline_ms) {
-        call_reply_busy(call);
+    if (call->session->closing || http_is_disconnected(call->request)) {
+        call_fail(call, CORRAL_CLOSING, call->path);
         free_page(page);
         return;
     }
@@ -187,4 +186,19 @@ void children_reply_with_values(struct call *call,
     http_set_handler_memory(call->request, list->names_count * CHILD_BYTES);
     list_push_back(&queue->waiting, &page->link);
     start_waiting_pages(queue);
+}
+
+void values_queue_expire(struct values_queue *queue, int64_t now_ms)
+{
+    while (!list_empty(&queue->waiting)) {
+        struct values_page *page =
+            LIST_ENTRY(queue->waiting.next, struct values_page, link);
+
+        if (now_ms < page->deadline_ms) {
+            return;
+        }
+        list_remove(&page->link);
+        call_reply_busy(page->call);
+        free_page(page);
+    }
 }

@@ -114,9 +114,15 @@ static const char flag_values[] = "1 true t yes y on enabled";
 
 static void on_sweep_timer(evutil_socket_t fd, short what, void *arg)
 {
+    struct gateway *gateway = arg;
+    int64_t now_ms = clock_monotonic_ms();
+
     (void)fd;
     (void)what;
-    api_session_expire_idle(arg, clock_monotonic_ms());
+    for (size_t i = 0; i < gateway->ensembles_count; i++) {
+        values_queue_expire(&gateway->ensembles[i].values_queue, now_ms);
+    }
+    api_session_expire_idle(gateway, now_ms);
 }
 
 static void reply_with_api_info(struct gateway *gateway,

@@ -289,6 +289,8 @@ void subtree_write_export(struct call *call, const struct export_node *node);
  * describes the page like a result of corral_children_page(), and is copied. */
 void children_reply_with_values(struct call *call,
                                 const struct corral_result *list, size_t limit);
+/* Rejects the pages that have waited too long. */
+void values_queue_expire(struct values_queue *queue, int64_t now_ms);
 /* Frees the session's cached list of children. */
 void api_children_drop_cache(struct api_session *session);
 /* Destroys the session's locks. Must be called before its client is closed. */
