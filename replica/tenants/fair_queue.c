@@ -9,8 +9,8 @@
  * that one system call can send them. */
 #define RUN_PART 4
 /* A batch is flushed when it has used the budget of BATCH_STEPS steps or has
- * output for BATCH_SOCKETS clients. These limits keep the time for running its
- * effects short, because a request that arrives in the meantime must wait. */
+ * output for BATCH_SOCKETS clients. These limits bound the time for running its
+ * effects, because a request that arrives in the meantime must wait. */
 #define BATCH_STEPS 2
 #define BATCH_SOCKETS 4
 /* The number of forwarded requests and committed transactions per round. */

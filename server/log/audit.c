@@ -15,7 +15,8 @@
 
 #define USER_SIZE 64
 /* The server can produce the records of a multi faster than the disk accepts
- * them. This size suffices for a 1 MB multi if the user name is short. */
+ * them. The queue is large enough for a 1 MB multi if the user name is short.
+ */
 #define QUEUE_SIZE ((size_t)8 << 20)
 
 static size_t format_lost_lines_record(char *text, uint64_t lines);

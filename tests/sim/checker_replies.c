@@ -330,6 +330,7 @@ static enum zk_code fixed_error(const struct client *client,
     if (client->read_only && row->kind != ZK_OP_READ) {
         return ZK_NOT_READ_ONLY;
     }
+    /* A restore has its own handler, and ClickHouse never sends one. */
     if (ask->malformed && client->keeper.active && row->kind == ZK_OP_WRITE &&
         op != ZK_OP_RESTORE) {
         return ZK_BAD_ARGUMENTS;
