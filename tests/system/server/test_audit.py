@@ -163,6 +163,8 @@ def test_a_reader_that_stops_holds_nobody() -> None:
 
         thread = threading.Thread(target=take, daemon=True)
         thread.start()
+        # While the queue is full, the serverStop record would be lost too.
+        wait_for(lambda: b'linesLost' in b''.join(text), 'the queue to drain')
         assert server.stop() == 0
         thread.join(30)
         assert not thread.is_alive(), 'the log has no end'

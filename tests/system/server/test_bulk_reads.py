@@ -72,7 +72,7 @@ def check_largest_reply(config: str) -> None:
     with CorralServer(config) as server, keeper_session(server) as conn:
         conn.must('create', path='/v', data=VALUE)
         equal(conn.ask('multiRead', ops=gets(['/v'] * 68)).err,
-              zkwire.CONNECTION_LOSS)
+              zkwire.BAD_ARGUMENTS)
         server.wait_log('max_block_size')
         equal(conn.ask('checkWatches', path='/v').err, zkwire.NO_WATCHER)
         with zkwire.open_session(server.address) as other:
