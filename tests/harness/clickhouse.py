@@ -49,7 +49,11 @@ def install() -> str:
                 raise named_tests.Skip('PyPI is unreachable, or has no '
                                        'chdb-core for this platform')
             assert done.returncode == 0, done.stdout
-            os.rename(scratch + '/new', target)
+            try:
+                os.rename(scratch + '/new', target)
+            except OSError:
+                if not target.exists():  # Another test may have installed it.
+                    raise
     return str(target)
 
 

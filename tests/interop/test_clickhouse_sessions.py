@@ -26,8 +26,8 @@ def script_fixture() -> Iterator[None]:
 
 def check_failure_keeps_session(server: CorralServer, house: ClickHouse,
                                 sql: str) -> None:
-    """ClickHouse abandons the session that all of its tables share if the error
-    is ConnectionLoss or MarshallingError."""
+    """ClickHouse abandons the session that all of its tables share if the
+    error is ConnectionLoss or MarshallingError."""
     session, = re.findall(r'sid=\w+', server.word('cons'))
     error = house.error(sql)
     assert 'Bad arguments' in error, error
@@ -40,7 +40,8 @@ def test_oversized_scan_keeps_the_session() -> None:
     with CorralServer(CONFIG) as server, ClickHouse(server.address) as house:
         house.query(CREATE_MAP)
         for key in range(68):
-            house.query("INSERT INTO map SELECT %d, repeat('x', 1000000)" % key)
+            house.query(
+                "INSERT INTO map SELECT %d, repeat('x', 1000000)" % key)
         equal(house.query(scan + ' SETTINGS max_block_size=10'), '68000000')
         check_failure_keeps_session(server, house, scan)
 
