@@ -353,8 +353,10 @@ ROWS: Dict[str, Callable[[], List[bytes]]] = {
     'listWithData': lambda: reads('listWithData', watch=True) + [
         multi('listWithData', ['/wide', '/own'] * 100, 'multiRead')],
     'checkNotExists': lambda: conditional('checkNotExists', version=1 << 30),
-    'createIfNotExists': lambda: (creates('createIfNotExists', 1) +
-                                  conditional('createIfNotExists')),
+    'createIfNotExists': lambda: [
+        *creates('createIfNotExists', 1), *conditional('createIfNotExists'),
+        multi('createIfNotExists',
+              ['/acl%d/%d' % (n % 2, n) for n in range(PARTS)])],
     'removeRecursive': recursive_deletes,
     'checkFullStat': lambda: conditional('checkFullStat'),
     'tryRemove': lambda: (reads('tryRemove', version=1 << 30) +
