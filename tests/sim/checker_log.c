@@ -165,15 +165,15 @@ static bool is_on_disk(const void *question, unsigned server, bool wiped)
 /* Uses the last record of members in the leader's log, or the one before if the
  * leader proposed that record in the same step, as it may have decided
  * earlier. */
-static bool quorum_has(const struct checker *c, unsigned server, zxid_t zxid)
+static bool quorum_has(const struct checker *c, unsigned server,
+                       checker_has_it has, const struct question *question)
 {
     const struct server *s = &c->servers[server];
-    struct question question = {c, zxid, 0};
 
-    return checker_quorum_has(c, server, is_on_disk, &question) ||
-           (s->ruled_step == s->steps && zxid < s->ruled &&
-            checker_members_have(c, checker_rule(c, server, s->ruled - 1),
-                                 is_on_disk, &question));
+    return checker_quorum_has(c, server, has, question) ||
+           (s->ruled_step == s->steps && question->zxid < s->ruled &&
+            checker_members_have(c, checker_rule(c, server, s->ruled - 1), has,
+                                 question));
 }
 
 static bool has_taken_up(const void *question, unsigned server, bool wiped)
@@ -208,7 +208,7 @@ bool checker_log_apply(struct checker *c, zxid_t zxid,
 static bool commit(struct checker *c, unsigned server, zxid_t zxid)
 {
     struct entry *entry = checker_log_entry(c, zxid);
-    struct question question = {.checker = c};
+    struct question question = {.checker = c, .zxid = zxid};
     struct reign *reign;
     struct txn txn;
 
@@ -217,7 +217,7 @@ static bool commit(struct checker *c, unsigned server, zxid_t zxid)
                  (unsigned long long)zxid);
         return false;
     }
-    if (!quorum_has(c, server, zxid)) {
+    if (!quorum_has(c, server, is_on_disk, &question)) {
         sim_fail(c->sim,
                  "DurableAck: server %u takes 0x%llx as committed, no quorum "
                  "of those who count has it on disk",
@@ -238,7 +238,7 @@ static bool commit(struct checker *c, unsigned server, zxid_t zxid)
     }
     question.epoch = c->servers[server].current_asked;
     if (reign->committed == 0 &&
-        !checker_quorum_has(c, server, has_taken_up, &question)) {
+        !quorum_has(c, server, has_taken_up, &question)) {
         sim_fail(c->sim,
                  "Established: server %u commits 0x%llx, no quorum has taken "
                  "its epoch up",
