@@ -5,7 +5,7 @@ cause, with the requests of tests/harness/expensive_requests.py.
     tests/bench/steps.py [--no-audit] [OPERATION...]
 
 In addition to the operations, you can name the cases largestMulti (as many
-operations as fit into a request), largestMultiRead (65,536 operations),
+operations as fit into a request), largestMultiRead (262,144 operations),
 largestReadFrame (a multiRead of 16 MB) and failingDeletes. The case
 removeRecursive deletes 10,000 znodes.
 

@@ -162,9 +162,9 @@ static bool is_on_disk(const void *question, unsigned server, bool wiped)
                : runs_has(&s->durable_log, zxid) || zxid < s->durable_log.base;
 }
 
-/* Uses the last record of members in the leader's log, or the one before if the
- * leader proposed that record in the same step, as it may have decided
- * earlier. */
+/* Returns true if a quorum satisfies the condition. Also accepts the previous
+ * membership if the leader appended a later membership record in this step,
+ * because the commit may have preceded the append. */
 static bool quorum_has(const struct checker *c, unsigned server,
                        checker_has_it has, const struct question *question)
 {
