@@ -98,8 +98,10 @@ static void route_effect(struct replica *r, struct zab_effect *effect)
             if (effect->store.type == STORE_APPEND) {
                 write_timing_appended(r, &effect->store);
             }
-            r->load.tree_outdated |=
-                effect->store.type == STORE_SNAP_END && zab_has_tree(r->zab);
+            if (effect->store.type == STORE_SNAP_END && zab_has_tree(r->zab)) {
+                r->load.tree_outdated = true;
+                r->load.last_outdated = r->load.requested;
+            }
             break;
         case ZAB_SEND:
             if (effect->link == PEER_LINK_LEARNER) {
@@ -121,6 +123,8 @@ static void route_effect(struct replica *r, struct zab_effect *effect)
         case ZAB_TREE_END:
             if (effect->type == ZAB_DELIVER) {
                 write_timing_committed(r, effect->deliver.zxid);
+            } else if (effect->type == ZAB_TREE_BEGIN) {
+                r->load.requested++;
             }
             if (effect->type != ZAB_TREE_CHUNK) {
                 r->route.zxid = effect->deliver.zxid;

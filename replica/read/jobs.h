@@ -190,6 +190,9 @@ struct load {
      * not to the one in memory. */
     bool tree_outdated;
     uint64_t count; /* The number of loads that have started. */
+    /* The number of loads that zab has requested, including queued loads, and
+     * that number when tree_outdated was last set for a snapshot. */
+    uint64_t requested, last_outdated;
     struct marker_record marker;
     bool marker_seen;
     /* The czxid of /zookeeper/config in the previous tree. A different czxid in

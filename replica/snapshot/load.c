@@ -38,9 +38,10 @@ void load_begin(struct replica *r)
     ring_clear(&r->ordered_replies);
     r->load.active = true;
     r->load.count++;
-    /* Everything stored from now on belongs to the new tree. Any checkpoint of
-     * the old tree completed before the snapshot did. */
-    r->load.tree_outdated = false;
+    /* Everything stored from now on belongs to the new tree, unless another
+     * snapshot arrived while this load was queued. Any checkpoint of the old
+     * tree completed before the snapshot did. */
+    r->load.tree_outdated = r->load.count <= r->load.last_outdated;
     r->checkpoint.seq = 0;
     r->digests.count = 0;
     r->load.marker_seen = false;

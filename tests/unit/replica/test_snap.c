@@ -9,6 +9,8 @@ static struct rig *const rig = &peers.rig;
 static struct rig source;
 static struct test_client *client;
 static uint64_t digest; /* of the new tree */
+/* After one restart, the snapshot has the epoch of the old tree. */
+static int source_restarts = 1;
 
 /* The checkpoint of a server with /new on it, and its zxid. */
 static struct blob *snapshot(zxid_t *zxid)
@@ -18,7 +20,9 @@ static struct blob *snapshot(zxid_t *zxid)
 
     rig_init(&source);
     rig_serve(&source);
-    rig_restart(&source); /* its epoch is that of the old tree */
+    for (int i = 0; i < source_restarts; i++) {
+        rig_restart(&source);
+    }
     maker = rig_connect(&source);
     rig_make(&source, maker, "/new", "");
     rig_make(&source, maker, "/new/a", "");
@@ -151,5 +155,33 @@ Test(replica_snap, a_checkpoint_on_its_way_purges_nothing_behind_it)
     receive();
     rig_settle(rig);
     cr_assert_eq(rig->asked[STORE_PURGE], 0);
+    expect_new_tree();
+}
+
+/* An inspection delays the load of the first snapshot until the store has been
+ * told to install the second snapshot. */
+Test(replica_snap, a_delayed_load_does_not_overwrite_a_later_snapshot)
+{
+    struct txn txn = peers_create(&peers, "/later");
+
+    come_back();
+    inspect_freeze_state(rig->replica);
+    peers_pass(&peers, 100);
+    peers_propose(&peers, &txn);
+    peers_commit(&peers, peers_last(&peers));
+    peers_pass(&peers, 100);
+    blob_unref(peers.snapshot);
+    source_restarts = 4;
+    peers.epoch += 2;
+    come_back();
+    rig->asked[STORE_SNAP_END] = 0;
+    receive();
+    inspect_unfreeze_state(rig->replica);
+    while (replica_has_work(rig->replica)) {
+        rig_continue(rig);
+    }
+    rig->now_ms += 5000;
+    rig_tick(rig, 0);
+    cr_assert_eq(rig->asked[STORE_CHECKPOINT], 0);
     expect_new_tree();
 }
