@@ -328,8 +328,10 @@ static void wake_when_due(struct sim *sim, struct server *server)
 static void stepped(struct sim *sim, struct server *server,
                     const struct replica_input *input, size_t from)
 {
+    size_t count = server->effects.count - from;
+
     checker_step(sim->checker, server->id, server->replica, input,
-                 server->effects.items + from, server->effects.count - from);
+                 count == 0 ? NULL : server->effects.items + from, count);
     trace_role(sim, server);
     look_ahead(sim, server, from);
     wake_when_due(sim, server);
