@@ -135,6 +135,7 @@ replica_create_migrated(const struct replica_config *config,
     CHECK(replica_is_ready_to_migrate(before));
     r->zxid_delivered = before->zxid_delivered;
     r->zxid_permissions = before->zxid_delivered;
+    r->route.zxid = before->zxid_delivered;
     r->checkpoint = before->checkpoint;
     if (before->checkpoint.seq != 0) {
         r->checkpoint.zxid = before->checkpoint.pending_zxid;
