@@ -189,10 +189,11 @@ struct load {
      * Everything stored from then on belongs to the tree that will be loaded,
      * not to the one in memory. */
     bool tree_outdated;
-    uint64_t count; /* The number of loads that have started. */
-    /* The number of loads that zab has requested, including queued loads, and
-     * that number when tree_outdated was last set for a snapshot. */
-    uint64_t requested, last_outdated;
+    uint64_t count;     /* The number of loads that have started. */
+    uint64_t requested; /* The number of loads, including queued loads. */
+    /* Loads up to and including this number produce a tree that a later
+     * snapshot has replaced. Only a later load clears tree_outdated. */
+    uint64_t last_outdated;
     struct marker_record marker;
     bool marker_seen;
     /* The czxid of /zookeeper/config in the previous tree. A different czxid in

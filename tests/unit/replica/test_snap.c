@@ -99,6 +99,7 @@ static void expect_new_tree(void)
     cr_assert(rig->serving);
     cr_assert_eq(rig_view(rig).zxid, peers_last(&peers));
     cr_assert_eq(rig_view(rig).tree_digest, digest);
+    cr_assert_eq(replica_applied_zxid(rig->replica), peers_last(&peers));
     /* And so it is after a restart: nothing else was written into it. */
     rig_crash(rig, 0);
     rig_start(rig);
@@ -163,14 +164,18 @@ Test(replica_snap, a_checkpoint_on_its_way_purges_nothing_behind_it)
 Test(replica_snap, a_delayed_load_does_not_overwrite_a_later_snapshot)
 {
     struct txn txn = peers_create(&peers, "/later");
+    zxid_t later;
 
     come_back();
     inspect_freeze_state(rig->replica);
     peers_pass(&peers, 100);
     peers_propose(&peers, &txn);
-    peers_commit(&peers, peers_last(&peers));
+    later = peers_last(&peers);
+    peers_commit(&peers, later);
     peers_pass(&peers, 100);
     blob_unref(peers.snapshot);
+    peers.snapshot = NULL;
+    /* Give the second snapshot a later epoch than the transaction above. */
     source_restarts = 4;
     peers.epoch += 2;
     come_back();
@@ -180,6 +185,7 @@ Test(replica_snap, a_delayed_load_does_not_overwrite_a_later_snapshot)
     while (replica_has_work(rig->replica)) {
         rig_continue(rig);
     }
+    cr_assert_eq(rig_view(rig).zxid, later);
     rig->now_ms += 5000;
     rig_tick(rig, 0);
     cr_assert_eq(rig->asked[STORE_CHECKPOINT], 0);
