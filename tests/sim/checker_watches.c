@@ -425,8 +425,9 @@ static enum zk_code change_watch(struct watches *watches,
     return found ? ZK_OK : ZK_NO_WATCHER;
 }
 
-/* Records the one-shot watch that a read has set. */
-static void add_one_shot(struct watches *watches, bool keeper,
+/* Records the one-shot watch that a read has set. standalone_keeper is true for
+ * a read in Keeper mode that is not part of a multiRead. */
+static void add_one_shot(struct watches *watches, bool standalone_keeper,
                          const struct client_request *request,
                          const struct client_reply *reply)
 {
@@ -445,7 +446,7 @@ static void add_one_shot(struct watches *watches, bool keeper,
         (reply->code == ZK_NO_NODE && op == ZK_OP_EXISTS)) {
         watches_add(watches, path)->set |= kind;
     } else if (reply->code ==
-               (keeper ? ZK_BAD_ARGUMENTS : ZK_MARSHALLING_ERROR)) {
+               (standalone_keeper ? ZK_BAD_ARGUMENTS : ZK_MARSHALLING_ERROR)) {
         /* The server may have set the watch before it found the reply too
          * large. */
         watches_add(watches, path)->possible |= kind;
@@ -458,7 +459,7 @@ static void add_multi_read_watches(struct watches *watches,
 {
     for (size_t i = 0; i < min_size(request->multi.count, reply->multi.count);
          i++) {
-        add_one_shot(watches, true, &request->multi.ops[i],
+        add_one_shot(watches, false, &request->multi.ops[i],
                      &reply->multi.parts[i]);
     }
 }
