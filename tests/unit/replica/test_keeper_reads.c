@@ -220,7 +220,7 @@ Test(replica_keeper_reads, a_watch_event_never_precedes_the_reply)
     }
 }
 
-Test(replica_keeper_reads, the_longest_multi_read_runs_in_small_steps)
+Test(replica_keeper_reads, a_multi_read_of_65536_parts_runs_in_small_steps)
 {
     uint64_t spent = budget_spent(&rig.replica->budget);
 
