@@ -49,6 +49,11 @@ void *ring_push(struct ring *ring)
 
 void ring_clear(struct ring *ring)
 {
+    if (ring->capacity * ring->item_size > RING_RETAINED_BYTES_MAX) {
+        mem_free(ring->items);
+        ring->items = NULL;
+        ring->capacity = 0;
+    }
     ring->first = 0;
     ring->count = 0;
 }

@@ -4,6 +4,19 @@
 #include "base/mem.h"
 #include "zab/zab_internal.h"
 
+/* Enough for a busy server, but not for a learner that delivers its whole
+ * proposal cache at the end of synchronization. */
+#define EFFECTS_RETAINED_MAX 8192
+
+void zab_effects_clear(struct zab_effects *effects)
+{
+    effects->count = 0;
+    if (effects->capacity > EFFECTS_RETAINED_MAX) {
+        mem_free(effects->items);
+        *effects = (struct zab_effects){0};
+    }
+}
+
 struct zab_effect *zab_emit(struct zab_effects *effects,
                             enum zab_effect_type type)
 {

@@ -61,8 +61,9 @@ struct zab_config {
     /* Maximum number of transactions that are proposed but not yet
      * delivered. */
     uint32_t proposals_inflight_max;
-    /* Size limit of the proposal cache, including the delivered proposals that
-     * are kept for DIFF synchronization. 0 selects the default of 4 MiB. */
+    /* Limit on the payload bytes in the proposal cache, including the delivered
+     * proposals that are kept for DIFF synchronization. 0 selects the default
+     * of 4 MiB. */
     uint32_t history_bytes_max;
     /* When the zxid counter reaches this value, the leader starts a new epoch
      * without an election. 0 selects the default of 2^32 - 2^20. */
@@ -242,6 +243,10 @@ struct zab_effects {
     size_t count;
     size_t capacity;
 };
+
+/* Empties the list after the caller has taken the blob references from its
+ * effects. Frees the array if a burst of effects has made it large. */
+void zab_effects_clear(struct zab_effects *effects);
 
 struct zab;
 

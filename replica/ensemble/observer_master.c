@@ -110,7 +110,7 @@ static void route_effects(struct replica *r)
     for (size_t i = 0; i < effects->count; i++) {
         route_effect(r, &effects->items[i]);
     }
-    effects->count = 0;
+    zab_effects_clear(effects);
 }
 
 static void step_observer_zab(struct replica *r, const struct zab_input *input)

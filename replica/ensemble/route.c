@@ -159,7 +159,7 @@ void replica_step_zab(struct replica *r, const struct zab_input *input)
     for (size_t i = 0; i < effects->count; i++) {
         route_effect(r, &effects->items[i]);
     }
-    effects->count = 0;
+    zab_effects_clear(effects);
 }
 
 void peer_drop_link(struct replica *r, enum peer_link link, uint64_t peer_id,
