@@ -177,7 +177,7 @@ static void print_plan(const struct plan_job *job)
     }
     if (plan->cause != NULL && plan->changes > 0) {
         (void)puts(job->options.kind == CORRAL_PLAN_UNDO
-                       ? "Transaction to undo:"
+                       ? "The transaction to undo includes this change:"
                        : "The deletion started with:");
         cli_print_change(job->cli, plan->cause);
     }
