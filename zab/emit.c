@@ -4,8 +4,8 @@
 #include "base/mem.h"
 #include "zab/zab_internal.h"
 
-/* Enough for a busy server, but not for a learner that delivers its whole
- * proposal cache at the end of synchronization. */
+/* The largest capacity that an empty list keeps. A learner may need more when
+ * it delivers its whole proposal cache at the end of synchronization. */
 #define EFFECTS_RETAINED_MAX 8192
 
 void zab_effects_clear(struct zab_effects *effects)

@@ -244,8 +244,8 @@ struct zab_effects {
     size_t capacity;
 };
 
-/* Empties the list after the caller has taken the blob references from its
- * effects. Frees the array if a burst of effects has made it large. */
+/* Empties the list, and frees its array if it is large. The caller must already
+ * have taken ownership of the blob references in the effects. */
 void zab_effects_clear(struct zab_effects *effects);
 
 struct zab;
