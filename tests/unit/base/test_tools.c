@@ -30,6 +30,52 @@ Test(base_ring, order_is_kept_while_it_turns_and_grows)
     ring_deinit(&ring);
 }
 
+static void fill_ring(struct ring *ring, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        *(size_t *)ring_push(ring) = i;
+    }
+}
+
+static void pop_all(struct ring *ring)
+{
+    for (size_t i = 0; ring->count > 0; i++) {
+        cr_assert_eq(*(size_t *)ring_first(ring), i);
+        ring_pop(ring);
+    }
+}
+
+static void check_retained_buffer(void (*remove_all)(struct ring *))
+{
+    const size_t retained_max = 64;
+    struct ring ring;
+
+    ring_init(&ring, RING_RETAINED_BYTES_MAX / retained_max);
+    fill_ring(&ring, retained_max);
+    remove_all(&ring);
+    cr_assert_eq(ring.capacity, retained_max);
+
+    fill_ring(&ring, retained_max + 1);
+    remove_all(&ring);
+    cr_assert_eq(ring.capacity, 0);
+    cr_assert_null(ring.items);
+
+    fill_ring(&ring, 3);
+    cr_assert_eq(ring.count, 3);
+    pop_all(&ring);
+    ring_deinit(&ring);
+}
+
+Test(base_ring, popping_the_last_item_frees_only_a_large_buffer)
+{
+    check_retained_buffer(pop_all);
+}
+
+Test(base_ring, clearing_frees_only_a_large_buffer)
+{
+    check_retained_buffer(ring_clear);
+}
+
 Test(base_list, the_body_may_remove_where_it_stands)
 {
     struct list head;

@@ -3,6 +3,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
+#include "replica/replica_internal.h"
 #include "tests/unit/replica/peers.h"
 
 static struct peers peers;
@@ -353,4 +354,22 @@ Test(replica_forward, an_older_leader_gets_no_check_stat)
         peers_expect_order(&peers, known ? "3 request\n" : "");
         rig_expect(client, known ? "" : "1 multi z1 -6\n");
     }
+}
+
+Test(replica_forward, large_queues_are_freed_after_a_burst_of_deliveries)
+{
+    const size_t count = 40000;
+    const struct txn txn = {.op = ZK_OP_MULTI, .request_op = ZK_OP_MULTI};
+    const struct ring *queue = &rig->replica->route.queue;
+
+    for (size_t i = 0; i < count; i++) {
+        peers_propose(&peers, &txn);
+        rig_settle(rig);
+    }
+    peers_commit(&peers, peers_last(&peers));
+    cr_assert_gt(queue->capacity * queue->item_size, RING_RETAINED_BYTES_MAX);
+    rig_settle(rig);
+    cr_assert_eq(rig->replica->zxid_delivered, peers_last(&peers));
+    cr_expect_leq(queue->capacity * queue->item_size, RING_RETAINED_BYTES_MAX);
+    cr_expect_lt(rig->replica->route.effects.capacity, count / 4);
 }
