@@ -373,3 +373,39 @@ Test(replica_forward, large_queues_are_freed_after_a_burst_of_deliveries)
     cr_expect_leq(queue->capacity * queue->item_size, RING_RETAINED_BYTES_MAX);
     cr_expect_lt(rig->replica->route.effects.capacity, count / 4);
 }
+
+/* Every message and tick also wakes the writers. Use the smallest work budget,
+ * so that the follower handles the rejection in a step without such input. */
+Test(replica_forward, a_rejection_wakes_a_writer_that_waits_for_capacity)
+{
+    struct client_request request = request_delete("/a", -1);
+    struct txn txn = rig_txn_create("/a");
+    struct test_client *writer;
+    uint64_t first;
+
+    end();
+    peers_init(&peers, 1, 3, 0);
+    peers.version = PEER_VERSION_KEEPER;
+    rig->config.slice_units = 4;
+    peers_follow(&peers, 3);
+    client = peers_connect(&peers, 1);
+    writer = peers_connect(&peers, 2);
+    peers_propose(&peers, &txn);
+    first = peers.asked + 1;
+    request.op = ZK_OP_REMOVE_RECURSIVE;
+    request.remove_recursive.limit = ZK_REMOVE_RECURSIVE_MAX;
+    for (size_t i = 0; i < WAITS_REMOVALS_MAX / ZK_REMOVE_RECURSIVE_MAX; i++) {
+        rig_ask(rig, client, request);
+    }
+    peers_forget(&peers);
+    rig_ask(rig, writer, request_create("/b", "", ZK_PERSISTENT));
+    peers_expect_order(&peers, "");
+
+    peers_commit(&peers, z(3));
+    peers_refuse(&peers, first, ZK_NO_AUTH, z(3));
+    rig_expect(client, "");
+    rig_settle(rig);
+    rig_expect(client, "1 removeRecursive z3 -102\n");
+    peers_expect_order(&peers, "3 request\n");
+    cr_assert_eq(peers.session_id, writer->session_id);
+}
