@@ -297,3 +297,43 @@ Test(replica_role, closes_that_were_proposed_are_forgotten)
     rig_settle(rig);
     rig_expect(client, "session 10000\n");
 }
+
+/* Replaces a follower with a migrated replica, which wins the election. */
+static void migrate_and_lead(void)
+{
+    struct replica *before = rig->replica;
+
+    peers_lose_leader(&peers);
+    rig->replica = replica_create_migrated(
+        &rig->config, before, fake_disk_durable(rig->disk)->cluster_id);
+    replica_destroy(before);
+    rig_tick(rig, 0);
+    for (uint64_t id = 2; id <= peers.count; id++) {
+        peers.peer[id].accepted = peers.peer[id].current = peers.epoch;
+        rig_step(rig, &(struct replica_input){.type = REPLICA_PEER_UP,
+                                              .peer_id = id,
+                                              .link = PEER_LINK_ELECTION});
+    }
+    peers_be_led(&peers);
+}
+
+Test(replica_role, a_migrated_leader_replies_with_the_last_delivered_zxid)
+{
+    struct peer_msg sync = {.type = PEER_SYNC_REQUEST};
+    struct txn txn = rig_txn_create("/a");
+    zxid_t delivered;
+
+    peers_follow(&peers, 2);
+    delivered = peers_deliver(&peers, &txn);
+    migrate_and_lead();
+    peers_forget(&peers);
+
+    sync.sync_request.origin_request = 101;
+    peers_say(&peers, 2, &sync);
+    /* The leader rejects this write because session 7 does not exist. */
+    peers_request(&peers, 2, 7, 100, 102, request_delete("/a", -1));
+    peers_settle(&peers);
+    cr_expect_eq(peers.last[PEER_SYNC_REPLY].zxid, delivered);
+    cr_expect_eq(peers.last[PEER_REFUSED].zxid, delivered);
+    peers_expect_order(&peers, "2 sync-reply z1\n2 refused z1 -112\n");
+}
