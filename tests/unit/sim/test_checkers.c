@@ -166,6 +166,42 @@ Test(sim_checkers, a_commit_in_an_epoch_without_a_quorum_is_found)
     cr_assert(rig_found(&rig, "Established"));
 }
 
+/* Logs a transaction on all servers, in an epoch that only the leader has
+ * stored. The leader's next step will propose that all three servers vote. */
+static void prepare_membership_proposal(unsigned voters)
+{
+    rig_found_ensemble(&rig, voters);
+    rig_store_epochs(&rig, 1, 1);
+    rig_step(&rig, 1, true);
+    rig.views[1].role = ZAB_LEADING;
+    rig.views[1].epoch = 1;
+    rig_log(&rig, 1, Z(1, 1), rig_session(&rig, SESSION), 3);
+    rig_store(&rig, STORE_APPEND, Z(1, 2), rig_members(&rig, voters, 3));
+}
+
+Test(sim_checkers, the_previous_quorum_suffices_in_the_step_of_a_proposal)
+{
+    prepare_membership_proposal(1);
+    rig_deliver(&rig, 1, Z(1, 1));
+    cr_assert_str_empty(rig.sim.finding);
+    cr_assert_eq(model_zxid(checker_model(rig.checker)), Z(1, 1));
+}
+
+Test(sim_checkers, the_previous_quorum_does_not_suffice_in_a_later_step)
+{
+    prepare_membership_proposal(1);
+    rig_step(&rig, 1, true);
+    rig_deliver(&rig, 1, Z(1, 1));
+    cr_assert(rig_found(&rig, "Established"));
+}
+
+Test(sim_checkers, a_commit_with_neither_quorum_is_reported)
+{
+    prepare_membership_proposal(2);
+    rig_deliver(&rig, 1, Z(1, 1));
+    cr_assert(rig_found(&rig, "Established"));
+}
+
 Test(sim_checkers, an_ack_before_the_disk_is_found)
 {
     rig_lead(&rig, 1, 1);
