@@ -16,7 +16,7 @@ MAGIC = 0x4d494853
 SECTOR = 512
 (WRITE, TRUNCATE, SYNC, CREATE, UNLINK, RENAME, SYNC_DIR) = range(1, 8)
 NO_LIMIT = (1 << 64) - 1
-CONTROL = struct.Struct('<IIQIIIIqIIq')
+CONTROL = struct.Struct('<IIQIIIIqIIqq')
 (TRAP_ENTRY, TRAP_ENTRY_BELOW, TRAP_SYNC_BELOW) = range(1, 4)
 
 
@@ -42,7 +42,7 @@ class ShimDisk:
         self.kept = self.journal + '.kept'
         control = os.path.join(self.work, 'control')
         with open(control, 'wb') as out:
-            out.write(CONTROL.pack(0, 0, NO_LIMIT, 0, 0, 0, 0, 0, 0, 0, 0))
+            out.write(CONTROL.pack(0, 0, NO_LIMIT, 0, 0, 0, 0, 0, 0, 0, 0, 0))
         self.file = open(control, 'r+b')
         self.control = mmap.mmap(self.file.fileno(), CONTROL.size)
         self.env = {'LD_PRELOAD': os.path.abspath(library),
@@ -66,6 +66,10 @@ class ShimDisk:
     def shift_clock(self, ms):
         """The wall clock is so far ahead of (below 0: behind) the machine's."""
         self.control[32:40] = struct.pack('<q', ms)
+
+    def shift_monotonic_clock(self, ms):
+        """Sets the offset of the monotonic clock, which must not decrease."""
+        self.control[56:64] = struct.pack('<q', ms)
 
     def suspend(self, ms):
         """The machine slept so long: only boot time tells of it."""

@@ -22,6 +22,7 @@
  *                 0: full, all ones: no limit
  *   wall_shift_ms added to the wall clock, below 0 too; no other clock moves
  *   suspended_ms  the machine was, in all: boot time is so far ahead
+ *   monotonic_shift_ms  added to the monotonic clock only
  *   trap, trap_after  the process ends at a sync soon after such a thing
  *   pause_journal 1: nothing is recorded
  *   syncs         counted here, for the test to read
@@ -705,6 +706,9 @@ int clock_gettime(clockid_t clock, struct timespec *now)
             shift(now, control->wall_shift_ms);
         } else if (clock == CLOCK_BOOTTIME) {
             shift(now, control->suspended_ms);
+        } else if (clock == CLOCK_MONOTONIC ||
+                   clock == CLOCK_MONOTONIC_COARSE) {
+            shift(now, control->monotonic_shift_ms);
         }
     }
     return done;

@@ -55,6 +55,7 @@ struct control {
     uint32_t delay_us_min;
     uint32_t hold_syncs;
     int64_t suspended_ms;
+    int64_t monotonic_shift_ms;
 };
 
 enum trap {
