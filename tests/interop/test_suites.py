@@ -44,6 +44,8 @@ CURATOR = ('atomic.TestDistributedAtomicLong',
            'barriers.TestDistributedBarrier', 'cache.TestNodeCache',
            'queue.TestDistributedIdQueue', 'queue.TestSimpleDistributedQueue',
            'shared.TestSharedCount')
+CURATOR_LARGE_MULTI = ('org.apache.curator.framework.recipes.cache.'
+                       'TestCuratorCache#testGreaterThan64kZNodes')
 # Around the lines of a language: print the address, and end with the input.
 PROGRAMS = {
     'python': ([sys.executable, 'main.py'], 'import subprocess, sys\n%s\n'
@@ -121,7 +123,7 @@ def test_curator() -> None:
         compare(lambda server: passed(server, [
             'java', '-cp', place + ':' + jars if server == 'Corral' else jars,
             'org.junit.platform.console.ConsoleLauncher', 'execute',
-            '--reports-dir=.', *(
+            '--reports-dir=.', '--select-method=' + CURATOR_LARGE_MULTI, *(
                 '--select-class=org.apache.curator.framework.recipes.' + name
                 for name in CURATOR)], with_path(), 'TEST-junit-jupiter.xml'))
 
