@@ -198,7 +198,6 @@ def reselect(program: Path, entries: List[Entry], fresh: range,
                for name, count in counts.items()}
     candidates = [candidate for seed, result in zip(seeds, results)
                   for candidate in shortened(seed, result)]
-    budget -= sum(result.cpu_seconds for result in results[len(seeds):])
     return kept + select(program, candidates, weights, budget)
 
 
@@ -226,7 +225,8 @@ def main() -> int:
     parser.add_argument('--seed', type=int, default=int(time.time()) * 1000,
                         help='the first new seed (default: from the clock)')
     parser.add_argument('--budget', type=float, default=10, metavar='SECONDS',
-                        help='the CPU time that a replay may take')
+                        help='the CPU time of the selected runs, excluding '
+                        'the runs that found a bug')
     options = parser.parse_args()
     program = options.build.resolve() / 'tests/corral-sim'
     if not program.exists():

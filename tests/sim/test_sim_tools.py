@@ -130,6 +130,14 @@ class CorpusTest(unittest.TestCase):
         self.assertTrue(entries[1].reaches)
         self.assertIn('0 failed, 0 stale', output.getvalue())
 
+    def test_findings_do_not_use_up_the_budget(self) -> None:
+        finding = corpus.Entry(SMALL, found=['A bug.'])
+        result = corpus.Result(0, '', {'a': 0}, 10)
+        with mock.patch.object(corpus, 'simulate', return_value=result), \
+                contextlib.redirect_stdout(io.StringIO()):
+            entries = corpus.reselect(PROGRAM, [finding], range(1, 2), 10)
+        self.assertEqual([entry.reaches for entry in entries], [[], ['a']])
+
     def refresh_with(self, short: corpus.Result
                      ) -> Tuple[int, List[corpus.Entry]]:
         """Refreshes an empty corpus from a seed that reaches the states "a"
