@@ -41,7 +41,7 @@ static inline void *ring_first(const struct ring *ring)
     return ring->count == 0 ? NULL : ring_at(ring, 0);
 }
 
-/* Removes the oldest item. Removing the only item may free the buffer. */
+/* Removes the oldest item. Emptying the queue may free the buffer. */
 static inline void ring_pop(struct ring *ring)
 {
     CHECK(ring->count > 0);

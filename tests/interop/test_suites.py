@@ -92,10 +92,11 @@ def passed(server: str, command: List[str], env: Dict[str, str],
     return good
 
 
-def compare(run: Callable[[str], Set[str]]) -> None:
+def compare(run: Callable[[str], Set[str]]) -> Set[str]:
     before, after = run('ZooKeeper'), run('Corral')
     assert before, 'nothing passed on ZooKeeper'
     assert before <= after, before - after
+    return after
 
 
 def test_kazoo() -> None:
@@ -120,12 +121,13 @@ def test_curator() -> None:
         jars += '/*'
         subprocess.run(['javac', '-cp', jars, '-d', place,
                         os.path.join(OURS, 'TestingServer.java')], check=True)
-        compare(lambda server: passed(server, [
+        good = compare(lambda server: passed(server, [
             'java', '-cp', place + ':' + jars if server == 'Corral' else jars,
             'org.junit.platform.console.ConsoleLauncher', 'execute',
             '--reports-dir=.', '--select-method=' + CURATOR_LARGE_MULTI, *(
                 '--select-class=org.apache.curator.framework.recipes.' + name
                 for name in CURATOR)], with_path(), 'TEST-junit-jupiter.xml'))
+    assert CURATOR_LARGE_MULTI.replace('#', '.') + '()' in good, good
 
 
 def is_refused(hosts: str) -> bool:

@@ -187,6 +187,7 @@ def reselect(program: Path, entries: List[Entry], fresh: range,
     seeds = sorted({*fresh, *(int(entry.options.split()[1])
                               for entry in entries if not entry.found)})
     runs = ['--seed %d --seconds %d' % (seed, SECONDS[0]) for seed in seeds]
+    # Include the kept runs, so that the refresh stops if one of them fails.
     runs += [entry.options for entry in kept]
     with concurrent.futures.ThreadPoolExecutor(
             len(os.sched_getaffinity(0))) as pool:
@@ -225,8 +226,8 @@ def main() -> int:
     parser.add_argument('--seed', type=int, default=int(time.time()) * 1000,
                         help='the first new seed (default: from the clock)')
     parser.add_argument('--budget', type=float, default=10, metavar='SECONDS',
-                        help='the CPU time of the selected runs, excluding '
-                        'the runs that found a bug')
+                        help='the maximum total CPU time of the selected '
+                        'runs, excluding the runs that found a bug')
     options = parser.parse_args()
     program = options.build.resolve() / 'tests/corral-sim'
     if not program.exists():

@@ -81,7 +81,7 @@ def open_session() -> str:
 
 def request_page(session: str, path: str = '/slow') -> HTTPConnection:
     """Sends a request, and waits until the gateway looks up the parent. The
-    limit makes the gateway read /slow/a with a separate request."""
+    parameter limit=1 makes the gateway read /slow/a separately."""
     encoded = len(path).to_bytes(4, 'big') + path.encode()
     before = proxy.requests.count(encoded)
     connection = HTTPConnection(web.host, web.port, timeout=60)
@@ -120,7 +120,7 @@ def test_queued_requests_fail_at_their_deadline() -> None:
     running = occupy_all_slots()
     session = open_session()
     queued = queue_pages(session)
-    server.pause()
+    server.pause()  # The deadline must apply even if no reply arrives.
     shim.shift_monotonic_clock(WAIT_MS_MAX)
     for reply in map(read_reply, queued):
         equal((reply.status, reply.json.get('error')), (503, 'BUSY'))
