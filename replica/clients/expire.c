@@ -6,6 +6,12 @@
 
 #define EXPIRED_PER_TICK 128
 
+bool leader_may_lack_session(const struct replica *r, uint64_t id)
+{
+    return r->zxid_delivered != r->route.zxid &&
+           session_find(r->sessions, id) == NULL;
+}
+
 void expire_session_on_request(struct replica *r, const struct origin *origin,
                                uint64_t id)
 {

@@ -4,6 +4,7 @@
  * proposed. Each request is answered exactly once, by its transaction or by a
  * barrier. Learners validate their clients' frames, so a malformed request
  * closes the learner's link. */
+#include "base/bytes.h"
 #include "base/check.h"
 #include "replica/replica_internal.h"
 
@@ -34,9 +35,27 @@ static bool is_from_local_session(const struct peer_msg *msg)
             msg->sync_request.attachment == 0);
 }
 
-/* Returns false if the request must wait because its session is unknown and
- * committed transactions remain to be applied. The learner may already have
- * applied the session's creation, and rejecting the session would then be
+/* Returns true for an endSession request whose target the leader may lack. */
+static bool ends_unknown_session(const struct replica *r,
+                                 const struct peer_msg *msg)
+{
+    struct zk_request_header header;
+    struct slice frame;
+
+    if (msg->type != PEER_REQUEST || msg->payloads_count != 1) {
+        return false;
+    }
+    frame = blob_bytes(msg->payloads[0]);
+    return frame.len >= ZK_REQUEST_HEADER_SIZE + sizeof(uint64_t) &&
+           client_header_decode(frame, &header) == 0 &&
+           header.type == ZK_OP_END_SESSION &&
+           leader_may_lack_session(
+               r, bytes_load64(frame.ptr + ZK_REQUEST_HEADER_SIZE));
+}
+
+/* Returns false if the request must wait because it names an unknown session
+ * and committed transactions remain to be applied. The learner may already have
+ * applied the session's creation, and rejecting the request would then be
  * wrong. */
 static bool session_state_is_known(const struct replica *r,
                                    const struct peer_msg *msg)
@@ -45,11 +64,13 @@ static bool session_state_is_known(const struct replica *r,
                               ? msg->revalidate.session_id
                               : owner_origin_from_msg(0, msg).session_id;
 
+    if (ends_unknown_session(r, msg)) {
+        return false;
+    }
     /* A RECLAIM message names no single session, so it always waits until all
      * committed transactions have been applied. */
-    return r->zxid_delivered == r->route.zxid ||
-           msg->type == PEER_OPEN_SESSION || is_from_local_session(msg) ||
-           session_find(r->sessions, session_id) != NULL;
+    return msg->type == PEER_OPEN_SESSION || is_from_local_session(msg) ||
+           !leader_may_lack_session(r, session_id);
 }
 
 static void drop_learner_link(struct replica *r, uint64_t via, const char *why)
@@ -253,15 +274,25 @@ void from_learner_handle_message(struct replica *r, uint64_t via,
     }
 }
 
+/* Points the message at the payload, which the queue stores separately. */
+static void attach_payload(struct learner_request *request)
+{
+    if (request->payload != NULL) {
+        request->msg.payloads = &request->payload;
+        request->msg.payloads_count = 1;
+    }
+}
+
 bool from_learners_queue_is_ready(const struct replica *r)
 {
-    const struct learner_request *first;
+    struct learner_request first;
 
     if (r->learners.requests.count == 0 || !can_process_requests(r)) {
         return false;
     }
-    first = ring_at(&r->learners.requests, 0);
-    return first->server_id == 0 || session_state_is_known(r, &first->msg);
+    first = *(struct learner_request *)ring_at(&r->learners.requests, 0);
+    attach_payload(&first);
+    return first.server_id == 0 || session_state_is_known(r, &first.msg);
 }
 
 void from_learners_process_queue(struct replica *r)
@@ -272,10 +303,7 @@ void from_learners_process_queue(struct replica *r)
         learner_queue_pop(r, &remote);
         if (remote.server_id != 0) {
             budget_charge(&r->budget, COST_FRAME);
-            if (remote.payload != NULL) {
-                remote.msg.payloads = &remote.payload;
-                remote.msg.payloads_count = 1;
-            }
+            attach_payload(&remote);
             dispatch_learner_request(r, remote.server_id, remote.via,
                                      &remote.msg);
         }

@@ -372,6 +372,9 @@ void from_learners_process_queue(struct replica *r);
 /* ---- expire.c, containers.c, long_lists.c */
 void expire_extend_after_stall(struct replica *r, uint32_t ticks_late);
 void expire_sessions(struct replica *r);
+/* Returns true if the session is unknown, but may have been created by a
+ * committed transaction that the leader has not applied yet. */
+bool leader_may_lack_session(const struct replica *r, uint64_t id);
 /* Handles endSession, with which an administrator closes another client's
  * session. */
 void expire_session_on_request(struct replica *r, const struct origin *origin,

@@ -146,6 +146,10 @@ enum frame_outcome write_handle_request(struct replica *r, struct conn *conn,
         handle_end_local_session(r, conn, frame, &request)) {
         return FRAME_HANDLED;
     }
+    if (request.op == ZK_OP_END_SESSION && r->role.leading &&
+        leader_may_lack_session(r, request.session.session_id)) {
+        return FRAME_DEFERRED;
+    }
     if (!leader_supports_request(r, &request)) {
         replies_send_error(r, conn, frame, ZK_UNIMPLEMENTED);
         return FRAME_HANDLED;

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "replica/inspect.h"
+#include "replica/replica_internal.h"
 #include "tests/unit/replica/peers.h"
 
 #define HASH "fyVmFCwVbTJYrznoSu1koqYEYF0="
@@ -225,4 +226,69 @@ Test(replica_administer, only_administrators_end_a_session)
     rig_ask(&rig, client, request_watch(ZK_OP_EXISTS, "/held", false));
     rig_ask(&rig, client, end);
     rig_expect(client, "3 exists z4 -101\n4 endSession z4 -101\n");
+}
+
+/* Commits several sessions of a learner's clients. Returns the ID of the last
+ * session, which the leader has not applied yet. */
+static uint64_t commit_unapplied_session(struct peers *peers)
+{
+    const struct replica *r = peers->rig.replica;
+    struct arena *arena = arena_create(1024);
+    struct txn txn;
+
+    for (uint64_t request = 101; request < 150; request++) {
+        struct peer_msg msg = {.type = PEER_OPEN_SESSION};
+
+        msg.open_session.origin_request = request;
+        msg.open_session.timeout_ms = 10000;
+        peers_say(peers, 1, &msg);
+        rig_settle(&peers->rig);
+    }
+    cr_assert_eq(
+        txn_decode(blob_bytes(peers->payloads[PEER_PROPOSE]), arena, &txn), 0);
+    arena_destroy(arena);
+    peers_say(peers, 1,
+              &(struct peer_msg){.type = PEER_ACK,
+                                 .zxid = zab_last_logged_zxid(r->zab)});
+    cr_assert_eq(r->route.zxid, zab_last_logged_zxid(r->zab));
+    cr_assert_null(session_find(r->sessions, txn.session_id));
+    return txn.session_id;
+}
+
+static void end_unapplied_session(bool forwarded)
+{
+    static struct peers peers;
+    struct client_request request = {.op = ZK_OP_END_SESSION};
+    uint64_t remote;
+
+    peers_init(&peers, 3, 3, 0);
+    peers.rig.config.slice_units = 4;
+    peers.rig.config.operator_password = slice_from_text("super:secret");
+    peers.rig.config.administrators = slice_from_text("ip:10.0.0.1\n");
+    peers_lead(&peers);
+    client = rig_connect(&peers.rig);
+    rig_ask(&peers.rig, client, request_auth("digest", "super:secret"));
+    remote = peers_session(&peers, 1, 100);
+    peers_by_hand(&peers);
+    request.session.session_id = commit_unapplied_session(&peers);
+    if (forwarded) {
+        peers_request(&peers, 1, remote, 100, 200, request);
+    } else {
+        rig_ask(&peers.rig, client, request);
+    }
+    peers_settle(&peers);
+    rig_expect_log(&peers.rig, "session_ended");
+    cr_expect_null(
+        session_find(peers.rig.replica->sessions, request.session.session_id));
+    peers_finish(&peers);
+}
+
+Test(replica_administer, a_committed_session_can_be_ended_on_the_leader)
+{
+    end_unapplied_session(false);
+}
+
+Test(replica_administer, a_committed_session_can_be_ended_through_a_learner)
+{
+    end_unapplied_session(true);
 }
