@@ -35,7 +35,8 @@ static bool is_from_local_session(const struct peer_msg *msg)
             msg->sync_request.attachment == 0);
 }
 
-/* Returns true for an endSession request whose target the leader may lack. */
+/* Returns true if an administrator asks to end a session whose creation the
+ * leader may not have applied yet. Other clients must not block the queue. */
 static bool ends_unknown_session(const struct replica *r,
                                  const struct peer_msg *msg)
 {
@@ -50,11 +51,12 @@ static bool ends_unknown_session(const struct replica *r,
            client_header_decode(frame, &header) == 0 &&
            header.type == ZK_OP_END_SESSION &&
            leader_may_lack_session(
-               r, bytes_load64(frame.ptr + ZK_REQUEST_HEADER_SIZE));
+               r, bytes_load64(frame.ptr + ZK_REQUEST_HEADER_SIZE)) &&
+           access_is_admin(r, msg->request.auth, msg->request.auth_count);
 }
 
-/* Returns false if the request must wait because it names an unknown session
- * and committed transactions remain to be applied. The learner may already have
+/* Returns false if the request must wait because its session is unknown and
+ * committed transactions remain to be applied. The learner may already have
  * applied the session's creation, and rejecting the request would then be
  * wrong. */
 static bool session_state_is_known(const struct replica *r,
@@ -64,9 +66,6 @@ static bool session_state_is_known(const struct replica *r,
                               ? msg->revalidate.session_id
                               : owner_origin_from_msg(0, msg).session_id;
 
-    if (ends_unknown_session(r, msg)) {
-        return false;
-    }
     /* A RECLAIM message names no single session, so it always waits until all
      * committed transactions have been applied. */
     return msg->type == PEER_OPEN_SESSION || is_from_local_session(msg) ||
@@ -267,14 +266,15 @@ void from_learner_handle_message(struct replica *r, uint64_t via,
         return;
     } else if (r->learners.requests.count == 0 && can_process_requests(r) &&
                fair_queue_allows_shared_work(r) &&
-               session_state_is_known(r, msg)) {
+               session_state_is_known(r, msg) &&
+               !ends_unknown_session(r, msg)) {
         dispatch_learner_request(r, server_id, via, msg);
     } else {
         queue_learner_request(r, server_id, via, msg);
     }
 }
 
-/* Points the message at the payload, which the queue stores separately. */
+/* Sets the message's payload, which the queue stores separately. */
 static void attach_payload(struct learner_request *request)
 {
     if (request->payload != NULL) {
@@ -292,7 +292,10 @@ bool from_learners_queue_is_ready(const struct replica *r)
     }
     first = *(struct learner_request *)ring_at(&r->learners.requests, 0);
     attach_payload(&first);
-    return first.server_id == 0 || session_state_is_known(r, &first.msg);
+    return first.server_id == 0 ||
+           (session_state_is_known(r, &first.msg) &&
+            (r->zxid_delivered >= first.zxid_committed ||
+             !ends_unknown_session(r, &first.msg)));
 }
 
 void from_learners_process_queue(struct replica *r)

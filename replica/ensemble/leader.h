@@ -45,6 +45,7 @@ struct learner_request {
     struct blob *payload; /* An owned reference to the payload, or NULL. */
     /* A copy of the message's credentials in a single allocation, or NULL. */
     struct zk_auth *auth;
+    zxid_t zxid_committed; /* The last commit when the request arrived. */
 };
 struct learner_queue {
     struct ring requests; /* Waiting requests (struct learner_request). */

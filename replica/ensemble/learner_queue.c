@@ -69,8 +69,10 @@ void learner_queue_add(struct replica *r, uint64_t server_id, uint64_t via,
 {
     struct learner_request *remote = ring_push(&r->learners.requests);
 
-    *remote = (struct learner_request){
-        .server_id = server_id, .via = via, .msg = *msg};
+    *remote = (struct learner_request){.server_id = server_id,
+                                       .via = via,
+                                       .zxid_committed = r->route.zxid,
+                                       .msg = *msg};
     remote->msg.payloads = NULL;
     remote->msg.payloads_count = 0;
     r->learners.counts[server_id]++;

@@ -229,7 +229,7 @@ Test(replica_administer, only_administrators_end_a_session)
 }
 
 /* Commits several sessions of a learner's clients. Returns the ID of the last
- * session, which the leader has not applied yet. */
+ * session, whose creation the leader has not applied yet. */
 static uint64_t commit_unapplied_session(struct peers *peers)
 {
     const struct replica *r = peers->rig.replica;
@@ -291,4 +291,41 @@ Test(replica_administer, a_committed_session_can_be_ended_on_the_leader)
 Test(replica_administer, a_committed_session_can_be_ended_through_a_learner)
 {
     end_unapplied_session(true);
+}
+
+/* Forwards endSession for a session that never exists while the leader has a
+ * backlog. Returns true if the request waited for the whole backlog. */
+static bool unknown_session_waits(const char *administrators, int32_t code)
+{
+    static struct peers peers;
+    const struct client_request request = {.op = ZK_OP_END_SESSION,
+                                           .session = {0x78}};
+    const struct replica *r;
+    uint64_t remote, last;
+    bool waited;
+
+    peers_init(&peers, 3, 3, 0);
+    peers.rig.config.slice_units = 4;
+    peers.rig.config.administrators = slice_from_text(administrators);
+    peers_lead(&peers);
+    r = peers.rig.replica;
+    remote = peers_session(&peers, 1, 100);
+    peers_by_hand(&peers);
+    last = commit_unapplied_session(&peers);
+    peers_request(&peers, 1, remote, 100, 200, request);
+    while (r->learners.requests.count > 0) {
+        cr_assert(replica_has_work(r));
+        rig_step(&peers.rig, &(struct replica_input){.type = REPLICA_CONTINUE});
+    }
+    waited = session_find(r->sessions, last) != NULL;
+    peers_settle(&peers);
+    cr_expect_eq(peers.last[PEER_REFUSED].refused.code, code);
+    peers_finish(&peers);
+    return waited;
+}
+
+Test(replica_administer, only_an_administrator_waits_for_an_unknown_session)
+{
+    cr_expect(unknown_session_waits("ip:10.0.0.1\n", ZK_NO_NODE));
+    cr_expect_not(unknown_session_waits("ip:10.0.0.2\n", ZK_NO_AUTH));
 }
