@@ -6,7 +6,7 @@
 
 #define EXPIRED_PER_TICK 128
 
-bool leader_may_lack_session(const struct replica *r, uint64_t id)
+bool session_may_be_unapplied(const struct replica *r, uint64_t id)
 {
     return r->zxid_delivered != r->route.zxid &&
            session_find(r->sessions, id) == NULL;

@@ -90,16 +90,6 @@ static bool client_is_ahead(const struct replica *r, zxid_t seen)
     return (int64_t)seen > (int64_t)r->zxid_delivered;
 }
 
-/* Returns true if the session is unknown but may be created by a committed
- * transaction that this server has not applied yet. A learner may already have
- * applied that transaction. */
-static bool session_may_be_unapplied(const struct replica *r,
-                                     uint64_t session_id)
-{
-    return session_id != 0 && r->route.zxid > r->zxid_delivered &&
-           session_find(r->sessions, session_id) == NULL;
-}
-
 static void
 request_session_from_leader(struct replica *r, const struct conn *conn,
                             const struct zk_connect_request *request)
@@ -245,7 +235,7 @@ enum frame_outcome handshake_handle_connect(struct replica *r,
     if (!to_leader_can_send(r) ||
         (local != NULL
              ? session_closing(local)
-             : r->role.leading &&
+             : r->role.leading && connect.request.session_id != 0 &&
                    session_may_be_unapplied(r, connect.request.session_id))) {
         return FRAME_DEFERRED;
     }

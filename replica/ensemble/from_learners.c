@@ -50,7 +50,7 @@ static bool ends_unknown_session(const struct replica *r,
     return frame.len >= ZK_REQUEST_HEADER_SIZE + sizeof(uint64_t) &&
            client_header_decode(frame, &header) == 0 &&
            header.type == ZK_OP_END_SESSION &&
-           leader_may_lack_session(
+           session_may_be_unapplied(
                r, bytes_load64(frame.ptr + ZK_REQUEST_HEADER_SIZE)) &&
            access_is_admin(r, msg->request.auth, msg->request.auth_count);
 }
@@ -69,7 +69,7 @@ static bool session_state_is_known(const struct replica *r,
     /* A RECLAIM message names no single session, so it always waits until all
      * committed transactions have been applied. */
     return msg->type == PEER_OPEN_SESSION || is_from_local_session(msg) ||
-           !leader_may_lack_session(r, session_id);
+           !session_may_be_unapplied(r, session_id);
 }
 
 static void drop_learner_link(struct replica *r, uint64_t via, const char *why)

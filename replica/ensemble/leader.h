@@ -45,7 +45,9 @@ struct learner_request {
     struct blob *payload; /* An owned reference to the payload, or NULL. */
     /* A copy of the message's credentials in a single allocation, or NULL. */
     struct zk_auth *auth;
-    zxid_t zxid_committed; /* The last commit when the request arrived. */
+    /* The last committed zxid when the request arrived. An endSession request
+     * waits for its target only until this zxid has been applied. */
+    zxid_t zxid_committed;
 };
 struct learner_queue {
     struct ring requests; /* Waiting requests (struct learner_request). */
@@ -375,7 +377,7 @@ void expire_extend_after_stall(struct replica *r, uint32_t ticks_late);
 void expire_sessions(struct replica *r);
 /* Returns true if the session is unknown, but may have been created by a
  * committed transaction that the leader has not applied yet. */
-bool leader_may_lack_session(const struct replica *r, uint64_t id);
+bool session_may_be_unapplied(const struct replica *r, uint64_t id);
 /* Handles endSession, with which an administrator closes another client's
  * session. */
 void expire_session_on_request(struct replica *r, const struct origin *origin,

@@ -147,7 +147,7 @@ enum frame_outcome write_handle_request(struct replica *r, struct conn *conn,
         return FRAME_HANDLED;
     }
     if (request.op == ZK_OP_END_SESSION && r->role.leading &&
-        leader_may_lack_session(r, request.session.session_id) &&
+        session_may_be_unapplied(r, request.session.session_id) &&
         access_is_admin(r, conn->auth.items, conn->auth.count)) {
         return FRAME_DEFERRED;
     }
