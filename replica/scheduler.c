@@ -245,6 +245,35 @@ static void begin_delayed_round(struct replica *r)
     }
 }
 
+/* Prepares more of the large multi, and adds that work to the credit. */
+static void continue_large_multi(struct replica *r)
+{
+    uint64_t before = budget_spent(&r->budget);
+
+    large_multi_continue(r);
+    r->scheduler.credit += budget_spent(&r->budget) - before;
+}
+
+/* Spends the credit on committed transactions, or on a job that is blocking
+ * them. Discards the credit if neither is ready. */
+static void spend_credit(struct replica *r)
+{
+    uint64_t *credit = &r->scheduler.credit;
+    uint64_t before = budget_spent(&r->budget), spent;
+
+    if (r->delivery.active) {
+        deliver_continue(r);
+    } else if (task_is_ready(r, TASK_COMMITTED)) {
+        run_task(r, TASK_COMMITTED);
+    } else if (r->route.queue.count > 0 && task_is_ready(r, TASK_JOB)) {
+        run_task(r, TASK_JOB);
+    } else {
+        *credit = 0;
+    }
+    spent = budget_spent(&r->budget) - before;
+    *credit -= spent < *credit ? spent : *credit;
+}
+
 void scheduler_run(struct replica *r)
 {
     r->server.work_left = false;
@@ -256,10 +285,12 @@ void scheduler_run(struct replica *r)
             r->server.work_left = true;
             return;
         }
-        if (r->delivery.active) {
+        if (!r->delivery.active && large_multi_can_continue(r)) {
+            continue_large_multi(r);
+        } else if (r->scheduler.credit > 0) {
+            spend_credit(r);
+        } else if (r->delivery.active) {
             deliver_continue(r);
-        } else if (large_multi_can_continue(r)) {
-            large_multi_continue(r);
         } else if (find_ready_task(r)) {
             run_task(r, r->scheduler.task);
         } else {

@@ -7,11 +7,15 @@
  *
  * Applying a transaction and preparing a multi are atomic, although each may
  * take many steps. The current task keeps its turn until such work is complete,
- * and no other task runs in the meantime. */
+ * and no other task runs in the meantime. After work on a large multi,
+ * committed transactions and a job that blocks them have priority for the same
+ * amount of work. Otherwise, a stream of large multis would starve a long read
+ * and the committed transactions that wait for it. */
 #ifndef CORRAL_REPLICA_SCHEDULER_H
 #define CORRAL_REPLICA_SCHEDULER_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 struct replica;
 
@@ -37,6 +41,9 @@ struct scheduler {
     /* True if the current task has exhausted a step's budget and must yield to
      * the next task. */
     bool turn_over;
+    /* The units of work for which TASK_COMMITTED and TASK_JOB have priority,
+     * because a large multi has delayed them. */
+    uint64_t credit;
     /* True if a tick arrived while a transaction was being applied or a multi
      * prepared. TASK_CLEANUP must then run the periodic cleanup later, because
      * the cleanup proposes transactions. */

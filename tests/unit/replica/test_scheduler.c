@@ -178,6 +178,38 @@ Test(replica_scheduler, writes_do_not_starve_a_long_read)
     }
 }
 
+/* Returns the number of steps that a multiRead takes if the writer sends
+ * this many large multis after it. The read blocks committed transactions. */
+static int steps_for_multi_read(size_t multis)
+{
+    static struct client_request parts[2000];
+    struct client_request write = large_multi(request_set("/n000", "", -1));
+    int steps = 0;
+
+    for (size_t i = 0; i < 2000; i++) {
+        parts[i] = request_watch(ZK_OP_GET_DATA, "/p", false);
+    }
+    keep_busy(readers[0], 1, request_multi(ZK_OP_MULTI_READ, parts, 2000));
+    keep_busy(writer, multis, write);
+    while (readers[0]->asked_count > 0) {
+        one_step();
+        cr_assert_lt(++steps, STEPS_MAX);
+    }
+    return steps;
+}
+
+Test(replica_scheduler, large_multis_do_not_starve_a_long_read)
+{
+    int alone = steps_for_multi_read(0);
+    int shared = steps_for_multi_read(30);
+
+    cr_expect_lt(shared, 3 * alone, "%d steps instead of %d", shared, alone);
+    /* The read must not starve the multis either. */
+    cr_expect_geq(rig.replica->route.queue.count, 2);
+    rig_settle(&rig);
+    cr_expect_eq(writer->asked_count, 0);
+}
+
 Test(replica_scheduler, a_pipeline_of_long_reads_lets_others_in)
 {
     uint64_t checkpoints = rig.replica->counts.checkpoints;
