@@ -55,10 +55,9 @@ static bool ends_unknown_session(const struct replica *r,
            access_is_admin(r, msg->request.auth, msg->request.auth_count);
 }
 
-/* Returns false if the request must wait because its session is unknown and
- * committed transactions remain to be applied. The learner may already have
- * applied the session's creation, and rejecting the request would then be
- * wrong. */
+/* Returns false if the request names an unknown session and committed
+ * transactions remain to be applied. The learner may already have applied the
+ * session's creation, and rejecting the request would then be wrong. */
 static bool session_state_is_known(const struct replica *r,
                                    const struct peer_msg *msg)
 {
@@ -66,8 +65,11 @@ static bool session_state_is_known(const struct replica *r,
                               ? msg->revalidate.session_id
                               : owner_origin_from_msg(0, msg).session_id;
 
-    /* A RECLAIM message names no single session, so it always waits until all
-     * committed transactions have been applied. */
+    if (ends_unknown_session(r, msg)) {
+        return false;
+    }
+    /* A RECLAIM message names no single session. Its ID here is 0, so it is
+     * treated like a request for an unknown session. */
     return msg->type == PEER_OPEN_SESSION || is_from_local_session(msg) ||
            !session_may_be_unapplied(r, session_id);
 }
@@ -266,8 +268,7 @@ void from_learner_handle_message(struct replica *r, uint64_t via,
         return;
     } else if (r->learners.requests.count == 0 && can_process_requests(r) &&
                fair_queue_allows_shared_work(r) &&
-               session_state_is_known(r, msg) &&
-               !ends_unknown_session(r, msg)) {
+               session_state_is_known(r, msg)) {
         dispatch_learner_request(r, server_id, via, msg);
     } else {
         queue_learner_request(r, server_id, via, msg);
@@ -292,10 +293,8 @@ bool from_learners_queue_is_ready(const struct replica *r)
     }
     first = *(struct learner_request *)ring_at(&r->learners.requests, 0);
     attach_payload(&first);
-    return first.server_id == 0 ||
-           (session_state_is_known(r, &first.msg) &&
-            (r->zxid_delivered >= first.zxid_committed ||
-             !ends_unknown_session(r, &first.msg)));
+    return first.server_id == 0 || r->zxid_delivered >= first.zxid_committed ||
+           session_state_is_known(r, &first.msg);
 }
 
 void from_learners_process_queue(struct replica *r)

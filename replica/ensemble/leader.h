@@ -45,8 +45,10 @@ struct learner_request {
     struct blob *payload; /* An owned reference to the payload, or NULL. */
     /* A copy of the message's credentials in a single allocation, or NULL. */
     struct zk_auth *auth;
-    /* The last committed zxid when the request arrived. An endSession request
-     * waits for its target only until this zxid has been applied. */
+    /* The last committed zxid when the request arrived. A request waits for an
+     * unknown session only until this zxid has been applied, because the sender
+     * cannot have seen a later transaction. The exception is the epoch's
+     * initial history, which the leader applies before it handles requests. */
     zxid_t zxid_committed;
 };
 struct learner_queue {

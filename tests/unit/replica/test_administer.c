@@ -228,14 +228,8 @@ Test(replica_administer, only_administrators_end_a_session)
     rig_expect(client, "3 exists z4 -101\n4 endSession z4 -101\n");
 }
 
-/* Commits several sessions of a learner's clients. Returns the ID of the last
- * session, whose creation the leader has not applied yet. */
-static uint64_t commit_unapplied_session(struct peers *peers)
+static void propose_sessions(struct peers *peers)
 {
-    const struct replica *r = peers->rig.replica;
-    struct arena *arena = arena_create(1024);
-    struct txn txn;
-
     for (uint64_t request = 101; request < 150; request++) {
         struct peer_msg msg = {.type = PEER_OPEN_SESSION};
 
@@ -244,6 +238,17 @@ static uint64_t commit_unapplied_session(struct peers *peers)
         peers_say(peers, 1, &msg);
         rig_settle(&peers->rig);
     }
+}
+
+/* Commits several sessions of a learner's clients. Returns the ID of the last
+ * session, whose creation the leader has not applied yet. */
+static uint64_t commit_unapplied_session(struct peers *peers)
+{
+    const struct replica *r = peers->rig.replica;
+    struct arena *arena = arena_create(1024);
+    struct txn txn;
+
+    propose_sessions(peers);
     cr_assert_eq(
         txn_decode(blob_bytes(peers->payloads[PEER_PROPOSE]), arena, &txn), 0);
     arena_destroy(arena);
@@ -328,4 +333,56 @@ Test(replica_administer, only_an_administrator_waits_for_an_unknown_session)
 {
     cr_expect(unknown_session_waits("ip:10.0.0.1\n", ZK_NO_NODE));
     cr_expect_not(unknown_session_waits("ip:10.0.0.2\n", ZK_NO_AUTH));
+}
+
+/* Forwards a request for a session that never exists, and then commits further
+ * transactions. The request must wait only for the earlier transactions. */
+static void check_wait_is_bounded(bool resume)
+{
+    static struct peers peers;
+    const struct replica *r;
+    uint64_t remote;
+    zxid_t last;
+
+    peers_init(&peers, 3, 3, 0);
+    peers.rig.config.slice_units = 4;
+    peers.rig.config.administrators = slice_from_text("ip:10.0.0.1\n");
+    peers_lead(&peers);
+    r = peers.rig.replica;
+    remote = peers_session(&peers, 1, 100);
+    peers_by_hand(&peers);
+    propose_sessions(&peers);
+    last = zab_last_logged_zxid(r->zab);
+    peers_say(&peers, 1,
+              &(struct peer_msg){.type = PEER_ACK, .zxid = last - 20});
+    if (resume) {
+        peers_say(&peers, 1,
+                  &(struct peer_msg){.type = PEER_REVALIDATE,
+                                     .revalidate = {.origin_request = 200,
+                                                    .session_id = 0x78}});
+    } else {
+        peers_request(&peers, 1, remote, 100, 200,
+                      (struct client_request){.op = ZK_OP_END_SESSION,
+                                              .session = {0x78}});
+    }
+    peers_say(&peers, 1, &(struct peer_msg){.type = PEER_ACK, .zxid = last});
+    cr_assert_eq(r->route.zxid, last);
+    cr_assert_eq(r->learners.requests.count, 1);
+    while (r->learners.requests.count > 0) {
+        cr_assert(replica_has_work(r));
+        rig_step(&peers.rig, &(struct replica_input){.type = REPLICA_CONTINUE});
+    }
+    cr_expect_geq(r->zxid_delivered, last - 20);
+    cr_expect_lt(r->zxid_delivered, last);
+    peers_finish(&peers);
+}
+
+Test(replica_administer, ending_an_unknown_session_ignores_later_commits)
+{
+    check_wait_is_bounded(false);
+}
+
+Test(replica_administer, resuming_an_unknown_session_ignores_later_commits)
+{
+    check_wait_is_bounded(true);
 }
