@@ -10,6 +10,8 @@
 
 #define BYTES_CHUNK ((size_t)64 * 1024)
 #define LOG_TEXT_MAX 1600
+/* The largest capacity that an empty list keeps. */
+#define EFFECTS_RETAINED_MAX 8192
 
 void replica_effects_init(struct replica_effects *effects)
 {
@@ -31,6 +33,11 @@ void replica_effects_clear(struct replica_effects *effects)
                 blob_unref(effect->message.payloads[k]);
             }
         }
+    }
+    if (effects->capacity > EFFECTS_RETAINED_MAX) {
+        mem_free(effects->items);
+        effects->items = NULL;
+        effects->capacity = 0;
     }
     effects->count = 0;
     effects->merge_at = 0;

@@ -5,6 +5,9 @@
 #include "base/mem.h"
 
 #define CAPACITY_MIN 64
+/* The ring buffer does not shrink below this capacity, so that ordinary changes
+ * in load do not reallocate it. */
+#define CAPACITY_RETAINED 8192
 
 void proposal_cache_init(struct proposal_cache *cache, zxid_t last)
 {
@@ -15,6 +18,32 @@ static struct proposal *entry_at(const struct proposal_cache *cache,
                                  size_t index)
 {
     return &cache->items[(cache->first + index) & (cache->capacity - 1)];
+}
+
+static void resize_ring(struct proposal_cache *cache, size_t capacity)
+{
+    struct proposal *items = MEM_ARRAY(struct proposal, capacity);
+
+    for (size_t i = 0; i < cache->count; i++) {
+        items[i] = *entry_at(cache, i);
+    }
+    mem_free(cache->items);
+    cache->items = items;
+    cache->capacity = capacity;
+    cache->first = 0;
+}
+
+/* Releases memory if at most a quarter of a large ring buffer is in use. */
+static void shrink_ring(struct proposal_cache *cache)
+{
+    size_t capacity = cache->capacity;
+
+    while (capacity > CAPACITY_RETAINED && cache->count <= capacity / 4) {
+        capacity /= 2;
+    }
+    if (capacity != cache->capacity) {
+        resize_ring(cache, capacity);
+    }
 }
 
 static void evict_oldest(struct proposal_cache *cache)
@@ -32,6 +61,7 @@ void proposal_cache_reset(struct proposal_cache *cache, zxid_t last)
     while (cache->count > 0) {
         evict_oldest(cache);
     }
+    shrink_ring(cache);
     cache->before = last;
     cache->last = last;
 }
@@ -53,20 +83,6 @@ bool zxid_directly_follows(zxid_t before, zxid_t zxid)
     return zxid_epoch(zxid) > zxid_epoch(before) && zxid_counter(zxid) == 1;
 }
 
-static void grow_ring(struct proposal_cache *cache)
-{
-    size_t capacity = cache->capacity == 0 ? CAPACITY_MIN : cache->capacity * 2;
-    struct proposal *items = MEM_ARRAY(struct proposal, capacity);
-
-    for (size_t i = 0; i < cache->count; i++) {
-        items[i] = *entry_at(cache, i);
-    }
-    mem_free(cache->items);
-    cache->items = items;
-    cache->capacity = capacity;
-    cache->first = 0;
-}
-
 void proposal_cache_append(struct proposal_cache *cache, zxid_t zxid,
                            struct blob *payload)
 {
@@ -75,7 +91,8 @@ void proposal_cache_append(struct proposal_cache *cache, zxid_t zxid,
     CHECK(payload != NULL);
     CHECK(zxid_directly_follows(cache->last, zxid));
     if (cache->count == cache->capacity) {
-        grow_ring(cache);
+        resize_ring(cache,
+                    cache->capacity == 0 ? CAPACITY_MIN : cache->capacity * 2);
     }
     proposal = entry_at(cache, cache->count);
     *proposal = (struct proposal){
@@ -120,6 +137,7 @@ void proposal_cache_trim(struct proposal_cache *cache, zxid_t delivered,
         }
         evict_oldest(cache);
     }
+    shrink_ring(cache);
 }
 
 /* Returns the index of the first proposal with a higher zxid, or the number of

@@ -8,6 +8,8 @@
 
 /* The amount by which a transaction may exceed jute.maxbuffer. */
 #define TXN_SIZE_EXTRA ((size_t)64 * 1024)
+/* The largest encoding buffer that is kept for the next transaction. */
+#define TXN_BUFFER_RETAINED_MAX ((size_t)1024 * 1024)
 #define QUOTA_LOG_MS 10000
 #define EXPENSIVE_LOG_MS 1000
 /* The leader stops accepting requests when this many bytes of committed
@@ -107,6 +109,9 @@ void propose_txn_with_members(struct replica *r, const struct members *members,
     txn_encode(txn, &r->proposals.txn_bytes);
     proposal = blob_copy(buf_bytes(&r->proposals.txn_bytes));
     budget_charge_bytes(&r->budget, r->proposals.txn_bytes.len);
+    if (r->proposals.txn_bytes.capacity > TXN_BUFFER_RETAINED_MAX) {
+        buf_deinit(&r->proposals.txn_bytes);
+    }
     if (txn->origin_id != r->self_id) {
         waits = r->learners.paths[txn->origin_id];
     }

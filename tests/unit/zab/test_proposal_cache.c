@@ -196,3 +196,18 @@ Test(zab_history, reset_forgets_all)
     cr_assert_eq(next_after(1, 3), 0);
     proposal_cache_deinit(&history);
 }
+
+Test(zab_history, memory_is_released_after_a_burst)
+{
+    proposal_cache_init(&history, 0);
+    fill(1, 1, 100000);
+    proposal_cache_trim(&history, zxid_make(1, 99000), 0);
+    cr_expect_lt(history.capacity, 10000);
+    for (uint32_t i = 99000; i < 100000; i++) {
+        cr_assert_eq(next_after(1, i), zxid_make(1, i + 1));
+    }
+    fill(2, 1, 100000);
+    proposal_cache_reset(&history, 0);
+    cr_expect_lt(history.capacity, 10000);
+    proposal_cache_deinit(&history);
+}
