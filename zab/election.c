@@ -384,6 +384,28 @@ static void try_finish_election(struct zab *zab, struct zab_effects *effects)
     on_leader_elected(zab, zab->election.vote.candidate, effects);
 }
 
+/* Connects once more to the successor of a resigning leader, as soon as the
+ * successor reports that it is leading. The successor rejects learners that
+ * arrive before its own RESIGN does, and those learners would otherwise return
+ * to the old leader. Returns true if this server is connecting or waiting. */
+static bool retry_successor(struct zab *zab, struct zab_effects *effects)
+{
+    size_t index = zab_member_index(zab, zab->election.successor);
+    const struct zab_peer *peer;
+
+    if (zab->ticks >= zab->election.successor_until || index == SIZE_MAX ||
+        !zab->peers[index].known || zab_uses_observer_master(zab)) {
+        return false;
+    }
+    peer = &zab->peers[index];
+    if (peer->vote.state >= PEER_LEADING && peer->vote.candidate == peer->id) {
+        zab->election.successor_until = 0;
+        on_leader_elected(zab, peer->id, effects);
+        return true;
+    }
+    return peer->vote.state == PEER_FOLLOWING;
+}
+
 /* Processes the latest VOTEs. Joins an existing leader if there is one, and
  * otherwise updates our vote and checks whether it has won. */
 static void evaluate_votes(struct zab *zab, struct zab_effects *effects)
@@ -392,6 +414,9 @@ static void evaluate_votes(struct zab *zab, struct zab_effects *effects)
 
     if (!zab_ready_for_election(zab)) {
         zab->election.vote = (struct zab_vote){0};
+        return;
+    }
+    if (retry_successor(zab, effects)) {
         return;
     }
     leader = zab_uses_observer_master(zab) ? pick_observer_master(zab)

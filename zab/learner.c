@@ -326,6 +326,8 @@ static void on_resign(struct zab *zab, uint64_t successor,
         ZAB_MARK(zab, SUCCESSOR);
         discovery_begin(zab, effects);
     } else {
+        zab->election.successor = successor;
+        zab->election.successor_until = zab->ticks + RESIGN_TICKS;
         learner_begin(zab, successor, effects);
     }
 }
@@ -364,6 +366,8 @@ void learner_on_message(struct zab *zab, size_t peer,
     const char *violation;
 
     zab->link.received_tick = zab->ticks;
+    /* Any message shows that the leader has accepted the connection. */
+    zab->election.successor_until = 0;
     violation = on_message(zab, msg, effects);
     if (violation != NULL) {
         zab_drop_peer(zab, PEER_LINK_LEADER, peer, violation, effects);

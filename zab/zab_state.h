@@ -266,6 +266,9 @@ struct zab_election {
     bool has_quorum;
     /* Tick at which the round times out if no leader has been elected. */
     uint64_t round_ends;
+    /* The server that a resigning leader named, and the tick until which we may
+     * retry connecting to that server. */
+    uint64_t successor, successor_until;
     struct zab_vote sent; /* The last VOTE sent on the election links. */
 };
 

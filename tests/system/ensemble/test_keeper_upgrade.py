@@ -11,7 +11,7 @@ import os
 from typing import Any, List, Tuple
 
 from harness import named_tests, zkwire
-from harness.checks import equal
+from harness.checks import equal, wait_for
 from harness.ensemble import Ensemble, Member
 
 RELEASED = os.environ.get('CORRALD_RELEASED')
@@ -36,6 +36,8 @@ def restart(member: Member, old: bool) -> None:
 def make_leader(member: Member) -> None:
     if member.ensemble.leader() is not member:
         member.corral('leader', 'move', str(member.id))
+        wait_for(lambda: member.ensemble.leader() is member,
+                 '%r to lead' % member)
     member.ensemble.wait_serving()
 
 

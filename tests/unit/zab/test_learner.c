@@ -367,6 +367,61 @@ Test(zab_learner, the_others_dial_the_successor)
     fixture_finish(f);
 }
 
+static void successor_votes(enum peer_state state, uint64_t candidate)
+{
+    const struct peer_msg vote = {
+        .type = PEER_VOTE,
+        .epoch = 5,
+        .vote = {.candidate = candidate, .round = 1, .state = state}};
+
+    fixture_receive(f, PEER_LINK_ELECTION, 2, &vote);
+}
+
+/* Connects to the successor before the successor has received RESIGN. */
+static void connect_to_successor_too_early(void)
+{
+    fixture_init_follower(f, 3);
+    run_to_following(f, 5);
+    fixture_link(f, PEER_LINK_ELECTION, 2, true);
+    successor_votes(PEER_FOLLOWING, FIXTURE_LEADER_ID);
+    hear_resign(5, 2);
+    fixture_link(f, PEER_LINK_LEADER, 2, true);
+}
+
+Test(zab_learner, a_rejected_learner_waits_for_the_successor)
+{
+    connect_to_successor_too_early();
+    fixture_link(f, PEER_LINK_LEADER, 2, false);
+    fixture_tick(f, 2);
+    fixture_expect_looking(f);
+    successor_votes(PEER_LEADING, 2);
+    cr_assert(fixture_in_phase(f, "connecting"));
+    cr_assert_eq(zab_leader_id(f->zab), 2);
+    fixture_finish(f);
+}
+
+Test(zab_learner, the_successor_is_retried_only_once)
+{
+    connect_to_successor_too_early();
+    successor_votes(PEER_LEADING, 2);
+    fixture_link(f, PEER_LINK_LEADER, 2, false);
+    cr_assert_eq(zab_leader_id(f->zab), 2);
+    fixture_link(f, PEER_LINK_LEADER, 2, false);
+    cr_assert_neq(zab_leader_id(f->zab), 2);
+    fixture_finish(f);
+}
+
+Test(zab_learner, the_wait_for_the_successor_times_out)
+{
+    connect_to_successor_too_early();
+    fixture_link(f, PEER_LINK_LEADER, 2, false);
+    fixture_tick(f, 4);
+    fixture_expect_looking(f);
+    fixture_tick(f, 1);
+    cr_assert_eq(zab_leader_id(f->zab), FIXTURE_LEADER_ID);
+    fixture_finish(f);
+}
+
 Test(zab_learner, an_impossible_successor_means_an_election)
 {
     static const uint64_t impossible[] = {0, 4, 99};
