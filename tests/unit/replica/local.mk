@@ -11,6 +11,7 @@ tests_unit_replica_SOURCES = \
 	tests/unit/replica/peers_lines.c tests/unit/replica/peers_send.c \
 	tests/unit/replica/rig.c tests/unit/replica/rig.h \
 	tests/unit/replica/test_administer.c \
+	tests/unit/replica/test_buffers.c \
 	tests/unit/replica/test_activity.c \
 	tests/unit/replica/test_client_ahead.c \
 	tests/unit/replica/test_authenticate.c \

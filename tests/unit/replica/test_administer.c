@@ -374,6 +374,15 @@ static void check_wait_is_bounded(bool resume)
     }
     cr_expect_geq(r->zxid_delivered, last - 20);
     cr_expect_lt(r->zxid_delivered, last);
+    peers_settle(&peers);
+    if (resume) {
+        const struct peer_msg *reply = &peers.last[PEER_REVALIDATE_REPLY];
+
+        cr_expect_eq(reply->revalidate_reply.origin_request, 200);
+        cr_expect_not(reply->revalidate_reply.ok);
+    } else {
+        cr_expect_eq(peers.last[PEER_REFUSED].refused.code, ZK_NO_NODE);
+    }
     peers_finish(&peers);
 }
 

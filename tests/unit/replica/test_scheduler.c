@@ -210,6 +210,19 @@ Test(replica_scheduler, large_multis_do_not_starve_a_long_read)
     cr_expect_eq(writer->asked_count, 0);
 }
 
+Test(replica_scheduler, multis_and_long_reads_do_not_starve_another_writer)
+{
+    rig_send(&rig, writer, large_multi(request_set("/p", "", -1)));
+    keep_busy(readers[1], 5, request_set("/n001", "", -1));
+    for (int steps = 0; readers[1]->asked_count > 0; steps++) {
+        keep_busy(readers[0], 2,
+                  request_path(ZK_OP_GET_ALL_CHILDREN_NUMBER, "/p"));
+        keep_busy(writer, 4, large_multi(request_set("/p", "", -1)));
+        one_step();
+        cr_assert_lt(steps, STEPS_MAX);
+    }
+}
+
 Test(replica_scheduler, a_pipeline_of_long_reads_lets_others_in)
 {
     uint64_t checkpoints = rig.replica->counts.checkpoints;

@@ -394,6 +394,44 @@ Test(replica_sessions, learners_reclaim_what_nobody_else_has)
     expect_moved(3, other, 78);
 }
 
+/* Proposes 50 sessions and commits the first 30. Returns the last committed
+ * session, which the leader has not applied yet. Its attachment is 30. */
+static uint64_t last_committed_session(void)
+{
+    const zxid_t zxid = zxid_make(2, 30);
+    const uint64_t id = UINT64_C(2) << 56 | zxid;
+
+    rig->config.slice_units = 4;
+    peers_lead(&peers);
+    peers_by_hand(&peers);
+    for (uint64_t request = 1; request <= 50; request++) {
+        say_open(2, request);
+        rig_settle(rig);
+    }
+    peers_say(&peers, 2, &(struct peer_msg){.type = PEER_ACK, .zxid = zxid});
+    cr_assert_eq(rig->replica->route.zxid, zxid);
+    cr_assert_null(session_find(rig->replica->sessions, id));
+    return id;
+}
+
+Test(replica_sessions, the_last_committed_session_can_be_reclaimed)
+{
+    uint64_t id = last_committed_session();
+
+    say_reclaim(2, 30, id, 12000);
+    peers_settle(&peers);
+    cr_assert_eq(session_of(id).timeout_ms, 12000);
+}
+
+Test(replica_sessions, the_last_committed_session_can_be_resumed)
+{
+    uint64_t id = last_committed_session();
+
+    say_resume(3, 77, id, secret);
+    peers_settle(&peers);
+    cr_assert(peers.last[PEER_REVALIDATE_REPLY].revalidate_reply.ok);
+}
+
 Test(replica_sessions, a_leaders_own_connections_are_known_to_it)
 {
     struct test_client *client;
