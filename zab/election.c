@@ -385,9 +385,9 @@ static void try_finish_election(struct zab *zab, struct zab_effects *effects)
 }
 
 /* Connects once more to the successor of a resigning leader, as soon as the
- * successor reports that it is leading. The successor rejects learners that
- * arrive before its own RESIGN does, and those learners would otherwise return
- * to the old leader. Returns true if this server is connecting or waiting. */
+ * successor reports that it is leading. Ignores the backoff, because the
+ * successor rejects learners only until it has received RESIGN. Returns true if
+ * this server is connecting to the successor or still waiting for it. */
 static bool retry_successor(struct zab *zab, struct zab_effects *effects)
 {
     size_t index = zab_member_index(zab, zab->election.successor);
