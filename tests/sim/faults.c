@@ -353,21 +353,21 @@ static bool is_whole(const void *context, unsigned id, bool wiped)
            !has_uncommitted_restore(but->sim, server);
 }
 
+bool faults_quorum_remains(const struct sim *sim,
+                           const struct member_list *members, unsigned lost)
+{
+    struct but but = {sim, lost};
+
+    return checker_members_have(
+        sim->checker, &(struct members){.now = *members}, is_whole, &but);
+}
+
 bool faults_may_lose(const struct sim *sim, unsigned id)
 {
     struct but but = {sim, id};
-    const struct member_list *requested;
-    size_t cursor = 0;
 
-    while ((requested = operators_next_request(sim->operators, &cursor)) !=
-           NULL) {
-        if (!checker_members_have(sim->checker,
-                                  &(struct members){.now = *requested},
-                                  is_whole, &but)) {
-            return false;
-        }
-    }
-    return checker_each_has(sim->checker, is_whole, &but);
+    return operators_tolerate_loss(sim->operators, id) &&
+           checker_each_has(sim->checker, is_whole, &but);
 }
 
 static void wipe(struct sim *sim, struct prng *prng)

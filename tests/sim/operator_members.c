@@ -201,7 +201,7 @@ void members_task_committed(struct operators *all, zxid_t zxid,
     }
 }
 
-const struct member_list *operators_next_request(const struct operators *all,
+static const struct change_request *next_pending(const struct operators *all,
                                                  size_t *cursor)
 {
     while (*cursor < all->changes_count) {
@@ -211,12 +211,79 @@ const struct member_list *operators_next_request(const struct operators *all,
         if (all->sim->now_us - request->sent_us > REQUEST_LIFETIME_US) {
             break;
         }
-        if (request->planned.count > 0 && request->joint == 0 &&
-            !request->rejected) {
+        if (request->joint == 0 && !request->rejected) {
+            return request;
+        }
+    }
+    return NULL;
+}
+
+const struct member_list *operators_next_request(const struct operators *all,
+                                                 size_t *cursor)
+{
+    const struct change_request *request;
+
+    while ((request = next_pending(all, cursor)) != NULL) {
+        if (request->planned.count > 0) {
             return &request->planned;
         }
     }
     return NULL;
+}
+
+/* Returns true if a quorum remains without the disk of server `lost` when
+ * another change overtakes the request and results in `base`. A request for a
+ * particular version is rejected in that case, whereas an invalid request may
+ * become valid. `base` is empty if the other change is rejected. */
+static bool is_safe_after(const struct sim *sim,
+                          const struct change_request *request,
+                          const struct member_list *base, unsigned lost)
+{
+    struct member_list result;
+    struct draft next;
+
+    if (base->count == 0 || request->spec.version != -1 ||
+        members_model_apply(&sim->options, &request->spec, base, -1, &next)
+                .count > 0) {
+        return true;
+    }
+    result = draft_list(&next);
+    return faults_quorum_remains(sim, &result, lost);
+}
+
+/* Checks the request together with each pending request, in both orders. */
+static bool is_safe_with_pending(const struct operators *all,
+                                 const struct change_request *request,
+                                 unsigned lost)
+{
+    const struct change_request *other;
+    size_t cursor = 0;
+
+    while ((other = next_pending(all, &cursor)) != NULL) {
+        if (!is_safe_after(all->sim, request, &other->planned, lost) ||
+            !is_safe_after(all->sim, other, &request->planned, lost)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool operators_tolerate_loss(const struct operators *all, unsigned lost)
+{
+    const struct sim *sim = all->sim;
+    const struct change_request *request;
+    size_t cursor = 0;
+
+    while ((request = next_pending(all, &cursor)) != NULL) {
+        if ((request->planned.count > 0 &&
+             !faults_quorum_remains(sim, &request->planned, lost)) ||
+            !is_safe_after(sim, request, &checker_members(sim->checker)->now,
+                           lost) ||
+            !is_safe_with_pending(all, request, lost)) {
+            return false;
+        }
+    }
+    return true;
 }
 
 /* ---- replies */
@@ -506,10 +573,11 @@ static void on_config(struct task *task, const struct client_reply *reply)
                             -1, &next)
             .count == 0) {
         request->planned = change.now = keep_list(task, &next);
-        if (!change_is_tolerable(task->sim, &change)) {
-            task_finish(task);
-            return;
-        }
+    }
+    if ((change.now.count > 0 && !change_is_tolerable(task->sim, &change)) ||
+        !is_safe_with_pending(all, request, 0)) {
+        task_finish(task);
+        return;
     }
     all->changes =
         mem_grow(all->changes, &all->changes_capacity, all->changes_count + 1,

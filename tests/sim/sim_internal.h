@@ -460,6 +460,10 @@ void faults_tick(struct sim *sim);
 void faults_heal(struct sim *sim);
 /* True if a quorum of these members has complete copies. */
 bool faults_can_count(const struct sim *sim, const struct members *members);
+/* Returns true if a quorum of these members has complete data without the disk
+ * of server `lost`, which may be 0. */
+bool faults_quorum_remains(const struct sim *sim,
+                           const struct member_list *members, unsigned lost);
 /* True if the ensemble can continue without this disk, and loses no data. */
 bool faults_may_lose(const struct sim *sim, unsigned id);
 /* All servers lose power at once, at one of the next messages of the broadcast
