@@ -40,8 +40,10 @@ bool operators_settle(struct operators *all);
  * still propose. *cursor must be 0 at first. Returns NULL after the last. */
 const struct member_list *operators_next_request(const struct operators *all,
                                                  size_t *cursor);
-/* Returns true if the pending membership requests, alone or in pairs, leave a
- * quorum that does not depend on the disk of server `lost`. */
+/* Returns true if the pending membership requests leave a quorum that does not
+ * depend on the disk of server `lost`. Checks each request against the current
+ * members and against the planned result of every other request, but does not
+ * check longer sequences of requests. */
 bool operators_tolerate_loss(const struct operators *all, unsigned lost);
 /* Observes a store operation, in order to follow the staging of a restore. */
 void operators_on_store_op(struct operators *all, unsigned server,

@@ -234,7 +234,8 @@ const struct member_list *operators_next_request(const struct operators *all,
 /* Returns true if a quorum remains without the disk of server `lost` when
  * another change overtakes the request and results in `base`. A request for a
  * particular version is rejected in that case, whereas an invalid request may
- * become valid. `base` is empty if the other change is rejected. */
+ * become valid. `base` is empty if the other request was invalid when it was
+ * sent. */
 static bool is_safe_after(const struct sim *sim,
                           const struct change_request *request,
                           const struct member_list *base, unsigned lost)

@@ -1,5 +1,6 @@
 /* Tests that the replica releases large temporary buffers. */
 #include <criterion/criterion.h>
+#include <string.h>
 
 #include "replica/replica_internal.h"
 #include "tests/unit/replica/rig.h"

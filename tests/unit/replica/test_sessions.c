@@ -395,7 +395,7 @@ Test(replica_sessions, learners_reclaim_what_nobody_else_has)
 }
 
 /* Proposes 50 sessions and commits the first 30. Returns the last committed
- * session, which the leader has not applied yet. Its attachment is 30. */
+ * session, which the leader has not applied yet. Request 30 opened it. */
 static uint64_t last_committed_session(void)
 {
     const zxid_t zxid = zxid_make(2, 30);

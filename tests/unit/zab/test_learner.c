@@ -411,6 +411,16 @@ Test(zab_learner, the_successor_is_retried_only_once)
     fixture_finish(f);
 }
 
+Test(zab_learner, the_wait_ends_if_the_successor_starts_an_election)
+{
+    connect_to_successor_too_early();
+    fixture_link(f, PEER_LINK_LEADER, 2, false);
+    fixture_expect_looking(f);
+    successor_votes(PEER_LOOKING, 0);
+    cr_assert_eq(zab_leader_id(f->zab), FIXTURE_LEADER_ID);
+    fixture_finish(f);
+}
+
 Test(zab_learner, the_wait_for_the_successor_times_out)
 {
     connect_to_successor_too_early();
