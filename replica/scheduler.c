@@ -155,6 +155,21 @@ static bool task_is_ready(const struct replica *r, enum task task)
     UNREACHABLE();
 }
 
+/* Handles forwarded requests, and decides who is served next if they use up the
+ * leader's capacity. A forwarded large multi ends the learners' priority. */
+static void serve_learners(struct replica *r)
+{
+    size_t *first = &r->scheduler.learners_first;
+    size_t queued = r->learners.requests.count;
+
+    from_learners_process_queue(r);
+    *first -= min_size(*first, queued - r->learners.requests.count);
+    if (r->multi.active || r->learners.requests.count == 0) {
+        *first = 0;
+    }
+    r->scheduler.inboxes_first = *first == 0 && !propose_accepts_requests(r);
+}
+
 static void run_task(struct replica *r, enum task task)
 {
     switch (task) {
@@ -177,8 +192,7 @@ static void run_task(struct replica *r, enum task task)
             run_periodic_cleanup(r);
             break;
         case TASK_LEARNERS:
-            from_learners_process_queue(r);
-            r->scheduler.inboxes_first = !propose_accepts_requests(r);
+            serve_learners(r);
             break;
         case TASK_READS:
             replies_resume_deferred_reads(r);
@@ -245,13 +259,16 @@ static void begin_delayed_round(struct replica *r)
     }
 }
 
-/* Prepares more of the large multi, and adds that work to the credit. */
+/* Prepares more of the large multi, and compensates the work that it delays. */
 static void continue_large_multi(struct replica *r)
 {
     uint64_t before = budget_spent(&r->budget);
 
     large_multi_continue(r);
     r->scheduler.credit += budget_spent(&r->budget) - before;
+    if (r->multi.origin.id == r->self_id) {
+        r->scheduler.learners_first = r->learners.requests.count;
+    }
 }
 
 /* Spends the credit on committed transactions, or on a job that is blocking

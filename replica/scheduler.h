@@ -15,6 +15,7 @@
 #define CORRAL_REPLICA_SCHEDULER_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 struct replica;
@@ -53,6 +54,10 @@ struct scheduler {
      * capacity again. Otherwise they could wait forever, because TASK_COMMITTED
      * frees the capacity and TASK_LEARNERS precedes TASK_INBOXES. */
     bool inboxes_first;
+    /* The number of forwarded requests that have waited for a large multi from
+     * one of the leader's own clients. They do not set inboxes_first, because
+     * each of them would otherwise wait for another such multi. */
+    size_t learners_first;
     /* True if a round of linearizable reads has had to wait because the leader
      * could accept no more requests. The round then begins as soon as there is
      * capacity, before any task can use that capacity for a write. */

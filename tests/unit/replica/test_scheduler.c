@@ -145,6 +145,39 @@ Test(replica_scheduler, forwarded_writes_do_not_starve_the_leaders_clients)
     peers_finish(&peers);
 }
 
+Test(replica_scheduler, forwarded_writes_do_not_each_wait_for_a_large_multi)
+{
+    static struct peers peers;
+    struct test_client *local;
+    const struct tree *tree;
+    uint64_t session;
+    char path[32];
+
+    peers_init(&peers, 1, 3, 0);
+    peers.rig.config.slice_units = UNITS;
+    peers.rig.config.zab.proposals_inflight_max = 1;
+    peers_lead(&peers);
+    session = peers_session(&peers, 2, 1);
+    local = rig_connect(&peers.rig);
+    rig_make(&peers.rig, local, "/own", "");
+    peers_by_hand(&peers);
+    for (unsigned i = 0; i < 10; i++) {
+        snprintf(path, sizeof(path), "/f%u", i);
+        peers_request(&peers, 2, session, 1, 2 + i,
+                      request_create(path, "", ZK_PERSISTENT));
+    }
+    for (int i = 0; i < 3; i++) {
+        rig_send(&peers.rig, local, large_multi(request_set("/own", "", -1)));
+    }
+    peers_settle(&peers);
+    tree = peers.rig.replica->tree;
+    cr_expect_eq(local->asked_count, 0);
+    /* Only one multi comes between the first and the tenth write. */
+    cr_expect_eq(znode_czxid(tree_find(tree, SLICE_LITERAL("/f9"))),
+                 znode_czxid(tree_find(tree, SLICE_LITERAL("/f0"))) + 10);
+    peers_finish(&peers);
+}
+
 Test(replica_scheduler, a_waiting_read_leaves_the_budget_to_the_running_job)
 {
     struct client_request read =
