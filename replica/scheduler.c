@@ -259,7 +259,7 @@ static void begin_delayed_round(struct replica *r)
     }
 }
 
-/* Prepares more of the large multi, and compensates the work that it delays. */
+/* Prepares more of the large multi, and updates credit and learners_first. */
 static void continue_large_multi(struct replica *r)
 {
     uint64_t before = budget_spent(&r->budget);

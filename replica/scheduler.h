@@ -55,8 +55,8 @@ struct scheduler {
      * frees the capacity and TASK_LEARNERS precedes TASK_INBOXES. */
     bool inboxes_first;
     /* The number of forwarded requests that have waited for a large multi from
-     * one of the leader's own clients. They do not set inboxes_first, because
-     * each of them would otherwise wait for another such multi. */
+     * one of the leader's own clients. Serving these requests does not set
+     * inboxes_first, because each would then wait for another such multi. */
     size_t learners_first;
     /* True if a round of linearizable reads has had to wait because the leader
      * could accept no more requests. The round then begins as soon as there is

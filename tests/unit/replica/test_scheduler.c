@@ -178,6 +178,55 @@ Test(replica_scheduler, forwarded_writes_do_not_each_wait_for_a_large_multi)
     peers_finish(&peers);
 }
 
+/* With room for one proposal, sends two large multis to the leader, and
+ * forwards 20 writes, four of them during the first multi. Returns the
+ * number of transactions between the two multis. */
+static zxid_t forwarded_between_multis(bool large)
+{
+    static struct peers peers;
+    const struct client_request write = request_set("/", "", -1);
+    struct test_client *local;
+    uint64_t session;
+    zxid_t first, second;
+
+    peers_init(&peers, 1, 3, 0);
+    peers.rig.config.slice_units = UNITS;
+    peers.rig.config.zab.proposals_inflight_max = 1;
+    peers_lead(&peers);
+    session = peers_session(&peers, 2, 1);
+    local = rig_connect(&peers.rig);
+    rig_make(&peers.rig, local, "/own", "");
+    peers_by_hand(&peers);
+    first = zab_next_zxid(peers.rig.replica->zab);
+    for (int i = 0; i < 2; i++) {
+        rig_send(&peers.rig, local, large_multi(request_set("/own", "", -1)));
+    }
+    for (unsigned i = 0; i < 20; i++) {
+        if (i == 4) {
+            cr_assert(peers.rig.replica->multi.active);
+            rig_settle(&peers.rig);
+        }
+        peers_request(&peers, 2, session, 1, 2 + i,
+                      large ? large_multi(write) : write);
+    }
+    peers_settle(&peers);
+    cr_assert_eq(local->asked_count, 0);
+    second =
+        znode_mzxid(tree_find(peers.rig.replica->tree, SLICE_LITERAL("/own")));
+    peers_finish(&peers);
+    return second - first - 1;
+}
+
+Test(replica_scheduler, only_writes_that_waited_for_a_large_multi_go_first)
+{
+    cr_expect_eq(forwarded_between_multis(false), 4);
+}
+
+Test(replica_scheduler, local_and_forwarded_large_multis_alternate)
+{
+    cr_expect_eq(forwarded_between_multis(true), 1);
+}
+
 Test(replica_scheduler, a_waiting_read_leaves_the_budget_to_the_running_job)
 {
     struct client_request read =
