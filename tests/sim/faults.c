@@ -370,6 +370,20 @@ bool faults_may_lose(const struct sim *sim, unsigned id)
            checker_each_has(sim->checker, is_whole, &but);
 }
 
+bool faults_may_restore(const struct sim *sim, unsigned leader)
+{
+    for (unsigned id = 1; id <= sim->servers_count; id++) {
+        const struct server *server = &sim->servers[id];
+        const struct zab *zab = server_zab(server);
+
+        if (id != leader && zab != NULL && !zab_is_recovering(zab) &&
+            !disk_whole(server->disk)) {
+            return faults_may_lose(sim, leader);
+        }
+    }
+    return true;
+}
+
 static void wipe(struct sim *sim, struct prng *prng)
 {
     struct server *server = server_of(sim, range(prng, 1, sim->servers_count));

@@ -386,6 +386,10 @@ static void end_restore(struct task *task)
     struct operators *all = task->all;
     struct snapshot sent;
 
+    if (!faults_may_restore(task->sim, task->server)) {
+        task_finish(task);
+        return;
+    }
     if (task->expect_code == ZK_OK) {
         (void)load_snapshot(buf_bytes(&task->bytes), all->arena, &sent);
         tree_destroy(sent.tree);
