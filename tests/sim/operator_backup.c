@@ -386,7 +386,8 @@ static void end_restore(struct task *task)
     struct operators *all = task->all;
     struct snapshot sent;
 
-    if (!faults_may_restore(task->sim, task->server)) {
+    if (task->expect_code == ZK_OK &&
+        !faults_may_restore(task->sim, task->server)) {
         task_finish(task);
         return;
     }

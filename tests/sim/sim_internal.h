@@ -466,9 +466,10 @@ bool faults_quorum_remains(const struct sim *sim,
                            const struct member_list *members, unsigned lost);
 /* True if the ensemble can continue without this disk, and loses no data. */
 bool faults_may_lose(const struct sim *sim, unsigned id);
-/* Returns false if a restore could leave no quorum. A server with undetected
- * corruption can help to elect a leader that lacks the restore, and then lose
- * its data. Rolling back the restore can cost `leader` its vote as well. */
+/* Returns false if another server has undetected corruption and the ensemble
+ * cannot also lose the vote of `leader`. The corrupt server can help to elect a
+ * leader that lacks the restore, and the rollback can cost `leader` its vote.
+ */
 bool faults_may_restore(const struct sim *sim, unsigned leader);
 /* All servers lose power at once, at one of the next messages of the broadcast
  * phase. */
