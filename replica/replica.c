@@ -279,6 +279,10 @@ static void handle_peer_input(struct replica *r,
     if (input->type == REPLICA_PEER_UP) {
         peer_record_version(r, input->peer_id, input->version);
     }
+    if (input->type == REPLICA_PEER_MESSAGE &&
+        input->link == PEER_LINK_LEADER) {
+        role_on_leader_message(r);
+    }
     if (observer_master_handle_input(r, input)) {
         return;
     }

@@ -156,30 +156,30 @@ static void accept_read_only_conn(struct replica *r, struct conn *conn,
     r->conns.inboxes_wake |= !list_empty(&conn->inbox);
 }
 
-/* Accepts a connection in read-only mode. A known session must present its
- * password. For an unknown global session, the connection is closed without
- * reporting expiry, because the session may be newer than this server's
- * data. */
+/* Accepts a connection in read-only mode, unless it resumes a global session.
+ * Only the leader knows whether such a session is still alive, so the connection
+ * is closed without reporting expiry, as in ZooKeeper. */
 static void handle_read_only_connect(struct replica *r, struct conn *conn,
                                      const struct client_connect *connect)
 {
     uint64_t id = connect->request.session_id;
-    const struct session *session = find_session(r, id);
+    const struct session *local = session_find(r->locals, id);
     uint8_t password[16];
 
     conn->has_read_only = connect->has_read_only;
     if (id == 0) {
         accept_read_only_conn(r, conn, local_session_allocate_id(r),
                               conn->random, connect);
-    } else if (session != NULL &&
-               session_password_equal(session, connect->request.password)) {
-        session_password_copy(session, password);
-        accept_read_only_conn(r, conn, id, password, connect);
-    } else if (session != NULL || session_id_is_local(id)) {
-        reject_as_expired(r, conn);
-    } else {
+    } else if (!session_id_is_local(id) ||
+               session_find(r->sessions, id) != NULL) {
         r->counts.connections_refused++;
-        conn_close(r, conn, "session is unknown to this server");
+        conn_close(r, conn, "cannot resume a global session in read-only mode");
+    } else if (local != NULL &&
+               session_password_equal(local, connect->request.password)) {
+        session_password_copy(local, password);
+        accept_read_only_conn(r, conn, id, password, connect);
+    } else {
+        reject_as_expired(r, conn);
     }
 }
 

@@ -93,6 +93,9 @@ struct service {
     /* The time at which the server stopped serving, or 0 while it has a
      * leader. */
     int64_t leaderless_since_ms;
+    /* The last time at which this server was the leader, or received a message
+     * from the leader under which it was serving. */
+    int64_t leader_contact_ms;
     uint32_t ticks; /* Ticks since waiting clients were last checked. */
 };
 
@@ -363,6 +366,8 @@ void role_begin(struct replica *r);
 void role_end(struct replica *r);
 /* While there is no leader, closes the connections that have waited too
  * long. */
+/* Records that a message has arrived on the link to the leader. */
+void role_on_leader_message(struct replica *r);
 void role_tick(struct replica *r);
 void role_set_serving(struct replica *r, bool serving);
 

@@ -8,6 +8,10 @@
 /* The number of ticks between checks of the waiting connections. */
 #define CHECK_INTERVAL_TICKS 5
 #define HANDSHAKE_HELD_MS 1000
+/* The number of leader timeouts for which clients wait for a new leader. */
+#define LEADERLESS_TIMEOUTS 4
+/* The number of heartbeat intervals for which a healthy leader may be silent. */
+#define SILENT_HEARTBEATS 3
 #define REMOVED "this server is not a member of the ensemble"
 
 /* Returns true if zab has a new role that this server can start. The scheduler
@@ -39,6 +43,7 @@ void role_set_serving(struct replica *r, bool serving)
     r->service = (struct service){
         .serving = serving,
         .leaderless_since_ms = serving ? 0 : r->now_ms,
+        .leader_contact_ms = serving ? r->now_ms : r->service.leader_contact_ms,
     };
     effect_push(r, REPLICA_SERVING)->serving = serving;
     r->conns.inboxes_wake = serving && any_inbox_has_frames(r);
@@ -209,39 +214,65 @@ static void close_stalled_handshakes(struct replica *r)
     close_stalled_handshakes_in(r, &r->conns.writers);
 }
 
-/* Closes connections once half of their session timeout has passed without a
- * leader, so that the clients have time to find a server that has one. */
+/* Returns how long a connection stays open without contact with a leader. Most
+ * clients take every reply as proof that their session is alive, but only the
+ * leader extends a session. The connection must therefore close early enough
+ * for the client to notice, and to find another server, before the session
+ * expires. */
+static int64_t leaderless_limit_ms(const struct replica *r, int32_t timeout_ms)
+{
+    const struct zab_config *zab = &r->config.zab;
+    int64_t most = (int64_t)zab->ticks_leader_timeout * LEADERLESS_TIMEOUTS;
+    int64_t least = (int64_t)zab->ticks_heartbeat * SILENT_HEARTBEATS;
+    int64_t ticks = timeout_ms / 3 / TICK_MS - CHECK_INTERVAL_TICKS;
+
+    ticks = ticks > most ? most : ticks;
+    return (ticks < least ? least : ticks) * TICK_MS;
+}
+
 static void close_leaderless_conns(struct replica *r)
 {
-    int64_t held_ms = r->now_ms - r->service.leaderless_since_ms;
+    int64_t silent_ms = r->now_ms - r->service.leader_contact_ms;
+    bool removed = r->members.removed && !r->service.serving;
 
-    if (r->service.leaderless_since_ms == 0 ||
-        (!r->members.removed &&
-         held_ms <= r->config.session_timeout_ms_min / 2)) {
+    if (!removed &&
+        silent_ms <= leaderless_limit_ms(r, r->config.session_timeout_ms_min)) {
         return;
     }
     CONNS_EACH (r, conn, after) {
         if (conn->state == CONN_OPEN &&
-            (r->members.removed ||
-             held_ms > session_timeout_ms(conn->session) / 2)) {
-            conn_close(
-                r, conn,
-                r->members.removed
-                    ? REMOVED
-                    : "no leader for more than half of the session timeout");
+            (removed || silent_ms > leaderless_limit_ms(
+                                        r, session_timeout_ms(conn->session)))) {
+            conn_close(r, conn,
+                       removed ? REMOVED : "no contact with a leader");
         }
+    }
+}
+
+void role_on_leader_message(struct replica *r)
+{
+    if (r->service.serving && r->route.ends_queued == 0) {
+        r->service.leader_contact_ms = r->now_ms;
     }
 }
 
 void role_tick(struct replica *r)
 {
-    if (r->service.serving || ++r->service.ticks < CHECK_INTERVAL_TICKS) {
+    if (r->role.leading) {
+        r->service.leader_contact_ms = r->now_ms;
+    }
+    if (++r->service.ticks < CHECK_INTERVAL_TICKS) {
         return;
     }
     r->service.ticks = 0;
+    /* A learner can still be serving, because its leader timeout may be long
+     * compared with a session timeout. */
+    close_leaderless_conns(r);
+    if (r->service.serving) {
+        return;
+    }
     read_only_tick(r);
     close_stalled_handshakes(r);
-    close_leaderless_conns(r);
     if (r->resend.phase == RESEND_BARRIER_DUE) {
         resend_discard_orphans(r);
     }

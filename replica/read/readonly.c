@@ -1,9 +1,8 @@
 /* Implements read-only mode (docs/operate/ensembles.md). After some time
  * without a leader, the server answers reads from clients that allow read-only
- * connections. Its data is committed but may be stale. Such a client's session
- * continues or expires on the other servers, and this server checks only its
- * password. A client without a session gets an ID that the ensemble does not
- * know. */
+ * connections. Its data is committed but may be stale. A client without a
+ * session gets an ID that the ensemble does not know. A global session cannot be
+ * resumed, because it may have expired on the other servers. */
 #include "replica/replica_internal.h"
 
 /* The time without a leader before read-only mode starts, which matches
@@ -66,8 +65,7 @@ void read_only_end(struct replica *r)
 void read_only_reject_request(struct replica *r, struct conn *conn,
                               const struct client_frame *frame)
 {
-    if (frame->header.type == ZK_OP_CLOSE_SESSION &&
-        session_find(r->sessions, conn->session_id) == NULL) {
+    if (frame->header.type == ZK_OP_CLOSE_SESSION) {
         local_session_close(r, conn, frame);
     } else {
         replies_send_error(r, conn, frame, ZK_NOT_READ_ONLY);
