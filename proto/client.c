@@ -125,6 +125,30 @@ int client_event_decode(struct slice body, struct zk_watcher_event *event)
     return reader.err;
 }
 
+void client_confirmation_encode(const struct zk_confirmation *confirmation,
+                                struct buf *out)
+{
+    size_t size = ZK_REPLY_HEADER_SIZE +
+                  (confirmation == NULL ? 0 : size_confirmation(confirmation));
+    struct jute_writer writer = {buf_extend(out, LENGTH_SIZE + size)};
+
+    jute_write_int(&writer, (int32_t)size);
+    client_write_reply_header(&writer, ZK_XID_CONFIRM, 0, ZK_OK);
+    if (confirmation != NULL) {
+        write_confirmation(&writer, confirmation);
+    }
+}
+
+int client_confirmation_decode(struct slice body,
+                               struct zk_confirmation *confirmation)
+{
+    struct jute_reader reader;
+
+    jute_reader_init(&reader, body);
+    read_confirmation(&reader, NULL, confirmation);
+    return reader.err;
+}
+
 /* Returns true if op is allowed inside the given multi or multiRead. */
 static bool is_allowed_in_multi(enum zk_op multi, int32_t op)
 {

@@ -228,6 +228,15 @@ void client_event_write(enum zk_event_type type, zxid_t zxid, struct slice path,
  * clients. */
 int client_event_decode(struct slice body, struct zk_watcher_event *event);
 
+/* Appends a packet with the xid ZK_XID_CONFIRM. If confirmation is NULL, the
+ * packet has no body, and states that the session was not confirmed. */
+void client_confirmation_encode(const struct zk_confirmation *confirmation,
+                                struct buf *out);
+/* Decodes the body of such a packet. Returns ERR_MALFORMED if there is none.
+ * Used by clients. */
+int client_confirmation_decode(struct slice body,
+                               struct zk_confirmation *confirmation);
+
 /* The following sizes and functions support replies that are encoded
  * incrementally, such as a list of a million children. */
 #define ZK_REPLY_HEADER_SIZE 16

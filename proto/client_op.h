@@ -144,6 +144,9 @@ enum {
     ZK_XID_PING = -2,
     ZK_XID_AUTH = -4,
     ZK_XID_SET_WATCHES = -8,
+    /* A ping that asks the leader to confirm the session. This is a Corral
+     * extension; see docs/internals/wire-protocol.md. */
+    ZK_XID_CONFIRM = -16,
     ZK_STATE_CONNECTED = 3,
 };
 

@@ -45,6 +45,11 @@ static struct payload_limits payload_limits_for_type(uint32_t type,
         case PEER_STATUS:
             return (struct payload_limits){
                 0, 1, (uint32_t)peer_status_entry_size(msg), PEER_STATUS_MAX};
+        case PEER_CONFIRM:
+            return (struct payload_limits){1, 1, PEER_STATUS_OWNED_SIZE,
+                                           PEER_STATUS_MAX};
+        case PEER_CONFIRM_REPLY:
+            return (struct payload_limits){1, 1, 1, PEER_STATUS_MAX};
         default:
             return (struct payload_limits){0, 0, 0, 0};
     }

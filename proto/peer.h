@@ -60,7 +60,8 @@ enum peer_link {
  * - Version 4 allows frames longer than PEER_FRAME_SIZE_OLD.
  * - Version 5 adds subtree ACLs and the checkStat operation.
  * - Version 6 adds the write operations of ClickHouse Keeper, multis with more
- *   than ZK_MULTI_PARTS_MAX operations, and struct peer_versions. */
+ *   than ZK_MULTI_PARTS_MAX operations, and struct peer_versions.
+ * - Version 7 adds CONFIRM and CONFIRM_REPLY. */
 #define PEER_VERSION_MIN 1U
 #define PEER_VERSION_OWNED 2U
 #define PEER_VERSION_MEMBERS 3U
@@ -68,7 +69,8 @@ enum peer_link {
 #define PEER_VERSION_FENCES 5U
 #define PEER_VERSION_CHECK_STAT 5U
 #define PEER_VERSION_KEEPER 6U
-#define PEER_VERSION_MAX 6U
+#define PEER_VERSION_CONFIRM 7U
+#define PEER_VERSION_MAX 7U
 
 #define PEER_MSG_MAP(X)                                              \
     X(PEER_VOTE, 1, "vote")                                          \
@@ -101,7 +103,9 @@ enum peer_link {
     X(PEER_RECLAIM, 39, "reclaim")                                   \
     X(PEER_SESSION_MOVED, 40, "session-moved")                       \
     X(PEER_STATUS, 41, "status")                                     \
-    X(PEER_DIGEST, 42, "digest")
+    X(PEER_DIGEST, 42, "digest")                                     \
+    X(PEER_CONFIRM, 43, "confirm")                                   \
+    X(PEER_CONFIRM_REPLY, 44, "confirm-reply")
 
 enum peer_msg_type {
 #define X(name, value, text) name = (value),
@@ -303,6 +307,13 @@ struct peer_msg {
             /* True if at most one identity writes or reads frequently. */
             bool sole_writer;
         } digest;
+        /* CONFIRM and CONFIRM_REPLY. The payload of CONFIRM lists sessions as
+         * in a STATUS with `owned` set. The payload of the reply has one byte
+         * for each session, which is 1 if the leader has extended the session.
+         */
+        struct {
+            uint64_t number; /* matches the reply with the request */
+        } confirm;
     };
 };
 

@@ -200,6 +200,8 @@ static const struct body_codec codecs[] = {
     [PEER_SESSION_MOVED] = HAS(SESSION_MOVED, session_moved, NULL),
     [PEER_STATUS] = HAS(STATUS, status, NULL),
     [PEER_DIGEST] = HAS(DIGEST, digest, NULL),
+    [PEER_CONFIRM] = HAS(CONFIRM, confirm, NULL),
+    [PEER_CONFIRM_REPLY] = HAS(CONFIRM, confirm, NULL),
 };
 
 static const struct body_codec *codec_for_type(uint32_t type)

@@ -30,6 +30,7 @@ struct peer_body {
         Peer__SessionMoved session_moved;
         Peer__Status status;
         Peer__Digest digest;
+        Peer__Confirm confirm;
     };
     Peer__Auth few_auth[PEER_AUTH_FEW], *many_auth;
     Peer__Auth *few_pointers[PEER_AUTH_FEW], **many_pointers;

@@ -93,6 +93,7 @@ static struct replica *create_replica(const struct replica_config *config,
     multi_init(r);
     containers_init(r);
     learner_queue_init(r);
+    confirm_init(r);
     conns_init(r, seed_from_entropy(config, 2));
     identities_init(r, seed_from_entropy(config, 2));
     fair_queue_init(r);
@@ -163,6 +164,7 @@ void replica_destroy(struct replica *r)
     restore_deinit(r);
     containers_deinit(r);
     learner_queue_deinit(r);
+    confirm_deinit(r);
     conns_deinit(r);
     forwarded_deinit(r);
     identities_deinit(r);
@@ -209,6 +211,7 @@ static void handle_conn_input(struct replica *r,
         event_send(r, conn, ZK_EVENT_CHANGES, UINT64_MAX, input->frame);
     } else {
         conn_touch(r, conn);
+        confirm_stalled_conn(r, conn);
     }
 }
 
@@ -547,6 +550,9 @@ void replica_step(struct replica *r, const struct replica_input *input,
     }
     if (status_must_be_resent(r)) {
         status_send_now(r);
+    }
+    if (confirm_is_pending(&r->confirmations)) {
+        confirm_advance(r, input->type == REPLICA_TICK);
     }
     flush_delayed_commits(r);
     counts_update_role_times(r);

@@ -25,6 +25,7 @@
 #ifndef CORRAL_REPLICA_INTERNAL_H
 #define CORRAL_REPLICA_INTERNAL_H
 
+#include "replica/clients/confirm.h"
 #include "replica/clients/conns.h"
 #include "replica/clients/missed_events.h"
 #include "replica/costs.h"
@@ -134,6 +135,7 @@ struct replica {
     /* Replies from the leader that are not yet due (struct ordered_reply). */
     struct ring ordered_replies;
     struct status status;
+    struct confirmations confirmations;
     struct digests digests;
     struct observer_master *observer_master;
 

@@ -157,6 +157,12 @@ void session_set_negotiated_timeout(struct session *session, int32_t timeout_ms)
     session->lease_ms = timeout_ms;
 }
 
+int32_t session_guaranteed_timeout_ms(const struct session *session)
+{
+    return session->lease_ms < session->timeout_ms ? session->lease_ms
+                                                   : session->timeout_ms;
+}
+
 zxid_t session_created_at_zxid(const struct session *session)
 {
     return session->zxid;

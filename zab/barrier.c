@@ -203,21 +203,25 @@ void barrier_run_ping_rounds(struct zab *zab, struct zab_effects *effects)
         last = ring_at(&zab->barriers, zab->barriers.count - 1);
     }
     if (zab->rounds.done < zab->rounds.sent && ping_round_is_complete(zab)) {
-        zab->rounds.done = zab->rounds.sent;
+        zab->rounds.done = zab->rounds.confirmed = zab->rounds.sent;
         for (size_t i = 0; i < zab->peers_count; i++) {
             /* A recovering learner may have been waiting for this round to get
              * NEW_LEADER. */
             sync_send_pending(zab, i, effects);
         }
     }
-    /* Start a new round if a recovering learner needs one or the last barrier
-     * is unconfirmed. A barrier also becomes unconfirmed again if the learners
-     * that answered its round disconnect before the commit. */
+    /* Start a new round if the caller or a recovering learner needs one, or if
+     * the last barrier is unconfirmed. A barrier also becomes unconfirmed again
+     * if the learners that answered its round disconnect before the commit. */
     if (zab->rounds.done == zab->rounds.sent &&
-        (recovering_learner_needs_ping(zab) ||
+        (zab->rounds.confirmed < zab->rounds.wanted ||
+         recovering_learner_needs_ping(zab) ||
          (last != NULL && last->zxid == zab->logged &&
           find_leadership_proof(zab, last) == PROOF_NONE))) {
         zab->rounds.sent++;
+        if (quorum_reached(&zab->quorum, zab_bit(zab->self))) {
+            zab->rounds.confirmed = zab->rounds.sent;
+        }
     }
     if (zab->rounds.done == zab->rounds.sent) {
         return;

@@ -614,6 +614,7 @@ void leader_end(struct zab *zab, const char *why, struct zab_effects *effects)
     }
     ring_clear(&zab->barriers);
     zab->rounds.done = zab->rounds.sent;
+    zab->rounds.wanted = 0;
     withdraw_membership_change(zab, effects);
     zab->discovery = (struct zab_discovery){0};
     zab->leader = (struct zab_leader){0};

@@ -260,3 +260,13 @@ void zab_get_wait_reason(const struct zab *zab, struct wait_reason *reason)
         reason->code = explain_no_leader(zab, reason);
     }
 }
+
+uint64_t zab_next_ping_round(const struct zab *zab)
+{
+    return zab->rounds.sent + 1;
+}
+
+uint64_t zab_confirmed_ping_round(const struct zab *zab)
+{
+    return zab->rounds.confirmed;
+}

@@ -455,6 +455,11 @@ static void dispatch_input(struct zab *zab, const struct zab_input *input,
             leader_on_barrier(zab, input->barrier,
                               zab_member_index(zab, input->peer_id), effects);
             break;
+        case ZAB_IN_CONFIRM_LEADERSHIP:
+            CHECK(zab->role == ZAB_LEADING);
+            zab->rounds.wanted = zab_next_ping_round(zab);
+            leader_advance(zab, effects);
+            break;
         case ZAB_IN_ALLOW_COMMIT_DELAY:
             if (zab_peer_synced(zab, input->peer_id)) {
                 leader_allow_commit_delay(zab,

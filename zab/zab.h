@@ -104,6 +104,10 @@ enum zab_input_type {
      * with ZAB_BARRIER_DONE. peer_id is the learner that will then be sent a
      * reply, or 0. */
     ZAB_IN_BARRIER,
+    /* Leader only. Asks a quorum to confirm that this server is still the
+     * leader. Unlike a barrier, the confirmation does not wait for any proposal
+     * or disk. See zab_next_ping_round(). */
+    ZAB_IN_CONFIRM_LEADERSHIP,
     /* Leader only. Sets whether COMMITs to the learner peer_id may be
      * delayed. */
     ZAB_IN_ALLOW_COMMIT_DELAY,
@@ -289,6 +293,11 @@ bool zab_window_full(const struct zab *zab);
 /* Returns the zxid that the next ZAB_IN_PROPOSE will be assigned. */
 zxid_t zab_next_zxid(const struct zab *zab);
 zxid_t zab_committed(const struct zab *zab);
+/* Return the number of the next PING round, and of the last round that a quorum
+ * has answered. Once a round has been answered, no other leader can have been
+ * established before that round began. */
+uint64_t zab_next_ping_round(const struct zab *zab);
+uint64_t zab_confirmed_ping_round(const struct zab *zab);
 /* Returns true if the leader is delaying a COMMIT or INFORM in order to send it
  * with the learner's next message. The caller must limit the delay by sending
  * ZAB_IN_FLUSH_COMMITS after a short time. */

@@ -320,6 +320,10 @@ struct zab_leader {
  * runs. */
 struct zab_rounds {
     uint64_t sent, done;
+    /* The round that ZAB_IN_CONFIRM_LEADERSHIP last asked for, and the last
+     * round that a quorum answered. Unlike `done`, `confirmed` excludes rounds
+     * that were abandoned. */
+    uint64_t wanted, confirmed;
 };
 
 /* A learner's state for its connection to the leader. */

@@ -83,6 +83,16 @@ static void defer_frame(struct replica *r, struct conn *conn,
     }
 }
 
+/* Returns true if this server has been without a leader for the whole session
+ * timeout, so that the session may already have expired. */
+static bool session_may_have_expired(const struct replica *r,
+                                     const struct conn *conn)
+{
+    return r->service.leaderless_since_ms != 0 &&
+           r->now_ms - r->service.leaderless_since_ms >=
+               session_timeout_ms(conn->session);
+}
+
 void admit_frame(struct replica *r, const struct replica_input *input)
 {
     struct conn *conn = conn_find(r, input->conn_id);
@@ -103,7 +113,9 @@ void admit_frame(struct replica *r, const struct replica_input *input)
     conn_touch(r, conn);
     if (conn->state == CONN_OPEN && frame.has_header &&
         frame.header.type == ZK_OP_PING && !conn->guarded) {
-        client_reply_to_ping(r, conn);
+        if (!session_may_have_expired(r, conn)) {
+            client_handle_ping(r, conn, &frame);
+        }
         return;
     }
     output = conn->output;

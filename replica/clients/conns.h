@@ -177,6 +177,11 @@ struct conn {
     /* True while a history query is in flight. Later frames wait for its
      * reply. */
     bool history_in_flight;
+    /* True once the client has asked for a confirmation of its session, and so
+     * accepts confirmations that it did not request (confirm.h). */
+    bool accepts_confirmations;
+    /* True while a requested or an unrequested confirmation is pending. */
+    bool confirming_ping, confirming_stall;
 };
 
 static inline uint64_t conn_id(const struct conn *conn)
@@ -653,7 +658,8 @@ void keeper_close_unsupported_conns(struct replica *r);
 /* Dispatches a request to the handler for its opcode. */
 enum frame_outcome client_dispatch_request(struct replica *r, struct conn *conn,
                                            const struct client_frame *frame);
-void client_reply_to_ping(struct replica *r, struct conn *conn);
+void client_handle_ping(struct replica *r, struct conn *conn,
+                        const struct client_frame *frame);
 
 /* ---- handshake.c */
 /* Handles a ConnectRequest. Returns FRAME_DEFERRED if it must wait. */

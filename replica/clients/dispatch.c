@@ -7,7 +7,7 @@
  * overtakes others only repeats the highest zxid already sent, because old C
  * clients record any positive zxid as seen. With a newer zxid, their next
  * setWatches would miss the changes before it. */
-void client_reply_to_ping(struct replica *r, struct conn *conn)
+static void reply_to_ping(struct replica *r, struct conn *conn)
 {
     bool passes = !conn_reply_queue_is_empty(conn) || !list_empty(&conn->inbox);
     struct client_reply reply = {.xid = ZK_XID_PING,
@@ -15,6 +15,16 @@ void client_reply_to_ping(struct replica *r, struct conn *conn)
                                  .zxid = passes ? 0 : r->zxid_delivered};
 
     reply_send(r, conn, &reply);
+}
+
+void client_handle_ping(struct replica *r, struct conn *conn,
+                        const struct client_frame *frame)
+{
+    if (frame->header.xid == ZK_XID_CONFIRM) {
+        confirm_handle_ping(r, conn);
+    } else {
+        reply_to_ping(r, conn);
+    }
     count_reply(r, conn, ZK_OP_PING, ZK_XID_PING, r->now_ms);
 }
 
@@ -28,7 +38,7 @@ static void handle_ping_or_auth(struct replica *r, struct conn *conn,
         return;
     }
     if (frame->op->op == ZK_OP_PING) {
-        client_reply_to_ping(r, conn);
+        client_handle_ping(r, conn, frame);
     } else if (frame->op->op == ZK_OP_AUTH) {
         auth_handle_auth_request(r, conn, &request);
     } else {

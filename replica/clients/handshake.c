@@ -157,8 +157,8 @@ static void accept_read_only_conn(struct replica *r, struct conn *conn,
 }
 
 /* Accepts a connection in read-only mode, unless it resumes a global session.
- * Only the leader knows whether such a session is still alive, so the connection
- * is closed without reporting expiry, as in ZooKeeper. */
+ * Only the leader knows whether such a session is still alive, so the
+ * connection is closed without reporting expiry, as in ZooKeeper. */
 static void handle_read_only_connect(struct replica *r, struct conn *conn,
                                      const struct client_connect *connect)
 {

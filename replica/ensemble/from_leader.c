@@ -40,6 +40,13 @@ void from_leader_handle_message(struct replica *r, const struct peer_msg *msg)
                 owner_on_session_moved(r, msg);
             }
             break;
+        case PEER_CONFIRM_REPLY:
+            if (msg->observer != 0) {
+                observer_master_forward_reply(r, msg);
+            } else {
+                confirm_on_reply(r, msg);
+            }
+            break;
         case PEER_DIGEST:
             observer_master_forward_digest(r, msg);
             digest_on_message(r, msg);

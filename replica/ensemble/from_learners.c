@@ -258,6 +258,8 @@ void from_learner_handle_message(struct replica *r, uint64_t via,
 
     if (msg->type == PEER_STATUS) {
         status_on_message(r, server_id, msg);
+    } else if (msg->type == PEER_CONFIRM) {
+        confirm_on_request(r, server_id, via, msg);
     } else if (!is_request_message(msg->type)) {
         drop_learner_link(
             r, via, "the learner sent a message that only the leader may send");

@@ -196,6 +196,9 @@ void observer_master_forward_reply(struct replica *r,
     effect->feeds = true;
     effect->message = *msg;
     effect->message.observer = 0;
+    if (msg->payloads_count > 0) {
+        peer_attach_payload(r, &effect->message, blob_ref(msg->payloads[0]));
+    }
     r->out->merge_at = 0;
 }
 

@@ -10,7 +10,8 @@
 #define HANDSHAKE_HELD_MS 1000
 /* The number of leader timeouts for which clients wait for a new leader. */
 #define LEADERLESS_TIMEOUTS 4
-/* The number of heartbeat intervals for which a healthy leader may be silent. */
+/* The number of heartbeat intervals for which a healthy leader may be silent.
+ */
 #define SILENT_HEARTBEATS 3
 #define REMOVED "this server is not a member of the ensemble"
 
@@ -179,6 +180,7 @@ void role_end(struct replica *r)
     local_sessions_stop_serving(r);
     resend_retain_requests(r);
     linear_abandon_round(r);
+    confirm_abandon_batches(r);
     status_reset(r);
     replica_log(r, r->members.removed ? REPLICA_WARN : REPLICA_INFO,
                 "not_serving", "zxid=0x%llx connections=%zu%s",
@@ -241,10 +243,10 @@ static void close_leaderless_conns(struct replica *r)
     }
     CONNS_EACH (r, conn, after) {
         if (conn->state == CONN_OPEN &&
-            (removed || silent_ms > leaderless_limit_ms(
-                                        r, session_timeout_ms(conn->session)))) {
-            conn_close(r, conn,
-                       removed ? REMOVED : "no contact with a leader");
+            (removed ||
+             silent_ms >
+                 leaderless_limit_ms(r, session_timeout_ms(conn->session)))) {
+            conn_close(r, conn, removed ? REMOVED : "no contact with a leader");
         }
     }
 }

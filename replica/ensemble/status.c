@@ -89,6 +89,7 @@ static void keep_alive_if_stalled(struct replica *r, struct conn *conn)
 {
     if (conn_input_is_stalled(r, conn)) {
         conn_touch(r, conn);
+        confirm_stalled_conn(r, conn);
     }
 }
 
@@ -197,15 +198,15 @@ void status_tick(struct replica *r)
     if (r->role.leading && r->server.disk_low) {
         resign_for_full_disk(r);
     }
+    if (r->service.serving && ++r->status.unread_ticks >= UNREAD_TICKS) {
+        r->status.unread_ticks = 0;
+        keep_alive_stalled_conns(r);
+    }
     if (!can_send_status(r)) {
         return;
     }
     if (may_have_watchers(r)) {
         r->status.watched_ms = r->now_ms;
-    }
-    if (++r->status.unread_ticks >= UNREAD_TICKS) {
-        r->status.unread_ticks = 0;
-        keep_alive_stalled_conns(r);
     }
     if (++r->status.ticks < STATUS_TICKS) {
         return;

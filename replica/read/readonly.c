@@ -1,8 +1,8 @@
 /* Implements read-only mode (docs/operate/ensembles.md). After some time
  * without a leader, the server answers reads from clients that allow read-only
  * connections. Its data is committed but may be stale. A client without a
- * session gets an ID that the ensemble does not know. A global session cannot be
- * resumed, because it may have expired on the other servers. */
+ * session gets an ID that the ensemble does not know. A global session cannot
+ * be resumed, because it may have expired on the other servers. */
 #include "replica/replica_internal.h"
 
 /* The time without a leader before read-only mode starts, which matches

@@ -33,7 +33,7 @@ static void set_defaults(struct config *config)
         .leader_heartbeat_ms = 100,
         .leader_timeout_ms = 700,
         .election_bind_retries = 3,
-        .peer_version_max = 6,
+        .peer_version_max = 7,
         .leader_serves = true,
         .standalone_enabled = true,
         .listen_backlog = -1,

@@ -403,7 +403,7 @@ static const struct config_key keys[] = {
     SECRET("administrators", CONFIG_IDS, administrators),
     RANGE("leaderHeartbeatMs", CONFIG_INT, leader_heartbeat_ms, 20, 60000, 1),
     RANGE("leaderTimeoutMs", CONFIG_INT, leader_timeout_ms, 100, 3600000, 1),
-    RANGE("peerProtocolVersion", CONFIG_INT, peer_version_max, 1, 6, 1),
+    RANGE("peerProtocolVersion", CONFIG_INT, peer_version_max, 1, 7, 1),
     RANGE("epochCounterMax", CONFIG_INT, counter_max, 1000, I32, 1),
     {.name = "linearizableReads",
      .type = CONFIG_CHOICE,

@@ -351,6 +351,18 @@ static void take_event(struct test_client *client,
     }
 }
 
+static void take_confirmation(struct test_client *client, struct slice body)
+{
+    struct zk_confirmation confirmation;
+
+    if (client_confirmation_decode(body, &confirmation) != 0) {
+        buf_printf(&client->text, "unconfirmed\n");
+    } else {
+        buf_printf(&client->text, "confirmed %d%s\n", (int)confirmation.timeout,
+                   confirmation.requested ? " requested" : "");
+    }
+}
+
 /* Answers come in the order of the requests, but for those that pass by. */
 static enum zk_op answered_op(struct test_client *client, int32_t xid)
 {
@@ -387,6 +399,10 @@ void test_client_take(struct test_client *client, struct slice packet)
     CHECK(client_reply_header_decode(frame, &header) == 0);
     if (header.xid == ZK_XID_NOTIFICATION) {
         take_event(client, &header, slice_after(frame, ZK_REPLY_HEADER_SIZE));
+        return;
+    }
+    if (header.xid == ZK_XID_CONFIRM) {
+        take_confirmation(client, slice_after(frame, ZK_REPLY_HEADER_SIZE));
         return;
     }
     client->answers++;

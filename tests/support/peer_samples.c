@@ -171,6 +171,12 @@ static const struct sample samples[] = {
     {.msg = {.type = PEER_DIGEST,
              .zxid = MAX64,
              .digest = {.tree = MAX64, .sessions = MAX64 - 1}}},
+    {.msg = {.type = PEER_CONFIRM, .confirm = {MAX64}},
+     .payloads_count = 1,
+     .payloads = {TEXT("sessionAattachmAsessionBattachmB")}},
+    {.msg = {.type = PEER_CONFIRM_REPLY, .confirm = {1}},
+     .payloads_count = 1,
+     .payloads = {TEXT("\1\0")}},
 };
 
 size_t peer_samples_count(void)
@@ -335,6 +341,9 @@ static bool replicas_are_equal(const struct peer_msg *a,
                    a->status.lazy == b->status.lazy &&
                    a->status.identity == b->status.identity &&
                    a->status.writer == b->status.writer;
+        case PEER_CONFIRM:
+        case PEER_CONFIRM_REPLY:
+            return a->confirm.number == b->confirm.number;
         case PEER_DIGEST:
             return a->digest.tree == b->digest.tree &&
                    a->digest.sessions == b->digest.sessions &&

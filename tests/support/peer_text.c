@@ -146,6 +146,10 @@ static void put_replicas(struct line *line, const struct peer_msg *msg)
                         msg->status.lazy ? " lazy" : "",
                         msg->status.owned ? " owned" : "");
             break;
+        case PEER_CONFIRM:
+        case PEER_CONFIRM_REPLY:
+            line_printf(line, " batch=%" PRIu64, msg->confirm.number);
+            break;
         case PEER_DIGEST:
             line_printf(line, " tree=%016" PRIx64 " sessions=%016" PRIx64,
                         msg->digest.tree, msg->digest.sessions);

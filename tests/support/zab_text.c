@@ -125,6 +125,9 @@ size_t zab_input_format(const struct zab_input *in, char *text, size_t size)
         case ZAB_IN_WAIVE_RECORD:
             line_printf(&line, "waive record %" PRIu64, in->peer_id);
             break;
+        case ZAB_IN_CONFIRM_LEADERSHIP:
+            line_printf(&line, "confirm leadership");
+            break;
         case ZAB_IN_FLUSH_COMMITS:
             line_printf(&line, "commits");
             break;

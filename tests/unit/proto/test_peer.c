@@ -83,7 +83,7 @@ static struct peer_msg propose(struct blob **payloads, uint32_t count)
 
 Test(proto_peer, comes_back_as_it_was)
 {
-    bool seen[PEER_DIGEST + 1] = {false};
+    bool seen[PEER_CONFIRM_REPLY + 1] = {false};
 
     for (size_t i = 0; i < peer_samples_count(); i++) {
         struct peer_msg msg, again;

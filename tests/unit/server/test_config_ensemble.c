@@ -164,8 +164,8 @@ Test(server_config_ensemble, settings_that_break_one_are_refused)
         {PAIR "sessionPasswords=plain",
          "E z:7: sessionPasswords: invalid value \"plain\": expected random or "
          "zookeeper\n" TWO},
-        {PAIR "peerProtocolVersion=7",
-         "E z:7: peerProtocolVersion: 7 is not between 1 and 6\n" TWO},
+        {PAIR "peerProtocolVersion=8",
+         "E z:7: peerProtocolVersion: 8 is not between 1 and 7\n" TWO},
         {PAIR "group.1=1:2\nweight.2=3", TWO},
         {PAIR "weight.3=2\ngroup.1=1:2",
          TWO "E z: group.N, weight.N: a weight is set for an unknown server\n"},
