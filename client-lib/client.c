@@ -225,6 +225,7 @@ int client_create(const struct corral_options *options, enum driver driver,
         made->session = *options->resume;
         made->conn.session.seen_writable = made->session.id != 0;
         made->conn.session.begun = made->conn.session.seen_writable;
+        made->conn.session.may_own_ephemerals = made->session.id != 0;
     }
     *client = made;
     return CORRAL_OK;
@@ -445,7 +446,7 @@ int corral_time_left_ms(const struct corral *client)
         return 0;
     }
     since = atomic_load(&client->alive_since_ms);
-    left = since + (int64_t)corral_timeout_ms(client) * 2 / 3 - clock_boot_ms();
+    left = liveness_lost_ms(since, corral_timeout_ms(client)) - clock_boot_ms();
     return since == 0 || left < 0 ? 0 : (int)left;
 }
 

@@ -162,9 +162,8 @@ struct corral {
     _Atomic int state; /* enum corral_state */
     _Atomic int timeout_ms;
     struct completion_totals done;
-    /* When the most recently answered request was sent, which is the last time
-     * that the session was known to be alive. 0 before the first reply and
-     * while the session is considered lost. */
+    /* The last time at which the session was known to be alive (liveness.h). 0
+     * before the first reply and while the session is considered lost. */
     _Atomic int64_t alive_since_ms;
     _Atomic bool stepping;
     /* True if the client's thread appears to be blocked:

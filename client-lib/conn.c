@@ -230,6 +230,34 @@ static void queue_next_set_watches(struct conn *conn)
     }
 }
 
+int64_t conn_confirmation_due_ms(const struct corral *client)
+{
+    const struct conn *conn = &client->conn;
+
+    if (!conn->session.may_own_ephemerals || conn->phase != CONN_UP ||
+        conn->link.read_only || client->closing) {
+        return INT64_MAX;
+    }
+    return liveness_due_ms(&conn->link.liveness,
+                           atomic_load(&client->alive_since_ms),
+                           corral_timeout_ms(client));
+}
+
+/* Queues a request for a confirmation if one is due, unless a frame of the
+ * outbox may have been sent only in part. */
+static void queue_confirmation_request(struct corral *client)
+{
+    struct conn *conn = &client->conn;
+    int64_t due_ms = conn_confirmation_due_ms(client);
+
+    if (due_ms != INT64_MAX && conn->outbox.sendable == 0 &&
+        clock_boot_ms() >= due_ms) {
+        liveness_ask(&conn->link.liveness, clock_boot_ms(), &conn->link.urgent);
+        /* Release memory left over from a burst, as for an ordinary ping. */
+        request_queue_shrink(&conn->outbox.sent);
+    }
+}
+
 /* Sends the bytes from *at to end, advancing *at. Returns true if all of them
  * were sent. */
 static bool send_bytes(struct corral *client, const uint8_t *from, size_t *at,
@@ -317,6 +345,7 @@ void conn_flush(struct corral *client)
     }
     while (link->stream.fd >= 0 && !link->blocked) {
         queue_next_set_watches(conn);
+        queue_confirmation_request(client);
         if (link->urgent.len > 0) {
             if (!send_bytes(client, link->urgent.data, &link->urgent_at,
                             link->urgent.len)) {

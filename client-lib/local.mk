@@ -27,6 +27,7 @@ client_sources = \
 	client-lib/find_nodes.h \
 	client-lib/guard/guarded.c client-lib/guard/guarded.h \
 	client-lib/handshake.c \
+	client-lib/liveness.c client-lib/liveness.h \
 	client-lib/guard/helper.c client-lib/guard/helper.h \
 	client-lib/history/history.c client-lib/history/history.h \
 	client-lib/history/page.c client-lib/history/page.h \

@@ -9,7 +9,7 @@
 
 #define REASON_SIZE 160
 #define REASON_NO_SERVER \
-    "no server responded for two thirds of the session timeout"
+    "no server confirmed the session for two thirds of its timeout"
 /* The message for a write that was rejected for lack of space. It names two
  * causes, because servers return the same error code for an exceeded quota and
  * for a full disk. */

@@ -260,7 +260,7 @@ static int suspension_limit_ms(struct supervisor *supervisor)
         return -1;
     }
     left = corral_time_left_ms(client);
-    (void)corral_exists(client, "/", NULL, NULL, NULL);
+    (void)corral_sync(client, "/", NULL, NULL);
     for (int ms = 0; ms < REFRESH_MS && corral_time_left_ms(client) <= left;
          ms += REFRESH_STEP_MS) {
         (void)poll(NULL, 0, REFRESH_STEP_MS);

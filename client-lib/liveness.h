@@ -1,0 +1,57 @@
+/* Obtains the leader's confirmations that the session is alive, from which the
+ * LOST state and corral_time_left_ms() are derived.
+ *
+ * Only the leader extends a session, and a server that has been cut off from
+ * the leader still answers pings and reads for a while. A session that may own
+ * ephemeral znodes therefore ignores such replies, and asks for a confirmation
+ * after each quarter of its timeout. It asks with a special ping
+ * (docs/internals/wire-protocol.md#session-confirmations), or with a sync if
+ * the server does not confirm the ping. Both are sent ahead of queued requests.
+ * Other sessions have nothing to lose, and accept any reply.
+ *
+ * This code performs no I/O and reads no clock, so that the lock holders in the
+ * simulator can run it too. */
+#ifndef CORRAL_CLIENT_LIVENESS_H
+#define CORRAL_CLIENT_LIVENESS_H
+
+#include "proto/client.h"
+
+/* The xid of a sync that asks for a confirmation. */
+enum { LIVENESS_XID_SYNC = ZK_XID_CONFIRM - 1 };
+
+/* The state of the confirmations on one connection, which starts zeroed. */
+struct liveness {
+    int64_t asked_ms; /* when the last request was sent, or 0 */
+    enum { LIVENESS_IDLE, LIVENESS_PINGING, LIVENESS_SYNCING } phase;
+    bool refused;    /* the last ping was not confirmed, so a sync is next */
+    bool old_server; /* the server does not know the special ping */
+    /* The time of the last confirmation on the server's clock, and a lower
+     * bound for that time on the client's clock. client_ms is 0 until then. */
+    int64_t server_ms, client_ms;
+};
+
+/* Returns the time at which a session that was last known to be alive at
+ * alive_ms must be considered lost. */
+static inline int64_t liveness_lost_ms(int64_t alive_ms, int timeout_ms)
+{
+    return alive_ms + (int64_t)timeout_ms * 2 / 3;
+}
+
+/* Returns true if the request may create an ephemeral znode. */
+bool liveness_required_by(const struct client_request *request);
+/* Returns when the next confirmation must be requested, or INT64_MAX while a
+ * request is outstanding. */
+int64_t liveness_due_ms(const struct liveness *liveness, int64_t alive_ms,
+                        int timeout_ms);
+/* Appends a request for a confirmation to out. */
+void liveness_ask(struct liveness *liveness, int64_t now_ms, struct buf *out);
+/* Handles an ordinary ping reply that no ordinary ping accounts for. */
+void liveness_on_plain_ping_reply(struct liveness *liveness);
+/* Handles a frame with the xid ZK_XID_CONFIRM or LIVENESS_XID_SYNC. Returns a
+ * time at which the session was alive, or 0 if the frame proves nothing. Lowers
+ * *timeout_ms if the servers guarantee only a shorter timeout. */
+int64_t liveness_on_frame(struct liveness *liveness,
+                          const struct zk_reply_header *header,
+                          struct slice body, int64_t now_ms, int *timeout_ms);
+
+#endif

@@ -1,0 +1,129 @@
+/* Tests which replies prove that a session with ephemeral znodes is alive. */
+#include <criterion/criterion.h>
+
+#include "base/bytes.h"
+#include "client-lib/liveness.h"
+#include "tests/unit/client/fake.h"
+
+#define TIMEOUT_MS 12000
+
+static struct liveness liveness;
+static int timeout_ms = TIMEOUT_MS;
+
+/* Asks for a confirmation, and returns the opcode of the request. */
+static int32_t ask(int64_t now_ms)
+{
+    struct buf out = {0};
+    int32_t op;
+
+    liveness_ask(&liveness, now_ms, &out);
+    op = (int32_t)bytes_load32(out.data + 8);
+    buf_deinit(&out);
+    return op;
+}
+
+static int64_t receive(const struct zk_confirmation *confirmation,
+                       int64_t now_ms)
+{
+    struct buf packet = {0};
+    int64_t alive_ms;
+
+    client_confirmation_encode(confirmation, &packet);
+    alive_ms = liveness_on_frame(
+        &liveness, &(struct zk_reply_header){.xid = ZK_XID_CONFIRM},
+        slice_after(buf_bytes(&packet), 4 + ZK_REPLY_HEADER_SIZE), now_ms,
+        &timeout_ms);
+    buf_deinit(&packet);
+    return alive_ms;
+}
+
+static int64_t confirm(int64_t server_ms, bool requested, int64_t now_ms)
+{
+    return receive(&(struct zk_confirmation){server_ms, TIMEOUT_MS, requested},
+                   now_ms);
+}
+
+static int64_t reply_to_sync(int32_t code)
+{
+    return liveness_on_frame(
+        &liveness,
+        &(struct zk_reply_header){.xid = LIVENESS_XID_SYNC, .err = code},
+        (struct slice){NULL, 0}, 99000, &timeout_ms);
+}
+
+Test(liveness, a_confirmation_counts_from_the_sending_of_its_ping)
+{
+    cr_assert_eq(liveness_due_ms(&liveness, 1000, TIMEOUT_MS), 0);
+    cr_assert_eq(ask(1000), ZK_OP_PING);
+    cr_assert_eq(liveness_due_ms(&liveness, 1000, TIMEOUT_MS), INT64_MAX);
+    cr_assert_eq(confirm(50, true, 1900), 1000);
+    cr_assert_eq(liveness_due_ms(&liveness, 1000, TIMEOUT_MS), 4000);
+}
+
+Test(liveness, an_unrequested_confirmation_allows_for_a_fast_server_clock)
+{
+    cr_assert_eq(confirm(10, false, 500), 0, "there is no reference point");
+    ask(1000);
+    confirm(50, true, 1010);
+    cr_assert_eq(confirm(1650, false, 9000), 1000 + 1500 - 1);
+    cr_assert_eq(confirm(900000, false, 9500), 9500);
+}
+
+Test(liveness, a_ping_that_was_read_late_keeps_the_reference_point)
+{
+    ask(1000);
+    confirm(0, true, 1010);
+    ask(4000);
+    cr_assert_eq(confirm(6400, true, 7500), 1000 + 6000 - 1);
+}
+
+Test(liveness, a_refusal_is_followed_by_one_sync)
+{
+    ask(1000);
+    cr_assert_eq(receive(NULL, 1010), 0);
+    cr_assert_eq(liveness_due_ms(&liveness, 0, 400), 1000);
+    cr_assert_eq(ask(1010), ZK_OP_SYNC);
+    cr_assert_eq(reply_to_sync(ZK_OK), 1010);
+    cr_assert_eq(reply_to_sync(ZK_OK), 0, "no sync is outstanding");
+    cr_assert_eq(ask(4010), ZK_OP_PING);
+}
+
+Test(liveness, an_old_server_gets_only_syncs)
+{
+    ask(1000);
+    liveness_on_plain_ping_reply(&liveness);
+    cr_assert_eq(ask(4000), ZK_OP_SYNC);
+    cr_assert_eq(reply_to_sync(ZK_SESSION_MOVED), 0);
+    cr_assert_eq(liveness_due_ms(&liveness, 1000, TIMEOUT_MS), 5000);
+    cr_assert_eq(ask(5000), ZK_OP_SYNC);
+}
+
+Test(liveness, the_server_can_only_lower_the_timeout)
+{
+    receive(&(struct zk_confirmation){1, 2 * TIMEOUT_MS, false}, 1000);
+    receive(&(struct zk_confirmation){1, 0, false}, 1000);
+    cr_assert_eq(timeout_ms, TIMEOUT_MS);
+    receive(&(struct zk_confirmation){1, 4000, false}, 1000);
+    cr_assert_eq(timeout_ms, 4000);
+}
+
+/* Plays a server that is cut off from its leader, and answers all reads. */
+Test(liveness, reads_do_not_keep_the_owner_of_an_ephemeral_znode_alive)
+{
+    struct corral_create_options options = {.kind = CORRAL_EPHEMERAL};
+    struct client_request request;
+    struct fake fake;
+
+    fake_start(&fake, 900);
+    cr_assert_eq(corral_create(fake.client, "/e", "", 0, &options, NULL, NULL),
+                 CORRAL_OK);
+    for (int turns = 0; fake_told(&fake, CORRAL_STATE_LOST) == 0; turns++) {
+        cr_assert_lt(turns, DEADLINE_MS / 10, "the session is never lost");
+        corral_get(fake.client, "/n", NULL, NULL, NULL);
+        fake_drive(&fake, 10);
+        while (fake.accepted == 1 && fake_next(&fake, &request)) {
+            fake_code(&fake, request.xid, ZK_NO_NODE);
+        }
+    }
+    fake_finish(&fake);
+}
