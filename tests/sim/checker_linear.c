@@ -98,6 +98,11 @@ void linear_committed(void *context, zxid_t zxid, const struct txn *txn)
     for (unsigned i = 0; i < clients->count; i++) {
         struct client *client = &clients->items[i];
 
+        if (client->session_id == txn->session_id &&
+            txn->op == ZK_OP_CLOSE_SESSION && txn->origin_request == 0 &&
+            slice_is_absent(txn->who)) {
+            holder_check_expiry(clients, client, zxid);
+        }
         if (client->session_id != txn->session_id ||
             client->state != CLIENT_OPEN || client->read_only) {
             continue;

@@ -23,6 +23,7 @@ static void draw_habits(struct client *client)
     client->writes_much = client_draw(client, 2);
     client->large = client_draw(client, 8);
     client->notes_pings = client->index % 2 == 1;
+    client->holder.enabled = !client->idle && client->index % 3 != 2;
 }
 
 struct clients *clients_create(struct sim *sim,
@@ -163,6 +164,7 @@ static void shake(struct clients *clients, struct client *client)
         client->ends = true;
     }
     client->floor = clients->seen;
+    holder_on_connect(clients, client);
     buf_clear(&clients->out);
     client_connect_encode(&connect, &clients->out);
     client_say(clients, client);
@@ -341,6 +343,7 @@ static void open_wake(struct clients *clients, struct client *client)
     if (now_us - client->said_us > patience_us / 2 && client->pings == 0) {
         send_ping(clients, client);
     }
+    holder_ask_if_due(clients, client);
     client_say(clients, client);
     if (clients->winding || client->idle) {
         client_later(clients, client, patience_us / 4);
@@ -545,6 +548,7 @@ void client_session_ended(struct client *client)
 {
     client->session_id = 0;
     client->wrote_to = 0;
+    client->holder.alive_ms = 0;
     memset(client->password, 0, sizeof(client->password));
     watches_clear(&client->watches);
     client->zxid_process = client->zxid;
@@ -581,6 +585,7 @@ void client_opened(struct clients *clients, struct client *client)
     client->pings = 0;
     client->said_us = sim_now_us(clients->sim);
     client->steady_us = client->touched_us = client->said_us;
+    holder_on_open(client);
     buf_clear(&clients->out);
     auth_begin(clients, client);
     watches_restore(clients, client);

@@ -7,6 +7,7 @@
 #include "base/arena.h"
 #include "base/buf.h"
 #include "base/prng.h"
+#include "client-lib/liveness.h"
 #include "proto/client.h"
 #include "tests/sim/client.h"
 #include "tests/sim/model_read.h"
@@ -124,6 +125,16 @@ struct keeper_state {
     bool has_writes; /* the server has advertised Keeper's writes */
 };
 
+/* The state of a client that acts as a lock holder. */
+struct holder {
+    bool enabled;
+    struct liveness liveness;
+    /* When the session was last known to be alive, or 0. */
+    int64_t alive_ms;
+    int64_t handshake_ms;
+    int timeout_ms;
+};
+
 enum client_state { CLIENT_DOWN, CLIENT_DIALING, CLIENT_SHAKING, CLIENT_OPEN };
 
 struct client {
@@ -167,6 +178,7 @@ struct client {
     uint32_t pings; /* not answered yet */
     struct identity_list ids;
     struct keeper_state keeper;
+    struct holder holder;
     struct watches watches;
     struct request_gen gen;
     struct model_walk walk;
@@ -284,6 +296,18 @@ const char *keeper_check_virtual_read(struct clients *clients,
                                       struct client *client,
                                       const struct ask *ask,
                                       const struct client_reply *reply);
+
+/* ---- client_holder.c: lock holders, and the invariant Lease */
+void holder_on_connect(struct clients *clients, struct client *client);
+void holder_on_open(struct client *client);
+/* Appends a request for a confirmation to clients->out if one is due. */
+void holder_ask_if_due(struct clients *clients, struct client *client);
+void holder_take_reply(struct clients *clients, struct client *client,
+                       const struct zk_reply_header *header,
+                       struct slice frame);
+/* Checks the transaction that expires the client's session. */
+void holder_check_expiry(struct clients *clients, const struct client *client,
+                         zxid_t zxid);
 
 /* ---- client_work.c: the mix of requests, and simple reads and writes */
 void work_draw(struct clients *clients, struct client *client);

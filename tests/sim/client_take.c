@@ -231,6 +231,10 @@ void take_packet(struct clients *clients, struct client *client,
         auth_take_reply(clients, client, header.err);
         return;
     }
+    if (header.xid == ZK_XID_CONFIRM || header.xid == LIVENESS_XID_SYNC) {
+        holder_take_reply(clients, client, &header, frame);
+        return;
+    }
     linear_header(clients, client, &header);
     if (header.xid == ZK_XID_PING) {
         take_ping(clients, client, &header);

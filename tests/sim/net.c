@@ -123,6 +123,11 @@ void sim_peer_frame(struct sim *sim, struct wire *wire, unsigned part,
     if (sim->trap == msg.type) {
         faults_message(sim, wire, part, msg.type);
     }
+    if ((msg.type == PEER_CONFIRM || msg.type == PEER_CONFIRM_REPLY) &&
+        wire->version < PEER_VERSION_CONFIRM) {
+        sim_fail(sim, "Codec: server %u sends a %s on a link of version %u",
+                 other, peer_msg_name(msg.type), wire->version);
+    }
     if (wire->version < PEER_VERSION_KEEPER) {
         /* An older release neither sends nor reads this field. */
         msg.versions = (struct peer_versions){0};
