@@ -133,34 +133,23 @@ Test(replica_readonly, a_new_session_stands_for_nothing)
     rig_expect(one, "refused\n");
 }
 
-Test(replica_readonly, a_session_that_is_known_goes_on_to_read)
+/* The other servers may have expired it, and given its locks to others. */
+Test(replica_readonly, a_global_session_is_not_resumed)
 {
-    struct test_client *client = NULL;
-    uint64_t id;
+    struct test_client *client;
 
     peers_follow(&peers, 2);
     client = peers_connect(&peers, 9);
-    id = client->session_id;
     peers_lose_leader(&peers);
     peers_pass(&peers, 3000);
-    rig_hang_up(rig, client);
     client->read_only = true;
     rig_reopen(rig, client);
     rig_handshake(rig, client);
     rig_settle(rig);
-    rig_expect(client, "read-only 10000\n");
-    cr_assert_eq(client->session_id, id);
-    /* It ends where it is kept. */
-    rig_ask(rig, client, request_plain(ZK_OP_CLOSE_SESSION));
-    rig_expect(client, "1 closeSession z1 -119\n");
-    cr_assert_not(client->closed);
-
-    rig_hang_up(rig, client);
-    client->password[3] ^= 1;
-    rig_reopen(rig, client);
-    rig_handshake(rig, client);
-    rig_settle(rig);
-    rig_expect(client, "refused\n");
+    rig_expect(client, "");
+    cr_assert(client->closed);
+    cr_assert_str_eq(client->why,
+                     "cannot resume a global session in read-only mode");
 }
 
 /* It may be open, or have ended: others know. */
@@ -176,7 +165,8 @@ Test(replica_readonly, of_an_unknown_session_nothing_is_said)
     rig_settle(rig);
     rig_expect(client, "");
     cr_assert(client->closed);
-    cr_assert_str_eq(client->why, "session is unknown to this server");
+    cr_assert_str_eq(client->why,
+                     "cannot resume a global session in read-only mode");
 }
 
 Test(replica_readonly, who_has_seen_more_is_not_shown_less)
@@ -201,7 +191,7 @@ Test(replica_readonly, its_connections_end_with_it)
     peers_follow(&peers, 2);
     held = peers_connect(&peers, 9);
     peers_lose_leader(&peers);
-    peers_pass(&peers, 3000);
+    peers_pass(&peers, 2300);
     reads = open(true);
     rig_expect(reads, "read-only 10000\n");
     rig_send(rig, held, request_watch(ZK_OP_EXISTS, "/", false));

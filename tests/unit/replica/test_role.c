@@ -181,23 +181,22 @@ Test(replica_role, without_a_leader_handshakes_are_held_for_a_second)
     peers_expect(&peers, "3 open-session timeout=10000 request=0\n");
 }
 
-Test(replica_role, held_connections_go_when_half_of_their_time_is_gone)
+Test(replica_role, pings_are_answered_until_held_connections_are_closed)
 {
     struct test_client *client;
 
     peers_follow(&peers, 2);
     client = peers_connect(&peers, 1);
     peers_lose_leader(&peers);
-    for (int i = 0; i < 48; i++) {
+    for (int i = 0; i < 27; i++) {
         peers_pass(&peers, 100);
         cr_assert_not(client->closed);
         rig_send(rig, client, request_plain(ZK_OP_PING));
     }
-    cr_assert_eq(client->answers, 48);
+    cr_assert_eq(client->answers, 27);
     peers_pass(&peers, 400);
     cr_assert(client->closed);
-    cr_assert_str_eq(client->why,
-                     "no leader for more than half of the session timeout");
+    cr_assert_str_eq(client->why, "no contact with a leader");
 }
 
 /* A server that stood still comes to itself: the tick is not the first. */
