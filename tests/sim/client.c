@@ -445,7 +445,10 @@ void client_wake(struct clients *clients, unsigned index)
                 client_later(clients, client, client->until_us - now_us);
             } else if (!client->idle || client->queued.len > 0 ||
                        clients->winding) {
-                client_dial(clients, client, any_server(clients, client));
+                client_dial(clients, client,
+                            holder_is_confined(clients, client)
+                                ? client->server
+                                : any_server(clients, client));
             }
             break;
         case CLIENT_DIALING:

@@ -30,6 +30,16 @@ void holder_on_open(struct client *client)
     }
 }
 
+bool holder_is_confined(const struct clients *clients,
+                        const struct client *client)
+{
+    const struct holder *holder = &client->holder;
+
+    return holder->enabled && client->index % 3 == 0 && !clients->winding &&
+           holder->alive_ms != 0 &&
+           now_ms(clients) < holder->alive_ms + holder->timeout_ms * 3 / 2;
+}
+
 void holder_ask_if_due(struct clients *clients, struct client *client)
 {
     struct holder *holder = &client->holder;

@@ -300,6 +300,11 @@ const char *keeper_check_virtual_read(struct clients *clients,
 /* ---- client_holder.c: lock holders, and the invariant Lease */
 void holder_on_connect(struct clients *clients, struct client *client);
 void holder_on_open(struct client *client);
+/* Returns true if the client can reach only its previous server, as if both
+ * were on one side of a partition. This lasts until its session may have
+ * expired. */
+bool holder_is_confined(const struct clients *clients,
+                        const struct client *client);
 /* Appends a request for a confirmation to clients->out if one is due. */
 void holder_ask_if_due(struct clients *clients, struct client *client);
 void holder_take_reply(struct clients *clients, struct client *client,
