@@ -232,11 +232,12 @@ enum corral_state {
      * not keep the session alive, so after two thirds of the session timeout
      * the client reports LOST, followed by READ_ONLY again. */
     CORRAL_STATE_READ_ONLY,
-    /* No server has replied for two thirds of the negotiated session timeout,
-     * measured from when the last acknowledged request was sent. The session
-     * may expire at any time, so the application must treat its locks and
-     * ephemeral znodes as lost. The client keeps trying to connect, and reports
-     * CONNECTED if the session has survived. */
+    /* The session has not been confirmed for two thirds of its negotiated
+     * timeout. Once the session has created an ephemeral znode, only the leader
+     * can confirm it; until then, any reply does. The session may expire at any
+     * time, so the application must treat its locks and ephemeral znodes as
+     * lost. The client keeps trying to connect, and reports CONNECTED if the
+     * session has survived. */
     CORRAL_STATE_LOST,
     /* The remaining states are terminal: the client can only be closed. */
     CORRAL_STATE_EXPIRED,
