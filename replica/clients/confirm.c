@@ -10,6 +10,7 @@ struct waiting_confirmation {
 
 struct leader_reply {
     uint64_t server_id, via, batch_number;
+    uint32_t epoch;
     uint64_t ping_round;  /* The round that must complete first. */
     struct blob *results; /* The payload of the CONFIRM_REPLY. */
 };
@@ -20,21 +21,20 @@ void confirm_init(struct replica *r)
     ring_init(&r->confirmations.replies, sizeof(struct leader_reply));
 }
 
-void confirm_abandon_batches(struct replica *r)
+void confirm_abandon_batch(struct replica *r)
+{
+    r->confirmations.batch_size = 0;
+}
+
+void confirm_deinit(struct replica *r)
 {
     struct ring *replies = &r->confirmations.replies;
 
     for (; replies->count > 0; ring_pop(replies)) {
         blob_unref(((struct leader_reply *)ring_at(replies, 0))->results);
     }
-    r->confirmations.batch_size = 0;
-}
-
-void confirm_deinit(struct replica *r)
-{
-    confirm_abandon_batches(r);
     ring_deinit(&r->confirmations.waiting);
-    ring_deinit(&r->confirmations.replies);
+    ring_deinit(replies);
 }
 
 /* ---- the client's server ------------------------------------------------- */
@@ -100,10 +100,14 @@ static void complete_oldest(struct replica *r, bool extended)
     }
 }
 
-/* Completes the batch in flight. Entries for which `results` has no byte count
- * as not extended. */
-static void complete_batch(struct replica *r, struct slice results)
+/* Completes the batch in flight, unless the results belong to an earlier batch.
+ * Entries for which `results` has no byte count as not extended. */
+static void complete_batch(struct replica *r, uint64_t number,
+                           struct slice results)
 {
+    if (number != r->confirmations.batch_number) {
+        return;
+    }
     for (size_t i = 0; i < r->confirmations.batch_size; i++) {
         complete_oldest(r, i < results.len && results.ptr[i] == 1);
     }
@@ -112,11 +116,7 @@ static void complete_batch(struct replica *r, struct slice results)
 
 void confirm_on_reply(struct replica *r, const struct peer_msg *msg)
 {
-    /* An observer master can relay the reply to a batch that was sent on an
-     * earlier link. */
-    if (msg->confirm.number == r->confirmations.batch_number) {
-        complete_batch(r, blob_bytes(msg->payloads[0]));
-    }
+    complete_batch(r, msg->confirm.number, blob_bytes(msg->payloads[0]));
 }
 
 /* Returns the payload of a CONFIRM message for the current batch. A connection
@@ -188,6 +188,7 @@ static void extend_sessions(struct replica *r, struct leader_reply reply,
         results[i] = extend_session(r, reply.server_id,
                                     entries.ptr + i * PEER_STATUS_OWNED_SIZE);
     }
+    reply.epoch = zab_epoch(r->zab);
     reply.ping_round = zab_next_ping_round(r->zab);
     *reply_slot(r, reply.server_id) = reply;
     replica_step_zab(r, &(struct zab_input){.type = ZAB_IN_CONFIRM_LEADERSHIP});
@@ -207,7 +208,7 @@ static void send_leader_reply(struct replica *r,
                               const struct leader_reply *reply)
 {
     if (reply->server_id == r->self_id) {
-        complete_batch(r, blob_bytes(reply->results));
+        complete_batch(r, reply->batch_number, blob_bytes(reply->results));
     } else if (zab_peer_synced(r->zab, reply->via)) {
         struct peer_msg *msg =
             peer_send_via(r, reply->server_id, reply->via, PEER_CONFIRM_REPLY);
@@ -217,14 +218,21 @@ static void send_leader_reply(struct replica *r,
     }
 }
 
+/* Sends the replies whose PING round has completed, and discards those of an
+ * earlier leadership. */
 static void send_due_replies(struct replica *r)
 {
     struct ring *replies = &r->confirmations.replies;
     struct leader_reply *reply;
 
-    while ((reply = ring_first(replies)) != NULL &&
-           reply->ping_round <= zab_confirmed_ping_round(r->zab)) {
-        send_leader_reply(r, reply);
+    while ((reply = ring_first(replies)) != NULL) {
+        if (zab_role(r->zab) == ZAB_LEADING &&
+            reply->epoch == zab_epoch(r->zab)) {
+            if (reply->ping_round > zab_confirmed_ping_round(r->zab)) {
+                return;
+            }
+            send_leader_reply(r, reply);
+        }
         blob_unref(reply->results);
         ring_pop(replies);
     }
@@ -232,47 +240,59 @@ static void send_due_replies(struct replica *r)
 
 /* ---- batches ------------------------------------------------------------- */
 
-static void send_batch(struct replica *r, size_t size)
+static void send_batch(struct replica *r)
 {
-    struct confirmations *confirmations = &r->confirmations;
+    uint64_t number = r->confirmations.batch_number;
 
-    confirmations->batch_size = size;
-    /* Derive the number from the request IDs, which differ between the
-     * processes of a server. */
-    confirmations->batch_number = confirmations->batch_number == 0
-                                      ? r->waits.base
-                                      : confirmations->batch_number + 1;
+    r->confirmations.batch_sent_ms = r->now_ms;
     if (r->role.leading) {
         struct blob *entries = encode_batch(r);
 
-        extend_sessions(r, (struct leader_reply){.server_id = r->self_id},
+        extend_sessions(r,
+                        (struct leader_reply){.server_id = r->self_id,
+                                              .batch_number = number},
                         blob_bytes(entries));
         blob_unref(entries);
     } else if (r->status.version >= PEER_VERSION_CONFIRM &&
                leader_supports_version(r, PEER_VERSION_CONFIRM)) {
         struct peer_msg *msg = peer_send(r, r->role.leader_id, PEER_CONFIRM);
 
-        msg->confirm.number = confirmations->batch_number;
+        msg->confirm.number = number;
         peer_attach_payload(r, msg, encode_batch(r));
     } else {
-        complete_batch(r, (struct slice){NULL, 0});
+        complete_batch(r, number, (struct slice){NULL, 0});
+    }
+}
+
+static void send_batch_if_due(struct replica *r, bool tick)
+{
+    struct confirmations *confirmations = &r->confirmations;
+    size_t count = confirmations->waiting.count;
+    size_t max = min_size(max_znodes_per_step(r), PEER_STATUS_MAX);
+
+    if (confirmations->batch_size > 0) {
+        /* Repeat the batch, because its reply is lost if the epoch changes
+         * without an election or an observer changes its master. */
+        if (r->now_ms - confirmations->batch_sent_ms >
+            (int64_t)r->config.zab.ticks_leader_timeout * TICK_MS) {
+            send_batch(r);
+        }
+    } else if (count >= max || (tick && count > 0)) {
+        confirmations->batch_size = min_size(count, max);
+        /* Start from the first request ID, which differs between the processes
+         * of a server. */
+        confirmations->batch_number = confirmations->batch_number == 0
+                                          ? r->waits.base
+                                          : confirmations->batch_number + 1;
+        send_batch(r);
     }
 }
 
 void confirm_advance(struct replica *r, bool tick)
 {
-    size_t count = r->confirmations.waiting.count;
-    size_t max = min_size(max_znodes_per_step(r), PEER_STATUS_MAX);
-
-    if (r->route.ends_queued > 0) {
-        return; /* The role is ending, which abandons the batches. */
-    }
-    if (r->confirmations.batch_size == 0 && count > 0 &&
-        (tick || count >= max) && r->service.serving &&
+    if (r->service.serving && r->route.ends_queued == 0 &&
         (r->role.leading || zab_peer_synced(r->zab, r->role.leader_id))) {
-        send_batch(r, min_size(count, max));
+        send_batch_if_due(r, tick);
     }
-    if (zab_role(r->zab) == ZAB_LEADING) {
-        send_due_replies(r);
-    }
+    send_due_replies(r);
 }

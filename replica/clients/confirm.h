@@ -18,6 +18,7 @@ struct confirmations {
     struct ring waiting;
     size_t batch_size;
     uint64_t batch_number;
+    int64_t batch_sent_ms;
     /* On the leader, the replies that are waiting for a PING round. Each server
      * has at most one. */
     struct ring replies;
@@ -43,8 +44,8 @@ void confirm_advance(struct replica *r, bool tick);
 void confirm_on_request(struct replica *r, uint64_t server_id, uint64_t via,
                         const struct peer_msg *msg);
 void confirm_on_reply(struct replica *r, const struct peer_msg *msg);
-/* Discards the batches in flight when a role ends. The waiting confirmations
+/* Gives up on the batch in flight when a role ends. The waiting confirmations
  * are sent to the next leader. */
-void confirm_abandon_batches(struct replica *r);
+void confirm_abandon_batch(struct replica *r);
 
 #endif

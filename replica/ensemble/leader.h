@@ -364,10 +364,9 @@ bool role_can_begin(const struct replica *r);
 void role_begin(struct replica *r);
 /* Ends the current role when the queued ZAB_ROLE effect is processed. */
 void role_end(struct replica *r);
-/* While there is no leader, closes the connections that have waited too
- * long. */
 /* Records that a message has arrived on the link to the leader. */
 void role_on_leader_message(struct replica *r);
+/* Closes the connections that have been without a leader for too long. */
 void role_tick(struct replica *r);
 void role_set_serving(struct replica *r, bool serving);
 

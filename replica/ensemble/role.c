@@ -180,7 +180,7 @@ void role_end(struct replica *r)
     local_sessions_stop_serving(r);
     resend_retain_requests(r);
     linear_abandon_round(r);
-    confirm_abandon_batches(r);
+    confirm_abandon_batch(r);
     status_reset(r);
     replica_log(r, r->members.removed ? REPLICA_WARN : REPLICA_INFO,
                 "not_serving", "zxid=0x%llx connections=%zu%s",

@@ -156,6 +156,22 @@ Test(replica_confirm, a_pending_ping_goes_to_the_next_leader)
     rig_expect(client, "confirmed 10000 requested\n");
 }
 
+Test(replica_confirm, an_unanswered_batch_is_repeated)
+{
+    struct test_client *client = follow_with_client();
+    uint64_t number;
+
+    send_ping(client);
+    peers_pass(&peers, 20);
+    number = peers.last[PEER_CONFIRM].confirm.number;
+    peers.last[PEER_CONFIRM].confirm.number = 0;
+    peers_pass(&peers, 800);
+    cr_assert_eq(peers.last[PEER_CONFIRM].confirm.number, number);
+    reply_as_leader(1, number, 1);
+    reply_as_leader(1, number, 1);
+    rig_expect(client, "confirmed 10000 requested\n");
+}
+
 Test(replica_confirm, an_older_leader_is_not_asked)
 {
     struct test_client *client;
