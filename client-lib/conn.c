@@ -233,10 +233,18 @@ static void queue_next_set_watches(struct conn *conn)
 int64_t conn_confirmation_due_ms(const struct corral *client)
 {
     const struct conn *conn = &client->conn;
+    const struct request_queue *sent = &conn->outbox.sent;
 
     if (!conn->session.may_own_ephemerals || conn->phase != CONN_UP ||
         conn->link.read_only || client->closing) {
         return INT64_MAX;
+    }
+    /* Ask ahead of the first request, so that the server keeps confirming the
+     * session if it has to stop reading from the connection. Do not overtake
+     * credentials, without which the server may reject the ping. */
+    if (conn->link.liveness.asked_ms == 0 && sent->unsent != sent->tail &&
+        request_queue_at(sent, sent->unsent)->op != ZK_OP_AUTH) {
+        return 0;
     }
     return liveness_due_ms(&conn->link.liveness,
                            atomic_load(&client->alive_since_ms),

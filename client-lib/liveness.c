@@ -37,11 +37,6 @@ int64_t liveness_due_ms(const struct liveness *liveness, int64_t alive_ms,
     if (liveness->phase != LIVENESS_IDLE) {
         return INT64_MAX;
     }
-    /* Ask at once on a new connection, so that the server keeps confirming the
-     * session if it has to stop reading from the connection. */
-    if (liveness->asked_ms == 0) {
-        return 0;
-    }
     return due_ms > retry_ms ? due_ms : retry_ms;
 }
 

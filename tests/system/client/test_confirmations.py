@@ -4,19 +4,22 @@ its session, however slow the disks are. tests/chaos tests the opposite case,
 in which the leader is unreachable."""
 
 import ctypes
+import queue
 import time
 from typing import Any
 
 from harness import named_tests
 from harness.apache_server import ApacheServer
 from harness.checks import equal
+from harness.corral_server import CorralServer
 from harness.ensemble import Ensemble
-from harness.libcorral import Client, Handle, call, check, create
+from harness.libcorral import OK, Client, Handle, Result, call, check, create
 from harness.programs import SHIM
 from harness.shim_disk import ShimDisk
 
 TIMEOUT_MS = 3000
 CONFIG = 'minSessionTimeout=%d\n' % TIMEOUT_MS
+ResultFn = ctypes.CFUNCTYPE(None, Handle, ctypes.POINTER(Result))
 
 
 def hold(client: Client, path: str) -> Handle:
@@ -85,6 +88,22 @@ def test_zookeeper_confirms_through_sync() -> None:
         lock = hold(client, '/lock')
         write(client, 20000)
         assert_held_for(3, lock)
+
+
+def test_the_first_confirmation_does_not_overtake_credentials() -> None:
+    config = 'enforce.auth.enabled=true\nenforce.auth.schemes=digest\n'
+    with CorralServer(config) as server, Client(server.hosts) as client:
+        codes: 'queue.Queue[int]' = queue.Queue()
+        done = ResultFn(lambda _, result: codes.put(result[0].code))
+        ephemeral = (ctypes.c_int * 16)(1)
+
+        def submit(_: Any) -> None:
+            call('add_auth', client.handle, 'digest', 'a:b', 3, None, None)
+            call('create', client.handle, '/e', '', 0, ephemeral, done, None)
+
+        post = ctypes.CFUNCTYPE(None, Handle)(submit)
+        check('post', client.handle, 0, post, None)
+        equal(codes.get(timeout=30), OK)
 
 
 def test_a_longer_timeout_of_a_resumed_session_is_not_relied_on() -> None:

@@ -53,7 +53,6 @@ static int64_t reply_to_sync(int32_t code)
 
 Test(liveness, a_confirmation_counts_from_the_sending_of_its_ping)
 {
-    cr_assert_eq(liveness_due_ms(&liveness, 1000, TIMEOUT_MS), 0);
     cr_assert_eq(ask(1000), ZK_OP_PING);
     cr_assert_eq(liveness_due_ms(&liveness, 1000, TIMEOUT_MS), INT64_MAX);
     cr_assert_eq(confirm(50, true, 1900), 1000);
