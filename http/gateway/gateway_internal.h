@@ -293,6 +293,9 @@ void children_reply_with_values(struct call *call,
 void values_queue_expire(struct values_queue *queue, int64_t now_ms);
 /* Frees the session's cached list of children. */
 void api_children_drop_cache(struct api_session *session);
+/* Returns the path of a lock that the session has lost and not yet released, or
+ * NULL. */
+const char *api_locks_find_lost(struct api_session *session);
 /* Destroys the session's locks. Must be called before its client is closed. */
 void api_locks_destroy_all(struct api_session *session);
 

@@ -50,6 +50,18 @@ void api_locks_destroy_all(struct api_session *session)
     }
 }
 
+const char *api_locks_find_lost(struct api_session *session)
+{
+    LIST_EACH (&session->locks, at, after) {
+        const struct lock *lock = LIST_ENTRY(at, struct lock, link);
+
+        if (lock->call == NULL && !corral_claim_held(lock->claim)) {
+            return lock->path;
+        }
+    }
+    return NULL;
+}
+
 /* ---- Acquiring and releasing ---- */
 
 static void on_acquired(void *arg, int code)

@@ -2,6 +2,7 @@
  * /v1/session, which creates, shows and closes a dedicated session. */
 #include <string.h>
 
+#include "client-lib/reason.h"
 #include "http/gateway/gateway_internal.h"
 
 static void on_whoami(void *arg, const struct corral_result *result)
@@ -43,6 +44,7 @@ static void reply_with_session(struct call *call, int status)
     json_text(json, "session", session->token);
     json_hex(json, "id", corral_session(session->client).id);
     json_int(json, "timeout", corral_timeout_ms(session->client));
+    json_int(json, "time_left", corral_time_left_ms(session->client));
     call_reply(call, status);
 }
 
@@ -76,9 +78,22 @@ void api_session_post(struct call *call)
     }
 }
 
+/* Handles the keepalive, which is how an HTTP client learns that it can no
+ * longer rely on its locks and ephemeral znodes. */
 void api_session_get(struct call *call)
 {
-    if (call_require_dedicated_session(call, "this endpoint")) {
+    const char *lost;
+
+    if (!call_require_dedicated_session(call, "this endpoint")) {
+        return;
+    }
+    lost = api_locks_find_lost(call->session);
+    if (lost != NULL) {
+        json_error(call_begin_reply(call, NULL), CORRAL_LOST, lost);
+        call_reply(call, 409);
+    } else if (corral_time_left_ms(call->client) <= 0) {
+        call_fail_with_message(call, CORRAL_CONNECTION_LOSS, REASON_NO_SERVER);
+    } else {
         reply_with_session(call, 200);
     }
 }

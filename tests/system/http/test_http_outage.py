@@ -1,0 +1,49 @@
+#!/usr/bin/python3
+"""Tests what HTTP clients see while their server has no leader."""
+
+from harness import named_tests
+from harness.checks import equal, wait_for
+from harness.corral_web import Api, Web
+from harness.ensemble import Ensemble
+
+
+def test_the_keepalive_reports_a_lost_lock() -> None:
+    with Ensemble(config='minSessionTimeout=2000').running() as e, \
+            Web('--servers', e.servers[0].hosts) as web:
+        def keepalive(token: str) -> int:
+            return web('GET', '/v1/session', Corral_Session=token).status
+
+        holder, member = (web('POST', '/v1/session?timeout=2000&raw').text
+                          for _ in range(2))
+        equal(web('POST', '/v1/lock/l', Corral_Session=holder).status, 200)
+        equal(web('POST', '/v1/node/m?ephemeral',
+                  Corral_Session=member).status, 201)
+        answer = web('GET', '/v1/session', Corral_Session=holder).json
+        assert 0 < answer['time_left'] <= 2000 * 2 / 3, answer
+        for server in e.servers[1:]:
+            server.kill()
+        wait_for(lambda: (keepalive(holder), keepalive(member)) == (409, 503),
+                 'the loss')
+        e.servers[1].start()
+        wait_for(lambda: (keepalive(holder), keepalive(member)) == (409, 200),
+                 'the recovery of the sessions')
+        answer = web('GET', '/v1/session', Corral_Session=holder).json
+        equal(answer['error'], 'LOST')
+        web('DELETE', '/v1/lock/l', Corral_Session=holder)
+        equal(keepalive(holder), 200)
+
+
+def test_reads_continue_in_read_only_mode() -> None:
+    with Ensemble(config='readonlymode.enabled=true') as e:
+        api = Api('127.0.0.1', e.servers[0].enable_http())
+        e.start().wait_serving()
+        equal(api('POST', '/v1/node/a', 'one').status, 201)
+        for server in e.servers[1:]:
+            server.kill()
+        e.servers[0].wait_log('read_only_begins')
+        wait_for(lambda: api('GET', '/v1/node/a?raw').body == b'one',
+                 'a read-only session')
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())
