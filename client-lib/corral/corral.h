@@ -233,7 +233,7 @@ enum corral_state {
      * the client reports LOST, followed by READ_ONLY again. */
     CORRAL_STATE_READ_ONLY,
     /* The session has not been confirmed for two thirds of its negotiated
-     * timeout. Once the session has created an ephemeral znode, only the leader
+     * timeout. Once the session may own an ephemeral znode, only the leader
      * can confirm it; until then, any reply does. The session may expire at any
      * time, so the application must treat its locks and ephemeral znodes as
      * lost. The client keeps trying to connect, and reports CONNECTED if the
@@ -434,8 +434,9 @@ CORRAL_API int corral_timeout_ms(const struct corral *client);
 CORRAL_API void corral_server(const struct corral *client, char *text,
                               size_t size);
 
-/* Returns the milliseconds until the state becomes LOST if no server replies.
- * Returns 0 or less if the state is already LOST or there is no session. */
+/* Returns the milliseconds until the state becomes LOST unless the session is
+ * confirmed again. Returns 0 or less if the state is already LOST or there is
+ * no session. */
 CORRAL_API int corral_time_left_ms(const struct corral *client);
 
 /* Replaces the list of servers, and disconnects from the current server if it

@@ -84,10 +84,10 @@ def test_an_older_leader_confirms_through_sync() -> None:
 def test_zookeeper_confirms_through_sync() -> None:
     """The sync must overtake the requests that the library has queued."""
     with ApacheServer(config=CONFIG.split()) as server, \
-            Client(server.hosts, timeout_ms=TIMEOUT_MS) as client:
+            Client(server.hosts, timeout_ms=2 * TIMEOUT_MS) as client:
         lock = hold(client, '/lock')
-        write(client, 20000)
-        assert_held_for(3, lock)
+        write(client, 30000)
+        assert_held_for(5, lock)
 
 
 def test_the_first_confirmation_does_not_overtake_credentials() -> None:

@@ -25,7 +25,7 @@ static void handle_revocations(struct cli *cli,
 static void report_loss(const struct cli *cli,
                         const struct cli_holding *holding)
 {
-    const char *cause = "no server replied in time";
+    const char *cause = "no server confirmed the session in time";
 
     if (corral_state(cli->client) == CORRAL_STATE_EXPIRED) {
         cause = "the session expired";

@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/portable.h"
+#include "client-lib/client.h"
 #include "tools/corral/output.h"
 #include "tools/guard/service_manager.h"
 
@@ -37,14 +38,16 @@ static bool jobs_die_with_parent(const struct supervisor *supervisor)
 
 /* ---- deadlines ----------------------------------------------------------- */
 
-/* Returns the grace period between SIGTERM and SIGKILL for a lost job. The
- * servers may expire a session one timeout after its last answered request was
- * sent, and the client considers the session lost after two thirds of that
- * time. Half of the remaining third is the grace period. The other half is a
- * margin so that SIGKILL takes effect before the session expires. */
+/* Returns the grace period between SIGTERM and SIGKILL for a lost job. Corral
+ * expires a session no earlier than a third of its timeout after the client
+ * considers it lost, but ZooKeeper can do so after a twelfth. SIGKILL must take
+ * effect before that. */
 static int grace_ms(const struct supervisor *supervisor)
 {
-    return corral_timeout_ms(supervisor->cli->client) / 6;
+    const struct corral *client = supervisor->cli->client;
+
+    return corral_timeout_ms(client) /
+           (client->conn.session.confirmed_by_old_server ? 16 : 6);
 }
 
 /* Returns the latest time at which jobs must be killed. */
