@@ -213,7 +213,6 @@ int client_create(const struct corral_options *options, enum driver driver,
     if (made->chroot_len > 0) {
         memcpy(made->chroot, hosts_chroot(hosts).ptr, made->chroot_len);
     }
-    list_init(&made->work.timers);
     list_init(&made->work.due);
     list_init(&made->audit.watches);
     list_init(&made->audit.removals);
@@ -246,6 +245,7 @@ void client_destroy(struct corral *client)
     buf_deinit(&client->work.taken.bytes);
     mem_free(client->inbox.items);
     mem_free(client->work.taken.items);
+    mem_free(client->work.timers.items);
     while (!list_empty(&client->listeners.all)) {
         struct list *first = client->listeners.all.next;
 

@@ -21,6 +21,7 @@
 #include "client-lib/guard/guarded.h"
 #include "client-lib/reason.h"
 #include "client-lib/request_queue.h"
+#include "client-lib/timer.h"
 #include "client-lib/watch_audit.h"
 #include "proto/client.h"
 
@@ -49,6 +50,7 @@ struct close_request {
 struct post {
     struct list link;
     int64_t due_ms; /* when to run; 0 means immediately */
+    struct timer timer;
     void (*fn)(void *arg);
     void *arg;
 };
@@ -112,9 +114,9 @@ struct listeners {
  * shared queues. */
 struct work {
     struct inbox taken;
-    struct list timers; /* delayed posted functions, earliest first */
-    struct list due;    /* posted functions that are ready to run */
-    bool left;          /* the last event loop iteration left work unfinished */
+    struct timer_heap timers;
+    struct list due; /* posted functions that are ready to run */
+    bool left;       /* the last event loop iteration left work unfinished */
 };
 
 /* A timer that keeps running during system suspend, unlike poll() timeouts. */
@@ -321,10 +323,12 @@ void client_drain_inbox(struct corral *client);
 /* Returns true if no work has been submitted, in which case the thread is
  * marked as sleeping so that the next API call wakes it. */
 bool client_prepare_to_sleep(struct corral *client);
-/* Runs the posted functions that are due. */
+/* Starts the timers of newly posted functions that have a delay. */
+void client_schedule_delayed_posts(struct corral *client);
+/* Runs the posted functions and the timers that are due. */
 void client_run_posted_functions(struct corral *client, int64_t now_ms);
-/* Returns the milliseconds until the next posted function is due, or -1 if
- * there is none. */
+/* Returns the milliseconds until the next posted function or timer is due, or
+ * -1 if there is none. */
 int client_ms_until_next_post(const struct corral *client, int64_t now_ms);
 /* Closes the connection, fails all pending requests and runs all remaining
  * callbacks. */

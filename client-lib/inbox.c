@@ -45,26 +45,6 @@ static bool swap_inbox(struct corral *client, struct hosts **hosts)
     return ends;
 }
 
-/* Moves newly posted functions that have a delay to the sorted timer list. */
-static void schedule_delayed_posts(struct corral *client)
-{
-    LIST_EACH (&client->work.due, at, after) {
-        struct post *post = LIST_ENTRY(at, struct post, link);
-        struct list *before = &client->work.timers;
-
-        if (post->due_ms == 0) {
-            continue;
-        }
-        list_remove(at);
-        while (before->prev != &client->work.timers &&
-               LIST_ENTRY(before->prev, struct post, link)->due_ms >
-                   post->due_ms) {
-            before = before->prev;
-        }
-        list_push_back(before, at);
-    }
-}
-
 static void move_frames_to_outbox(struct conn *conn, struct inbox *taken)
 {
     struct outbox *outbox = &conn->outbox;
@@ -249,7 +229,7 @@ void client_drain_inbox(struct corral *client)
     struct hosts *hosts = NULL;
     bool ends = swap_inbox(client, &hosts);
 
-    schedule_delayed_posts(client);
+    client_schedule_delayed_posts(client);
     /* Process the requests first, because the code below may call this function
      * recursively. */
     if (client->work.taken.count > 0) {
@@ -299,7 +279,7 @@ void client_finish_shutdown(struct corral *client)
      * running. */
     for (;;) {
         client_drain_inbox(client);
-        if (list_empty(&client->work.due) && list_empty(&client->work.timers)) {
+        if (list_empty(&client->work.due) && client->work.timers.count == 0) {
             break;
         }
         client_run_posted_functions(client, INT64_MAX);

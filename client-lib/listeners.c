@@ -149,17 +149,24 @@ void corral_post(struct corral *client, int after_ms, void (*fn)(void *arg),
     (void)pthread_mutex_unlock(&client->lock);
 }
 
-static void collect_due_timers(struct corral *client, int64_t now_ms)
+static void run_post(void *arg)
 {
-    while (!list_empty(&client->work.timers)) {
-        struct post *post =
-            LIST_ENTRY(client->work.timers.next, struct post, link);
+    struct post *post = arg;
 
-        if (post->due_ms > now_ms) {
-            break;
+    post->fn(post->arg);
+    mem_free(post);
+}
+
+void client_schedule_delayed_posts(struct corral *client)
+{
+    LIST_EACH (&client->work.due, at, after) {
+        struct post *post = LIST_ENTRY(at, struct post, link);
+
+        if (post->due_ms != 0) {
+            list_remove(at);
+            post->timer = (struct timer){.fn = run_post, .arg = post};
+            client_timer_start(client, &post->timer, post->due_ms);
         }
-        list_remove(&post->link);
-        list_push_back(&client->work.due, &post->link);
     }
 }
 
@@ -167,7 +174,6 @@ void client_run_posted_functions(struct corral *client, int64_t now_ms)
 {
     struct list now;
 
-    collect_due_timers(client, now_ms);
     list_init(&now);
     /* Run only the functions that are due now. Any functions that they post run
      * in a later iteration. */
@@ -183,22 +189,13 @@ void client_run_posted_functions(struct corral *client, int64_t now_ms)
         list_remove(&post->link);
         /* Clear the corral_reason() text left by an earlier callback. */
         reason_set("");
-        post->fn(post->arg);
-        mem_free(post);
+        run_post(post);
     }
+    client_timers_run(client, now_ms);
 }
 
 int client_ms_until_next_post(const struct corral *client, int64_t now_ms)
 {
-    const struct post *first;
-
-    if (!list_empty(&client->work.due)) {
-        return 0;
-    }
-    if (list_empty(&client->work.timers)) {
-        return -1;
-    }
-    first = LIST_ENTRY(client->work.timers.next, struct post, link);
-    /* The difference fits in an int, because the original delay was an int. */
-    return first->due_ms <= now_ms ? 0 : (int)(first->due_ms - now_ms);
+    return list_empty(&client->work.due) ? client_timers_wait_ms(client, now_ms)
+                                         : 0;
 }

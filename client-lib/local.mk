@@ -56,6 +56,7 @@ client_sources = \
 	client-lib/guard/state_file.c client-lib/guard/state_file.h \
 	client-lib/inbox.c \
 	client-lib/thread.c \
+	client-lib/timer.c client-lib/timer.h \
 	client-lib/wait.c client-lib/wait.h client-lib/waiter.c \
 	client-lib/result.c client-lib/result.h client-lib/result_copy.c \
 	client-lib/walk.c client-lib/walk.h \

@@ -20,24 +20,13 @@ enum {
     PAUSE_MAX_MS = 500,
     DENIED_PAUSE_STEP_MS = 250,
     DENIED_PAUSE_MAX_MS = 5000,
-    FALLBACK_TIMEOUT_MS = 10000, /* used until the session timeout is known */
-    /* A closing client runs all delayed callbacks immediately. A timer callback
-     * that runs more than this many milliseconds before its deadline is
-     * therefore taken as a sign that the client is closing. */
-    EARLY_MS = 50
+    FALLBACK_TIMEOUT_MS = 10000 /* used until the session timeout is known */
 };
 
 struct queued_call {
     struct list link;
     void (*fn)(void *arg);
     void *arg;
-};
-
-/* A pending corral_post() call that belongs to a timer. */
-struct timer_post {
-    struct list link;
-    struct recipe_timer *timer;
-    int64_t due_ms;
 };
 
 uint64_t recipe_random(void)
@@ -367,68 +356,50 @@ void recipe_destroy(void *arg)
     recipe_unref(recipe);
 }
 
+/* A running timer holds a reference to its recipe. */
+static void on_timer(void *arg)
+{
+    struct recipe_timer *timer = arg;
+    struct recipe *recipe = timer->recipe;
+
+    /* A closing client runs all timers early. */
+    if (clock_boot_ms() >= timer->due_ms) {
+        timer->due_ms = -1;
+        timer->fn(recipe);
+    }
+    recipe_unref(recipe);
+}
+
 void recipe_timer_init(struct recipe_timer *timer, struct recipe *recipe,
                        void (*fn)(void *recipe))
 {
     timer->recipe = recipe;
     timer->fn = fn;
     timer->due_ms = -1;
-    list_init(&timer->posts);
-}
-
-static void timer_arm(struct recipe_timer *timer, int64_t now_ms);
-
-static void on_timer_post(void *arg)
-{
-    struct timer_post *post = arg;
-    struct recipe_timer *timer = post->timer;
-    struct recipe *recipe = timer->recipe;
-    int64_t now_ms = clock_boot_ms();
-    bool closing = now_ms + EARLY_MS < post->due_ms;
-
-    list_remove(&post->link);
-    mem_free(post);
-    if (timer->due_ms >= 0 && !closing) {
-        if (now_ms >= timer->due_ms) {
-            timer->due_ms = -1;
-            timer->fn(recipe);
-        } else {
-            timer_arm(timer, now_ms);
-        }
-    }
-    recipe_unref(recipe);
-}
-
-/* Ensures that a posted callback runs no later than the timer's deadline. A
- * corral_post() call cannot be canceled, so a pending one is reused if it is
- * due early enough. */
-static void timer_arm(struct recipe_timer *timer, int64_t now_ms)
-{
-    struct timer_post *post;
-
-    LIST_EACH (&timer->posts, at, after) {
-        if (LIST_ENTRY(at, struct timer_post, link)->due_ms <= timer->due_ms) {
-            return;
-        }
-    }
-    post = MEM_NEW(struct timer_post);
-    post->timer = timer;
-    post->due_ms = timer->due_ms;
-    list_push_back(&timer->posts, &post->link);
-    recipe_ref(timer->recipe);
-    corral_post(timer->recipe->client, (int)(timer->due_ms - now_ms),
-                on_timer_post, post);
+    timer->entry = (struct timer){.fn = on_timer, .arg = timer};
 }
 
 void recipe_timer_set(struct recipe_timer *timer, int after_ms)
 {
-    int64_t now_ms = clock_boot_ms();
+    struct corral *client = timer->recipe->client;
 
-    timer->due_ms = now_ms + after_ms;
-    timer_arm(timer, now_ms);
+    timer->due_ms = clock_boot_ms() + after_ms;
+    /* Like corral_post(), keep periodic timers from delaying a close. */
+    if (after_ms > 0 && corral_state(client) == CORRAL_STATE_CLOSED) {
+        return;
+    }
+    if (!client_timer_stop(client, &timer->entry)) {
+        recipe_ref(timer->recipe);
+    }
+    timer->due_ms = clock_boot_ms() + after_ms;
+    client_timer_start(client, &timer->entry, timer->due_ms);
 }
 
 void recipe_timer_stop(struct recipe_timer *timer)
 {
     timer->due_ms = -1;
+    if (timer->entry.position != 0) {
+        (void)client_timer_stop(timer->recipe->client, &timer->entry);
+        recipe_unref(timer->recipe);
+    }
 }

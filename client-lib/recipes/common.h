@@ -18,6 +18,7 @@
 #include "client-lib/caller.h"
 #include "client-lib/reason.h"
 #include "client-lib/result.h"
+#include "client-lib/timer.h"
 
 /* ---- names and error codes (thread-safe) --------------------------------- */
 
@@ -168,13 +169,16 @@ struct recipe_timer {
     struct recipe *recipe;
     void (*fn)(void *recipe);
     int64_t due_ms; /* the deadline by the monotonic clock, or -1 if unset */
-    struct list posts;
+    struct timer entry;
 };
 void recipe_timer_init(struct recipe_timer *timer, struct recipe *recipe,
                        void (*fn)(void *recipe));
 
 /* Starts or restarts a timer, so that its function runs once after after_ms. */
 void recipe_timer_set(struct recipe_timer *timer, int after_ms);
+
+/* Stops a timer, and drops the reference to the recipe that a running timer
+ * holds. The caller must therefore have a reference of its own. */
 void recipe_timer_stop(struct recipe_timer *timer);
 
 /* ---- znodes that are created exactly once --------------------------------

@@ -91,8 +91,7 @@ static void on_missed_event_check_reply(void *arg,
 
 /* Checks whether the server has dropped an event for any watch that has not
  * fired since the previous check. All watches of a client share one timer,
- * because corral_post() cannot be canceled and most watches fire long before
- * their check is due. */
+ * because most watches fire long before their check is due. */
 static void check_for_missed_events(void *client)
 {
     struct watch_audit *audit = client_get_watch_audit_state(client);

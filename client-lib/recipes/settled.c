@@ -3,15 +3,17 @@
 
 #include <stdio.h>
 
+#include "base/clock.h"
 #include "base/mem.h"
 #include "client-lib/wait.h"
 
-/* One call that is waiting for the result. */
+/* One call that is waiting for the result. It holds a reference to the recipe
+ * while its timer is running. */
 struct settled_waiter {
     struct list link;
     struct settled *settled;
     int wait_ms;
-    bool called;
+    struct timer timeout;
     corral_code_fn *done;
     void *arg;
 };
@@ -23,21 +25,20 @@ void settled_init(struct settled *settled, struct recipe *recipe)
     list_init(&settled->waiting);
 }
 
-/* Completes a waiting call. Frees it unless it has a timeout, in which case
- * on_wait_timeout() frees it. */
+/* Completes and frees a waiting call. */
 static void complete_waiter(struct settled_waiter *waiter, int code)
 {
-    corral_code_fn *done = waiter->done;
-    void *arg = waiter->arg;
+    struct recipe *recipe = waiter->settled->recipe;
+    bool had_timer = client_timer_stop(recipe->client, &waiter->timeout);
 
     reason_set(code == waiter->settled->code ? waiter->settled->reason : "");
-    waiter->called = true;
     list_remove(&waiter->link);
-    if (waiter->wait_ms < 0) {
-        mem_free(waiter);
+    if (waiter->done != NULL) {
+        waiter->done(waiter->arg, code);
     }
-    if (done != NULL) {
-        done(arg, code);
+    mem_free(waiter);
+    if (had_timer) {
+        recipe_unref(recipe);
     }
 }
 
@@ -57,27 +58,22 @@ static void on_wait_timeout(void *arg)
     struct settled_waiter *waiter = arg;
     struct recipe *recipe = waiter->settled->recipe;
 
-    if (!waiter->called) {
-        complete_waiter(waiter, CORRAL_OPERATION_TIMEOUT);
-    }
-    mem_free(waiter);
+    complete_waiter(waiter, CORRAL_OPERATION_TIMEOUT);
     recipe_unref(recipe);
 }
 
 static void add_waiter(void *arg)
 {
     struct settled_waiter *waiter = arg;
-    struct recipe *recipe = waiter->settled->recipe;
+    struct settled *settled = waiter->settled;
 
-    list_push_back(&waiter->settled->waiting, &waiter->link);
-    /* A posted callback cannot be canceled, so the timeout callback always
-     * frees the waiter. */
-    if (waiter->wait_ms >= 0) {
-        recipe_ref(recipe);
-        corral_post(recipe->client, waiter->wait_ms, on_wait_timeout, waiter);
-    }
-    if (waiter->settled->code != CORRAL_BUSY) {
-        complete_waiter(waiter, waiter->settled->code);
+    list_push_back(&settled->waiting, &waiter->link);
+    if (settled->code != CORRAL_BUSY) {
+        complete_waiter(waiter, settled->code);
+    } else if (waiter->wait_ms >= 0) {
+        waiter->timeout = (struct timer){.fn = on_wait_timeout, .arg = waiter};
+        client_timer_start(recipe_ref(settled->recipe)->client,
+                           &waiter->timeout, clock_boot_ms() + waiter->wait_ms);
     }
 }
 

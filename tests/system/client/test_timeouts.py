@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""Tests corral_lock_timed(), and CORRAL_WAIT_FOREVER in every function that
-takes a time limit."""
+"""Tests corral_lock_timed(), CORRAL_WAIT_FOREVER in every function that takes
+a time limit, and the memory that a time limit uses."""
 
 import concurrent.futures
 import contextlib
@@ -28,6 +28,19 @@ class HistoryOptions(ctypes.Structure):
     _fields_ = [('question', ctypes.c_int), ('moment', ctypes.c_int),
                 ('at_to_next', ctypes.c_int64 * 7), ('limit', ctypes.c_int),
                 ('wait_ms', ctypes.c_int)]
+
+
+class MallocInfo(ctypes.Structure):
+    """glibc's struct mallinfo2."""
+    _fields_ = [('arena_to_fsmblks', ctypes.c_size_t * 7),
+                ('uordblks', ctypes.c_size_t),
+                ('fordblks_to_keepcost', ctypes.c_size_t * 2)]
+
+
+def allocated_bytes() -> int:
+    mallinfo2 = ctypes.CDLL(None).mallinfo2
+    mallinfo2.restype = MallocInfo
+    return int(mallinfo2().uordblks)
 
 
 def start(name: str, *args: Any) -> Any:
@@ -142,6 +155,28 @@ def test_history_options_accept_wait_forever() -> None:
         equal(call('follow', client.handle, '/',
                    ctypes.byref(FollowOptions(wait_ms=-1)),
                    ctypes.byref(Handle())), BAD_ARGUMENTS)
+
+
+def test_finished_calls_keep_no_memory() -> None:
+    hour_ms, count = 3600000, 500
+    s = servers('corral')
+    path = s.path()
+    with Client(s.hosts) as client:
+        def load_cache() -> None:
+            cache = create('cache_create', client.handle, path, None, None)
+            check('cache_wait', cache, hour_ms)
+            call('cache_destroy', cache)
+
+        def pass_barrier() -> None:
+            check('barrier_wait', client.handle, path, hour_ms)
+
+        for use in load_cache, pass_barrier:
+            use()
+            before = allocated_bytes()
+            for _ in range(count):
+                use()
+            kept = (allocated_bytes() - before) // count
+            assert kept < 100, '%s keeps %d bytes' % (use.__name__, kept)
 
 
 if __name__ == '__main__':

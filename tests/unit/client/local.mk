@@ -20,6 +20,7 @@ tests_unit_client_SOURCES = \
 	tests/unit/client/test_session_tls.c \
 	tests/unit/client/test_session_watch.c \
 	tests/unit/client/test_sized.c \
+	tests/unit/client/test_timers.c \
 	tests/unit/client/test_watches.c \
 	tests/unit/client/test_watches_set.c
 tests_unit_client_CFLAGS = $(test_cflags) $(GSASL_CFLAGS)
