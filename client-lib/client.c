@@ -19,6 +19,7 @@
 #include "client-lib/auth/secure.h"
 #include "client-lib/reason.h"
 #include "client-lib/result.h"
+#include "client-lib/wait.h"
 #include "client-lib/watches.h"
 
 #define TIMEOUT_DEFAULT_MS 10000
@@ -364,6 +365,11 @@ int32_t client_next_xid(struct corral *client)
 int client_state_error(const struct corral *client)
 {
     return result_code_for_state(corral_state(client));
+}
+
+bool client_will_report_lost(const struct corral *client)
+{
+    return atomic_load(&client->alive_since_ms) != 0;
 }
 
 /* Locks a const client. The cast is safe, because locking does not change the

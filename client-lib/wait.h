@@ -17,6 +17,10 @@ struct waiter;
  * returns WOULD_DEADLOCK or the code of client_check_usable(). */
 int client_may_wait(const struct corral *client);
 
+/* Returns true if the client will report the LOST state unless a server
+ * confirms the session first. */
+bool client_will_report_lost(const struct corral *client);
+
 /* Returns a waiter, which the caller must pass to waiter_wait_and_release() in
  * every case.
  */

@@ -430,14 +430,19 @@ static void handle_base_zxid_page(struct plan_reader *job,
     }
 }
 
-/* Resolves the plan's base zxid after the sync. Ignores sync errors, because a
- * server that cannot sync may still serve its history. */
+/* Resolves the plan's base zxid after the sync. Ignores sync errors unless the
+ * session is lost, because a server that cannot sync may still serve its
+ * history. */
 static void on_synced(void *arg, const struct corral_result *result)
 {
     struct plan_reader *job = arg;
     int64_t base = job->options.base;
 
-    (void)result;
+    if (result->code != CORRAL_OK &&
+        corral_state(job->plan->client) == CORRAL_STATE_LOST) {
+        fail_plan(job, result->code, REASON_NO_SERVER);
+        return;
+    }
     job->question = entries_make_zxid_lookup(
         base == 0 ? CORRAL_AT_NOW : CORRAL_AT_ZXID, base);
     job->handle_page = handle_base_zxid_page;

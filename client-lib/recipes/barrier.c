@@ -78,6 +78,7 @@ struct await {
     int wait_ms;
     corral_code_fn *done;
     void *arg;
+    bool blocking; /* a thread is blocked, so give up if the state is LOST */
     bool started, finished;
     struct recipe_watch *watch;
     struct recipe_timer timer;
@@ -109,11 +110,21 @@ static void on_barrier_exists(void *arg, const struct corral_result *result)
     }
 }
 
+/* Returns the error with which a state ends the wait, or OK. */
+static int error_for_state(const struct await *await, enum corral_state state)
+{
+    if (await->blocking && state == CORRAL_STATE_LOST) {
+        reason_set(REASON_NO_SERVER);
+        return CORRAL_CONNECTION_LOSS;
+    }
+    return result_code_for_state(state);
+}
+
 static void start_wait(void *arg)
 {
     struct await *await = arg;
     struct corral *client = await->recipe.client;
-    int code = result_code_for_state(corral_state(client));
+    int code = error_for_state(await, corral_state(client));
 
     await->started = true;
     if (code != CORRAL_OK) {
@@ -136,7 +147,7 @@ static void on_wait_timeout(void *await)
 static void on_session_state(void *recipe, enum corral_state state)
 {
     struct await *await = recipe;
-    int code = result_code_for_state(state);
+    int code = error_for_state(await, state);
 
     /* Ignore state changes until start_wait() has run, because start_wait()
      * checks the state itself. */
@@ -162,8 +173,8 @@ static void free_barrier_wait(void *recipe)
     mem_free(await);
 }
 
-int corral_barrier_await(struct corral *client, const char *path, int wait_ms,
-                         corral_code_fn *done, void *arg)
+static int submit_wait(struct corral *client, const char *path, int wait_ms,
+                       bool blocking, corral_code_fn *done, void *arg)
 {
     static const struct recipe_type type = {
         .state = on_session_state, .end = stop_wait, .free = free_barrier_wait};
@@ -174,6 +185,7 @@ int corral_barrier_await(struct corral *client, const char *path, int wait_ms,
 
         await->path = mem_copy_text(path);
         await->wait_ms = wait_ms;
+        await->blocking = blocking;
         await->done = done;
         await->arg = arg;
         recipe_init(&await->recipe, client, &type);
@@ -183,8 +195,14 @@ int corral_barrier_await(struct corral *client, const char *path, int wait_ms,
     return code;
 }
 
+int corral_barrier_await(struct corral *client, const char *path, int wait_ms,
+                         corral_code_fn *done, void *arg)
+{
+    return submit_wait(client, path, wait_ms, false, done, arg);
+}
+
 int corral_barrier_wait(struct corral *client, const char *path, int wait_ms)
 {
-    WAIT_FOR(NULL, corral_barrier_await(client, path, wait_ms,
-                                        waiter_complete_with_code, waiting));
+    WAIT_FOR(NULL, submit_wait(client, path, wait_ms, true,
+                               waiter_complete_with_code, waiting));
 }

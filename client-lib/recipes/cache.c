@@ -285,7 +285,9 @@ int corral_cache_wait(struct corral_cache *cache, int wait_ms)
 {
     int code = recipe_check_handle(cache);
 
-    return code != CORRAL_OK ? code : settled_wait(&cache->settled, wait_ms);
+    return code != CORRAL_OK
+               ? code
+               : settled_wait(&cache->settled, wait_ms, CORRAL_CONNECTION_LOSS);
 }
 
 int corral_cache_await(struct corral_cache *cache, int wait_ms,

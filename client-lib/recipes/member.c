@@ -343,7 +343,12 @@ static void on_session_state(void *recipe, enum corral_state state)
     if (code != CORRAL_OK) {
         fail_member(member, code);
     } else if (state == CORRAL_STATE_LOST) {
+        int64_t pending = member->wanted;
+
         report_membership_lost(member, CORRAL_LOST);
+        /* The data is still written if the session survives. */
+        reason_set(REASON_NO_SERVER);
+        complete_updates(member, pending, CORRAL_CONNECTION_LOSS);
     } else if (state == CORRAL_STATE_CONNECTED && member->step == MEMBER_IN &&
                !has_joined(member)) {
         /* Check the znode again, because the session may have survived the LOST
@@ -434,7 +439,9 @@ int corral_member_wait(struct corral_member *member, int wait_ms)
 {
     int code = recipe_check_handle(member);
 
-    return code != CORRAL_OK ? code : settled_wait(&member->settled, wait_ms);
+    return code != CORRAL_OK
+               ? code
+               : settled_wait(&member->settled, wait_ms, CORRAL_LOST);
 }
 
 int corral_member_await(struct corral_member *member, int wait_ms,
@@ -456,7 +463,7 @@ void corral_member_leave(struct corral_member *member)
         recipe_post_call(&member->recipe, leave_group, member);
         /* If the wait times out, the deletion continues in the background. */
         thread_cancel_disable();
-        (void)settled_wait(&member->left, LEAVE_MS);
+        (void)settled_wait(&member->left, LEAVE_MS, CORRAL_LOST);
         thread_cancel_restore();
     }
     recipe_destroy(member);

@@ -5,10 +5,11 @@
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "client-lib/wait.h"
 
-/* A request that is being retried. At any time, exactly one reply or posted
- * callback is pending. If the retry has been stopped, the handler of that reply
- * or callback frees this struct. */
+/* A request that is being retried. At any time, exactly one reply, posted
+ * callback or listener is pending. If the retry has been stopped, the handler
+ * of that reply or callback frees this struct. */
 struct retry {
     struct corral *client;
     struct recipe *recipe; /* the owning recipe, or NULL if there is none */
@@ -19,6 +20,8 @@ struct retry {
     corral_done_fn *answer;
     void *arg;
     bool in_session; /* stop retrying when the client's state becomes LOST */
+    /* Waits for the next change of the state while an attempt is held back. */
+    struct corral_listener *listener;
     int tries;
     int refused;  /* the error with which the client rejected the request */
     char *reason; /* the corral_reason() text for that error */
@@ -121,13 +124,35 @@ static void on_send_rejected(void *arg)
     on_reply(retry, &result);
 }
 
-static void send_attempt(void *arg)
+static void on_state_changed(void *arg, const struct corral_event *event)
 {
     struct retry *retry = arg;
 
-    retry->refused = retry->slot == NULL
-                         ? CORRAL_CLOSING
-                         : retry->send(retry->arg, on_reply, retry);
+    (void)event;
+    corral_unlisten(retry->client, retry->listener);
+    send_attempt(retry);
+}
+
+static void send_attempt(void *arg)
+{
+    struct retry *retry = arg;
+    enum corral_state state = corral_state(retry->client);
+
+    /* Hold the attempt back while the client is disconnected. A queued request
+     * would wait beyond the LOST state, and cannot be withdrawn. */
+    if (retry->in_session && state == CORRAL_STATE_CONNECTING &&
+        client_will_report_lost(retry->client)) {
+        retry->listener = corral_listen(retry->client, on_state_changed, retry);
+        return;
+    }
+    if (retry->slot == NULL) {
+        retry->refused = CORRAL_CLOSING;
+    } else if (retry->in_session && state == CORRAL_STATE_LOST) {
+        reason_set(REASON_NO_SERVER);
+        retry->refused = CORRAL_CONNECTION_LOSS;
+    } else {
+        retry->refused = retry->send(retry->arg, on_reply, retry);
+    }
     if (retry->refused != CORRAL_OK) {
         /* Count the rejected send as an attempt if it was the first, so that
          * the next attempt waits for a backoff instead of running

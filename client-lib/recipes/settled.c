@@ -7,13 +7,15 @@
 #include "base/mem.h"
 #include "client-lib/wait.h"
 
-/* One call that is waiting for the result. It holds a reference to the recipe
- * while its timer is running. */
+/* One call that is waiting for the result. It holds a reference to the
+ * recipe. */
 struct settled_waiter {
     struct list link;
     struct settled *settled;
     int wait_ms;
+    int lost_code; /* the result if the state is LOST, or OK to keep waiting */
     struct timer timeout;
+    struct corral_listener *listener;
     corral_code_fn *done;
     void *arg;
 };
@@ -26,20 +28,20 @@ void settled_init(struct settled *settled, struct recipe *recipe)
 }
 
 /* Completes and frees a waiting call. */
-static void complete_waiter(struct settled_waiter *waiter, int code)
+static void complete_waiter(struct settled_waiter *waiter, int code,
+                            const char *reason)
 {
     struct recipe *recipe = waiter->settled->recipe;
-    bool had_timer = client_timer_stop(recipe->client, &waiter->timeout);
 
-    reason_set(code == waiter->settled->code ? waiter->settled->reason : "");
+    (void)client_timer_stop(recipe->client, &waiter->timeout);
+    corral_unlisten(recipe->client, waiter->listener);
     list_remove(&waiter->link);
+    reason_set(reason);
     if (waiter->done != NULL) {
         waiter->done(waiter->arg, code);
     }
     mem_free(waiter);
-    if (had_timer) {
-        recipe_unref(recipe);
-    }
+    recipe_unref(recipe);
 }
 
 void settled_set_result(struct settled *settled, int code)
@@ -49,51 +51,73 @@ void settled_set_result(struct settled *settled, int code)
     while (settled->code != CORRAL_BUSY && !list_empty(&settled->waiting)) {
         complete_waiter(
             LIST_ENTRY(settled->waiting.next, struct settled_waiter, link),
-            settled->code);
+            settled->code, settled->reason);
     }
 }
 
-static void on_wait_timeout(void *arg)
+static void on_wait_timeout(void *waiter)
+{
+    complete_waiter(waiter, CORRAL_OPERATION_TIMEOUT, "");
+}
+
+static void on_session_event(void *arg, const struct corral_event *event)
 {
     struct settled_waiter *waiter = arg;
-    struct recipe *recipe = waiter->settled->recipe;
 
-    complete_waiter(waiter, CORRAL_OPERATION_TIMEOUT);
-    recipe_unref(recipe);
+    if (event->state == CORRAL_STATE_LOST) {
+        complete_waiter(waiter, waiter->lost_code, REASON_NO_SERVER);
+    }
 }
 
 static void add_waiter(void *arg)
 {
     struct settled_waiter *waiter = arg;
     struct settled *settled = waiter->settled;
+    struct corral *client = recipe_ref(settled->recipe)->client;
 
     list_push_back(&settled->waiting, &waiter->link);
     if (settled->code != CORRAL_BUSY) {
-        complete_waiter(waiter, settled->code);
-    } else if (waiter->wait_ms >= 0) {
+        complete_waiter(waiter, settled->code, settled->reason);
+        return;
+    }
+    if (waiter->lost_code != CORRAL_OK) {
+        if (corral_state(client) == CORRAL_STATE_LOST) {
+            complete_waiter(waiter, waiter->lost_code, REASON_NO_SERVER);
+            return;
+        }
+        waiter->listener = corral_listen(client, on_session_event, waiter);
+    }
+    if (waiter->wait_ms >= 0) {
         waiter->timeout = (struct timer){.fn = on_wait_timeout, .arg = waiter};
-        client_timer_start(recipe_ref(settled->recipe)->client,
-                           &waiter->timeout, clock_boot_ms() + waiter->wait_ms);
+        client_timer_start(client, &waiter->timeout,
+                           clock_boot_ms() + waiter->wait_ms);
     }
 }
 
-int settled_wait_async(struct settled *settled, int wait_ms,
-                       corral_code_fn *done, void *arg)
+static int start_wait(struct settled *settled, int wait_ms, int lost_code,
+                      corral_code_fn *done, void *arg)
 {
     struct settled_waiter *waiter = MEM_NEW(struct settled_waiter);
 
     waiter->settled = settled;
     waiter->wait_ms = wait_ms;
+    waiter->lost_code = lost_code;
     waiter->done = done;
     waiter->arg = arg;
     recipe_post_call(settled->recipe, add_waiter, waiter);
     return CORRAL_OK;
 }
 
-int settled_wait(struct settled *settled, int wait_ms)
+int settled_wait_async(struct settled *settled, int wait_ms,
+                       corral_code_fn *done, void *arg)
+{
+    return start_wait(settled, wait_ms, CORRAL_OK, done, arg);
+}
+
+int settled_wait(struct settled *settled, int wait_ms, int lost_code)
 {
     struct corral *client = settled->recipe->client;
 
-    WAIT_FOR(NULL, settled_wait_async(settled, wait_ms,
-                                      waiter_complete_with_code, waiting));
+    WAIT_FOR(NULL, start_wait(settled, wait_ms, lost_code,
+                              waiter_complete_with_code, waiting));
 }

@@ -27,7 +27,9 @@ void settled_set_result(struct settled *settled, int code);
 int settled_wait_async(struct settled *settled, int wait_ms,
                        corral_code_fn *done, void *arg);
 
-/* Like settled_wait_async(), but blocks and returns the result. */
-int settled_wait(struct settled *settled, int wait_ms);
+/* Like settled_wait_async(), but blocks and returns the result. Returns
+ * lost_code if the client's state is or becomes LOST while there is no
+ * result. */
+int settled_wait(struct settled *settled, int wait_ms, int lost_code);
 
 #endif

@@ -230,10 +230,10 @@ def test_an_unreachable_server_or_a_closed_client(s: Server) -> None:
     outcomes: 'queue.Queue[Outcome]' = queue.Queue()
     done = DoneFn(lambda _, result: outcomes.put(outcome_of(result.contents)))
     proxy = Interfering(s, top, lambda: proxy.refuse())
-    with contextlib.closing(proxy), \
+    with contextlib.closing(proxy), Client(proxy.hosts) as patient, \
             Client(proxy.hosts, timeout_ms=4000) as client:
         equal(delete_tree(client, top)[0], CONNECTION_LOSS)
-        check('delete_tree', client.handle, top, done, None)
+        check('delete_tree', patient.handle, top, done, None)
     equal(outcomes.get_nowait(), (CLOSING, 0, top))
     assert outcomes.empty() and s.zk.exists(top)
 
