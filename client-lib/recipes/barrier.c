@@ -1,42 +1,181 @@
 /* Implements the simple barrier, which blocks waiting clients for as long as
- * its znode exists. */
+ * its znode exists.
+ *
+ * Each creation of the znode starts a round, which the znode's czxid
+ * identifies. A waiter passes when the round that it first saw is over.
+ *
+ * A raise or a lift must take effect at most once, because a second application
+ * could start or end a later round. Each call therefore reads a stat before it
+ * writes. If the reply to the write is lost, the call reads the stat again, and
+ * repeats the write only if the two stats prove that it was not applied. */
 #include "base/mem.h"
 #include "client-lib/recipes/retry.h"
 #include "client-lib/wait.h"
 
-/* The state of a pending call that raises or lifts a barrier. */
-struct barrier_update {
-    struct path_call call;
-    corral_code_fn *done;
-    void *arg;
+/* ---- raising and lifting a barrier --------------------------------------- */
+
+enum update_step {
+    STEP_OBSERVE, /* read the stat of the witness before writing */
+    STEP_PARENT,  /* create the barrier's missing parent */
+    STEP_WRITE,   /* create or delete the barrier's znode */
+    STEP_VERIFY,  /* read the stat of the witness after a lost reply */
+    STEP_EXISTS   /* check whether the barrier is raised anyway */
 };
 
-static void on_barrier_updated(void *arg, const struct corral_result *result)
+/* The state of a pending call that raises or lifts a barrier. Its witness is
+ * the znode whose stat reveals whether a write was applied: the barrier's znode
+ * for a lift, and its parent for a raise. */
+struct barrier_update {
+    struct path_call call;
+    bool raise;
+    corral_code_fn *done;
+    void *arg;
+    enum update_step step;
+    bool sent;     /* the write was sent, and no reply has arrived */
+    bool observed; /* the ACL allowed the witness to be read */
+    struct corral_stat before; /* the witness's stat, or zero if it is absent */
+};
+
+/* Reads a stat that reflects every write that has been applied so far. */
+static int send_current_stat(struct corral *client, const char *path,
+                             corral_done_fn *done, void *arg)
+{
+    int code = corral_sync(client, path, NULL, NULL);
+
+    return code != CORRAL_OK ? code
+                             : corral_exists(client, path, NULL, done, arg);
+}
+
+static int send_update_step(void *arg, corral_done_fn *done, void *done_arg)
+{
+    struct barrier_update *update = arg;
+    struct corral *client = update->call.client;
+    const char *path = update->call.path;
+    char *parent = recipe_parent_path(path);
+    int code;
+
+    if (update->sent) {
+        update->sent = false;
+        update->step = STEP_VERIFY;
+    }
+    switch (update->step) {
+        case STEP_PARENT:
+            code = corral_make_path(client, parent, done, done_arg);
+            break;
+        case STEP_WRITE:
+            code = update->raise
+                       ? corral_make_path(client, path, done, done_arg)
+                       : corral_delete(client, path, -1, done, done_arg);
+            update->sent = code == CORRAL_OK;
+            break;
+        case STEP_EXISTS:
+            code = corral_exists(client, path, NULL, done, done_arg);
+            break;
+        default: /* STEP_OBSERVE or STEP_VERIFY */
+            code = send_current_stat(client, update->raise ? parent : path,
+                                     done, done_arg);
+    }
+    mem_free(parent);
+    return code;
+}
+
+/* Returns a number that changes whenever a child of a znode is deleted.
+ * cversion counts both the creations and the deletions. */
+static uint32_t child_deletions(const struct corral_stat *stat)
+{
+    return (uint32_t)stat->cversion - (uint32_t)stat->children_count;
+}
+
+/* Returns true if the witness shows that no round has ended since it was first
+ * read. Repeating the write is then safe. */
+static bool is_same_round(const struct barrier_update *update,
+                          const struct corral_stat *now)
+{
+    return now != NULL && now->czxid == update->before.czxid &&
+           (!update->raise ||
+            child_deletions(now) == child_deletions(&update->before));
+}
+
+static int fail_with_unknown_outcome(void)
+{
+    reason_set("the reply was lost, and the request was not repeated because "
+               "it may already have been applied");
+    return CORRAL_CONNECTION_LOSS;
+}
+
+/* Selects the next step after a reply and returns CORRAL_BUSY, or returns the
+ * result of the call. */
+static int advance_update(struct barrier_update *update,
+                          const struct corral_result *result)
+{
+    int code = result->code;
+    bool readable = code == CORRAL_OK || code == CORRAL_NO_NODE;
+
+    switch (update->step) {
+        case STEP_OBSERVE:
+            update->observed = readable;
+            if (code == CORRAL_OK) {
+                update->before = *result->stat;
+            }
+            update->step = update->raise && code == CORRAL_NO_NODE ? STEP_PARENT
+                                                                   : STEP_WRITE;
+            return CORRAL_BUSY;
+        case STEP_PARENT:
+            update->step = STEP_OBSERVE;
+            return code == CORRAL_OK ? CORRAL_BUSY : code;
+        case STEP_WRITE:
+            return code == CORRAL_NO_NODE ? CORRAL_OK : code;
+        case STEP_VERIFY:
+            if (!update->observed || !readable) {
+                return fail_with_unknown_outcome();
+            }
+            if (is_same_round(update, result->stat)) {
+                update->step = STEP_WRITE;
+                return CORRAL_BUSY;
+            }
+            update->step = STEP_EXISTS;
+            return update->raise ? CORRAL_BUSY : CORRAL_OK;
+        default: /* STEP_EXISTS */
+            return code == CORRAL_OK ? CORRAL_OK : fail_with_unknown_outcome();
+    }
+}
+
+static void on_update_reply(void *arg, const struct corral_result *result)
 {
     struct barrier_update *update = arg;
     int code = result->code;
 
+    update->sent = false;
+    if (!recipe_may_retry(code) && !recipe_session_ended(code)) {
+        code = advance_update(update, result);
+        if (code == CORRAL_BUSY) {
+            retry_until_session_lost(update->call.client, send_update_step,
+                                     on_update_reply, update);
+            return;
+        }
+    }
     if (update->done != NULL) {
-        update->done(update->arg, code == CORRAL_NO_NODE ? CORRAL_OK : code);
+        update->done(update->arg, code);
     }
     mem_free(update);
 }
 
-static int send_create_barrier(void *arg, corral_done_fn *done, void *done_arg)
+static int start_update(struct corral *client, const char *path, bool raise,
+                        corral_code_fn *done, void *arg)
 {
-    const struct path_call *call = arg;
+    struct barrier_update update = {.call = {.client = client, .path = path},
+                                    .raise = raise,
+                                    .done = done,
+                                    .arg = arg};
 
-    return corral_make_path(call->client, call->path, done, done_arg);
+    return path_call_start(&update.call, sizeof(update), send_update_step,
+                           on_update_reply);
 }
 
 int corral_barrier_raise(struct corral *client, const char *path,
                          corral_code_fn *done, void *arg)
 {
-    struct barrier_update update = {
-        .call = {.client = client, .path = path}, .done = done, .arg = arg};
-
-    return path_call_start(&update.call, sizeof(update), send_create_barrier,
-                           on_barrier_updated);
+    return start_update(client, path, true, done, arg);
 }
 
 int corral_barrier_raise_wait(struct corral *client, const char *path)
@@ -45,21 +184,10 @@ int corral_barrier_raise_wait(struct corral *client, const char *path)
                                         waiting));
 }
 
-static int send_delete_barrier(void *arg, corral_done_fn *done, void *done_arg)
-{
-    const struct path_call *call = arg;
-
-    return corral_delete(call->client, call->path, -1, done, done_arg);
-}
-
 int corral_barrier_lift(struct corral *client, const char *path,
                         corral_code_fn *done, void *arg)
 {
-    struct barrier_update update = {
-        .call = {.client = client, .path = path}, .done = done, .arg = arg};
-
-    return path_call_start(&update.call, sizeof(update), send_delete_barrier,
-                           on_barrier_updated);
+    return start_update(client, path, false, done, arg);
 }
 
 int corral_barrier_lift_wait(struct corral *client, const char *path)
@@ -80,6 +208,7 @@ struct await {
     void *arg;
     bool blocking; /* a thread is blocked, so give up if the state is LOST */
     bool started, finished;
+    int64_t round; /* the czxid of the barrier's znode, or 0 if not read yet */
     struct recipe_watch *watch;
     struct recipe_timer timer;
 };
@@ -101,13 +230,37 @@ static void on_barrier_exists(void *arg, const struct corral_result *result)
 {
     struct await *await = arg;
 
-    if (result->code == CORRAL_NO_NODE) {
+    /* A different czxid means that the barrier was lifted and raised again. */
+    if (result->code == CORRAL_NO_NODE ||
+        (result->code == CORRAL_OK && await->round != 0 &&
+         await->round != result->stat->czxid)) {
         complete_barrier_wait(await, CORRAL_OK);
     } else if (result->code != CORRAL_OK) {
         complete_barrier_wait(await, result->code);
     } else if (await->wait_ms == 0) {
         complete_barrier_wait(await, CORRAL_OPERATION_TIMEOUT);
+    } else {
+        await->round = result->stat->czxid;
     }
+}
+
+static void watch_barrier(struct await *await)
+{
+    recipe_watch(&await->watch, await->recipe.client, RECIPE_EXISTS,
+                 await->path, on_barrier_exists, await);
+}
+
+/* Ignores errors, because a read-only server rejects a sync but can still serve
+ * the wait, and the read reports any other problem. */
+static void on_synced(void *arg, const struct corral_result *result)
+{
+    struct await *await = arg;
+
+    (void)result;
+    if (!await->finished) {
+        watch_barrier(await);
+    }
+    recipe_unref(&await->recipe);
 }
 
 /* Returns the error with which a state ends the wait, or OK. */
@@ -135,8 +288,13 @@ static void start_wait(void *arg)
         recipe_timer_set(&await->timer,
                          recipe_timeout_ms(client, await->wait_ms));
     }
-    recipe_watch(&await->watch, client, RECIPE_EXISTS, await->path,
-                 on_barrier_exists, await);
+    /* Sync first, because a lagging server may still show the barrier as it was
+     * in an earlier round. */
+    if (corral_sync(client, await->path, on_synced, await) == CORRAL_OK) {
+        recipe_ref(&await->recipe);
+    } else {
+        watch_barrier(await);
+    }
 }
 
 static void on_wait_timeout(void *await)

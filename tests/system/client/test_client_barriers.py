@@ -2,17 +2,69 @@
 """Barriers and double barriers of the C client, beside kazoo's, with
 connections cut in the middle."""
 
+import contextlib
+import socket
+import struct
 import threading
-from typing import Iterable, List
+from typing import Iterable, Iterator, List, Optional, Tuple
 
 from kazoo.client import KazooClient
 
 from harness import named_tests
 from harness.checks import equal, wait_for
+from harness.proxy import Proxy
 from harness.recipe_agent import Agent, Call
 from harness.recipe_servers import (OK, TIMEOUT, TIMEOUT_MS, Address, Arm,
                                     agent, check, children, cut_everywhere,
                                     on_each, proxied)
+
+CREATES, DELETES, MULTIS = (1, 15), (2,), (14,)  # opcodes
+
+
+class Interrupter(Proxy):
+    """Breaks the connection at a chosen request, and then refuses connections
+    until allow() is called."""
+
+    def __init__(self, target: Address) -> None:
+        self.opcodes: Tuple[int, ...] = ()
+        self.deliver = False
+        self.lost_xid: Optional[int] = None
+        super().__init__(target)
+
+    def lose(self, opcodes: Tuple[int, ...], deliver: bool) -> None:
+        """Loses the next request with one of the opcodes or, if deliver is
+        true, only its reply."""
+        self.deliver, self.opcodes = deliver, opcodes
+
+    def wait_for_loss(self) -> None:
+        wait_for(lambda: self.refusing, 'the connection to break')
+
+    def _pass(self, data: bytes, sink: socket.socket, way: str) -> bool:
+        at = 0
+        while at + 12 <= len(data):
+            size, xid, opcode = struct.unpack_from('>Iii', data, at)
+            if way == 'up' and opcode in self.opcodes:
+                self.opcodes, self.lost_xid = (), xid
+            if xid == self.lost_xid and (way == 'down') == self.deliver:
+                self.lost_xid = None
+                self.refuse()
+                return False
+            at += 4 + size
+        return super()._pass(data, sink, way)
+
+
+@contextlib.contextmanager
+def interrupted(address: Address) -> Iterator[Tuple[Agent, Interrupter]]:
+    with contextlib.closing(Interrupter(address)) as proxy, \
+            agent(proxy.address) as a:
+        yield a, proxy
+
+
+def wait_until_watching(a: Agent, path: str) -> None:
+    """Returns once the agent's earlier barrier wait has read its znode. Each
+    of these calls takes as many round trips as that wait."""
+    for _ in range(3):
+        a.ok('barrier', path + '-absent', 0)
 
 
 @on_each
@@ -49,6 +101,69 @@ def test_barrier_survives_a_cut(address: Address, zk: KazooClient,
         zk.delete(path)
         proxy.allow()
         equal(waiting.result()[0], OK)
+
+
+@on_each
+def test_waiter_passes_a_lift_that_it_missed(address: Address, zk: KazooClient,
+                                             path: str) -> None:
+    zk.create(path)
+    with proxied(address) as (a, proxy):
+        for disconnect in False, True:
+            waiting = a.start('barrier', path, -1)
+            wait_until_watching(a, path)
+            if disconnect:
+                proxy.refuse()
+            transaction = zk.transaction()
+            transaction.set_data(path, b'fires the watch first')
+            transaction.delete(path)
+            transaction.create(path)
+            transaction.commit()
+            proxy.allow()
+            equal(waiting.result()[0], OK)
+
+
+@on_each
+def test_lift_does_not_end_a_later_round(address: Address, zk: KazooClient,
+                                         path: str) -> None:
+    zk.create(path)
+    with interrupted(address) as (a, proxy):
+        proxy.lose(DELETES, deliver=True)
+        lifting = a.start('lift', path)
+        proxy.wait_for_loss()
+        zk.create(path)
+        proxy.allow()
+        equal(lifting.result()[0], OK)
+        check(zk.exists(path), 'the next round was lifted')
+
+
+@on_each
+def test_raise_does_not_start_a_later_round(address: Address, zk: KazooClient,
+                                            path: str) -> None:
+    zk.create(path)
+    with interrupted(address) as (a, proxy):
+        proxy.lose(CREATES, deliver=True)
+        raising = a.start('raise', path + '/b')
+        proxy.wait_for_loss()
+        zk.delete(path + '/b')
+        proxy.allow()
+        equal(raising.result()[0], 'CORRAL_CONNECTION_LOSS')
+        equal(children(zk, path), [])
+
+
+@on_each
+def test_raise_and_lift_survive_a_lost_message(
+        address: Address, zk: KazooClient, path: str) -> None:
+    zk.create(path)
+    for deliver in False, True:
+        for command, opcodes in ('raise', CREATES), ('lift', DELETES):
+            with interrupted(address) as (a, proxy):
+                proxy.lose(opcodes, deliver)
+                pending = a.start(command, path + '/b')
+                proxy.wait_for_loss()
+                zk.create(path + '/sibling-', sequence=True)
+                proxy.allow()
+                equal(pending.result()[0], OK)
+                equal('b' in children(zk, path), command == 'raise')
 
 
 def enter_all(agents: Iterable[Agent], barriers: List[str]) -> List[Call]:
