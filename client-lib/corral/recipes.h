@@ -34,6 +34,13 @@
  * again. The recipe deletes any leftover znodes as soon as a server is
  * reachable.
  *
+ * Outages. A blocking function returns when the client's state becomes LOST, or
+ * immediately if the state is already LOST, and any cleanup continues in the
+ * background. A write that fails in this way may or may not have been applied.
+ * The _await functions block no thread, and keep waiting. Like the requests in
+ * corral.h, corral_children_data_wait() instead waits up to the session timeout
+ * for a connection.
+ *
  * Timeouts. wait_ms is the maximum time to wait, and 0 makes a single attempt.
  * Any negative value has the same effect as CORRAL_WAIT_FOREVER. A call that
  * fails with CORRAL_OPERATION_TIMEOUT leaves no znodes behind.
@@ -266,7 +273,11 @@ CORRAL_API bool corral_item_held(const struct corral_item *item);
 /* ---- barriers ------------------------------------------------------------ */
 
 /* Raises a barrier by creating its znode. The barrier blocks waiting clients
- * for as long as the znode exists. Succeeds if it is already raised. */
+ * for as long as the znode exists. Succeeds if it is already raised.
+ *
+ * A raise or a lift takes effect at most once. If a reply is lost and the
+ * library cannot tell whether the request was applied, the call fails with
+ * CONNECTION_LOSS. */
 CORRAL_API int corral_barrier_raise(struct corral *client, const char *path,
                                     corral_code_fn *done, void *arg);
 CORRAL_API int corral_barrier_raise_wait(struct corral *client,
@@ -278,7 +289,9 @@ CORRAL_API int corral_barrier_lift(struct corral *client, const char *path,
 CORRAL_API int corral_barrier_lift_wait(struct corral *client,
                                         const char *path);
 
-/* Waits up to wait_ms until the barrier is lifted. */
+/* Waits up to wait_ms until the barrier is lifted. The call succeeds even if
+ * the barrier has been raised again by the time the client notices the lift.
+ * The blocking form fails with CONNECTION_LOSS if the state is LOST. */
 CORRAL_API int corral_barrier_await(struct corral *client, const char *path,
                                     int wait_ms, corral_code_fn *done,
                                     void *arg);
@@ -302,7 +315,10 @@ corral_double_barrier_destroy(struct corral_double_barrier *barrier);
 /* Enters the barrier, and waits up to wait_ms until the required number of
  * members have arrived. The call then succeeds for all of these members. If the
  * call fails with OPERATION_TIMEOUT, this member has not entered the barrier.
- * Fails with INVALID_STATE if this member has already entered. */
+ * Fails with INVALID_STATE if this member has already entered.
+ *
+ * A member that arrives after a round has started joins the next round, which
+ * begins when all members of the current round have left or expired. */
 CORRAL_API int
 corral_double_barrier_enter(struct corral_double_barrier *barrier, int wait_ms,
                             corral_code_fn *done, void *arg);

@@ -1,5 +1,7 @@
 recipes_sources = \
 	client-lib/recipes/barrier.c \
+	client-lib/recipes/barrier_list.c \
+	client-lib/recipes/barrier_list.h \
 	client-lib/recipes/cache.c \
 	client-lib/recipes/cache.h \
 	client-lib/recipes/cache_feed.c \

@@ -6,6 +6,7 @@ import contextlib
 import socket
 import struct
 import threading
+from concurrent.futures import ThreadPoolExecutor
 from typing import Iterable, Iterator, List, Optional, Tuple
 
 from kazoo.client import KazooClient
@@ -319,6 +320,106 @@ def test_double_barrier_lost(address: Address, zk: KazooClient,
         equal(waiting.result()[0], 'CORRAL_LOST')
         proxy.allow()
         wait_for(lambda: not children(zk, path), 'nothing to be left')
+
+
+def all_succeed(calls: Iterable[Call]) -> None:
+    for call in list(calls):
+        equal(call.result()[0], OK)
+
+
+@on_each
+def test_crashed_round_admits_nobody(address: Address, zk: KazooClient,
+                                     path: str) -> None:
+    """The znodes of the crashed members exist until their sessions expire."""
+    stale = [path + '/' + digit * 32 for digit in '0f']
+    for name in stale:
+        zk.create(name, ephemeral=True, makepath=True)
+    zk.create(path + '/ready')
+    with agent(address) as a:
+        doubles = [a.make('double', path, 2) for _ in range(2)]
+        equal(a.call('enter', doubles[0], 0)[0], TIMEOUT)
+        first = a.start('enter', doubles[0], -1)
+        equal(a.call('enter', doubles[1], 200)[0], TIMEOUT)
+        for name in stale:
+            zk.delete(name)
+        wait_for(lambda: [len(name) for name in children(zk, path)] == [32],
+                 'the next round to have one member')
+        check(first.pending(), 'one member was admitted alone')
+        all_succeed([a.start('enter', doubles[1], -1), first])
+
+
+@on_each
+def test_late_arrivals_form_the_next_round(address: Address, zk: KazooClient,
+                                           path: str) -> None:
+    with agent(address) as a:
+        fast, slow, late = (a.make('double', path, 2) for _ in range(3))
+        all_succeed(a.start('enter', d, -1) for d in (fast, slow))
+        equal(a.call('enter', late, 200)[0], TIMEOUT)
+        equal(a.call('leave', fast, 0)[0], TIMEOUT)
+        equal(a.call('enter', fast, 200)[0], TIMEOUT)
+        waiting = [a.start('enter', d, -1) for d in (fast, late)]
+        a.ok('leave', slow, -1)
+        all_succeed(waiting)
+        all_succeed(a.start('leave', d, -1) for d in (fast, late))
+        equal(children(zk, path), [])
+
+
+@on_each
+def test_resent_leave_spares_the_next_round(address: Address, zk: KazooClient,
+                                            path: str) -> None:
+    with interrupted(address) as (a, proxy), agent(address) as b:
+        da, db = a.make('double', path, 1), b.make('double', path, 1)
+        a.ok('enter', da, -1)
+        proxy.lose(MULTIS, deliver=True)
+        leaving = a.start('leave', da, -1)
+        proxy.wait_for_loss()
+        b.ok('enter', db, -1)
+        proxy.allow()
+        equal(leaving.result()[0], OK)
+        check('ready' in children(zk, path), 'the next round lost its marker')
+
+
+@on_each
+def test_resent_cleanup_spares_the_next_round(
+        address: Address, zk: KazooClient, path: str) -> None:
+    zk.ensure_path(path + '/ready')
+    with interrupted(address) as (a, proxy), agent(address) as b:
+        da, db = a.make('double', path, 1), b.make('double', path, 1)
+        proxy.lose(MULTIS + DELETES, deliver=False)
+        entering = a.start('enter', da, -1)
+        proxy.wait_for_loss()
+        b.ok('enter', db, -1)
+        second_round = children(zk, path)
+        proxy.allow()
+        wait_until_watching(a, path)
+        equal(children(zk, path), second_round)
+        check(entering.pending(), 'the rounds overlap')
+        b.ok('leave', db, -1)
+        equal(entering.result()[0], OK)
+
+
+@on_each
+def test_members_keep_in_step_across_rounds(address: Address, zk: KazooClient,
+                                            path: str) -> None:
+    """Each member enters again as soon as it has left."""
+    count, rounds = 4, 25
+    log: List[Tuple[int, int]] = []  # (round, 0 for arrival or 1 for exit)
+
+    def run(a: Agent) -> None:
+        double = a.make('double', path, count)
+        for number in range(rounds):
+            log.append((number, 0))
+            a.ok('enter', double, -1)
+            equal(log.count((number, 0)), count, 'arrivals')
+            log.append((number, 1))
+            a.ok('leave', double, -1)
+            equal(log.count((number, 1)), count, 'finished members')
+
+    with contextlib.ExitStack() as stack:
+        threads = stack.enter_context(ThreadPoolExecutor(count))
+        agents = [stack.enter_context(agent(address)) for _ in range(count)]
+        list(threads.map(run, agents))
+    equal(children(zk, path), [])
 
 
 if __name__ == '__main__':
