@@ -64,8 +64,8 @@ struct corral_listener {
     uint64_t since;
 };
 
-/* What runs the client's I/O: the caller (drive.h), a dedicated thread, or a
- * libevent loop. */
+/* What runs the client's I/O: the caller (drive.h), a dedicated thread, or the
+ * application's event loop (loop.c or poll_loop.c). */
 enum driver { DRIVER_MANUAL, DRIVER_THREAD, DRIVER_BASE };
 
 /* Optional callbacks into the code that drives the client. */
@@ -139,7 +139,7 @@ struct corral {
     enum driver driver;
     struct process_stamp stamp; /* zero unless the driver is DRIVER_THREAD */
     pthread_t thread;           /* used only by DRIVER_THREAD */
-    struct loop *loop;          /* used only by DRIVER_BASE */
+    struct loop *loop;          /* used only by loop.c */
     struct drive_hooks hooks;
     struct guarded guarded;
 

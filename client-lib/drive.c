@@ -151,6 +151,13 @@ int drive_wake_fd(const struct corral *client)
     return client->wake.fd;
 }
 
+void drive_wake_fd_readable(struct corral *client)
+{
+    (void)pthread_mutex_lock(&client->lock);
+    client->wake.signaled = true;
+    (void)pthread_mutex_unlock(&client->lock);
+}
+
 int drive_suspend_timer_fd(const struct corral *client)
 {
     return client->sleep.fd;

@@ -1,7 +1,7 @@
 /* A client without its own thread or event loop. The caller, called the driver,
  * waits on the client's descriptors and calls drive_step(). loop.c does this
- * with libevent, compat/ with zookeeper_interest() and zookeeper_process(), and
- * the tests do it directly.
+ * with libevent, poll_loop.c with epoll, compat/ with zookeeper_interest() and
+ * zookeeper_process(), and the tests do it directly.
  *
  * These functions must be called on the driver's thread. Requests (corral.h)
  * may be submitted from any thread. */
@@ -41,6 +41,11 @@ void drive_flush_requests(struct corral *client);
 /* Returns an eventfd that becomes readable when another thread has submitted
  * work. Poll it alongside the socket. drive_step() drains it. */
 int drive_wake_fd(const struct corral *client);
+
+/* Makes the next step drain the eventfd even if this process has not written to
+ * it. A child process shares the eventfd, and a write from that process would
+ * otherwise leave it readable forever. */
+void drive_wake_fd_readable(struct corral *client);
 
 /* Returns a timerfd that becomes readable when timeout_ms has elapsed,
  * including time in system suspend, which poll() and libevent do not count.

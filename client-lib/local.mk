@@ -41,6 +41,7 @@ client_sources = \
 	client-lib/make_path.c client-lib/make_path.h \
 	client-lib/history/moment_text.c client-lib/history/moment_text.h \
 	client-lib/multi.c \
+	client-lib/poll_loop.c \
 	client-lib/names.c client-lib/names.h \
 	client-lib/guard/own_sessions.c client-lib/guard/own_sessions.h \
 	client-lib/history/plan.h client-lib/history/plan_apply.c client-lib/history/plan_read.c \
@@ -69,7 +70,7 @@ else
 client_sources += client-lib/sasl_disabled.c
 endif
 corralinclude_HEADERS += client-lib/corral/corral.h client-lib/corral/follow.h \
-	client-lib/corral/history.h \
+	client-lib/corral/history.h client-lib/corral/loop.h \
 	client-lib/corral/recipes.h client-lib/corral/revert.h
 EXTRA_DIST += client-lib/README client-lib/auth/README \
 	client-lib/corral/README client-lib/guard/README client-lib/history/README

@@ -25,11 +25,7 @@ static void on_wake(evutil_socket_t fd, short what, void *arg)
 
     (void)what;
     if (fd == client->wake.fd) {
-        /* A child process shares the eventfd and may have written to it. Make
-         * the step drain the eventfd, or the event would fire forever. */
-        (void)pthread_mutex_lock(&client->lock);
-        client->wake.signaled = true;
-        (void)pthread_mutex_unlock(&client->lock);
+        drive_wake_fd_readable(client);
     }
     run_step(loop, false, false);
 }

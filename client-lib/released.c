@@ -3,6 +3,7 @@
  * function. Do not update these sizes when the structs grow. */
 #define CORRAL_NO_INLINE
 #include <corral/follow.h>
+#include <corral/loop.h>
 #include <corral/recipes.h>
 #include <corral/revert.h>
 
@@ -18,6 +19,13 @@ int corral_open(const struct corral_options *options, struct corral **client)
 {
     return corral_open_sized(options, client,
                              SIZED_UNTIL(struct corral_options, log_level));
+}
+
+int corral_loop_open(const struct corral_options *options,
+                     struct corral **client, struct corral_loop **loop)
+{
+    return corral_loop_open_sized(
+        options, client, loop, SIZED_UNTIL(struct corral_options, default_acl));
 }
 
 int corral_create(struct corral *client, const char *path, const void *data,

@@ -12,6 +12,7 @@ example_programs = \
 	examples/membership \
 	examples/mirror \
 	examples/partition \
+	examples/poll \
 	examples/queue
 noinst_PROGRAMS += $(example_programs)
 
@@ -70,6 +71,11 @@ examples_partition_SOURCES = examples/partition.c
 examples_partition_CPPFLAGS = $(example_cppflags)
 examples_partition_CFLAGS = $(example_cflags)
 examples_partition_LDADD = libcorral.la
+
+examples_poll_SOURCES = examples/poll.c
+examples_poll_CPPFLAGS = $(example_cppflags)
+examples_poll_CFLAGS = $(example_cflags)
+examples_poll_LDADD = libcorral.la
 
 examples_queue_SOURCES = examples/queue.c
 examples_queue_CPPFLAGS = $(example_cppflags)

@@ -2,6 +2,7 @@
  * includes this file. Most handles are new for each call, because the call may
  * free them. */
 #include <corral/follow.h>
+#include <corral/loop.h>
 #include <corral/recipes.h>
 #include <corral/revert.h>
 #include <string.h>
@@ -172,6 +173,15 @@ static const struct corral_options *client_options(void)
 
     options.hosts = hosts;
     return &options;
+}
+
+static struct corral_loop *new_loop(void)
+{
+    struct corral *client;
+    struct corral_loop *loop;
+
+    MUST(corral_loop_open(client_options(), &client, &loop) == CORRAL_OK);
+    return loop;
 }
 
 static const struct corral_watch watch = {.fn = (corral_event_fn *)ignore};

@@ -263,7 +263,8 @@ def test_the_main_recipes_show_a_complete_example() -> None:
 def headers():
     found = sorted(glob.glob(installed('include', 'corral', '*.h')))
     assert [os.path.basename(h) for h in found] == [
-        'corral.h', 'follow.h', 'history.h', 'recipes.h', 'revert.h']
+        'corral.h', 'follow.h', 'history.h', 'loop.h', 'recipes.h',
+        'revert.h']
     return found
 
 

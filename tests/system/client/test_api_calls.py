@@ -31,7 +31,7 @@ CORRAL_ARGUMENTS: Table = [
     *((r'struct corral_(double_)?%s \*\w+' % kind, 'new_%s()' % kind)
       for kind in ('queue', 'item', 'barrier', 'member', 'group', 'partition',
                    'cache', 'follower', 'listener', 'result', 'page', 'diff',
-                   'plan')),
+                   'plan', 'loop')),
     (r'struct corral_options \*options', 'client_options()'),
     *((r'struct corral_%s_options \*options' % kind, '&%s_options' % kind)
       for kind in ('partition', 'history', 'plan')),
@@ -93,7 +93,8 @@ class Library(NamedTuple):
 
 CORRAL = Library(
     'libcorral.so.0',
-    ('corral/recipes.h', 'corral/follow.h', 'corral/revert.h'),
+    ('corral/recipes.h', 'corral/follow.h', 'corral/loop.h',
+     'corral/revert.h'),
     ('-I', os.path.dirname(dropin.COMPAT), '-DCORRAL_NO_INLINE'),
     'api_corral.c')
 THREADED = Library('libzookeeper_mt.so.2', ('zookeeper/zookeeper.h',),
@@ -220,8 +221,8 @@ def outcomes(library: Library, mode: str) -> List[Outcome]:
 
 def returns_code(function: Function) -> bool:
     return function.returns == 'int' and function.name not in (
-        'corral_timeout_ms', 'corral_time_left_ms', 'zoo_state',
-        'zoo_recv_timeout')
+        'corral_timeout_ms', 'corral_time_left_ms', 'corral_loop_fd',
+        'zoo_state', 'zoo_recv_timeout')
 
 
 def test_null_arguments() -> None:
@@ -237,8 +238,9 @@ def test_null_arguments() -> None:
 
 def test_after_fork() -> None:
     for function, _, result, reason in outcomes(CORRAL, 'fork'):
+        # Either process may use a client that has no thread.
         if returns_code(function) and re.search(
-                r'struct corral(_[a-z_]+(?<!options))? \*\w',
+                r'struct corral(_[a-z_]+(?<!options)(?<!loop))? \*\w',
                 function.parameters[0]):
             assert result == INVALID_STATE and 'fork' in reason, \
                 (function.name, result, reason)
