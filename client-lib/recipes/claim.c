@@ -589,6 +589,12 @@ static void on_wait_queue_listed(void *arg, const struct corral_result *result)
                                recipe_node_name(claim->queue_node), &found);
     if (!found) {
         handle_node_error(claim, CORRAL_NO_NODE);
+    } else if (lock_queue_is_ambiguous(result->names, result->names_count,
+                                       recipe_node_name(claim->queue_node))) {
+        reason_set("cannot order the lock's contenders: ZooKeeper's sequence "
+                   "numbers have overflowed (delete the lock's path while the "
+                   "lock is free)");
+        abandon_lock(claim, CORRAL_DATA_INCONSISTENCY);
     } else if (before == NULL) {
         handle_front_of_queue(claim);
     } else if (claim->request.wait_ms == 0 && claim->lease_path == NULL) {
@@ -630,7 +636,8 @@ static void on_queue_node_created(void *arg, int code)
         return;
     }
     watch_own_node(claim);
-    if (claim->long_queue) {
+    if (claim->long_queue &&
+        !lock_queue_may_have_overflowed(recipe_node_name(claim->queue_node))) {
         guess_predecessor(claim);
     } else {
         read_wait_queue(claim);

@@ -83,6 +83,12 @@ bool lock_queue_is_before(int64_t a, int64_t b)
     return a < b;
 }
 
+static bool roles_conflict(enum lock_role own, enum lock_role other)
+{
+    return other == LOCK_ROLE_WRITER ||
+           (other == LOCK_ROLE_READER && own != LOCK_ROLE_READER);
+}
+
 const char *lock_queue_predecessor(const char *const *names, size_t count,
                                    const char *own, bool *found)
 {
@@ -98,12 +104,8 @@ const char *lock_queue_predecessor(const char *const *names, size_t count,
             *found = true;
             continue;
         }
-        if (other.role != LOCK_ROLE_WRITER &&
-            (other.role != LOCK_ROLE_READER ||
-             place.role == LOCK_ROLE_READER)) {
-            continue;
-        }
-        if (lock_queue_is_before(other.number, place.number) &&
+        if (roles_conflict(place.role, other.role) &&
+            lock_queue_is_before(other.number, place.number) &&
             (before == NULL ||
              lock_queue_is_before(last.number, other.number))) {
             before = names[i];
@@ -111,4 +113,29 @@ const char *lock_queue_predecessor(const char *const *names, size_t count,
         }
     }
     return before;
+}
+
+bool lock_queue_may_have_overflowed(const char *name)
+{
+    int64_t number = lock_queue_parse_name(name).number;
+
+    return number < 0 || number == INT32_MAX;
+}
+
+bool lock_queue_is_ambiguous(const char *const *names, size_t count,
+                             const char *own)
+{
+    enum lock_role role = lock_queue_parse_name(own).role;
+
+    if (!lock_queue_may_have_overflowed(own)) {
+        return false;
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (strcmp(names[i], own) != 0 &&
+            roles_conflict(role, lock_queue_parse_name(names[i]).role) &&
+            lock_queue_may_have_overflowed(names[i])) {
+            return true;
+        }
+    }
+    return false;
 }

@@ -13,8 +13,9 @@
  *     lease-     Curator's InterProcessSemaphoreV2
  *
  * The server assigns the sequence number. Apache ZooKeeper uses a signed 32-bit
- * number, which wraps around to "-2147483648" and then counts up to
- * "-000000001". Corral uses a 64-bit number that keeps increasing. */
+ * counter, which stops at 2147483647. Every later znode gets that number, or a
+ * number from "-2147483648" upward if its request overlaps with another. Corral
+ * uses a 64-bit number that keeps increasing. */
 #ifndef CORRAL_RECIPES_CLAIM_QUEUE_H
 #define CORRAL_RECIPES_CLAIM_QUEUE_H
 
@@ -46,5 +47,15 @@ bool lock_queue_is_before(int64_t a, int64_t b);
  * whether names contains own, which the caller must check first. */
 const char *lock_queue_predecessor(const char *const *names, size_t count,
                                    const char *own, bool *found);
+
+/* Returns true if name has a sequence number that ZooKeeper can assign more
+ * than once. */
+bool lock_queue_may_have_overflowed(const char *name);
+
+/* Returns true if names contains a contender that conflicts with `own`, and
+ * whose order relative to own is unknown because the sequence numbers have
+ * overflowed. Such a contender may hold the lock, whatever its number is. */
+bool lock_queue_is_ambiguous(const char *const *names, size_t count,
+                             const char *own);
 
 #endif
