@@ -84,8 +84,14 @@ enum corral_claim_kind {
 /* Selects the naming scheme for the znodes that a recipe creates, so that it
  * can share a lock with kazoo or Curator clients. See docs/develop/recipes.md.
  * Whichever layout you select, the recipe recognizes other clients' znodes in
- * both layouts. */
-enum corral_layout { CORRAL_LAYOUT_KAZOO, CORRAL_LAYOUT_CURATOR };
+ * every layout. */
+enum corral_layout {
+    /* kazoo's names. CORRAL_LOCK also creates a second znode in Curator's
+     * format, so that the lock excludes clients of either library. */
+    CORRAL_LAYOUT_KAZOO,
+    CORRAL_LAYOUT_CURATOR,   /* Curator's names */
+    CORRAL_LAYOUT_KAZOO_ONLY /* kazoo's names, without the second znode */
+};
 
 struct corral_claim_options {
     enum corral_claim_kind kind;
@@ -129,6 +135,8 @@ CORRAL_API void corral_claim_destroy(struct corral_claim *claim);
  * - REVOKED: corral_claim_release() was called during the wait.
  * - BAD_ARGUMENTS: the semaphore already exists in kazoo's layout, and its
  *   number of leases differs from options.leases.
+ * - DATA_INCONSISTENCY: the lock is contended, and the sequence numbers of its
+ *   path have overflowed. This happens only on Apache ZooKeeper.
  * - SESSION_EXPIRED, CLOSING, NO_AUTH or another server error. */
 CORRAL_API int corral_claim_acquire(struct corral_claim *claim, int wait_ms,
                                     corral_code_fn *done, void *arg);
@@ -158,8 +166,9 @@ CORRAL_API void corral_claim_node(const struct corral_claim *claim, char *text,
                                   size_t size);
 
 /* Lists a lock's wait queue, starting with the holders. The result contains the
- * znode names in names, and one entry in parts for each znode. The list is
- * empty if path does not exist.
+ * name of each contender's znode in names, and one entry in parts for each
+ * name. A contender that has two znodes is listed once, with the name that
+ * corral_claim_node() reports. The list is empty if path does not exist.
  *
  * Each entry contains the znode's `path`, data and stat. The entry's `number`
  * is 1 for a holder and 0 for a waiter. If the client may not read a znode, its
@@ -495,9 +504,9 @@ typedef void corral_number_fn(void *arg, int code, int64_t value);
 
 /* Atomically increments the counter at path by `add`, and reports the new
  * value. Adding 0 reads the counter. The addition is never applied twice, even
- * if the connection is lost. With CORRAL_LAYOUT_KAZOO, the counter is stored as
- * decimal text, like kazoo's Counter. With CORRAL_LAYOUT_CURATOR, it is stored
- * as eight bytes.
+ * if the connection is lost. With CORRAL_LAYOUT_CURATOR, the counter is stored
+ * as eight bytes. With the other layouts, it is stored as decimal text, like
+ * kazoo's Counter.
  *
  * Errors include:
  *

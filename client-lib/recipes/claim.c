@@ -12,9 +12,9 @@
  *
  * An error, a timeout, a release or a loss returns any state to IDLE.
  *
- * A contender watches its own znode as soon as it knows the znode's name,
- * because deleting that znode means that the lock is lost. For a semaphore, the
- * wait queue controls access to the leases: the first contender counts the
+ * A contender watches its own znodes as soon as it knows their names, because
+ * deleting one of those znodes means that the lock is lost. For a semaphore,
+ * the wait queue controls access to the leases: the first contender counts the
  * leases, creates its own when one is free, and then leaves the queue.
  *
  * long_queue.h describes how contenders avoid listing a long wait queue. */
@@ -28,10 +28,7 @@
 #include "base/mem.h"
 #include "base/slice.h"
 #include "client-lib/reason.h"
-#include "client-lib/recipes/claim_queue.h"
 #include "client-lib/recipes/long_queue.h"
-
-enum { NAME_SIZE = 80 };
 
 /* ---- releasing and losing the lock --------------------------------------- */
 
@@ -92,10 +89,21 @@ static bool publish_lock_released(struct corral_claim *claim, int loss)
         shared->token = 0;
         shared->loss = loss;
     }
-    mem_free(shared->node);
-    shared->node = NULL;
+    for (size_t i = 0; i < CLAIM_ZNODES_MAX; i++) {
+        mem_free(shared->paths[i]);
+        shared->paths[i] = NULL;
+    }
     recipe_unlock(&claim->recipe);
     return ours;
+}
+
+static void unwatch_own_nodes(struct corral_claim *claim)
+{
+    for (size_t i = 0; i < CLAIM_ZNODES_MAX; i++) {
+        recipe_unwatch(&claim->own[i].watch);
+        recipe_unwatch(&claim->own[i].revoke);
+        claim->own[i] = (struct claim_znode){.claim = claim};
+    }
 }
 
 /* Returns the lock to the IDLE state and removes all of its znodes. A pending
@@ -118,9 +126,8 @@ static void abandon_lock_with_cause(struct corral_claim *claim, int code,
     ours = publish_lock_released(claim, held ? cause : CORRAL_OK);
     claim->state = CLAIM_IDLE;
     recipe_timer_stop(&claim->timer);
-    recipe_unwatch(&claim->own);
+    unwatch_own_nodes(claim);
     recipe_unwatch(&claim->queue_watch);
-    recipe_unwatch(&claim->revoke);
     recipe_unwatch(&claim->size);
     recipe_unwatch(&claim->vacancy);
     recipe_unwatch(&claim->handover);
@@ -158,9 +165,9 @@ static void handle_node_error(struct corral_claim *claim, int code)
 {
     if (code == CORRAL_NO_NODE &&
         (claim->state == CLAIM_LOOKING || claim->state == CLAIM_COUNTING)) {
-        recipe_unwatch(&claim->queue_watch);
         recipe_unwatch(&claim->vacancy);
-        recipe_read(&claim->own, claim->recipe.client, RECIPE_EXISTS,
+        unwatch_own_nodes(claim);
+        recipe_read(&claim->queue_watch, claim->recipe.client, RECIPE_EXISTS,
                     claim->queue_path, on_session_checked, claim);
     } else {
         abandon_lock_with_cause(
@@ -173,19 +180,7 @@ void claim_on_timeout(void *claim)
     abandon_lock(claim, CORRAL_OPERATION_TIMEOUT);
 }
 
-/* ---- the contender's own znode ------------------------------------------- */
-
-/* Returns the path of the contender's lease, or of its znode in the wait
- * queue. */
-static const char *own_node_path(const struct corral_claim *claim)
-{
-    const char *lease =
-        claim->lease == NULL ? NULL : recipe_node_path(claim->lease);
-
-    /* Until the lease exists, the znode in the wait queue represents this
-     * contender. */
-    return lease != NULL ? lease : recipe_node_path(claim->queue_node);
-}
+/* ---- the contender's own znodes ------------------------------------------ */
 
 static void notify_revoked(struct corral_claim *claim)
 {
@@ -229,16 +224,18 @@ static bool publish_lock_held(struct corral_claim *claim)
     return ours;
 }
 
-/* Completes an acquisition and notifies the caller. If the znode's czxid, which
- * is the fencing token, is not known yet, on_own_node_stat() calls this
- * function again later. */
+/* Completes an acquisition and notifies the caller. If one of the contender's
+ * znodes has not been read yet, on_own_node_stat() calls this function again
+ * later. The reads set the watches and provide the fencing token. */
 static void complete_acquire(struct corral_claim *claim)
 {
     struct claim_request request = claim->request;
 
     claim->state = CLAIM_SETTLING;
-    if (claim->czxid == 0) {
-        return;
+    for (size_t i = 0; i < CLAIM_ZNODES_MAX; i++) {
+        if (claim->own[i].path != NULL && !claim->own[i].seen) {
+            return;
+        }
     }
     if (corral_time_left_ms(claim->recipe.client) <= 0) {
         /* Give up the lock, because the replies arrived so late that the
@@ -267,7 +264,8 @@ static void complete_acquire(struct corral_claim *claim)
 
 static void on_own_node_stat(void *arg, const struct corral_result *result)
 {
-    struct corral_claim *claim = arg;
+    struct claim_znode *own = arg;
+    struct corral_claim *claim = own->claim;
 
     if (result->code != CORRAL_OK) {
         handle_node_error(claim, result->code);
@@ -279,73 +277,38 @@ static void on_own_node_stat(void *arg, const struct corral_result *result)
         return;
     }
     claim->czxid = result->stat->czxid;
-    if (result->stat->version != claim->version_seen) {
-        claim->version_seen = result->stat->version;
-        recipe_read(&claim->revoke, claim->recipe.client, RECIPE_GET,
-                    own_node_path(claim), on_own_node_data, claim);
+    own->seen = true;
+    if (result->stat->version != own->version) {
+        own->version = result->stat->version;
+        recipe_read(&own->revoke, claim->recipe.client, RECIPE_GET, own->path,
+                    on_own_node_data, claim);
     }
     if (claim->state == CLAIM_SETTLING) {
         complete_acquire(claim);
     }
 }
 
-static void watch_own_node(struct corral_claim *claim)
+/* Makes node, which is a lease or a znode in the wait queue, represent the
+ * contender, and watches the znode and its companion. */
+static void watch_own_nodes(struct corral_claim *claim,
+                            const struct recipe_node *node)
 {
-    const char *path = own_node_path(claim);
+    const char *paths[CLAIM_ZNODES_MAX] = {recipe_node_path(node),
+                                           recipe_node_companion_path(node)};
 
     claim->czxid = 0;
-    claim->version_seen = 0;
     claim->revoked = false;
-    recipe_unwatch(&claim->revoke);
-    recipe_lock(&claim->recipe);
-    mem_free(claim->shared.node);
-    claim->shared.node = mem_copy_text(recipe_basename(path));
-    recipe_unlock(&claim->recipe);
-    recipe_watch(&claim->own, claim->recipe.client, RECIPE_EXISTS, path,
-                 on_own_node_stat, claim);
-}
+    unwatch_own_nodes(claim);
+    for (size_t i = 0; i < CLAIM_ZNODES_MAX && paths[i] != NULL; i++) {
+        struct claim_znode *own = &claim->own[i];
 
-/* Writes a znode name, without the sequence number, that consists of an ID and
- * a suffix in the format of the claim's layout. */
-static void format_name(const struct corral_claim *claim, const char *id,
-                        const char *suffix, char name[NAME_SIZE])
-{
-    if (claim->layout == CORRAL_LAYOUT_CURATOR) {
-        snprintf(name, NAME_SIZE, "_c_%.8s-%.4s-%.4s-%.4s-%.12s-%s", id, id + 8,
-                 id + 12, id + 16, id + 20, suffix);
-    } else {
-        snprintf(name, NAME_SIZE, "%s%s", id, suffix);
+        recipe_lock(&claim->recipe);
+        mem_free(claim->shared.paths[i]);
+        own->path = claim->shared.paths[i] = mem_copy_text(paths[i]);
+        recipe_unlock(&claim->recipe);
+        recipe_watch(&own->watch, claim->recipe.client, RECIPE_EXISTS,
+                     own->path, on_own_node_stat, own);
     }
-}
-
-/* Creates a znode under parent. The name contains a unique ID, unless
- * long_queue is not NULL, in which case long_queue is the stat of parent and
- * the name contains the shared ID. */
-static struct recipe_node *
-create_contender_node(struct corral_claim *claim, const char *parent,
-                      const char *suffix, const struct corral_stat *long_queue,
-                      corral_code_fn *done)
-{
-    struct recipe_node_options options = {.parent = parent,
-                                          .kind = CORRAL_EPHEMERAL_SEQUENTIAL,
-                                          .contents = claim->contents,
-                                          .optional_data = claim->default_data};
-    char id[RECIPE_ID_SIZE];
-    char name[NAME_SIZE], shared_name[NAME_SIZE];
-
-    recipe_generate_id(id);
-    format_name(claim, id, suffix, name);
-    options.name = name;
-    if (*suffix == '\0') { /* kazoo's lease znodes are not sequential */
-        options.kind = CORRAL_EPHEMERAL;
-    }
-    if (long_queue != NULL) {
-        long_queue_shared_id(long_queue, id);
-        format_name(claim, id, suffix, shared_name);
-        options.shared_name = shared_name;
-        options.shared_after_zxid = long_queue->pzxid;
-    }
-    return recipe_node_create(claim->recipe.client, &options, done, claim);
 }
 
 /* ---- semaphore leases ---------------------------------------------------- */
@@ -394,19 +357,15 @@ static void on_lease_created(void *arg, int code)
         (void)corral_set(claim->recipe.client, claim->lease_path, text,
                          (size_t)len, 0, NULL, NULL);
     }
-    watch_own_node(claim);
+    watch_own_nodes(claim, claim->lease);
     claim->state = CLAIM_SETTLING;
 }
 
 static void create_lease(struct corral_claim *claim)
 {
-    bool kazoo = claim->layout == CORRAL_LAYOUT_KAZOO;
-
     claim->state = CLAIM_LEASING;
     recipe_unwatch(&claim->queue_watch);
-    claim->lease =
-        create_contender_node(claim, claim->lease_path, kazoo ? "" : "lease-",
-                              NULL, on_lease_created);
+    claim->lease = claim_create_lease_node(claim, on_lease_created);
 }
 
 /* Creates a lease if the list of existing leases shows that one is free. */
@@ -493,7 +452,16 @@ static void watch_free_leases(struct corral_claim *claim)
 
 /* ---- the wait queue ------------------------------------------------------ */
 
-static void read_wait_queue(struct corral_claim *claim);
+static void find_predecessor(struct corral_claim *claim);
+
+/* Returns the name that determines the contender's position in the queue. */
+static const char *first_own_name(const struct corral_claim *claim)
+{
+    const char *companion = recipe_node_companion_path(claim->queue_node);
+
+    return companion != NULL ? recipe_basename(companion)
+                             : recipe_node_name(claim->queue_node);
+}
 
 /* Takes the lock or, for a semaphore, starts counting the leases. */
 static void handle_front_of_queue(struct corral_claim *claim)
@@ -508,33 +476,40 @@ static void handle_front_of_queue(struct corral_claim *claim)
 }
 
 /* Returns true if one transaction has written and deleted the predecessor's
- * znode. Also requires the watch on this contender's znode to be set. That
- * watch would have reported an earlier deletion, which otherwise only a listing
+ * znode. Also requires the watches on this contender's znodes to be set. They
+ * would have reported an earlier deletion, which otherwise only a listing
  * detects. */
 static bool was_handed_over(const struct corral_claim *claim)
 {
     int64_t zxid =
         recipe_watch_event_zxid(claim->queue_watch, CORRAL_EVENT_DELETED);
 
+    for (size_t i = 0; i < CLAIM_ZNODES_MAX; i++) {
+        if (claim->own[i].path != NULL &&
+            !recipe_watch_has_result(claim->own[i].watch)) {
+            return false;
+        }
+    }
     return claim->handover != NULL && zxid > 0 &&
-           zxid ==
-               recipe_watch_event_zxid(claim->handover, CORRAL_EVENT_DATA) &&
-           recipe_watch_has_result(claim->own);
+           zxid == recipe_watch_event_zxid(claim->handover, CORRAL_EVENT_DATA);
 }
 
 static void on_predecessor_read(void *arg, const struct corral_result *result)
 {
     struct corral_claim *claim = arg;
 
+    if (result->code != CORRAL_NO_NODE) {
+        claim->guesses = 0;
+    }
     if (result->code == CORRAL_NO_NODE && was_handed_over(claim)) {
         handle_front_of_queue(claim);
     } else if (result->code == CORRAL_NO_NODE) {
-        read_wait_queue(claim);
+        find_predecessor(claim);
     } else if (result->code == CORRAL_NO_AUTH && claim->handover != NULL) {
         /* Try an exists request instead, for which ZooKeeper before 3.9
          * requires no permission. */
         claim->handover_denied = true;
-        read_wait_queue(claim);
+        find_predecessor(claim);
     } else if (result->code != CORRAL_OK) {
         abandon_lock(claim, result->code);
     }
@@ -576,21 +551,21 @@ static void record_queue_length(struct corral_claim *claim, size_t length)
 static void on_wait_queue_listed(void *arg, const struct corral_result *result)
 {
     struct corral_claim *claim = arg;
-    const char *before;
+    const char *own = first_own_name(claim), *before;
     bool found;
 
     if (result->code != CORRAL_OK) {
         handle_node_error(claim, result->code);
         return;
     }
-    record_queue_length(claim, result->names_count);
+    record_queue_length(claim,
+                        lock_queue_length(result->names, result->names_count));
     before =
-        lock_queue_predecessor(result->names, result->names_count,
-                               recipe_node_name(claim->queue_node), &found);
+        lock_queue_predecessor(result->names, result->names_count, own, &found);
     if (!found) {
         handle_node_error(claim, CORRAL_NO_NODE);
     } else if (lock_queue_is_ambiguous(result->names, result->names_count,
-                                       recipe_node_name(claim->queue_node))) {
+                                       own)) {
         reason_set("cannot order the lock's contenders: ZooKeeper's sequence "
                    "numbers have overflowed (delete the lock's path while the "
                    "lock is free)");
@@ -615,13 +590,18 @@ static void read_wait_queue(struct corral_claim *claim)
                 claim->queue_path, on_wait_queue_listed, claim);
 }
 
-/* Watches the znode that has the same name as this contender's and the previous
- * sequence number. If no such znode exists, on_predecessor_read() lists the
- * queue. */
-static void guess_predecessor(struct corral_claim *claim)
+/* Watches the znode that has a shared name and the previous sequence number. A
+ * contender with a pair first assumes that its predecessor has a pair too.
+ * Lists the queue once all guesses have failed. */
+static void find_predecessor(struct corral_claim *claim)
 {
-    char *name = long_queue_neighbor(recipe_node_name(claim->queue_node), -1);
+    char *name;
 
+    if (claim->guesses == 0) {
+        read_wait_queue(claim);
+        return;
+    }
+    name = claim_guess_predecessor(claim, --claim->guesses > 0);
     claim->state = CLAIM_LOOKING;
     watch_predecessor(claim, name);
     mem_free(name);
@@ -635,52 +615,26 @@ static void on_queue_node_created(void *arg, int code)
         abandon_lock(claim, code);
         return;
     }
-    watch_own_node(claim);
+    watch_own_nodes(claim, claim->queue_node);
+    claim->guesses = 0;
     if (claim->long_queue &&
-        !lock_queue_may_have_overflowed(recipe_node_name(claim->queue_node))) {
-        guess_predecessor(claim);
-    } else {
-        read_wait_queue(claim);
+        !lock_queue_may_have_overflowed(first_own_name(claim))) {
+        claim->guesses = claim_is_paired(claim) ? 2 : 1;
     }
-}
-
-/* Returns the part of the znode name that identifies the kind of lock. */
-static const char *node_name_suffix(const struct corral_claim *claim)
-{
-    bool curator = claim->layout == CORRAL_LAYOUT_CURATOR;
-
-    switch (claim->kind) {
-        case CORRAL_LOCK:
-        case CORRAL_SEMAPHORE:
-            return curator ? "lock-" : "__lock__";
-        case CORRAL_READ_LOCK:
-            return curator ? "__READ__" : "__rlock__";
-        case CORRAL_WRITE_LOCK:
-            return curator ? "__WRIT__" : "__lock__";
-        case CORRAL_LEADER:
-            return curator ? "latch-" : "__lock__";
-    }
-    return NULL;
-}
-
-static void create_queue_node(struct corral_claim *claim,
-                              const struct corral_stat *long_queue)
-{
-    claim->queue_node =
-        create_contender_node(claim, claim->queue_path, node_name_suffix(claim),
-                              long_queue, on_queue_node_created);
+    find_predecessor(claim);
 }
 
 /* Treats an error like a short queue, because the create request either repairs
- * or reports the error. */
+ * or reports the error. The stat counts both znodes of a pair, so a queue that
+ * a listing has found to be long stays long until it has shrunk by half. */
 static void on_queue_stat(void *arg, const struct corral_result *result)
 {
     struct corral_claim *claim = arg;
 
-    record_queue_length(claim, result->code == CORRAL_OK
-                                   ? (size_t)result->stat->children_count
-                                   : 0);
-    create_queue_node(claim, claim->long_queue ? result->stat : NULL);
+    claim->queue_stat =
+        result->code == CORRAL_OK ? *result->stat : (struct corral_stat){0};
+    record_queue_length(claim, (size_t)claim->queue_stat.children_count);
+    claim->queue_node = claim_create_queue_node(claim, on_queue_node_created);
 }
 
 /* Joins the wait queue, with a shared name if the queue is long. A reader and a
@@ -696,7 +650,8 @@ static void join_wait_queue(struct corral_claim *claim)
         recipe_read(&claim->queue_watch, client, RECIPE_EXISTS,
                     claim->queue_path, on_queue_stat, claim);
     } else {
-        create_queue_node(claim, NULL);
+        claim->queue_node =
+            claim_create_queue_node(claim, on_queue_node_created);
     }
 }
 
@@ -722,7 +677,7 @@ void claim_handle_acquire(void *arg)
                          recipe_timeout_ms(client, claim->request.wait_ms));
     }
     claim->size_missing = false;
-    if (claim->lease_path != NULL && claim->layout == CORRAL_LAYOUT_KAZOO) {
+    if (claim->lease_path != NULL && claim->layout != CORRAL_LAYOUT_CURATOR) {
         recipe_read(&claim->size, client, RECIPE_GET, claim->lease_path,
                     on_lease_limit, claim);
     }
@@ -780,7 +735,6 @@ static void claim_free(void *recipe)
 
     CHECK(claim->state == CLAIM_IDLE);
     corral_result_free(claim->contents);
-    mem_free(claim->shared.node);
     mem_free(claim->queue_path);
     mem_free(claim->lease_path);
     mem_free(claim);

@@ -5,11 +5,16 @@
 #ifndef CORRAL_RECIPES_CLAIM_H
 #define CORRAL_RECIPES_CLAIM_H
 
+#include "client-lib/recipes/claim_queue.h"
 #include "client-lib/recipes/settled.h"
 
 /* The data that is written to a holder's znode to request that it release the
  * lock. Curator uses the same value. */
 #define CLAIM_REVOKE "__REVOKE__"
+
+/* The maximum number of znodes that represent one contender: the main znode or
+ * the lease, followed by the companion of a pair (see claim_queue.h). */
+enum { CLAIM_ZNODES_MAX = 2 };
 
 /* The states of a lock handle. claim.c documents the transitions. */
 enum claim_state {
@@ -44,7 +49,18 @@ struct claim_shared {
     /* Why the lock was last lost, as an error code to pass to
      * recipe_set_lost_error(), or OK if the lock was not lost. */
     int loss;
-    char *node; /* the name of the contender's znode, or NULL */
+    char *paths[CLAIM_ZNODES_MAX]; /* the contender's znodes, or NULL */
+};
+
+/* Tracks one of the znodes that represent a contender. */
+struct claim_znode {
+    struct corral_claim *claim;
+    const char *path; /* the entry in claim_shared.paths; NULL if unused */
+    /* `watch` reports the deletion of the znode, and `revoke` reads the znode's
+     * data after a write. */
+    struct recipe_watch *watch, *revoke;
+    bool seen;       /* the znode has been read at least once */
+    int32_t version; /* the last known data version */
 };
 
 struct corral_claim {
@@ -69,10 +85,10 @@ struct corral_claim {
     struct claim_request request;
     struct recipe_timer timer;
     struct recipe_node *queue_node, *lease;
-    /* `own` watches the contender's znode. `queue_watch` lists the wait queue,
-     * and then watches the predecessor or the leases. `revoke` reads the data
-     * of the contender's znode, and `size` reads kazoo's lease limit. */
-    struct recipe_watch *own, *queue_watch, *revoke, *size;
+    struct claim_znode own[CLAIM_ZNODES_MAX];
+    /* `queue_watch` lists the wait queue, and then watches the predecessor or
+     * the leases. `size` reads kazoo's lease limit. */
+    struct recipe_watch *queue_watch, *size;
     /* Watches a semaphore's leases while an acquire call with wait_ms 0 is in
      * the wait queue. */
     struct recipe_watch *vacancy;
@@ -80,13 +96,14 @@ struct corral_claim {
      * handover (see long_queue.h). */
     struct recipe_watch *handover;
     bool long_queue; /* the wait queue was long when it was last examined */
+    /* The stat of queue_path when the contender joined a long wait queue. */
+    struct corral_stat queue_stat;
+    int guesses; /* the number of predecessor names that remain to be tried */
     /* True if a predecessor's znode was unreadable, which rules out the watches
      * that a handover needs. */
     bool handover_denied;
     bool first;    /* no contender that this one must wait for remains */
     int64_t czxid; /* the czxid of the contender's znode, or 0 if unknown */
-    /* the last known data version of the contender's znode */
-    int32_t version_seen;
     /* True if another client has requested revocation. CORRAL_REVOKED is
      * reported once the lock is held. */
     bool revoked;
@@ -112,5 +129,29 @@ extern const struct recipe_type claim_type;
 
 /* Fails a pending acquire call when its wait_ms has elapsed. */
 void claim_on_timeout(void *claim);
+
+/* Stores the paths of the znodes whose existence proves that the handle still
+ * holds its lock, and returns their number. Returns 0 if the lock is not held.
+ * The paths are relative to the client's chroot, and the caller must free each
+ * path with mem_free(). Thread-safe. */
+size_t claim_copy_held_paths(const struct corral_claim *claim,
+                             char *paths[CLAIM_ZNODES_MAX]);
+
+/* ---- claim_names.c ------------------------------------------------------- */
+
+/* Returns true if the contender has a pair of znodes (see claim_queue.h). */
+bool claim_is_paired(const struct corral_claim *claim);
+
+/* Start creating the contender's znode in the wait queue, or its lease, as
+ * recipe_node_create() does. done receives the claim as its argument. */
+struct recipe_node *claim_create_queue_node(struct corral_claim *claim,
+                                            corral_code_fn *done);
+struct recipe_node *claim_create_lease_node(struct corral_claim *claim,
+                                            corral_code_fn *done);
+
+/* Returns the name that the contender's predecessor has in a long wait queue if
+ * the predecessor uses a shared name. paired selects the predecessor's kind of
+ * shared ID. The caller must free the result with mem_free(). */
+char *claim_guess_predecessor(const struct corral_claim *claim, bool paired);
 
 #endif

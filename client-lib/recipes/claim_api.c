@@ -43,11 +43,10 @@ static int check_options(const struct corral_claim_options *options)
             "invalid number of leases %d: a semaphore requires at least 1",
             options->leases);
     }
-    if (options->layout != CORRAL_LAYOUT_KAZOO &&
-        options->layout != CORRAL_LAYOUT_CURATOR) {
+    if ((unsigned)options->layout > CORRAL_LAYOUT_KAZOO_ONLY) {
         return reason_bad_arguments(
-            "invalid layout %d: expected CORRAL_LAYOUT_KAZOO or "
-            "CORRAL_LAYOUT_CURATOR",
+            "invalid layout %d: expected CORRAL_LAYOUT_KAZOO, "
+            "CORRAL_LAYOUT_CURATOR or CORRAL_LAYOUT_KAZOO_ONLY",
             (int)options->layout);
     }
     return options->data != NULL || options->data_len == 0
@@ -277,8 +276,31 @@ void corral_claim_node(const struct corral_claim *claim, char *text,
     }
     recipe_lock(&self->recipe);
     snprintf(text, size, "%s",
-             self->shared.node == NULL ? "" : self->shared.node);
+             self->shared.paths[0] == NULL
+                 ? ""
+                 : recipe_basename(self->shared.paths[0]));
     recipe_unlock(&self->recipe);
+}
+
+size_t claim_copy_held_paths(const struct corral_claim *claim,
+                             char *paths[CLAIM_ZNODES_MAX])
+{
+    struct corral_claim *self = (struct corral_claim *)(uintptr_t)claim;
+    int64_t token = corral_claim_token(claim);
+    size_t count = 0;
+
+    if (token == 0) {
+        return 0;
+    }
+    recipe_lock(&self->recipe);
+    /* Compare the token, because the lock may have been lost since. */
+    while (self->shared.token == token && count < CLAIM_ZNODES_MAX &&
+           self->shared.paths[count] != NULL) {
+        paths[count] = mem_copy_text(self->shared.paths[count]);
+        count++;
+    }
+    recipe_unlock(&self->recipe);
+    return count;
 }
 
 static void destroy_lock(void *arg)

@@ -75,6 +75,25 @@ static int compare_contenders(const void *a, const void *b)
     return lock_queue_is_before(left.number, right.number) ? -1 : 1;
 }
 
+/* Removes the companion of each pair from the sorted list of contenders. A
+ * companion whose main znode is gone remains, because it still blocks the
+ * queue. */
+static void drop_companions(struct queue_listing *listing)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < listing->count; i++) {
+        if (i + 1 < listing->count &&
+            lock_queue_is_pair(recipe_basename(listing->paths[i]),
+                               recipe_basename(listing->paths[i + 1]))) {
+            mem_free(listing->paths[i]);
+        } else {
+            listing->paths[kept++] = listing->paths[i];
+        }
+    }
+    listing->count = kept;
+}
+
 static void clear_paths(struct queue_listing *listing)
 {
     for (size_t i = 0; i < listing->count; i++) {
@@ -226,6 +245,7 @@ static void on_children_listed(void *arg, const struct corral_result *result)
     if (listing->count > 0) {
         qsort(listing->paths, listing->count, sizeof(char *),
               compare_contenders);
+        drop_companions(listing);
     }
     if (!listing->revokes) {
         gather_node_data(client, listing->paths, listing->count,

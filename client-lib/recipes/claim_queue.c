@@ -83,6 +83,58 @@ bool lock_queue_is_before(int64_t a, int64_t b)
     return a < b;
 }
 
+static bool is_companion(const char *name)
+{
+    return name[0] == LOCK_PAIR_ID_START &&
+           strspn(name, "0123456789abcdef") == LOCK_ID_LEN &&
+           strncmp(name + LOCK_ID_LEN, LOCK_COMPANION_SUFFIX,
+                   strlen(LOCK_COMPANION_SUFFIX)) == 0;
+}
+
+bool lock_queue_is_pair(const char *companion, const char *main_name)
+{
+    /* Compare the numbers as well, because the contenders in a long queue share
+     * one ID. */
+    return is_companion(companion) &&
+           strncmp(companion, main_name, LOCK_ID_LEN) == 0 &&
+           main_name[LOCK_ID_LEN] == '_' &&
+           (uint32_t)lock_queue_parse_name(companion).number + 1 ==
+               (uint32_t)lock_queue_parse_name(main_name).number;
+}
+
+size_t lock_queue_length(const char *const *names, size_t count)
+{
+    size_t length = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        length += !is_companion(names[i]);
+    }
+    return length;
+}
+
+const char *lock_queue_first(const char *const *names, size_t count)
+{
+    const char *first = NULL;
+    int64_t number = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        struct lock_queue_entry entry = lock_queue_parse_name(names[i]);
+
+        if ((entry.role == LOCK_ROLE_WRITER ||
+             entry.role == LOCK_ROLE_READER) &&
+            (first == NULL || lock_queue_is_before(entry.number, number))) {
+            first = names[i];
+            number = entry.number;
+        }
+    }
+    for (size_t i = 0; first != NULL && i < count; i++) {
+        if (lock_queue_is_pair(first, names[i])) {
+            return names[i];
+        }
+    }
+    return first;
+}
+
 static bool roles_conflict(enum lock_role own, enum lock_role other)
 {
     return other == LOCK_ROLE_WRITER ||
@@ -131,7 +183,7 @@ bool lock_queue_is_ambiguous(const char *const *names, size_t count,
         return false;
     }
     for (size_t i = 0; i < count; i++) {
-        if (strcmp(names[i], own) != 0 &&
+        if (strcmp(names[i], own) != 0 && !lock_queue_is_pair(own, names[i]) &&
             roles_conflict(role, lock_queue_parse_name(names[i]).role) &&
             lock_queue_may_have_overflowed(names[i])) {
             return true;

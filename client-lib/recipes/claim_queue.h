@@ -4,13 +4,28 @@
  * Znodes created by kazoo, Curator and Corral can share one queue. The text
  * that precedes the sequence number identifies the role:
  *
- *     __lock__   kazoo's Lock, WriteLock and Election; Corral's default
+ *     __lock__   kazoo's Lock, WriteLock and Election
  *     __rlock__  kazoo's ReadLock
  *     lock-      Curator's InterProcessMutex
  *     latch-     Curator's LeaderLatch
  *     __WRIT__   Curator's InterProcessReadWriteLock (writer)
  *     __READ__   Curator's InterProcessReadWriteLock (reader)
  *     lease-     Curator's InterProcessSemaphoreV2
+ *
+ * kazoo ignores Curator's names, and Curator sorts kazoo's names incorrectly.
+ * The default exclusive lock therefore creates a pair of znodes in one multi:
+ *
+ *     ID-lock-N        the companion, which excludes Curator
+ *     ID__lock__N+1    the main znode, which excludes kazoo
+ *
+ * Curator sorts a name by the text after "lock-", or by the whole name if it
+ * lacks that text. The ID of a pair starts with "f", so that Curator sorts the
+ * main znode after every sequence number. A Curator client would otherwise wait
+ * for a later contender, which in turn waits for the Curator client.
+ *
+ * The companion comes first, so that Curator and older releases of libcorral
+ * agree on the znode that represents the holder. The main znode comes last, so
+ * that it is the only znode that a libcorral successor needs to watch.
  *
  * The server assigns the sequence number. Apache ZooKeeper uses a signed 32-bit
  * counter, which stops at 2147483647. Every later znode gets that number, or a
@@ -22,6 +37,10 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+
+#define LOCK_PAIR_ID_START 'f'
+#define LOCK_COMPANION_SUFFIX "-lock-"
+enum { LOCK_ID_LEN = 32 };
 
 enum lock_role {
     LOCK_ROLE_NONE,   /* the name does not belong to any known lock recipe */
@@ -40,6 +59,20 @@ struct lock_queue_entry lock_queue_parse_name(const char *name);
 
 /* Returns true if sequence number a was assigned before b. */
 bool lock_queue_is_before(int64_t a, int64_t b);
+
+/* Returns true if the two names are the znodes of one contender. */
+bool lock_queue_is_pair(const char *companion, const char *main_name);
+
+/* Returns the number of names, counting each pair once. */
+size_t lock_queue_length(const char *const *names, size_t count);
+
+/* Returns the element of names that represents the first contender, which is
+ * the main znode if the contender has a pair. Returns NULL if there is no
+ * contender. Ignores semaphore leases. */
+const char *lock_queue_first(const char *const *names, size_t count);
+
+/* In the functions below, `own` is the name of a contender's first znode, which
+ * is the companion if the contender has a pair. */
 
 /* Returns the element of names that the contender `own` must wait for: the
  * closest preceding writer if own is a reader, or the closest preceding

@@ -201,6 +201,9 @@ struct recipe_node_options {
      * parent, which the caller has read beforehand. */
     const char *shared_name;
     int64_t shared_after_zxid;
+    /* If true, the znode is the main znode of a lock's pair, and is created and
+     * deleted together with its companion (see claim_queue.h). */
+    bool paired;
 };
 
 /* Returns a copy of the data and ACL for a new znode. A NULL acl selects the
@@ -227,6 +230,9 @@ recipe_node_create(struct corral *client,
 /* Return the znode's name and path, or NULL if it has not been created yet. */
 const char *recipe_node_name(const struct recipe_node *node);
 const char *recipe_node_path(const struct recipe_node *node);
+
+/* Returns the path of the znode's companion, or NULL if there is none. */
+const char *recipe_node_companion_path(const struct recipe_node *node);
 
 /* Deletes the znode, even if it is still being created, and takes ownership of
  * node. Retries until the session is over. done, which may be NULL, receives OK

@@ -1,11 +1,14 @@
-/* Creates a uniquely named znode exactly once, even if replies are lost, and
- * deletes it reliably. */
+/* Creates a uniquely named znode, or a lock's pair of znodes, exactly once,
+ * even if replies are lost, and deletes it reliably. */
+#include <stdio.h>
 #include <string.h>
 
+#include "base/array_size.h"
 #include "base/check.h"
 #include "base/mem.h"
 #include "client-lib/make_path.h"
 #include "client-lib/reason.h"
+#include "client-lib/recipes/claim_queue.h"
 #include "client-lib/recipes/long_queue.h"
 #include "client-lib/recipes/owned_delete.h"
 #include "client-lib/recipes/retry.h"
@@ -15,7 +18,11 @@ enum {
      * deleted. */
     PARENTS_TRIES = 100,
     /* The approximate size of a create request, excluding its path and data. */
-    REQUEST_OVERHEAD = 64
+    REQUEST_OVERHEAD = 64,
+    /* The maximum size of data that is copied to a companion. A copy of larger
+     * data could make the multi exceed the request size limit. */
+    COMPANION_DATA_MAX = 4096,
+    COMPANION_PREFIX_SIZE = LOCK_ID_LEN + sizeof(LOCK_COMPANION_SUFFIX)
 };
 
 /* The states of a znode's creation. A request is pending in every state except
@@ -54,7 +61,11 @@ struct recipe_node {
      */
     char *shared_prefix;
     int64_t shared_after_zxid;
-    struct shared_node shared;
+    struct shared_node shared, shared_companion;
+    bool paired;
+    char *companion_path; /* NULL unless paired is true and path is known */
+    size_t companion_data_len;
+    int deleting; /* the number of individual deletions in progress */
     enum corral_kind kind;
     struct corral_result *contents;
     bool optional_data;
@@ -102,11 +113,13 @@ int recipe_send_create(struct corral *client, const char *path,
 static void node_free(struct recipe_node *node)
 {
     list_remove(&node->shared.link);
+    list_remove(&node->shared_companion.link);
     corral_result_free(node->contents);
     mem_free(node->shared_prefix);
     mem_free(node->parent);
     mem_free(node->prefix);
     mem_free(node->path);
+    mem_free(node->companion_path);
     mem_free(node);
 }
 
@@ -119,6 +132,93 @@ const char *recipe_node_path(const struct recipe_node *node)
 {
     return node->path;
 }
+
+const char *recipe_node_companion_path(const struct recipe_node *node)
+{
+    return node->companion_path;
+}
+
+/* ---- deleting ------------------------------------------------------------ */
+
+static void finish_removal(struct recipe_node *node, int code)
+{
+    corral_code_fn *done = node->done;
+    void *arg = node->arg;
+
+    node_free(node);
+    if (done != NULL) {
+        done(arg, code);
+    }
+}
+
+static void on_deleted_individually(void *arg, int code)
+{
+    struct recipe_node *node = arg;
+
+    if (node->code == CORRAL_OK) {
+        node->code = code;
+    }
+    if (--node->deleting == 0) {
+        finish_removal(node, node->code);
+    }
+}
+
+static void delete_individually(struct recipe_node *node, bool sure)
+{
+    const char *paths[] = {node->companion_path, node->path};
+
+    node->code = CORRAL_OK;
+    for (size_t i = 0; i < ARRAY_SIZE(paths); i++) {
+        if (paths[i] != NULL) {
+            node->deleting++;
+            owned_node_remove(node->client,
+                              &(struct owned_node){.path = paths[i]}, sure,
+                              on_deleted_individually, node);
+        }
+    }
+}
+
+/* Falls back to plain deletions if the multi has failed, for example because
+ * one znode of a pair is already gone, or because an ACL or a full disk
+ * prevents the write of a handover. */
+static void on_delete_multi(void *node, const struct corral_result *result)
+{
+    if (result->code == CORRAL_OK) {
+        finish_removal(node, CORRAL_OK);
+    } else {
+        delete_individually(node, !recipe_may_retry(result->code));
+    }
+}
+
+/* Deletes the znode and its companion atomically. If hand_over is true, also
+ * writes the znode first. If successor is not NULL, the handover takes place
+ * only if that path exists. */
+static void delete_node(struct recipe_node *node, bool hand_over,
+                        const char *successor)
+{
+    const struct corral_op candidates[] = {
+        {.type = CORRAL_OP_SET,
+         .path = hand_over ? node->path : NULL,
+         .data = "",
+         .version = -1},
+        {.type = CORRAL_OP_DELETE, .path = node->companion_path, .version = -1},
+        {.type = CORRAL_OP_DELETE, .path = node->path, .version = -1},
+        {.type = CORRAL_OP_CHECK, .path = successor, .version = -1}};
+    struct corral_op ops[ARRAY_SIZE(candidates)];
+    size_t count = 0;
+
+    for (size_t i = 0; i < ARRAY_SIZE(candidates); i++) {
+        if (candidates[i].path != NULL) {
+            ops[count++] = candidates[i];
+        }
+    }
+    if (count == 1 || corral_multi(node->client, ops, count, on_delete_multi,
+                                   node) != CORRAL_OK) {
+        delete_individually(node, true);
+    }
+}
+
+/* ---- creating ------------------------------------------------------------ */
 
 static void restart_search(void *node);
 
@@ -159,6 +259,39 @@ static void on_deferred_failure(void *arg)
     report_znode_failure(node, node->code);
 }
 
+static void format_companion_prefix(const char *prefix,
+                                    char out[COMPANION_PREFIX_SIZE])
+{
+    (void)snprintf(out, COMPANION_PREFIX_SIZE, "%.*s" LOCK_COMPANION_SUFFIX,
+                   LOCK_ID_LEN, prefix);
+}
+
+static int send_create_pair(const struct recipe_node *node, const char *path,
+                            corral_done_fn *done, void *arg)
+{
+    const struct corral_result *contents = node->contents;
+    struct corral_acl_list acl = {contents->acl, contents->acl_count};
+    struct corral_op ops[2];
+    char prefix[COMPANION_PREFIX_SIZE];
+    char *companion_path;
+    int code;
+
+    format_companion_prefix(recipe_basename(path), prefix);
+    companion_path = recipe_join_path(node->parent, prefix);
+    ops[0] = ops[1] = (struct corral_op){
+        .type = CORRAL_OP_CREATE,
+        .path = path,
+        .data = contents->data,
+        .len = contents->data_len,
+        .create = {.kind = node->kind,
+                   .acl = contents->acl == NULL ? NULL : &acl}};
+    ops[0].path = companion_path;
+    ops[0].len = node->companion_data_len;
+    code = corral_multi(node->client, ops, ARRAY_SIZE(ops), done, arg);
+    mem_free(companion_path);
+    return code;
+}
+
 /* Sends the request that belongs to the current state. */
 static int send_state_request(const struct recipe_node *node,
                               corral_done_fn *done, void *arg)
@@ -171,8 +304,10 @@ static int send_state_request(const struct recipe_node *node,
             path = recipe_join_path(node->parent, node->shared_prefix != NULL
                                                       ? node->shared_prefix
                                                       : node->prefix);
-            code = recipe_send_create(node->client, path, node->kind,
-                                      node->contents, done, arg);
+            code = node->paired
+                       ? send_create_pair(node, path, done, arg)
+                       : recipe_send_create(node->client, path, node->kind,
+                                            node->contents, done, arg);
             mem_free(path);
             return code;
         case NODE_SYNCING:
@@ -219,37 +354,33 @@ static void restart_search(void *node)
     enter_state(node, NODE_SYNCING);
 }
 
-static void remove_node(struct recipe_node *node, bool sure)
-{
-    struct owned_node owned = {.path = node->path};
-
-    owned_node_remove(node->client, &owned, sure, node->done, node->arg);
-    node_free(node);
-}
-
-/* Records that the znode exists, and takes ownership of path. Then notifies the
- * caller, or deletes the znode if its removal has been requested. */
-static void handle_node_exists(struct recipe_node *node, char *path)
+/* Notifies the caller that the znode exists, or deletes the znode if its
+ * removal has been requested. The znode's path must already be stored. */
+static void handle_node_exists(struct recipe_node *node)
 {
     node->state = NODE_CREATED;
-    node->path = path;
     if (node->shared_prefix != NULL) {
-        long_queue_register(node->client, &node->shared, path);
+        long_queue_register(node->client, &node->shared, node->path);
+        if (node->paired) {
+            long_queue_register(node->client, &node->shared_companion,
+                                node->companion_path);
+        }
     }
     if (node->remove_requested) {
-        remove_node(node, true);
+        delete_node(node, false, NULL);
     } else {
         node->done(node->arg, CORRAL_OK);
     }
 }
 
-/* Returns true if name is this znode's unique prefix, followed by a sequence
- * number if the znode is sequential. */
-static bool is_own_name(const struct recipe_node *node, const char *name)
+/* Returns true if name is the unique prefix, followed by a sequence number if
+ * the znode is sequential. */
+static bool is_own_name(const struct recipe_node *node, const char *prefix,
+                        const char *name)
 {
-    size_t len = strlen(node->prefix);
+    size_t len = strlen(prefix);
 
-    if (strncmp(name, node->prefix, len) != 0) {
+    if (strncmp(name, prefix, len) != 0) {
         return false;
     }
     name += len;
@@ -260,17 +391,30 @@ static bool is_own_name(const struct recipe_node *node, const char *name)
     return *name != '\0' && name[strspn(name, "0123456789")] == '\0';
 }
 
+static const char *find_own_name(const struct recipe_node *node,
+                                 const char *prefix,
+                                 const struct corral_result *listing)
+{
+    for (size_t i = 0; i < listing->names_count; i++) {
+        if (is_own_name(node, prefix, listing->names[i])) {
+            return listing->names[i];
+        }
+    }
+    return NULL;
+}
+
 /* Returns true if the connection was repeatedly lost during the create request,
  * and the request probably exceeds the server's size limit. The equivalent
  * check in retry.c cannot detect this, because its counter restarts in each
  * state. */
 static bool is_request_too_large(const struct recipe_node *node)
 {
-    size_t path_len = strlen(node->parent) + strlen(node->prefix);
+    size_t overhead =
+        strlen(node->parent) + strlen(node->prefix) + REQUEST_OVERHEAD;
 
     return node->lost >= RETRY_OVERSIZE_LIMIT &&
-           path_len + node->contents->data_len >
-               CLIENT_REQUEST_SIZE - REQUEST_OVERHEAD;
+           (node->paired ? 2 : 1) * overhead + node->contents->data_len >
+               CLIENT_REQUEST_SIZE;
 }
 
 /* Continues after an attempt that has left no znode behind. Later attempts use
@@ -299,26 +443,63 @@ static void on_orphans_deleted(void *node, int code)
     }
 }
 
-static void search_children(struct recipe_node *node,
-                            const struct corral_result *result)
+static void delete_orphans(struct recipe_node *node,
+                           const struct corral_result *listing)
 {
-    if (node->shared_prefix != NULL) {
-        struct shared_create create = {.parent = node->parent,
-                                       .prefix = node->shared_prefix,
-                                       .after_zxid = node->shared_after_zxid};
+    /* The two names of a pair have only the ID in common. */
+    size_t len = node->paired ? LOCK_ID_LEN : strlen(node->shared_prefix);
+    struct shared_create create = {.parent = node->parent,
+                                   .prefix =
+                                       slice_make(node->shared_prefix, len),
+                                   .after_zxid = node->shared_after_zxid};
 
-        long_queue_delete_orphans(node->client, &create, result,
-                                  on_orphans_deleted, node);
+    long_queue_delete_orphans(node->client, &create, listing,
+                              on_orphans_deleted, node);
+}
+
+static void search_children(struct recipe_node *node,
+                            const struct corral_result *listing)
+{
+    char prefix[COMPANION_PREFIX_SIZE];
+    const char *name, *companion = NULL;
+
+    if (node->shared_prefix != NULL) {
+        delete_orphans(node, listing);
         return;
     }
-    for (size_t i = 0; i < result->names_count; i++) {
-        if (is_own_name(node, result->names[i])) {
-            handle_node_exists(
-                node, recipe_join_path(node->parent, result->names[i]));
-            return;
-        }
+    name = find_own_name(node, node->prefix, listing);
+    if (node->paired) {
+        format_companion_prefix(node->prefix, prefix);
+        companion = find_own_name(node, prefix, listing);
     }
-    handle_node_missing(node);
+    if (name == NULL && companion == NULL) {
+        handle_node_missing(node);
+        return;
+    }
+    /* Another client may already have deleted one znode of a pair. Give that
+     * znode a path that does not exist, so that the lock detects the loss and
+     * deletes the remaining znode. */
+    node->path =
+        recipe_join_path(node->parent, name != NULL ? name : node->prefix);
+    if (node->paired) {
+        node->companion_path = recipe_join_path(
+            node->parent, companion != NULL ? companion : prefix);
+    }
+    handle_node_exists(node);
+}
+
+/* Omits the companion's copy of the data, or else the data itself if it is
+ * optional. Returns false if nothing is left to omit. */
+static bool omit_optional_data(struct recipe_node *node)
+{
+    if (node->companion_data_len > 0) {
+        node->companion_data_len = 0;
+    } else if (node->optional_data && node->contents->data_len > 0) {
+        node->contents->data_len = 0;
+    } else {
+        return false;
+    }
+    return true;
 }
 
 static void on_reply(void *arg, const struct corral_result *result)
@@ -328,7 +509,12 @@ static void on_reply(void *arg, const struct corral_result *result)
 
     node->sent = false;
     if (node->state == NODE_CREATING && code == CORRAL_OK) {
-        handle_node_exists(node, mem_copy_text(result->path));
+        if (node->paired) {
+            node->companion_path = mem_copy_text(result->parts[0].path);
+        }
+        node->path =
+            mem_copy_text(node->paired ? result->parts[1].path : result->path);
+        handle_node_exists(node);
     } else if (node->state == NODE_CREATING && node->shared_prefix != NULL &&
                (code == CORRAL_NO_NODE || code == CORRAL_NODE_EXISTS)) {
         handle_node_missing(node);
@@ -337,9 +523,7 @@ static void on_reply(void *arg, const struct corral_result *result)
                node->parents_tries++ < PARENTS_TRIES) {
         enter_state(node, NODE_PARENTS);
     } else if (node->state == NODE_CREATING && code == CORRAL_QUOTA_EXCEEDED &&
-               !node->remove_requested && node->optional_data &&
-               node->contents->data_len > 0) {
-        node->contents->data_len = 0;
+               !node->remove_requested && omit_optional_data(node)) {
         enter_state(node, NODE_CREATING);
     } else if (node->state == NODE_PARENTS && code == CORRAL_OK &&
                !node->remove_requested) {
@@ -369,6 +553,11 @@ recipe_node_create(struct corral *client,
         node->shared_after_zxid = options->shared_after_zxid;
     }
     list_init(&node->shared.link);
+    list_init(&node->shared_companion.link);
+    node->paired = options->paired;
+    if (node->paired && options->contents->data_len <= COMPANION_DATA_MAX) {
+        node->companion_data_len = options->contents->data_len;
+    }
     node->kind = options->kind;
     node->contents = result_copy(options->contents);
     node->optional_data = options->optional_data;
@@ -386,44 +575,24 @@ void recipe_node_remove(struct recipe_node *node, corral_code_fn *done,
     node->done = done;
     node->arg = arg;
     if (node->state == NODE_CREATED) {
-        remove_node(node, true);
+        delete_node(node, false, NULL);
     } else if (node->state == NODE_FAILED) {
         corral_post(node->client, 0, on_deferred_failure, node);
     }
 }
 
-/* Falls back to a plain deletion if the multi has failed, for example because
- * an ACL or a full disk prevents the write. */
-static void on_handed_over(void *arg, const struct corral_result *result)
-{
-    struct recipe_node *node = arg;
-
-    if (result->code != CORRAL_OK) {
-        remove_node(node, !recipe_may_retry(result->code));
-        return;
-    }
-    if (node->done != NULL) {
-        node->done(node->arg, CORRAL_OK);
-    }
-    node_free(node);
-}
-
 void recipe_node_hand_over(struct recipe_node *node, bool shared_successor_only,
                            corral_code_fn *done, void *arg)
 {
-    char *successor = long_queue_neighbor(node->path, 1);
-    const struct corral_op ops[] = {
-        {.type = CORRAL_OP_SET, .path = node->path, .data = "", .version = -1},
-        {.type = CORRAL_OP_DELETE, .path = node->path, .version = -1},
-        {.type = CORRAL_OP_CHECK, .path = successor, .version = -1}};
-
     CHECK(node->state == NODE_CREATED);
     node->done = done;
     node->arg = arg;
-    if ((shared_successor_only && node->shared_prefix == NULL) ||
-        corral_multi(node->client, ops, shared_successor_only ? 3 : 2,
-                     on_handed_over, node) != CORRAL_OK) {
-        remove_node(node, true);
+    if (shared_successor_only && node->shared_prefix != NULL) {
+        char *successor = long_queue_neighbor(node->path, 1);
+
+        delete_node(node, true, successor);
+        mem_free(successor);
+    } else {
+        delete_node(node, !shared_successor_only, NULL);
     }
-    mem_free(successor);
 }

@@ -14,6 +14,7 @@ recipes_sources = \
 	client-lib/recipes/claim.c \
 	client-lib/recipes/claim.h \
 	client-lib/recipes/claim_api.c \
+	client-lib/recipes/claim_names.c \
 	client-lib/recipes/claim_queue.c \
 	client-lib/recipes/claim_queue.h \
 	client-lib/recipes/claim_contenders.c \

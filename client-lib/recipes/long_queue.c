@@ -44,10 +44,9 @@ bool long_queue_expected(struct corral *client, const char *path)
     return *find_hint(client, hash) == hash;
 }
 
-void long_queue_shared_id(const struct corral_stat *parent,
-                          char id[RECIPE_ID_SIZE])
+void long_queue_shared_id(int64_t parent_czxid, char id[RECIPE_ID_SIZE])
 {
-    (void)snprintf(id, RECIPE_ID_SIZE, "%032" PRIx64, (uint64_t)parent->czxid);
+    (void)snprintf(id, RECIPE_ID_SIZE, "%032" PRIx64, (uint64_t)parent_czxid);
 }
 
 char *long_queue_neighbor(const char *znode, int offset)
@@ -178,7 +177,6 @@ void long_queue_delete_orphans(struct corral *client,
                                corral_code_fn *done, void *arg)
 {
     struct orphan_search *search = MEM_NEW(struct orphan_search);
-    size_t prefix_len = strlen(create->prefix);
 
     search->client = client;
     search->after_zxid = create->after_zxid;
@@ -188,7 +186,7 @@ void long_queue_delete_orphans(struct corral *client,
     for (size_t i = 0; i < listing->names_count; i++) {
         const char *name = listing->names[i];
 
-        if (strncmp(name, create->prefix, prefix_len) == 0 &&
+        if (slice_starts_with(slice_from_text(name), create->prefix) &&
             lock_queue_parse_name(name).role != LOCK_ROLE_NONE) {
             search->paths[search->count++] =
                 recipe_join_path(create->parent, name);

@@ -12,6 +12,11 @@
  * The ID contains the czxid of the parent. A name therefore does not recur when
  * the parent is re-created and the sequence numbers start again.
  *
+ * Contenders with a pair of znodes (see claim_queue.h) need a different shared
+ * ID than contenders with a single znode. They try both IDs to find their
+ * predecessor. A contender with a single znode that joins behind a pair lists
+ * the queue once, but still receives the handover.
+ *
  * Handover. An exclusive contender that is first in the queue leaves with a
  * multi that writes its znode and then deletes it. The successor has a data
  * watch, which reports the write, and a child watch, which reports the
@@ -28,9 +33,10 @@
 #ifndef CORRAL_RECIPES_LONG_QUEUE_H
 #define CORRAL_RECIPES_LONG_QUEUE_H
 
+#include "base/slice.h"
 #include "client-lib/recipes/common.h"
 
-/* The number of children from which a wait queue is considered long. */
+/* The number of contenders from which a wait queue is considered long. */
 enum { LONG_QUEUE_MIN = 32 };
 
 /* Record and return whether a wait queue was long when this client last
@@ -39,9 +45,8 @@ enum { LONG_QUEUE_MIN = 32 };
 void long_queue_remember(struct corral *client, const char *path, bool is_long);
 bool long_queue_expected(struct corral *client, const char *path);
 
-/* Writes the ID that the contenders under a parent share. */
-void long_queue_shared_id(const struct corral_stat *parent,
-                          char id[RECIPE_ID_SIZE]);
+/* Writes the ID that the contenders with a single znode share. */
+void long_queue_shared_id(int64_t parent_czxid, char id[RECIPE_ID_SIZE]);
 
 /* Returns the name or path of a contender's znode with offset added to the
  * sequence number. The caller must free the result with mem_free(). */
@@ -61,8 +66,8 @@ void long_queue_register(struct corral *client, struct shared_node *node,
 /* Describes a request that creates a znode with a shared name. */
 struct shared_create {
     const char *parent;
-    const char *prefix; /* the name without the sequence number */
-    int64_t after_zxid; /* the parent's pzxid before the request was sent */
+    struct slice prefix; /* the text that the requested names start with */
+    int64_t after_zxid;  /* the parent's pzxid before the request was sent */
 };
 
 /* Undoes a create request whose reply was lost. A shared name does not identify

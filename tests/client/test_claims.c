@@ -118,19 +118,27 @@ static enum corral_claim_kind kind_of(const char *text)
     exit(2);
 }
 
+static enum corral_layout layout_of(const char *text)
+{
+    if (strcmp(text, "kazoo-only") == 0) {
+        return CORRAL_LAYOUT_KAZOO_ONLY;
+    }
+    return strcmp(text, "curator") == 0 ? CORRAL_LAYOUT_CURATOR
+                                        : CORRAL_LAYOUT_KAZOO;
+}
+
 static void do_new(char **words, int count)
 {
     struct named *named = find("");
     const char *data = count > 6 ? words[6] : NULL;
-    struct corral_claim_options options = {
-        .kind = kind_of(words[2]),
-        .layout = strcmp(words[3], "curator") == 0 ? CORRAL_LAYOUT_CURATOR
-                                                   : CORRAL_LAYOUT_KAZOO,
-        .leases = atoi(words[4]),
-        .data = data,
-        .data_len = data == NULL ? 0 : strlen(data),
-        .changed = on_changed,
-        .changed_arg = named};
+    struct corral_claim_options options = {.kind = kind_of(words[2]),
+                                           .layout = layout_of(words[3]),
+                                           .leases = atoi(words[4]),
+                                           .data = data,
+                                           .data_len =
+                                               data == NULL ? 0 : strlen(data),
+                                           .changed = on_changed,
+                                           .changed_arg = named};
     int code;
 
     snprintf(named->name, sizeof(named->name), "%s", words[1]);

@@ -30,8 +30,8 @@
         CLI_ROW(CLI_OPTION_REVOCABLE, "revocable",                             \
                 .help = "terminate the command when 'corral revoke' is run"),  \
         CLI_DELAY_OPTION
-#define CLAIM_USAGE                                              \
-    "[--wait DURATION] [--layout kazoo|curator] [--data DATA]\n" \
+#define CLAIM_USAGE                                       \
+    "[--wait DURATION] [--layout LAYOUT] [--data DATA]\n" \
     "       [--revocable] [--release-delay DURATION] PATH [-- COMMAND...]"
 
 static const struct cli_option lock_options[] = {
@@ -346,8 +346,10 @@ int cli_wait_done_or_expired(struct cli *cli, const struct corral *client)
 
 /* ---- Commands ---- */
 
-const char *const cli_layouts[] = {
-    [CORRAL_LAYOUT_KAZOO] = "kazoo", [CORRAL_LAYOUT_CURATOR] = "curator", NULL};
+const char *const cli_layouts[] = {[CORRAL_LAYOUT_KAZOO] = "kazoo",
+                                   [CORRAL_LAYOUT_CURATOR] = "curator",
+                                   [CORRAL_LAYOUT_KAZOO_ONLY] = "kazoo-only",
+                                   NULL};
 
 enum corral_layout cli_get_layout_option(const struct cli_args *args)
 {

@@ -630,7 +630,7 @@ const struct cli_command cli_recipe_commands[] = {
               "COMMAND receives\n"
               "its partition number in CORRAL_SHARE, and is restarted if it "
               "exits.\n"},
-    {"counter", "[--layout kazoo|curator] PATH [NUMBER]",
+    {"counter", "[--layout LAYOUT] PATH [NUMBER]",
      "Print a counter, optionally adding a number first.", counter_options, 1,
      2, run_counter, .example = "counter /visits 1"},
     {0}};
