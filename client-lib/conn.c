@@ -37,6 +37,8 @@
 #define QUICK_PAUSE_MS 25
 #define QUICK_PAUSE_DOUBLINGS 6
 #define CLOSE_MS 1000
+/* The part of that time that struct close_cleanup may use. */
+#define CLOSE_CLEANUP_DIVISOR 4
 
 void conn_init(struct conn *conn, struct hosts *hosts, uint64_t entropy)
 {
@@ -562,16 +564,44 @@ void conn_terminate(struct corral *client, int state, int code)
     client_notify_state(client);
 }
 
+static int close_limit_ms(const struct corral *client)
+{
+    int timeout_ms = corral_timeout_ms(client);
+
+    return timeout_ms < CLOSE_MS ? timeout_ms : CLOSE_MS;
+}
+
+void conn_continue_close(struct corral *client, int64_t now_ms)
+{
+    struct close_cleanup *cleanup = &client->audit.cleanup;
+    bool up = client->conn.phase == CONN_UP;
+    int limit_ms = close_limit_ms(client);
+
+    if (cleanup->delays_close &&
+        (cleanup->running == 0 || !up || now_ms >= client->close_until_ms)) {
+        cleanup->delays_close = false;
+        client->close_until_ms += limit_ms - limit_ms / CLOSE_CLEANUP_DIVISOR;
+        if (up) {
+            conn_send_close(client);
+        }
+    }
+}
+
 void conn_begin_close(struct corral *client, int64_t now_ms)
 {
     struct conn *conn = &client->conn;
-    int timeout_ms = corral_timeout_ms(client);
+    struct close_cleanup *cleanup = &client->audit.cleanup;
+    int limit_ms = close_limit_ms(client);
 
-    client->close_until_ms =
-        now_ms + (timeout_ms < CLOSE_MS ? timeout_ms : CLOSE_MS);
+    client->close_until_ms = now_ms + limit_ms;
     if (conn->phase == CONN_UP) {
         if (client->close.ending == ENDING_CLOSE) {
-            conn_send_close(client);
+            cleanup->delays_close = true;
+            client->close_until_ms = now_ms + limit_ms / CLOSE_CLEANUP_DIVISOR;
+            if (cleanup->start != NULL) {
+                cleanup->start(client);
+            }
+            conn_continue_close(client, now_ms);
         }
         return;
     }

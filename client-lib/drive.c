@@ -89,6 +89,7 @@ void drive_step(struct corral *client, bool readable, bool writable)
 
         client_run_posted_functions(client, now_ms);
         conn_tick(client, now_ms);
+        conn_continue_close(client, now_ms);
         if (client->closing && conn_close_can_complete(client, now_ms)) {
             client_finish_shutdown(client);
             break;

@@ -14,6 +14,16 @@
 
 enum { LONG_QUEUE_HINTS = 64 };
 
+/* Background requests that a closing client briefly waits for before it closes
+ * its session. */
+struct close_cleanup {
+    void (*start)(
+        struct corral *client); /* starts the postponed work; or NULL */
+    size_t running;             /* the number of jobs in progress */
+    bool sending;               /* a job is submitting a request */
+    bool delays_close; /* the closeSession request has not been sent yet */
+};
+
 struct watch_audit {
     /* the watches that recipes/common_read.c checks for dropped events */
     struct list watches;
@@ -24,6 +34,9 @@ struct watch_audit {
      * and the hashes of the paths of long wait queues */
     struct list shared_nodes;
     uint64_t long_queues[LONG_QUEUE_HINTS];
+    /* for recipes/lock_path.c: the paths that may have to be deleted */
+    struct lock_paths *lock_paths;
+    struct close_cleanup cleanup;
 };
 
 /* Returns the client's lists of watches and deletions to check. The result may

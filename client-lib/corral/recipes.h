@@ -52,7 +52,12 @@
  * delete once they are empty, or as persistent znodes if the server does not
  * support containers. Queues, counters and simple barriers always use
  * persistent parents. If the client's chroot does not exist but its parent
- * does, the recipe also creates the chroot, as a persistent znode. */
+ * does, the recipe also creates the chroot, as a persistent znode.
+ *
+ * In kazoo's layouts, the path of a lock is created as a persistent znode,
+ * because kazoo does not re-create a deleted path. The library deletes the path
+ * once it is idle, unless another library has used it or a contender has exited
+ * without closing its client. */
 #ifndef CORRAL_RECIPES_H
 #define CORRAL_RECIPES_H
 

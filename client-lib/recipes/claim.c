@@ -28,6 +28,7 @@
 #include "base/mem.h"
 #include "base/slice.h"
 #include "client-lib/reason.h"
+#include "client-lib/recipes/lock_path.h"
 #include "client-lib/recipes/long_queue.h"
 
 /* ---- releasing and losing the lock --------------------------------------- */
@@ -131,6 +132,10 @@ static void abandon_lock_with_cause(struct corral_claim *claim, int code,
     recipe_unwatch(&claim->size);
     recipe_unwatch(&claim->vacancy);
     recipe_unwatch(&claim->handover);
+    if (claim->lease != NULL && claim->layout != CORRAL_LAYOUT_CURATOR) {
+        /* The lease has kept the semaphore's paths from being deleted. */
+        lock_path_release(claim->recipe.client, claim->queue_path, 0, 0);
+    }
     remove_node(claim, &claim->lease);
     remove_node(claim, &claim->queue_node);
     if (!held && request.done != NULL) {

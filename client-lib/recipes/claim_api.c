@@ -4,10 +4,12 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/buf.h"
 #include "base/mem.h"
 #include "client-lib/reason.h"
 #include "client-lib/recipes/claim.h"
 #include "client-lib/recipes/identity.h"
+#include "client-lib/recipes/lock_path.h"
 #include "client-lib/sized.h"
 #include "client-lib/wait.h"
 
@@ -15,16 +17,13 @@
  * the locations that kazoo or Curator expects. */
 static void set_znode_paths(struct corral_claim *claim, const char *path)
 {
-    size_t size = strlen(path) + sizeof("-__lock__");
-
     if (claim->kind != CORRAL_SEMAPHORE) {
         claim->queue_path = mem_copy_text(path);
     } else if (claim->layout == CORRAL_LAYOUT_CURATOR) {
         claim->queue_path = recipe_join_path(path, "locks");
         claim->lease_path = recipe_join_path(path, "leases");
     } else {
-        claim->queue_path = mem_alloc(size);
-        snprintf(claim->queue_path, size, "%s-__lock__", path);
+        claim->queue_path = text_printf("%s" LOCK_PATH_SEMAPHORE_SUFFIX, path);
         claim->lease_path = mem_copy_text(path);
     }
 }

@@ -9,6 +9,7 @@
 #include "client-lib/make_path.h"
 #include "client-lib/reason.h"
 #include "client-lib/recipes/claim_queue.h"
+#include "client-lib/recipes/lock_path.h"
 #include "client-lib/recipes/long_queue.h"
 #include "client-lib/recipes/owned_delete.h"
 #include "client-lib/recipes/retry.h"
@@ -66,6 +67,8 @@ struct recipe_node {
     char *companion_path; /* NULL unless paired is true and path is known */
     size_t companion_data_len;
     int deleting; /* the number of individual deletions in progress */
+    enum recipe_parent_kind parent_kind;
+    int64_t zxid; /* the zxid of the reply that proved the znode's existence */
     enum corral_kind kind;
     struct corral_result *contents;
     bool optional_data;
@@ -216,6 +219,10 @@ static void delete_node(struct recipe_node *node, bool hand_over,
                                    node) != CORRAL_OK) {
         delete_individually(node, true);
     }
+    if (node->parent_kind != RECIPE_PARENT_CONTAINER) {
+        lock_path_release(node->client, node->parent, node->paired ? 2 : 1,
+                          node->zxid);
+    }
 }
 
 /* ---- creating ------------------------------------------------------------ */
@@ -292,6 +299,19 @@ static int send_create_pair(const struct recipe_node *node, const char *path,
     return code;
 }
 
+static int send_create_parents(const struct recipe_node *node,
+                               corral_done_fn *done, void *arg)
+{
+    bool semaphore = node->parent_kind == RECIPE_PARENT_KAZOO_SEMAPHORE;
+
+    if (semaphore || node->parent_kind == RECIPE_PARENT_KAZOO_LOCK) {
+        return lock_path_create(node->client, node->parent, semaphore, done,
+                                arg);
+    }
+    return make_path_within_chroot(node->client, node->parent, CORRAL_CONTAINER,
+                                   done, arg);
+}
+
 /* Sends the request that belongs to the current state. */
 static int send_state_request(const struct recipe_node *node,
                               corral_done_fn *done, void *arg)
@@ -315,8 +335,7 @@ static int send_state_request(const struct recipe_node *node,
         case NODE_SEARCHING:
             return corral_children(node->client, node->parent, NULL, done, arg);
         case NODE_PARENTS:
-            return make_path_within_chroot(node->client, node->parent,
-                                           CORRAL_CONTAINER, done, arg);
+            return send_create_parents(node, done, arg);
         case NODE_CREATED:
         case NODE_FAILED:
             break;
@@ -508,6 +527,7 @@ static void on_reply(void *arg, const struct corral_result *result)
     int code = result->code;
 
     node->sent = false;
+    node->zxid = result->zxid;
     if (node->state == NODE_CREATING && code == CORRAL_OK) {
         if (node->paired) {
             node->companion_path = mem_copy_text(result->parts[0].path);
@@ -558,6 +578,7 @@ recipe_node_create(struct corral *client,
     if (node->paired && options->contents->data_len <= COMPANION_DATA_MAX) {
         node->companion_data_len = options->contents->data_len;
     }
+    node->parent_kind = options->parent_kind;
     node->kind = options->kind;
     node->contents = result_copy(options->contents);
     node->optional_data = options->optional_data;

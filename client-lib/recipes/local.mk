@@ -32,6 +32,8 @@ recipes_sources = \
 	client-lib/recipes/group.c \
 	client-lib/recipes/identity.c \
 	client-lib/recipes/identity.h \
+	client-lib/recipes/lock_path.c \
+	client-lib/recipes/lock_path.h \
 	client-lib/recipes/long_queue.c \
 	client-lib/recipes/long_queue.h \
 	client-lib/recipes/member.c \

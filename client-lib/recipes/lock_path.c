@@ -1,0 +1,370 @@
+/* Creates lock paths, and deletes those that only libcorral has used. See
+ * lock_path.h for the design. */
+#include "client-lib/recipes/lock_path.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/clock.h"
+#include "base/map.h"
+#include "base/mem.h"
+#include "base/parse.h"
+#include "client-lib/make_path.h"
+#include "client-lib/recipes/retry.h"
+#include "client-lib/watch_audit.h"
+
+#define LOCK_MARKER "libcorral lock "
+#define SEMAPHORE_MARKER "libcorral semaphore "
+#define PROBE_PREFIX "probe-"
+
+enum {
+    /* The minimum delay of a report. Each client adds a random delay of up to
+     * the same length, so that the reports of many clients rarely conflict. */
+    REPORT_DELAY_MS = 1000,
+    /* The number of failed writes after which a report is dropped. */
+    CONFLICTS_MAX = 16,
+    DATA_SIZE = 48
+};
+
+/* Returns the path of the semaphore that a wait queue belongs to, or NULL if
+ * there is none. The caller must free the result. */
+static char *semaphore_path(const char *queue_path)
+{
+    struct slice path = slice_from_text(queue_path);
+    struct slice suffix = slice_from_text(LOCK_PATH_SEMAPHORE_SUFFIX);
+
+    return slice_ends_with(path, suffix)
+               ? text_copy(slice_make(path.ptr, path.len - suffix.len))
+               : NULL;
+}
+
+static size_t format_data(char data[DATA_SIZE], bool semaphore, uint64_t count)
+{
+    return (size_t)snprintf(data, DATA_SIZE, "%s%" PRIu64,
+                            semaphore ? SEMAPHORE_MARKER : LOCK_MARKER, count);
+}
+
+/* ---- reporting and deleting ---------------------------------------------- */
+
+struct report {
+    struct map_link link; /* the entry in lock_paths.scheduled */
+    struct corral *client;
+    char *path;
+    uint64_t count; /* the number of children that this client has to report */
+    int64_t zxid;   /* the oldest zxid that was recorded with those children */
+    int64_t due_ms;
+    enum { REPORT_READ, REPORT_DELETE, REPORT_UPDATE } step;
+    bool sent; /* the current step's request has been sent */
+    int conflicts;
+    /* The following fields come from the last read. */
+    bool semaphore;
+    int32_t version;
+    uint64_t total; /* the stored count plus this client's count */
+};
+
+/* A client's scheduled reports. Exists only while its timer is running. */
+struct lock_paths {
+    struct map scheduled; /* by path, in order of due_ms */
+    int delay_ms;
+};
+
+/* Deletes the path unless another child has been created since the read. A
+ * delete cannot check the path's cversion, so the multi creates a sequential
+ * znode and deletes that znode under the name that it is expected to get. */
+static int send_delete(const struct report *report, corral_done_fn *done,
+                       void *arg)
+{
+    char *prefix = recipe_join_path(report->path, PROBE_PREFIX);
+    char *probe = text_printf("%s%010" PRIu64, prefix, report->total);
+    char *semaphore = report->semaphore ? semaphore_path(report->path) : NULL;
+    const struct corral_op ops[] = {
+        {.type = CORRAL_OP_CREATE,
+         .path = prefix,
+         .create.kind = CORRAL_PERSISTENT_SEQUENTIAL},
+        {.type = CORRAL_OP_DELETE, .path = probe, .version = -1},
+        {.type = CORRAL_OP_DELETE,
+         .path = report->path,
+         .version = report->version},
+        {.type = CORRAL_OP_DELETE, .path = semaphore, .version = -1}};
+    int code =
+        corral_multi(report->client, ops, semaphore != NULL ? 4 : 3, done, arg);
+
+    mem_free(semaphore);
+    mem_free(probe);
+    mem_free(prefix);
+    return code;
+}
+
+static int send_step(void *arg, corral_done_fn *done, void *done_arg)
+{
+    struct report *report = arg;
+    struct close_cleanup *cleanup =
+        &client_get_watch_audit_state(report->client)->cleanup;
+    char data[DATA_SIZE];
+    int code;
+
+    cleanup->sending = true;
+    if (report->step == REPORT_READ) {
+        code = corral_get(report->client, report->path, NULL, done, done_arg);
+    } else if (report->sent) {
+        /* Give up after a lost reply, because counting the children twice could
+         * hide those of kazoo. */
+        code = CORRAL_INVALID_STATE;
+    } else if (report->step == REPORT_DELETE) {
+        code = send_delete(report, done, done_arg);
+    } else {
+        code = corral_set(report->client, report->path, data,
+                          format_data(data, report->semaphore, report->total),
+                          report->version, done, done_arg);
+    }
+    cleanup->sending = false;
+    report->sent = code == CORRAL_OK;
+    return code;
+}
+
+/* Parses the result of the read. Returns false unless libcorral has created the
+ * path, and did so before this client used the path. */
+static bool parse_path_data(struct report *report,
+                            const struct corral_result *result)
+{
+    struct slice data = slice_make(result->data, result->data_len), marker;
+
+    report->semaphore =
+        slice_starts_with(data, slice_from_text(SEMAPHORE_MARKER));
+    marker =
+        slice_from_text(report->semaphore ? SEMAPHORE_MARKER : LOCK_MARKER);
+    if (result->stat->czxid > report->zxid ||
+        !slice_starts_with(data, marker) ||
+        !parse_uint(slice_after(data, marker.len), 10, INT64_MAX,
+                    &report->total)) {
+        return false;
+    }
+    report->total += report->count;
+    report->version = result->stat->version;
+    return true;
+}
+
+/* Selects the step that follows a reply. Returns false if none remains. */
+static bool advance(struct report *report, const struct corral_result *result)
+{
+    if (report->step == REPORT_READ) {
+        if (result->code != CORRAL_OK || !parse_path_data(report, result)) {
+            return false;
+        }
+        /* cversion counts both the creation and the deletion of each child. */
+        if (result->stat->children_count == 0 &&
+            (uint32_t)result->stat->cversion == (uint32_t)(2 * report->total)) {
+            report->step = REPORT_DELETE;
+            return true;
+        }
+    } else if (report->step == REPORT_UPDATE) {
+        report->step = REPORT_READ;
+        return result->code == CORRAL_BAD_VERSION &&
+               ++report->conflicts < CONFLICTS_MAX;
+    } else if (result->code == CORRAL_OK ||
+               result->code == CORRAL_INVALID_STATE) {
+        return false;
+    }
+    report->step = REPORT_UPDATE;
+    return report->count > 0;
+}
+
+static void on_step_reply(void *arg, const struct corral_result *result)
+{
+    struct report *report = arg;
+
+    if (advance(report, result)) {
+        report->sent = false;
+        retry_start_detached(report->client, send_step, on_step_reply, report);
+        return;
+    }
+    client_get_watch_audit_state(report->client)->cleanup.running--;
+    mem_free(report->path);
+    mem_free(report);
+}
+
+/* Starts the reports that are due at now_ms. Returns the next scheduled report,
+ * or NULL if there is none. */
+static const struct report *start_due_reports(struct corral *client,
+                                              int64_t now_ms)
+{
+    struct watch_audit *audit = client_get_watch_audit_state(client);
+    struct map_link *link;
+
+    while ((link = map_first(&audit->lock_paths->scheduled)) != NULL) {
+        struct report *report = MAP_ENTRY(link, struct report, link);
+
+        if (report->due_ms > now_ms) {
+            return report;
+        }
+        map_remove(&audit->lock_paths->scheduled, link);
+        audit->cleanup.running++;
+        retry_start_detached(client, send_step, on_step_reply, report);
+    }
+    return NULL;
+}
+
+static void start_all_reports(struct corral *client)
+{
+    (void)start_due_reports(client, INT64_MAX);
+}
+
+static void on_report_timer(void *client)
+{
+    struct watch_audit *audit = client_get_watch_audit_state(client);
+    int64_t now_ms = corral_state(client) == CORRAL_STATE_CLOSED
+                         ? INT64_MAX
+                         : clock_boot_ms();
+    const struct report *next = start_due_reports(client, now_ms);
+
+    if (next != NULL) {
+        corral_post(client, (int)(next->due_ms - now_ms), on_report_timer,
+                    client);
+        return;
+    }
+    map_deinit(&audit->lock_paths->scheduled);
+    mem_free(audit->lock_paths);
+    audit->lock_paths = NULL;
+    audit->cleanup.start = NULL;
+}
+
+static struct lock_paths *get_lock_paths(struct corral *client)
+{
+    struct watch_audit *audit = client_get_watch_audit_state(client);
+
+    if (audit->lock_paths == NULL) {
+        uint64_t seed = recipe_random();
+
+        audit->lock_paths = MEM_NEW(struct lock_paths);
+        map_init(&audit->lock_paths->scheduled, seed);
+        audit->lock_paths->delay_ms =
+            REPORT_DELAY_MS + (int)(seed % REPORT_DELAY_MS);
+        audit->cleanup.start = start_all_reports;
+        corral_post(client, audit->lock_paths->delay_ms, on_report_timer,
+                    client);
+    }
+    return audit->lock_paths;
+}
+
+void lock_path_release(struct corral *client, const char *path, int count,
+                       int64_t zxid)
+{
+    struct lock_paths *paths;
+    struct map_link *link;
+    struct report *report;
+
+    if (result_code_for_state(corral_state(client)) != CORRAL_OK) {
+        return;
+    }
+    paths = get_lock_paths(client);
+    link = map_find_bytes(&paths->scheduled, slice_from_text(path));
+    if (link != NULL) {
+        report = MAP_ENTRY(link, struct report, link);
+        map_remove(&paths->scheduled, link);
+    } else {
+        report = MEM_NEW(struct report);
+        report->client = client;
+        report->path = mem_copy_text(path);
+        report->zxid = INT64_MAX;
+    }
+    if (count > 0 && zxid < report->zxid) {
+        report->zxid = zxid;
+    }
+    report->count += (uint64_t)count;
+    report->due_ms = clock_boot_ms() + paths->delay_ms;
+    map_add_bytes(&paths->scheduled, &report->link,
+                  slice_from_text(report->path));
+}
+
+/* ---- creating ------------------------------------------------------------ */
+
+struct creation {
+    struct corral *client;
+    char *path;
+    bool semaphore;
+    corral_done_fn *done;
+    void *arg;
+};
+
+/* Handles a multi that the server has rejected. Returns the result of starting
+ * the replacement request. */
+static int create_without_marker(const struct creation *creation, int code)
+{
+    char *path = code == CORRAL_NO_NODE ? recipe_parent_path(creation->path)
+                                        : mem_copy_text(creation->path);
+    /* Containers suffice for the ancestors, and for the wait queue of an
+     * existing semaphore, which kazoo re-creates. After other errors, such as a
+     * byte quota that the marker exceeds, the path stays forever. */
+    enum corral_kind kind = code == CORRAL_NO_NODE || code == CORRAL_NODE_EXISTS
+                                ? CORRAL_CONTAINER
+                                : CORRAL_PERSISTENT;
+
+    code = make_path_within_chroot(creation->client, path, kind, creation->done,
+                                   creation->arg);
+    mem_free(path);
+    return code;
+}
+
+static void on_created(void *arg, const struct corral_result *result)
+{
+    struct creation *creation = arg;
+    int code = result->code;
+
+    if (code == CORRAL_OK) {
+        /* Schedule the deletion now, in case no child is ever created. */
+        lock_path_release(creation->client, creation->path, 0, 0);
+        creation->done(creation->arg, result);
+    } else if (code == CORRAL_NODE_EXISTS && !creation->semaphore) {
+        creation->done(creation->arg, &(struct corral_result){0});
+    } else if (recipe_may_retry(code) ||
+               (code = create_without_marker(creation, code)) != CORRAL_OK) {
+        creation->done(creation->arg, &(struct corral_result){.code = code});
+    }
+    mem_free(creation->path);
+    mem_free(creation);
+}
+
+static int send_create(struct creation *creation)
+{
+    char data[DATA_SIZE];
+    char *semaphore =
+        creation->semaphore ? semaphore_path(creation->path) : NULL;
+    const struct corral_op ops[] = {
+        {.type = CORRAL_OP_CREATE,
+         .path = creation->path,
+         .data = data,
+         .len = format_data(data, creation->semaphore, 0)},
+        {.type = CORRAL_OP_CREATE, .path = semaphore, .data = ""}};
+    int code = corral_multi(creation->client, ops, semaphore != NULL ? 2 : 1,
+                            on_created, creation);
+
+    mem_free(semaphore);
+    return code;
+}
+
+int lock_path_create(struct corral *client, const char *path, bool semaphore,
+                     corral_done_fn *done, void *arg)
+{
+    struct creation *creation;
+    int code;
+
+    /* Never mark the chroot for deletion. */
+    if (strcmp(path, semaphore ? "/" LOCK_PATH_SEMAPHORE_SUFFIX : "/") == 0) {
+        return make_path_within_chroot(client, path, CORRAL_CONTAINER, done,
+                                       arg);
+    }
+    creation = MEM_NEW(struct creation);
+    *creation = (struct creation){.client = client,
+                                  .path = mem_copy_text(path),
+                                  .semaphore = semaphore,
+                                  .done = done,
+                                  .arg = arg};
+    code = send_create(creation);
+    if (code != CORRAL_OK) {
+        mem_free(creation->path);
+        mem_free(creation);
+    }
+    return code;
+}
