@@ -136,7 +136,8 @@ CORRAL_API void corral_claim_destroy(struct corral_claim *claim);
  * - OK: the lock is now held.
  * - OPERATION_TIMEOUT: the lock was not acquired in time.
  * - LOST: this handle lost its position in the wait queue (see "Loss of
- *   ownership" above).
+ *   ownership" above), or the client's state was LOST and remained so for a
+ *   second.
  * - REVOKED: corral_claim_release() was called during the wait.
  * - BAD_ARGUMENTS: the semaphore already exists in kazoo's layout, and its
  *   number of leases differs from options.leases.
@@ -151,7 +152,10 @@ CORRAL_API int corral_claim_acquire_wait(struct corral_claim *claim,
 /* Releases the lock, or stops waiting for it. done is called once the handle's
  * znode has been deleted or the session is over, at which point other clients
  * can acquire the lock. Returns INVALID_STATE if the handle is neither holding
- * nor waiting for the lock. */
+ * nor waiting for the lock.
+ *
+ * If the client's state becomes LOST first, done receives CONNECTION_LOSS. The
+ * lock is no longer held, and its znodes are deleted in the background. */
 CORRAL_API int corral_claim_release(struct corral_claim *claim,
                                     corral_code_fn *done, void *arg);
 CORRAL_API int corral_claim_release_wait(struct corral_claim *claim);
@@ -208,8 +212,9 @@ CORRAL_API int corral_lock_timed(struct corral *client, const char *path,
                                  int wait_ms, corral_code_fn *lost, void *arg,
                                  struct corral_claim **lock);
 
-/* Releases and frees a lock. Returns LOST if the lock had already been lost.
- * Does not wait for the servers when called on the client's thread. */
+/* Releases and frees a lock. Returns LOST if the lock had already been lost, or
+ * CONNECTION_LOSS if the client's state becomes LOST during the call. Does not
+ * wait for the servers when called on the client's thread. */
 CORRAL_API int corral_unlock(struct corral_claim *lock);
 
 /* ---- queues -------------------------------------------------------------- */
@@ -482,7 +487,8 @@ corral_partition_join(struct corral *client, const char *path,
 
 /* Releases a partition after you have received SHARE_ASKED for it and have
  * stopped working on it. done, which may be NULL, is called when another member
- * can acquire the partition. Returns INVALID_STATE if no SHARE_ASKED event is
+ * can acquire the partition, or with CONNECTION_LOSS if the client's state
+ * becomes LOST first. Returns INVALID_STATE if no SHARE_ASKED event is
  * pending for the partition, or if the partition has been lost. */
 CORRAL_API int corral_partition_give(struct corral_partition *partition,
                                      int share, corral_code_fn *done,

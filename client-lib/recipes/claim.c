@@ -1,14 +1,15 @@
 /* Implements the state machine of a lock, semaphore or election. All of this
  * code runs on the client's thread.
  *
- *     state     event                        next state
- *     IDLE      acquire is called            JOINING
- *     JOINING   our znode is created         LOOKING
- *     LOOKING   our predecessor is deleted   LOOKING
- *               our znode is first           SETTLING, or COUNTING (semaphore)
- *     COUNTING  a lease is free              LEASING
- *     LEASING   our lease is created         SETTLING
- *     SETTLING  our znode's czxid is known   HELD
+ *     state       event                       next state
+ *     IDLE        acquire is called           JOINING, or RECOVERING (if LOST)
+ *     RECOVERING  the client has reconnected  JOINING
+ *     JOINING     our znode is created        LOOKING
+ *     LOOKING     our predecessor is deleted  LOOKING
+ *                 our znode is first          SETTLING, or COUNTING (semaphore)
+ *     COUNTING    a lease is free             LEASING
+ *     LEASING     our lease is created        SETTLING
+ *     SETTLING    our znodes have been read   HELD
  *
  * An error, a timeout, a release or a loss returns any state to IDLE.
  *
@@ -30,6 +31,10 @@
 #include "client-lib/reason.h"
 #include "client-lib/recipes/lock_path.h"
 #include "client-lib/recipes/long_queue.h"
+
+/* How long an acquire call waits if the client's state is already LOST. Failing
+ * immediately would make callers that retry after CORRAL_LOST spin. */
+enum { RECOVERY_WAIT_MS = 1000 };
 
 /* ---- releasing and losing the lock --------------------------------------- */
 
@@ -71,6 +76,17 @@ static void remove_node(struct corral_claim *claim, struct recipe_node **node)
         recipe_ref(&claim->recipe);
         delete_node(claim, *node, on_node_removed);
         *node = NULL;
+    }
+}
+
+/* Completes the pending release calls if the client's state is LOST. The
+ * deletions continue in the background. */
+static void fail_releases_if_lost(struct corral_claim *claim)
+{
+    if (claim->removing > 0 &&
+        corral_state(claim->recipe.client) == CORRAL_STATE_LOST) {
+        reason_set(REASON_NO_SERVER);
+        settled_set_result(&claim->removed, CORRAL_CONNECTION_LOSS);
     }
 }
 
@@ -127,6 +143,7 @@ static void abandon_lock_with_cause(struct corral_claim *claim, int code,
     ours = publish_lock_released(claim, held ? cause : CORRAL_OK);
     claim->state = CLAIM_IDLE;
     recipe_timer_stop(&claim->timer);
+    recipe_timer_stop(&claim->recovery);
     unwatch_own_nodes(claim);
     recipe_unwatch(&claim->queue_watch);
     recipe_unwatch(&claim->size);
@@ -183,6 +200,11 @@ static void handle_node_error(struct corral_claim *claim, int code)
 void claim_on_timeout(void *claim)
 {
     abandon_lock(claim, CORRAL_OPERATION_TIMEOUT);
+}
+
+void claim_on_recovery_timeout(void *claim)
+{
+    abandon_lock(claim, CORRAL_LOST);
 }
 
 /* ---- the contender's own znodes ------------------------------------------ */
@@ -649,6 +671,12 @@ static void join_wait_queue(struct corral_claim *claim)
 {
     struct corral *client = claim->recipe.client;
 
+    claim->state = CLAIM_JOINING;
+    claim->size_missing = false;
+    if (claim->lease_path != NULL && claim->layout != CORRAL_LAYOUT_CURATOR) {
+        recipe_read(&claim->size, client, RECIPE_GET, claim->lease_path,
+                    on_lease_limit, claim);
+    }
     claim->long_queue = claim->handover_denied = claim->first = false;
     if (claim->kind != CORRAL_READ_LOCK && claim->request.wait_ms != 0 &&
         long_queue_expected(client, claim->queue_path)) {
@@ -681,17 +709,17 @@ void claim_handle_acquire(void *arg)
         recipe_timer_set(&claim->timer,
                          recipe_timeout_ms(client, claim->request.wait_ms));
     }
-    claim->size_missing = false;
-    if (claim->lease_path != NULL && claim->layout != CORRAL_LAYOUT_CURATOR) {
-        recipe_read(&claim->size, client, RECIPE_GET, claim->lease_path,
-                    on_lease_limit, claim);
+    if (corral_state(client) == CORRAL_STATE_LOST) {
+        claim->state = CLAIM_RECOVERING;
+        recipe_timer_set(&claim->recovery, RECOVERY_WAIT_MS);
+    } else {
+        join_wait_queue(claim);
     }
-    join_wait_queue(claim);
 }
 
 /* Handles a release call on the client's thread. The call completes only after
- * the lock's znodes, whose deletion abandon_lock() starts, have been
- * deleted. */
+ * the lock's znodes, whose deletion abandon_lock() starts, have been deleted,
+ * or when the client's state is LOST. */
 void claim_handle_release(void *arg)
 {
     struct claim_request *request = arg;
@@ -700,6 +728,7 @@ void claim_handle_release(void *arg)
     (void)settled_wait_async(&claim->removed, -1, request->done, request->arg);
     mem_free(request);
     abandon_lock(claim, CORRAL_REVOKED);
+    fail_releases_if_lost(claim);
 }
 
 void claim_handle_session_loss(void *arg)
@@ -717,12 +746,18 @@ void claim_handle_session_loss(void *arg)
 
 /* ---- lifecycle ----------------------------------------------------------- */
 
-static void on_session_state(void *claim, enum corral_state state)
+static void on_session_state(void *recipe, enum corral_state state)
 {
+    struct corral_claim *claim = recipe;
+
     if (state == CORRAL_STATE_LOST) {
         abandon_lock(claim, CORRAL_LOST);
+        fail_releases_if_lost(claim);
     } else if (result_code_for_state(state) != CORRAL_OK) {
         abandon_lock(claim, result_code_for_state(state));
+    } else if (claim->state == CLAIM_RECOVERING) {
+        recipe_timer_stop(&claim->recovery);
+        join_wait_queue(claim);
     }
 }
 

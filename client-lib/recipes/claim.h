@@ -19,6 +19,7 @@ enum { CLAIM_ZNODES_MAX = 2 };
 /* The states of a lock handle. claim.c documents the transitions. */
 enum claim_state {
     CLAIM_IDLE,
+    CLAIM_RECOVERING,
     CLAIM_JOINING,
     CLAIM_LOOKING,
     CLAIM_COUNTING,
@@ -84,6 +85,8 @@ struct corral_claim {
     enum claim_state state;
     struct claim_request request;
     struct recipe_timer timer;
+    /* Runs while an acquire call waits for the client to recover from LOST. */
+    struct recipe_timer recovery;
     struct recipe_node *queue_node, *lease;
     struct claim_znode own[CLAIM_ZNODES_MAX];
     /* `queue_watch` lists the wait queue, and then watches the predecessor or
@@ -110,7 +113,7 @@ struct corral_claim {
     bool size_missing;
     int removing; /* the number of znode deletions in progress */
     /* A waitable result that is BUSY until all of the lock's znode deletions
-     * have completed. */
+     * have completed, or until the client's state is LOST. */
     struct settled removed;
 };
 
@@ -129,6 +132,9 @@ extern const struct recipe_type claim_type;
 
 /* Fails a pending acquire call when its wait_ms has elapsed. */
 void claim_on_timeout(void *claim);
+
+/* Fails an acquire call because the client's state has remained LOST. */
+void claim_on_recovery_timeout(void *claim);
 
 /* Stores the paths of the znodes whose existence proves that the handle still
  * holds its lock, and returns their number. Returns 0 if the lock is not held.

@@ -64,9 +64,17 @@ static void mark_partitions_lost(struct corral_partition *partition, int cause)
     }
 }
 
-static void handle_session_loss(void *partition)
+/* Reports the held partitions as lost, and completes the pending give calls.
+ * The znodes are deleted in the background. */
+static void handle_session_loss(void *arg)
 {
+    struct corral_partition *partition = arg;
+
     mark_partitions_lost(partition, CORRAL_LOST);
+    for (size_t i = 0; i < partition->count; i++) {
+        reason_set(REASON_NO_SERVER);
+        share_complete_give(&partition->shares[i], CORRAL_CONNECTION_LOSS);
+    }
 }
 
 /* Deletes this member's znode and stops its watches, so that the other members

@@ -114,6 +114,9 @@ void share_remove(struct share *share, bool sure);
  * recipe_set_lost_error()). */
 void share_mark_lost(struct share *share, int cause);
 
+/* Completes the partition's pending corral_partition_give() call, if any. */
+void share_complete_give(struct share *share, int code);
+
 /* Cancels the acquisition of a partition, if one is in progress. */
 void share_cancel_acquire(struct share *share);
 

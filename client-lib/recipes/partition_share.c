@@ -181,19 +181,25 @@ static void remove_node(struct share *share, bool sure, corral_code_fn *done)
                       share);
 }
 
+void share_complete_give(struct share *share, int code)
+{
+    corral_code_fn *given = share->given;
+
+    share->given = NULL;
+    if (given != NULL) {
+        given(share->given_arg, code);
+    }
+}
+
 static void on_removed(void *arg, int code)
 {
     struct share *share = arg;
     struct corral_partition *partition = share->partition;
-    corral_code_fn *given = share->given;
 
-    share->given = NULL;
     if (share->step == SHARE_REMOVING) {
         set_share_step(share, SHARE_NONE);
     }
-    if (given != NULL) {
-        given(share->given_arg, code);
-    }
+    share_complete_give(share, code);
     partition_rebalance(partition);
     recipe_unref(&partition->recipe);
 }
@@ -225,15 +231,11 @@ void share_cancel_acquire(struct share *share)
 void share_shutdown(struct share *share)
 {
     enum share_step step = share->step;
-    corral_code_fn *given = share->given;
 
-    share->given = NULL;
     publish_share_state(share, 0, false);
     set_share_step(share, SHARE_NONE);
     if (step != SHARE_NONE && step != SHARE_REMOVING) {
         remove_node(share, step == SHARE_HELD || step == SHARE_ASKED, NULL);
     }
-    if (given != NULL) {
-        given(share->given_arg, CORRAL_CLOSING);
-    }
+    share_complete_give(share, CORRAL_CLOSING);
 }
