@@ -9,6 +9,7 @@ from harness.checks import equal, wait_for
 from harness.claim_agent import Agent
 from harness.corral_server import CorralServer
 from harness.kazoo_client import Kazoo
+from harness.lock_names import without_companions
 
 TIMEOUT_MS = 6000  # of sessions whose end a test waits for
 PATIENT_MS = 30000  # of all others: a machine may stand still for seconds
@@ -51,9 +52,10 @@ class Server:
         return '/claims-%d' % self.paths
 
     def children(self, path):
+        """Lists the children of path, with one name for each contender."""
         if not self.zk.exists(path):
             return []
-        return self.zk.get_children(path)
+        return without_companions(self.zk.get_children(path))
 
     def wait_children(self, path, count):
         return wait_for(lambda: len(self.children(path)) == count or None,

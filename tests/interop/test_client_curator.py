@@ -7,6 +7,7 @@ from harness import apache_server, named_tests
 from harness.checks import equal, wait_for
 from harness.claim_servers import Contest, each_server
 from harness.java_clients import CURATOR_JARS, curator_agent, curator_new
+from harness.lock_names import companion
 from harness.padding import PADDING, pad
 
 TIMES = 12
@@ -123,7 +124,16 @@ def test_each_is_revoked_by_the_other(s):
     path = s.path()
     with curator_agent(s.hosts) as java, s.agent() as a:
         a.new('l', 'lock', path, 'curator')
+        a.new('pair', 'lock', path)
         curator_new(java, 'l', 'lock', path)
+        a.take('pair')
+        java.ask('acquire l 200')
+        equal(java.wait('acquired l'), 'CORRAL_OPERATION_TIMEOUT', 'theirs')
+        holder = java.ask('holder l').split(' ')[1]
+        equal(holder, path + '/' + companion(a.node('pair')), 'holder')
+        java.ask('revoke ' + holder)
+        equal(a.wait('changed pair'), 'CORRAL_REVOKED', 'the pair')
+        a.give('pair')
         a.take('l')
         java.ask('revoke %s/%s' % (path, a.node('l')))
         equal(a.wait('changed l'), 'CORRAL_REVOKED', 'ours')

@@ -185,6 +185,9 @@ public class CuratorAgent {
                 ids.append("|").append(one.getId());
             }
             say(ids.toString());
+        } else if (words[0].equals("holder")) {
+            say("holder " +
+                named.mutex.getParticipantNodes().iterator().next());
         } else if (words[0].equals("revoke")) {
             Revoker.attemptRevoke(curator, words[1]);
             say("revoke CORRAL_OK");

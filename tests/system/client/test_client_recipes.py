@@ -87,8 +87,10 @@ def test_a_release_wakes_only_the_next(s):
         for name in names[1:]:
             a.acquire(name)
         s.wait_children(path, count)
-        # All have looked whom to wait for; the holder watches its own node.
-        wait_for(lambda: figure('watch_count') == count, 'all to watch')
+        # All have looked whom to wait for; each watches its own znodes, of
+        # which the reader has one.
+        wait_for(lambda: figure('watch_count') == 2 * count - 1,
+                 'all to watch')
         before = packets()
         for number in range(10):
             a.give(names[number])

@@ -15,12 +15,15 @@ from harness.checks import equal, wait_for
 from harness.claim_agent import Agent
 from harness.claim_servers import PATIENT_MS, Contest, Server, each_server
 from harness.kazoo_client import Kazoo
+from harness.lock_names import companion
 from harness.padding import PADDING, pad
 from harness.proxy import Proxy
 from harness.recipe_servers import (OK, Address, agent, children, on_each,
                                     proxied)
 
 STAT_REPLY = 88  # the size of the reply to an exists request
+# The size of an empty multi reply, and of a create result without its path.
+MULTI_REPLY, CREATE_RESULT = 29, 81
 
 
 def contenders(s: Server, path: str) -> Set[str]:
@@ -52,7 +55,7 @@ def test_a_waiter_that_leaves_does_not_hand_over(s: Server) -> None:
     path = pad(s.zk, s.path())
     with s.agent() as a:
         nodes = {name: enqueue(a, name, path) for name in 'hxyzw'}
-        equal(nodes['w'][:32], '%032x' % s.zk.exists(path).czxid, 'shared ID')
+        equal(nodes['w'][:32], 'f%031x' % s.zk.exists(path).czxid, 'shared ID')
         equal(a.wait('acquired h'), OK)
         a.give('z')
         check_waiting(a, 'w')
@@ -99,8 +102,8 @@ def test_a_shared_name_that_is_taken(s: Server) -> None:
     path = pad(s.zk, s.path())
     with s.agent() as a:
         enqueue(a, 'h', path)
-        prefix = '%032x__lock__' % s.zk.exists(path).czxid
-        taken = s.zk.create('%s/%s%010d' % (path, prefix, PADDING + 2))
+        prefix = 'f%031x__lock__' % s.zk.exists(path).czxid
+        taken = s.zk.create('%s/%s%010d' % (path, prefix, PADDING + 4))
         assert not enqueue(a, 'w', path).startswith(prefix)
         s.zk.delete(taken)
         a.give('h')
@@ -134,7 +137,7 @@ def test_a_lost_create_reply_leaves_no_orphan(s: Server) -> None:
         other.new('w', path=path)
         # The first two cuts fall in the replies to the two stat requests, and
         # the others in the replies to the two create requests.
-        for cut_at in (1, 100, 200, 300, 400):
+        for cut_at in (1, 100, 200, 400, 600):
             proxy = Proxy(s.address)
             with Agent(proxy.hosts, PATIENT_MS) as a:
                 nodes = {holder, enqueue(a, 'first', path)}
@@ -163,13 +166,14 @@ def test_a_lost_create_reply_spares_an_earlier_handle(s: Server) -> None:
         holder = enqueue(a, 'h', path)
         for name in 'xy':
             a.new(name, path=path)
-        create_reply = STAT_REPLY + 4 + len(path + '/' + holder)
+        create_reply = MULTI_REPLY + 2 * (CREATE_RESULT + len(path) + 1) + \
+            len(holder + companion(holder))
         proxy.cut_after(2 * STAT_REPLY + create_reply + 1, 'down')
         a.send('acquire x -1\nacquire y -1')
         for _ in 'xy':
             a.answers.get(timeout=30)
         x, y = a.node('x'), a.node('y')
-        assert re.match('0{16}', x), x
+        assert re.match('f0{15}', x), x
         equal(contenders(s, path), {holder, x, y})
         a.give('h')
         equal(a.wait('acquired x'), OK)

@@ -19,6 +19,7 @@ FEW, MANY = 10, 500
 SESSIONS = 4
 LONG_QUEUE_MIN = 32
 LOCK, READ_LOCK, WRITE_LOCK, SEMAPHORE, LEADER = range(5)
+KAZOO_ONLY = 2
 EXISTS, PING, GET_CHILDREN2 = 3, 11, 12
 JOINED, LEFT, MEMBERS_KNOWN = 0, 1, 3
 
@@ -156,6 +157,32 @@ def handoffs(kinds: List[int], leases: int = 0, layout: int = 0,
 
 def test_lock_handoff() -> None:
     check_constant('lock handoff', handoffs([LOCK]))
+
+
+def test_lock_shared_with_single_znodes() -> None:
+    """Contenders with a pair of znodes alternate with contenders that have one
+    znode, as in release 0.4.0. The latter list the queue only to join it."""
+    def scenario(run: Run, count: int) -> Cost:
+        def hand_over() -> None:
+            for _ in range(FEW - 2):
+                check('claim_release_wait', run.completed())
+
+        def join(client: Client, layout: int) -> None:
+            run.start('claim_acquire', client.claim(run.path, layout=layout))
+
+        # Join slowly at first, so that the client learns the queue's length.
+        for number in range(count):
+            join(run.client(0), KAZOO_ONLY * (number % 2))
+            if number < 2 * LONG_QUEUE_MIN:
+                run.settle()
+        run.settle()
+        if count == MANY:
+            equal(run.measure(1, lambda: join(run.client(0), 0)).listings, 0)
+            for _ in range(2 * LONG_QUEUE_MIN):
+                check('claim_release_wait', run.completed())
+        return run.measure(FEW - 2, hand_over)
+
+    check_constant('mixed handoff', scenario)
 
 
 def test_election() -> None:

@@ -135,3 +135,36 @@ Test(claim_line, the_line_goes_on_over_the_wrap)
                                             "d__lock__-2147483647", &found),
                      "c__lock__-2147483648");
 }
+
+#define PAIR_ID "f0000000000000000000000100000002"
+
+Test(claim_line, a_pair_is_one_contender)
+{
+    static const char *const names[] = {
+        PAIR_ID "__lock__0000000006", PAIR_ID "-lock-0000000005",
+        PAIR_ID "__lock__0000000004", "_c_c-lock-0000000007",
+        "_c_f-lease-0000000000",      PAIR_ID "-lock-0000000003"};
+
+    cr_expect_eq(lock_queue_length(names, COUNT(names)), 4);
+    cr_expect(lock_queue_is_pair(names[1], names[0]));
+    cr_expect_not(lock_queue_is_pair(names[5], names[0]));
+    cr_expect_eq(lock_queue_first(names, COUNT(names)), names[2]);
+    /* One znode of a pair may already have been deleted. */
+    cr_expect_eq(lock_queue_first(names, 3), names[2]);
+    cr_expect_eq(lock_queue_first(names + 3, 3), names[5]);
+    cr_expect_null(lock_queue_first(names + 4, 1));
+}
+
+Test(claim_line, overflowed_numbers_are_ambiguous)
+{
+    static const char *const names[] = {
+        "a__lock__2147483646",      "b__lock__2147483648",
+        PAIR_ID "-lock-2147483647", PAIR_ID "__lock__-2147483648",
+        "c__rlock__2147483647",     "d__rlock__-2147483647"};
+
+    cr_expect_not(lock_queue_is_ambiguous(names, 4, names[2]));
+    cr_expect_not(lock_queue_is_ambiguous(names, 6, names[0]));
+    cr_expect_not(lock_queue_is_ambiguous(names + 4, 2, names[4]));
+    cr_expect(lock_queue_is_ambiguous(names, 5, names[2]));
+    cr_expect(lock_queue_is_ambiguous(names + 3, 2, names[4]));
+}

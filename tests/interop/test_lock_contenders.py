@@ -1,0 +1,139 @@
+#!/usr/bin/python3
+"""Runs many contenders for libcorral's default lock, mixed in turn with
+Curator, kazoo and an earlier release of libcorral. Each holder checks that it
+is alone and that the fencing tokens increase, and every contender must finish.
+
+    [LONG=yes] [LIBCORRAL_RELEASED=PATH] test_lock_contenders.py
+
+LONG=yes runs 100 contenders of the current library instead of 4, and also uses
+Apache ZooKeeper. LIBCORRAL_RELEASED is the libcorral.so.0 of an earlier
+release. Without it, the current library stands in for that release, with the
+layout that creates the same znodes."""
+
+import contextlib
+import os
+import tempfile
+import threading
+from typing import Any, Iterator, List, Optional, Tuple
+
+from harness import SOURCE, apache_server, named_tests
+from harness.checks import equal
+from harness.claim_agent import Agent
+from harness.claim_servers import (PATIENT_MS, Contest, Server,
+                                   each_server_if_long)
+from harness.java_clients import CURATOR_JARS, curator_agent, curator_new
+from harness.padding import pad
+from harness.processes import capture
+
+RELEASED = os.environ.get('LIBCORRAL_RELEASED')
+# The contenders of each side, and the acquisitions of each contender.
+OURS, THEIRS, TIMES = (100, 30, 10) if os.environ.get('LONG') else (4, 2, 8)
+PER_SESSION = OURS // 10 or 2
+DEADLINE_S = 300
+
+
+@named_tests.shared
+def released_agent(library: str) -> Iterator[str]:
+    """Links the agent with an earlier release, and returns the program."""
+    with tempfile.TemporaryDirectory() as directory:
+        program = os.path.join(directory, 'client-claims')
+        capture(['cc', '-o', program, '-I', os.path.join(SOURCE, 'client-lib'),
+                 os.path.join(SOURCE, 'tests', 'client', 'test_claims.c'),
+                 library, '-Wl,-rpath,' + os.path.dirname(library), '-levent',
+                 '-lpthread'], 0, timeout=120)
+        yield program
+
+
+class Round(Contest):
+    """A contest that starts once every contender has joined the queue."""
+
+    def __init__(self, s: Server, stack: contextlib.ExitStack) -> None:
+        super().__init__(s)
+        self.stack = stack
+        self.handles: List[Tuple[Agent, str]] = []
+        self.threads: List[threading.Thread] = []
+
+    def start(self, agent: Agent, name: str) -> None:
+        agent.send('contend %s %d %s 1 %s' % (name, TIMES, self.marks,
+                                              self.counter))
+        self.handles.append((agent, name))
+
+    def add_libcorral(self, count: int, layout: str = 'kazoo',
+                      command: Optional[List[str]] = None) -> None:
+        for number in range(count):
+            if number % PER_SESSION == 0:
+                agent = self.stack.enter_context(self.s.agent(command=command))
+            agent.new('c%d' % number, 'lock', self.path, layout)
+            self.start(agent, 'c%d' % number)
+
+    def wait(self) -> None:
+        for agent, name in self.handles:
+            equal(agent.wait('contended ' + name, DEADLINE_S), '0', 'errors')
+        for thread in self.threads:
+            thread.join(DEADLINE_S)
+            assert not thread.is_alive(), 'a kazoo contender is stuck'
+        equal(self.errors, [], 'errors of kazoo')
+        equal(int(self.s.zk.get(self.counter)[0].split()[0]),
+              (OURS + THEIRS) * TIMES, 'acquisitions')
+
+
+def contend(s: Server, add_theirs: Any) -> None:
+    """Runs a second round in a padded queue, so that even a few contenders use
+    shared names and handovers."""
+    for padded in False, True:
+        with contextlib.ExitStack() as stack:
+            contest = Round(s, stack)
+            if padded:
+                pad(s.zk, contest.path)
+            padding = len(s.children(contest.path))
+            gate = stack.enter_context(s.agent())
+            gate.new('gate', path=contest.path)
+            gate.take('gate')
+            contest.add_libcorral(OURS // 2)
+            add_theirs(contest)
+            contest.add_libcorral(OURS // 2)
+            s.wait_children(contest.path, padding + 1 + OURS + THEIRS)
+            gate.give('gate')
+            contest.wait()
+            equal(len(s.children(contest.path)), padding, 'remaining znodes')
+
+
+@each_server_if_long
+def test_with_curator(s: Server) -> None:
+    def add_curator(contest: Round) -> None:
+        for number in range(THEIRS):
+            name = 'c%d-%d' % (s.paths, number)
+            curator_new(java, name, 'lock', contest.path)
+            contest.start(java, name)
+
+    if not apache_server.available() or not os.path.exists(CURATOR_JARS[2]):
+        raise named_tests.Skip('needs java and libcurator-recipes-java')
+    with curator_agent(s.hosts) as java:
+        contend(s, add_curator)
+
+
+@each_server_if_long
+def test_with_kazoo(s: Server) -> None:
+    def add_kazoo(contest: Round) -> None:
+        contest.threads += [
+            contest.kazoo_thread(lambda zk: zk.Lock(contest.path), 'lock',
+                                 TIMES) for _ in range(THEIRS)]
+
+    contend(s, add_kazoo)
+
+
+@each_server_if_long
+def test_with_an_earlier_release(s: Server) -> None:
+    def add_released(contest: Round) -> None:
+        if RELEASED is None:
+            contest.add_libcorral(THEIRS, 'kazoo-only')
+        else:
+            contest.add_libcorral(THEIRS, command=[
+                released_agent(os.path.abspath(RELEASED)), s.hosts,
+                str(PATIENT_MS)])
+
+    contend(s, add_released)
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())

@@ -1,0 +1,95 @@
+#!/usr/bin/python3
+"""Tests that the calls of locks and partitions return when the client's state
+becomes LOST, and that their znodes are still deleted afterward."""
+
+import concurrent.futures
+import contextlib
+import ctypes
+import queue
+import threading
+from typing import Iterator
+
+from harness import libcorral, named_tests
+from harness.checks import equal, wait_for
+from harness.claim_servers import Server
+from harness.libcorral import (CONNECTION_LOSS, LOST, OK, Client, Handle, call,
+                               check, create)
+from harness.proxy import Proxy
+from harness.zkwire import Conn
+
+TIMEOUT_MS = 4000
+BOUND_S = 20
+SHARE_ASKED = 1
+
+
+@contextlib.contextmanager
+def outage(s: Server, proxy: Proxy, client: Client) -> Iterator[None]:
+    """Disconnects the client, but keeps its session alive on another
+    connection, so that only the client can delete its znodes."""
+    session = call('session', client.handle)
+    over = threading.Event()
+
+    def ping() -> None:
+        while not over.wait(0.2):
+            conn.ask('exists', path='/', watch=False)
+
+    proxy.refuse()
+    with Conn(s.address) as conn:
+        assert conn.handshake(timeout=TIMEOUT_MS, session=session.id,
+                              password=bytes(session.password))
+        thread = threading.Thread(target=ping)
+        thread.start()
+        try:
+            yield
+        finally:
+            over.set()
+            thread.join()
+            proxy.allow()
+
+
+def test_calls_return_and_cleanup_continues() -> None:
+    changes: 'queue.SimpleQueue[int]' = queue.SimpleQueue()
+    given: 'queue.SimpleQueue[int]' = queue.SimpleQueue()
+    on_given = libcorral.CodeFn(lambda _, code: given.put(code))
+    options = libcorral.PartitionOptions(
+        count=1,
+        changed=libcorral.ChangeFn(lambda _, change: changes.put(change)))
+    with Server('corral') as s, \
+            concurrent.futures.ThreadPoolExecutor(8) as threads:
+        proxy = Proxy(s.address)
+        with Client(proxy.hosts, timeout_ms=TIMEOUT_MS) as client:
+            lock = create('lock', client.handle, '/lock')
+            waiter, late = client.claim('/lock'), client.claim('/late')
+            lease = client.claim('/semaphore', 3, 1)
+            check('claim_acquire_wait', lease, -1)
+            partition = client.recipe('partition_join', 'partition_leave',
+                                      '/job', ctypes.byref(options))
+            changes.get(timeout=BOUND_S)
+            # An older member takes the only partition away.
+            s.zk.create('/job/members/m__lock__-000000001')
+            equal(changes.get(timeout=BOUND_S), SHARE_ASKED)
+            waiting = threads.submit(call, 'claim_acquire_wait', waiter, -1)
+            s.wait_children('/lock', 2)
+
+            with outage(s, proxy, client):
+                check('partition_give', partition, 0, on_given, None)
+                calls = [threads.submit(call, *args) for args in (
+                    ('unlock', lock), ('claim_release_wait', lease),
+                    ('claim_revoke_wait', client.handle, '/lock'),
+                    ('claim_line_wait', client.handle, '/lock',
+                     ctypes.byref(Handle())))]
+                equal(waiting.result(BOUND_S), LOST)
+                equal(given.get(timeout=BOUND_S), CONNECTION_LOSS)
+                equal([future.result(BOUND_S) for future in calls],
+                      [CONNECTION_LOSS] * len(calls))
+                equal(threads.submit(call, 'claim_acquire_wait', late,
+                                     -1).result(BOUND_S), LOST)
+            for path in '/lock', '/semaphore', '/job/shares':
+                s.wait_children(path, 0)
+            wait_for(lambda: call('claim_acquire_wait', late, -1) == OK,
+                     'the session to recover')
+        proxy.close()
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())

@@ -1,0 +1,183 @@
+#!/usr/bin/python3
+"""Tests that libcorral deletes the path of an idle lock if only libcorral has
+used the path, and never otherwise. LONG=yes also uses Apache ZooKeeper."""
+
+import os
+import socket
+from typing import Any, Iterator
+
+from harness import named_tests
+from harness.checks import equal, wait_for
+from harness.claim_agent import Agent
+from harness.claim_servers import KINDS, PATIENT_MS, Contest, Server
+from harness.corral_cli import Cli
+from harness.proxy import Proxy
+
+KAZOO_RECIPES = {'lock': 'Lock', 'read': 'WriteLock', 'write': 'WriteLock',
+                 'leader': 'Lock', 'semaphore': 'Semaphore'}
+
+
+@named_tests.shared
+def reaping_server(kind: str) -> Iterator[Server]:
+    with Server(kind, ('znode.container.checkIntervalMs=20',)) as server:
+        yield server
+
+
+def each_reaping_server(test: Any) -> Any:
+    def run() -> None:
+        for kind in KINDS if os.environ.get('LONG') else ['corral']:
+            test(reaping_server(kind))
+
+    run.__name__ = test.__name__
+    return run
+
+
+def check_kept(s: Server, path: str, lock: Any) -> None:
+    """Checks that a kazoo lock still works after the server has deleted the
+    empty containers."""
+    witness = s.path()
+    Cli(s.hosts)('lock', '--layout', 'curator', witness, '--', 'true')
+    wait_for(lambda: not s.zk.exists(witness), 'the deletion of a container')
+    assert s.zk.exists(path), path
+    assert lock.acquire(timeout=10)
+    lock.release()
+
+
+@each_reaping_server
+def test_closing_the_client_deletes_the_paths(s: Server) -> None:
+    top = s.path()
+    s.zk.create(top)
+    with s.agent() as a:
+        for kind in KAZOO_RECIPES:
+            a.new(kind, kind, top + '/' + kind)
+            for _ in range(3):
+                a.take(kind)
+                a.give(kind)
+        a.take('lock')
+    wait_for(lambda: not s.children(top), 'the deletion of the paths')
+
+
+@each_reaping_server
+def test_idle_paths_and_their_ancestors_are_deleted(s: Server) -> None:
+    top = s.path()
+    with s.agent() as a, s.agent() as b:
+        for kind in KAZOO_RECIPES:
+            for agent in a, b:
+                agent.new(kind, kind, '%s/%s/deep' % (top, kind))
+            a.take(kind)
+            b.acquire(kind, 0)
+            if b.wait('acquired ' + kind) == 'CORRAL_OK':
+                b.give(kind)
+            a.give(kind)
+        wait_for(lambda: not s.zk.exists(top), 'the deletion of the paths')
+
+
+@each_reaping_server
+def test_a_contended_path_is_deleted(s: Server) -> None:
+    for kind in 'lock', 'semaphore':
+        contest = Contest(s, leases=2)
+        contest.run([(kind, 'kazoo')] * 3 + [(kind, 'kazoo-only')], [], 5)
+        wait_for(lambda: not s.zk.exists(contest.path), 'the deletion')
+        equal(s.zk.exists(contest.path + '-__lock__'), None)
+
+
+@each_reaping_server
+def test_a_path_that_kazoo_has_used_is_kept(s: Server) -> None:
+    """kazoo either gives up while libcorral holds the lock, or acquires the
+    lock after the release."""
+    used = []
+    with s.agent() as a:
+        for kind, recipe in KAZOO_RECIPES.items():
+            for gives_up in True, False:
+                path, name = s.path(), '%s%d' % (kind, gives_up)
+                lock = getattr(s.zk, recipe)(path)
+                a.new(name, kind, path)
+                a.take(name)
+                if gives_up:
+                    equal(lock.acquire(blocking=False), False)
+                a.give(name)
+                if not gives_up:
+                    assert lock.acquire(timeout=10)
+                    lock.release()
+                used.append((path, lock))
+    for path, lock in used:
+        check_kept(s, path, lock)
+
+
+@each_reaping_server
+def test_the_path_survives_a_crashed_holder(s: Server) -> None:
+    path = s.path()
+    lock = s.zk.Lock(path)
+    a = s.agent()
+    a.new('l', path=path)
+    a.take('l')
+    equal(lock.acquire(blocking=False), False)
+    a.kill()
+    for name in s.zk.get_children(path):  # as the session's expiration would
+        s.zk.delete(path + '/' + name)
+    Cli(s.hosts)('lock', path, '--', 'true')
+    check_kept(s, path, lock)
+
+
+@each_reaping_server
+def test_a_path_of_the_application_is_not_modified(s: Server) -> None:
+    existing, overwritten = s.path(), s.path()
+    s.zk.create(existing)
+    with s.agent() as a:
+        for path in existing, overwritten:
+            a.new(path, path=path)
+            a.take(path)
+        s.zk.set(overwritten, b'mine')
+    equal(s.zk.exists(existing).version, 0)
+    equal(s.zk.get(overwritten)[0], b'mine')
+
+
+@each_reaping_server
+def test_children_of_an_earlier_path_are_not_counted(s: Server) -> None:
+    """The two children that the first client reports late would otherwise
+    account for the two children of kazoo."""
+    path = s.path()
+    lock = s.zk.Lock(path)
+    with s.agent() as a, s.agent() as b:
+        for agent in a, b:
+            agent.new('l', path=path)
+        a.take('l')
+        a.give('l')
+        s.zk.delete(path, recursive=True)
+        b.take('l')
+        for _ in range(2):
+            equal(lock.acquire(blocking=False), False)
+    check_kept(s, path, lock)
+
+
+class LateKazoo(Proxy):
+    """Uses a kazoo lock just before a request to delete the path passes."""
+
+    def __init__(self, s: Server, path: str) -> None:
+        self.kazoo_lock = s.zk.Lock(path)
+        self.used = False
+        super().__init__(s.address)
+
+    def _pass(self, data: bytes, sink: socket.socket, way: str) -> bool:
+        if way == 'up' and b'probe-' in data:
+            with self.kazoo_lock:
+                pass
+            self.used = True
+        return super()._pass(data, sink, way)
+
+
+@each_reaping_server
+def test_kazoo_arrives_just_before_the_deletion(s: Server) -> None:
+    path = s.path()
+    proxy = LateKazoo(s, path)
+    with Agent(proxy.hosts, PATIENT_MS) as a:
+        a.new('l', path=path)
+        a.take('l')
+        a.give('l')
+        wait_for(lambda: proxy.used, 'the attempt to delete the path')
+    proxy.close()
+    check_kept(s, path, proxy.kazoo_lock)
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())
