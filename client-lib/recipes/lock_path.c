@@ -25,7 +25,7 @@ enum {
     REPORT_DELAY_MS = 1000,
     /* The number of failed writes after which a report is dropped. */
     CONFLICTS_MAX = 16,
-    DATA_SIZE = 48
+    DATA_SIZE = 64
 };
 
 /* Returns the path of the semaphore that a wait queue belongs to, or NULL if
@@ -40,10 +40,19 @@ static char *semaphore_path(const char *queue_path)
                : NULL;
 }
 
-static size_t format_data(char data[DATA_SIZE], bool semaphore, uint64_t count)
+/* Writes the data of a lock's path, and returns the length. A count other than
+ * 0 is followed by the path's czxid, because the count is wrong in a copy of
+ * the znode. */
+static size_t format_data(char data[DATA_SIZE], bool semaphore, uint64_t count,
+                          int64_t czxid)
 {
-    return (size_t)snprintf(data, DATA_SIZE, "%s%" PRIu64,
-                            semaphore ? SEMAPHORE_MARKER : LOCK_MARKER, count);
+    const char *marker = semaphore ? SEMAPHORE_MARKER : LOCK_MARKER;
+
+    if (count == 0) {
+        return (size_t)snprintf(data, DATA_SIZE, "%s0", marker);
+    }
+    return (size_t)snprintf(data, DATA_SIZE, "%s%" PRIu64 " 0x%" PRIx64, marker,
+                            count, (uint64_t)czxid);
 }
 
 /* ---- reporting and deleting ---------------------------------------------- */
@@ -61,6 +70,7 @@ struct report {
     /* The following fields come from the last read. */
     bool semaphore;
     int32_t version;
+    int64_t czxid;
     uint64_t total; /* the stored count plus this client's count */
 };
 
@@ -115,9 +125,10 @@ static int send_step(void *arg, corral_done_fn *done, void *done_arg)
     } else if (report->step == REPORT_DELETE) {
         code = send_delete(report, done, done_arg);
     } else {
-        code = corral_set(report->client, report->path, data,
-                          format_data(data, report->semaphore, report->total),
-                          report->version, done, done_arg);
+        code = corral_set(
+            report->client, report->path, data,
+            format_data(data, report->semaphore, report->total, report->czxid),
+            report->version, done, done_arg);
     }
     cleanup->sending = false;
     report->sent = code == CORRAL_OK;
@@ -130,20 +141,23 @@ static bool parse_path_data(struct report *report,
                             const struct corral_result *result)
 {
     struct slice data = slice_make(result->data, result->data_len), marker;
+    char expected[DATA_SIZE];
+    uint64_t count;
 
     report->semaphore =
         slice_starts_with(data, slice_from_text(SEMAPHORE_MARKER));
     marker =
         slice_from_text(report->semaphore ? SEMAPHORE_MARKER : LOCK_MARKER);
-    if (result->stat->czxid > report->zxid ||
-        !slice_starts_with(data, marker) ||
-        !parse_uint(slice_after(data, marker.len), 10, INT64_MAX,
-                    &report->total)) {
+    report->czxid = result->stat->czxid;
+    report->version = result->stat->version;
+    if (report->czxid > report->zxid || !slice_starts_with(data, marker) ||
+        !parse_uint(parse_until(slice_after(data, marker.len), ' '), 10,
+                    INT64_MAX, &count)) {
         return false;
     }
-    report->total += report->count;
-    report->version = result->stat->version;
-    return true;
+    report->total = count + report->count;
+    (void)format_data(expected, report->semaphore, count, report->czxid);
+    return slice_equal_text(data, expected);
 }
 
 /* Selects the step that follows a reply. Returns false if none remains. */
@@ -335,7 +349,7 @@ static int send_create(struct creation *creation)
         {.type = CORRAL_OP_CREATE,
          .path = creation->path,
          .data = data,
-         .len = format_data(data, creation->semaphore, 0)},
+         .len = format_data(data, creation->semaphore, 0, 0)},
         {.type = CORRAL_OP_CREATE, .path = semaphore, .data = ""}};
     int code = corral_multi(creation->client, ops, semaphore != NULL ? 2 : 1,
                             on_created, creation);

@@ -4,7 +4,7 @@
  *
  * A kazoo lock object fails permanently once its path has been deleted, so the
  * path cannot be a container. It is a persistent znode instead, whose data is a
- * marker and a count, such as "libcorral lock 6". The marker shows that
+ * marker and a count, such as "libcorral lock 0". The marker shows that
  * libcorral created the path. The count is the number of children that
  * libcorral clients have created, deleted and reported.
  *

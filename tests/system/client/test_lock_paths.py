@@ -150,6 +150,24 @@ def test_children_of_an_earlier_path_are_not_counted(s: Server) -> None:
     check_kept(s, path, lock)
 
 
+@each_reaping_server
+def test_the_count_in_a_copied_path_is_ignored(s: Server) -> None:
+    original, copy = s.path(), s.path()
+    lock = s.zk.Lock(copy)
+    with s.agent() as a:
+        a.new('l', path=original)
+        a.take('l')
+        equal(s.zk.Lock(original).acquire(blocking=False), False)
+    data = s.zk.get(original)[0]
+    assert data.startswith(b'libcorral lock 2 '), data
+    s.zk.create(copy, data)
+    for _ in range(2):
+        with lock:
+            pass
+    Cli(s.hosts)('lock', copy, '--', 'true')
+    check_kept(s, copy, lock)
+
+
 class LateKazoo(Proxy):
     """Uses a kazoo lock just before a request to delete the path passes."""
 
