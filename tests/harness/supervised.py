@@ -21,6 +21,7 @@ from typing import (Any, Callable, Dict, Iterable, Iterator, List, Optional,
 from harness.checks import equal, wait_for
 from harness.corral_server import CorralServer
 from harness.kazoo_client import Kazoo
+from harness.lock_names import without_companions
 from harness.processes import state_of
 from harness.programs import CORRAL
 from kazoo.exceptions import NoNodeError
@@ -84,7 +85,7 @@ class Site:
         except NoNodeError:
             return []
         return [path] if stat.ephemeralOwner else [
-            found for name in names
+            found for name in without_companions(names)
             for found in self.ephemerals(path + '/' + name)]
 
 

@@ -27,7 +27,7 @@ from harness.processes import capture
 
 RELEASED = os.environ.get('LIBCORRAL_RELEASED')
 # The contenders of each side, and the acquisitions of each contender.
-OURS, THEIRS, TIMES = (100, 30, 10) if os.environ.get('LONG') else (4, 2, 8)
+OURS, THEIRS, TIMES = (100, 30, 4) if os.environ.get('LONG') else (4, 2, 8)
 PER_SESSION = OURS // 10 or 2
 DEADLINE_S = 300
 

@@ -172,8 +172,8 @@ class Reader:
         return terminal
 
     def wait_for_contenders(self, count: int) -> None:
-        wait_for(lambda: len(self.run('build/corral ls /locks/deploy').split())
-                 == count, '%d contenders' % count)
+        wait_for(lambda: self.run('build/corral ls /locks/deploy')
+                 .count('__lock__') == count, '%d contenders' % count)
 
 
 @contextlib.contextmanager

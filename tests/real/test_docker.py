@@ -680,7 +680,7 @@ def test_docker_stop_of_a_wrapped_command() -> None:
     it. It must get one SIGTERM, and hold its znode until it has finished."""
     worker = ('trap "echo terminated; stop=1" TERM; echo working; '
               'until [ "$stop" ]; do sleep 0.1; done; sleep 1; '
-              'echo holders: $(corral ls /lock | wc -l)')
+              'echo holders: $(corral ls /lock | grep -c __lock__)')
     with single() as server:
         servers = server.up().wait_healthy().address + ':2181'
         lock = ['lock', '/lock', '--']
@@ -698,7 +698,7 @@ def test_docker_stop_of_a_wrapped_command() -> None:
                 assert run('docker', 'wait', name) == '143\n'
                 log = run('docker', 'logs', name)
                 assert log == 'working\nterminated\nholders: 1\n', log
-                assert server.exec('corral', 'ls', '/lock').stdout == ''
+                assert server.exec('corral', 'line', '/lock').stdout == ''
             finally:
                 run('docker', 'rm', '--force', '--volumes', name)
 

@@ -28,7 +28,7 @@ echo working
 [ -z "$NOTIFY_SOCKET" ] || systemd-notify --ready --pid=$$ --status=working
 until [ "$stop" ]; do sleep 0.1; done 2>/dev/null
 for _ in {1..10}; do sleep 0.1; done
-echo "holders: $(corral --servers localhost:2181 ls /lock | wc -l)"
+echo "holders: $(corral --servers localhost:2181 ls /lock | grep -c __lock__)"
 '''
 # The prefix of a command that runs in the machine.
 INSIDE: Sequence[str] = named_tests.UNSET
@@ -159,7 +159,7 @@ def stop_worker() -> None:
     """The unit stops cleanly, and its lock is free at once."""
     run('systemctl stop worker')
     assert show('worker', 'Result') == 'success'
-    assert run('corral ls /lock') == ''
+    assert run('corral line /lock') == ''
 
 
 def test_stop_lets_the_command_finish_under_its_lock() -> None:

@@ -156,7 +156,7 @@ def test_an_explicit_acl_takes_precedence(s: Server) -> None:
         check('create_wait', owner.handle, top + '/open', '', 0,
               (ctypes.c_int64 * 3)(0, 0, OPEN), None)
         equal(list(subtree_acls(zk, top).values()),
-              [PROTECTED, OPEN_ACL_UNSAFE, OPEN_ACL_UNSAFE])
+              [PROTECTED] + 3 * [OPEN_ACL_UNSAFE])
 
 
 @each_server_if_long

@@ -23,6 +23,7 @@ from harness.fenced import SUPER, SUPER_CONFIG
 from harness.kazoo_client import Kazoo
 from harness.libcorral import (EXPIRED, LOST, NO_AUTH, OK, QUOTA, Client, call,
                                check, create, reason)
+from harness.lock_names import without_companions
 from harness.programs import SHIM
 from harness.shim_disk import ShimDisk
 
@@ -52,9 +53,9 @@ class World:
         return self.stack.enter_context(Client(self.hosts, credentials))
 
     def count(self, path: str) -> int:
-        """Returns the number of children of path."""
+        """Returns the number of children of path. A pair counts once."""
         code, out, _ = self.root.result('ls', path)
-        return len(out.split()) if code == 0 else 0
+        return len(without_companions(out.decode().split())) if code == 0 else 0
 
     def wait_for_watches(self, count: int) -> None:
         """Waits until that many connections have a watch."""
@@ -552,7 +553,8 @@ def test_reasons_name_the_cause() -> None:
                                         stderr=subprocess.PIPE)
         assert holder.stdout and 'held' in holder.stdout.readline()
         for path in '/t/lock', '/t/jobs/taken', '/t/cli':
-            world.root('delete', path + '/' + world.root('ls', path).strip())
+            name, = without_companions(world.root('ls', path).split())
+            world.root('delete', path + '/' + name)
         wait_for(lambda: not call('claim_held', lock), 'the loss')
         for name, handle in ('unlock', lock), ('item_finish_wait', item):
             equal(call(name, handle), LOST)

@@ -18,6 +18,7 @@ from harness.checks import equal, wait_for
 from harness.claim_servers import each_server, servers
 from harness.corral_cli import Cli
 from harness.guard_support import Program, children
+from harness.lock_names import without_companions
 from harness.processes import freeze, lives
 from harness.programs import CORRAL
 from kazoo.exceptions import NoNodeError
@@ -52,7 +53,7 @@ def ephemerals(s: Any, path: str) -> List[str]:
         return []
     if stat.ephemeralOwner:
         return [path]
-    return [found for name in names
+    return [found for name in without_companions(names)
             for found in ephemerals(s, path + '/' + name)]
 
 
