@@ -542,11 +542,10 @@ static void on_reply(void *arg, const struct corral_result *result)
                !node->remove_requested &&
                node->parents_tries++ < PARENTS_TRIES) {
         enter_state(node, NODE_PARENTS);
-    } else if (node->state == NODE_CREATING && code == CORRAL_QUOTA_EXCEEDED &&
-               !node->remove_requested && omit_optional_data(node)) {
-        enter_state(node, NODE_CREATING);
-    } else if (node->state == NODE_PARENTS && code == CORRAL_OK &&
-               !node->remove_requested) {
+    } else if (!node->remove_requested &&
+               ((node->state == NODE_PARENTS && code == CORRAL_OK) ||
+                (node->state == NODE_CREATING &&
+                 code == CORRAL_QUOTA_EXCEEDED && omit_optional_data(node)))) {
         enter_state(node, NODE_CREATING);
     } else if (node->state == NODE_SYNCING && code == CORRAL_OK) {
         enter_state(node, NODE_SEARCHING);

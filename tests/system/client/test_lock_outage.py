@@ -7,7 +7,7 @@ import contextlib
 import ctypes
 import queue
 import threading
-from typing import Iterator
+from typing import Any, Iterator, List, Tuple
 
 from harness import libcorral, named_tests
 from harness.checks import equal, wait_for
@@ -73,11 +73,12 @@ def test_calls_return_and_cleanup_continues() -> None:
 
             with outage(s, proxy, client):
                 check('partition_give', partition, 0, on_given, None)
-                calls = [threads.submit(call, *args) for args in (
+                requests: List[Tuple[Any, ...]] = [
                     ('unlock', lock), ('claim_release_wait', lease),
                     ('claim_revoke_wait', client.handle, '/lock'),
                     ('claim_line_wait', client.handle, '/lock',
-                     ctypes.byref(Handle())))]
+                     ctypes.byref(Handle()))]
+                calls = [threads.submit(call, *args) for args in requests]
                 equal(waiting.result(BOUND_S), LOST)
                 equal(given.get(timeout=BOUND_S), CONNECTION_LOSS)
                 equal([future.result(BOUND_S) for future in calls],

@@ -4,6 +4,7 @@ a single contender."""
 
 import ctypes
 import re
+from typing import Callable, List
 
 from harness import libcorral, named_tests
 from harness.checks import equal, wait_for
@@ -16,6 +17,8 @@ from harness.padding import pad
 from harness.proxy import Proxy
 
 OK = 'CORRAL_OK'
+# Functions that select one znode of a pair, given the main znode.
+EITHER_ZNODE: List[Callable[[str], str]] = [str, companion]
 
 
 @each_server_if_long
@@ -57,7 +60,7 @@ def test_deleting_either_znode_is_a_loss(s: Server) -> None:
         with s.agent() as a:
             for name in 'hwx':
                 a.new(name, path=path)
-            for select in str, companion:
+            for select in EITHER_ZNODE:
                 a.take('h')
                 for name in 'wx':
                     a.acquire(name)
@@ -78,7 +81,7 @@ def test_either_znode_receives_revocations(s: Server) -> None:
     path = s.path()
     with s.agent() as a:
         a.new('l', path=path)
-        for select in str, companion:
+        for select in EITHER_ZNODE:
             a.take('l')
             s.zk.set(path + '/' + select(a.node('l')), b'__REVOKE__')
             equal(a.wait('changed l'), 'CORRAL_REVOKED')
