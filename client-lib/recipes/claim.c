@@ -153,6 +153,13 @@ static void abandon_lock_with_cause(struct corral_claim *claim, int code,
         /* The lease has kept the semaphore's paths from being deleted. */
         lock_path_release(claim->recipe.client, claim->queue_path, 0, 0);
     }
+    if (held && cause == CORRAL_LOST) {
+        struct recipe_node **node =
+            claim->lease != NULL ? &claim->lease : &claim->queue_node;
+
+        recipe_node_remove_after_loss(*node);
+        *node = NULL;
+    }
     remove_node(claim, &claim->lease);
     remove_node(claim, &claim->queue_node);
     if (!held && request.done != NULL) {

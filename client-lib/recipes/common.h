@@ -63,9 +63,17 @@ int recipe_backoff_ms(int tries);
  * number of times. */
 int recipe_denied_backoff_ms(int refusals);
 
+/* Returns how long to keep the znode of a holder that has just been told that
+ * its session is lost. The session may survive, and the holder needs as much
+ * time to stop as it would have if the session expired. */
+static inline int recipe_loss_delay_ms(const struct corral *client)
+{
+    return corral_timeout_ms(client) / 3;
+}
+
 /* Describes a loss of ownership in corral_reason(), and returns CORRAL_LOST.
- * cause is NO_NODE if the znode was deleted, LOST if no server has replied in
- * time, or the error that made the znode unreadable. */
+ * cause is NO_NODE if the znode was deleted, LOST if the session was not
+ * confirmed in time, or the error that made the znode unreadable. */
 int recipe_set_lost_error(int cause);
 
 /* Sets the text of corral_reason(), and returns CORRAL_INVALID_STATE. */
@@ -251,6 +259,9 @@ const char *recipe_node_companion_path(const struct recipe_node *node);
  * background. */
 void recipe_node_remove(struct recipe_node *node, corral_code_fn *done,
                         void *arg);
+
+/* Like recipe_node_remove(), but waits for recipe_loss_delay_ms() first. */
+void recipe_node_remove_after_loss(struct recipe_node *node);
 
 /* Like recipe_node_remove(), but first tries to write and delete the znode in
  * one multi, which hands a lock over to the successor (see long_queue.h). If

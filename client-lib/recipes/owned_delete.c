@@ -164,7 +164,11 @@ void owned_node_remove(struct corral *client, const struct owned_node *node,
     owned->arg = arg;
     owned->harmless = node->harmless;
     list_init(&owned->link);
-    start_step(owned);
+    if (node->lost) {
+        corral_post(client, recipe_loss_delay_ms(client), start_step, owned);
+    } else {
+        start_step(owned);
+    }
 }
 
 void owned_cancel_removal(struct corral *client, const char *path)

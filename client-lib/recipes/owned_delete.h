@@ -15,6 +15,7 @@ struct owned_node {
     const char *path, *id;
     int64_t czxid;
     bool harmless; /* a leftover znode would not block other clients */
+    bool lost;     /* wait for recipe_loss_delay_ms() first */
 };
 
 /* Deletes a znode that this session created, retrying until the znode is

@@ -172,10 +172,13 @@ void share_acquire(struct share *share)
 
 /* ---- releasing a partition ----------------------------------------------- */
 
-static void remove_node(struct share *share, bool sure, corral_code_fn *done)
+static void remove_node(struct share *share, bool sure, bool lost,
+                        corral_code_fn *done)
 {
-    struct owned_node node = {
-        .path = share->path, .id = share->id, .czxid = share->czxid};
+    struct owned_node node = {.path = share->path,
+                              .id = share->id,
+                              .czxid = share->czxid,
+                              .lost = lost};
 
     owned_node_remove(share->partition->recipe.client, &node, sure, done,
                       share);
@@ -204,18 +207,23 @@ static void on_removed(void *arg, int code)
     recipe_unref(&partition->recipe);
 }
 
-void share_remove(struct share *share, bool sure)
+static void start_removal(struct share *share, bool sure, bool lost)
 {
     set_share_step(share, SHARE_REMOVING);
     recipe_ref(&share->partition->recipe);
-    remove_node(share, sure, on_removed);
+    remove_node(share, sure, lost, on_removed);
+}
+
+void share_remove(struct share *share, bool sure)
+{
+    start_removal(share, sure, false);
 }
 
 void share_mark_lost(struct share *share, int cause)
 {
     if (share->step == SHARE_HELD || share->step == SHARE_ASKED) {
         publish_share_state(share, 0, false);
-        share_remove(share, false);
+        start_removal(share, false, cause == CORRAL_LOST);
         (void)recipe_set_lost_error(cause);
         notify_change(share, CORRAL_SHARE_LOST);
     }
@@ -235,7 +243,8 @@ void share_shutdown(struct share *share)
     publish_share_state(share, 0, false);
     set_share_step(share, SHARE_NONE);
     if (step != SHARE_NONE && step != SHARE_REMOVING) {
-        remove_node(share, step == SHARE_HELD || step == SHARE_ASKED, NULL);
+        remove_node(share, step == SHARE_HELD || step == SHARE_ASKED, false,
+                    NULL);
     }
     share_complete_give(share, CORRAL_CLOSING);
 }
