@@ -63,8 +63,9 @@ print-unit-tests:
 
 # Those who judge the chaos runs, judged.
 dist_check_SCRIPTS += tests/chaos/test_checkers.py \
-	tests/chaos/test_recipes_check.py
-TESTS += tests/chaos/test_checkers.py tests/chaos/test_recipes_check.py
+	tests/chaos/test_recipes_check.py tests/chaos/test_campaign_check.py
+TESTS += tests/chaos/test_checkers.py tests/chaos/test_recipes_check.py \
+	tests/chaos/test_campaign_check.py
 
 dist_check_SCRIPTS += tests/mutants/test_record.py
 TESTS += tests/mutants/test_record.py
@@ -77,6 +78,7 @@ EXTRA_DIST += \
 	tests/bench/catchup.py \
 	tests/bench/compare.py \
 	tests/bench/failover.py \
+	tests/bench/idle_locks.py \
 	tests/bench/import.py \
 	tests/bench/instructions.py \
 	tests/bench/moved.py \
@@ -87,6 +89,9 @@ EXTRA_DIST += \
 	tests/mutants/README.md \
 	tests/unit/scenarios/README.md \
 	tests/chaos/bitflip.py \
+	tests/chaos/campaign_check.py \
+	tests/chaos/campaign_clients.py \
+	tests/chaos/campaign_faults.py \
 	tests/chaos/chaos.py \
 	tests/chaos/checkers.py \
 	tests/chaos/checkers_cases.py \
@@ -104,6 +109,7 @@ EXTRA_DIST += \
 	tests/chaos/nemesis.py \
 	tests/chaos/netns.py \
 	tests/chaos/powercut.py \
+	tests/chaos/recipe_campaign.py \
 	tests/chaos/recipes.py \
 	tests/chaos/recipes_check.py \
 	tests/chaos/recipes_faults.py \

@@ -15,9 +15,9 @@ import member_faults
 POLL_S = 0.1
 ANSWER_S = 0.5
 SERVING = ('leader', 'follower', 'observer', 'standalone')
-CONFIG = '''tickTime=500
+CONFIG = '''tickTime=%(tick)d
 minSessionTimeout=2000
-maxSessionTimeout=20000
+maxSessionTimeout=%(timeout)d
 initLimit=20
 diskReserve=%(reserve)d
 preAllocSize=%(segment)d
@@ -25,9 +25,9 @@ checkpointRecords=%(checkpoint)d
 linearizableReads=%(reads)s
 clientThreads=%(threads)d
 '''
-APACHE_CONFIG = '''tickTime=500
+APACHE_CONFIG = '''tickTime=%(tick)d
 minSessionTimeout=2000
-maxSessionTimeout=20000
+maxSessionTimeout=%(timeout)d
 initLimit=20
 snapCount=%(checkpoint)d
 preAllocSize=%(segment)d
@@ -99,19 +99,22 @@ class Node:
 
 class Cluster:
     """network: a netns.Network or None. shim: the path of the preload library,
-    or None. seed: draws the small limits in the configuration."""
+    or None. seed: draws the small limits in the configuration. settings:
+    replaces some of the drawn values."""
 
     def __init__(self, servers, observers, directory, seed, kind='corral',
-                 network=None, shim=None):
+                 network=None, shim=None, settings=None):
         rng = random.Random('cluster %d' % seed)
-        drawn = {'reserve': DISK_RESERVE,
+        drawn = {'reserve': DISK_RESERVE, 'tick': 500, 'timeout': 20000,
                  'segment': rng.choice([64, 256, 1024, 4096]),
                  'checkpoint': rng.choice([20, 200, 1000])}
         # A page cache syncs in no time: then power cuts find nothing unsynced.
-        self.sync_us_max = rng.choice([0, 3000, 20000])
+        drawn['sync_us'] = rng.choice([0, 3000, 20000])
         # Reads that wait for a round are to be told from the writes behind them.
         drawn['reads'] = rng.choice(['off', 'off', 'all'])
         drawn['threads'] = rng.choice([0, 1, 3])
+        drawn.update(settings or {})
+        self.sync_us_max = drawn['sync_us']
         self.config = (CONFIG if kind == 'corral' else APACHE_CONFIG) % drawn
         if kind == 'corral':
             self.config += member_faults.CONFIG

@@ -28,6 +28,9 @@ check_PROGRAMS += tests/client-claims
 tests_client_claims_SOURCES = tests/client/test_claims.c
 tests_client_claims_LDADD = $(client_libs)
 
+# Compiled by tests/harness/lock_holder.py, against this build or a release.
+EXTRA_DIST += tests/client/lock_holder.c
+
 # The test of Apache's clients over TLS.
 EXTRA_DIST += tests/client/tls_event.c
 

@@ -314,6 +314,15 @@ class Table:
                 test('recipes-%s-%s' % (library, kind),
                      recipes + '--mixed %s --kind %s --seconds 4 --runs 56'
                      % (library, kind), long_only=True)
+        campaign = 'recipe_campaign.py %s ' % directory
+        test('recipes-campaign', campaign + self.size(
+            'recipes', 'recipes --runs 40 --rounds 6 --parallel 1'))
+        for scenario in 'partitions', 'leader-kills':
+            test('recipes-campaign-' + scenario, campaign + scenario,
+                 long_only=True, alone=True)
+        test('recipes-campaign-apache',
+             campaign + 'partitions --kind apache --parallel 2',
+             long_only=True, alone=True)
 
         # The remaining jobs test the tests.
         test('recipes-bugs', 'recipes.py --bugs --runs 60', long_only=True)
@@ -324,6 +333,7 @@ class Table:
         test('recipes-guard-bugs', 'recipes.py --guard --bugs --runs 60',
              long_only=True)
         test('recipes-checker', 'test_recipes_check.py', targets=[], cases='')
+        test('recipes-campaign-checker', 'test_campaign_check.py', targets=[])
         test('chaos-checkers', 'test_checkers.py ' + self.size('', '--long'),
              targets=[], cases='', background=True)
         test('store-mutants', 'store_mutants.py --build {build} ' + self.size(
