@@ -28,7 +28,7 @@ struct watch_audit {
     /* the watches that recipes/common_read.c checks for dropped events */
     struct list watches;
     bool scheduled;
-    /* the denied deletions that recipes/owned_delete.c retries */
+    /* the unfinished deletions of recipes/owned_delete.c */
     struct list removals;
     /* for recipes/long_queue.c: the znodes with shared names that are in use,
      * and the hashes of the paths of long wait queues */

@@ -24,10 +24,8 @@ struct owned {
     bool sent; /* a request is awaiting its reply */
     bool harmless;
     int refusals;
-    /* The entry in the client's list of deletions to retry
-     * (watch_audit.removals). Linked once a deletion has been denied. */
-    struct list link;
-    bool canceled; /* the deletion was canceled by owned_cancel_removal() */
+    struct list link; /* the entry in watch_audit.removals */
+    bool canceled;    /* the deletion was canceled by owned_cancel_removal() */
     corral_code_fn *done;
     void *arg;
 };
@@ -108,10 +106,6 @@ static void retry_denied_removal(struct owned *owned)
 {
     corral_code_fn *done = owned->done;
 
-    if (owned->refusals == 0) {
-        list_push_back(&client_get_watch_audit_state(owned->client)->removals,
-                       &owned->link);
-    }
     owned->done = NULL;
     owned->step = OWNED_SYNC;
     corral_post(owned->client, recipe_denied_backoff_ms(++owned->refusals),
@@ -163,7 +157,8 @@ void owned_node_remove(struct corral *client, const struct owned_node *node,
     owned->done = done;
     owned->arg = arg;
     owned->harmless = node->harmless;
-    list_init(&owned->link);
+    list_push_back(&client_get_watch_audit_state(client)->removals,
+                   &owned->link);
     if (node->lost) {
         corral_post(client, recipe_loss_delay_ms(client), start_step, owned);
     } else {

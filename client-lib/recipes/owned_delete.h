@@ -30,7 +30,7 @@ struct owned_node {
 void owned_node_remove(struct corral *client, const struct owned_node *node,
                        bool sure, corral_code_fn *done, void *arg);
 
-/* Stops retrying denied deletions of path, because the session is using that
+/* Cancels the unfinished deletions of path, because the session is using that
  * znode again. Must be called on the client's thread. */
 void owned_cancel_removal(struct corral *client, const char *path);
 

@@ -96,6 +96,24 @@ def test_member_outlives_being_lost(address: Address, zk: KazooClient,
 
 
 @on_each
+def test_a_delayed_leave_spares_the_next_membership(
+        address: Address, zk: KazooClient, path: str) -> None:
+    with proxied(address) as (a, proxy):
+        old = a.make('join', path, 'one', 'x')
+        a.ok('member-wait', old, 10000)
+        proxy.refuse()
+        a.ok('member-leave', old)
+        new = a.make('join', path, 'one', 'y')
+        proxy.allow()
+        a.ok('member-wait', new, 10000)
+        # These round trips outlast the three requests of the delayed leave.
+        for data in 'abcde':
+            a.ok('member-set', new, data)
+        equal(a.ok('members', path), ['one=e'])
+        equal(a.told(new), [[OK]])
+
+
+@on_each
 def test_member_cut_while_joining(address: Address, zk: KazooClient,
                                   path: str) -> None:
     def do(a: Agent, arm: Arm) -> None:
