@@ -9,7 +9,6 @@ a ratio to the release. It needs network namespaces to count the packets."""
 
 import argparse
 import contextlib
-import os
 import resource
 import subprocess
 import sys
@@ -27,7 +26,7 @@ import netns
 
 SERVERS = 3
 SESSIONS_PER_PROCESS = 1000
-SETUP_S = 300
+SETUP_S = 30  # for the locks of one process
 
 
 def packets(server: Any) -> int:
@@ -37,6 +36,10 @@ def packets(server: Any) -> int:
         if name.strip() == 'eth0':
             return int(counters.split()[1]) + int(counters.split()[9])
     raise SystemExit('%r has no network interface' % server)
+
+
+def count(log: Any, event: str) -> int:
+    return Path(log.name).read_text().count('"e":"%s"' % event)
 
 
 def sample(ensemble: Any) -> Tuple[float, float, int]:
@@ -52,33 +55,30 @@ def measure(args: argparse.Namespace, program: str,
         ensemble = stack.enter_context(rig.ensemble(
             'corral', SERVERS, binary=lock_holder.corrald(servers),
             network=network))
-        log = stack.enter_context(tempfile.NamedTemporaryFile('ab'))
-
-        def count(event: str) -> int:
-            return Path(log.name).read_text().count('"e":"%s"' % event)
-
+        logs = []
         # Use a multiple of the number of servers to spread the sessions.
         programs = SERVERS * -(-args.sessions // SERVERS //
                                SESSIONS_PER_PROCESS)
-        started = 0
         for number in range(programs):
             locks = len(range(number, args.sessions, programs))
+            log = stack.enter_context(tempfile.NamedTemporaryFile('ab'))
+            logs.append(log)
             process = subprocess.Popen(
-                [program, '--keep', '--check-ms', '200', '--path',
-                 '/locks-%d' % number, '--hosts',
+                [program, '--keep', '--one-thread', '--check-ms', '200',
+                 '--path', '/locks-%d' % number, '--hosts',
                  ensemble.servers[number % SERVERS].hosts,
                  *[str(args.timeout_ms)] * locks],
                 stdin=subprocess.PIPE, stdout=log)
             stack.callback(processes.end_hard, process)
-            started += locks
-            wait_for(lambda: count('got') >= started, 'the locks', SETUP_S)
+            wait_for(lambda: count(log, 'got') >= locks, 'the locks', SETUP_S)
         time.sleep(args.timeout_ms / 2000)  # the warm-up
         before = sample(ensemble)
         time.sleep(args.seconds)
         seconds, cpu_s, sent = (
             b - a for a, b in zip(before, sample(ensemble)))
-        if count('lost'):
-            raise SystemExit('%d idle holders lost a lock' % count('lost'))
+        lost = sum(count(log, 'lost') for log in logs)
+        if lost:
+            raise SystemExit('%d idle holders lost a lock' % lost)
     return {'cores': cpu_s / seconds, 'packets': sent / seconds}
 
 

@@ -6,7 +6,8 @@
  * program opens a session, acquires the lock, holds it for several timeouts,
  * releases it, closes the session and starts again. With --keep, it never
  * releases a lock. The input line "calm" makes it acquire and release each lock
- * one last time, and it exits at the end of its input.
+ * one last time, and it exits at the end of its input. With --one-thread, all
+ * clients share an event loop, which allows thousands of sessions.
  *
  * The events on standard output have the format that worker.h describes. The
  * program uses only the public API of release 0.4.0, so that the tests can
@@ -24,6 +25,7 @@
 
 #include <corral/corral.h>
 #include <corral/recipes.h>
+#include <event2/event.h>
 
 enum {
     TEXT_SIZE = 512,
@@ -59,6 +61,7 @@ static struct {
     const char *hosts, *path;
     int id, life, check_ms, attempts;
     bool keep, calm;
+    struct event_base *base; /* NULL gives each client its own thread */
 } program = {.check_ms = 10};
 
 static int64_t now_us(void)
@@ -145,6 +148,7 @@ static void open_session(struct contender *c)
 {
     /* The first host is the server that shares this program's partitions. */
     const struct corral_options options = {.hosts = program.hosts,
+                                           .base = program.base,
                                            .keep_order = true,
                                            .timeout_ms = c->timeout_ms,
                                            .listener = on_state,
@@ -272,7 +276,14 @@ static bool wait_for_input(void)
     struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
     char text[TEXT_SIZE];
 
-    if (poll(&input, 1, program.check_ms) <= 0) {
+    if (program.base != NULL) {
+        const struct timeval pause = {program.check_ms / 1000,
+                                      program.check_ms % 1000 * 1000L};
+
+        event_base_loopexit(program.base, &pause);
+        event_base_dispatch(program.base);
+    }
+    if (poll(&input, 1, program.base != NULL ? 0 : program.check_ms) <= 0) {
         return true;
     }
     program.calm = true; /* "calm" is the only command */
@@ -285,7 +296,8 @@ static bool parse_options(int argc, char **argv)
         {"hosts", 1, NULL, 'h'}, {"path", 1, NULL, 'p'},
         {"id", 1, NULL, 'i'},    {"life", 1, NULL, 'l'},
         {"seed", 1, NULL, 's'},  {"check-ms", 1, NULL, 'c'},
-        {"keep", 0, NULL, 'k'},  {NULL, 0, NULL, 0}};
+        {"keep", 0, NULL, 'k'},  {"one-thread", 0, NULL, 'o'},
+        {NULL, 0, NULL, 0}};
     int option;
 
     while ((option = getopt_long(argc, argv, "", options, NULL)) != -1) {
@@ -311,6 +323,9 @@ static bool parse_options(int argc, char **argv)
             case 'k':
                 program.keep = true;
                 break;
+            case 'o':
+                program.base = event_base_new();
+                break;
             default:
                 return false;
         }
@@ -325,7 +340,7 @@ int main(int argc, char **argv)
 
     if (!parse_options(argc, argv)) {
         fprintf(stderr, "usage: lock_holder --hosts HOSTS --path PATH [--id N "
-                        "--life N --seed N --check-ms MS --keep] "
+                        "--life N --seed N --check-ms MS --keep --one-thread] "
                         "TIMEOUT_MS...\n");
         return 2;
     }

@@ -27,5 +27,5 @@ def build(program: str, release: Optional[str]) -> str:
         ['cc', '-O1', '-Wall', '-Wextra', '-o', program,
          os.path.join(SOURCE, 'tests', 'client', 'lock_holder.c'),
          '-I', headers, '-L', libraries, '-Wl,-rpath,' + libraries,
-         '-lcorral'], check=True, timeout=120)
+         '-lcorral', '-levent_core'], check=True, timeout=120)
     return program
