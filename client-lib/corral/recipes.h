@@ -233,7 +233,9 @@ CORRAL_API int corral_queue_create(struct corral *client, const char *path,
 CORRAL_API void corral_queue_destroy(struct corral_queue *queue);
 
 /* Adds an item to the queue exactly once, even if the connection is lost.
- * priority ranges from 0 to 999, and is usually 100. */
+ * priority ranges from 0 to 999, and is usually 100. If the client's state
+ * becomes LOST, fails with CONNECTION_LOSS if the item may have been added, and
+ * with CORRAL_LOST if it has not. */
 CORRAL_API int corral_queue_put(struct corral_queue *queue, const void *data,
                                 size_t len, int priority, corral_code_fn *done,
                                 void *arg);
@@ -250,8 +252,11 @@ typedef void corral_item_fn(void *arg, int code, struct corral_item *item);
 
 /* Takes the next available item, waiting up to wait_ms for one. No other client
  * can take the item while the caller holds it. The item goes back to its
- * position in the queue if the session ends or corral_item_return() is
- * called. */
+ * position in the queue if the session ends or corral_item_return() is called.
+ *
+ * OPERATION_TIMEOUT means that a server has shown that no item was available
+ * after wait_ms, so the call can take longer while the client is reconnecting.
+ * Fails with CORRAL_LOST if the client's state is or becomes LOST. */
 CORRAL_API int corral_queue_take(struct corral_queue *queue, int wait_ms,
                                  corral_item_fn *done, void *arg);
 CORRAL_API int corral_queue_take_wait(struct corral_queue *queue, int wait_ms,
@@ -275,12 +280,16 @@ CORRAL_API const char *corral_item_name(const struct corral_item *item);
 
 /* Deletes a processed item from the queue, and frees the handle regardless of
  * the outcome. Fails with CORRAL_LOST if the caller no longer held the item, in
- * which case another client may process it or may already have done so. */
+ * which case another client may process it or may already have done so. If the
+ * client's state becomes LOST during the call, fails with CONNECTION_LOSS, and
+ * the item may or may not have been deleted. */
 CORRAL_API int corral_item_finish(struct corral_item *item,
                                   corral_code_fn *done, void *arg);
 CORRAL_API int corral_item_finish_wait(struct corral_item *item);
 
-/* Puts an item back at its position in the queue, and frees the handle. */
+/* Puts an item back at its position in the queue, and frees the handle. If the
+ * client's state is or becomes LOST, fails with CORRAL_LOST and puts the item
+ * back in the background. */
 CORRAL_API int corral_item_return(struct corral_item *item,
                                   corral_code_fn *done, void *arg);
 CORRAL_API int corral_item_return_wait(struct corral_item *item);

@@ -54,6 +54,8 @@ recipes_sources = \
 	client-lib/recipes/queue_set.c \
 	client-lib/recipes/queue_set.h \
 	client-lib/recipes/queue_take.c \
+	client-lib/recipes/queue_tickets.c \
+	client-lib/recipes/queue_tickets.h \
 	client-lib/recipes/queue_view.c \
 	client-lib/recipes/queue_view.h \
 	client-lib/recipes/retry.c \

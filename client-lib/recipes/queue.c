@@ -10,14 +10,42 @@
 /* The state of a pending corral_queue_count() call. */
 struct count_request {
     struct path_call call;
+    char *path;
+    struct corral_listener *listener; /* NULL once done has been called */
     corral_done_fn *done;
     void *arg;
 };
 
+int queue_check_session(const struct corral *client)
+{
+    enum corral_state state = corral_state(client);
+
+    /* A client returns to READ_ONLY after it has reported LOST. */
+    if (state == CORRAL_STATE_LOST ||
+        (state == CORRAL_STATE_READ_ONLY && corral_time_left_ms(client) <= 0)) {
+        return recipe_set_lost_error(CORRAL_LOST);
+    }
+    return result_code_for_state(state);
+}
+
+int queue_multi_if_connected(struct corral *client, const struct corral_op *ops,
+                             size_t count, corral_done_fn *done, void *arg)
+{
+    enum corral_state state = corral_state(client);
+
+    if (state != CORRAL_STATE_CONNECTED &&
+        result_code_for_state(state) == CORRAL_OK) {
+        reason_set("");
+        return CORRAL_CONNECTION_LOSS;
+    }
+    return corral_multi(client, ops, count, done, arg);
+}
+
 static void on_session_state(void *recipe, enum corral_state state)
 {
     struct corral_queue *queue = recipe;
-    int code = result_code_for_state(state);
+    int code =
+        state == CORRAL_STATE_LOST ? CORRAL_LOST : result_code_for_state(state);
 
     if (state != CORRAL_STATE_CONNECTED) {
         queue_consumer_handle_disconnect(queue);
@@ -88,6 +116,27 @@ void corral_queue_destroy(struct corral_queue *queue)
     recipe_destroy(queue);
 }
 
+/* ---- counting ------------------------------------------------------------ */
+
+static void report_count(struct count_request *request,
+                         const struct corral_result *count)
+{
+    if (request->listener != NULL) {
+        corral_unlisten(request->call.client, request->listener);
+        request->listener = NULL;
+        request->done(request->arg, count);
+    }
+}
+
+static void on_state_while_counting(void *request,
+                                    const struct corral_event *event)
+{
+    if (event->state == CORRAL_STATE_LOST) {
+        report_count(request,
+                     &(struct corral_result){.code = CORRAL_CONNECTION_LOSS});
+    }
+}
+
 static void on_count(void *arg, const struct corral_result *result)
 {
     struct count_request *request = arg;
@@ -98,24 +147,45 @@ static void on_count(void *arg, const struct corral_result *result)
     } else if (result->code == CORRAL_NO_NODE) {
         count.code = CORRAL_OK;
     }
-    request->done(request->arg, &count);
+    report_count(request, &count);
+    mem_free(request->path);
     mem_free(request);
+}
+
+static void handle_count(void *arg)
+{
+    struct count_request *request = arg;
+    struct corral *client = request->call.client;
+
+    request->listener = corral_listen(client, on_state_while_counting, request);
+    if (corral_state(client) == CORRAL_STATE_LOST) {
+        reason_set(REASON_NO_SERVER);
+        on_count(request,
+                 &(struct corral_result){.code = CORRAL_CONNECTION_LOSS});
+    } else {
+        retry_until_session_lost(client, path_call_send_read, on_count,
+                                 request);
+    }
 }
 
 int corral_queue_count(struct corral_queue *queue, corral_done_fn *done,
                        void *arg)
 {
-    struct count_request request = {.done = done, .arg = arg};
     int code = done == NULL ? reason_null_argument("done")
-                            : recipe_check_handle(queue);
+                            : recipe_check_session(queue);
+    struct count_request *request;
 
     if (code != CORRAL_OK) {
         return code;
     }
-    request.call =
-        (struct path_call){queue->recipe.client, queue->entries, RECIPE_EXISTS};
-    return path_call_start(&request.call, sizeof(request), path_call_send_read,
-                           on_count);
+    request = MEM_NEW(struct count_request);
+    request->path = mem_copy_text(queue->entries);
+    request->call =
+        (struct path_call){queue->recipe.client, request->path, RECIPE_EXISTS};
+    request->done = done;
+    request->arg = arg;
+    recipe_post_call(&queue->recipe, handle_count, request);
+    return CORRAL_OK;
 }
 
 static int wait_for_count(struct corral *client, struct corral_queue *queue,

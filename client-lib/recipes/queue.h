@@ -1,7 +1,8 @@
 /* Internal interface of the queue recipe. queue.c manages the handle and the
  * parent znodes, and queue_put.c adds items. queue_take.c finds items for
- * pending take calls in a sorted view of the queue (queue_view.h), and
- * queue_item.c locks, finishes and returns one item.
+ * pending take calls in a sorted view of the queue (queue_view.h), tickets
+ * divide the items among the consumers (queue_tickets.h), and queue_item.c
+ * locks, finishes and returns one item.
  *
  * A queue has these znodes under its path. The first two match kazoo's
  * LockingQueue.
@@ -10,24 +11,15 @@
  *     taken/entry-PPP-NNNNNNNNNN    the lock on a taken item (ephemeral)
  *     puts/ID                       a producer's receipt, whose version counts
  *                                   the batches it has written (ephemeral)
- *     waiting/...                   the wait queue of consumers (a lock)
+ *     waiting/take-ID-NNNNNNNNNN    the ticket of a take (ephemeral)
  *
  * Everything here is used only on the client's thread. */
 #ifndef CORRAL_RECIPES_QUEUE_H
 #define CORRAL_RECIPES_QUEUE_H
 
+#include "client-lib/recipes/queue_tickets.h"
 #include "client-lib/recipes/queue_view.h"
 #include "client-lib/recipes/retry.h"
-
-/* This consumer's position in the wait queue of consumers. */
-enum consumer_position {
-    CONSUMER_IDLE,
-    CONSUMER_WAITING,
-    /* This consumer watches the entries, because it is first in the wait queue
-     * or could not join it. */
-    CONSUMER_FIRST,
-    CONSUMER_LEAVING
-};
 
 /* A pending corral_queue_put() call. */
 struct queue_put {
@@ -46,12 +38,23 @@ struct queue_take {
     struct list link;
     struct corral_queue *queue;
     struct corral_item *item; /* the item being locked for this call, or NULL */
+    struct queue_ticket *ticket; /* the ticket used to lock item, or NULL */
     bool needs_refresh; /* no refresh has started since it began to wait */
+    bool last_attempt;  /* wait_ms has elapsed */
     int wait_ms;
     int64_t due_ms; /* the deadline, or INT64_MAX if there is none */
     int code;       /* the result to pass to done */
     corral_item_fn *done;
     void *arg;
+};
+
+/* The outcome of an attempt to lock an entry. */
+struct queue_lock_result {
+    int code;
+    bool no_parent; /* the `taken` znode is missing */
+    /* The error that prevented the multi from deleting the take's ticket, so
+     * that the attempt continued without it, or OK. */
+    int ticket_code;
 };
 
 struct corral_queue {
@@ -84,9 +87,22 @@ struct corral_queue {
     struct recipe_timer take_due, take_poll;
     struct queue_view view;
     bool stale; /* the waiting takes need another refresh of the view */
-    enum consumer_position position;
-    struct corral_claim *claim;
+    struct queue_tickets tickets;
+    int64_t contended_until_ms; /* takes use tickets until this time */
+    /* The latest refresh found free entries, but only for other consumers. */
+    bool saw_reserved_entry;
+    bool poll_is_set, poll_is_early; /* the state of take_poll */
 };
+
+/* Returns OK if a call may proceed, LOST while the session is presumed lost, or
+ * the error that has ended the session. */
+int queue_check_session(const struct corral *client);
+
+/* Like corral_multi(), but fails with CONNECTION_LOSS unless the client is
+ * connected. The client would otherwise keep the request, and could send it
+ * after the call has given up because the session was presumed lost. */
+int queue_multi_if_connected(struct corral *client, const struct corral_op *ops,
+                             size_t count, corral_done_fn *done, void *arg);
 
 /* Creates the queue's missing parent znodes, and then resumes the pending puts
  * and takes. */
@@ -98,7 +114,8 @@ void queue_producer_init(struct corral_queue *queue);
  * flight. */
 void queue_put_send_next(struct corral_queue *queue);
 
-/* Fails all pending puts with code. */
+/* Fails all pending puts with code. If code is LOST, the puts that a server may
+ * have applied fail with CONNECTION_LOSS instead. */
 void queue_fail_pending_puts(struct corral_queue *queue, int code);
 void queue_producer_shutdown(struct corral_queue *queue);
 
@@ -107,8 +124,7 @@ void queue_consumer_init(struct corral_queue *queue);
 /* Handles any state of the client other than CONNECTED. */
 void queue_consumer_handle_disconnect(struct corral_queue *queue);
 
-/* Advances the pending takes: refreshes the view, or joins or leaves the wait
- * queue of consumers. */
+/* Advances the pending takes: refreshes the view, or waits for an entry. */
 void queue_serve_pending_takes(struct corral_queue *queue);
 
 /* Fails all pending takes with code. */
@@ -117,16 +133,17 @@ void queue_consumer_shutdown(struct corral_queue *queue);
 void queue_consumer_deinit(struct corral_queue *queue);
 
 /* Tries to lock the named entry for take, and reports the outcome to
- * queue_take_handle_lock_result(). */
+ * queue_take_handle_lock_result(). The multi that creates the lock also deletes
+ * take->ticket, if there is one. */
 void queue_item_try_lock(struct queue_take *take, const char *name);
 
 /* Handles the outcome of an attempt to lock an entry for a pending
- * corral_queue_take() call. If code is OK, the call completes with its item.
- * NODE_EXISTS and NO_NODE mean that another client got the entry first or, if
- * no_parent is true, that the `taken` znode is missing; the call then keeps
- * waiting. Any other code fails the call. */
-void queue_take_handle_lock_result(struct queue_take *take, int code,
-                                   bool no_parent);
+ * corral_queue_take() call. If the code is OK, the call completes with its
+ * item. NODE_EXISTS and NO_NODE mean that another client got the entry first or
+ * that the `taken` znode is missing; the call then keeps waiting. Any other
+ * code fails the call. */
+void queue_take_handle_lock_result(struct queue_take *take,
+                                   const struct queue_lock_result *result);
 
 /* Detaches an item from a corral_queue_take() call that was canceled. If the
  * attempt to lock the item still succeeds, the item is returned to the

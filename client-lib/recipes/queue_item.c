@@ -2,10 +2,10 @@
  * finished or returned. An item is locked by creating an ephemeral lock znode
  * of the same name under `taken`.
  *
- * Each step retries one request until a server replies, and on_step_reply()
- * selects the next step. If a request was sent more than once, an earlier
- * attempt may have succeeded. The steps ITEM_FIND and ITEM_CHECK determine
- * whether it did. */
+ * Each step retries one request until a server replies. If a request was sent
+ * more than once, an earlier attempt may have succeeded. The steps ITEM_FIND
+ * and ITEM_CHECK determine whether it did. When the session is presumed lost, a
+ * pending call returns, and the item is unlocked in the background. */
 #include <stdatomic.h>
 #include <string.h>
 
@@ -20,20 +20,24 @@ enum item_step {
     ITEM_READ,   /* wait for the entry's data, which was requested earlier */
     ITEM_HELD,   /* wait for the application to finish or return the item */
     ITEM_REMOVE, /* delete the lock znode and the entry */
-    ITEM_CHECK   /* check whether the entry still exists */
+    ITEM_CHECK,  /* check whether the entry still exists */
+    ITEM_RETURN  /* delete the lock znode */
 };
+
+enum { FINISH_OPS = 2 }; /* the number of operations that finish an item */
 
 struct corral_item {
     struct recipe recipe;
     struct queue_take *take; /* the take call waiting for this item, or NULL */
     char *path, *lock_node;
+    char *ticket; /* the path of the ticket to delete when locking, or NULL */
     char id[RECIPE_ID_SIZE]; /* the unique ID stored in the lock znode */
     enum item_step step;
     struct retry *request; /* the current step's request */
     int tries;             /* the number of times that request has been sent */
-    bool no_parent;        /* the parent of the lock znode does not exist */
-    atomic_bool locked;    /* this handle holds the item's lock znode */
-    atomic_int loss; /* why the lock was lost, for recipe_set_lost_error() */
+    struct queue_lock_result lock_result;
+    atomic_bool locked; /* this handle holds the item's lock znode */
+    atomic_int loss;    /* why the lock was lost, for recipe_set_lost_error() */
     struct recipe_watch *lock_watch;
     struct retry *reading;       /* the request that reads the entry's data */
     struct corral_result *entry; /* the result of reading the entry */
@@ -54,8 +58,9 @@ static void remove_lock_node(struct corral_item *item, bool sure,
 static void complete_take(struct corral_item *item, int code)
 {
     struct queue_take *take = item->take;
-    bool no_parent = item->no_parent;
+    struct queue_lock_result result = item->lock_result;
 
+    result.code = code;
     item->take = NULL;
     if (code == CORRAL_OK && take != NULL) {
         item->step = ITEM_HELD;
@@ -66,7 +71,7 @@ static void complete_take(struct corral_item *item, int code)
         recipe_destroy(item);
     }
     if (take != NULL) {
-        queue_take_handle_lock_result(take, code, no_parent);
+        queue_take_handle_lock_result(take, &result);
     }
 }
 
@@ -141,108 +146,185 @@ static void destroy_item_and_notify(struct corral_item *item, int code)
     }
 }
 
-static int send_step(void *arg, corral_done_fn *done, void *done_arg)
+static void start_step(struct corral_item *item, enum item_step step,
+                       retry_send_fn *send, corral_done_fn *answer)
+{
+    item->step = step;
+    item->tries = 0;
+    retry_start(&item->request, &item->recipe, send, answer, item);
+}
+
+/* ---- locking ------------------------------------------------------------- */
+
+static bool uses_ticket(const struct corral_item *item)
+{
+    return item->ticket != NULL && item->lock_result.ticket_code == CORRAL_OK;
+}
+
+static int send_lock(void *arg, corral_done_fn *done, void *done_arg)
 {
     struct corral_item *item = arg;
-    struct corral *client = item->recipe.client;
-    struct corral_op take[] = {
+    struct corral_op ops[] = {
         {.type = CORRAL_OP_CHECK, .path = item->path, .version = -1},
         {.type = CORRAL_OP_CREATE,
          .path = item->lock_node,
          .data = item->id,
          .len = RECIPE_ID_SIZE - 1,
-         .create.kind = CORRAL_EPHEMERAL}};
-    /* Delete the lock znode first. If that operation fails, this client no
-     * longer held the item. */
-    struct corral_op removal[] = {
-        {.type = CORRAL_OP_DELETE, .path = item->lock_node, .version = 0},
-        {.type = CORRAL_OP_DELETE, .path = item->path, .version = -1}};
+         .create.kind = CORRAL_EPHEMERAL},
+        {.type = CORRAL_OP_DELETE, .path = item->ticket, .version = -1}};
 
-    item->tries++;
-    switch (item->step) {
-        case ITEM_LOCK:
-            return corral_multi(client, take, 2, done, done_arg);
-        case ITEM_REMOVE:
-            return corral_multi(client, removal, 2, done, done_arg);
-        default:
-            return corral_exists(client, item->path, NULL, done, done_arg);
+    /* Do not lock the item for a take that has been canceled. */
+    if (item->take == NULL) {
+        return CORRAL_CLOSING;
     }
+    item->tries++;
+    return corral_multi(item->recipe.client, ops, uses_ticket(item) ? 3 : 2,
+                        done, done_arg);
 }
 
-static void on_step_reply(void *arg, const struct corral_result *result);
-
-static void start_step(struct corral_item *item, enum item_step step)
+/* Returns true if the multi may succeed without the deletion of the ticket.
+ * Servers exempt only the first two operations from quotas and full disks. */
+static bool failed_because_of_ticket(const struct corral_result *result)
 {
-    item->step = step;
-    item->tries = 0;
-    retry_start(&item->request, &item->recipe, send_step, on_step_reply, item);
+    return result->code == CORRAL_QUOTA_EXCEEDED ||
+           (result->code != CORRAL_OK && result->parts_count == 3 &&
+            result->parts[0].code == CORRAL_OK &&
+            result->parts[1].code == CORRAL_OK);
 }
 
-static void on_step_reply(void *arg, const struct corral_result *result)
+static void on_lock_reply(void *arg, const struct corral_result *result)
 {
     struct corral_item *item = arg;
     int code = result->code;
-    bool repeated = item->tries > 1;
 
-    switch (item->step) {
-        case ITEM_LOCK:
-            item->no_parent = code == CORRAL_NO_NODE &&
-                              result->parts_count > 0 &&
-                              result->parts[0].code == CORRAL_OK;
-            if (code == CORRAL_OK) {
-                watch_lock_node(item);
-                on_item_locked(item);
-            } else if (repeated && !recipe_session_ended(code)) {
-                item->step = ITEM_FIND;
-                watch_lock_node(item);
-            } else {
-                complete_take(item, code);
-            }
-            break;
-        case ITEM_REMOVE:
-            if (code == CORRAL_SESSION_EXPIRED && !repeated) {
-                code = recipe_set_lost_error(code);
-            } else if (code == CORRAL_NO_NODE || code == CORRAL_BAD_VERSION) {
-                /* Clean up the lock znode, which may still exist if only the
-                 * entry was deleted. */
-                remove_lock_node(item, false, NULL, NULL);
-                if (code == CORRAL_NO_NODE && repeated) {
-                    start_step(item, ITEM_CHECK);
-                    break;
-                }
-                code = recipe_set_lost_error(CORRAL_NO_NODE);
-            } else if (code == CORRAL_NO_AUTH) {
-                /* Put the item back in the queue, because its handle is about
-                 * to be freed. */
-                remove_lock_node(item, false, NULL, NULL);
-            }
-            destroy_item_and_notify(item, code);
-            break;
-        /* In ITEM_CHECK, a missing entry means that an earlier attempt to
-         * finish the item succeeded, because its multi deletes the entry and
-         * the lock znode atomically. */
-        default:
-            code = code == CORRAL_OK ? recipe_set_lost_error(CORRAL_NO_NODE)
-                                     : code;
-            destroy_item_and_notify(item,
-                                    code == CORRAL_NO_NODE ? CORRAL_OK : code);
+    if (uses_ticket(item) && failed_because_of_ticket(result)) {
+        item->lock_result.ticket_code = code;
+        item->tries--; /* This attempt has certainly not been applied. */
+        retry_start(&item->request, &item->recipe, send_lock, on_lock_reply,
+                    item);
+        return;
+    }
+    item->lock_result.no_parent = code == CORRAL_NO_NODE &&
+                                  result->parts_count > 0 &&
+                                  result->parts[0].code == CORRAL_OK;
+    if (code == CORRAL_OK) {
+        watch_lock_node(item);
+        on_item_locked(item);
+    } else if (item->take == NULL) {
+        /* An attempt whose reply was lost may have created the lock znode. */
+        remove_lock_node(item, false, NULL, NULL);
+        complete_take(item, code);
+    } else if (item->tries > 1 && !recipe_session_ended(code)) {
+        item->step = ITEM_FIND;
+        watch_lock_node(item);
+    } else {
+        complete_take(item, code);
     }
 }
+
+/* ---- finishing ----------------------------------------------------------- */
+
+/* Writes the operations that finish an item. The lock znode is deleted first.
+ * If that operation fails, this client no longer held the item. */
+static void make_finish_ops(const struct corral_item *item,
+                            struct corral_op ops[FINISH_OPS])
+{
+    ops[0] = (struct corral_op){
+        .type = CORRAL_OP_DELETE, .path = item->lock_node, .version = 0};
+    ops[1] = (struct corral_op){
+        .type = CORRAL_OP_DELETE, .path = item->path, .version = -1};
+}
+
+static int send_check(void *arg, corral_done_fn *done, void *done_arg)
+{
+    const struct corral_item *item = arg;
+
+    return corral_exists(item->recipe.client, item->path, NULL, done, done_arg);
+}
+
+/* A missing entry means that an earlier attempt to finish the item succeeded,
+ * because its multi deletes the entry and the lock znode atomically. */
+static void on_check_reply(void *item, const struct corral_result *result)
+{
+    int code = result->code == CORRAL_OK ? recipe_set_lost_error(CORRAL_NO_NODE)
+                                         : result->code;
+
+    destroy_item_and_notify(item, code == CORRAL_NO_NODE ? CORRAL_OK : code);
+}
+
+/* Handles the result of the operations from make_finish_ops(), and eventually
+ * destroys the item. `repeated` is true if they were sent more than once. */
+static void handle_finish_result(struct corral_item *item, int code,
+                                 bool repeated)
+{
+    if (code == CORRAL_SESSION_EXPIRED && !repeated) {
+        code = recipe_set_lost_error(code);
+    } else if (code == CORRAL_NO_NODE || code == CORRAL_BAD_VERSION) {
+        /* Clean up the lock znode, which may still exist if only the entry was
+         * deleted. */
+        remove_lock_node(item, false, NULL, NULL);
+        if (code == CORRAL_NO_NODE && repeated) {
+            start_step(item, ITEM_CHECK, send_check, on_check_reply);
+            return;
+        }
+        code = recipe_set_lost_error(CORRAL_NO_NODE);
+    } else if (code == CORRAL_NO_AUTH) {
+        /* Put the item back in the queue, because its handle is about to be
+         * freed. */
+        remove_lock_node(item, false, NULL, NULL);
+    }
+    destroy_item_and_notify(item, code);
+}
+
+static int send_finish(void *arg, corral_done_fn *done, void *done_arg)
+{
+    struct corral_item *item = arg;
+    struct corral_op ops[FINISH_OPS];
+    int code;
+
+    make_finish_ops(item, ops);
+    code = queue_multi_if_connected(item->recipe.client, ops, FINISH_OPS, done,
+                                    done_arg);
+    item->tries += code == CORRAL_OK;
+    return code;
+}
+
+static void on_finish_reply(void *arg, const struct corral_result *result)
+{
+    struct corral_item *item = arg;
+
+    handle_finish_result(item, result->code, item->tries > 1);
+}
+
+/* ---- lifecycle ----------------------------------------------------------- */
 
 static void on_session_state(void *recipe, enum corral_state state)
 {
     struct corral_item *item = recipe;
     int code = result_code_for_state(state);
+    bool lost = state == CORRAL_STATE_LOST;
 
     if (item->step == ITEM_HELD && item->locked &&
-        (code != CORRAL_OK || state == CORRAL_STATE_LOST)) {
-        atomic_store(&item->loss, code == CORRAL_OK ? CORRAL_LOST : code);
+        (code != CORRAL_OK || lost)) {
+        atomic_store(&item->loss, lost ? CORRAL_LOST : code);
         atomic_store(&item->locked, false);
         /* The session may still be alive, so delete the lock znode
          * explicitly. */
-        if (code == CORRAL_OK) {
+        if (lost) {
             remove_lock_node(item, true, NULL, NULL);
         }
+    } else if (lost &&
+               (item->step == ITEM_REMOVE || item->step == ITEM_CHECK)) {
+        /* The outcome is unknown once a request has been sent. If the item
+         * still exists, it goes back to the queue. */
+        bool sent = item->step == ITEM_CHECK || item->tries > 0;
+
+        remove_lock_node(item, false, NULL, NULL);
+        reason_set(REASON_NO_SERVER);
+        destroy_item_and_notify(item,
+                                sent ? CORRAL_CONNECTION_LOSS : CORRAL_LOST);
+    } else if (lost && item->step == ITEM_RETURN) {
+        destroy_item_and_notify(item, recipe_set_lost_error(CORRAL_LOST));
     }
 }
 
@@ -262,6 +344,7 @@ static void item_free(void *recipe)
     stop_item(recipe);
     mem_free(item->path);
     mem_free(item->lock_node);
+    mem_free(item->ticket);
     corral_result_free(item->entry);
     mem_free(item);
 }
@@ -275,10 +358,13 @@ void queue_item_try_lock(struct queue_take *take, const char *name)
     item->take = take;
     item->path = recipe_join_path(take->queue->entries, name);
     item->lock_node = recipe_join_path(take->queue->taken, name);
+    if (take->ticket != NULL) {
+        item->ticket = mem_copy_text(take->ticket->path);
+    }
     recipe_generate_id(item->id);
     recipe_init(&item->recipe, take->queue->recipe.client, &type);
     take->item = item;
-    start_step(item, ITEM_LOCK);
+    start_step(item, ITEM_LOCK, send_lock, on_lock_reply);
     retry_start(&item->reading, &item->recipe, send_read, on_entry_data, item);
 }
 
@@ -335,7 +421,7 @@ static void handle_item_finish(void *arg)
     struct corral_item *item = arg;
 
     if (corral_item_held(item)) {
-        start_step(item, ITEM_REMOVE);
+        start_step(item, ITEM_REMOVE, send_finish, on_finish_reply);
     } else {
         remove_lock_node(item, item->locked, NULL, NULL);
         destroy_item_and_notify(
@@ -350,12 +436,27 @@ int corral_item_finish(struct corral_item *item, corral_code_fn *done,
     return forward_item_call(item, handle_item_finish, done, arg);
 }
 
+static void on_item_returned(void *arg, int code)
+{
+    struct corral_item *item = arg;
+
+    if (!item->recipe.ended) {
+        destroy_item_and_notify(item, code);
+    }
+    recipe_unref(&item->recipe);
+}
+
 static void handle_item_return(void *arg)
 {
     struct corral_item *item = arg;
 
-    remove_lock_node(item, item->locked, item->done, item->arg);
-    recipe_destroy(item);
+    item->step = ITEM_RETURN;
+    recipe_unwatch(&item->lock_watch);
+    recipe_ref(&item->recipe);
+    remove_lock_node(item, item->locked, on_item_returned, item);
+    if (queue_check_session(item->recipe.client) == CORRAL_LOST) {
+        destroy_item_and_notify(item, CORRAL_LOST);
+    }
 }
 
 int corral_item_return(struct corral_item *item, corral_code_fn *done,

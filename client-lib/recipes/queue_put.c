@@ -106,8 +106,9 @@ static int send_batch(void *arg, corral_done_fn *done, void *done_arg)
         ops[count].create.kind = CORRAL_PERSISTENT_SEQUENTIAL;
         count++;
     }
-    queue->put_tries++;
-    code = corral_multi(queue->recipe.client, ops, count, done, done_arg);
+    code = queue_multi_if_connected(queue->recipe.client, ops, count, done,
+                                    done_arg);
+    queue->put_tries += code == CORRAL_OK;
     for (size_t i = 1; i < count; i++) {
         mem_free(paths[i]);
     }
@@ -163,15 +164,21 @@ static void run_put_callbacks(struct corral_queue *queue)
     }
 }
 
-/* Completes all puts in the list `from` with code, and sends the next batch. */
-static void complete_puts(struct list *from, struct corral_queue *queue,
-                          int code)
+static void mark_puts_done(struct list *from, struct corral_queue *queue,
+                           int code)
 {
     LIST_EACH (from, at, after) {
         LIST_ENTRY(at, struct queue_put, link)->code = code;
         list_remove(at);
         list_push_back(&queue->puts_done, at);
     }
+}
+
+/* Completes all puts in the list `from` with code, and sends the next batch. */
+static void complete_puts(struct list *from, struct corral_queue *queue,
+                          int code)
+{
+    mark_puts_done(from, queue, code);
     run_put_callbacks(queue);
     queue_put_send_next(queue);
 }
@@ -278,7 +285,7 @@ static void handle_put(void *arg)
 {
     struct queue_put *put = arg;
     struct corral_queue *queue = put->queue;
-    int code = result_code_for_state(corral_state(queue->recipe.client));
+    int code = queue_check_session(queue->recipe.client);
 
     list_push_back(&queue->puts_waiting, &put->link);
     if (code != CORRAL_OK) {
@@ -328,6 +335,11 @@ int corral_queue_put_wait(struct corral_queue *queue, const void *data,
 
 void queue_fail_pending_puts(struct corral_queue *queue, int code)
 {
+    if (code == CORRAL_LOST && queue->put != NULL && queue->put_tries > 0) {
+        mark_puts_done(&queue->puts_sent, queue, CORRAL_CONNECTION_LOSS);
+        /* The session may survive, and the receipt's version is now unknown. */
+        delete_receipt(queue);
+    }
     retry_stop(&queue->put);
     recipe_ref(&queue->recipe);
     (void)requeue_batch(queue);

@@ -5,165 +5,60 @@
  * started after the call, so that it sees the items that other clients have put
  * or returned before the call. Concurrent takes share one refresh.
  *
- * A consumer that finds no entry joins a wait queue. Only the first consumer in
- * the wait queue watches the entries, so that a put wakes one process rather
- * than all of them. The other consumers list the entries on arrival and then
- * every POLL_MS, because the first consumer may be a suspended process. */
-#include "base/check.h"
+ * A consumer without competition locks the first free entry. Once it has lost a
+ * race or has to wait, it uses tickets (queue_tickets.h). Only the consumer
+ * with the first ticket watches the entries, so that a put wakes one process
+ * rather than all of them. Each other consumer watches the ticket ahead of its
+ * own, and also polls the entries, because the consumers ahead of it may be
+ * suspended processes.
+ *
+ * A take does not fail at its deadline, but makes a *last attempt*, in which it
+ * accepts any free entry regardless of the tickets. It times out only if a
+ * refresh after the deadline shows no free entry. */
 #include "base/clock.h"
 #include "base/mem.h"
 #include "client-lib/recipes/queue.h"
 #include "client-lib/wait.h"
 
-enum { POLL_MS = 1000 };
+enum {
+    /* Together with QUEUE_STALL_MS, this interval limits the time for which a
+     * stalled consumer can delay an item to less than a second. */
+    POLL_MS = 700,
+    /* A handle uses tickets for this long after it has met another consumer.
+     * After a longer pause it tries the first free entry again, because it can
+     * no longer tell whether the consumers ahead of it are stalled. */
+    CONTENTION_MS = 500
+};
 
-/* Assigns the unlocked entries to the takes that the refresh covers, and starts
- * locking those entries. */
-static void assign_entries(struct corral_queue *queue)
+static size_t count_waiting_takes(const struct corral_queue *queue)
 {
-    const char *name = NULL;
+    size_t count = 0;
 
     LIST_EACH (&queue->takes_waiting, at, after) {
-        struct queue_take *take = LIST_ENTRY(at, struct queue_take, link);
-
-        if (take->needs_refresh) {
-            return;
-        }
-        name = queue_view_next(&queue->view, name);
-        if (name == NULL) {
-            /* An idle consumer must not be notified of every item. */
-            queue_view_unsubscribe(&queue->view);
-            return;
-        }
-        list_remove(at);
-        list_push_back(&queue->takes_locking, at);
-        queue_item_try_lock(take, name);
+        count++;
     }
+    return count;
 }
 
-static void on_view_refreshed(void *recipe, int code)
+static void note_contention(struct corral_queue *queue)
 {
-    struct corral_queue *queue = recipe;
-
-    if (code == CORRAL_OK) {
-        assign_entries(queue);
-    }
-    if (code == CORRAL_OK || list_empty(&queue->takes_waiting)) {
-        queue_serve_pending_takes(queue);
-    } else if (code == CORRAL_NO_NODE) {
-        queue->stale = true;
-        queue_create_parents(queue);
-    } else {
-        queue_fail_pending_takes(queue, code);
-    }
+    queue->contended_until_ms = clock_boot_ms() + CONTENTION_MS;
 }
 
-static void refresh_view(struct corral_queue *queue)
+/* Moves a take to takes_done with the result code. On failure, detaches any
+ * item that is still being locked for it. */
+static void mark_take_done(struct queue_take *take, int code)
 {
-    enum queue_refresh mode = QUEUE_REFRESH_TAKE;
-
-    if (queue->position == CONSUMER_FIRST) {
-        mode = QUEUE_REFRESH_WATCH;
-    } else if (queue->position == CONSUMER_WAITING) {
-        mode = QUEUE_REFRESH_POLL;
+    take->code = code;
+    list_remove(&take->link);
+    list_push_back(&take->queue->takes_done, &take->link);
+    if (take->item != NULL && code != CORRAL_OK) {
+        queue_item_detach(take->item);
+        take->item = NULL;
     }
-    LIST_EACH (&queue->takes_waiting, at, after) {
-        LIST_ENTRY(at, struct queue_take, link)->needs_refresh = false;
-    }
-    queue->stale = false;
-    queue_view_refresh(&queue->view, mode);
-}
-
-/* Handles the result of waiting to become the first consumer. */
-static void on_wait_queue_result(void *arg, int code)
-{
-    struct corral_queue *queue = arg;
-
-    if (queue->position != CONSUMER_WAITING || recipe_session_ended(code)) {
-        return;
-    }
-    /* If the wait queue cannot be joined, for example because of an ACL, watch
-     * the entries directly. */
-    queue->position = code == CORRAL_LOST ? CONSUMER_IDLE : CONSUMER_FIRST;
-    recipe_timer_stop(&queue->take_poll);
-    queue->stale = true;
-    queue_serve_pending_takes(queue);
-}
-
-static void on_wait_queue_change(void *arg, int code)
-{
-    struct corral_queue *queue = arg;
-
-    if (code == CORRAL_LOST && queue->position == CONSUMER_FIRST) {
-        queue->position = CONSUMER_IDLE;
-        queue->stale = true;
-        queue_serve_pending_takes(queue);
-    }
-}
-
-/* Returns true if the consumer is in the wait queue and has no watch that
- * reports new entries. */
-static bool must_poll(const struct corral_queue *queue)
-{
-    return queue->position == CONSUMER_WAITING ||
-           (queue->position == CONSUMER_FIRST &&
-            !queue_view_is_watching(&queue->view));
-}
-
-/* Joins the wait queue of consumers, if necessary, and polls the entries while
- * waiting. */
-static void join_wait_queue(struct corral_queue *queue)
-{
-    struct corral_claim_options options = {.kind = CORRAL_LOCK,
-                                           .changed = on_wait_queue_change,
-                                           .changed_arg = queue};
-
-    if (must_poll(queue)) {
-        if (queue->take_poll.due_ms < 0) {
-            recipe_timer_set(&queue->take_poll, POLL_MS);
-        }
-        return;
-    }
-    if (queue->position != CONSUMER_IDLE) {
-        return;
-    }
-    if (queue->claim == NULL) {
-        int code = corral_claim_create(
-            queue->recipe.client, queue->waiting_path, &options, &queue->claim);
-
-        CHECK(code == CORRAL_OK);
-    }
-    queue->position = CONSUMER_WAITING;
-    recipe_timer_set(&queue->take_poll, POLL_MS);
-    /* Ignore errors. This call fails only if the session is over, which the
-     * queue's state callback handles. */
-    (void)corral_claim_acquire(queue->claim, -1, on_wait_queue_result, queue);
-}
-
-static void on_wait_queue_left(void *arg, int code)
-{
-    struct corral_queue *queue = arg;
-
-    (void)code;
-    if (queue->position == CONSUMER_LEAVING) {
-        queue->position = CONSUMER_IDLE;
-        queue_serve_pending_takes(queue);
-    }
-}
-
-static void leave_wait_queue(struct corral_queue *queue)
-{
-    recipe_timer_stop(&queue->take_poll);
-    queue_view_release(&queue->view);
-    if (queue->position != CONSUMER_WAITING &&
-        queue->position != CONSUMER_FIRST) {
-        return;
-    }
-    queue->position = CONSUMER_LEAVING;
-    if (corral_claim_release(queue->claim, on_wait_queue_left, queue) !=
-        CORRAL_OK) {
-        /* The release failed, so this consumer was not in the wait queue. */
-        queue->position = CONSUMER_IDLE;
+    if (take->ticket != NULL) {
+        queue_ticket_release(take->ticket, CORRAL_OK);
+        take->ticket = NULL;
     }
 }
 
@@ -182,101 +77,321 @@ static void run_take_callbacks(struct corral_queue *queue)
     }
 }
 
-/* Fails the waiting takes that allow only a single attempt (wait_ms is 0). */
-static void fail_nonblocking_takes(struct corral_queue *queue)
+/* ---- assigning entries to takes ------------------------------------------ */
+
+/* Returns true if the rank of a ticket matches the view that has just been
+ * refreshed. */
+static bool has_current_rank(const struct queue_ticket *ticket)
+{
+    return ticket->ranked && (ticket->set->fresh || ticket->ahead == 0);
+}
+
+/* Returns true if respecting the tickets would leave a take in its last attempt
+ * without one of the free entries. */
+static bool must_overtake(const struct corral_queue *queue, size_t free_count)
+{
+    const struct queue_ticket *ticket =
+        queue_tickets_next(&queue->tickets, NULL);
+    size_t index = 0, ahead = 0;
+
+    LIST_EACH (&queue->takes_waiting, at, after) {
+        if (ticket != NULL) {
+            ahead = has_current_rank(ticket) ? ticket->ahead : free_count;
+            ticket = queue_tickets_next(&queue->tickets, ticket);
+        }
+        if (LIST_ENTRY(at, struct queue_take, link)->last_attempt &&
+            index + ahead >= free_count) {
+            return true;
+        }
+        index++;
+    }
+    return false;
+}
+
+static void start_locking(struct queue_take *take, const char *name,
+                          struct queue_ticket *ticket)
+{
+    list_remove(&take->link);
+    list_push_back(&take->queue->takes_locking, &take->link);
+    if (ticket != NULL && ticket->path != NULL) {
+        ticket->in_use = true;
+        take->ticket = ticket;
+    }
+    queue_item_try_lock(take, name);
+}
+
+/* Handles a refresh that has left no free entry for the waiting takes. */
+static void time_out_last_attempts(struct corral_queue *queue)
 {
     LIST_EACH (&queue->takes_waiting, at, after) {
         struct queue_take *take = LIST_ENTRY(at, struct queue_take, link);
 
-        if (take->wait_ms == 0) {
-            take->code = CORRAL_OPERATION_TIMEOUT;
-            list_remove(at);
-            list_push_back(&queue->takes_done, at);
+        if (take->last_attempt && !take->needs_refresh) {
+            mark_take_done(take, CORRAL_OPERATION_TIMEOUT);
         }
     }
-    run_take_callbacks(queue);
 }
 
-void queue_serve_pending_takes(struct corral_queue *queue)
+/* Starts locking an entry for each take that the refresh covers, as far as the
+ * free entries suffice. Skips an entry for each ticket of another handle,
+ * unless `overtake` is true. */
+static void assign_entries(struct corral_queue *queue, const char **names,
+                           size_t free_count, bool overtake)
 {
-    if (queue->recipe.ended || queue->making != 0) {
-        return;
-    }
-    recipe_ref(&queue->recipe);
-    if (list_empty(&queue->takes_waiting)) {
-        leave_wait_queue(queue);
-    } else if (!queue->view.refreshing && queue->stale) {
-        refresh_view(queue);
-    } else if (!queue->view.refreshing) {
-        fail_nonblocking_takes(queue);
-        if (!queue->recipe.ended && !list_empty(&queue->takes_waiting)) {
-            join_wait_queue(queue);
+    struct queue_ticket *ticket = queue_tickets_next(&queue->tickets, NULL);
+    size_t index = 0, ahead = 0;
+
+    LIST_EACH (&queue->takes_waiting, at, after) {
+        struct queue_take *take = LIST_ENTRY(at, struct queue_take, link);
+
+        if (take->needs_refresh) {
+            return;
+        }
+        if (index < free_count && ticket != NULL && !overtake) {
+            if (!has_current_rank(ticket)) {
+                /* A ticket that is being created causes a refresh later. */
+                queue->stale = queue->stale || ticket->path != NULL;
+                return;
+            }
+            ahead = ticket->ahead;
+        }
+        if (index + ahead >= free_count) {
+            queue->saw_reserved_entry = index < free_count;
+            /* An idle consumer must not be notified of every item. */
+            queue_view_unsubscribe(&queue->view);
+            time_out_last_attempts(queue);
+            return;
+        }
+        start_locking(take, names[index++ + ahead], ticket);
+        if (ticket != NULL) {
+            ticket = queue_tickets_next(&queue->tickets, ticket);
         }
     }
+}
+
+static void use_refreshed_view(struct corral_queue *queue)
+{
+    size_t wanted = count_waiting_takes(queue) + queue->tickets.other_count;
+    const char **names = MEM_ARRAY(const char *, wanted + 1);
+    const char *name = NULL;
+    size_t count = 0;
+
+    while (count < wanted &&
+           (name = queue_view_next(&queue->view, name)) != NULL) {
+        names[count++] = name;
+    }
+    assign_entries(queue, names, count,
+                   queue_tickets_evict_stalled(&queue->tickets, count) ||
+                       must_overtake(queue, count));
+    mem_free(names);
+}
+
+/* Runs the callbacks of the completed takes, and advances the other takes. */
+static void complete_takes(struct corral_queue *queue)
+{
+    recipe_ref(&queue->recipe);
+    /* Send the deletions first, so that the application's next request does not
+     * find the tickets of its completed takes. */
+    queue_tickets_shrink(&queue->tickets, count_waiting_takes(queue));
+    run_take_callbacks(queue);
+    queue_serve_pending_takes(queue);
     recipe_unref(&queue->recipe);
+}
+
+static void on_view_refreshed(void *recipe, int code)
+{
+    struct corral_queue *queue = recipe;
+
+    if (code == CORRAL_OK) {
+        use_refreshed_view(queue);
+    }
+    queue->tickets.fresh = false;
+    if (code == CORRAL_OK || list_empty(&queue->takes_waiting)) {
+        complete_takes(queue);
+    } else if (code == CORRAL_NO_NODE) {
+        queue->stale = true;
+        queue_create_parents(queue);
+    } else {
+        queue_fail_pending_takes(queue, code);
+    }
+}
+
+/* ---- refreshing and waiting ---------------------------------------------- */
+
+static void on_synced(void *arg, const struct corral_result *result)
+{
+    (void)arg;
+    (void)result;
+}
+
+/* Reads the tickets, the locks and the entries in one round trip. */
+static void refresh_view(struct corral_queue *queue)
+{
+    bool last_attempt = false;
+
+    LIST_EACH (&queue->takes_waiting, at, after) {
+        struct queue_take *take = LIST_ENTRY(at, struct queue_take, link);
+
+        take->needs_refresh = false;
+        last_attempt = last_attempt || take->last_attempt;
+    }
+    queue->stale = false;
+    if (clock_boot_ms() < queue->contended_until_ms) {
+        (void)queue_tickets_grow(&queue->tickets, count_waiting_takes(queue));
+    }
+    if (last_attempt) {
+        /* A lagging server must not make the queue appear empty. */
+        (void)corral_sync(queue->recipe.client, queue->path, on_synced, NULL);
+    }
+    queue_tickets_list(&queue->tickets);
+    queue_view_refresh(&queue->view, QUEUE_REFRESH_TAKE);
+}
+
+/* Sets the timer for the next poll. If an entry was reserved for another
+ * consumer, polls early to find out whether that consumer is stalled. Early
+ * polls alternate with regular polls, which limits their rate. */
+static void schedule_poll(struct corral_queue *queue)
+{
+    bool early = queue->saw_reserved_entry && !queue->poll_is_early;
+
+    queue->saw_reserved_entry = false;
+    if (early || !queue->poll_is_set) {
+        queue->poll_is_set = true;
+        queue->poll_is_early = early;
+        recipe_timer_set(&queue->take_poll, early ? QUEUE_STALL_MS : POLL_MS);
+    }
+}
+
+static void stop_polling(struct corral_queue *queue)
+{
+    recipe_timer_stop(&queue->take_poll);
+    queue->poll_is_set = queue->poll_is_early = false;
 }
 
 static void on_poll_timer(void *recipe)
 {
     struct corral_queue *queue = recipe;
 
-    if (must_poll(queue)) {
-        queue->stale = true;
-        queue_serve_pending_takes(queue);
+    queue->poll_is_set = false;
+    /* The end of either activity schedules the next poll. */
+    if (!queue->view.refreshing && queue->making == 0) {
+        queue_view_refresh(&queue->view, QUEUE_REFRESH_POLL);
     }
 }
 
-/* Moves a take to takes_done with the result code. On failure, detaches any
- * item that is still being locked for it. */
-static void mark_take_done(struct queue_take *take, int code)
+/* Waits for an entry after a refresh that had none for the waiting takes. A
+ * consumer that cannot get a ticket watches the entries directly. */
+static void wait_for_entries(struct corral_queue *queue)
 {
-    take->code = code;
-    list_remove(&take->link);
-    list_push_back(&take->queue->takes_done, &take->link);
-    if (take->item != NULL && code != CORRAL_OK) {
-        queue_item_detach(take->item);
-        take->item = NULL;
+    bool grown =
+        queue_tickets_grow(&queue->tickets, count_waiting_takes(queue));
+    const struct queue_ticket *first =
+        queue_tickets_next(&queue->tickets, NULL);
+
+    if (grown || (first != NULL && first->path != NULL && !first->ranked)) {
+        refresh_view(queue);
+    } else if (first != NULL && first->path == NULL) {
+        schedule_poll(queue);
+    } else if (first != NULL && first->ahead > 0) {
+        queue_tickets_watch_predecessor(first);
+        schedule_poll(queue);
+    } else if (queue->view.mode != QUEUE_REFRESH_WATCH) {
+        stop_polling(queue);
+        queue_view_refresh(&queue->view, QUEUE_REFRESH_WATCH);
+    } else if (!queue_view_is_watching(&queue->view)) {
+        schedule_poll(queue);
     }
 }
 
-/* Fails the takes whose deadline is at or before until_ms, and sets the timer
- * for the next deadline. */
-static void expire_takes(struct corral_queue *queue, int64_t until_ms, int code)
+void queue_serve_pending_takes(struct corral_queue *queue)
 {
+    if (queue->recipe.ended) {
+        return;
+    }
+    if (list_empty(&queue->takes_waiting)) {
+        stop_polling(queue);
+        queue_view_release(&queue->view);
+    } else if (queue->view.refreshing || queue->making != 0) {
+        return;
+    } else if (queue->stale) {
+        refresh_view(queue);
+    } else {
+        wait_for_entries(queue);
+    }
+}
+
+static void on_tickets_changed(void *recipe)
+{
+    struct corral_queue *queue = recipe;
+
+    queue->stale = true;
+    queue_serve_pending_takes(queue);
+}
+
+/* ---- deadlines and failures ---------------------------------------------- */
+
+static void request_refresh(struct queue_take *take)
+{
+    take->needs_refresh = true;
+    take->queue->stale = true;
+}
+
+/* Starts the last attempt of a take whose deadline has passed. The attempt is
+ * limited to the session timeout, because a client that has never had a session
+ * does not become LOST. */
+static void handle_deadline(struct queue_take *take, int64_t now_ms)
+{
+    if (take->last_attempt) {
+        reason_set("no server has completed the take in time");
+        mark_take_done(take, CORRAL_CONNECTION_LOSS);
+        return;
+    }
+    take->last_attempt = true;
+    take->due_ms = now_ms + recipe_timeout_ms(take->queue->recipe.client, 0);
+    if (take->item == NULL) {
+        request_refresh(take);
+    }
+}
+
+/* Handles the deadlines that have passed, and sets the timer for the next
+ * deadline. */
+static void check_deadlines(void *recipe)
+{
+    struct corral_queue *queue = recipe;
     struct list *lists[] = {&queue->takes_waiting, &queue->takes_locking};
     int64_t next_ms = INT64_MAX;
     int64_t now_ms = clock_boot_ms();
 
-    recipe_ref(&queue->recipe);
     for (size_t i = 0; i < 2; i++) {
         LIST_EACH (lists[i], at, after) {
             struct queue_take *take = LIST_ENTRY(at, struct queue_take, link);
 
-            if (take->due_ms <= until_ms) {
-                mark_take_done(take, code);
-            } else if (take->due_ms < next_ms) {
+            if (take->due_ms <= now_ms) {
+                handle_deadline(take, now_ms);
+            }
+            if (take->due_ms > now_ms && take->due_ms < next_ms) {
                 next_ms = take->due_ms;
             }
         }
     }
     recipe_timer_stop(&queue->take_due);
     if (next_ms < INT64_MAX) {
-        recipe_timer_set(&queue->take_due,
-                         next_ms > now_ms ? (int)(next_ms - now_ms) : 0);
+        recipe_timer_set(&queue->take_due, (int)(next_ms - now_ms));
     }
-    run_take_callbacks(queue);
-    queue_serve_pending_takes(queue);
-    recipe_unref(&queue->recipe);
-}
-
-static void expire_overdue_takes(void *queue)
-{
-    expire_takes(queue, clock_boot_ms(), CORRAL_OPERATION_TIMEOUT);
+    complete_takes(queue);
 }
 
 void queue_fail_pending_takes(struct corral_queue *queue, int code)
 {
-    expire_takes(queue, INT64_MAX, code);
+    struct list *lists[] = {&queue->takes_waiting, &queue->takes_locking};
+
+    for (size_t i = 0; i < 2; i++) {
+        LIST_EACH (lists[i], at, after) {
+            mark_take_done(LIST_ENTRY(at, struct queue_take, link), code);
+        }
+    }
+    recipe_timer_stop(&queue->take_due);
+    complete_takes(queue);
 }
 
 void queue_consumer_init(struct corral_queue *queue)
@@ -288,7 +403,9 @@ void queue_consumer_init(struct corral_queue *queue)
                                       .entries_path = queue->entries,
                                       .taken_path = queue->taken,
                                       .refreshed = on_view_refreshed};
-    recipe_timer_init(&queue->take_due, &queue->recipe, expire_overdue_takes);
+    queue_tickets_init(&queue->tickets, &queue->recipe, queue->waiting_path,
+                       on_tickets_changed);
+    recipe_timer_init(&queue->take_due, &queue->recipe, check_deadlines);
     recipe_timer_init(&queue->take_poll, &queue->recipe, on_poll_timer);
 }
 
@@ -298,13 +415,23 @@ void queue_consumer_handle_disconnect(struct corral_queue *queue)
     if (list_empty(&queue->takes_waiting)) {
         queue_view_release(&queue->view);
     }
+    /* The refresh continues on the next server, which has not been synced. */
+    LIST_EACH (&queue->takes_waiting, at, after) {
+        struct queue_take *take = LIST_ENTRY(at, struct queue_take, link);
+
+        if (take->last_attempt) {
+            request_refresh(take);
+        }
+    }
 }
+
+/* ---- public functions ---------------------------------------------------- */
 
 static void handle_take(void *arg)
 {
     struct queue_take *take = arg;
     struct corral_queue *queue = take->queue;
-    int code = result_code_for_state(corral_state(queue->recipe.client));
+    int code = queue_check_session(queue->recipe.client);
 
     list_push_back(&queue->takes_waiting, &take->link);
     if (code != CORRAL_OK) {
@@ -312,12 +439,10 @@ static void handle_take(void *arg)
         return;
     }
     if (take->wait_ms >= 0) {
-        take->due_ms = clock_boot_ms() +
-                       recipe_timeout_ms(queue->recipe.client, take->wait_ms);
+        take->due_ms = clock_boot_ms() + take->wait_ms;
     }
-    take->needs_refresh = true;
-    queue->stale = true;
-    expire_overdue_takes(queue);
+    request_refresh(take);
+    check_deadlines(queue);
 }
 
 int corral_queue_take(struct corral_queue *queue, int wait_ms,
@@ -382,43 +507,59 @@ int corral_queue_take_wait(struct corral_queue *queue, int wait_ms,
 
 void queue_consumer_shutdown(struct corral_queue *queue)
 {
-    recipe_timer_stop(&queue->take_due);
-    recipe_timer_stop(&queue->take_poll);
+    stop_polling(queue);
     queue_view_reset(&queue->view);
-    queue->position = CONSUMER_IDLE;
-    corral_claim_destroy(queue->claim);
-    queue->claim = NULL;
     queue_fail_pending_takes(queue, CORRAL_CLOSING);
 }
 
 void queue_consumer_deinit(struct corral_queue *queue)
 {
     queue_view_reset(&queue->view);
-    corral_claim_destroy(queue->claim);
 }
 
-void queue_take_handle_lock_result(struct queue_take *take, int code,
-                                   bool no_parent)
+/* Disposes of the ticket with which a take has tried to lock an entry. After a
+ * lost race, the ticket keeps its position for the next attempt. */
+static void settle_ticket(struct queue_take *take,
+                          const struct queue_lock_result *result)
+{
+    struct queue_ticket *ticket = take->ticket;
+
+    take->ticket = NULL;
+    if (result->ticket_code != CORRAL_OK) {
+        queue_ticket_release(ticket, result->ticket_code);
+    } else if (result->code == CORRAL_OK) {
+        queue_ticket_forget(ticket);
+    } else {
+        ticket->in_use = false;
+    }
+}
+
+void queue_take_handle_lock_result(struct queue_take *take,
+                                   const struct queue_lock_result *result)
 {
     struct corral_queue *queue = take->queue;
+    int code = result->code;
 
+    if (take->ticket != NULL) {
+        settle_ticket(take, result);
+    }
+    if (code != CORRAL_OK) {
+        take->item = NULL;
+    } else if (queue->tickets.other_count > 0) {
+        note_contention(queue);
+    }
     if (code != CORRAL_NODE_EXISTS && code != CORRAL_NO_NODE) {
-        take->item = code == CORRAL_OK ? take->item : NULL;
-        recipe_ref(&queue->recipe);
         mark_take_done(take, code);
-        run_take_callbacks(queue);
-        queue_serve_pending_takes(queue);
-        recipe_unref(&queue->recipe);
+        complete_takes(queue);
         return;
     }
-    take->item = NULL;
     list_remove(&take->link);
     list_push_front(&queue->takes_waiting, &take->link);
-    take->needs_refresh = true;
-    queue->stale = true;
-    if (no_parent) {
+    request_refresh(take);
+    if (result->no_parent) {
         queue_create_parents(queue);
     } else {
+        note_contention(queue);
         queue_serve_pending_takes(queue);
     }
 }

@@ -126,6 +126,8 @@ static void take(struct worker *w)
     code = corral_queue_take_wait(queue_of(w), TAKE_MS, &taken.item);
     if (code != CORRAL_OK) {
         say_code(w, "not-taken", code);
+        /* A take fails immediately while the session is presumed lost. */
+        rest_ms(w, code == CORRAL_LOST ? TAKE_MS : 0);
         return;
     }
     data = corral_item_data(taken.item, &len);

@@ -84,8 +84,8 @@ def test_queue_waits_and_times_out(address: Address, zk: KazooClient,
         check(0.25 < time.monotonic() - began < 3, 'the time was not kept')
         waiting = [a.start('take', qa, 20000) for _ in range(3)] + \
             [b.start('take', qb, 20000) for _ in range(3)]
-        wait_for(lambda: len(children(zk, path + '/waiting')) == 2,
-                 'both to stand in line')
+        wait_for(lambda: len(children(zk, path + '/waiting')) == 6,
+                 'a ticket for each take')
         for i in range(6):
             zk.create(path + '/entries/entry-100-', b'%d' % i, sequence=True)
         got = []

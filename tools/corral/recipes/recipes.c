@@ -7,6 +7,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/mem.h"
 #include "tools/corral/ensemble/members.h"
 #include "tools/corral/output.h"
@@ -36,6 +37,16 @@ static const struct cli_option join_options[] = {
 static const struct cli_option counter_options[] = {CLI_LAYOUT_OPTION(""), {0}};
 
 /* ---- Queues ---- */
+
+/* The pause between two takes while the session is presumed lost. */
+enum { TAKE_RETRY_MS = 100 };
+
+/* Returns the code to report for a call that held no item. The exit status for
+ * CORRAL_LOST would suggest that the command had lost an item. */
+static int code_without_item(int code)
+{
+    return code == CORRAL_LOST ? CORRAL_CONNECTION_LOSS : code;
+}
 
 static int open_queue(struct cli *cli, const char *path,
                       struct corral_queue **queue)
@@ -69,10 +80,10 @@ static int run_queue_put(struct cli *cli, const struct cli_args *args)
     }
     status = open_queue(cli, path, &queue);
     if (status == CLI_OK) {
-        status = cli_fail(
-            cli,
-            corral_queue_put_wait(queue, data.data, data.len, (int)priority),
-            "queue put", path);
+        status = cli_fail(cli,
+                          code_without_item(corral_queue_put_wait(
+                              queue, data.data, data.len, (int)priority)),
+                          "queue put", path);
         corral_queue_destroy(queue);
     }
     mem_free(data.memory);
@@ -106,17 +117,14 @@ static void post_item(void *arg, int code, struct corral_item *item)
                                                       .pointer = item});
 }
 
-/* Waits for the next queue item and returns an exit status. On failure or
- * timeout, *item is NULL. */
-static int wait_for_queue_item(struct cli *cli, const struct cli_args *args,
-                               struct corral_queue *queue,
-                               struct corral_item **item)
+/* Makes one take call and returns its result, or INT_MIN after a signal. In
+ * that case, the caller cancels the call by destroying the queue. */
+static int take_item(struct cli *cli, struct corral_queue *queue, int wait_ms,
+                     struct corral_item **item)
 {
-    int wait_ms = args->wait_ms;
     struct cli_event *mail;
     int code = corral_queue_take(queue, wait_ms, post_item, cli);
 
-    *item = NULL;
     while (code == CORRAL_OK) {
         while ((mail = cli_event_pop(&cli->mailbox)) != NULL) {
             bool is_item = mail->type == CLI_EVENT_ITEM;
@@ -125,19 +133,46 @@ static int wait_for_queue_item(struct cli *cli, const struct cli_args *args,
             *item = is_item ? mail->pointer : NULL;
             cli_event_free(mail);
             if (is_item) {
-                return code == CORRAL_OK ? CLI_OK
-                       : code == CORRAL_OPERATION_TIMEOUT && wait_ms >= 0
-                           ? CLI_TIMED_OUT
-                           : cli_fail(cli, code, "queue take", args->words[0]);
+                return code;
             }
         }
         if ((cli_wait(cli, -1, -1) & CLI_WAKE_SIGNAL) != 0) {
-            /* The caller cancels the pending request by destroying the
-             * queue. */
+            return INT_MIN;
+        }
+    }
+    return code;
+}
+
+/* Waits for the next queue item and returns an exit status. On failure or
+ * timeout, *item is NULL. Keeps waiting while the session is presumed lost,
+ * because a session survives an outage of the whole ensemble. */
+static int wait_for_queue_item(struct cli *cli, const struct cli_args *args,
+                               struct corral_queue *queue,
+                               struct corral_item **item)
+{
+    int64_t end = clock_monotonic_ms() + args->wait_ms;
+    int wait_ms = args->wait_ms;
+    int code;
+
+    *item = NULL;
+    while ((code = take_item(cli, queue, wait_ms, item)) == CORRAL_LOST) {
+        int64_t left = end - clock_monotonic_ms() - TAKE_RETRY_MS;
+
+        if (wait_ms >= 0 && left < 0) {
+            break;
+        }
+        wait_ms = wait_ms < 0 ? wait_ms : (int)left;
+        if ((cli_wait(cli, -1, TAKE_RETRY_MS) & CLI_WAKE_SIGNAL) != 0) {
             return cli_signal_exit_status(cli, cli->signal);
         }
     }
-    return cli_fail(cli, code, "queue take", args->words[0]);
+    if (code == INT_MIN) {
+        return cli_signal_exit_status(cli, cli->signal);
+    }
+    return code == CORRAL_OPERATION_TIMEOUT && wait_ms >= 0
+               ? CLI_TIMED_OUT
+               : cli_fail(cli, code_without_item(code), "queue take",
+                          args->words[0]);
 }
 
 static bool is_item_held(const void *item)
