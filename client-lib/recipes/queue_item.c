@@ -154,6 +154,13 @@ static void start_step(struct corral_item *item, enum item_step step,
     retry_start(&item->request, &item->recipe, send, answer, item);
 }
 
+static int send_check(void *arg, corral_done_fn *done, void *done_arg)
+{
+    const struct corral_item *item = arg;
+
+    return corral_exists(item->recipe.client, item->path, NULL, done, done_arg);
+}
+
 /* ---- locking ------------------------------------------------------------- */
 
 static bool uses_ticket(const struct corral_item *item)
@@ -192,6 +199,18 @@ static bool failed_because_of_ticket(const struct corral_result *result)
             result->parts[1].code == CORRAL_OK);
 }
 
+/* Handles the check that follows QUOTA_EXCEEDED. Only the lock of an existing
+ * entry is exempt from a full disk, so a consumer also gets that error if
+ * another consumer has finished the item first. */
+static void on_refused_entry(void *item, const struct corral_result *result)
+{
+    if (result->code == CORRAL_OK) {
+        reason_set(REASON_NO_SPACE);
+    }
+    complete_take(item, result->code == CORRAL_OK ? CORRAL_QUOTA_EXCEEDED
+                                                  : result->code);
+}
+
 static void on_lock_reply(void *arg, const struct corral_result *result)
 {
     struct corral_item *item = arg;
@@ -217,6 +236,8 @@ static void on_lock_reply(void *arg, const struct corral_result *result)
     } else if (item->tries > 1 && !recipe_session_ended(code)) {
         item->step = ITEM_FIND;
         watch_lock_node(item);
+    } else if (code == CORRAL_QUOTA_EXCEEDED) {
+        start_step(item, ITEM_LOCK, send_check, on_refused_entry);
     } else {
         complete_take(item, code);
     }
@@ -233,13 +254,6 @@ static void make_finish_ops(const struct corral_item *item,
         .type = CORRAL_OP_DELETE, .path = item->lock_node, .version = 0};
     ops[1] = (struct corral_op){
         .type = CORRAL_OP_DELETE, .path = item->path, .version = -1};
-}
-
-static int send_check(void *arg, corral_done_fn *done, void *done_arg)
-{
-    const struct corral_item *item = arg;
-
-    return corral_exists(item->recipe.client, item->path, NULL, done, done_arg);
 }
 
 /* A missing entry means that an earlier attempt to finish the item succeeded,
@@ -315,14 +329,11 @@ static void on_session_state(void *recipe, enum corral_state state)
         }
     } else if (lost &&
                (item->step == ITEM_REMOVE || item->step == ITEM_CHECK)) {
-        /* The outcome is unknown once a request has been sent. If the item
-         * still exists, it goes back to the queue. */
-        bool sent = item->step == ITEM_CHECK || item->tries > 0;
-
+        /* The outcome is unknown. If the item still exists, it goes back to the
+         * queue. */
         remove_lock_node(item, false, NULL, NULL);
         reason_set(REASON_NO_SERVER);
-        destroy_item_and_notify(item,
-                                sent ? CORRAL_CONNECTION_LOSS : CORRAL_LOST);
+        destroy_item_and_notify(item, CORRAL_CONNECTION_LOSS);
     } else if (lost && item->step == ITEM_RETURN) {
         destroy_item_and_notify(item, recipe_set_lost_error(CORRAL_LOST));
     }

@@ -23,7 +23,7 @@
 enum {
     /* Together with QUEUE_STALL_MS, this interval limits the time for which a
      * stalled consumer can delay an item to less than a second. */
-    POLL_MS = 700,
+    POLL_MS = 600,
     /* A handle uses tickets for this long after it has met another consumer.
      * After a longer pause it tries the first free entry again, because it can
      * no longer tell whether the consumers ahead of it are stalled. */
@@ -181,7 +181,7 @@ static void use_refreshed_view(struct corral_queue *queue)
         names[count++] = name;
     }
     assign_entries(queue, names, count,
-                   queue_tickets_evict_stalled(&queue->tickets, count) ||
+                   queue_tickets_evict_stalled(&queue->tickets, names, count) ||
                        must_overtake(queue, count));
     mem_free(names);
 }

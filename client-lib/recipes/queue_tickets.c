@@ -442,50 +442,76 @@ void queue_tickets_watch_predecessor(const struct queue_ticket *ticket)
     mem_free(path);
 }
 
-/* Deletes those of the first `count` tickets that already existed when the
- * first ticket became suspect. The multi fails if any of them is gone, which
- * means that the consumers are making progress or have been evicted already. */
+/* Deletes those of the first `count` tickets that the observation included. The
+ * multi fails if any of them is gone, which means that the consumers are making
+ * progress or have been evicted already. */
 static void send_evictions(const struct queue_tickets *set, size_t count)
 {
     struct corral_op ops[EVICTIONS_MAX];
     char *paths[EVICTIONS_MAX];
     size_t n = 0;
 
-    for (; n < count && n < EVICTIONS_MAX &&
-           (int32_t)(set->others[n].sequence - set->suspect_last) <= 0;
+    for (;
+         n < count && n < EVICTIONS_MAX &&
+         (int32_t)(set->others[n].sequence - set->observed.last_sequence) <= 0;
          n++) {
         paths[n] = recipe_join_path(set->parent, set->others[n].name);
         ops[n] = (struct corral_op){
             .type = CORRAL_OP_DELETE, .path = paths[n], .version = -1};
     }
-    (void)corral_multi(set->recipe->client, ops, n, ignore_result, NULL);
+    if (n > 0) {
+        (void)corral_multi(set->recipe->client, ops, n, ignore_result, NULL);
+    }
     while (n > 0) {
         mem_free(paths[--n]);
     }
 }
 
-bool queue_tickets_evict_stalled(struct queue_tickets *set, size_t free_items)
+/* Returns true if the consumers ahead of this handle have made no progress
+ * since the observation. A new first ticket is not progress for a take that
+ * still has to wait, because another consumer may merely have evicted the old
+ * ticket. */
+static bool is_unchanged(const struct queue_tickets *set, bool must_wait,
+                         const char *const *entries, size_t count)
+{
+    const struct queue_observation *observed = &set->observed;
+
+    for (size_t i = 0; must_wait && i < count; i++) {
+        if (strncmp(observed->last_entry, entries[i],
+                    sizeof(observed->last_entry) - 1) == 0) {
+            return true;
+        }
+    }
+    return strncmp(observed->first_ticket, set->others[0].name,
+                   sizeof(observed->first_ticket) - 1) == 0;
+}
+
+bool queue_tickets_evict_stalled(struct queue_tickets *set,
+                                 const char *const *entries, size_t count)
 {
     const struct queue_ticket *first = queue_tickets_next(set, NULL);
+    struct queue_observation *observed = &set->observed;
     size_t ahead = first != NULL && first->ranked ? first->ahead : 0;
+    size_t reserved = ahead < count ? ahead : count;
 
-    if (free_items == 0) {
-        set->suspect[0] = '\0';
+    if (count == 0) {
+        *observed = (struct queue_observation){.at_ms = 0};
     }
-    if (free_items == 0 || ahead == 0 || !set->fresh) {
+    if (reserved == 0 || !set->fresh) {
         return false;
     }
-    if (strncmp(set->suspect, set->others[0].name, sizeof(set->suspect) - 1) !=
-        0) {
-        (void)snprintf(set->suspect, sizeof(set->suspect), "%s",
-                       set->others[0].name);
-        set->suspected_ms = clock_boot_ms();
-        set->suspect_last = set->others[ahead - 1].sequence;
+    if (!is_unchanged(set, reserved == count, entries, count)) {
+        observed->at_ms = clock_boot_ms();
+        observed->last_sequence = set->others[ahead - 1].sequence;
+        (void)snprintf(observed->first_ticket, sizeof(observed->first_ticket),
+                       "%s", set->others[0].name);
+        (void)snprintf(observed->last_entry, sizeof(observed->last_entry), "%s",
+                       entries[reserved - 1]);
     }
-    if (clock_boot_ms() - set->suspected_ms < QUEUE_STALL_MS) {
+    if (clock_boot_ms() - observed->at_ms < QUEUE_STALL_MS) {
         return false;
     }
-    send_evictions(set, ahead < free_items ? ahead : free_items);
+    send_evictions(set, reserved);
     return true;
 }
 

@@ -15,9 +15,18 @@
 
 #include "client-lib/recipes/common.h"
 
-/* A consumer is considered stalled if it has the first ticket and leaves a free
- * item unlocked for this long. */
+/* Consumers are considered stalled if they leave their entries unlocked for
+ * this long. */
 enum { QUEUE_STALL_MS = 200 };
+
+/* The state of the queue when free entries were reserved for other consumers.
+ * The names may be truncated, and are empty if there is no such observation. */
+struct queue_observation {
+    int64_t at_ms;
+    char first_ticket[48];
+    char last_entry[48];    /* the last of the reserved entries */
+    uint32_t last_sequence; /* that of the last ticket ahead of this handle */
+};
 
 struct queue_ticket {
     struct list link;
@@ -53,13 +62,7 @@ struct queue_tickets {
     struct listed_ticket *others;
     size_t other_count;
     struct corral_result *names;
-
-    /* The name of the first ticket at suspected_ms, when an item was free, or
-     * "". The last ticket that preceded this handle's tickets at that time had
-     * the sequence number suspect_last. */
-    char suspect[48];
-    int64_t suspected_ms;
-    uint32_t suspect_last;
+    struct queue_observation observed;
 };
 
 /* Initializes a zeroed set. Does not copy parent. */
@@ -86,10 +89,11 @@ void queue_tickets_list(struct queue_tickets *set);
  * reports its deletion as a change. The next listing removes the watch. */
 void queue_tickets_watch_predecessor(const struct queue_ticket *ticket);
 
-/* Looks for stalled consumers ahead of this handle, given the number of items
- * that are free. If there are any, starts deleting the tickets that reserve
- * those items, and returns true. */
-bool queue_tickets_evict_stalled(struct queue_tickets *set, size_t free_items);
+/* Looks for stalled consumers ahead of this handle, given the first `count`
+ * free entries. If there are any, starts deleting the tickets that reserve
+ * those entries, and returns true. */
+bool queue_tickets_evict_stalled(struct queue_tickets *set,
+                                 const char *const *entries, size_t count);
 
 /* Frees a ticket whose znode is known to be deleted. */
 void queue_ticket_forget(struct queue_ticket *ticket);

@@ -1,0 +1,414 @@
+#!/usr/bin/python3
+"""Tests of queues with many consumers in the C client: the cost of an item, the
+tickets that divide the items, stalled consumers, and calls that are pending
+when the session is lost."""
+
+import concurrent.futures
+import contextlib
+import ctypes
+import os
+import signal
+import socket
+import subprocess
+import time
+from typing import Any, Iterator, List, Sequence
+
+from kazoo.security import make_acl, make_digest_acl
+
+from harness import claim_servers, libcorral, named_tests
+from harness.checks import equal, wait_for
+from harness.claim_servers import Server, each_server
+from harness.corral_cli import Cli
+from harness.kazoo_client import Kazoo
+from harness.proxy import Proxy
+from harness.recipe_agent import Agent, Call
+from harness.recipe_servers import (OK, TIMEOUT, TIMEOUT_MS, Address, Arm,
+                                    agent, check, children, cut_everywhere,
+                                    on_each, proxied)
+from test_client_long_queues import consumer, fill
+from test_recipe_errors import new_world
+
+LOST, CONNECTION_LOSS = 'CORRAL_LOST', 'CORRAL_CONNECTION_LOSS'
+# The limit for a delay of at most a second. It is far below the session
+# timeout, after which the tickets of a stalled consumer disappear anyway.
+STALL_LIMIT_S = 5
+
+
+def tickets(zk: Kazoo, path: str) -> List[str]:
+    return [name for name in children(zk, path + '/waiting')
+            if name.startswith('take-')]
+
+
+def start_waiting(client: Agent, zk: Kazoo, path: str, queue: str = '') -> Call:
+    """Starts a take without a deadline, and waits until it has a ticket."""
+    before = set(tickets(zk, path))
+    take = client.start('take', queue or client.make('queue', path), -1)
+    wait_for(lambda: set(tickets(zk, path)) - before, 'a ticket')
+    return take
+
+
+def data_of(take: Call, deadline_s: float = 30) -> str:
+    code, words = take.result(deadline_s)
+    equal(code, OK, 'take')
+    return str(words[0].partition('=')[2])
+
+
+def add_ticket(zk: Kazoo, path: str, acl: Any = None) -> None:
+    """Creates the ticket of a consumer that never takes an item."""
+    zk.ensure_path(path + '/waiting')
+    zk.create(path + '/waiting/take-0123456789abcdef-', acl=acl,
+              ephemeral=True, sequence=True)
+
+
+def put_together(zk: Kazoo, path: str, priorities: Sequence[int]) -> None:
+    """Puts items in one transaction. Their data is their index."""
+    with zk.transaction() as transaction:
+        for index, priority in enumerate(priorities):
+            transaction.create('%s/entries/entry-%03d-' % (path, priority),
+                               b'%d' % index, sequence=True)
+
+
+def drain(hosts: str, path: str, workers: int, wait_ms: int = 0) -> List[str]:
+    """Finishes items with one session for each worker, until each has timed
+    out. Returns the data of the items."""
+    def work(queue: libcorral.Handle) -> List[str]:
+        finished, item = [], libcorral.Handle()
+        while (code := libcorral.call('queue_take_wait', queue, wait_ms,
+                                      ctypes.byref(item))) == libcorral.OK:
+            size = ctypes.c_size_t()
+            data = libcorral.call('item_data', item, ctypes.byref(size))
+            finished.append(ctypes.string_at(data, size.value).decode())
+            libcorral.check('item_finish_wait', item)
+        equal(code, libcorral.TIMEOUT)
+        return finished
+
+    libcorral.library.corral_item_data.restype = ctypes.c_void_p
+    with contextlib.ExitStack() as stack:
+        queues = [stack.enter_context(libcorral.Client(hosts)).queue(path)
+                  for _ in range(workers)]
+        with concurrent.futures.ThreadPoolExecutor(workers) as pool:
+            return [data for part in pool.map(work, queues) for data in part]
+
+
+def all_items(count: int) -> List[str]:
+    return sorted('item%d' % number for number in range(count))
+
+
+@each_server
+def test_requests_per_item_do_not_grow_with_the_workers(s: Server) -> None:
+    """One worker needs 6 requests. Without tickets, 24 workers need 60."""
+    path, count = s.path(), 400
+    fill(s.address, path, count)
+    before = int(s.server.info(30)['Received'])
+    equal(sorted(drain(s.hosts, path, 24, 100)), all_items(count))
+    cost = (int(s.server.info(30)['Received']) - before) / count
+    print('        %.1f requests per item' % cost)
+    check(cost < 15, 'an item costs %.1f requests' % cost)
+    wait_for(lambda: not tickets(s.zk, path), 'the tickets to be deleted')
+
+
+@on_each
+def test_idle_consumers_send_few_requests(address: Address, zk: Kazoo,
+                                          path: str) -> None:
+    with consumer(address, path) as first, consumer(address, path) as second:
+        for c in first, second:
+            start_waiting(c.client, zk, path, c.queue)
+        began = time.monotonic()
+        before = [sum(c.proxy.requests.values()) for c in (first, second)]
+        # The takes need at most 4 more requests before they are idle.
+        wait_for(lambda: sum(second.proxy.requests.values()) >= before[1] + 6,
+                 'two polls')
+        check(time.monotonic() - began > 0.5, 'the consumer polls too often')
+        sent = sum(first.proxy.requests.values()) - before[0]
+        check(sent <= 4 + (time.monotonic() - began) / 3,
+              'the first consumer sent %d requests' % sent)
+        for c in first, second:
+            c.client.kill()
+
+
+@on_each
+def test_waiting_takes_share_the_items_in_order(address: Address, zk: Kazoo,
+                                                path: str) -> None:
+    """Each handle has several takes, whose tickets alternate."""
+    with agent(address) as a, agent(address) as b:
+        handles = [(client, client.make('queue', path)) for client in (a, b)]
+        takes = [start_waiting(client, zk, path, queue)
+                 for client, queue in handles * 3]
+        put_together(zk, path, [100, 200, 100, 5, 100, 200, 100, 5])
+        received = [data_of(take) for take in takes]
+        equal(sorted(received), sorted('370246'))
+        equal(tickets(zk, path), [])
+        equal([data_of(a.start('take', handles[0][1], 0)) for _ in range(2)],
+              ['1', '5'])
+
+
+@on_each
+def test_timeout_keeps_the_earlier_ticket(address: Address, zk: Kazoo,
+                                          path: str) -> None:
+    with agent(address) as a:
+        queue = a.make('queue', path)
+        take = start_waiting(a, zk, path, queue)
+        before = tickets(zk, path)
+        equal(a.call('take', queue, 100)[0], TIMEOUT)
+        a.ok('count', queue)
+        equal(tickets(zk, path), before)
+        put_together(zk, path, [100])
+        equal(data_of(take), '0')
+
+
+@contextlib.contextmanager
+def suspended(client: Agent) -> Iterator[None]:
+    client.process.send_signal(signal.SIGSTOP)
+    os.waitid(os.P_PID, client.process.pid, os.WSTOPPED)
+    try:
+        yield
+    finally:
+        client.process.send_signal(signal.SIGCONT)
+
+
+@on_each
+def test_suspended_consumers_do_not_keep_items(address: Address, zk: Kazoo,
+                                               path: str) -> None:
+    with agent(address) as stalled, agent(address) as live:
+        late = [start_waiting(stalled, zk, path) for _ in range(10)]
+        takes = [start_waiting(live, zk, path) for _ in range(3)]
+        with suspended(stalled):
+            began = time.monotonic()
+            put_together(zk, path, [100] * 3)
+            equal(sorted(data_of(take, STALL_LIMIT_S) for take in takes),
+                  list('012'))
+            print('        delay: %.2f s' % (time.monotonic() - began))
+        put_together(zk, path, [100] * 10)
+        equal(sorted(data_of(take) for take in late), list('0123456789'))
+        wait_for(lambda: not tickets(zk, path), 'the tickets to be deleted')
+
+
+@on_each
+def test_busy_consumer_returns_to_a_skipped_item(address: Address, zk: Kazoo,
+                                                 path: str) -> None:
+    add_ticket(zk, path)
+    with consumer(address, path) as c:
+        take = start_waiting(c.client, zk, path, c.queue)
+        put_together(zk, path, [100] * 1000)
+        data = data_of(take)
+        end = time.monotonic() + STALL_LIMIT_S
+        while data != '0':
+            check(time.monotonic() < end, 'the first item is still skipped')
+            data, = c.consume()
+
+
+@on_each
+def test_take_does_not_time_out_while_an_item_is_free(
+        address: Address, zk: Kazoo, path: str) -> None:
+    """Every item is reserved for an earlier ticket."""
+    count = 12
+    for wait_ms in 0, 1:
+        queue = '%s/%d' % (path, wait_ms)
+        fill(address, queue, count)
+        for _ in range(2 * count):
+            add_ticket(zk, queue)
+        with agent(address) as a:
+            handles = [a.make('queue', queue) for _ in range(count // 2)]
+            takes = [a.start('take', one, wait_ms) for one in handles * 2]
+            equal(sorted(data_of(take) for take in takes), all_items(count))
+            equal(a.call('take', handles[0], wait_ms)[0], TIMEOUT)
+
+
+@on_each
+def test_deadline_during_a_reconnection(address: Address, zk: Kazoo,
+                                        path: str) -> None:
+    fill(address, path, 1)
+    with proxied(address) as (a, proxy):
+        queue = a.make('queue', path)
+        a.ok('count', queue)
+        proxy.refuse()
+        a.wait_for(lambda: 'connecting' in a.states, 'a lost connection')
+        take = a.make('start-take', queue, 1)
+        equal(a.call('barrier', path, 50)[0], TIMEOUT)
+        proxy.allow()
+        a.wait_for(lambda: a.told(take), 'the result')
+        equal(a.told(take), [[OK, 'item0']])
+
+
+@on_each
+def test_connection_is_cut_behind_another_ticket(address: Address, zk: Kazoo,
+                                                 path: str) -> None:
+    def do(a: Agent, arm: Arm) -> None:
+        add_ticket(zk, path)
+        other = tickets(zk, path)[0]
+        queue = a.make('queue', path)
+        arm()
+        take = start_waiting(a, zk, path, queue)
+        with zk.transaction() as transaction:
+            transaction.delete('%s/waiting/%s' % (path, other))
+            transaction.create(path + '/entries/entry-100-', b'x',
+                               sequence=True)
+        equal(data_of(take), 'x')
+        a.ok('finish', take.name)
+        wait_for(lambda: not tickets(zk, path), 'the tickets to be deleted')
+        equal(children(zk, path + '/taken'), [])
+
+    fill(address, path, 1)
+    equal(drain('%s:%d' % address, path, 1), ['item0'])
+    cut_everywhere(address, do, step=23 if os.environ.get('LONG') else 97)
+
+
+def test_session_of_the_first_consumer_expires() -> None:
+    with new_world() as world, Kazoo(world.hosts) as zk, \
+            Agent(world.hosts) as first, Agent(world.hosts) as second:
+        expired = start_waiting(first, zk, '/t')
+        owner = zk.exists('/t/waiting/' + tickets(zk, '/t')[0]).ephemeralOwner
+        take = start_waiting(second, zk, '/t')
+        world.root('session', 'end', hex(owner))
+        equal(expired.result()[0], 'CORRAL_SESSION_EXPIRED')
+        put_together(zk, '/t', [100])
+        equal(data_of(take), '0')
+        equal(tickets(zk, '/t'), [])
+
+
+@on_each
+def test_consumers_without_tickets(address: Address, zk: Kazoo,
+                                   path: str) -> None:
+    """kazoo takes items without tickets. Release 0.4.0 does so too, and waits
+    with a lock under `waiting`."""
+    def use_kazoo() -> List[str]:
+        finished = []
+        queue = zk.LockingQueue(path)
+        while (data := queue.get(0.3)) is not None:
+            check(queue.consume(), 'kazoo could not consume an item')
+            finished.append(data.decode())
+        return finished
+
+    with zk.Lock(path + '/waiting'):
+        with agent(address) as a:
+            take = start_waiting(a, zk, path)
+            put_together(zk, path, [100])
+            equal(data_of(take), '0')
+            a.ok('finish', take.name)
+        fill(address, path, 100)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            theirs = pool.submit(use_kazoo)
+            ours = drain('%s:%d' % address, path, 6)
+        equal(sorted(ours + theirs.result()), all_items(100))
+        equal(len(children(zk, path + '/waiting')), 1)
+
+
+@on_each
+def test_acls_that_restrict_tickets(address: Address, zk: Kazoo,
+                                    path: str) -> None:
+    """A consumer needs no permission outside of `entries` and `taken`."""
+    def allow(*names: str) -> List[Any]:
+        return [make_acl('world', 'anyone', admin=True,
+                         **dict.fromkeys(names, True))]
+
+    cases = [('', allow('read')), ('/waiting', allow()),
+             ('/waiting', allow('create', 'delete')),
+             ('/waiting', allow('create', 'read')),
+             ('/waiting', allow('create', 'read', 'delete'))]
+    for number, (child, acl) in enumerate(cases):
+        queue = '%s/%d' % (path, number)
+        for name in '/entries', '/taken', child:
+            zk.ensure_path(queue + name)
+        if child:
+            add_ticket(zk, queue, [make_digest_acl('other', 'x', all=True)]
+                       if number == len(cases) - 1 else None)
+        zk.set_acls(queue + child, acl)
+        with consumer(address, queue) as c:
+            for _ in range(2):
+                before = sum(c.proxy.requests.values())
+                take = c.client.start('take', c.queue, -1)
+                wait_for(lambda: sum(c.proxy.requests.values()) >= before + 3,
+                         'the take to find no item')
+                put_together(zk, queue, [100])
+                equal(data_of(take, STALL_LIMIT_S), '0')
+                c.client.ok('finish', take.name)
+            check(sum(c.proxy.requests.values()) < 100, str(c.proxy.requests))
+
+
+def test_workers_drain_a_queue_without_space() -> None:
+    """One consumer already has a ticket when the space runs out."""
+    for limit in 'fill_quota', 'fill_disk':
+        with new_world() as world, Kazoo(world.hosts) as zk, \
+                Agent(world.hosts) as a:
+            fill(world.server.address, '/t/long', 60)
+            fill(world.server.address, '/t/short', 1)
+            held = a.start('take', a.make('queue', '/t/short'), 0)
+            equal(data_of(held), 'item0')
+            take = start_waiting(a, zk, '/t/short')
+            getattr(world, limit)()
+            a.ok('return', held.name)
+            equal(data_of(take), 'item0')
+            a.ok('finish', take.name)
+            equal(tickets(zk, '/t/short'), [])
+            equal(sorted(drain(world.hosts, '/t/long', 6, 50)), all_items(60))
+
+
+class DeafProxy(Proxy):
+    """Can drop the replies while it still forwards the requests."""
+
+    drops_replies = False
+
+    def _pass(self, data: bytes, sink: socket.socket, way: str) -> bool:
+        return (way == 'down' and self.drops_replies) or \
+            super()._pass(data, sink, way)
+
+
+def lose_session_with_pending_calls(s: Server) -> None:
+    zk, proxy = s.zk, DeafProxy(s.address)
+    with contextlib.closing(proxy), Agent(proxy.hosts, TIMEOUT_MS) as a:
+        jobs, idle = a.make('queue', '/jobs'), a.make('queue', '/idle')
+        held = []
+        for data in 'abcd':
+            a.ok('put', jobs, data, 100)
+            held.append(a.start('take', jobs, 0))
+            equal(data_of(held[-1]), data)
+        calls = [(start_waiting(a, zk, '/idle', idle), LOST)]
+        command = Cli(s.hosts).start(
+            '--timeout', '4', 'queue', 'take', '/cli', stdout=subprocess.PIPE,
+            text=True)
+        wait_for(lambda: tickets(zk, '/cli'), 'the command to wait')
+
+        proxy.drops_replies = True
+        calls += [(a.start('put', jobs, 'applied', 100), CONNECTION_LOSS),
+                  (a.start('finish', held[0].name), CONNECTION_LOSS)]
+        wait_for(lambda: [name[-1] for name in children(zk, '/jobs/entries')]
+                 == list('1234'), 'both writes')
+        # The session survives, because it cannot expire without a server.
+        s.server.kill()
+        a.wait_for(lambda: 'connecting' in a.states, 'a lost connection')
+        calls += [(a.start('put', jobs, 'queued', 100), LOST),
+                  (a.start('put', idle, 'unsent', 100), LOST),
+                  (a.start('finish', held[1].name), CONNECTION_LOSS),
+                  (a.start('return', held[2].name), LOST),
+                  (a.start('take', jobs, 0), LOST)]
+        failed_count = (OK, [str(libcorral.CONNECTION_LOSS)])
+        equal(a.call('count', jobs), failed_count)
+        for call, code in calls:
+            equal((call.name, call.result()[0]), (call.name, code))
+        a.wait_for(lambda: 'lost' in a.states, 'the loss of the session')
+        equal(a.call('put', jobs, 'late', 100)[0], LOST)
+        equal(a.call('take', jobs, -1)[0], LOST)
+        equal(a.call('return', held[3].name)[0], LOST)
+        equal(a.call('count', jobs), failed_count)
+
+        proxy.drops_replies = False
+        s.server.start()
+        a.wait_for(lambda: a.states[-1] == 'connected', 'a connection', 60)
+        a.ok('put', jobs, 'next', 100)
+        with Kazoo(s.hosts) as zk:
+            wait_for(lambda: not children(zk, '/jobs/taken') and
+                     not tickets(zk, '/idle'), 'the cleanup')
+        equal(drain(s.hosts, '/jobs', 1), ['b', 'c', 'd', 'applied', 'next'])
+        equal(a.ok('count', idle), ['0'])
+        Cli(s.hosts)('queue', 'put', '/cli', 'after')
+        equal(command.communicate(timeout=30)[0].strip(), 'after')
+
+
+def test_calls_return_when_the_session_is_lost() -> None:
+    for kind in claim_servers.KINDS if os.environ.get('LONG') else ['corral']:
+        with Server(kind) as s:
+            lose_session_with_pending_calls(s)
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())
