@@ -19,6 +19,16 @@ queue       Cycles per second while SIZE items of 100 bytes are waiting. One
             libcorral lists the items in each of the first two cycles of a
             handle. The rate includes neither, and the column "First operation"
             shows the duration of the first.
+workers     Items per second that SIZE workers take and finish, with the same
+            classes as in "queue". Each worker has a session, and replaces each
+            item that it takes, so the queue keeps its length. The jobs take no
+            time. The size 128 adds a case with a queue of ten times the
+            length, and a case with 64 workers and jobs of 100 ms. Only
+            libcorral runs the longer queue and the sizes above --max-sessions.
+            The requests per item exclude the put, and the bytes are those that
+            the servers send to the workers. No item may be finished twice.
+            The two listings with which a libcorral handle starts are part of
+            the setup.
 membership  Cycles per second in a group of SIZE members, which share a
             session. A second session joins and leaves, and waits each time
             until an observer with a third session has seen the change. Curator
@@ -36,14 +46,15 @@ The exit status is 1 if a verification fails or if libcorral cannot run."""
 # the servers as arguments, connects session N to server N modulo their count,
 # and executes the commands on its standard input:
 #
-#     RECIPE PATH SIZE SESSIONS FIRST_ITEM WARMUP_SECONDS SECONDS
+#     RECIPE PATH SIZE SESSIONS FIRST_ITEM WARMUP_SECONDS SECONDS JOB_MS
 #
 # For each command, the driver prints these lines:
 #
 #     ready                 The setup is complete. The driver waits for a line.
 #     first                 The first operation is complete.
 #     start                 The warm-up is over, and the measurement begins.
-#     stop COUNT SECONDS    The measurement is over.
+#     stop COUNT SECONDS    The measurement is over. Workers continue until
+#                           the driver receives a line.
 #     done TOTAL            The sessions are closed after TOTAL operations.
 #
 # A measurement begins and ends when an operation completes, so that slow
@@ -53,13 +64,17 @@ The exit status is 1 if a verification fails or if libcorral cannot run."""
 import argparse
 import contextlib
 import itertools
+import math
 import os
 import queue
+import re
 import resource
 import statistics
+import subprocess
 import sys
 import time
-from typing import Dict, List, NamedTuple, Optional, Sequence, Tuple
+from typing import (Dict, Iterator, List, NamedTuple, Optional, Sequence,
+                    Tuple)
 
 import kazoo.version
 
@@ -74,10 +89,13 @@ DRIVERS = os.path.join(os.path.dirname(os.path.abspath(__file__)),
                        'recipes_drivers')
 CLIENTS = ['libcorral', 'Curator', 'kazoo']
 SIZES = {'lock': [10, 2000], 'membership': [10, 2000], 'barrier': [10, 200],
-         'queue': [1000, 100000, 1000000]}
+         'queue': [1000, 100000, 1000000], 'workers': [1, 128, 1280]}
 UNITS = {'lock': ('handoffs', 'contenders'), 'queue': ('cycles', 'items'),
          'membership': ('cycles', 'members'),
-         'barrier': ('members', 'members')}
+         'barrier': ('members', 'members'), 'workers': ('items', 'workers')}
+# The number of workers and the duration of a job in the case with slow jobs.
+JOB_WORKERS, JOB_MS = 64, 100
+MANY_WORKERS = 128  # the number of workers for which the cost has a target
 HEAP = '3g'
 JUTE_MAXBUFFER = 64 << 20
 # A longer queue increases the cost of ZooKeeper's snapshots and garbage
@@ -105,6 +123,8 @@ class Case(NamedTuple):
     recipe: str
     size: int
     client: str
+    job_ms: int = 0
+    length: int = 0  # the length of the workers' queue
 
 
 class Sample(NamedTuple):
@@ -112,11 +132,31 @@ class Sample(NamedTuple):
     client_cpu_us: float
     server_cpu_us: float
     first_ms: float
+    # The cost of an item, which is measured only for the workers.
+    requests: float = math.nan
+    events: float = math.nan
+    reply_bytes: float = math.nan
 
 
 def cpu_s(pid: int) -> float:
     fields = processes.stat_fields(pid)
     return (int(fields[11]) + int(fields[12])) / os.sysconf('SC_CLK_TCK')
+
+
+def read_traffic(ensemble: Ensemble, path: str) -> List[int]:
+    """Returns the totals of a queue's finished items, the servers' requests
+    and watch events, and the bytes sent on the open client connections."""
+    ports = ' or '.join('sport = :%d' % server.address[1]
+                        for server in ensemble.servers)
+    with zkwire.open_session(ensemble.leader().address, timeout_s=120) as conn:
+        reports = [server.info(60) for server in ensemble.servers]
+        stat = conn.must('exists', path=path + '/entries').body['stat']
+        sockets = subprocess.check_output(['ss', '-Htin', ports], text=True)
+        conn.must('closeSession')
+    requests = sum(int(report['Received']) for report in reports)
+    return [(stat['cversion'] - stat['numChildren']) // 2, requests,
+            sum(int(report['Sent']) for report in reports) - requests,
+            sum(map(int, re.findall(r'bytes_acked:(\d+)', sockets)))]
 
 
 class Driver(processes.LineProcess):
@@ -146,6 +186,14 @@ class Driver(processes.LineProcess):
         if word != wanted:
             raise SystemExit('%s: %s' % (self.process.args, line))
         return rest.split()
+
+
+def cost_per_item(before: List[int], after: List[int]) -> List[float]:
+    """Returns the requests, watch events and bytes per item between two
+    results of read_traffic()."""
+    items, *totals = (last - first for first, last in zip(before, after))
+    totals[0] -= items  # Exclude the puts.
+    return [total / items if items else math.nan for total in totals]
 
 
 def fill_queue(ensemble: Ensemble, path: str, size: int, client: str) -> None:
@@ -276,7 +324,13 @@ class Benchmark(contextlib.ExitStack):
 
     def prepare(self, case: Case) -> Tuple[str, int]:
         """Returns the path for a run and the number of the oldest item. A
-        queue is filled only once, because each run restores its length."""
+        queue is filled only once, because each run restores its length. For
+        the workers, the number is that of the next item to put."""
+        if case.recipe == 'workers':
+            path = self.new_path(case)
+            fill_queue(self.ensembles[case.client], path, case.length,
+                       case.client)
+            return path, case.length
         if case.recipe != 'queue':
             return self.new_path(case), 0
         if case not in self.queues:
@@ -300,9 +354,9 @@ class Benchmark(contextlib.ExitStack):
             return (cpu_s(driver.process.pid),
                     sum(server.cpu_s() for server in ensemble.servers))
 
-        driver.send('%s %s %d %d %d %f %f' % (
+        driver.send('%s %s %d %d %d %f %f %d' % (
             case.recipe, path, case.size, self.sessions(case), head,
-            self.args.seconds / 2, seconds))
+            self.args.seconds / 2, seconds, case.job_ms))
         driver.expect('ready')
         self.settle()
         began = time.monotonic()
@@ -311,8 +365,14 @@ class Benchmark(contextlib.ExitStack):
         first_ms = (time.monotonic() - began) * 1000
         driver.expect('start')
         before = cpu()
+        traffic = (read_traffic(ensemble, path) if case.recipe == 'workers'
+                   else [])
         count, elapsed_s = map(float, driver.expect('stop'))
         after = cpu()
+        cost = []
+        if traffic:
+            cost = cost_per_item(traffic, read_traffic(ensemble, path))
+            driver.send('end')
         total = int(driver.expect('done')[0])
         if case.recipe == 'queue':
             check_queue_length(ensemble, path, case.size)
@@ -320,7 +380,7 @@ class Benchmark(contextlib.ExitStack):
         elif case.recipe == 'barrier':
             count *= case.size
         return Sample(count / elapsed_s, (after[0] - before[0]) * 1e6 / count,
-                      (after[1] - before[1]) * 1e6 / count, first_ms)
+                      (after[1] - before[1]) * 1e6 / count, first_ms, *cost)
 
     def run(self, case: Case, seconds: float) -> Optional[Sample]:
         """Measures a case, unless it has failed before."""
@@ -333,8 +393,9 @@ class Benchmark(contextlib.ExitStack):
         except CannotRun as cause:
             self.failures[case] = str(cause)
             self.drivers.pop(case.client).kill()
-        print('%s %d, %s: %s (%.0f s)' % (
-            *case, benchlib.shown(sample.rate) + '/s' if sample else
+        print('%s, %s: %s (%.0f s)' % (
+            label(case), case.client,
+            benchlib.shown(sample.rate) + '/s' if sample else
             self.failures[case], time.monotonic() - began), file=sys.stderr)
         return sample
 
@@ -356,7 +417,27 @@ class Benchmark(contextlib.ExitStack):
 
 
 def label(case: Case) -> str:
-    return '{}, {:,} {}'.format(case.recipe, case.size, UNITS[case.recipe][1])
+    text = '{}, {:,} {}'.format(case.recipe, case.size, UNITS[case.recipe][1])
+    if case.length:
+        text += ', {:,} items'.format(case.length)
+    return text + (', %d ms jobs' % case.job_ms if case.job_ms else '')
+
+
+def list_cases(args: argparse.Namespace) -> List[Case]:
+    cases = [Case(recipe, size, client) for recipe in args.only
+             for size in getattr(args, recipe) for client in args.clients
+             if recipe != 'workers']
+    if 'workers' not in args.only:
+        return cases
+    variants = [(size, 0, args.length) for size in args.workers]
+    if MANY_WORKERS in args.workers:
+        variants += [(MANY_WORKERS, 0, 10 * args.length),
+                     (JOB_WORKERS, JOB_MS, args.length)]
+    return cases + [
+        Case('workers', size, client, job_ms, length)
+        for size, job_ms, length in variants for client in args.clients
+        if client == 'libcorral' or
+        (size <= args.max_sessions and length == args.length)]
 
 
 def print_rates(bench: Benchmark, cases: Sequence[Case]) -> None:
@@ -371,7 +452,8 @@ def print_rates(bench: Benchmark, cases: Sequence[Case]) -> None:
         row = {client: case._replace(client=client) for client in clients}
         ratios = [bench.ratio(row['libcorral'], row[c]) for c in competitors]
         table.row(label(case), UNITS[case.recipe][0] + '/s',
-                  *(bench.median(c) if c in bench.samples else 'cannot run'
+                  *(bench.median(c) if c in bench.samples else
+                    'cannot run' if c in bench.failures else '-'
                     for c in row.values()),
                   *(benchlib.times(r) if r else '-' for r in ratios))
     for case, cause in bench.failures.items():
@@ -390,7 +472,39 @@ def print_details(bench: Benchmark, cases: Sequence[Case]) -> None:
                 size=min(getattr(bench.args, case.recipe))))
             table.row(label(case), case.client, min(rates), max(rates),
                       scaling or '-', *(bench.median(case, figure)
-                                        for figure in Sample._fields[1:]))
+                                        for figure in Sample._fields[1:4]))
+
+
+def print_costs(bench: Benchmark, cases: Sequence[Case]) -> None:
+    table = benchlib.Table('Workload', 'Client', 'Requests per item',
+                           'Watch events per item', 'Bytes per item')
+    for case in cases:
+        if case.recipe == 'workers' and case in bench.samples:
+            table.row(label(case), case.client,
+                      *(bench.median(case, figure)
+                        for figure in Sample._fields[4:]))
+
+
+def worker_targets(bench: Benchmark, case: Case
+                   ) -> Iterator[Tuple[str, float, str, bool]]:
+    """Yields the baseline, ratio, target and result of each target that
+    applies only to the workers."""
+    if case.job_ms:
+        ideal = case.size * 1000 / case.job_ms
+        ratio = bench.median(case) / ideal
+        yield '%g items/s' % ideal, ratio, 'at least 0.8 x', ratio >= 0.8
+        return
+    if case.length > bench.args.length:
+        baseline, limit = case._replace(length=bench.args.length), 1.2
+        figures = ['requests', 'reply_bytes']
+    else:
+        baseline, limit, figures = case._replace(size=1), 1.5, ['requests']
+    if case.size == MANY_WORKERS and baseline in bench.samples:
+        for figure in figures:
+            ratio = bench.median(case, figure) / bench.median(baseline, figure)
+            yield ('%s per item of %s' % (figure.replace('_', ' '),
+                                          label(baseline)),
+                   ratio, 'at most %g x' % limit, ratio <= limit)
 
 
 def print_targets(bench: Benchmark, cases: Sequence[Case]) -> bool:
@@ -415,6 +529,11 @@ def print_targets(bench: Benchmark, cases: Sequence[Case]) -> bool:
                 table.row(label(case), name, benchlib.times(ratio),
                           'at least %g x' % target,
                           'met' if ratio >= target else 'missed')
+        if case.recipe == 'workers' and case in bench.samples:
+            for name, ratio, wanted, met in worker_targets(bench, case):
+                all_met = all_met and met
+                table.row(label(case), name, benchlib.times(ratio), wanted,
+                          'met' if met else 'missed')
     return all_met
 
 
@@ -441,6 +560,7 @@ def parse_arguments() -> argparse.Namespace:
                             metavar='SIZES', help='the numbers of %s (default:'
                             ' %s)' % (UNITS[recipe][1],
                                       ','.join(map(str, sizes))))
+    parser.add('length', 10000, "the number of items in the workers' queue")
     parser.add('warm', 10.0, 'the seconds of each load that warms up the JVMs')
     parser.add('max-sessions', 200, 'the session limit of Curator and kazoo')
     parser.add('deadline', 180.0, 'the seconds after which a step of a run '
@@ -460,8 +580,7 @@ def main() -> int:
     args = parse_arguments()
     hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard_limit, hard_limit))
-    cases = [Case(recipe, size, client) for recipe in args.only
-             for size in getattr(args, recipe) for client in args.clients]
+    cases = list_cases(args)
     last = [case for case in cases if case.recipe == 'queue' and
             case.size > LONG_QUEUE and case.client != 'libcorral']
     with Benchmark(args) as bench:
@@ -475,6 +594,9 @@ def main() -> int:
     print_rates(bench, cases)
     print()
     print_details(bench, cases)
+    if 'workers' in args.only:
+        print()
+        print_costs(bench, cases)
     all_met = True
     if 'libcorral' in args.clients:
         print()

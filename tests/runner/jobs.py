@@ -257,7 +257,7 @@ class Table:
         test('bench-recipes',
              'tests/bench/recipes.py --clients libcorral --rounds 1 '
              '--seconds 0.1 --lock 2,20 --queue 1500 --membership 5 '
-             '--barrier 5')
+             '--barrier 5 --workers 4 --length 100')
 
         for release in 12, 13:
             self.add('debian-%d-packages' % release,

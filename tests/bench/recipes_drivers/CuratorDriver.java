@@ -7,8 +7,10 @@ import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.Callable;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.CyclicBarrier;
 import java.util.concurrent.ExecutorService;
@@ -43,11 +45,12 @@ public class CuratorDriver {
     }
 
     final String path;
-    final int size;
+    final int size, jobMs;
     final long firstItem;
     final double warmupSeconds, measureSeconds;
     final CuratorFramework[] sessions;
     final CountDownLatch stop = new CountDownLatch(1);
+    volatile boolean dismissed;
     long total, totalAtStart;
     double warmAt, startedAt;
 
@@ -58,6 +61,7 @@ public class CuratorDriver {
         firstItem = Long.parseLong(words[4]);
         warmupSeconds = Double.parseDouble(words[5]);
         measureSeconds = Double.parseDouble(words[6]);
+        jobMs = Integer.parseInt(words[7]);
     }
 
     static void exit(String line) {
@@ -234,6 +238,54 @@ public class CuratorDriver {
         consumer.closed.countDown();
     }
 
+    class Worker extends Consumer {
+        final AtomicLong numbers;
+        final Set<Long> seen;
+
+        Worker(AtomicLong numbers, Set<Long> seen) {
+            this.numbers = numbers;
+            this.seen = seen;
+        }
+
+        @Override
+        public void consumeMessage(Long number) throws Exception {
+            long jobEnd = System.nanoTime() + jobMs * 1000000L;
+            if (dismissed) {
+                closed.await();
+                return;
+            }
+            verify(seen.add(number), "an item was taken twice");
+            queue.put(numbers.getAndIncrement());
+            TimeUnit.NANOSECONDS.sleep(jobEnd - System.nanoTime());
+            synchronized (CuratorDriver.this) {
+                if (!stopped()) {
+                    countOperation();
+                }
+            }
+        }
+    }
+
+    void workers() throws Exception {
+        AtomicLong numbers = new AtomicLong(firstItem);
+        Set<Long> seen = ConcurrentHashMap.newKeySet();
+        Worker[] workers = new Worker[size];
+        for (int i = 0; i < size; i++) {
+            Worker worker = workers[i] = new Worker(numbers, seen);
+            worker.queue = QueueBuilder
+                .builder(sessionOf(i), worker, worker, path + "/entries")
+                .lockPath(path + "/taken").putInBackground(false).buildQueue();
+        }
+        waitForGo();
+        inParallel(size, index -> workers[index].queue.start());
+        input.readLine();
+        dismissed = true;
+        inParallel(sessions.length, index -> sessions[index].close());
+        for (Worker worker : workers) {
+            worker.queue.close();
+            worker.closed.countDown();
+        }
+    }
+
     PersistentNode join(CuratorFramework session, String name)
         throws Exception {
         PersistentNode member =
@@ -313,6 +365,7 @@ public class CuratorDriver {
         switch (recipe) {
         case "lock": lock(); break;
         case "queue": queue(); break;
+        case "workers": workers(); break;
         case "membership": membership(); break;
         case "barrier": barrier(); break;
         default: throw new IllegalArgumentException(recipe);

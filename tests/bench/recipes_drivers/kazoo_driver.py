@@ -3,6 +3,7 @@ describes the workloads and the commands on the standard input.
 
 Usage: kazoo_driver.py HOST:PORT..."""
 
+import itertools
 import os
 import queue
 import sys
@@ -10,10 +11,10 @@ import threading
 import time
 import traceback
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any, Callable, List
+from typing import Any, Callable, List, Set
 
 from kazoo.client import KazooClient
-from kazoo.exceptions import CancelledError
+from kazoo.exceptions import CancelledError, KazooException
 
 SESSION_TIMEOUT_S = 30
 
@@ -56,12 +57,13 @@ class Run:
     """One command. Each workload is the method with the recipe's name."""
 
     def __init__(self, path: str, size: str, sessions: str, first_item: str,
-                 warmup_s: str, measure_s: str) -> None:
+                 warmup_s: str, measure_s: str, job_ms: str) -> None:
         self.path = path
         self.size = int(size)
         self.first_item = int(first_item)
         self.warmup_s = float(warmup_s)
         self.measure_s = float(measure_s)
+        self.job_s = int(job_ms) / 1000
         self.total = self.total_at_start = 0
         self.warm_at = self.started_at = 0.0
         self.stopped = threading.Event()
@@ -140,6 +142,41 @@ class Run:
                    'an item was skipped or taken twice')
             verify(items.consume(), 'the lock of an item was lost')
             self.count_operation()
+
+    def workers(self) -> None:
+        numbers = itertools.count(self.first_item)
+        finished: Set[bytes] = set()
+        mutex, dismissed = threading.Lock(), threading.Event()
+
+        def work(session: KazooClient, index: int) -> None:
+            items = session.LockingQueue(self.path)
+            while not dismissed.is_set():
+                item = items.get(SESSION_TIMEOUT_S)
+                if item is None:
+                    continue
+                job_end = time.monotonic() + self.job_s
+                items.put(b'%0100d' % next(numbers))
+                time.sleep(max(0, job_end - time.monotonic()))
+                verify(items.consume() or dismissed.is_set(),
+                       'the lock of an item was lost')
+                with mutex:
+                    verify(item not in finished, 'an item was finished twice')
+                    finished.add(item)
+                    if not self.stopped.is_set():
+                        self.count_operation()
+
+        def work_until_closed(session: KazooClient, index: int) -> None:
+            try:
+                work(session, index)
+            except KazooException:
+                if not dismissed.is_set():
+                    raise
+
+        wait_for_go()
+        self.start_workers(work_until_closed)
+        sys.stdin.readline()
+        # Waiting until every worker has won an item would take too long.
+        dismissed.set()
 
     def membership(self) -> None:
         for index in range(self.size):

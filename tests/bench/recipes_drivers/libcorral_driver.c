@@ -16,21 +16,29 @@ enum {
     SESSION_TIMEOUT_MS = 30000,
     ITEM_SIZE = 100,
     PRIORITY = 100,
-    PATH_SIZE = 128
+    PATH_SIZE = 128,
+    ITEMS_MAX = 1 << 24 /* limits the item numbers of the workers workload */
 };
 
 /* The state of one command, which all of its threads share. */
 struct run {
     char recipe[16], path[PATH_SIZE];
-    int size, sessions_count;
+    int size, sessions_count, job_ms;
     long first_item;
     double warmup_s, measure_s;
     struct corral **sessions;
 
     /* Only one thread at a time calls count_operation(). */
     long total, total_at_start;
+    long phase_min; /* the operations that warm-up and measurement each need */
     double warm_at, started_at;
     atomic_bool stopped;
+
+    pthread_mutex_t mutex;
+    atomic_long next_item;
+    struct corral_queue **queues; /* one handle for each worker */
+    bool *finished;               /* indexed by item number */
+    atomic_bool dismissed;
 
     atomic_int holders;
     atomic_long entering, leaving;
@@ -83,14 +91,19 @@ static double now_s(void)
     return (double)now.tv_sec + (double)now.tv_nsec / 1e9;
 }
 
-static void wait_for_go(void)
+static void wait_for_line(void)
 {
     char line[16];
 
-    say("ready");
     if (fgets(line, sizeof(line), stdin) == NULL) {
         _exit(1);
     }
+}
+
+static void wait_for_go(void)
+{
+    say("ready");
+    wait_for_line();
 }
 
 /* Counts a completed operation, and starts or stops the measurement. */
@@ -103,12 +116,13 @@ static void count_operation(struct run *run)
         say("first");
     }
     if (run->total_at_start == 0) {
-        if (now >= run->warm_at) {
+        if (now >= run->warm_at && run->total >= run->phase_min) {
             run->total_at_start = run->total;
             run->started_at = now;
             say("start");
         }
-    } else if (now - run->started_at >= run->measure_s) {
+    } else if (now - run->started_at >= run->measure_s &&
+               run->total - run->total_at_start >= run->phase_min) {
         run->stopped = true;
         printf("stop %ld %f\n", run->total - run->total_at_start,
                now - run->started_at);
@@ -224,6 +238,85 @@ static void run_queue(struct run *run)
         count_operation(run);
     }
     corral_queue_destroy(queue);
+}
+
+static void *process_items(void *arg)
+{
+    const struct worker *worker = arg;
+    struct run *run = worker->run;
+    struct corral_queue *queue = run->queues[worker->index];
+
+    while (!run->dismissed) {
+        char text[ITEM_SIZE + 1];
+        struct corral_item *item;
+        double job_end, left;
+        long number;
+
+        /* A timeout is an error, because the queue is never empty. */
+        must(corral_queue_take_wait(queue, 2000, &item), "take");
+        job_end = now_s() + run->job_ms / 1e3;
+        memcpy(text, corral_item_data(item, NULL), ITEM_SIZE);
+        text[ITEM_SIZE] = '\0';
+        number = atol(text);
+        must_have(number < ITEMS_MAX, "record an item");
+        format_item(text, run->next_item++);
+        must(corral_queue_put_wait(queue, text, ITEM_SIZE, PRIORITY), "put");
+        left = job_end - now_s();
+        if (left > 0) {
+            usleep((useconds_t)(left * 1e6));
+        }
+        must(corral_item_finish_wait(item), "finish");
+        pthread_mutex_lock(&run->mutex);
+        verify(!run->finished[number], "an item was finished twice");
+        run->finished[number] = true;
+        if (!run->stopped) {
+            count_operation(run);
+        }
+        pthread_mutex_unlock(&run->mutex);
+    }
+    return NULL;
+}
+
+/* Creates a handle and makes its first two takes, which list the queue. */
+static struct corral_queue *open_queue(struct corral *session, const char *path)
+{
+    struct corral_queue *queue;
+
+    must(corral_queue_create(session, path, &queue), "create a queue");
+    for (int i = 0; i < 2; i++) {
+        struct corral_item *item;
+
+        must(corral_queue_take_wait(queue, 0, &item), "take");
+        must(corral_item_return_wait(item), "return");
+    }
+    return queue;
+}
+
+static void run_workers(struct run *run)
+{
+    struct worker *workers;
+
+    run->phase_min = 2L * run->size;
+    run->next_item = run->first_item;
+    run->finished = calloc(ITEMS_MAX, sizeof(bool));
+    run->queues = calloc((size_t)run->size, sizeof(struct corral_queue *));
+    must_have(run->finished != NULL && run->queues != NULL,
+              "allocate the workers' state");
+    pthread_mutex_init(&run->mutex, NULL);
+    for (int i = 0; i < run->size; i++) {
+        run->queues[i] = open_queue(run->sessions[i], run->path);
+    }
+    wait_for_go();
+    workers = start_workers(run, process_items);
+    wait_for_line();
+    run->dismissed = true;
+    join_workers(run, workers);
+    for (int i = 0; i < run->size; i++) {
+        corral_queue_destroy(run->queues[i]);
+    }
+    pthread_mutex_destroy(&run->mutex);
+    free(run->queues);
+    free(run->finished);
 }
 
 static void observe(void *arg, enum corral_member_change change,
@@ -353,6 +446,8 @@ static void run_command(struct run *run, char **hosts, int hosts_count)
         run_lock(run);
     } else if (strcmp(run->recipe, "queue") == 0) {
         run_queue(run);
+    } else if (strcmp(run->recipe, "workers") == 0) {
+        run_workers(run);
     } else if (strcmp(run->recipe, "membership") == 0) {
         run_membership(run);
     } else if (strcmp(run->recipe, "barrier") == 0) {
@@ -379,9 +474,9 @@ int main(int argc, char **argv)
     while (fgets(line, sizeof(line), stdin) != NULL) {
         struct run run = {0};
 
-        if (sscanf(line, "%15s %127s %d %d %ld %lf %lf", run.recipe, run.path,
-                   &run.size, &run.sessions_count, &run.first_item,
-                   &run.warmup_s, &run.measure_s) != 7) {
+        if (sscanf(line, "%15s %127s %d %d %ld %lf %lf %d", run.recipe,
+                   run.path, &run.size, &run.sessions_count, &run.first_item,
+                   &run.warmup_s, &run.measure_s, &run.job_ms) != 8) {
             must(CORRAL_BAD_ARGUMENTS, "parse the command");
         }
         run_command(&run, argv + 1, argc - 1);
