@@ -88,7 +88,7 @@ struct corral_queue {
     struct queue_view view;
     bool stale; /* the waiting takes need another refresh of the view */
     struct queue_tickets tickets;
-    int64_t contended_until_ms; /* takes use tickets until this time */
+    int contended_takes; /* the number of upcoming takes that use a ticket */
     /* The latest refresh found free entries, but only for other consumers. */
     bool saw_reserved_entry;
     bool poll_is_set, poll_is_early; /* the state of take_poll */

@@ -24,10 +24,9 @@ enum {
     /* Together with QUEUE_STALL_MS, this interval limits the time for which a
      * stalled consumer can delay an item to less than a second. */
     POLL_MS = 600,
-    /* A handle uses tickets for this long after it has met another consumer.
-     * After a longer pause it tries the first free entry again, because it can
-     * no longer tell whether the consumers ahead of it are stalled. */
-    CONTENTION_MS = 500
+    /* The number of takes for which a handle uses tickets after it has met
+     * another consumer. */
+    CONTENDED_TAKES = 8
 };
 
 static size_t count_waiting_takes(const struct corral_queue *queue)
@@ -40,15 +39,11 @@ static size_t count_waiting_takes(const struct corral_queue *queue)
     return count;
 }
 
-static void note_contention(struct corral_queue *queue)
-{
-    queue->contended_until_ms = clock_boot_ms() + CONTENTION_MS;
-}
-
 /* Moves a take to takes_done with the result code. On failure, detaches any
  * item that is still being locked for it. */
 static void mark_take_done(struct queue_take *take, int code)
 {
+    take->queue->contended_takes -= take->queue->contended_takes > 0;
     take->code = code;
     list_remove(&take->link);
     list_push_back(&take->queue->takes_done, &take->link);
@@ -182,6 +177,7 @@ static void use_refreshed_view(struct corral_queue *queue)
     }
     assign_entries(queue, names, count,
                    queue_tickets_evict_stalled(&queue->tickets, names, count) ||
+                       queue_tickets_first_is_old(&queue->tickets) ||
                        must_overtake(queue, count));
     mem_free(names);
 }
@@ -236,7 +232,7 @@ static void refresh_view(struct corral_queue *queue)
         last_attempt = last_attempt || take->last_attempt;
     }
     queue->stale = false;
-    if (clock_boot_ms() < queue->contended_until_ms) {
+    if (queue->contended_takes > 0) {
         (void)queue_tickets_grow(&queue->tickets, count_waiting_takes(queue));
     }
     if (last_attempt) {
@@ -546,7 +542,7 @@ void queue_take_handle_lock_result(struct queue_take *take,
     if (code != CORRAL_OK) {
         take->item = NULL;
     } else if (queue->tickets.other_count > 0) {
-        note_contention(queue);
+        queue->contended_takes = CONTENDED_TAKES;
     }
     if (code != CORRAL_NODE_EXISTS && code != CORRAL_NO_NODE) {
         mark_take_done(take, code);
@@ -559,7 +555,7 @@ void queue_take_handle_lock_result(struct queue_take *take,
     if (result->no_parent) {
         queue_create_parents(queue);
     } else {
-        note_contention(queue);
+        queue->contended_takes = CONTENDED_TAKES;
         queue_serve_pending_takes(queue);
     }
 }

@@ -13,13 +13,16 @@
 #include "client-lib/recipes/owned_delete.h"
 #include "client-lib/recipes/retry.h"
 
-/* A ticket is named take-ID-NNNNNNNNNN. The lock with which consumers of
- * release 0.4.0 wait under the same parent ignores such names. */
+/* A ticket is named take-ID-NNNNNNNNNN. The ID consists of the client's wall
+ * clock in milliseconds and a random number, with 8 hex digits each. The lock
+ * with which consumers of release 0.4.0 wait under the same parent ignores such
+ * names. */
 #define TICKET_WORD "take-"
 
 enum {
     PREFIX_LEN = sizeof(TICKET_WORD "0123456789abcdef-") - 1,
-    PAUSE_MS = 3000, /* the time without tickets after a refusal */
+    REFUSAL_MS = 3000, /* the time without tickets after a refusal */
+    OLD_MS = 500, /* the age from which a ticket or a listing counts as old */
     MISSING_PARENTS_MAX = 3,
     EVICTIONS_MAX = 100 /* the number of deletions in one multi */
 };
@@ -119,7 +122,7 @@ void queue_ticket_release(struct queue_ticket *ticket, int code)
 {
     if (code == CORRAL_NO_AUTH) {
         /* Further tickets would remain until the session ends. */
-        ticket->set->paused_until_ms = INT64_MAX;
+        ticket->set->disabled_until_ms = INT64_MAX;
     }
     if (ticket->path == NULL) {
         /* on_ticket_reply() deletes and frees the ticket. */
@@ -179,10 +182,10 @@ void queue_tickets_shrink(struct queue_tickets *set, size_t count)
 
 /* Lets the handle continue without tickets after the servers have refused to
  * create, list or watch a ticket. */
-static void pause_tickets(struct queue_tickets *set)
+static void disable_tickets(struct queue_tickets *set)
 {
-    if (set->paused_until_ms != INT64_MAX) {
-        set->paused_until_ms = clock_boot_ms() + PAUSE_MS;
+    if (set->disabled_until_ms != INT64_MAX) {
+        set->disabled_until_ms = clock_boot_ms() + REFUSAL_MS;
     }
     queue_tickets_shrink(set, 0);
     set->changed(set->recipe);
@@ -223,7 +226,7 @@ static void finish_creation(struct queue_ticket *ticket)
     if (ticket->path == NULL) {
         queue_ticket_forget(ticket);
         if (set != NULL) {
-            pause_tickets(set);
+            disable_tickets(set);
         }
     } else if (set == NULL) {
         queue_ticket_release(ticket, CORRAL_OK);
@@ -267,8 +270,9 @@ static void create_ticket(struct queue_tickets *set)
     struct queue_ticket *ticket = MEM_NEW(struct queue_ticket);
     char name[PREFIX_LEN + 1];
 
-    (void)snprintf(name, sizeof(name), TICKET_WORD "%016" PRIx64 "-",
-                   recipe_random());
+    (void)snprintf(name, sizeof(name),
+                   TICKET_WORD "%08" PRIx32 "%08" PRIx32 "-",
+                   (uint32_t)clock_wall_ms(), (uint32_t)recipe_random());
     ticket->set = set;
     ticket->client = set->recipe->client;
     ticket->prefix = recipe_join_path(set->parent, name);
@@ -281,7 +285,7 @@ bool queue_tickets_grow(struct queue_tickets *set, size_t count)
 {
     size_t spare = 0;
 
-    if (clock_boot_ms() < set->paused_until_ms) {
+    if (clock_boot_ms() < set->disabled_until_ms) {
         return false;
     }
     LIST_EACH (&set->own, at, after) {
@@ -388,7 +392,7 @@ static void on_listed(void *arg, const struct corral_result *result)
 
     recipe_unwatch(&set->listing);
     if (result->code != CORRAL_OK && result->code != CORRAL_NO_NODE) {
-        pause_tickets(set);
+        disable_tickets(set);
         return;
     }
     /* A ticket that is in use keeps no rank if the listing omits it. */
@@ -400,13 +404,18 @@ static void on_listed(void *arg, const struct corral_result *result)
     find_own_tickets(set, sort_listing(set));
     rank_own_tickets(set);
     set->fresh = true;
+    set->listed_ms = clock_boot_ms();
 }
 
 void queue_tickets_list(struct queue_tickets *set)
 {
+    const struct queue_ticket *first = queue_tickets_next(set, NULL);
+
     set->fresh = false;
     recipe_unwatch(&set->predecessor);
-    if (queue_tickets_next(set, NULL) != NULL) {
+    if (first != NULL) {
+        set->after_pause =
+            !first->ranked && clock_boot_ms() - set->listed_ms > OLD_MS;
         recipe_read(&set->listing, set->recipe->client, RECIPE_CHILDREN,
                     set->parent, on_listed, set);
     }
@@ -422,7 +431,7 @@ static void on_predecessor(void *arg, const struct corral_result *result)
         recipe_unwatch(&set->predecessor);
         set->changed(set->recipe);
     } else if (result->code != CORRAL_OK) {
-        pause_tickets(set);
+        disable_tickets(set);
     }
 }
 
@@ -513,6 +522,33 @@ bool queue_tickets_evict_stalled(struct queue_tickets *set,
     }
     send_evictions(set, reserved);
     return true;
+}
+
+static uint32_t creation_time(const char *name)
+{
+    char digits[9];
+
+    (void)snprintf(digits, sizeof(digits), "%.8s", name + strlen(TICKET_WORD));
+    return (uint32_t)strtoul(digits, NULL, 16);
+}
+
+/* Allows for slow servers by adding the time that this handle's ticket took. A
+ * clock that is wrong in either direction makes a ticket appear old, which
+ * costs at most one lost race. */
+bool queue_tickets_first_is_old(const struct queue_tickets *set)
+{
+    const struct queue_ticket *own = queue_tickets_next(set, NULL);
+    uint32_t created;
+    int32_t age, latency;
+
+    if (!set->fresh || !set->after_pause || own == NULL || !own->ranked ||
+        own->ahead == 0) {
+        return false;
+    }
+    created = creation_time(recipe_basename(own->path));
+    age = (int32_t)(created - creation_time(set->others[0].name));
+    latency = (int32_t)((uint32_t)clock_wall_ms() - created);
+    return llabs(age) - latency > OLD_MS;
 }
 
 void queue_tickets_init(struct queue_tickets *set, struct recipe *recipe,

@@ -52,11 +52,14 @@ struct queue_tickets {
     /* Called when the tickets must be listed again. May destroy the recipe. */
     void (*changed)(void *recipe);
 
-    struct list own;         /* struct queue_ticket, in the order of rank */
-    int64_t paused_until_ms; /* no tickets are created before this time */
+    struct list own;           /* struct queue_ticket, in the order of rank */
+    int64_t disabled_until_ms; /* no tickets are created before this time */
     struct recipe_watch *listing, *predecessor;
     /* True after a listing. The owner clears it after using the ranks. */
     bool fresh;
+    int64_t listed_ms; /* the time of the latest listing */
+    /* The latest listing was the first of a new ticket, after a pause. */
+    bool after_pause;
     /* The other handles' tickets in the latest listing, in order. The names
      * point into `names`. */
     struct listed_ticket *others;
@@ -94,6 +97,11 @@ void queue_tickets_watch_predecessor(const struct queue_ticket *ticket);
  * those entries, and returns true. */
 bool queue_tickets_evict_stalled(struct queue_tickets *set,
                                  const char *const *entries, size_t count);
+
+/* Returns true if the handle has returned after a pause, and finds a first
+ * ticket that is much older than its own. Its owner may be stalled, and this
+ * handle may not look again soon, so it should not skip any entry. */
+bool queue_tickets_first_is_old(const struct queue_tickets *set);
 
 /* Frees a ticket whose znode is known to be deleted. */
 void queue_ticket_forget(struct queue_ticket *ticket);

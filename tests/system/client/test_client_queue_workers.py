@@ -198,6 +198,25 @@ def test_busy_consumer_returns_to_a_skipped_item(address: Address, zk: Kazoo,
 
 
 @on_each
+def test_slow_consumer_does_not_skip_an_item_for_an_old_ticket(
+        address: Address, zk: Kazoo, path: str) -> None:
+    """The first take meets another consumer, so the second uses a ticket."""
+    with agent(address) as a:
+        queue = a.make('queue', path)
+        take = start_waiting(a, zk, path, queue)
+        add_ticket(zk, path)
+        other = start_waiting(a, zk, path, queue)
+        put_together(zk, path, [100] * 9)
+        equal(data_of(take), '0')
+        skipped = {'1': '2', '2': '1'}[data_of(other)]
+        add_ticket(zk, path)
+        for name in tickets(zk, path)[:-1]:
+            zk.delete('%s/waiting/%s' % (path, name))
+        time.sleep(0.6)  # the job, which must exceed the library's 500 ms
+        equal(data_of(a.start('take', queue, -1)), skipped)
+
+
+@on_each
 def test_take_does_not_time_out_while_an_item_is_free(
         address: Address, zk: Kazoo, path: str) -> None:
     """Every item is reserved for an earlier ticket."""
