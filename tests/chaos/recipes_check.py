@@ -260,10 +260,16 @@ class Takes:
 
     def __init__(self):
         self.unknown = []  # (from, to): may have marked one item each
+        self.completed = []  # (from, to) of the takes with a known result
 
     def during(self, until):
         return sum(1 for start, end in self.unknown
                    if start < until and end > until - BEHIND_US)
+
+    def overlapping(self, begun, done):
+        """Counts the other takes whose tickets a take may have seen."""
+        return sum(1 for start, end in self.completed
+                   if start < done and end > begun) - 1
 
 
 def disturbed(rows):
@@ -308,8 +314,10 @@ def read_queue(rows):
             one.nodes.add(row['name'])
             one.marked_at = min(one.marked_at, start)
             one.taken.append((start, row['t']))
+            unknown.completed.append((start, row['t']))
         elif event == 'not-taken':
             start = takes.pop(key_of(row))['t']
+            unknown.completed.append((start, row['t']))
             unknown.unknown.append(
                 (row['t'] - SLACK_US, row['t'])
                 if in_vain(row, start, trouble[row['w']], spans)
@@ -396,16 +404,17 @@ def comes_first(a, b, spans):
 
 def queue_order(items, takes, spans):
     """b was taken while a, which must come first, was there and had never been
-    marked: as many a as there are takes that may have marked one are let pass."""
+    marked: as many a as there are takes that may have marked one are let pass.
+    A take also skips one item for the ticket of each concurrent take."""
     findings = []
     known = [item for item in items if item.put_done < INFINITE]
     for b in items:
         if not b.taken:
             continue
-        at = min(b.taken)[1]  # the first time
+        begun, at = min(b.taken)  # the first time
         before = [a for a in known if a is not b and a.marked_at > at and
                   comes_first(a, b, spans)]
-        if len(before) > takes.during(at):
+        if len(before) > takes.during(at) + takes.overlapping(begun, at):
             findings.append('%s (priority %s) was taken at %d before %s' % (
                 b.name, b.priority, at, ', '.join(
                     '%s (%s)' % (a.name, a.priority) for a in before)))
