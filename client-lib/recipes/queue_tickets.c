@@ -22,7 +22,10 @@
 enum {
     PREFIX_LEN = sizeof(TICKET_WORD "0123456789abcdef-") - 1,
     REFUSAL_MS = 3000, /* the time without tickets after a refusal */
-    OLD_MS = 500, /* the age from which a ticket or a listing counts as old */
+    /* A ticket or a listing is old after OLD_MS plus this many round trips, so
+     * that slow servers do not make all consumers appear stalled. */
+    OLD_MS = 500,
+    OLD_ROUND_TRIPS = 4,
     MISSING_PARENTS_MAX = 3,
     EVICTIONS_MAX = 100 /* the number of deletions in one multi */
 };
@@ -404,7 +407,7 @@ static void on_listed(void *arg, const struct corral_result *result)
     find_own_tickets(set, sort_listing(set));
     rank_own_tickets(set);
     set->fresh = true;
-    set->listed_ms = clock_boot_ms();
+    set->latency_ms = clock_boot_ms() - set->listing_ms;
 }
 
 void queue_tickets_list(struct queue_tickets *set)
@@ -414,8 +417,11 @@ void queue_tickets_list(struct queue_tickets *set)
     set->fresh = false;
     recipe_unwatch(&set->predecessor);
     if (first != NULL) {
-        set->after_pause =
-            !first->ranked && clock_boot_ms() - set->listed_ms > OLD_MS;
+        int64_t now_ms = clock_boot_ms();
+
+        set->pause_ms =
+            first->ranked ? 0 : now_ms - set->listing_ms - set->latency_ms;
+        set->listing_ms = now_ms;
         recipe_read(&set->listing, set->recipe->client, RECIPE_CHILDREN,
                     set->parent, on_listed, set);
     }
@@ -502,6 +508,7 @@ bool queue_tickets_evict_stalled(struct queue_tickets *set,
     struct queue_observation *observed = &set->observed;
     size_t ahead = first != NULL && first->ranked ? first->ahead : 0;
     size_t reserved = ahead < count ? ahead : count;
+    bool overtake;
 
     if (count == 0) {
         *observed = (struct queue_observation){.at_ms = 0};
@@ -511,6 +518,7 @@ bool queue_tickets_evict_stalled(struct queue_tickets *set,
     }
     if (!is_unchanged(set, reserved == count, entries, count)) {
         observed->at_ms = clock_boot_ms();
+        observed->evicted = false;
         observed->last_sequence = set->others[ahead - 1].sequence;
         (void)snprintf(observed->first_ticket, sizeof(observed->first_ticket),
                        "%s", set->others[0].name);
@@ -521,7 +529,9 @@ bool queue_tickets_evict_stalled(struct queue_tickets *set,
         return false;
     }
     send_evictions(set, reserved);
-    return true;
+    overtake = reserved == count || observed->evicted;
+    observed->evicted = true;
+    return overtake;
 }
 
 static uint32_t creation_time(const char *name)
@@ -532,23 +542,21 @@ static uint32_t creation_time(const char *name)
     return (uint32_t)strtoul(digits, NULL, 16);
 }
 
-/* Allows for slow servers by adding the time that this handle's ticket took. A
- * clock that is wrong in either direction makes a ticket appear old, which
+/* A clock that is wrong in either direction makes a ticket appear old, which
  * costs at most one lost race. */
 bool queue_tickets_first_is_old(const struct queue_tickets *set)
 {
     const struct queue_ticket *own = queue_tickets_next(set, NULL);
-    uint32_t created;
-    int32_t age, latency;
+    int64_t limit_ms = OLD_MS + OLD_ROUND_TRIPS * set->latency_ms;
+    int32_t age_ms;
 
-    if (!set->fresh || !set->after_pause || own == NULL || !own->ranked ||
-        own->ahead == 0) {
+    if (!set->fresh || set->pause_ms <= limit_ms || own == NULL ||
+        !own->ranked || own->ahead == 0) {
         return false;
     }
-    created = creation_time(recipe_basename(own->path));
-    age = (int32_t)(created - creation_time(set->others[0].name));
-    latency = (int32_t)((uint32_t)clock_wall_ms() - created);
-    return llabs(age) - latency > OLD_MS;
+    age_ms = (int32_t)(creation_time(recipe_basename(own->path)) -
+                       creation_time(set->others[0].name));
+    return llabs(age_ms) > limit_ms;
 }
 
 void queue_tickets_init(struct queue_tickets *set, struct recipe *recipe,

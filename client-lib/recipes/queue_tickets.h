@@ -26,6 +26,7 @@ struct queue_observation {
     char first_ticket[48];
     char last_entry[48];    /* the last of the reserved entries */
     uint32_t last_sequence; /* that of the last ticket ahead of this handle */
+    bool evicted;           /* this handle has tried to delete the tickets */
 };
 
 struct queue_ticket {
@@ -57,9 +58,10 @@ struct queue_tickets {
     struct recipe_watch *listing, *predecessor;
     /* True after a listing. The owner clears it after using the ranks. */
     bool fresh;
-    int64_t listed_ms; /* the time of the latest listing */
-    /* The latest listing was the first of a new ticket, after a pause. */
-    bool after_pause;
+    /* The time at which the latest listing was requested, the time that its
+     * reply took, and the time since the reply before it. The pause is 0 unless
+     * the listing was the first of a new ticket. */
+    int64_t listing_ms, latency_ms, pause_ms;
     /* The other handles' tickets in the latest listing, in order. The names
      * point into `names`. */
     struct listed_ticket *others;
@@ -94,7 +96,8 @@ void queue_tickets_watch_predecessor(const struct queue_ticket *ticket);
 
 /* Looks for stalled consumers ahead of this handle, given the first `count`
  * free entries. If there are any, starts deleting the tickets that reserve
- * those entries, and returns true. */
+ * those entries. Returns true if the handle should not skip any entry, because
+ * it would otherwise have to wait or because the tickets have remained. */
 bool queue_tickets_evict_stalled(struct queue_tickets *set,
                                  const char *const *entries, size_t count);
 

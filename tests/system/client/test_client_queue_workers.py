@@ -212,7 +212,7 @@ def test_slow_consumer_does_not_skip_an_item_for_an_old_ticket(
         add_ticket(zk, path)
         for name in tickets(zk, path)[:-1]:
             zk.delete('%s/waiting/%s' % (path, name))
-        time.sleep(0.6)  # the job, which must exceed the library's 500 ms
+        time.sleep(2)  # the job
         equal(data_of(a.start('take', queue, -1)), skipped)
 
 
