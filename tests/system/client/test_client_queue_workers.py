@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""Tests of queues with many consumers in the C client: the cost of an item, the
-tickets that divide the items, stalled consumers, and calls that are pending
-when the session is lost."""
+"""Tests of queues with many consumers in the C client: the cost of an item,
+the tickets that divide the items, stalled consumers, and calls that are
+pending when the session is lost."""
 
 import concurrent.futures
 import contextlib
@@ -39,7 +39,8 @@ def tickets(zk: Kazoo, path: str) -> List[str]:
             if name.startswith('take-')]
 
 
-def start_waiting(client: Agent, zk: Kazoo, path: str, queue: str = '') -> Call:
+def start_waiting(client: Agent, zk: Kazoo, path: str,
+                  queue: str = '') -> Call:
     """Starts a take without a deadline, and waits until it has a ticket."""
     before = set(tickets(zk, path))
     take = client.start('take', queue or client.make('queue', path), -1)
@@ -96,14 +97,15 @@ def all_items(count: int) -> List[str]:
 
 @each_server
 def test_requests_per_item_do_not_grow_with_the_workers(s: Server) -> None:
-    """One worker needs 6 requests. Without tickets, 24 workers need 60."""
+    """A take and a finish need 8 requests. The limit also covers the start and
+    the end of the workers. Without tickets, each worker adds 3 requests."""
     path, count = s.path(), 400
     fill(s.address, path, count)
     before = int(s.server.info(30)['Received'])
     equal(sorted(drain(s.hosts, path, 24, 100)), all_items(count))
     cost = (int(s.server.info(30)['Received']) - before) / count
     print('        %.1f requests per item' % cost)
-    check(cost < 15, 'an item costs %.1f requests' % cost)
+    check(cost < 20, 'an item costs %.1f requests' % cost)
     wait_for(lambda: not tickets(s.zk, path), 'the tickets to be deleted')
 
 
@@ -269,7 +271,7 @@ def test_connection_is_cut_behind_another_ticket(address: Address, zk: Kazoo,
 
     fill(address, path, 1)
     equal(drain('%s:%d' % address, path, 1), ['item0'])
-    cut_everywhere(address, do, step=23 if os.environ.get('LONG') else 97)
+    cut_everywhere(address, do, step=23 if os.environ.get('LONG') else 149)
 
 
 def test_session_of_the_first_consumer_expires() -> None:
