@@ -4,6 +4,7 @@ describes the workloads and the commands on the standard input.
 Usage: kazoo_driver.py HOST:PORT..."""
 
 import itertools
+import logging
 import os
 import queue
 import sys
@@ -177,6 +178,7 @@ class Run:
         sys.stdin.readline()
         # Waiting until every worker has won an item would take too long.
         dismissed.set()
+        logging.disable()  # The pending watch callbacks fail.
 
     def membership(self) -> None:
         for index in range(self.size):
