@@ -286,10 +286,10 @@ static void wait_for_entries(struct corral_queue *queue)
 
     if (grown || (first != NULL && first->path != NULL && !first->ranked)) {
         refresh_view(queue);
-    } else if (first != NULL && first->path == NULL) {
-        schedule_poll(queue);
-    } else if (first != NULL && first->ahead > 0) {
-        queue_tickets_watch_predecessor(first);
+    } else if (first != NULL && (!first->ranked || first->ahead > 0)) {
+        if (first->ranked) {
+            queue_tickets_watch_predecessor(first);
+        }
         schedule_poll(queue);
     } else if (queue->view.mode != QUEUE_REFRESH_WATCH) {
         stop_polling(queue);

@@ -88,7 +88,8 @@ def drain(hosts: str, path: str, workers: int, wait_ms: int = 0) -> List[str]:
         queues = [stack.enter_context(libcorral.Client(hosts)).queue(path)
                   for _ in range(workers)]
         with concurrent.futures.ThreadPoolExecutor(workers) as pool:
-            return [data for part in pool.map(work, queues) for data in part]
+            parts = list(pool.map(work, queues))
+    return [data for part in parts for data in part]
 
 
 def all_items(count: int) -> List[str]:
