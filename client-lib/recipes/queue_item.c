@@ -325,7 +325,11 @@ static void on_session_state(void *recipe, enum corral_state state)
         /* The session may still be alive, so delete the lock znode
          * explicitly. */
         if (lost) {
-            remove_lock_node(item, true, NULL, NULL);
+            owned_node_remove(item->recipe.client,
+                              &(struct owned_node){.path = item->lock_node,
+                                                   .id = item->id,
+                                                   .lost = true},
+                              false, NULL, NULL);
         }
     } else if (lost &&
                (item->step == ITEM_REMOVE || item->step == ITEM_CHECK)) {
