@@ -32,7 +32,8 @@
  * Ordering. The servers execute a client's requests in the order of the calls.
  * When a connection is lost, its outstanding requests fail with
  * CORRAL_CONNECTION_LOSS. Requests that are made while disconnected wait up to
- * the session timeout for a connection, unless fail_fast is set.
+ * the session timeout for a connection, unless fail_fast is set or the state
+ * changes to LOST first.
  *
  * Memory. The library terminates the process if it runs out of memory.
  *

@@ -72,7 +72,7 @@ def on_new(make: Callable[[Client, str], Handle], *args: Any) -> Prepare:
 
 
 def request(prepare: Prepare) -> Row:
-    """A request that is made while the client is disconnected waits up to the
+    """A request that is made while the state is already LOST waits up to the
     session timeout for a connection, as corral.h promises."""
     return Row(prepare, (CONNECTION_LOSS, TIMEOUT), SESSION_S)
 
@@ -218,13 +218,14 @@ def violations(fault: str) -> List[str]:
         getattr(server, fault)()
         calls = [('before', Running(*item)) for item in early.items()]
         wait_for(lambda: call('state', client.handle) == STATE_LOST, 'LOST')
-        calls += [('after', Running(*item)) for item in late.items()]
+        calls += [('after', Running(name, late[name])) for name in
+                  sorted(late, key=lambda name: ROWS[name].extra_s)]
         deadline = time.monotonic() + MARGIN_S
         found = []
-        for when, running in sorted(
-                calls, key=lambda item: ROWS[item[1].name].extra_s):
+        for when, running in calls:
             row = ROWS[running.name]
-            running.join(max(0, deadline + row.extra_s - time.monotonic()))
+            extra_s = row.extra_s if when == 'after' else 0
+            running.join(max(0, deadline + extra_s - time.monotonic()))
             if running.code not in row.codes:
                 found.append('%s: corral_%s(), called %s LOST, %s' % (
                     fault, running.name, when,
