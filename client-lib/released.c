@@ -57,6 +57,23 @@ int corral_multi_wait(struct corral *client, const struct corral_op *ops,
     return corral_multi_wait_sized(client, ops, count, result, OP_SIZE);
 }
 
+int corral_guarded_multi(struct corral_claim *lock, struct corral_item *item,
+                         const struct corral_op *ops, size_t count,
+                         corral_done_fn *done, void *arg)
+{
+    return corral_guarded_multi_sized(lock, item, ops, count, done, arg,
+                                      OP_SIZE);
+}
+
+int corral_guarded_multi_wait(struct corral_claim *lock,
+                              struct corral_item *item,
+                              const struct corral_op *ops, size_t count,
+                              struct corral_result **result)
+{
+    return corral_guarded_multi_wait_sized(lock, item, ops, count, result,
+                                           OP_SIZE);
+}
+
 int corral_partition_join(struct corral *client, const char *path,
                           const struct corral_partition_options *options,
                           struct corral_partition **partition)

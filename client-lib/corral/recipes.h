@@ -217,6 +217,28 @@ CORRAL_API int corral_lock_timed(struct corral *client, const char *path,
  * wait for the servers when called on the client's thread. */
 CORRAL_API int corral_unlock(struct corral_claim *lock);
 
+struct corral_leader_watch; /* an opaque handle for a watched election */
+
+/* Watches who leads the election at path, or who holds an exclusive lock,
+ * without becoming a contender. fn is called with the current state, and again
+ * after each change. A leader that resigns at once may be skipped. The result's
+ * code is one of the following:
+ *
+ * - OK: the result has the `path`, data and stat of the leader's znode. The
+ * czxid is the leader's fencing token. A change of the data is also reported.
+ * - NO_NODE: there is no leader.
+ * - CONNECTION_LOSS: the client's state has become LOST, so the leader is
+ * unknown until fn is called again.
+ * - Any other code, such as NO_AUTH or SESSION_EXPIRED: watching has ended.
+ *
+ * The caller must free *watch with corral_leader_watch_destroy(), which accepts
+ * NULL. */
+CORRAL_API int corral_leader_watch_create(struct corral *client,
+                                          const char *path, corral_done_fn *fn,
+                                          void *arg,
+                                          struct corral_leader_watch **watch);
+CORRAL_API void corral_leader_watch_destroy(struct corral_leader_watch *watch);
+
 /* ---- queues -------------------------------------------------------------- */
 
 struct corral_queue; /* an opaque queue handle */
@@ -297,6 +319,28 @@ CORRAL_API int corral_item_return_wait(struct corral_item *item);
 /* Returns true if the caller still holds the item (see "Loss of ownership"
  * above). Thread-safe. */
 CORRAL_API bool corral_item_held(const struct corral_item *item);
+
+/* ---- writes that depend on a lock or an item ----------------------------- */
+
+/* Like corral_multi() with writes, but succeeds only if the caller still holds
+ * `lock` when the servers apply the writes, and finishes `item` in the same
+ * transaction. One of the two handles may be NULL. The result's parts
+ * correspond to ops.
+ *
+ * Fails with CORRAL_LOST if the lock or the item is not held. The item's handle
+ * is freed only if the result is OK, and must not be used until then.
+ *
+ * After CONNECTION_LOSS, the outcome is unknown. A call with an item is safe to
+ * repeat, because it fails with CORRAL_LOST if the first call was applied. */
+CORRAL_SIZED int corral_guarded_multi(struct corral_claim *lock,
+                                      struct corral_item *item,
+                                      const struct corral_op *ops, size_t count,
+                                      corral_done_fn *done, void *arg);
+CORRAL_SIZED int corral_guarded_multi_wait(struct corral_claim *lock,
+                                           struct corral_item *item,
+                                           const struct corral_op *ops,
+                                           size_t count,
+                                           struct corral_result **result);
 
 /* ---- barriers ------------------------------------------------------------ */
 
@@ -671,7 +715,39 @@ corral_partition_join_sized(struct corral *client, const char *path,
                             const struct corral_partition_options *options,
                             struct corral_partition **partition, size_t size);
 
+CORRAL_API int corral_guarded_multi_sized(struct corral_claim *lock,
+                                          struct corral_item *item,
+                                          const struct corral_op *ops,
+                                          size_t count, corral_done_fn *done,
+                                          void *arg, size_t size);
+
+CORRAL_API int corral_guarded_multi_wait_sized(struct corral_claim *lock,
+                                               struct corral_item *item,
+                                               const struct corral_op *ops,
+                                               size_t count,
+                                               struct corral_result **result,
+                                               size_t size);
+
 #ifndef CORRAL_NO_INLINE
+CORRAL_SIZED int corral_guarded_multi(struct corral_claim *lock,
+                                      struct corral_item *item,
+                                      const struct corral_op *ops, size_t count,
+                                      corral_done_fn *done, void *arg)
+{
+    return corral_guarded_multi_sized(lock, item, ops, count, done, arg,
+                                      sizeof(*ops));
+}
+
+CORRAL_SIZED int corral_guarded_multi_wait(struct corral_claim *lock,
+                                           struct corral_item *item,
+                                           const struct corral_op *ops,
+                                           size_t count,
+                                           struct corral_result **result)
+{
+    return corral_guarded_multi_wait_sized(lock, item, ops, count, result,
+                                           sizeof(*ops));
+}
+
 CORRAL_SIZED int corral_claim_create(struct corral *client, const char *path,
                                      const struct corral_claim_options *options,
                                      struct corral_claim **claim)

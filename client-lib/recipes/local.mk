@@ -30,7 +30,9 @@ recipes_sources = \
 	client-lib/recipes/gather.c \
 	client-lib/recipes/gather.h \
 	client-lib/recipes/group.c \
+	client-lib/recipes/guarded_multi.c \
 	client-lib/recipes/identity.c \
+	client-lib/recipes/leader_watch.c \
 	client-lib/recipes/identity.h \
 	client-lib/recipes/lock_path.c \
 	client-lib/recipes/lock_path.h \

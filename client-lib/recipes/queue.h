@@ -145,6 +145,13 @@ void queue_item_try_lock(struct queue_take *take, const char *name);
 void queue_take_handle_lock_result(struct queue_take *take,
                                    const struct queue_lock_result *result);
 
+enum { QUEUE_FINISH_OPS = 2 };
+
+/* Writes the operations that finish an item. The lock znode is deleted first.
+ * If that operation fails, this client no longer held the item. Thread-safe. */
+void queue_item_make_finish_ops(const struct corral_item *item,
+                                struct corral_op ops[QUEUE_FINISH_OPS]);
+
 /* Detaches an item from a corral_queue_take() call that was canceled. If the
  * attempt to lock the item still succeeds, the item is returned to the
  * queue. */

@@ -24,8 +24,6 @@ enum item_step {
     ITEM_RETURN  /* delete the lock znode */
 };
 
-enum { FINISH_OPS = 2 }; /* the number of operations that finish an item */
-
 struct corral_item {
     struct recipe recipe;
     struct queue_take *take; /* the take call waiting for this item, or NULL */
@@ -245,10 +243,8 @@ static void on_lock_reply(void *arg, const struct corral_result *result)
 
 /* ---- finishing ----------------------------------------------------------- */
 
-/* Writes the operations that finish an item. The lock znode is deleted first.
- * If that operation fails, this client no longer held the item. */
-static void make_finish_ops(const struct corral_item *item,
-                            struct corral_op ops[FINISH_OPS])
+void queue_item_make_finish_ops(const struct corral_item *item,
+                                struct corral_op ops[QUEUE_FINISH_OPS])
 {
     ops[0] = (struct corral_op){
         .type = CORRAL_OP_DELETE, .path = item->lock_node, .version = 0};
@@ -266,8 +262,9 @@ static void on_check_reply(void *item, const struct corral_result *result)
     destroy_item_and_notify(item, code == CORRAL_NO_NODE ? CORRAL_OK : code);
 }
 
-/* Handles the result of the operations from make_finish_ops(), and eventually
- * destroys the item. `repeated` is true if they were sent more than once. */
+/* Handles the result of the operations from queue_item_make_finish_ops(), and
+ * eventually destroys the item. `repeated` is true if they were sent more than
+ * once. */
 static void handle_finish_result(struct corral_item *item, int code,
                                  bool repeated)
 {
@@ -293,12 +290,12 @@ static void handle_finish_result(struct corral_item *item, int code,
 static int send_finish(void *arg, corral_done_fn *done, void *done_arg)
 {
     struct corral_item *item = arg;
-    struct corral_op ops[FINISH_OPS];
+    struct corral_op ops[QUEUE_FINISH_OPS];
     int code;
 
-    make_finish_ops(item, ops);
-    code = queue_multi_if_connected(item->recipe.client, ops, FINISH_OPS, done,
-                                    done_arg);
+    queue_item_make_finish_ops(item, ops);
+    code = queue_multi_if_connected(item->recipe.client, ops, QUEUE_FINISH_OPS,
+                                    done, done_arg);
     item->tries += code == CORRAL_OK;
     return code;
 }

@@ -105,6 +105,7 @@ library = load(os.path.join(LIBRARIES, 'libcorral.so.0'))
 library.corral_reason.restype = ctypes.c_char_p
 library.corral_code_text.restype = ctypes.c_char_p
 library.corral_session.restype = Session
+library.corral_claim_token.restype = ctypes.c_int64
 library.corral_claim_held.restype = ctypes.c_bool
 
 

@@ -148,6 +148,7 @@ ROWS: Dict[str, Row] = {
     'queue_count_wait': Row(on(Client.queue), FAILED),
     'item_finish_wait': Row(on(taken_item), FAILED),
     'item_return_wait': Row(on(taken_item), RELEASED),
+    'guarded_multi_wait': Row(on(held_claim, None, None, 0, None), FAILED),
     'barrier_raise_wait': Row(on_path()),
     'barrier_lift_wait': Row(on_path()),
     'barrier_wait': Row(on_path(WAIT_FOREVER)),

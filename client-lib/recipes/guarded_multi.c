@@ -1,0 +1,143 @@
+/* Implements corral_guarded_multi(), which prefixes the caller's operations
+ * with operations that fail unless the caller still holds a lock or a queue
+ * item. */
+#include "base/mem.h"
+#include "client-lib/client.h"
+#include "client-lib/recipes/claim.h"
+#include "client-lib/recipes/queue.h"
+#include "client-lib/sized.h"
+#include "client-lib/wait.h"
+
+enum { GUARDS_MAX = CLAIM_ZNODES_MAX + QUEUE_FINISH_OPS };
+
+struct guarded_multi {
+    struct corral_item *item; /* the item to free after a success, or NULL */
+    size_t guards;            /* the number of operations before the caller's */
+    corral_done_fn *done;
+    void *arg;
+};
+
+static void on_reply(void *arg, const struct corral_result *reply)
+{
+    struct guarded_multi call = *(struct guarded_multi *)arg;
+    struct corral_result result = *reply;
+
+    mem_free(arg);
+    if (result.parts_count >= call.guards) {
+        for (size_t i = 0; i < call.guards; i++) {
+            if (reply->parts[i].code == CORRAL_NO_NODE ||
+                reply->parts[i].code == CORRAL_BAD_VERSION) {
+                result.code = recipe_set_lost_error(CORRAL_NO_NODE);
+            }
+        }
+        result.parts += call.guards;
+        result.parts_count -= call.guards;
+    }
+    if (result.code == CORRAL_OK) {
+        recipe_destroy(call.item);
+    }
+    if (call.done != NULL) {
+        call.done(call.arg, &result);
+    }
+}
+
+/* Returns OK if the handles and the number of operations are valid. */
+static int check_arguments(const struct corral_claim *lock,
+                           const struct corral_item *item,
+                           const struct corral_op *ops, size_t count)
+{
+    const void *handle = lock != NULL ? (const void *)lock : item;
+    int code = recipe_check_handle(handle);
+
+    if (code != CORRAL_OK) {
+        return code;
+    }
+    if (item != NULL && recipe_client(item) != recipe_client(handle)) {
+        return reason_bad_arguments(
+            "the lock and the item must belong to the same client");
+    }
+    if (count > recipe_client(handle)->options.request_size_max) {
+        return reason_bad_arguments("too many operations in one multi: %zu",
+                                    count);
+    }
+    return ops == NULL && count > 0 ? reason_null_argument("ops") : CORRAL_OK;
+}
+
+/* Writes the guards to ops and returns their number, or 0 if the lock or the
+ * item is not held. The caller must free the paths. */
+static size_t make_guards(const struct corral_claim *lock,
+                          const struct corral_item *item,
+                          struct corral_op ops[GUARDS_MAX],
+                          char *paths[CLAIM_ZNODES_MAX])
+{
+    size_t count = 0;
+
+    if (lock != NULL) {
+        /* This reason remains if the lock was released or never acquired. */
+        reason_set("the lock is not held");
+        count = claim_copy_held_paths(lock, paths);
+        if (count == 0) {
+            return 0;
+        }
+    }
+    for (size_t i = 0; i < count; i++) {
+        ops[i] = (struct corral_op){
+            .type = CORRAL_OP_CHECK, .path = paths[i], .version = -1};
+    }
+    if (item == NULL) {
+        return count;
+    }
+    queue_item_make_finish_ops(item, ops + count);
+    return corral_item_held(item) ? count + QUEUE_FINISH_OPS : 0;
+}
+
+int corral_guarded_multi_sized(struct corral_claim *lock,
+                               struct corral_item *item,
+                               const struct corral_op *ops, size_t count,
+                               corral_done_fn *done, void *arg, size_t size)
+{
+    char *paths[CLAIM_ZNODES_MAX] = {NULL};
+    int code = check_arguments(lock, item, ops, count);
+    struct guarded_multi *call;
+    struct corral_op *all;
+
+    if (code != CORRAL_OK) {
+        return code;
+    }
+    all = MEM_ARRAY(struct corral_op, GUARDS_MAX + count);
+    call = MEM_NEW(struct guarded_multi);
+    *call =
+        (struct guarded_multi){.item = item,
+                               .guards = make_guards(lock, item, all, paths),
+                               .done = done,
+                               .arg = arg};
+    code = call->guards == 0 ? CORRAL_LOST : CORRAL_OK;
+    for (size_t i = 0; i < count && code == CORRAL_OK; i++) {
+        code = sized_copy(&all[call->guards + i], sizeof(*all),
+                          (const char *)ops + i * size, size);
+    }
+    if (code == CORRAL_OK) {
+        code = corral_multi(recipe_client(lock != NULL ? (void *)lock : item),
+                            all, call->guards + count, on_reply, call);
+    }
+    if (code != CORRAL_OK) {
+        mem_free(call);
+    }
+    for (size_t i = 0; i < CLAIM_ZNODES_MAX; i++) {
+        mem_free(paths[i]);
+    }
+    mem_free(all);
+    return code;
+}
+
+int corral_guarded_multi_wait_sized(struct corral_claim *lock,
+                                    struct corral_item *item,
+                                    const struct corral_op *ops, size_t count,
+                                    struct corral_result **result, size_t size)
+{
+    struct corral *client = recipe_client(lock != NULL ? (void *)lock : item);
+
+    WAIT_FOR(result, corral_guarded_multi_sized(lock, item, ops, count,
+                                                waiter_complete_with_result,
+                                                waiting, size));
+}

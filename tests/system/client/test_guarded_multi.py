@@ -1,0 +1,144 @@
+#!/usr/bin/python3
+"""Tests corral_guarded_multi() and the watching of an election's leader."""
+
+import ctypes
+import queue
+from typing import Any, List, Tuple
+
+from harness import named_tests
+from harness.checks import equal
+from harness.claim_servers import Server, each_server_if_long
+from harness.libcorral import (BAD_ARGUMENTS, CONNECTION_LOSS, LOST, NO_NODE,
+                               OK, ClaimOptions, Client, Handle, Operation,
+                               Result, call, check, create)
+from harness.proxy import Proxy
+
+CREATE, SET, LEADER, BAD_VERSION = 0, 2, 4, -103
+DEADLINE_S = 60
+ResultFn = ctypes.CFUNCTYPE(None, Handle, ctypes.POINTER(Result))
+
+
+def guarded(lock: Any, item: Any, *ops: Operation) -> Tuple[int, List[int]]:
+    """Returns the code of the multi and the codes of its operations."""
+    result = ctypes.POINTER(Result)()
+    code = call('guarded_multi_wait', lock, item, (Operation * 4)(*ops),
+                len(ops), ctypes.byref(result))
+    parts = ctypes.cast(result[0].parts, ctypes.POINTER(Result)) \
+        if result else None
+    codes = [parts[i].code for i in range(result[0].parts_count)] \
+        if parts else []
+    call('result_free', result)
+    return code, codes
+
+
+def make(path: str) -> Operation:
+    return Operation(type=CREATE, path=path.encode())
+
+
+def exists(client: Client, path: str) -> bool:
+    return bool(call('exists_wait', client.handle, path, None, None) == OK)
+
+
+@each_server_if_long
+def test_a_write_needs_the_lock(s: Server) -> None:
+    path, data = s.path(), s.path()
+    with Client(s.hosts) as client, Client(s.hosts) as other:
+        lock = client.claim(path)
+        equal(guarded(lock, None, make(data))[0], LOST)
+        check('claim_acquire_wait', lock, 0)
+        equal(guarded(lock, None, make(data)), (OK, [OK]))
+        equal(guarded(None, None, make(data))[0], BAD_ARGUMENTS)
+        check('claim_release_wait', lock)
+        equal(guarded(lock, None, make(data + '/a'))[0], LOST)
+        assert not exists(other, data + '/a')
+
+
+@each_server_if_long
+def test_the_server_rejects_a_holder_that_has_not_noticed(s: Server) -> None:
+    path, data = s.path(), s.path()
+    codes: 'queue.Queue[int]' = queue.Queue()
+    done = ResultFn(lambda _, result: codes.put(result[0].code))
+    with Client(s.hosts) as client, Client(s.hosts) as operator:
+        lock = client.claim(path)
+        check('claim_acquire_wait', lock, 0)
+
+        def on_client_thread(_: Any) -> None:
+            """Keeps the client from seeing the deletion before it writes."""
+            check('delete_tree_wait', operator.handle, path, None)
+            codes.put(call('guarded_multi', lock, None,
+                           ctypes.byref(make(data)), 1, done, None))
+
+        post = ctypes.CFUNCTYPE(None, Handle)(on_client_thread)
+        call('post', client.handle, 0, post, None)
+        equal([codes.get(timeout=DEADLINE_S) for _ in range(2)], [OK, LOST])
+        assert not exists(operator, data)
+
+
+@each_server_if_long
+def test_an_item_is_finished_together_with_its_result(s: Server) -> None:
+    data = s.path()
+    with Client(s.hosts) as client:
+        lock, jobs = client.claim(s.path()), client.queue(s.path())
+        check('claim_acquire_wait', lock, 0)
+        check('queue_put_wait', jobs, 'job', 3, 100)
+        item = create('queue_take_wait', jobs, 0)
+        wrong = Operation(type=SET, path=b'/', version=2 ** 30)
+        equal(guarded(lock, item, make(data), wrong),
+              (BAD_VERSION, [OK, BAD_VERSION]))
+        equal((exists(client, data), call('queue_count_wait', jobs)),
+              (False, 1))
+        equal(guarded(lock, item, make(data)), (OK, [OK]))
+        equal((exists(client, data), call('queue_count_wait', jobs)),
+              (True, 0))
+
+
+@each_server_if_long
+def test_a_watcher_follows_the_leader(s: Server) -> None:
+    path = s.path() + '/election'
+    reports: 'queue.Queue[Any]' = queue.Queue()
+
+    def on_report(_: Any, result: Any) -> None:
+        leader = result[0]
+        reports.put(leader.code or (
+            ctypes.string_at(leader.data, leader.data_len),
+            leader.stat[0].czxid_to_mtime[0]))
+
+    def candidate(client: Client, name: bytes) -> Handle:
+        return client.recipe(
+            'claim_create', 'claim_destroy', path, ctypes.byref(ClaimOptions(
+                kind=LEADER, data=name, data_len=len(name))))
+
+    def expect(report: Any) -> None:
+        equal(reports.get(timeout=DEADLINE_S), report)
+
+    def token(claim: Handle) -> int:
+        return int(call('claim_token', claim))
+
+    proxy = Proxy(s.address)
+    with Client(proxy.hosts, timeout_ms=4000) as watcher, \
+            Client(s.hosts) as client:
+        watcher.recipe('leader_watch_create', 'leader_watch_destroy', path,
+                       ResultFn(on_report), None)
+        expect(NO_NODE)
+        first, second = candidate(client, b'one'), candidate(client, b'two')
+        check('claim_acquire_wait', first, 0)
+        expect((b'one', token(first)))
+        acquired: 'queue.Queue[int]' = queue.Queue()
+        done = ctypes.CFUNCTYPE(None, Handle, ctypes.c_int)(
+            lambda _, code: acquired.put(code))
+        check('claim_acquire', second, -1, done, None)
+        s.wait_children(path, 2)
+        check('claim_release_wait', first)
+        equal(acquired.get(timeout=DEADLINE_S), OK)
+        expect((b'two', token(second)))
+        proxy.refuse()
+        expect(CONNECTION_LOSS)
+        proxy.allow()
+        expect((b'two', token(second)))
+        check('claim_release_wait', second)
+        expect(NO_NODE)
+    proxy.close()
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())
