@@ -580,6 +580,11 @@ void conn_continue_close(struct corral *client, int64_t now_ms)
     if (cleanup->delays_close &&
         (cleanup->running == 0 || !up || now_ms >= client->close_until_ms)) {
         cleanup->delays_close = false;
+        /* A slow callback may have overrun the deadline. Leave time to send
+         * the request anyway, because the session would otherwise stay open. */
+        if (client->close_until_ms < now_ms) {
+            client->close_until_ms = now_ms;
+        }
         client->close_until_ms += limit_ms - limit_ms / CLOSE_CLEANUP_DIVISOR;
         if (up) {
             conn_send_close(client);
