@@ -148,6 +148,11 @@ static void finish_removal(struct recipe_node *node, int code)
     corral_code_fn *done = node->done;
     void *arg = node->arg;
 
+    if (node->parent_kind != RECIPE_PARENT_CONTAINER) {
+        /* Check the parent again, because the deletion may have taken so long
+         * that the report still found the znode. */
+        lock_path_release(node->client, node->parent, 0, 0);
+    }
     node_free(node);
     if (done != NULL) {
         done(arg, code);
