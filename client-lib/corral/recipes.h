@@ -56,8 +56,8 @@
  *
  * In kazoo's layouts, the path of a lock is created as a persistent znode,
  * because kazoo does not re-create a deleted path. The library deletes the path
- * once it is idle, unless another library has used it or a contender has exited
- * without closing its client. */
+ * once it is idle, unless the application has modified it, another library has
+ * used it, or a contender's session has ended before the release. */
 #ifndef CORRAL_RECIPES_H
 #define CORRAL_RECIPES_H
 

@@ -19,6 +19,7 @@
 #include "base/mem.h"
 #include "base/parse.h"
 #include "client-lib/reason.h"
+#include "client-lib/recipes/lock_path.h"
 #include "client-lib/recipes/owned_delete.h"
 #include "client-lib/recipes/retry.h"
 #include "client-lib/wait.h"
@@ -83,6 +84,10 @@ static int parse_binary(struct counter *counter)
 
 static int parse_value(struct counter *counter, const char *data, size_t len)
 {
+    /* A counter may use the path of a lock, which has no other data yet. */
+    if (lock_path_is_marker(data, len)) {
+        len = 0;
+    }
     if (len > TEXT_MAX) {
         return CORRAL_DATA_INCONSISTENCY;
     }

@@ -55,6 +55,12 @@ static size_t format_data(char data[DATA_SIZE], bool semaphore, uint64_t count,
                             count, (uint64_t)czxid);
 }
 
+bool lock_path_is_marker(const void *data, size_t len)
+{
+    return slice_starts_with(slice_make(data, len),
+                             slice_from_text(LOCK_MARKER));
+}
+
 /* ---- reporting and deleting ---------------------------------------------- */
 
 struct report {
@@ -64,7 +70,12 @@ struct report {
     uint64_t count; /* the number of children that this client has to report */
     int64_t zxid;   /* the oldest zxid that was recorded with those children */
     int64_t due_ms;
-    enum { REPORT_READ, REPORT_DELETE, REPORT_UPDATE } step;
+    enum {
+        REPORT_READ,
+        REPORT_READ_SEMAPHORE,
+        REPORT_DELETE,
+        REPORT_UPDATE
+    } step;
     bool sent; /* the current step's request has been sent */
     int conflicts;
     /* The following fields come from the last read. */
@@ -72,6 +83,8 @@ struct report {
     int32_t version;
     int64_t czxid;
     uint64_t total; /* the stored count plus this client's count */
+    /* The version of the semaphore's znode, or -1 to keep that znode. */
+    int32_t semaphore_version;
 };
 
 /* A client's scheduled reports. Exists only while its timer is running. */
@@ -88,7 +101,8 @@ static int send_delete(const struct report *report, corral_done_fn *done,
 {
     char *prefix = recipe_join_path(report->path, PROBE_PREFIX);
     char *probe = text_printf("%s%010" PRIu64, prefix, report->total);
-    char *semaphore = report->semaphore ? semaphore_path(report->path) : NULL;
+    char *semaphore =
+        report->semaphore_version >= 0 ? semaphore_path(report->path) : NULL;
     const struct corral_op ops[] = {
         {.type = CORRAL_OP_CREATE,
          .path = prefix,
@@ -97,7 +111,9 @@ static int send_delete(const struct report *report, corral_done_fn *done,
         {.type = CORRAL_OP_DELETE,
          .path = report->path,
          .version = report->version},
-        {.type = CORRAL_OP_DELETE, .path = semaphore, .version = -1}};
+        {.type = CORRAL_OP_DELETE,
+         .path = semaphore,
+         .version = report->semaphore_version}};
     int code =
         corral_multi(report->client, ops, semaphore != NULL ? 4 : 3, done, arg);
 
@@ -118,6 +134,11 @@ static int send_step(void *arg, corral_done_fn *done, void *done_arg)
     cleanup->sending = true;
     if (report->step == REPORT_READ) {
         code = corral_get(report->client, report->path, NULL, done, done_arg);
+    } else if (report->step == REPORT_READ_SEMAPHORE) {
+        char *semaphore = semaphore_path(report->path);
+
+        code = corral_get(report->client, semaphore, NULL, done, done_arg);
+        mem_free(semaphore);
     } else if (report->sent) {
         /* Give up after a lost reply, because counting the children twice could
          * hide those of kazoo. */
@@ -136,7 +157,7 @@ static int send_step(void *arg, corral_done_fn *done, void *done_arg)
 }
 
 /* Parses the result of the read. Returns false unless libcorral has created the
- * path, and did so before this client used the path. */
+ * path before this client used it, and the path still has its original ACL. */
 static bool parse_path_data(struct report *report,
                             const struct corral_result *result)
 {
@@ -150,7 +171,9 @@ static bool parse_path_data(struct report *report,
         slice_from_text(report->semaphore ? SEMAPHORE_MARKER : LOCK_MARKER);
     report->czxid = result->stat->czxid;
     report->version = result->stat->version;
-    if (report->czxid > report->zxid || !slice_starts_with(data, marker) ||
+    report->semaphore_version = -1;
+    if (report->czxid > report->zxid || result->stat->aversion != 0 ||
+        !slice_starts_with(data, marker) ||
         !parse_uint(parse_until(slice_after(data, marker.len), ' '), 10,
                     INT64_MAX, &count)) {
         return false;
@@ -158,6 +181,22 @@ static bool parse_path_data(struct report *report,
     report->total = count + report->count;
     (void)format_data(expected, report->semaphore, count, report->czxid);
     return slice_equal_text(data, expected);
+}
+
+/* Returns true if a semaphore's znode was created together with its wait queue,
+ * and if its only modification is the write of the number of leases. */
+static bool is_unmodified_semaphore(const struct report *report,
+                                    const struct corral_result *result)
+{
+    const struct corral_stat *stat = result->stat;
+    uint64_t leases;
+
+    return result->code == CORRAL_OK && stat->czxid == report->czxid &&
+           stat->aversion == 0 &&
+           (stat->version == 0 ||
+            (stat->version == 1 &&
+             parse_uint(slice_make(result->data, result->data_len), 10,
+                        INT32_MAX, &leases)));
 }
 
 /* Selects the step that follows a reply. Returns false if none remains. */
@@ -170,9 +209,16 @@ static bool advance(struct report *report, const struct corral_result *result)
         /* cversion counts both the creation and the deletion of each child. */
         if (result->stat->children_count == 0 &&
             (uint32_t)result->stat->cversion == (uint32_t)(2 * report->total)) {
-            report->step = REPORT_DELETE;
+            report->step =
+                report->semaphore ? REPORT_READ_SEMAPHORE : REPORT_DELETE;
             return true;
         }
+    } else if (report->step == REPORT_READ_SEMAPHORE) {
+        if (is_unmodified_semaphore(report, result)) {
+            report->semaphore_version = result->stat->version;
+        }
+        report->step = REPORT_DELETE;
+        return true;
     } else if (report->step == REPORT_UPDATE) {
         report->step = REPORT_READ;
         return result->code == CORRAL_BAD_VERSION &&

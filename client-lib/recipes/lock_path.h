@@ -19,13 +19,17 @@
  * failure therefore errs on the side of keeping the path.
  *
  * Every user of a semaphore passes through its wait queue, PATH-__lock__. The
- * count is stored there, and PATH is created and deleted along with it. */
+ * count is stored there, and PATH is created and deleted along with it, unless
+ * the application has modified or replaced PATH. */
 #ifndef CORRAL_RECIPES_LOCK_PATH_H
 #define CORRAL_RECIPES_LOCK_PATH_H
 
 #include "client-lib/recipes/common.h"
 
 #define LOCK_PATH_SEMAPHORE_SUFFIX "-__lock__"
+
+/* Returns true if a znode's data is the marker of a lock's path. */
+bool lock_path_is_marker(const void *data, size_t len);
 
 /* Starts creating the missing path of a wait queue. If semaphore is true, path
  * must end in LOCK_PATH_SEMAPHORE_SUFFIX. done receives OK if the caller should
