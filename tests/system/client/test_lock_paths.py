@@ -2,11 +2,16 @@
 """Tests that libcorral deletes the path of an idle lock if only libcorral has
 used the path, and never otherwise. LONG=yes also uses Apache ZooKeeper."""
 
+import ctypes
 import os
 import socket
+import threading
+import time
 from typing import Any, Iterator
 
-from harness import named_tests
+from kazoo.security import make_acl
+
+from harness import libcorral, named_tests
 from harness.checks import equal, wait_for
 from harness.claim_agent import Agent
 from harness.claim_servers import KINDS, PATIENT_MS, Contest, Server
@@ -130,6 +135,86 @@ def test_a_path_of_the_application_is_not_modified(s: Server) -> None:
         s.zk.set(overwritten, b'mine')
     equal(s.zk.exists(existing).version, 0)
     equal(s.zk.get(overwritten)[0], b'mine')
+
+
+@each_reaping_server
+def test_a_path_with_a_new_acl_is_kept(s: Server) -> None:
+    acl = [make_acl('world', 'anyone', read=True, write=True, create=True,
+                    delete=True)]
+    for kind in 'lock', 'semaphore':
+        path = s.path()
+        with s.agent() as a:
+            a.new('l', kind, path)
+            a.take('l')
+            s.zk.set_acls(path, acl)
+        equal(s.zk.get_acls(path)[0], acl)
+
+
+@each_reaping_server
+def test_data_in_the_path_of_a_semaphore_is_kept(s: Server) -> None:
+    overwritten, replaced = s.path(), s.path()
+    with s.agent() as a:
+        for path in overwritten, replaced:
+            a.new(path, 'semaphore', path)
+            a.take(path)
+        s.zk.set(overwritten, b'7')
+        s.zk.delete(replaced, recursive=True)
+        s.zk.create(replaced, b'7')
+    for path in overwritten, replaced:
+        equal(s.zk.get(path)[0], b'7')
+
+
+@each_reaping_server
+def test_a_counter_can_use_the_path_of_a_lock(s: Server) -> None:
+    path = s.path()
+    with s.agent() as a:
+        a.new('l', path=path)
+        a.take('l')
+        equal(Cli(s.hosts)('counter', path, '7'), '7\n')
+    equal(s.zk.get(path)[0], b'7')
+
+
+@each_reaping_server
+def test_the_path_is_deleted_after_a_lost_release(s: Server) -> None:
+    """The report becomes due during the outage, so it runs before the client
+    has repeated the deletion of its znodes."""
+    path = s.path()
+    proxy = Proxy(s.address)
+    with Agent(proxy.hosts, PATIENT_MS) as a:
+        a.new('l', path=path)
+        a.take('l')
+        proxy.refusing = True
+        proxy.cut_after(1, 'up')
+        a.release('l')
+        time.sleep(2.1)  # the longest delay of a report
+        proxy.allow()
+        equal(a.wait('released l'), 'CORRAL_OK')
+    proxy.close()
+    wait_for(lambda: not s.zk.exists(path), 'the deletion of the path')
+
+
+@each_reaping_server
+def test_a_slow_callback_does_not_leave_the_session_open(s: Server) -> None:
+    """The callback runs during the cleanup, and outlasts the time limit of
+    corral_close()."""
+    path, held_path = s.path(), s.path()
+    closed = threading.Event()
+    callback = ctypes.CFUNCTYPE(None, libcorral.Handle)
+    on_closed = callback(lambda _: closed.set())
+    slow = libcorral.ChangeFn(lambda *_: time.sleep(1.1))
+    client = libcorral.create('connect', s.hosts, PATIENT_MS)
+    held = libcorral.create('lock', client, held_path)
+
+    def close(_: Any) -> None:
+        libcorral.call('sync', client, '/', slow, None)
+        libcorral.call('close_notify', client, on_closed, None)
+
+    libcorral.check('unlock', libcorral.create('lock', client, path))
+    posted = callback(close)
+    libcorral.call('post', client, 0, posted, None)
+    assert closed.wait(30)
+    libcorral.call('claim_destroy', held)
+    wait_for(lambda: not s.children(held_path), 'the end of the session', 10)
 
 
 @each_reaping_server
