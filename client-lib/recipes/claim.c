@@ -79,6 +79,19 @@ static void remove_node(struct corral_claim *claim, struct recipe_node **node)
     }
 }
 
+void claim_remove_nodes(void *arg)
+{
+    struct corral_claim *claim = arg;
+
+    recipe_timer_stop(&claim->loss_delay);
+    if (claim->lease != NULL && claim->layout != CORRAL_LAYOUT_CURATOR) {
+        /* The lease has kept the semaphore's paths from being deleted. */
+        lock_path_release(claim->recipe.client, claim->queue_path, 0, 0);
+    }
+    remove_node(claim, &claim->lease);
+    remove_node(claim, &claim->queue_node);
+}
+
 /* Completes the pending release calls if the client's state is LOST. The
  * deletions continue in the background. */
 static void fail_releases_if_lost(struct corral_claim *claim)
@@ -149,19 +162,12 @@ static void abandon_lock_with_cause(struct corral_claim *claim, int code,
     recipe_unwatch(&claim->size);
     recipe_unwatch(&claim->vacancy);
     recipe_unwatch(&claim->handover);
-    if (claim->lease != NULL && claim->layout != CORRAL_LAYOUT_CURATOR) {
-        /* The lease has kept the semaphore's paths from being deleted. */
-        lock_path_release(claim->recipe.client, claim->queue_path, 0, 0);
-    }
     if (held && cause == CORRAL_LOST) {
-        struct recipe_node **node =
-            claim->lease != NULL ? &claim->lease : &claim->queue_node;
-
-        recipe_node_remove_after_loss(*node);
-        *node = NULL;
+        recipe_timer_set(&claim->loss_delay,
+                         recipe_loss_delay_ms(claim->recipe.client));
+    } else {
+        claim_remove_nodes(claim);
     }
-    remove_node(claim, &claim->lease);
-    remove_node(claim, &claim->queue_node);
     if (!held && request.done != NULL) {
         reason_set(reason);
         request.done(request.arg,
@@ -705,6 +711,7 @@ void claim_handle_acquire(void *arg)
     int code = result_code_for_state(corral_state(client));
 
     CHECK(claim->state == CLAIM_IDLE);
+    claim_remove_nodes(claim); /* those of a lock that was lost */
     claim->request = *request;
     mem_free(request);
     claim->state = CLAIM_JOINING;
@@ -735,6 +742,7 @@ void claim_handle_release(void *arg)
     (void)settled_wait_async(&claim->removed, -1, request->done, request->arg);
     mem_free(request);
     abandon_lock(claim, CORRAL_REVOKED);
+    claim_remove_nodes(claim); /* if the lock was lost during the call */
     fail_releases_if_lost(claim);
 }
 
@@ -773,6 +781,7 @@ static void stop_lock_handle(void *recipe)
     struct corral_claim *claim = recipe;
 
     abandon_lock(claim, CORRAL_CLOSING);
+    claim_remove_nodes(claim);
     settled_set_result(&claim->removed, CORRAL_CLOSING);
 }
 

@@ -87,6 +87,9 @@ struct corral_claim {
     struct recipe_timer timer;
     /* Runs while an acquire call waits for the client to recover from LOST. */
     struct recipe_timer recovery;
+    /* Delays the deletion of a lost lock's znodes (see recipe_loss_delay_ms()),
+     * unless the application acquires or destroys the handle first. */
+    struct recipe_timer loss_delay;
     struct recipe_node *queue_node, *lease;
     struct claim_znode own[CLAIM_ZNODES_MAX];
     /* `queue_watch` lists the wait queue, and then watches the predecessor or
@@ -135,6 +138,9 @@ void claim_on_timeout(void *claim);
 
 /* Fails an acquire call because the client's state has remained LOST. */
 void claim_on_recovery_timeout(void *claim);
+
+/* Starts deleting the znodes that an idle handle still has. */
+void claim_remove_nodes(void *claim);
 
 /* Stores the paths of the znodes whose existence proves that the handle still
  * holds its lock, and returns their number. Returns 0 if the lock is not held.

@@ -260,9 +260,6 @@ const char *recipe_node_companion_path(const struct recipe_node *node);
 void recipe_node_remove(struct recipe_node *node, corral_code_fn *done,
                         void *arg);
 
-/* Like recipe_node_remove(), but waits for recipe_loss_delay_ms() first. */
-void recipe_node_remove_after_loss(struct recipe_node *node);
-
 /* Like recipe_node_remove(), but first tries to write and delete the znode in
  * one multi, which hands a lock over to the successor (see long_queue.h). If
  * shared_successor_only is true, the handover takes place only if the znode and

@@ -606,17 +606,6 @@ void recipe_node_remove(struct recipe_node *node, corral_code_fn *done,
     }
 }
 
-static void remove_lost_node(void *node)
-{
-    recipe_node_remove(node, NULL, NULL);
-}
-
-void recipe_node_remove_after_loss(struct recipe_node *node)
-{
-    corral_post(node->client, recipe_loss_delay_ms(node->client),
-                remove_lost_node, node);
-}
-
 void recipe_node_hand_over(struct recipe_node *node, bool shared_successor_only,
                            corral_code_fn *done, void *arg)
 {

@@ -7,6 +7,7 @@ import contextlib
 import ctypes
 import queue
 import threading
+import time
 from typing import Any, Iterator, List, Tuple
 
 from harness import libcorral, named_tests
@@ -90,6 +91,24 @@ def test_calls_return_and_cleanup_continues() -> None:
             wait_for(lambda: call('claim_acquire_wait', late, -1) == OK,
                      'the session to recover')
         proxy.close()
+
+
+def test_a_lost_holder_has_time_to_stop() -> None:
+    """The session survives, so the library decides when the lock passes on."""
+    with Server('corral') as s, \
+            contextlib.closing(Proxy(s.address)) as proxy, \
+            Client(proxy.hosts, timeout_ms=2 * TIMEOUT_MS) as client, \
+            Client(s.hosts) as other:
+        kept, retaken = client.claim('/kept'), client.claim('/retaken')
+        for lock in kept, retaken:
+            check('claim_acquire_wait', lock, 0)
+        with outage(s, proxy, client):
+            wait_for(lambda: not call('claim_held', kept), 'the loss')
+            lost_at = time.monotonic()
+        check('connect_wait', client.handle, 1000 * BOUND_S)
+        check('claim_acquire_wait', retaken, 0)
+        check('claim_acquire_wait', other.claim('/kept'), 1000 * BOUND_S)
+        assert time.monotonic() - lost_at >= 2 * TIMEOUT_MS / 4000
 
 
 if __name__ == '__main__':
