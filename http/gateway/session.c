@@ -123,12 +123,13 @@ static void on_session_state(void *arg, const struct corral_event *event)
 {
     struct api_session *session = arg;
 
-    /* Replace a lost shared session, because a server without a quorum does not
-     * resume it, but may accept a new read-only session. */
     if (event->state == CORRAL_STATE_EXPIRED ||
-        event->state == CORRAL_STATE_AUTH_FAILED ||
-        (event->state == CORRAL_STATE_LOST && session->key != NULL)) {
+        event->state == CORRAL_STATE_AUTH_FAILED) {
         api_session_end(session);
+    } else if (event->state == CORRAL_STATE_LOST && session->key != NULL) {
+        /* Stop reusing a lost shared session, because a server without a quorum
+         * does not resume it, but may accept a new read-only session. */
+        explicit_bzero(session->key, strlen(session->key));
     }
 }
 
