@@ -153,8 +153,11 @@ def check_departures(rows: List[Row]) -> List[str]:
 
 
 def count_successes(recipe: str, rows: List[Row]) -> int:
+    """Ignores the time before the first fault."""
+    since = min((row['t'] for row in rows if row['e'] == 'x-server'),
+                default=0)
     return sum(row['e'] == SUCCESSES[recipe] and row.get('code', OK) == OK
-               for row in rows)
+               for row in rows if row['t'] >= since)
 
 
 def check_run_was_meaningful(faults: int,

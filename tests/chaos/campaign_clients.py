@@ -106,7 +106,7 @@ class Holders(Workload):
         """Every contender must hold its lock once more."""
         served = collections.defaultdict(set)
         for row in self.rows:
-            if row['e'] == 'release' and row['t'] > self.calm_at:
+            if row['e'] == 'got' and row['t'] > self.calm_at:
                 served[row['w']].add(row['lock'])
         for worker in self.workers:
             waiting = set(range(len(self.timeouts_ms))) - served[worker.number]

@@ -101,6 +101,9 @@ static void waiter_step(struct worker *w)
         corral_code_name(code));
     if (code == CORRAL_OK) {
         waiter->round++;
+    } else if (code == CORRAL_CONNECTION_LOSS) {
+        /* A wait fails immediately while the session is presumed lost. */
+        rest_ms(w, WAIT_MS);
     }
 }
 
