@@ -230,10 +230,11 @@ static void on_barrier_exists(void *arg, const struct corral_result *result)
 {
     struct await *await = arg;
 
-    /* A different czxid means that the barrier was lifted and raised again. */
+    /* The barrier was lifted and raised again if its czxid differs, or if the
+     * watch reports a creation, whose result has no stat. */
     if (result->code == CORRAL_NO_NODE ||
         (result->code == CORRAL_OK && await->round != 0 &&
-         await->round != result->stat->czxid)) {
+         (result->stat == NULL || await->round != result->stat->czxid))) {
         complete_barrier_wait(await, CORRAL_OK);
     } else if (result->code != CORRAL_OK) {
         complete_barrier_wait(await, result->code);
@@ -250,17 +251,33 @@ static void watch_barrier(struct await *await)
                  await->path, on_barrier_exists, await);
 }
 
-/* Ignores errors, because a read-only server rejects a sync but can still serve
- * the wait, and the read reports any other problem. */
+static void sync_and_watch(struct await *await);
+
+/* Repeats a sync that was lost with its connection. Ignores other errors,
+ * because a read-only server rejects a sync but can still serve the wait, and
+ * the read reports any other problem. */
 static void on_synced(void *arg, const struct corral_result *result)
 {
     struct await *await = arg;
 
-    (void)result;
-    if (!await->finished) {
+    if (!await->finished && result->code == CORRAL_CONNECTION_LOSS) {
+        sync_and_watch(await);
+    } else if (!await->finished) {
         watch_barrier(await);
     }
     recipe_unref(&await->recipe);
+}
+
+/* Syncs first, because a lagging server may still show the barrier as it was in
+ * an earlier round. */
+static void sync_and_watch(struct await *await)
+{
+    if (corral_sync(await->recipe.client, await->path, on_synced, await) ==
+        CORRAL_OK) {
+        recipe_ref(&await->recipe);
+    } else {
+        watch_barrier(await);
+    }
 }
 
 /* Returns the error with which a state ends the wait, or OK. */
@@ -288,13 +305,7 @@ static void start_wait(void *arg)
         recipe_timer_set(&await->timer,
                          recipe_timeout_ms(client, await->wait_ms));
     }
-    /* Sync first, because a lagging server may still show the barrier as it was
-     * in an earlier round. */
-    if (corral_sync(client, await->path, on_synced, await) == CORRAL_OK) {
-        recipe_ref(&await->recipe);
-    } else {
-        watch_barrier(await);
-    }
+    sync_and_watch(await);
 }
 
 static void on_wait_timeout(void *await)

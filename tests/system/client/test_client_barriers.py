@@ -10,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Iterable, Iterator, List, Optional, Tuple
 
 from kazoo.client import KazooClient
+from kazoo.security import make_acl
 
 from harness import named_tests
 from harness.checks import equal, wait_for
@@ -19,7 +20,7 @@ from harness.recipe_servers import (OK, TIMEOUT, TIMEOUT_MS, Address, Arm,
                                     agent, check, children, cut_everywhere,
                                     on_each, proxied)
 
-CREATES, DELETES, MULTIS = (1, 15), (2,), (14,)  # opcodes
+CREATES, DELETES, SYNCS, MULTIS = (1, 15), (2,), (9,), (14,)  # opcodes
 
 
 class Interrupter(Proxy):
@@ -121,6 +122,38 @@ def test_waiter_passes_a_lift_that_it_missed(address: Address, zk: KazooClient,
             transaction.commit()
             proxy.allow()
             equal(waiting.result()[0], OK)
+
+
+@on_each
+def test_waiter_sees_only_the_next_raise(address: Address, zk: KazooClient,
+                                         path: str) -> None:
+    """An ACL hides the deletion, and a second wait renews the server's watch,
+    so the first event that the waiter receives is a creation."""
+    zk.create(path)
+    with agent(address) as a:
+        waiting = a.start('barrier', path, -1)
+        wait_until_watching(a, path)
+        zk.set_acls(path, [make_acl('world', 'anyone', admin=True)])
+        zk.delete(path)
+        a.ok('barrier', path, 0)
+        zk.create(path)
+        equal(waiting.result()[0], OK)
+
+
+@on_each
+def test_waiter_repeats_a_lost_sync(address: Address, zk: KazooClient,
+                                    path: str) -> None:
+    """Without a sync, the next server could show an earlier round."""
+    with interrupted(address) as (a, proxy):
+        proxy.lose(SYNCS, deliver=False)
+        waiting = a.start('barrier', path, -1)
+        proxy.wait_for_loss()
+        proxy.lose(SYNCS, deliver=False)
+        proxy.allow()
+        wait_for(lambda: proxy.refusing or not waiting.pending(), 'a sync')
+        check(waiting.pending(), 'the waiter passed without a sync')
+        proxy.allow()
+        equal(waiting.result()[0], OK)
 
 
 @on_each
