@@ -391,7 +391,6 @@ void recipe_timer_set(struct recipe_timer *timer, int after_ms)
     if (!client_timer_stop(client, &timer->entry)) {
         recipe_ref(timer->recipe);
     }
-    timer->due_ms = clock_boot_ms() + after_ms;
     client_timer_start(client, &timer->entry, timer->due_ms);
 }
 
