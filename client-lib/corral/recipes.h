@@ -389,8 +389,9 @@ corral_double_barrier_destroy(struct corral_double_barrier *barrier);
  * call fails with OPERATION_TIMEOUT, this member has not entered the barrier.
  * Fails with INVALID_STATE if this member has already entered.
  *
- * A member that arrives after a round has started joins the next round, which
- * begins when all members of the current round have left or expired. */
+ * A round admits exactly the required number of members. Any other member waits
+ * for the next round, which begins when all members of the current round have
+ * left or expired. */
 CORRAL_API int
 corral_double_barrier_enter(struct corral_double_barrier *barrier, int wait_ms,
                             corral_code_fn *done, void *arg);

@@ -1,12 +1,24 @@
 /* Sorts the children of a double barrier into this member's znode, `ready` and
- * the other members. */
+ * the other members, and selects the members of a round. */
 #include "client-lib/recipes/barrier_list.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/mem.h"
 #include "base/text.h"
+
+/* The data of `ready` is "round:ZXID:ADMITTER:LAST". It selects the member
+ * named ADMITTER, and the members that existed at ZXID and whose names sort no
+ * later than LAST. Its size is thus independent of the number of members. */
+#define ROUND_PREFIX "round:"
+enum {
+    ZXID_AT = sizeof(ROUND_PREFIX) - 1,
+    ADMITTER_AT = ZXID_AT + 16 + 1,
+    LAST_AT = ADMITTER_AT + RECIPE_ID_SIZE
+};
 
 void barrier_list_clear(struct barrier_list *list)
 {
@@ -49,4 +61,38 @@ void barrier_list_update(struct barrier_list *list,
           text_compare_elements);
     barrier_list_clear(list);
     *list = next;
+}
+
+char *barrier_list_describe_round(const struct barrier_list *list,
+                                  const char *own_path, size_t count)
+{
+    const char *last = count > 1 ? list->others[count - 2] : "";
+    size_t size = LAST_AT + strlen(last) + 1;
+    char *text = mem_alloc(size);
+
+    (void)snprintf(text, size, ROUND_PREFIX "%016" PRIx64 ":%s:%s",
+                   (uint64_t)list->result->stat->pzxid,
+                   recipe_basename(own_path), last);
+    return text;
+}
+
+int64_t barrier_round_max_czxid(const struct corral_result *ready,
+                                const char *own_path)
+{
+    const char *own = recipe_basename(own_path);
+    int64_t czxid = 0;
+    char *text;
+
+    if (ready->data_len < LAST_AT ||
+        memcmp(ready->data, ROUND_PREFIX, ZXID_AT) != 0) {
+        return INT64_MAX;
+    }
+    text = recipe_copy_bytes(ready->data, ready->data_len);
+    text[ready->data_len] = '\0';
+    if (strncmp(own, text + ADMITTER_AT, RECIPE_ID_SIZE - 1) == 0 ||
+        strcmp(own, text + LAST_AT) <= 0) {
+        czxid = strtoll(text + ZXID_AT, NULL, 16);
+    }
+    mem_free(text);
+    return czxid;
 }

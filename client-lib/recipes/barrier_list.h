@@ -20,6 +20,18 @@ void barrier_list_update(struct barrier_list *list,
                          const struct corral_result *result,
                          const char *own_path, bool ignore_new);
 
+/* Returns the data for `ready`, which identifies the members of a round: the
+ * member at own_path and the first count - 1 other members of the listing. The
+ * caller must free the result. */
+char *barrier_list_describe_round(const struct barrier_list *list,
+                                  const char *own_path, size_t count);
+
+/* Given the result of reading `ready`, returns the highest czxid with which the
+ * member at own_path belongs to the round, or 0 if its name excludes it.
+ * Returns INT64_MAX if `ready` is missing or another library has created it. */
+int64_t barrier_round_max_czxid(const struct corral_result *ready,
+                                const char *own_path);
+
 /* Frees the listing and resets list to zero. */
 void barrier_list_clear(struct barrier_list *list);
 

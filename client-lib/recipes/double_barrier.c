@@ -5,10 +5,14 @@
  * with the multi that admits the members. The multi increments the version of
  * the path, checks that each member still exists, and creates the znode
  * `ready`. A member creates its znode, and deletes it after a timeout, in
- * multis that check the version. A newer version therefore proves that a member
- * was admitted, even if `ready` has already been deleted again. An arriving
- * member reads the number of members from the stat of the path, so normally
- * only the last member to arrive lists the members.
+ * multis that check the version. A newer version therefore proves that the
+ * round has started, even if `ready` has already been deleted again. An
+ * arriving member reads the number of members from the stat of the path, so
+ * normally only the last member to arrive lists the members.
+ *
+ * More members than required can join before the round starts. The data of
+ * `ready` therefore selects exactly the required number. The other members
+ * delete their znodes and arrive again, so that they can fill the next round.
  *
  * Rounds do not overlap. `ready` exists until the last member of its round is
  * gone, and a member that arrives in the meantime waits without a znode. Thus
@@ -55,6 +59,8 @@ enum barrier_step {
     STEP_WATCH,    /* watch the barrier's version and the `ready` znode */
     STEP_ADMIT,    /* admit the members, now that all have arrived */
     STEP_WITHDRAW, /* delete the member's znode after a timeout */
+    STEP_CONFIRM,  /* read from `ready` whether the round includes the member */
+    STEP_COMPARE,  /* read the czxid of the member's znode to decide that */
     STEP_AWAIT_MEMBER, /* wait until another member has left */
     STEP_LEAVE, /* delete the member's znode, and `ready` if nobody remains */
     STEP_CLEAN  /* delete a `ready` that has outlived its members */
@@ -86,6 +92,7 @@ struct corral_double_barrier {
     int32_t version; /* the version that the next write is conditional on */
     /* The zxid that created this member's znode, or 0 if it is unknown. */
     int64_t joined_zxid;
+    int64_t max_czxid;       /* the result of barrier_round_max_czxid() */
     struct corral_stat stat; /* the barrier's stat after this member joined */
     struct barrier_list list;
 };
@@ -101,14 +108,16 @@ struct barrier_request {
 /* ---- requests ------------------------------------------------------------ */
 
 /* Sends the multi that opens the barrier, after checking that the members'
- * znodes still exist. If more members than required have arrived, checks only
- * the required number, because the size of a multi is limited. */
+ * znodes still exist. If more members than required have arrived, checks and
+ * admits only the required number. */
 static int send_open_barrier_multi(const struct corral_double_barrier *barrier,
                                    corral_done_fn *done, void *arg)
 {
     size_t count = (size_t)barrier->count;
     struct corral_op *ops = MEM_ARRAY(struct corral_op, count + 2);
     char **paths = MEM_ARRAY(char *, count);
+    char *round =
+        barrier_list_describe_round(&barrier->list, barrier->node, count);
     int code;
 
     ops[0] = (struct corral_op){.type = CORRAL_OP_SET,
@@ -123,13 +132,16 @@ static int send_open_barrier_multi(const struct corral_double_barrier *barrier,
         ops[i + 1] = (struct corral_op){
             .type = CORRAL_OP_CHECK, .path = paths[i], .version = -1};
     }
-    ops[count + 1] = (struct corral_op){
-        .type = CORRAL_OP_CREATE, .path = barrier->ready, .data = ""};
+    ops[count + 1] = (struct corral_op){.type = CORRAL_OP_CREATE,
+                                        .path = barrier->ready,
+                                        .data = round,
+                                        .len = strlen(round)};
     code = corral_multi(barrier->recipe.client, ops, count + 2, done, arg);
     for (size_t i = 0; i < count; i++) {
         mem_free(paths[i]);
     }
     mem_free(paths);
+    mem_free(round);
     mem_free(ops);
     return code;
 }
@@ -182,6 +194,10 @@ static int send_step(void *arg, corral_done_fn *done, void *done_arg)
         case STEP_WITHDRAW:
             return corral_multi(client, (struct corral_op[]){removal, check}, 2,
                                 done, done_arg);
+        case STEP_CONFIRM:
+            return corral_get(client, barrier->ready, NULL, done, done_arg);
+        case STEP_COMPARE:
+            return corral_exists(client, barrier->node, NULL, done, done_arg);
         case STEP_LEAVE:
             return corral_multi(
                 client, (struct corral_op[]){removal, lift},
@@ -198,6 +214,17 @@ static void clear_own_path(struct corral_double_barrier *barrier)
 {
     mem_free(barrier->node);
     barrier->node = NULL;
+}
+
+static void delete_own_node(struct corral_double_barrier *barrier);
+
+/* Gives up the member's znode after a round has started without the member. */
+static enum barrier_step arrive_again(struct corral_double_barrier *barrier)
+{
+    recipe_timer_stop(&barrier->admit_delay);
+    barrier->phase = PHASE_ARRIVING;
+    delete_own_node(barrier);
+    return STEP_WAIT;
 }
 
 static enum barrier_step
@@ -219,7 +246,7 @@ static enum barrier_step
 step_after_counting(const struct corral_double_barrier *barrier, int *code)
 {
     if (barrier->list.has_ready) {
-        return STEP_DONE;
+        return STEP_CONFIRM;
     }
     if (!barrier->list.has_node) {
         /* The session is alive, so another client must have deleted this
@@ -312,17 +339,29 @@ static enum barrier_step next_step(struct corral_double_barrier *barrier,
             return STEP_WATCH;
         case STEP_ADMIT:
             /* NO_NODE means that a member has left. After the other errors, the
-             * members had already been admitted. */
-            *code = CORRAL_OK;
-            return missing ? STEP_LIST : STEP_DONE;
+             * round had already started. */
+            return ok ? STEP_DONE : missing ? STEP_LIST : STEP_CONFIRM;
         case STEP_WITHDRAW:
-            /* BAD_VERSION means that the member was admitted first. NO_NODE
-             * means that an earlier attempt succeeded. */
-            if (ok || missing) {
-                clear_own_path(barrier);
+            /* BAD_VERSION means that the round started first. NO_NODE means
+             * that an earlier attempt succeeded. */
+            if (!ok && !missing) {
+                return STEP_CONFIRM;
             }
-            *code = ok || missing ? CORRAL_OPERATION_TIMEOUT : CORRAL_OK;
+            clear_own_path(barrier);
+            *code = CORRAL_OPERATION_TIMEOUT;
             return STEP_DONE;
+        case STEP_CONFIRM:
+            *code = CORRAL_OK;
+            barrier->max_czxid = barrier_round_max_czxid(result, barrier->node);
+            return barrier->joined_zxid > 0 &&
+                           barrier->joined_zxid <= barrier->max_czxid
+                       ? STEP_DONE
+                       : STEP_COMPARE;
+        case STEP_COMPARE:
+            *code = ok ? CORRAL_OK : recipe_set_lost_error(CORRAL_NO_NODE);
+            return ok && result->stat->czxid > barrier->max_czxid
+                       ? arrive_again(barrier)
+                       : STEP_DONE;
         case STEP_LEAVE:
             /* Either an earlier attempt succeeded, or a kazoo member has
              * deleted `ready`, which it does when it starts leaving. */
@@ -398,7 +437,7 @@ static void on_ready_node_stat(void *arg, const struct corral_result *result)
     if (code == CORRAL_NO_NODE) {
         check_arrivals(arg);
     } else {
-        start_step(arg, STEP_DONE, code);
+        start_step(arg, code == CORRAL_OK ? STEP_CONFIRM : STEP_DONE, code);
     }
 }
 
@@ -406,9 +445,10 @@ static void on_barrier_node_read(void *arg, const struct corral_result *result)
 {
     struct corral_double_barrier *barrier = arg;
 
-    if (result->code != CORRAL_OK ||
-        result->stat->version != barrier->version) {
+    if (result->code != CORRAL_OK) {
         start_step(barrier, STEP_DONE, result->code);
+    } else if (result->stat->version != barrier->version) {
+        start_step(barrier, STEP_CONFIRM, CORRAL_OK);
     } else {
         barrier->stat = *result->stat;
         recipe_watch(&barrier->ready_watch, barrier->recipe.client,
@@ -496,9 +536,9 @@ static void start_step(struct corral_double_barrier *barrier,
     char id[RECIPE_ID_SIZE];
 
     retry_stop(&barrier->request);
-    /* A member that has joined watches for its admission until it withdraws. */
+    /* A joined member watches until it withdraws or a round starts. */
     if (barrier->phase != PHASE_JOINED || step == STEP_WITHDRAW ||
-        step == STEP_DONE) {
+        step == STEP_CONFIRM || step == STEP_DONE) {
         recipe_unwatch(&barrier->watch);
         recipe_unwatch(&barrier->ready_watch);
     }

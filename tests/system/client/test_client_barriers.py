@@ -398,6 +398,30 @@ def test_late_arrivals_form_the_next_round(address: Address, zk: KazooClient,
 
 
 @on_each
+def test_simultaneous_arrivals_form_full_rounds(
+        address: Address, zk: KazooClient, path: str) -> None:
+    """A round that admitted a third member would strand the fourth."""
+    with agent(address) as a, agent(address) as b, agent(address) as c:
+        for count in 1, 2:
+            doubles = [(x, x.make('double', path, count))
+                       for x in (a, b, c) for _ in range(2)]
+            for _ in range(2):
+                calls = [(x, d, x.start('enter', d, 20000))
+                         for x, d in doubles]
+                while calls:
+                    wait_for(lambda: sum(not call.pending()
+                                         for _, _, call in calls) >= count,
+                             'a full round')
+                    inside = [item for item in calls if not item[2].pending()]
+                    equal(len(inside), count, 'members of a round')
+                    all_succeed(call for _, _, call in inside)
+                    all_succeed(x.start('leave', d, 20000)
+                                for x, d, _ in inside)
+                    calls = [item for item in calls if item not in inside]
+    equal(children(zk, path), [])
+
+
+@on_each
 def test_resent_leave_spares_the_next_round(address: Address, zk: KazooClient,
                                             path: str) -> None:
     with interrupted(address) as (a, proxy), agent(address) as b:
