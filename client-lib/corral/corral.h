@@ -13,11 +13,12 @@
  * client cannot read replies while a callback runs, so its state becomes LOST
  * if callbacks block for two thirds of the session timeout.
  *
- * A client that is opened on a libevent event_base has no thread. It must be
- * called from the event loop's thread, which also runs its callbacks, and _wait
- * functions always return CORRAL_WOULD_DEADLOCK. For any client, a callback
- * never runs inside the call that registered it. No other thread may use a
- * client during or after corral_close().
+ * A client that is opened on a libevent event_base or with corral_loop_open()
+ * (see loop.h) has no thread. It must be called from the event loop's thread,
+ * which also runs its callbacks, and _wait functions always return
+ * CORRAL_WOULD_DEADLOCK. For any client, a callback never runs inside the call
+ * that registered it. No other thread may use a client during or after
+ * corral_close().
  *
  * Ownership. The client copies any arguments that it needs after a call
  * returns. A result that is passed to a callback is valid until the callback

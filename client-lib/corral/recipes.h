@@ -19,31 +19,34 @@
  * calls fail with CORRAL_CLOSING. No callbacks run afterward.
  *
  * Connection loss. A recipe retries each request until a server replies or the
- * session is over. A retry never creates a duplicate znode. The name of the
- * znode contains a unique ID, so the recipe can check whether a create request
- * succeeded even if the reply was lost.
+ * call fails as described under "Outages" below. A retry never creates a
+ * duplicate znode. The name of the znode contains a unique ID, so the recipe
+ * can check whether a create request succeeded even if the reply was lost.
  *
  * Loss of ownership. A lock, membership or partition is lost when its znode is
  * deleted or becomes unreadable to the client, or when the client's state
- * becomes LOST, EXPIRED, AUTH_FAILED or CLOSED. The state becomes LOST when no
- * server has replied for two thirds of the session timeout, which is before the
- * servers can expire the session.
+ * becomes LOST, EXPIRED, AUTH_FAILED or CLOSED. The state becomes LOST when the
+ * leader has not confirmed the session for two thirds of its timeout, which is
+ * before the servers can expire the session.
  *
  * The recipe reports a loss immediately with CORRAL_LOST, and corral_reason()
  * describes the cause. A loss is permanent, so a lost lock must be acquired
- * again. The recipe deletes any leftover znodes as soon as a server is
- * reachable.
+ * again. The recipe deletes any leftover znodes in the background. If the
+ * session survives the LOST state, the znode of a lock, a partition or a queue
+ * item remains for a third of the timeout, so that the holder has time to stop.
  *
  * Outages. A blocking function returns when the client's state becomes LOST, or
- * immediately if the state is already LOST, and any cleanup continues in the
- * background. A write that fails in this way may or may not have been applied.
- * The _await functions block no thread, and keep waiting. Like the requests in
- * corral.h, corral_children_data_wait() instead waits up to the session timeout
- * for a connection.
+ * within a second if the state is already LOST, and any cleanup continues in
+ * the background. A write that fails in this way may or may not have been
+ * applied. The _await functions block no thread, and keep waiting. Like the
+ * requests in corral.h, corral_children_data_wait() waits up to the session
+ * timeout for a connection if it is called in the LOST state.
  *
- * Timeouts. wait_ms is the maximum time to wait, and 0 makes a single attempt.
- * Any negative value has the same effect as CORRAL_WAIT_FOREVER. A call that
- * fails with CORRAL_OPERATION_TIMEOUT leaves no znodes behind.
+ * Timeouts. wait_ms is the time to wait, and 0 makes a single attempt. Any
+ * negative value has the same effect as CORRAL_WAIT_FOREVER. A call that fails
+ * with CORRAL_OPERATION_TIMEOUT leaves no znodes behind. Taking an item and
+ * entering a double barrier can exceed wait_ms, because they need a reply from
+ * a server before they report a timeout.
  *
  * ACLs. Unless a recipe's options specify an ACL, its znodes get the ACL in the
  * client's default_acl option. The parents that it creates always get that ACL.
@@ -92,7 +95,8 @@ enum corral_claim_kind {
  * every layout. */
 enum corral_layout {
     /* kazoo's names. CORRAL_LOCK also creates a second znode in Curator's
-     * format, so that the lock excludes clients of either library. */
+     * format, so that the lock excludes clients of either library. kazoo and
+     * Curator still do not exclude each other. */
     CORRAL_LAYOUT_KAZOO,
     CORRAL_LAYOUT_CURATOR,   /* Curator's names */
     CORRAL_LAYOUT_KAZOO_ONLY /* kazoo's names, without the second znode */
@@ -224,11 +228,11 @@ struct corral_leader_watch; /* an opaque handle for a watched election */
  * after each change. A leader that resigns at once may be skipped. The result's
  * code is one of the following:
  *
- * - OK: the result has the `path`, data and stat of the leader's znode. The
- * czxid is the leader's fencing token. A change of the data is also reported.
+ * - OK: the result has the `path`, data and stat of the leader's znode, whose
+ *   czxid is the fencing token. A change of the data is also reported.
  * - NO_NODE: there is no leader.
  * - CONNECTION_LOSS: the client's state has become LOST, so the leader is
- * unknown until fn is called again.
+ *   unknown until fn is called again.
  * - Any other code, such as NO_AUTH or SESSION_EXPIRED: watching has ended.
  *
  * The caller must free *watch with corral_leader_watch_destroy(), which accepts
@@ -246,7 +250,8 @@ struct corral_queue; /* an opaque queue handle */
 /* Creates a queue handle without sending any request. The queue uses the layout
  * of kazoo's LockingQueue, with items under path/entries and the locks of taken
  * items under path/taken. Items with smaller priority numbers are delivered
- * first. Items with equal priority are delivered in FIFO order. */
+ * first. Items with equal priority are delivered in FIFO order, although
+ * concurrent takes can complete out of order. */
 CORRAL_API int corral_queue_create(struct corral *client, const char *path,
                                    struct corral_queue **queue);
 
@@ -614,7 +619,8 @@ CORRAL_API int corral_children_data_wait(struct corral *client,
 /* ---- recursive delete ---------------------------------------------------- */
 
 /* Deletes a znode and all of its descendants, including znodes that other
- * clients create during the call. The call continues after a connection loss.
+ * clients create during the call. The call continues after a connection loss
+ * unless the client's state becomes LOST.
  *
  * The deletion is atomic if the subtree has at most 10,000 znodes and their
  * paths fit in one transaction. In larger subtrees, below /zookeeper, on Apache
