@@ -344,6 +344,24 @@ static uint32_t sort_listing(struct queue_tickets *set)
     return origin;
 }
 
+/* Removes the duplicates of a ticket from the sorted listing. They are about to
+ * be deleted, and must not make the handle skip an entry. */
+static void omit_duplicates(struct queue_tickets *set,
+                            const struct queue_ticket *ticket)
+{
+    const char *kept = recipe_basename(ticket->path);
+    size_t count = 0;
+
+    for (size_t i = 0; i < set->other_count; i++) {
+        const char *name = set->others[i].name;
+
+        if (strncmp(name, kept, PREFIX_LEN) != 0 || strcmp(name, kept) == 0) {
+            set->others[count++] = set->others[i];
+        }
+    }
+    set->other_count = count;
+}
+
 /* Marks this handle's tickets in the sorted listing, and forgets the tickets
  * that another client has deleted. */
 static void find_own_tickets(struct queue_tickets *set, uint32_t origin)
@@ -354,6 +372,9 @@ static void find_own_tickets(struct queue_tickets *set, uint32_t origin)
 
         if (ticket->path == NULL) {
             continue;
+        }
+        if (ticket->creates > 1) {
+            omit_duplicates(set, ticket);
         }
         key = parse_ticket(recipe_basename(ticket->path), origin);
         found = bsearch(&key, set->others, set->other_count, sizeof(key),
