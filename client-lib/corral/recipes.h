@@ -282,8 +282,10 @@ typedef void corral_item_fn(void *arg, int code, struct corral_item *item);
  * position in the queue if the session ends or corral_item_return() is called.
  *
  * OPERATION_TIMEOUT means that a server has shown that no item was available
- * after wait_ms, so the call can take longer while the client is reconnecting.
- * Fails with CORRAL_LOST if the client's state is or becomes LOST. */
+ * after wait_ms. If a positive wait_ms elapses while the client is
+ * disconnected, or the server then does not reply within 2 seconds, the call
+ * fails with CONNECTION_LOSS. It fails with CORRAL_LOST if the client's state
+ * is or becomes LOST. */
 CORRAL_API int corral_queue_take(struct corral_queue *queue, int wait_ms,
                                  corral_item_fn *done, void *arg);
 CORRAL_API int corral_queue_take_wait(struct corral_queue *queue, int wait_ms,

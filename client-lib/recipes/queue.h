@@ -43,6 +43,7 @@ struct queue_take {
     bool last_attempt;  /* wait_ms has elapsed */
     int wait_ms;
     int64_t due_ms; /* the deadline, or INT64_MAX if there is none */
+    int64_t end_ms; /* the latest deadline of the last attempt */
     int code;       /* the result to pass to done */
     corral_item_fn *done;
     void *arg;

@@ -14,7 +14,8 @@
  *
  * A take does not fail at its deadline, but makes a *last attempt*, in which it
  * accepts any free entry regardless of the tickets. It times out only if a
- * refresh after the deadline shows no free entry. */
+ * refresh after the deadline shows no free entry, and fails with
+ * CONNECTION_LOSS if no server is available for that attempt. */
 #include "base/clock.h"
 #include "base/mem.h"
 #include "client-lib/recipes/queue.h"
@@ -26,7 +27,9 @@ enum {
     POLL_MS = 600,
     /* The number of takes for which a handle uses tickets after it has met
      * another consumer. */
-    CONTENDED_TAKES = 8
+    CONTENDED_TAKES = 8,
+    /* The time for which a take waits for a reply after its deadline. */
+    LAST_REPLY_MS = 2000
 };
 
 static size_t count_waiting_takes(const struct corral_queue *queue)
@@ -54,6 +57,18 @@ static void mark_take_done(struct queue_take *take, int code)
     if (take->ticket != NULL) {
         queue_ticket_release(take->ticket, CORRAL_OK);
         take->ticket = NULL;
+    }
+}
+
+/* Sets the time by which the next step of a last attempt must complete, so that
+ * a silent connection cannot keep a timed take waiting. */
+static void limit_next_step(struct queue_take *take)
+{
+    if (take->last_attempt) {
+        int64_t due_ms = clock_boot_ms() + LAST_REPLY_MS;
+
+        take->due_ms =
+            take->wait_ms > 0 && due_ms < take->end_ms ? due_ms : take->end_ms;
     }
 }
 
@@ -112,6 +127,7 @@ static void start_locking(struct queue_take *take, const char *name,
         ticket->in_use = true;
         take->ticket = ticket;
     }
+    limit_next_step(take);
     queue_item_try_lock(take, name);
 }
 
@@ -334,16 +350,21 @@ static void request_refresh(struct queue_take *take)
 
 /* Starts the last attempt of a take whose deadline has passed. The attempt is
  * limited to the session timeout, because a client that has never had a session
- * does not become LOST. */
+ * does not become LOST. Only a take with a wait_ms of 0 waits for a
+ * connection. */
 static void handle_deadline(struct queue_take *take, int64_t now_ms)
 {
-    if (take->last_attempt) {
+    struct corral *client = take->queue->recipe.client;
+
+    if (take->last_attempt ||
+        (take->wait_ms > 0 && corral_state(client) != CORRAL_STATE_CONNECTED)) {
         reason_set("no server has completed the take in time");
         mark_take_done(take, CORRAL_CONNECTION_LOSS);
         return;
     }
     take->last_attempt = true;
-    take->due_ms = now_ms + recipe_timeout_ms(take->queue->recipe.client, 0);
+    take->end_ms = now_ms + recipe_timeout_ms(client, 0);
+    limit_next_step(take);
     if (take->item == NULL) {
         request_refresh(take);
     }
@@ -551,6 +572,7 @@ void queue_take_handle_lock_result(struct queue_take *take,
     }
     list_remove(&take->link);
     list_push_front(&queue->takes_waiting, &take->link);
+    limit_next_step(take);
     request_refresh(take);
     if (result->no_parent) {
         queue_create_parents(queue);

@@ -158,7 +158,7 @@ static int wait_for_queue_item(struct cli *cli, const struct cli_args *args,
     while ((code = take_item(cli, queue, wait_ms, item)) == CORRAL_LOST) {
         int64_t left = end - clock_monotonic_ms() - TAKE_RETRY_MS;
 
-        if (wait_ms >= 0 && left < 0) {
+        if (wait_ms >= 0 && left <= 0) {
             break;
         }
         wait_ms = wait_ms < 0 ? wait_ms : (int)left;
