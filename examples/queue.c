@@ -10,6 +10,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 static int put_all(struct corral_queue *queue, char **texts, int count)
 {
@@ -32,6 +33,12 @@ static int consume_items(struct corral_queue *queue)
         int code = corral_queue_take_wait(queue, 2000, &item);
         if (code == CORRAL_OPERATION_TIMEOUT)
             return CORRAL_OK;
+        if (code == CORRAL_CONNECTION_LOSS || code == CORRAL_LOST) {
+            /* The session may survive the outage, so try again. */
+            fprintf(stderr, "no server is available: retrying\n");
+            sleep(1);
+            continue;
+        }
         if (code)
             return code;
         const char *text = corral_item_data(item, &len);
@@ -43,6 +50,8 @@ static int consume_items(struct corral_queue *queue)
         if (code == CORRAL_LOST)
             fprintf(stderr,
                     "lost the item: another worker may process it again\n");
+        else if (code == CORRAL_CONNECTION_LOSS)
+            fprintf(stderr, "no reply: the item may be processed again\n");
         else if (code)
             return code;
         else
