@@ -17,21 +17,25 @@ from kazoo.security import make_acl, make_digest_acl
 
 from harness import claim_servers, libcorral, named_tests
 from harness.checks import equal, wait_for
-from harness.claim_servers import Server, each_server
+from harness.claim_servers import Server, each_server, each_server_if_long
 from harness.corral_cli import Cli
 from harness.kazoo_client import Kazoo
 from harness.proxy import Proxy
 from harness.recipe_agent import Agent, Call
-from harness.recipe_servers import (OK, TIMEOUT, TIMEOUT_MS, Address, Arm,
-                                    agent, check, children, cut_everywhere,
-                                    on_each, proxied)
+from harness.recipe_servers import (OK, PATIENT_MS, TIMEOUT, TIMEOUT_MS,
+                                    Address, Arm, agent, check, children,
+                                    cut_everywhere, on_each, proxied)
 from test_client_long_queues import consumer, fill
+from test_examples import Program
 from test_recipe_errors import new_world
 
 LOST, CONNECTION_LOSS = 'CORRAL_LOST', 'CORRAL_CONNECTION_LOSS'
 # The limit for a delay of at most a second. It is far below the session
 # timeout, after which the tickets of a stalled consumer disappear anyway.
 STALL_LIMIT_S = 5
+# The limit for a timed take during an outage. The client needs twice as long
+# to notice a silent connection or to presume that its session is lost.
+OUTAGE_LIMIT_S = 10
 
 
 def tickets(zk: Kazoo, path: str) -> List[str]:
@@ -230,6 +234,7 @@ def test_take_does_not_time_out_while_an_item_is_free(
         for _ in range(2 * count):
             add_ticket(zk, queue)
         with agent(address) as a:
+            a.wait_for(lambda: 'connected' in a.states, 'a connection')
             handles = [a.make('queue', queue) for _ in range(count // 2)]
             takes = [a.start('take', one, wait_ms) for one in handles * 2]
             equal(sorted(data_of(take) for take in takes), all_items(count))
@@ -239,17 +244,80 @@ def test_take_does_not_time_out_while_an_item_is_free(
 @on_each
 def test_deadline_during_a_reconnection(address: Address, zk: Kazoo,
                                         path: str) -> None:
+    """A take with a wait_ms of 0 still waits to make its single attempt."""
     fill(address, path, 1)
     with proxied(address) as (a, proxy):
         queue = a.make('queue', path)
         a.ok('count', queue)
         proxy.refuse()
         a.wait_for(lambda: 'connecting' in a.states, 'a lost connection')
-        take = a.make('start-take', queue, 1)
-        equal(a.call('barrier', path, 50)[0], TIMEOUT)
+        take = a.make('start-take', queue, 0)
+        equal(a.call('take', queue, 50, deadline_s=OUTAGE_LIMIT_S)[0],
+              CONNECTION_LOSS)
         proxy.allow()
         a.wait_for(lambda: a.told(take), 'the result')
         equal(a.told(take), [[OK, 'item0']])
+
+
+@on_each
+def test_deadline_on_a_silent_connection(address: Address, zk: Kazoo,
+                                         path: str) -> None:
+    fill(address, path, 1)
+    with proxied(address) as (a, proxy):
+        queue = a.make('queue', path)
+        a.ok('count', queue)
+        proxy.hold()
+        equal(a.call('take', queue, 50, deadline_s=OUTAGE_LIMIT_S)[0],
+              CONNECTION_LOSS)
+        proxy.allow()
+        proxy.cut()
+        equal(data_of(a.start('take', queue, 0)), 'item0')
+
+
+@each_server_if_long
+def test_programs_whose_deadline_passes_during_an_outage(s: Server) -> None:
+    """The command fails, and the example worker tries again."""
+    path = s.path()
+    with contextlib.closing(Proxy(s.address)) as proxy:
+        command = Cli(proxy.hosts).start(
+            '--timeout', '30', 'queue', 'take', '--wait', '2s', path,
+            stderr=subprocess.DEVNULL)
+        with Program('queue', proxy.hosts, path, 'work') as worker:
+            wait_for(lambda: len(tickets(s.zk, path)) == 2, 'both to wait')
+            proxy.refuse()
+            put_together(s.zk, path, [100])
+            wait_for(lambda: worker.errors, 'the worker to report the outage')
+            equal(command.wait(OUTAGE_LIMIT_S), 7)
+            proxy.allow()
+            worker.when('^finished')
+
+
+class TicketLosingProxy(Proxy):
+    """Refuses connections instead of passing the first reply with a ticket."""
+
+    def _pass(self, data: bytes, sink: socket.socket, way: str) -> bool:
+        if way == 'down' and b'/waiting/take-' in data and not self.cuts:
+            self.refuse()
+            return False
+        return super()._pass(data, sink, way)
+
+
+@on_each
+def test_duplicate_ticket_does_not_change_the_order(address: Address,
+                                                    zk: Kazoo,
+                                                    path: str) -> None:
+    """The consumer also uses a chroot."""
+    for name in 'entries', 'taken', 'waiting':
+        zk.ensure_path('%s/q/%s' % (path, name))
+    with contextlib.closing(TicketLosingProxy(address)) as proxy, \
+            Agent(proxy.hosts + path, PATIENT_MS) as a:
+        take = a.start('take', a.make('queue', '/q'), -1)
+        wait_for(lambda: proxy.cuts, 'the reply to be lost')
+        put_together(zk, path + '/q', [100] * 2)
+        proxy.allow()
+        equal(data_of(take), '0')
+        wait_for(lambda: not tickets(zk, path + '/q'),
+                 'the tickets to be deleted')
 
 
 @on_each
