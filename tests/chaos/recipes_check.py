@@ -260,16 +260,24 @@ class Takes:
 
     def __init__(self):
         self.unknown = []  # (from, to): may have marked one item each
-        self.completed = []  # (from, to) of the takes with a known result
+        # (worker, from, to, tickets) of the takes with a known result
+        self.completed = []
 
     def during(self, until):
         return sum(1 for start, end in self.unknown
                    if start < until and end > until - BEHIND_US)
 
     def overlapping(self, begun, done):
-        """Counts the other takes whose tickets a take may have seen."""
-        return sum(1 for start, end in self.completed
-                   if start < done and end > begun) - 1
+        """Counts the tickets that a take may have seen in one listing. Each
+        worker has one take at a time, and the take's own worker is omitted."""
+        tickets = collections.defaultdict(int)
+        own = 0
+        for worker, start, end, count in self.completed:
+            if start < done and end > begun:
+                tickets[worker] = max(tickets[worker], count)
+            if (start, end) == (begun, done):
+                own = count
+        return sum(tickets.values()) - own
 
 
 def disturbed(rows):
@@ -299,6 +307,11 @@ def read_queue(rows):
     def item(name):
         return items.setdefault(name, Item(name))
 
+    def complete(row, start):
+        # Each lost connection can leave a duplicate of the take's ticket.
+        tickets = 1 + sum(start <= t <= row['t'] for t in trouble[row['w']])
+        unknown.completed.append((row['w'], start, row['t'], tickets))
+
     for row in rows:
         event = row['e']
         if event == 'put':
@@ -314,10 +327,10 @@ def read_queue(rows):
             one.nodes.add(row['name'])
             one.marked_at = min(one.marked_at, start)
             one.taken.append((start, row['t']))
-            unknown.completed.append((start, row['t']))
+            complete(row, start)
         elif event == 'not-taken':
             start = takes.pop(key_of(row))['t']
-            unknown.completed.append((start, row['t']))
+            complete(row, start)
             unknown.unknown.append(
                 (row['t'] - SLACK_US, row['t'])
                 if in_vain(row, start, trouble[row['w']], spans)
@@ -405,7 +418,7 @@ def comes_first(a, b, spans):
 def queue_order(items, takes, spans):
     """b was taken while a, which must come first, was there and had never been
     marked: as many a as there are takes that may have marked one are let pass.
-    A take also skips one item for the ticket of each concurrent take."""
+    A take also skips one item for the ticket of each concurrent worker."""
     findings = []
     known = [item for item in items if item.put_done < INFINITE]
     for b in items:

@@ -274,6 +274,22 @@ def test_an_item_taken_while_the_earlier_one_is_being_taken_is_fine():
     nothing(queue(hist, [('n3', 'c')]))
 
 
+def test_a_concurrent_worker_excuses_one_item_at_a_time():
+    """Worker 1 takes and returns z twice, but has one ticket at a time."""
+    def history(item, node):
+        hist = three().put(1, 'z').row(40, 0, 'take', 7)
+        hist.taken(41, 1, 'z', 'n0').taken(45, 1, 'z', 'n0')
+        hist.row(50, 0, 'taken', 7, item=item, name=node)
+        return hist.finish(60, 1, 'z')
+
+    left = [('n1', 'a'), ('n2', 'b'), ('n3', 'c')]
+    nothing(queue(history('b', 'n2'), left))
+    found(queue(history('c', 'n3'), left), 'c (priority 100) was')
+    # A lost reply can leave a second ticket behind.
+    nothing(queue(history('c', 'n3').row(42, 1, 'state', state='connecting'),
+                  left))
+
+
 def test_one_unknown_take_excuses_one_item_only():
     hist = three().row(39, 1, 'take', 7)  # and never heard of again
     hist.taken(40, 0, 'c', 'n3').finish(70, 0, 'c')
