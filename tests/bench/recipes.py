@@ -89,7 +89,7 @@ DRIVERS = os.path.join(os.path.dirname(os.path.abspath(__file__)),
                        'recipes_drivers')
 CLIENTS = ['libcorral', 'Curator', 'kazoo']
 SIZES = {'lock': [10, 2000], 'membership': [10, 2000], 'barrier': [10, 200],
-         'queue': [1000, 100000, 1000000], 'workers': [1, 128, 1280]}
+         'queue': [1000, 100000, 1000000], 'workers': [1, 128]}
 UNITS = {'lock': ('handoffs', 'contenders'), 'queue': ('cycles', 'items'),
          'membership': ('cycles', 'members'),
          'barrier': ('members', 'members'), 'workers': ('items', 'workers')}
