@@ -126,3 +126,27 @@ Test(liveness, reads_do_not_keep_the_owner_of_an_ephemeral_znode_alive)
     }
     fake_finish(&fake);
 }
+
+/* The server answers nothing but the ping, so most requests stay unsent. */
+Test(liveness, a_sync_overtakes_queued_requests)
+{
+    enum { REQUESTS = 2000 };
+    struct corral_create_options options = {.kind = CORRAL_EPHEMERAL};
+    struct zk_request_header header;
+    struct fake fake;
+    int earlier = 0;
+
+    fake_start(&fake, 3000);
+    for (int i = 0; i < REQUESTS; i++) {
+        cr_assert_eq(
+            corral_create(fake.client, "/e", "", 0, &options, NULL, NULL), 0);
+    }
+    cr_assert_eq(client_header_decode(fake_frame(&fake), &header), 0);
+    cr_assert_eq(header.xid, ZK_XID_CONFIRM);
+    fake_code(&fake, ZK_XID_PING, ZK_OK);
+    while (fake_request(&fake).xid != LIVENESS_XID_SYNC) {
+        earlier++;
+    }
+    cr_assert_lt(earlier, REQUESTS);
+    fake_finish(&fake);
+}
