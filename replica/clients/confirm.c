@@ -204,12 +204,15 @@ void confirm_on_request(struct replica *r, uint64_t server_id, uint64_t via,
                     blob_bytes(msg->payloads[0]));
 }
 
+/* Sends a reply, unless its recipient has disconnected or has been restarted
+ * with an older release in the meantime. */
 static void send_leader_reply(struct replica *r,
                               const struct leader_reply *reply)
 {
     if (reply->server_id == r->self_id) {
         complete_batch(r, reply->batch_number, blob_bytes(reply->results));
-    } else if (zab_peer_synced(r->zab, reply->via)) {
+    } else if (zab_peer_synced(r->zab, reply->via) &&
+               !peer_version_is_older(r, reply->via, PEER_VERSION_CONFIRM)) {
         struct peer_msg *msg =
             peer_send_via(r, reply->server_id, reply->via, PEER_CONFIRM_REPLY);
 

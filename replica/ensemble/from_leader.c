@@ -41,10 +41,11 @@ void from_leader_handle_message(struct replica *r, const struct peer_msg *msg)
             }
             break;
         case PEER_CONFIRM_REPLY:
-            if (msg->observer != 0) {
-                observer_master_forward_reply(r, msg);
-            } else {
+            if (msg->observer == 0) {
                 confirm_on_reply(r, msg);
+            } else if (!peer_version_is_older(r, msg->observer,
+                                              PEER_VERSION_CONFIRM)) {
+                observer_master_forward_reply(r, msg);
             }
             break;
         case PEER_DIGEST:
