@@ -88,6 +88,16 @@ static struct corral_group *new_group(void)
     return group;
 }
 
+static struct corral_leader_watch *new_leader_watch(void)
+{
+    struct corral_leader_watch *made;
+
+    MUST(corral_leader_watch_create(shared, new_path(),
+                                    (corral_done_fn *)ignore, NULL,
+                                    &made) == CORRAL_OK);
+    return made;
+}
+
 static const struct corral_partition_options partition_options = {
     .count = 1, .changed = (corral_share_fn *)ignore};
 

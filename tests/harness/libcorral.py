@@ -52,6 +52,9 @@ class Result(ctypes.Structure):
                 ('parts', Handle), ('parts_count', ctypes.c_size_t)]
 
 
+ResultFn = ctypes.CFUNCTYPE(None, Handle, ctypes.POINTER(Result))
+
+
 class ClaimOptions(ctypes.Structure):
     _fields_ = [('kind', ctypes.c_int), ('layout', ctypes.c_int),
                 ('leases', ctypes.c_int), ('data', ctypes.c_char_p),

@@ -26,12 +26,13 @@ Table = List[Tuple[str, Optional[str]]]
 CORRAL_ARGUMENTS: Table = [
     (r'corral_(close\w*|leave): struct corral \*client', 'new_client()'),
     (r'struct corral \*client', 'shared'),
-    (r'(release\w*|unlock): struct corral_claim \*\w+', 'held_claim()'),
+    (r'(release\w*|unlock|guarded\w*): struct corral_claim \*\w+',
+     'held_claim()'),
     (r'struct corral_claim \*claim', 'new_claim(new_path())'),
     *((r'struct corral_(double_)?%s \*\w+' % kind, 'new_%s()' % kind)
       for kind in ('queue', 'item', 'barrier', 'member', 'group', 'partition',
                    'cache', 'follower', 'listener', 'result', 'page', 'diff',
-                   'plan', 'loop')),
+                   'plan', 'loop', 'leader_watch')),
     (r'struct corral_options \*options', 'client_options()'),
     *((r'struct corral_%s_options \*options' % kind, '&%s_options' % kind)
       for kind in ('partition', 'history', 'plan')),
@@ -58,7 +59,8 @@ CORRAL_OPTIONAL = (
     r'void \*\w*arg|\*\*(result|page|diff|plan)|int64_t \*value|'
     r'char \*(after|prefix|servers)|corral_code_fn \*\w+|corral_number_fn|'
     r'corral_(cache|page)_fn|struct corral_(create|claim|follow)_options|'
-    r'^corral_(?!claim_line|members|queue_count)\w+: corral_done_fn|'
+    r'^corral_(?!claim_line|members|queue_count|leader)\w+: corral_done_fn|'
+    r'^corral_guarded\w+: struct corral_(claim|item)|'
     r'^corral_(?!add_watch)\w+: const struct corral_watch|'
     r'^corral_(create|set)(_wait)?(_sized)?: const void \*data')
 

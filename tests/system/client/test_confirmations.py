@@ -13,13 +13,12 @@ from harness.apache_server import ApacheServer
 from harness.checks import equal
 from harness.corral_server import CorralServer
 from harness.ensemble import Ensemble
-from harness.libcorral import OK, Client, Handle, Result, call, check, create
+from harness.libcorral import OK, Client, Handle, ResultFn, call, check, create
 from harness.programs import SHIM
 from harness.shim_disk import ShimDisk
 
 TIMEOUT_MS = 3000
 CONFIG = 'minSessionTimeout=%d\n' % TIMEOUT_MS
-ResultFn = ctypes.CFUNCTYPE(None, Handle, ctypes.POINTER(Result))
 
 
 def hold(client: Client, path: str) -> Handle:

@@ -10,12 +10,11 @@ from harness.checks import equal
 from harness.claim_servers import Server, each_server_if_long
 from harness.libcorral import (BAD_ARGUMENTS, CONNECTION_LOSS, LOST, NO_NODE,
                                OK, ClaimOptions, Client, Handle, Operation,
-                               Result, call, check, create)
+                               Result, ResultFn, call, check, create)
 from harness.proxy import Proxy
 
 CREATE, SET, LEADER, BAD_VERSION = 0, 2, 4, -103
 DEADLINE_S = 60
-ResultFn = ctypes.CFUNCTYPE(None, Handle, ctypes.POINTER(Result))
 
 
 def guarded(lock: Any, item: Any, *ops: Operation) -> Tuple[int, List[int]]:

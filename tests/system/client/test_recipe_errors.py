@@ -140,6 +140,24 @@ def watch_group(client: Client, path: str) -> None:
     first_outcome(outcomes)
 
 
+def watch_leader(client: Client, path: str) -> None:
+    """Waits for the first report."""
+    outcomes: 'queue.Queue[int]' = queue.Queue()
+    client.recipe(
+        'leader_watch_create', 'leader_watch_destroy', path,
+        libcorral.ResultFn(lambda _, result: outcomes.put(
+            OK if result[0].code == libcorral.NO_NODE else result[0].code)),
+        None)
+    first_outcome(outcomes)
+
+
+def write_under_lock(client: Client, path: str) -> None:
+    lock = client.claim(path)
+    check('claim_acquire_wait', lock, -1)
+    check('guarded_multi_wait', lock, None, ctypes.byref(libcorral.Operation(
+        path=path.encode() + b'-result')), 1, None)
+
+
 def partition(client: Client, path: str) -> None:
     """Waits for the only share."""
     outcomes: 'queue.Queue[int]' = queue.Queue()
@@ -185,6 +203,8 @@ RECIPES = {
                         acquire(SEMAPHORE, 1)),
     'line': Recipe('claim', direct('claim_line_wait', None), 'line PATH',
                    False),
+    'observe': Recipe('leader', watch_leader, '', False),
+    'guarded': Recipe('guarded', write_under_lock, '', True),
     'put': Recipe('queue', put, 'queue put PATH item', True),
     'take': Recipe('queue|item', take, 'queue take PATH', True, nothing, put),
     'raise': Recipe('barrier', lambda client, path: check(

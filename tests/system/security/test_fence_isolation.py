@@ -353,7 +353,8 @@ def in_session(*routes: str, paths: Any = (LOCK, HERE, GONE)) -> Ask:
         answers = [call(route, paths=paths, Corral_Session=token)(asker)
                    for route in routes]
         asker.http('DELETE', '/v1/session', Corral_Session=token)
-        return repr(answers).replace(token, '')
+        # The time left depends on when the request was sent.
+        return re.sub(r'"time_left":\d+', '', repr(answers).replace(token, ''))
 
     return asks
 

@@ -233,7 +233,7 @@ Test(server_config_ensemble, keys_of_ensembles_reach_their_fields)
 
     config_rig_accept(&config, CONFIG_BASE);
     cr_expect_eq(config.election_bind_retries, 3);
-    cr_expect_eq(config.peer_version_max, 6);
+    cr_expect_eq(config.peer_version_max, 7);
     cr_expect(config.standalone_enabled);
     cr_expect_not(config.read_only_mode || config.linearizable_reads ||
                   config.quorum_listen_on_all || config.observer_wanted);
