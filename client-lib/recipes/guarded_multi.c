@@ -2,13 +2,15 @@
  * with operations that fail unless the caller still holds a lock or a queue
  * item. */
 #include "base/mem.h"
-#include "client-lib/client.h"
 #include "client-lib/recipes/claim.h"
 #include "client-lib/recipes/queue.h"
 #include "client-lib/sized.h"
 #include "client-lib/wait.h"
 
 enum { GUARDS_MAX = CLAIM_ZNODES_MAX + QUEUE_FINISH_OPS };
+/* No server accepts this many operations, so reject them before copying them.
+ */
+enum { OPS_MAX = 1 << 20 };
 
 struct guarded_multi {
     struct corral_item *item; /* the item to free after a success, or NULL */
@@ -56,7 +58,7 @@ static int check_arguments(const struct corral_claim *lock,
         return reason_bad_arguments(
             "the lock and the item must belong to the same client");
     }
-    if (count > recipe_client(handle)->options.request_size_max) {
+    if (count > OPS_MAX) {
         return reason_bad_arguments("too many operations in one multi: %zu",
                                     count);
     }
