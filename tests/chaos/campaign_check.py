@@ -11,7 +11,7 @@ import recipes_check as check
 from recipes_check import INFINITE, OK, Row
 
 # The time that a resumed process may need to run its callbacks.
-RESUME_US = 500000
+RESUME_US = 1000000
 # The event that shows that a recipe has done its job once.
 SUCCESSES = {'holders': 'got', 'lock': 'got', 'queue': 'finished',
              'member': 'joined', 'barrier': 'passed', 'double': 'left'}
@@ -40,13 +40,17 @@ def check_holders(rows: List[Row]) -> List[str]:
             for finding in check.check_claims(events, 1)]
 
 
-def resumed_shortly_before(rows: List[Row], report: Row) -> bool:
-    return any(row['w'] == report['w'] and
-               abs(report['t'] - row['t']) <= RESUME_US for row in rows)
+def was_suspended_at(signals: List[Row], worker: int, time_us: float) -> bool:
+    """signals contains the events that pause and resume the workers."""
+    earlier = [row for row in signals
+               if row['w'] == worker and row['t'] <= time_us]
+    return bool(earlier) and (earlier[-1]['e'] == 'x-pause' or
+                              time_us <= earlier[-1]['t'] + RESUME_US)
 
 
-def read_losses(rows: List[Row]) -> List[Loss]:
-    resumes = [row for row in rows if row['e'] == 'x-resume']
+def read_losses(rows: List[Row], required: float = 0.25) -> List[Loss]:
+    signals = [row for row in rows
+               if row['e'] in ('x-pause', 'x-resume', 'x-kill')]
     grants = collections.defaultdict(list)
     reports: Dict[object, Row] = {}
     survivors = set()
@@ -67,7 +71,9 @@ def read_losses(rows: List[Row]) -> List[Loss]:
                     'lock %d: %s' % (lock, check.text_of(key)),
                     (successor['t'] - reports[key]['t']) /
                     (got['timeout'] * 1000),
-                    resumed_shortly_before(resumes, reports[key]),
+                    was_suspended_at(
+                        signals, got['w'],
+                        successor['t'] - required * got['timeout'] * 1000),
                     key in survivors))
     return losses
 

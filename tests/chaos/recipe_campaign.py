@@ -133,7 +133,7 @@ def run_ensemble(args: argparse.Namespace) -> Result:
         injector.look()
         findings = injector.findings + programs.judge()
     rows = workloads[0].rows
-    losses = check.read_losses(rows)
+    losses = check.read_losses(rows, REQUIRED_MARGIN[args.kind])
     findings += check.check_margins(losses, REQUIRED_MARGIN[args.kind])
     findings += check.check_run_was_meaningful(sum(injector.counts.values()),
                                                successes)

@@ -47,7 +47,8 @@ def handover(successor_ms: int, *more: List[Row]) -> List[Row]:
 
 
 def margin_findings(rows: List[Row], required: float = 0.25) -> int:
-    return len(check.check_margins(check.read_losses(rows), required))
+    return len(check.check_margins(check.read_losses(rows, required),
+                                   required))
 
 
 def test_overlapping_holders_are_rejected() -> None:
@@ -83,9 +84,15 @@ def test_a_surviving_session_needs_the_same_margin() -> None:
 
 
 def test_only_a_pause_of_the_holder_excuses_a_late_report() -> None:
-    equal(margin_findings(handover(4000, event(4990, 0, 'x-resume'))), 0)
-    equal(margin_findings(handover(4000, event(4990, 1, 'x-resume'))), 1)
-    equal(margin_findings(handover(4000, event(3000, 0, 'x-resume'))), 1)
+    def paused(worker: int, start_ms: int, end_ms: int) -> int:
+        return margin_findings(handover(
+            4000, event(start_ms, worker, 'x-pause'),
+            event(end_ms, worker, 'x-resume')))
+
+    equal(paused(0, 1000, 4100), 0)
+    equal(paused(1, 1000, 4100), 1)
+    equal(paused(0, 1000, 1500), 1)
+    equal(paused(0, 3500, 4990), 1)  # The report was due before the pause.
 
 
 def test_a_resumed_holder_must_not_claim_the_lock() -> None:
