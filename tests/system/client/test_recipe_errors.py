@@ -55,7 +55,8 @@ class World:
     def count(self, path: str) -> int:
         """Returns the number of children of path. A pair counts once."""
         code, out, _ = self.root.result('ls', path)
-        return len(without_companions(out.decode().split())) if code == 0 else 0
+        names = out.decode().split() if code == 0 else []
+        return len(without_companions(names))
 
     def wait_for_watches(self, count: int) -> None:
         """Waits until that many connections have a watch."""
