@@ -215,6 +215,9 @@ static void on_view_refreshed(void *recipe, int code)
     struct corral_queue *queue = recipe;
 
     if (code == CORRAL_OK) {
+        LIST_EACH (&queue->takes_waiting, at, after) {
+            limit_next_step(LIST_ENTRY(at, struct queue_take, link));
+        }
         use_refreshed_view(queue);
     }
     queue->tickets.fresh = false;
