@@ -29,7 +29,6 @@
 #include "base/mem.h"
 #include "base/slice.h"
 #include "client-lib/reason.h"
-#include "client-lib/recipes/lock_path.h"
 #include "client-lib/recipes/long_queue.h"
 
 /* How long an acquire call waits if the client's state is already LOST. Failing
@@ -37,60 +36,6 @@
 enum { RECOVERY_WAIT_MS = 1000 };
 
 /* ---- releasing and losing the lock --------------------------------------- */
-
-static void on_node_removed(void *arg, int code)
-{
-    struct corral_claim *claim = arg;
-
-    if (--claim->removing == 0 || code != CORRAL_OK) {
-        settled_set_result(&claim->removed, code);
-    }
-    recipe_unref(&claim->recipe);
-}
-
-/* Starts deleting a znode of the contender. Hands the lock over only if the
- * successor may conclude that all earlier contenders have left, which is not
- * the case for a reader or for a contender that is still waiting. */
-static void delete_node(struct corral_claim *claim, struct recipe_node *node,
-                        corral_code_fn *done)
-{
-    if (node == claim->queue_node && claim->long_queue && claim->first &&
-        claim->kind != CORRAL_READ_LOCK) {
-        /* Never hand over to Curator's LeaderLatch (see long_queue.h). */
-        bool curator_election = claim->kind == CORRAL_LEADER &&
-                                claim->layout == CORRAL_LAYOUT_CURATOR;
-
-        recipe_node_hand_over(node, curator_election, done, claim);
-    } else {
-        recipe_node_remove(node, done, claim);
-    }
-}
-
-/* Starts deleting the znode *node, if there is one. claim->removed stays BUSY
- * until the deletion completes. */
-static void remove_node(struct corral_claim *claim, struct recipe_node **node)
-{
-    if (*node != NULL) {
-        claim->removing++;
-        settled_set_result(&claim->removed, CORRAL_BUSY);
-        recipe_ref(&claim->recipe);
-        delete_node(claim, *node, on_node_removed);
-        *node = NULL;
-    }
-}
-
-void claim_remove_nodes(void *arg)
-{
-    struct corral_claim *claim = arg;
-
-    recipe_timer_stop(&claim->loss_delay);
-    if (claim->lease != NULL && claim->layout != CORRAL_LAYOUT_CURATOR) {
-        /* The lease has kept the semaphore's paths from being deleted. */
-        lock_path_release(claim->recipe.client, claim->queue_path, 0, 0);
-    }
-    remove_node(claim, &claim->lease);
-    remove_node(claim, &claim->queue_node);
-}
 
 /* Completes the pending release calls if the client's state is LOST. The
  * deletions continue in the background. */
@@ -163,11 +108,14 @@ static void abandon_lock_with_cause(struct corral_claim *claim, int code,
     recipe_unwatch(&claim->vacancy);
     recipe_unwatch(&claim->handover);
     if (held && cause == CORRAL_LOST) {
+        claim_remove_lost_node(claim);
+        claim->lost_node = claim->lease ? claim->lease : claim->queue_node;
+        claim->lease = claim->queue_node = NULL;
         recipe_timer_set(&claim->loss_delay,
                          recipe_loss_delay_ms(claim->recipe.client));
-    } else {
-        claim_remove_nodes(claim);
     }
+    claim_remove_holder(claim, &claim->lease);
+    claim_remove_node(claim, &claim->queue_node);
     if (!held && request.done != NULL) {
         reason_set(reason);
         request.done(request.arg,
@@ -291,7 +239,7 @@ static void complete_acquire(struct corral_claim *claim)
     recipe_unwatch(&claim->queue_watch);
     recipe_unwatch(&claim->size);
     if (claim->lease != NULL) {
-        delete_node(claim, claim->queue_node, NULL);
+        claim_delete_node(claim, claim->queue_node, NULL);
         claim->queue_node = NULL;
     }
     recipe_ref(&claim->recipe);
@@ -711,7 +659,6 @@ void claim_handle_acquire(void *arg)
     int code = result_code_for_state(corral_state(client));
 
     CHECK(claim->state == CLAIM_IDLE);
-    claim_remove_nodes(claim); /* those of a lock that was lost */
     claim->request = *request;
     mem_free(request);
     claim->state = CLAIM_JOINING;
@@ -742,7 +689,6 @@ void claim_handle_release(void *arg)
     (void)settled_wait_async(&claim->removed, -1, request->done, request->arg);
     mem_free(request);
     abandon_lock(claim, CORRAL_REVOKED);
-    claim_remove_nodes(claim); /* if the lock was lost during the call */
     fail_releases_if_lost(claim);
 }
 
@@ -769,6 +715,7 @@ static void on_session_state(void *recipe, enum corral_state state)
         abandon_lock(claim, CORRAL_LOST);
         fail_releases_if_lost(claim);
     } else if (result_code_for_state(state) != CORRAL_OK) {
+        claim_remove_lost_node(claim);
         abandon_lock(claim, result_code_for_state(state));
     } else if (claim->state == CLAIM_RECOVERING) {
         recipe_timer_stop(&claim->recovery);
@@ -781,7 +728,7 @@ static void stop_lock_handle(void *recipe)
     struct corral_claim *claim = recipe;
 
     abandon_lock(claim, CORRAL_CLOSING);
-    claim_remove_nodes(claim);
+    claim_remove_lost_node(claim);
     settled_set_result(&claim->removed, CORRAL_CLOSING);
 }
 

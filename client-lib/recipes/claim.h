@@ -87,8 +87,9 @@ struct corral_claim {
     struct recipe_timer timer;
     /* Runs while an acquire call waits for the client to recover from LOST. */
     struct recipe_timer recovery;
-    /* Delays the deletion of a lost lock's znodes (see recipe_loss_delay_ms()),
-     * unless the application acquires or destroys the handle first. */
+    /* The znode of a lost lock, which is kept for recipe_loss_delay_ms() unless
+     * the application destroys the handle first. */
+    struct recipe_node *lost_node;
     struct recipe_timer loss_delay;
     struct recipe_node *queue_node, *lease;
     struct claim_znode own[CLAIM_ZNODES_MAX];
@@ -139,15 +140,30 @@ void claim_on_timeout(void *claim);
 /* Fails an acquire call because the client's state has remained LOST. */
 void claim_on_recovery_timeout(void *claim);
 
-/* Starts deleting the znodes that an idle handle still has. */
-void claim_remove_nodes(void *claim);
-
 /* Stores the paths of the znodes whose existence proves that the handle still
  * holds its lock, and returns their number. Returns 0 if the lock is not held.
  * The paths are relative to the client's chroot, and the caller must free each
  * path with mem_free(). Thread-safe. */
 size_t claim_copy_held_paths(const struct corral_claim *claim,
                              char *paths[CLAIM_ZNODES_MAX]);
+
+/* ---- claim_remove.c ------------------------------------------------------ */
+
+/* Starts deleting a znode of the contender. Hands the lock over only if the
+ * successor may conclude that all earlier contenders have left, which is not
+ * the case for a reader or for a contender that is still waiting. */
+void claim_delete_node(struct corral_claim *claim, struct recipe_node *node,
+                       corral_code_fn *done);
+
+/* Starts deleting the znode *node, if there is one. claim->removed stays BUSY
+ * until the deletion completes. */
+void claim_remove_node(struct corral_claim *claim, struct recipe_node **node);
+
+/* Like claim_remove_node(), for the znode that represents a holder. */
+void claim_remove_holder(struct corral_claim *claim, struct recipe_node **node);
+
+/* Starts deleting lost_node, if there is one. */
+void claim_remove_lost_node(void *claim);
 
 /* ---- claim_names.c ------------------------------------------------------- */
 

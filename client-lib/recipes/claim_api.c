@@ -106,7 +106,7 @@ int corral_claim_create_sized(struct corral *client, const char *path,
     settled_set_result(&c->removed, CORRAL_OK);
     recipe_timer_init(&c->timer, &c->recipe, claim_on_timeout);
     recipe_timer_init(&c->recovery, &c->recipe, claim_on_recovery_timeout);
-    recipe_timer_init(&c->loss_delay, &c->recipe, claim_remove_nodes);
+    recipe_timer_init(&c->loss_delay, &c->recipe, claim_remove_lost_node);
     recipe_init(&c->recipe, client, &claim_type);
     *claim = c;
     return CORRAL_OK;

@@ -17,6 +17,7 @@ recipes_sources = \
 	client-lib/recipes/claim_names.c \
 	client-lib/recipes/claim_queue.c \
 	client-lib/recipes/claim_queue.h \
+	client-lib/recipes/claim_remove.c \
 	client-lib/recipes/claim_contenders.c \
 	client-lib/recipes/common.c \
 	client-lib/recipes/common.h \

@@ -99,14 +99,18 @@ def test_a_lost_holder_has_time_to_stop() -> None:
             contextlib.closing(Proxy(s.address)) as proxy, \
             Client(proxy.hosts, timeout_ms=2 * TIMEOUT_MS) as client, \
             Client(s.hosts) as other:
-        kept, retaken = client.claim('/kept'), client.claim('/retaken')
-        for lock in kept, retaken:
-            check('claim_acquire_wait', lock, 0)
+        kept = client.claim('/kept')
+        freed = create('lock', client.handle, '/freed')
+        check('claim_acquire_wait', kept, 0)
         with outage(s, proxy, client):
             wait_for(lambda: not call('claim_held', kept), 'the loss')
             lost_at = time.monotonic()
         check('connect_wait', client.handle, 1000 * BOUND_S)
-        check('claim_acquire_wait', retaken, 0)
+        equal(call('unlock', freed), LOST)
+        check('claim_acquire_wait', client.claim('/freed'), 1000)
+        # Acquiring the handle again does not shorten the time.
+        call('claim_acquire_wait', kept, 0)
+        call('claim_release_wait', kept)
         check('claim_acquire_wait', other.claim('/kept'), 1000 * BOUND_S)
         assert time.monotonic() - lost_at >= 2 * TIMEOUT_MS / 4000
 
