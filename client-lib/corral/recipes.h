@@ -33,7 +33,8 @@
  * describes the cause. A loss is permanent, so a lost lock must be acquired
  * again. The recipe deletes any leftover znodes in the background. If the
  * session survives the LOST state, the znode of a lock, a partition or a queue
- * item remains for a third of the timeout, so that the holder has time to stop.
+ * item remains for a third of the timeout, so that the holder has time to stop,
+ * unless the application destroys the lock or gives up the item first.
  *
  * Outages. A blocking function returns when the client's state becomes LOST, or
  * within a second if the state is already LOST, and any cleanup continues in
