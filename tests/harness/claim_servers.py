@@ -4,6 +4,8 @@ contest of many for one claim."""
 import os
 import threading
 
+from kazoo.exceptions import NoNodeError
+
 from harness import apache_server, named_tests
 from harness.checks import equal, wait_for
 from harness.claim_agent import Agent
@@ -53,9 +55,10 @@ class Server:
 
     def children(self, path):
         """Lists the children of path, with one name for each contender."""
-        if not self.zk.exists(path):
+        try:
+            return without_companions(self.zk.get_children(path))
+        except NoNodeError:  # An idle lock's path can be deleted at any time.
             return []
-        return without_companions(self.zk.get_children(path))
 
     def wait_children(self, path, count):
         return wait_for(lambda: len(self.children(path)) == count or None,
