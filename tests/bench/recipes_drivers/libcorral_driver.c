@@ -202,7 +202,8 @@ static void run_lock(struct run *run)
     must(corral_lock(run->sessions[0], run->path, &gate), "acquire");
     run->holders = 1;
     workers = start_workers(run, contend);
-    wait_for_children(run->sessions[0], run->path, run->size + 1);
+    /* Each contender has two znodes. */
+    wait_for_children(run->sessions[0], run->path, 2 * (run->size + 1));
     wait_for_go();
     run->holders--;
     must(corral_unlock(gate), "release");
