@@ -204,6 +204,7 @@ AROUND = """#include <corral/recipes.h>
 corral_%s_fn changed;
 corral_cache_fn on_cache_event;
 corral_code_fn on_lost;
+corral_done_fn on_leader;
 int use(struct corral *client, void *arg);
 int use(struct corral *client, void *arg)
 {
