@@ -162,8 +162,8 @@ void claim_remove_node(struct corral_claim *claim, struct recipe_node **node);
 /* Like claim_remove_node(), for the znode that represents a holder. */
 void claim_remove_holder(struct corral_claim *claim, struct recipe_node **node);
 
-/* Starts deleting lost_node, if there is one. */
-void claim_remove_lost_node(void *claim);
+/* Starts deleting the lost_node of the claim `arg`, if there is one. */
+void claim_remove_lost_node(void *arg);
 
 /* ---- claim_names.c ------------------------------------------------------- */
 

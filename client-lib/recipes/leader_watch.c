@@ -25,7 +25,7 @@ struct corral_leader_watch {
 static void report(struct corral_leader_watch *self,
                    const struct corral_result *result)
 {
-    int64_t mzxid = result->code == CORRAL_OK ? result->stat->mzxid : 0;
+    int64_t mzxid = result->stat != NULL ? result->stat->mzxid : 0;
     struct recipe *recipe = recipe_ref(&self->recipe);
 
     if (!recipe->ended &&
