@@ -4,26 +4,57 @@ children. Most cases add children that no recipe recognizes, so that a few
 clients are enough."""
 
 import ctypes
+import itertools
 import re
 import socket
-from typing import List, Set
+import struct
+from typing import Dict, List, Optional, Set
 
 from kazoo.security import make_acl
 
-from harness import libcorral, named_tests, recipe_agent
+from harness import libcorral, named_tests, recipe_agent, zkwire
 from harness.checks import equal, wait_for
 from harness.claim_agent import Agent
 from harness.claim_servers import PATIENT_MS, Contest, Server, each_server
 from harness.kazoo_client import Kazoo
-from harness.lock_names import companion
 from harness.padding import PADDING, pad
 from harness.proxy import Proxy
 from harness.recipe_servers import (OK, Address, agent, children, on_each,
                                     proxied)
 
-STAT_REPLY = 88  # the size of the reply to an exists request
-# The size of an empty multi reply, and of a create result without its path.
-MULTI_REPLY, CREATE_RESULT = 29, 81
+
+class ReplyCutter(Proxy):
+    """Breaks the connection instead of passing a chosen reply."""
+
+    def __init__(self, target: Address) -> None:
+        self.opcode, self.countdown = 0, 0
+        self.lost_xid: Optional[int] = None
+        self.unparsed: Dict[socket.socket, bytes] = {}
+        super().__init__(target)
+
+    def lose_reply(self, operation: str, number: int = 1) -> None:
+        """Selects a request of that type, counting from now. The client must
+        have a session already."""
+        self.opcode, self.countdown = zkwire.OPS[operation], number
+
+    def _pass(self, data: bytes, sink: socket.socket, way: str) -> bool:
+        data = self.unparsed.pop(sink, b'') + data
+        while len(data) >= 12:
+            size, xid, opcode = struct.unpack_from('>Iii', data)
+            if len(data) < 4 + size:
+                break
+            if way == 'up' and opcode == self.opcode:
+                self.countdown -= 1
+                if self.countdown == 0:
+                    self.lost_xid = xid
+            elif way == 'down' and xid == self.lost_xid:
+                self.lost_xid = None
+                self.cut_after(0, way)
+            if not super()._pass(data[:4 + size], sink, way):
+                return False
+            data = data[4 + size:]
+        self.unparsed[sink] = data
+        return True
 
 
 def contenders(s: Server, path: str) -> Set[str]:
@@ -31,9 +62,10 @@ def contenders(s: Server, path: str) -> Set[str]:
 
 
 def settle(client: Agent) -> None:
-    """Waits until the client has handled the events that it is owed. Listing
-    a wait queue takes four round trips."""
-    client.ask('line /missing')
+    """Waits until the client has handled the events that it is owed, and the
+    replies to the requests that those events cause."""
+    for _ in range(4):
+        client.ask('line /missing')
 
 
 def enqueue(client: Agent, name: str, path: str, kind: str = 'lock') -> str:
@@ -135,22 +167,21 @@ def test_a_lost_create_reply_leaves_no_orphan(s: Server) -> None:
     with s.agent() as other:
         holder = enqueue(other, 'h', path)
         other.new('w', path=path)
-        # The first two cuts fall in the replies to the two stat requests, and
-        # the others in the replies to the two create requests.
-        for cut_at in (1, 100, 200, 400, 600):
-            proxy = Proxy(s.address)
+        # Each handle reads the path's stat, and then creates its znodes.
+        for reply in itertools.product(('exists', 'multi'), (1, 2)):
+            proxy = ReplyCutter(s.address)
             with Agent(proxy.hosts, PATIENT_MS) as a:
                 nodes = {holder, enqueue(a, 'first', path)}
                 for name in 'xy':
                     a.new(name, path=path)
-                proxy.cut_after(cut_at, 'down')
+                proxy.lose_reply(*reply)
                 a.send('acquire x -1\nacquire y -1')
                 for _ in 'xy':
                     a.answers.get(timeout=30)
                 other.acquire('w')
                 nodes |= {a.node('x'), a.node('y'), other.node('w')}
-                equal(proxy.cuts, 1)
-                equal(contenders(s, path), nodes, 'cut at %d' % cut_at)
+                wait_for(lambda: proxy.cuts, 'the reply to be lost')
+                equal(contenders(s, path), nodes, '%s reply %d' % reply)
                 equal(a.has('acquired'), False, 'a waiter has failed')
                 other.give('w')
             proxy.close()
@@ -161,14 +192,12 @@ def test_a_lost_create_reply_spares_an_earlier_handle(s: Server) -> None:
     """The other handle's znode is created between this handle's stat request
     and its create request, whose reply is lost."""
     path = pad(s.zk, s.path())
-    proxy = Proxy(s.address)
+    proxy = ReplyCutter(s.address)
     with Agent(proxy.hosts, PATIENT_MS) as a:
         holder = enqueue(a, 'h', path)
         for name in 'xy':
             a.new(name, path=path)
-        create_reply = MULTI_REPLY + 2 * (CREATE_RESULT + len(path) + 1) + \
-            len(holder + companion(holder))
-        proxy.cut_after(2 * STAT_REPLY + create_reply + 1, 'down')
+        proxy.lose_reply('multi', 2)
         a.send('acquire x -1\nacquire y -1')
         for _ in 'xy':
             a.answers.get(timeout=30)
@@ -185,12 +214,12 @@ def test_an_unreadable_contender_does_not_hide_an_orphan(s: Server) -> None:
     """The unreadable contender is behind the orphan, so it would never leave
     the queue if the search stopped there."""
     path = pad(s.zk, s.path())
-    proxy = Proxy(s.address)
+    proxy = ReplyCutter(s.address)
     with Agent(proxy.hosts, PATIENT_MS) as a:
         holder = enqueue(a, 'h', path)
         a.new('x', path=path)
         proxy.refusing = True
-        proxy.cut_after(STAT_REPLY + 1, 'down')
+        proxy.lose_reply('multi')
         a.acquire('x')
         s.wait_children(path, PADDING + 2)
         orphan, = contenders(s, path) - {holder}
