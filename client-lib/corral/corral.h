@@ -13,11 +13,11 @@
  * client cannot read replies while a callback runs, so its state becomes LOST
  * if callbacks block for two thirds of the session timeout.
  *
- * A client on a libevent event_base or another loop (loop.h) has no thread. It
- * must be called from the loop's thread, which also runs its callbacks, and
- * _wait functions always return CORRAL_WOULD_DEADLOCK. For any client, a
- * callback never runs inside the call that registered it. No other thread may
- * use a client during or after corral_close().
+ * A client on a libevent event_base or another loop (loop.h) has no thread.
+ * Call such a client only from the loop's thread, which also runs the
+ * callbacks. _wait functions always return CORRAL_WOULD_DEADLOCK. For any
+ * client, a callback never runs inside the call that registered it. No other
+ * thread may use a client during or after corral_close().
  *
  * Ownership. The client copies any arguments that it needs after a call
  * returns. A result that is passed to a callback is valid until the callback
@@ -31,8 +31,8 @@
  *
  * Ordering. The servers execute a client's requests in the order of the calls.
  * When a connection is lost, its outstanding requests fail with
- * CORRAL_CONNECTION_LOSS. Later requests wait for a connection until the state
- * changes to LOST, for at most the session timeout, unless fail_fast is set.
+ * CORRAL_CONNECTION_LOSS. Unless fail_fast is set, later requests wait for a
+ * connection until the session timeout elapses or the state changes to LOST.
  *
  * Memory. The library terminates the process if it runs out of memory.
  *
@@ -232,9 +232,9 @@ enum corral_state {
      * not keep the session alive, so after two thirds of the session timeout
      * the client reports LOST, followed by READ_ONLY again. */
     CORRAL_STATE_READ_ONLY,
-    /* The session has not been confirmed for two thirds of its timeout. Only
-     * the leader can confirm a session that may own ephemeral znodes. The
-     * session may expire at any time, so the application must treat its locks
+    /* The session has not been confirmed for two thirds of the timeout. If the
+     * session may own ephemeral znodes, only the leader can confirm it. The
+     * session may expire at any time, so the application must treat all locks
      * and ephemeral znodes as lost. The client keeps trying to connect, and
      * reports CONNECTED if the session has survived. */
     CORRAL_STATE_LOST,
@@ -433,8 +433,8 @@ CORRAL_API int corral_timeout_ms(const struct corral *client);
 CORRAL_API void corral_server(const struct corral *client, char *text,
                               size_t size);
 
-/* Returns the milliseconds until the state becomes LOST without a confirmation.
- * Returns 0 or less if the state is already LOST or there is no session. */
+/* Returns the milliseconds until the state becomes LOST unless a confirmation
+ * arrives. Returns 0 or less if the state is LOST or there is no session. */
 CORRAL_API int corral_time_left_ms(const struct corral *client);
 
 /* Replaces the list of servers, and disconnects from the current server if it

@@ -12,8 +12,8 @@
  * Closing. Destroy the client's recipes first. To close the client without
  * blocking, call corral_close() and keep the event loop running until
  * corral_loop_step() returns CORRAL_CLOSING. Then stop watching the descriptor,
- * and call corral_loop_destroy(). If blocking for a second is acceptable, you
- * can omit corral_close(). */
+ * and call corral_loop_destroy(). If you can block for up to a second, you can
+ * omit corral_close() and let corral_loop_destroy() close the client. */
 #ifndef CORRAL_LOOP_H
 #define CORRAL_LOOP_H
 
@@ -33,10 +33,11 @@ CORRAL_SIZED int corral_loop_open(const struct corral_options *options,
                                   struct corral **client,
                                   struct corral_loop **loop);
 
-/* Returns the descriptor to watch for readability, in level-triggered mode. It
- * covers the client's socket and timers, so the event loop needs no timeout.
- * The descriptor stays the same until corral_loop_destroy(), even across
- * reconnects. Do not read from it or close it. Returns -1 if loop is NULL. */
+/* Returns the descriptor to watch for readability, in level-triggered mode. The
+ * descriptor becomes readable when the client's socket or timers need
+ * attention, so the event loop needs no timeout. The descriptor stays the same
+ * until corral_loop_destroy(), even across reconnects. Do not read from the
+ * descriptor or close it. Returns -1 if loop is NULL. */
 CORRAL_API int corral_loop_fd(const struct corral_loop *loop);
 
 /* Performs the client's pending I/O and runs its callbacks, without blocking.
@@ -48,10 +49,10 @@ CORRAL_API int corral_loop_fd(const struct corral_loop *loop);
 CORRAL_API int corral_loop_step(struct corral_loop *loop);
 
 /* Closes the descriptor and frees the handle. Accepts NULL. If the client has
- * not finished closing, first closes and frees the client, which runs its
- * remaining callbacks and waits up to one second for the servers. In a
- * callback, this work is deferred until the end of the current step, which then
- * returns CORRAL_CLOSING. */
+ * not finished closing, this function first closes and frees the client, which
+ * runs the remaining callbacks and waits up to one second for the servers. If
+ * called from a callback, the function defers this work until the end of the
+ * current corral_loop_step() call, which then returns CORRAL_CLOSING. */
 CORRAL_API void corral_loop_destroy(struct corral_loop *loop);
 
 /* ---- functions that take the size of their options (see corral.h) -------- */

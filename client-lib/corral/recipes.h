@@ -26,22 +26,23 @@
  * Loss of ownership. A lock, membership or partition is lost when its znode is
  * deleted or becomes unreadable to the client, or when the client's state
  * becomes LOST, EXPIRED, AUTH_FAILED or CLOSED. The state becomes LOST when the
- * leader has not confirmed the session for two thirds of its timeout, which is
+ * leader has not confirmed the session for two thirds of the timeout, which is
  * before the servers can expire the session.
  *
  * The recipe reports a loss immediately with CORRAL_LOST, and corral_reason()
  * describes the cause. A loss is permanent, so a lost lock must be acquired
  * again. The recipe deletes any leftover znodes in the background. If the
- * session survives the LOST state, the znode of a lock, a partition or a queue
- * item remains for a third of the timeout, so that the holder has time to stop,
- * unless the application destroys the lock or gives up the item first.
+ * session survives the LOST state, the znode of a lock, partition or queue item
+ * is kept for a third of the timeout, so that the holder has time to stop.
+ * Destroying the lock handle, or finishing or returning the item, ends this
+ * delay.
  *
  * Outages. A blocking function returns when the client's state becomes LOST, or
- * within a second if the state is already LOST, and any cleanup continues in
- * the background. A write that fails in this way may or may not have been
- * applied. The _await functions block no thread, and keep waiting. Like the
- * requests in corral.h, corral_children_data_wait() waits up to the session
- * timeout for a connection if it is called in the LOST state.
+ * within a second if the state is already LOST. Any cleanup continues in the
+ * background. A write that fails in this way may or may not have been applied.
+ * The _await functions keep waiting, because they do not block a thread. If
+ * corral_children_data_wait() is called in the LOST state, that function waits
+ * up to the session timeout for a connection, like the requests in corral.h.
  *
  * Timeouts. wait_ms is the time to wait, and 0 makes a single attempt. Any
  * negative value has the same effect as CORRAL_WAIT_FOREVER. A call that fails
@@ -58,10 +59,11 @@
  * persistent parents. If the client's chroot does not exist but its parent
  * does, the recipe also creates the chroot, as a persistent znode.
  *
- * In kazoo's layouts, the path of a lock is created as a persistent znode,
- * because kazoo does not re-create a deleted path. The library deletes the path
- * once it is idle, unless the application has modified it, another library has
- * used it, or a contender's session has ended before the release. */
+ * Except in CORRAL_LAYOUT_CURATOR, the path of a lock is created as a
+ * persistent znode, because kazoo does not re-create a deleted path. The
+ * library deletes the path once the lock is idle. However, the path remains if
+ * the application has modified the path, another library has used the lock, or
+ * a contender's session ended before the contender released the lock. */
 #ifndef CORRAL_RECIPES_H
 #define CORRAL_RECIPES_H
 
@@ -95,7 +97,7 @@ enum corral_claim_kind {
  * Whichever layout you select, the recipe recognizes other clients' znodes in
  * every layout. */
 enum corral_layout {
-    /* kazoo's names. CORRAL_LOCK also creates a second znode in Curator's
+    /* Uses kazoo's names. CORRAL_LOCK also creates a second znode in Curator's
      * format, so that the lock excludes clients of either library. kazoo and
      * Curator still do not exclude each other. */
     CORRAL_LAYOUT_KAZOO,
@@ -141,13 +143,13 @@ CORRAL_API void corral_claim_destroy(struct corral_claim *claim);
  * - OK: the lock is now held.
  * - OPERATION_TIMEOUT: the lock was not acquired in time.
  * - LOST: this handle lost its position in the wait queue (see "Loss of
- *   ownership" above), or the client's state was LOST and remained so for a
- *   second.
+ *   ownership" above), or the client's state was already LOST and did not
+ *   recover within a second.
  * - REVOKED: corral_claim_release() was called during the wait.
  * - BAD_ARGUMENTS: the semaphore already exists in kazoo's layout, and its
  *   number of leases differs from options.leases.
- * - DATA_INCONSISTENCY: the lock is contended, and the sequence numbers of its
- *   path have overflowed. This happens only on Apache ZooKeeper.
+ * - DATA_INCONSISTENCY: the lock is contended, and the sequence numbers under
+ *   the lock's path have overflowed. This happens only on Apache ZooKeeper.
  * - SESSION_EXPIRED, CLOSING, NO_AUTH or another server error. */
 CORRAL_API int corral_claim_acquire(struct corral_claim *claim, int wait_ms,
                                     corral_code_fn *done, void *arg);
@@ -160,7 +162,7 @@ CORRAL_API int corral_claim_acquire_wait(struct corral_claim *claim,
  * nor waiting for the lock.
  *
  * If the client's state becomes LOST first, done receives CONNECTION_LOSS. The
- * lock is no longer held, and its znodes are deleted in the background. */
+ * lock is then no longer held, and the znodes are deleted in the background. */
 CORRAL_API int corral_claim_release(struct corral_claim *claim,
                                     corral_code_fn *done, void *arg);
 CORRAL_API int corral_claim_release_wait(struct corral_claim *claim);
@@ -224,17 +226,18 @@ CORRAL_API int corral_unlock(struct corral_claim *lock);
 
 struct corral_leader_watch; /* an opaque handle for a watched election */
 
-/* Watches who leads the election at path, or who holds an exclusive lock,
- * without becoming a contender. fn is called with the current state, and again
- * after each change. A leader that resigns at once may be skipped. The result's
- * code is one of the following:
+/* Watches the leader of the election at path, or the holder of an exclusive
+ * lock, without becoming a contender. fn is called with the current state, and
+ * again after each change. A leader that resigns immediately might not be
+ * reported. The result's code is one of the following:
  *
  * - OK: the result has the `path`, data and stat of the leader's znode, whose
  *   czxid is the fencing token. A change of the data is also reported.
  * - NO_NODE: there is no leader.
  * - CONNECTION_LOSS: the client's state has become LOST, so the leader is
  *   unknown until fn is called again.
- * - Any other code, such as NO_AUTH or SESSION_EXPIRED: watching has ended.
+ * - Any other code, such as NO_AUTH or SESSION_EXPIRED: the watch has failed,
+ *   and fn will not be called again.
  *
  * The caller must free *watch with corral_leader_watch_destroy(), which accepts
  * NULL. */
@@ -262,8 +265,8 @@ CORRAL_API void corral_queue_destroy(struct corral_queue *queue);
 
 /* Adds an item to the queue exactly once, even if the connection is lost.
  * priority ranges from 0 to 999, and is usually 100. If the client's state
- * becomes LOST, fails with CONNECTION_LOSS if the item may have been added, and
- * with CORRAL_LOST if it has not. */
+ * becomes LOST, the call fails with CONNECTION_LOSS if the item may have been
+ * added, or with CORRAL_LOST if the item was definitely not added. */
 CORRAL_API int corral_queue_put(struct corral_queue *queue, const void *data,
                                 size_t len, int priority, corral_code_fn *done,
                                 void *arg);
@@ -282,11 +285,11 @@ typedef void corral_item_fn(void *arg, int code, struct corral_item *item);
  * can take the item while the caller holds it. The item goes back to its
  * position in the queue if the session ends or corral_item_return() is called.
  *
- * OPERATION_TIMEOUT means that a server has shown that no item was available
- * after wait_ms. If a positive wait_ms elapses while the client is
- * disconnected, or the server then does not reply within 2 seconds, the call
- * fails with CONNECTION_LOSS. It fails with CORRAL_LOST if the client's state
- * is or becomes LOST. */
+ * The call fails with OPERATION_TIMEOUT only if a server shows that no item is
+ * available after wait_ms has elapsed. If wait_ms is positive and the client is
+ * disconnected at that point, or a reply takes more than 2 seconds, the call
+ * fails with CONNECTION_LOSS. If the client's state is or becomes LOST, the
+ * call fails with CORRAL_LOST. */
 CORRAL_API int corral_queue_take(struct corral_queue *queue, int wait_ms,
                                  corral_item_fn *done, void *arg);
 CORRAL_API int corral_queue_take_wait(struct corral_queue *queue, int wait_ms,
@@ -311,15 +314,15 @@ CORRAL_API const char *corral_item_name(const struct corral_item *item);
 /* Deletes a processed item from the queue, and frees the handle regardless of
  * the outcome. Fails with CORRAL_LOST if the caller no longer held the item, in
  * which case another client may process it or may already have done so. If the
- * client's state becomes LOST during the call, fails with CONNECTION_LOSS, and
- * the item may or may not have been deleted. */
+ * client's state becomes LOST during the call, the result is CONNECTION_LOSS,
+ * and the item may or may not have been deleted. */
 CORRAL_API int corral_item_finish(struct corral_item *item,
                                   corral_code_fn *done, void *arg);
 CORRAL_API int corral_item_finish_wait(struct corral_item *item);
 
 /* Puts an item back at its position in the queue, and frees the handle. If the
- * client's state is or becomes LOST, fails with CORRAL_LOST and puts the item
- * back in the background. */
+ * client's state is or becomes LOST, the call fails with CORRAL_LOST, and the
+ * library returns the item to the queue in the background. */
 CORRAL_API int corral_item_return(struct corral_item *item,
                                   corral_code_fn *done, void *arg);
 CORRAL_API int corral_item_return_wait(struct corral_item *item);
@@ -330,16 +333,18 @@ CORRAL_API bool corral_item_held(const struct corral_item *item);
 
 /* ---- writes that depend on a lock or an item ----------------------------- */
 
-/* Like corral_multi() with writes, but succeeds only if the caller still holds
- * `lock` when the servers apply the writes, and finishes `item` in the same
- * transaction. One of the two handles may be NULL. The result's parts
- * correspond to ops.
+/* Applies the writes in ops like corral_multi(), but only if the caller still
+ * holds `lock` when the servers apply them. Also finishes `item` in the same
+ * transaction. Either `lock` or `item` may be NULL, but not both. The result's
+ * parts correspond to the elements of ops.
  *
- * Fails with CORRAL_LOST if the lock or the item is not held. The item's handle
- * is freed only if the result is OK, and must not be used until then.
+ * Fails with CORRAL_LOST if the lock or the item is not held. Do not use the
+ * item's handle while the call is pending. The handle is freed only if the
+ * result is OK.
  *
  * After CONNECTION_LOSS, the outcome is unknown. A call with an item is safe to
- * repeat, because it fails with CORRAL_LOST if the first call was applied. */
+ * repeat, because the second call fails with CORRAL_LOST if the first call was
+ * applied. */
 CORRAL_SIZED int corral_guarded_multi(struct corral_claim *lock,
                                       struct corral_item *item,
                                       const struct corral_op *ops, size_t count,
@@ -355,9 +360,9 @@ CORRAL_SIZED int corral_guarded_multi_wait(struct corral_claim *lock,
 /* Raises a barrier by creating its znode. The barrier blocks waiting clients
  * for as long as the znode exists. Succeeds if it is already raised.
  *
- * A raise or a lift takes effect at most once. If a reply is lost and the
- * library cannot tell whether the request was applied, the call fails with
- * CONNECTION_LOSS. */
+ * Raising or lifting a barrier takes effect at most once. If a reply is lost
+ * and the library cannot tell whether the request was applied, the call fails
+ * with CONNECTION_LOSS. */
 CORRAL_API int corral_barrier_raise(struct corral *client, const char *path,
                                     corral_code_fn *done, void *arg);
 CORRAL_API int corral_barrier_raise_wait(struct corral *client,
@@ -371,7 +376,8 @@ CORRAL_API int corral_barrier_lift_wait(struct corral *client,
 
 /* Waits up to wait_ms until the barrier is lifted. The call succeeds even if
  * the barrier has been raised again by the time the client notices the lift.
- * The blocking form fails with CONNECTION_LOSS if the state is LOST. */
+ * The blocking form fails with CONNECTION_LOSS if the client's state is or
+ * becomes LOST. */
 CORRAL_API int corral_barrier_await(struct corral *client, const char *path,
                                     int wait_ms, corral_code_fn *done,
                                     void *arg);
@@ -549,8 +555,8 @@ corral_partition_join(struct corral *client, const char *path,
 
 /* Releases a partition after you have received SHARE_ASKED for it and have
  * stopped working on it. done, which may be NULL, is called when another member
- * can acquire the partition, or with CONNECTION_LOSS if the client's state
- * becomes LOST first. Returns INVALID_STATE if no SHARE_ASKED event is
+ * can acquire the partition. If the client's state becomes LOST first, done
+ * receives CONNECTION_LOSS. Returns INVALID_STATE if no SHARE_ASKED event is
  * pending for the partition, or if the partition has been lost. */
 CORRAL_API int corral_partition_give(struct corral_partition *partition,
                                      int share, corral_code_fn *done,
@@ -578,8 +584,8 @@ typedef void corral_number_fn(void *arg, int code, int64_t value);
 /* Atomically increments the counter at path by `add`, and reports the new
  * value. Adding 0 reads the counter. The addition is never applied twice, even
  * if the connection is lost. With CORRAL_LAYOUT_CURATOR, the counter is stored
- * as eight bytes. With the other layouts, it is stored as decimal text, like
- * kazoo's Counter.
+ * as eight bytes. With the other layouts, the counter is stored as decimal
+ * text, like kazoo's Counter.
  *
  * Errors include:
  *
