@@ -241,9 +241,10 @@ int64_t conn_confirmation_due_ms(const struct corral *client)
         conn->link.read_only || client->closing) {
         return INT64_MAX;
     }
-    /* Ask ahead of the first request, so that the server keeps confirming the
-     * session if it has to stop reading from the connection. Do not overtake
-     * credentials, without which the server may reject the ping. */
+    /* Request a confirmation before sending the first request, so that the
+     * server keeps confirming the session even while flow control stops the
+     * server from reading the connection. Do not overtake credentials, without
+     * which the server may reject the ping. */
     if (conn->link.liveness.asked_ms == 0 && sent->unsent != sent->tail &&
         request_queue_at(sent, sent->unsent)->op != ZK_OP_AUTH) {
         return 0;

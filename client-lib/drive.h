@@ -43,8 +43,8 @@ void drive_flush_requests(struct corral *client);
 int drive_wake_fd(const struct corral *client);
 
 /* Makes the next step drain the eventfd even if this process has not written to
- * it. A child process shares the eventfd, and a write from that process would
- * otherwise leave it readable forever. */
+ * the eventfd. A child process shares the eventfd, which would otherwise stay
+ * readable forever after a write by the child. */
 void drive_wake_fd_readable(struct corral *client);
 
 /* Returns a timerfd that becomes readable when timeout_ms has elapsed,

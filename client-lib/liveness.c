@@ -30,7 +30,7 @@ int64_t liveness_due_ms(const struct liveness *liveness, int64_t alive_ms,
                         int timeout_ms)
 {
     int64_t due_ms = alive_ms + timeout_ms / 4;
-    /* Pause before repeating a request that has not helped. */
+    /* Pause before repeating a request that produced no recent confirmation. */
     int64_t retry_ms =
         liveness->asked_ms + (liveness->refused ? 0 : timeout_ms / 12);
 
@@ -70,10 +70,10 @@ void liveness_on_plain_ping_reply(struct liveness *liveness)
     }
 }
 
-/* Converts the time of a confirmation to the client's clock. A ping arrives
- * after it was sent, which gives one lower bound. The previous confirmation
- * gives another, which is the better one if the server did not read the ping
- * for a while, and the only one if the confirmation was not requested. */
+/* Converts the time of a confirmation to the client's clock. The time at which
+ * the ping was sent is one lower bound. The previous confirmation provides a
+ * second lower bound, which is tighter if the server did not read the ping for
+ * a while. An unrequested confirmation has only the second bound. */
 static int64_t on_confirmed(struct liveness *liveness,
                             const struct zk_confirmation *confirmation,
                             int64_t now_ms)

@@ -10,8 +10,8 @@
 
 struct corral;
 
-/* A timer, which its owner embeds and must keep alive while the timer runs. The
- * owner sets fn and arg, and leaves the other fields zero. */
+/* A timer that is embedded in another struct, which must stay alive while the
+ * timer runs. The owner sets fn and arg, and leaves the other fields zero. */
 struct timer {
     void (*fn)(void *arg);
     void *arg;
@@ -34,8 +34,8 @@ void client_timer_start(struct corral *client, struct timer *timer,
 /* Stops a timer. Returns true if the timer was running. */
 bool client_timer_stop(struct corral *client, struct timer *timer);
 
-/* Runs the timers that are due at now_ms. Timers that their functions start are
- * left for the next call. */
+/* Runs the timers that are due at now_ms. If a timer's function starts another
+ * timer, the new timer does not run before the next call. */
 void client_timers_run(struct corral *client, int64_t now_ms);
 
 /* Returns the milliseconds until the next timer is due, or -1 if no timer is

@@ -14,8 +14,8 @@
 
 enum { LONG_QUEUE_HINTS = 64 };
 
-/* Background requests that a closing client briefly waits for before it closes
- * its session. */
+/* Tracks the background requests that briefly delay the closing of the session
+ * when the client is closed. */
 struct close_cleanup {
     void (*start)(
         struct corral *client); /* starts the postponed work; or NULL */

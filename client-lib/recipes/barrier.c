@@ -22,9 +22,9 @@ enum update_step {
     STEP_EXISTS   /* check whether the barrier is raised anyway */
 };
 
-/* The state of a pending call that raises or lifts a barrier. Its witness is
- * the znode whose stat reveals whether a write was applied: the barrier's znode
- * for a lift, and its parent for a raise. */
+/* The state of a pending call that raises or lifts a barrier. The witness is
+ * the znode whose stat reveals whether the write was applied: the barrier's
+ * znode when lifting, and the barrier's parent when raising. */
 struct barrier_update {
     struct path_call call;
     bool raise;

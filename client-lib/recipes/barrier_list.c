@@ -10,9 +10,10 @@
 #include "base/mem.h"
 #include "base/text.h"
 
-/* The data of `ready` is "round:ZXID:ADMITTER:LAST". It selects the member
- * named ADMITTER, and the members that existed at ZXID and whose names sort no
- * later than LAST. Its size is thus independent of the number of members. */
+/* The data of `ready` is "round:ZXID:ADMITTER:LAST". The data selects the
+ * member named ADMITTER, and the members that existed at ZXID and whose names
+ * sort no later than LAST. The size of the data is thus independent of the
+ * number of members. */
 #define ROUND_PREFIX "round:"
 enum {
     ZXID_AT = sizeof(ROUND_PREFIX) - 1,

@@ -26,9 +26,10 @@ void barrier_list_update(struct barrier_list *list,
 char *barrier_list_describe_round(const struct barrier_list *list,
                                   const char *own_path, size_t count);
 
-/* Given the result of reading `ready`, returns the highest czxid with which the
- * member at own_path belongs to the round, or 0 if its name excludes it.
- * Returns INT64_MAX if `ready` is missing or another library has created it. */
+/* Returns the highest czxid that the znode at own_path may have for the member
+ * to belong to the round, or 0 if the member's name is not in the round.
+ * `ready` is the result of reading the `ready` znode. Returns INT64_MAX if that
+ * znode is missing or was created by another library. */
 int64_t barrier_round_max_czxid(const struct corral_result *ready,
                                 const char *own_path);
 

@@ -87,8 +87,8 @@ struct corral_claim {
     struct recipe_timer timer;
     /* Runs while an acquire call waits for the client to recover from LOST. */
     struct recipe_timer recovery;
-    /* The znode of a lost lock, which is kept for recipe_loss_delay_ms() unless
-     * the application destroys the handle first. */
+    /* The znode of a lost lock. The znode is kept for recipe_loss_delay_ms()
+     * unless the application destroys the handle first. */
     struct recipe_node *lost_node;
     struct recipe_timer loss_delay;
     struct recipe_node *queue_node, *lease;
@@ -140,10 +140,10 @@ void claim_on_timeout(void *claim);
 /* Fails an acquire call because the client's state has remained LOST. */
 void claim_on_recovery_timeout(void *claim);
 
-/* Stores the paths of the znodes whose existence proves that the handle still
- * holds its lock, and returns their number. Returns 0 if the lock is not held.
- * The paths are relative to the client's chroot, and the caller must free each
- * path with mem_free(). Thread-safe. */
+/* Copies the paths of the znodes that exist for as long as the handle holds the
+ * lock, and returns the number of paths. Returns 0 if the lock is not held. The
+ * paths are relative to the client's chroot, and the caller must free each path
+ * with mem_free(). Thread-safe. */
 size_t claim_copy_held_paths(const struct corral_claim *claim,
                              char *paths[CLAIM_ZNODES_MAX]);
 
@@ -159,7 +159,7 @@ void claim_delete_node(struct corral_claim *claim, struct recipe_node *node,
  * until the deletion completes. */
 void claim_remove_node(struct corral_claim *claim, struct recipe_node **node);
 
-/* Like claim_remove_node(), for the znode that represents a holder. */
+/* Like claim_remove_node(), but for the znode that represents a holder. */
 void claim_remove_holder(struct corral_claim *claim, struct recipe_node **node);
 
 /* Starts deleting the lost_node of the claim `arg`, if there is one. */
@@ -170,16 +170,18 @@ void claim_remove_lost_node(void *arg);
 /* Returns true if the contender has a pair of znodes (see claim_queue.h). */
 bool claim_is_paired(const struct corral_claim *claim);
 
-/* Start creating the contender's znode in the wait queue, or its lease, as
- * recipe_node_create() does. done receives the claim as its argument. */
+/* These functions start creating the contender's znode in the wait queue, or
+ * the contender's lease, as recipe_node_create() does. The argument of done is
+ * the claim. */
 struct recipe_node *claim_create_queue_node(struct corral_claim *claim,
                                             corral_code_fn *done);
 struct recipe_node *claim_create_lease_node(struct corral_claim *claim,
                                             corral_code_fn *done);
 
-/* Returns the name that the contender's predecessor has in a long wait queue if
- * the predecessor uses a shared name. paired selects the predecessor's kind of
- * shared ID. The caller must free the result with mem_free(). */
+/* Returns the name that the contender's predecessor would have in a long wait
+ * queue if the predecessor used a shared ID. If paired is true, assumes that
+ * the predecessor has a pair of znodes. The caller must free the result with
+ * mem_free(). */
 char *claim_guess_predecessor(const struct corral_claim *claim, bool paired);
 
 #endif

@@ -18,19 +18,20 @@
  *     ID-lock-N        the companion, which excludes Curator
  *     ID__lock__N+1    the main znode, which excludes kazoo
  *
- * Curator sorts a name by the text after "lock-", or by the whole name if it
- * lacks that text. The ID of a pair starts with "f", so that Curator sorts the
- * main znode after every sequence number. A Curator client would otherwise wait
- * for a later contender, which in turn waits for the Curator client.
+ * Curator sorts a name by the text after "lock-", or by the whole name if the
+ * name does not contain "lock-". The ID of a pair starts with "f", so that
+ * Curator sorts the main znode after every sequence number. A Curator client
+ * would otherwise wait for a later contender, which in turn waits for the
+ * Curator client.
  *
  * The companion comes first, so that Curator and older releases of libcorral
  * agree on the znode that represents the holder. The main znode comes last, so
- * that it is the only znode that a libcorral successor needs to watch.
+ * that a libcorral successor needs to watch only the main znode.
  *
  * The server assigns the sequence number. Apache ZooKeeper uses a signed 32-bit
  * counter, which stops at 2147483647. Every later znode gets that number, or a
- * number from "-2147483648" upward if its request overlaps with another. Corral
- * uses a 64-bit number that keeps increasing. */
+ * number from "-2147483648" upward if several create requests are in progress
+ * at once. Corral uses a 64-bit number that keeps increasing. */
 #ifndef CORRAL_RECIPES_CLAIM_QUEUE_H
 #define CORRAL_RECIPES_CLAIM_QUEUE_H
 
@@ -87,7 +88,8 @@ bool lock_queue_may_have_overflowed(const char *name);
 
 /* Returns true if names contains a contender that conflicts with `own`, and
  * whose order relative to own is unknown because the sequence numbers have
- * overflowed. Such a contender may hold the lock, whatever its number is. */
+ * overflowed. Such a contender may hold the lock regardless of the sequence
+ * numbers. */
 bool lock_queue_is_ambiguous(const char *const *names, size_t count,
                              const char *own);
 

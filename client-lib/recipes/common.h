@@ -63,9 +63,9 @@ int recipe_backoff_ms(int tries);
  * number of times. */
 int recipe_denied_backoff_ms(int refusals);
 
-/* Returns how long to keep the znode of a holder that has just been told that
- * its session is lost. The session may survive, and the holder needs as much
- * time to stop as it would have if the session expired. */
+/* Returns how long to keep a holder's znode after the state becomes LOST. If
+ * the session survives, the holder needs as much time to stop as the expiration
+ * of the session would have allowed. */
 static inline int recipe_loss_delay_ms(const struct corral *client)
 {
     return corral_timeout_ms(client) / 3;
@@ -186,7 +186,7 @@ void recipe_timer_init(struct recipe_timer *timer, struct recipe *recipe,
 void recipe_timer_set(struct recipe_timer *timer, int after_ms);
 
 /* Stops a timer, and drops the reference to the recipe that a running timer
- * holds. The caller must therefore have a reference of its own. */
+ * holds. The caller must therefore hold another reference. */
 void recipe_timer_stop(struct recipe_timer *timer);
 
 /* ---- znodes that are created exactly once --------------------------------
@@ -197,8 +197,9 @@ void recipe_timer_stop(struct recipe_timer *timer);
  * deleted instead, and the repeated request uses the unique name. Missing
  * parents are created automatically. */
 
-/* Selects how a missing parent is created and cleaned up. The children of all
- * but the first kind are reported as lock_path.h describes. */
+/* Selects how a missing parent is created and cleaned up. Except with
+ * RECIPE_PARENT_CONTAINER, deleted children are reported as lock_path.h
+ * describes. */
 enum recipe_parent_kind {
     RECIPE_PARENT_CONTAINER,
     RECIPE_PARENT_CURATOR_LOCK,   /* also created as a container */
@@ -220,7 +221,7 @@ struct recipe_node_options {
     const char *shared_name;
     int64_t shared_after_zxid;
     /* If true, the znode is the main znode of a lock's pair, and is created and
-     * deleted together with its companion (see claim_queue.h). */
+     * deleted together with the companion (see claim_queue.h). */
     bool paired;
 };
 

@@ -19,8 +19,8 @@ struct corral_leader_watch {
     bool started, failed;
 };
 
-/* Calls the application, unless it has been told the same before. The
- * application may destroy the handle, so the caller must not use the handle
+/* Calls the application's callback, unless the result equals the last report.
+ * The application may destroy the handle, so the caller must not use the handle
  * afterward. */
 static void report(struct corral_leader_watch *self,
                    const struct corral_result *result)

@@ -13,9 +13,9 @@
  * the parent is re-created and the sequence numbers start again.
  *
  * Contenders with a pair of znodes (see claim_queue.h) need a different shared
- * ID than contenders with a single znode. They try both IDs to find their
- * predecessor. A contender with a single znode that joins behind a pair lists
- * the queue once, but still receives the handover.
+ * ID than contenders with a single znode. A contender with a pair tries both
+ * IDs to find the predecessor. A contender with a single znode that joins
+ * behind a pair lists the queue once, but still receives the handover.
  *
  * Handover. An exclusive contender that is first in the queue leaves with a
  * multi that writes its znode and then deletes it. The successor has a data
