@@ -66,8 +66,9 @@ int32_t session_timeout_ms(const struct session *session);
  * not change. */
 void session_set_negotiated_timeout(struct session *session,
                                     int32_t timeout_ms);
-/* Returns the timeout that holds even if the leader changes. A new leader knows
- * only the replicated timeout until the session's server has reconnected. */
+/* Returns the timeout that is guaranteed even if the leader changes. Until the
+ * session's server has reconnected, a new leader knows only the replicated
+ * timeout. */
 int32_t session_guaranteed_timeout_ms(const struct session *session);
 zxid_t session_created_at_zxid(const struct session *session);
 /* Returns true if the password is correct. Compares in constant time. */

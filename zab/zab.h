@@ -293,9 +293,9 @@ bool zab_window_full(const struct zab *zab);
 /* Returns the zxid that the next ZAB_IN_PROPOSE will be assigned. */
 zxid_t zab_next_zxid(const struct zab *zab);
 zxid_t zab_committed(const struct zab *zab);
-/* Return the number of the next PING round, and of the last round that a quorum
- * has answered. Once a round has been answered, no other leader can have been
- * established before that round began. */
+/* These functions return the number of the next PING round, and the number of
+ * the last round that a quorum has answered. Once a round has been answered, no
+ * other leader can have been established before that round began. */
 uint64_t zab_next_ping_round(const struct zab *zab);
 uint64_t zab_confirmed_ping_round(const struct zab *zab);
 /* Returns true if the leader is delaying a COMMIT or INFORM in order to send it

@@ -1,12 +1,12 @@
 /* Confirms to clients that the leader has extended their sessions, which is
  * what a lock holder must know (docs/internals/zab.md#session-confirmations).
  *
- * A client asks with a ping that has the xid ZK_XID_CONFIRM. Its server
- * collects such sessions and sends them to the leader, one batch at a time. The
- * leader extends the sessions, and replies once a quorum has confirmed its
- * leadership. Any later leader starts after that, and gives every session a
- * full timeout. No part of this waits for a disk, a transaction or a queued
- * request. */
+ * A client requests a confirmation with a ping that has the xid ZK_XID_CONFIRM.
+ * The client's server collects the sessions of such clients and sends them to
+ * the leader, one batch at a time. The leader extends the sessions, and replies
+ * once a quorum has confirmed its leadership. Any later leader starts after
+ * that point, and gives every session a full timeout. None of these steps waits
+ * for a disk, a transaction or a queued request. */
 #ifndef CORRAL_REPLICA_CLIENTS_CONFIRM_H
 #define CORRAL_REPLICA_CLIENTS_CONFIRM_H
 
@@ -14,13 +14,13 @@
 
 struct confirmations {
     /* The confirmations that this server's clients are waiting for, oldest
-     * first. The first batch_size of them have been sent to the leader. */
+     * first. The first batch_size entries have been sent to the leader. */
     struct ring waiting;
     size_t batch_size;
     uint64_t batch_number;
     int64_t batch_sent_ms;
-    /* On the leader, the replies that are waiting for a PING round. Each server
-     * has at most one. */
+    /* On the leader, the replies that are waiting for a PING round. There is at
+     * most one reply for each server. */
     struct ring replies;
 };
 

@@ -38,10 +38,10 @@ static bool jobs_die_with_parent(const struct supervisor *supervisor)
 
 /* ---- deadlines ----------------------------------------------------------- */
 
-/* Returns the grace period between SIGTERM and SIGKILL for a lost job. Corral
- * expires a session no earlier than a third of its timeout after the client
- * considers it lost, but ZooKeeper can do so after a twelfth. SIGKILL must take
- * effect before that. */
+/* Returns the grace period between SIGTERM and SIGKILL for a lost job. After
+ * the client considers a session lost, Corral waits at least a third of the
+ * timeout before expiring the session, but ZooKeeper may wait only a twelfth.
+ * SIGKILL must take effect before the session expires. */
 static int grace_ms(const struct supervisor *supervisor)
 {
     const struct corral *client = supervisor->cli->client;
