@@ -7,25 +7,6 @@
 /* Server times beyond this bound are invalid, and could cause an overflow. */
 #define SERVER_MS_MAX (INT64_C(1) << 60)
 
-static bool creates_ephemeral(const struct client_request *request)
-{
-    return (request->op == ZK_OP_CREATE || request->op == ZK_OP_CREATE2 ||
-            request->op == ZK_OP_CREATE_IF_NOT_EXISTS) &&
-           (request->create.flags == ZK_EPHEMERAL ||
-            request->create.flags == ZK_EPHEMERAL_SEQUENTIAL);
-}
-
-bool liveness_required_by(const struct client_request *request)
-{
-    for (size_t i = 0; request->op == ZK_OP_MULTI && i < request->multi.count;
-         i++) {
-        if (creates_ephemeral(&request->multi.ops[i])) {
-            return true;
-        }
-    }
-    return creates_ephemeral(request);
-}
-
 int64_t liveness_due_ms(const struct liveness *liveness, int64_t alive_ms,
                         int timeout_ms)
 {

@@ -39,8 +39,6 @@ static inline int64_t liveness_lost_ms(int64_t alive_ms, int timeout_ms)
     return alive_ms + (int64_t)timeout_ms * 2 / 3;
 }
 
-/* Returns true if the request may create an ephemeral znode. */
-bool liveness_required_by(const struct client_request *request);
 /* Returns when the next confirmation must be requested, or INT64_MAX while a
  * request is outstanding. */
 int64_t liveness_due_ms(const struct liveness *liveness, int64_t alive_ms,

@@ -228,87 +228,81 @@ static void convert_reply_body(const struct client_reply *reply,
                                size_t chroot_len, struct arena *arena,
                                struct corral_result *result)
 {
-    switch (reply->op) {
-        case ZK_OP_GET_DATA:
-        case ZK_OP_RECONFIG:
-        case ZK_OP_MEMBERS:
+    if (reply->op == ZK_OP_MULTI || reply->op == ZK_OP_MULTI_READ) {
+        convert_multi_results(reply, chroot_len, arena, result);
+        return;
+    }
+    if (reply->op == ZK_OP_GET_EPHEMERALS) { /* The strings are paths. */
+        convert_ephemeral_paths(&reply->names, chroot_len, arena, result);
+        return;
+    }
+    switch (client_op_find(reply->op)->reply) {
+        case ZK_RECORD_data_response:
             set_result_data(reply->data.data, result);
             result->stat = copy_stat(&reply->data.stat, arena);
             return;
-        case ZK_OP_EXISTS:
-        case ZK_OP_SET_DATA:
-        case ZK_OP_SET_ACL:
+        case ZK_RECORD_stat:
             result->stat = copy_stat(&reply->stat, arena);
             return;
-        case ZK_OP_CREATE:
-        case ZK_OP_SYNC:
+        case ZK_RECORD_path:
             result->path =
                 result_convert_path(reply->path.path, chroot_len, arena);
             return;
-        case ZK_OP_CREATE2:
-        case ZK_OP_CREATE_CONTAINER:
-        case ZK_OP_CREATE_TTL:
+        case ZK_RECORD_path_stat:
             result->path =
                 result_convert_path(reply->path_stat.path, chroot_len, arena);
             result->stat = copy_stat(&reply->path_stat.stat, arena);
             return;
-        case ZK_OP_GET_CHILDREN:
+        case ZK_RECORD_strings_response:
             set_result_names(reply->names.names, reply->names.names_count,
                              arena, result);
             return;
-        case ZK_OP_GET_CHILDREN2:
+        case ZK_RECORD_children2_response:
             set_result_names(reply->children2.names,
                              reply->children2.names_count, arena, result);
             result->stat = copy_stat(&reply->children2.stat, arena);
             return;
-        case ZK_OP_CHILDREN_PAGE:
+        case ZK_RECORD_page_response:
             set_result_names(reply->page.names, reply->page.names_count, arena,
                              result);
             result->stat = copy_stat(&reply->page.stat, arena);
             result->number = reply->page.left;
             return;
-        case ZK_OP_LIST_WITH_DATA:
+        case ZK_RECORD_list_response:
             convert_list_reply(&reply->list, arena, result);
             return;
-        case ZK_OP_FIND:
+        case ZK_RECORD_find_response:
             convert_find_reply(&reply->find, chroot_len, arena, result);
             return;
-        case ZK_OP_HISTORY: /* converted to a page by history/history.c */
+        case ZK_RECORD_history_response: /* converted to a page by
+                                            history/history.c */
             result->data = &reply->history;
             return;
-        case ZK_OP_BACKUP:
+        case ZK_RECORD_backup_response:
             set_result_data(reply->backup.bytes, result);
             result->number = reply->backup.last;
             return;
-        case ZK_OP_RESTORE:
+        case ZK_RECORD_restore_response:
             result->number = reply->restore.done ? -1 : reply->restore.leader;
             result->zxid = (int64_t)reply->restore.zxid;
             return;
-        case ZK_OP_SESSIONS:
-        case ZK_OP_LOAD:
+        case ZK_RECORD_report_response:
             set_result_data(reply->report.lines, result);
             result->path = slice_is_absent(reply->report.next)
                                ? NULL
                                : result_copy_string(reply->report.next, arena);
             return;
-        case ZK_OP_GET_EPHEMERALS:
-            convert_ephemeral_paths(&reply->names, chroot_len, arena, result);
-            return;
-        case ZK_OP_GET_ACL:
+        case ZK_RECORD_acl_response:
             result->acl =
                 result_convert_acl(reply->acl.acl, reply->acl.acl_count, arena);
             result->acl_count = reply->acl.acl_count;
             result->stat = copy_stat(&reply->acl.stat, arena);
             return;
-        case ZK_OP_WHO_AM_I:
+        case ZK_RECORD_who_am_i_response:
             convert_whoami_reply(&reply->infos, arena, result);
             return;
-        case ZK_OP_GET_ALL_CHILDREN_NUMBER:
+        case ZK_RECORD_int_response:
             result->number = reply->value.value;
-            return;
-        case ZK_OP_MULTI:
-        case ZK_OP_MULTI_READ:
-            convert_multi_results(reply, chroot_len, arena, result);
             return;
         default: /* the reply has no body */
             return;

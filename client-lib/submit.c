@@ -91,7 +91,7 @@ static int enqueue_request_locked(struct corral *client,
         encode_request_locked(client, &exists, &(struct completion){0},
                               client_request_size(&exists));
     }
-    if (liveness_required_by(request)) {
+    if (client_request_creates_ephemeral(request)) {
         atomic_store(&client->conn.session.may_own_ephemerals, true);
     }
     encode_request_locked(client, request, asked, size);

@@ -233,9 +233,9 @@ static void read_request(struct jute_reader *reader, struct arena *arena,
         return;
     }
     switch (request->op) {
-#define OP(name, number, text, lop, kind, use, type, ...) \
-    case ZK_OP_##name:                                    \
-        read_##type(reader, arena, record);               \
+#define OP(name, number, text, lop, use, type, ...) \
+    case ZK_OP_##name:                              \
+        read_##type(reader, arena, record);         \
         return;
 #include "proto/client_ops.def"
     }
@@ -316,6 +316,22 @@ int client_multi_read_next(struct slice *left, struct client_request *op)
     return reader.err == 0 ? 1 : reader.err;
 }
 
+bool client_request_creates_ephemeral(const struct client_request *request)
+{
+    const struct client_request *op;
+
+    for (size_t i = 0; (op = client_request_op(request, i)) != NULL; i++) {
+        /* createContainer ignores the flags. */
+        if (client_op_creates(client_op_find(op->op)) &&
+            op->op != ZK_OP_CREATE_CONTAINER &&
+            (op->create.flags == ZK_EPHEMERAL ||
+             op->create.flags == ZK_EPHEMERAL_SEQUENTIAL)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static size_t request_size(const struct client_request *request)
 {
     const void *record = &request->path;
@@ -328,8 +344,8 @@ static size_t request_size(const struct client_request *request)
         return size;
     }
     switch (request->op) {
-#define OP(name, number, text, lop, kind, use, type, ...) \
-    case ZK_OP_##name:                                    \
+#define OP(name, number, text, lop, use, type, ...) \
+    case ZK_OP_##name:                              \
         return size_##type(record);
 #include "proto/client_ops.def"
     }
@@ -350,9 +366,9 @@ static void write_request(struct jute_writer *writer,
         return;
     }
     switch (request->op) {
-#define OP(name, number, text, lop, kind, use, type, ...) \
-    case ZK_OP_##name:                                    \
-        write_##type(writer, record);                     \
+#define OP(name, number, text, lop, use, type, ...) \
+    case ZK_OP_##name:                              \
+        write_##type(writer, record);               \
         return;
 #include "proto/client_ops.def"
     }
@@ -385,9 +401,9 @@ static void read_reply(struct jute_reader *reader, struct arena *arena,
     void *record = &reply->path;
 
     switch (reply->op) {
-#define OP(name, number, text, lop, kind, use, asked, type) \
-    case ZK_OP_##name:                                      \
-        read_##type(reader, arena, record);                 \
+#define OP(name, number, text, lop, use, asked, type, ...) \
+    case ZK_OP_##name:                                     \
+        read_##type(reader, arena, record);                \
         return;
 #include "proto/client_ops.def"
     }
@@ -481,8 +497,8 @@ static size_t reply_size(const struct client_reply *reply)
         return size;
     }
     switch (reply->op) {
-#define OP(name, number, text, lop, kind, use, asked, type) \
-    case ZK_OP_##name:                                      \
+#define OP(name, number, text, lop, use, asked, type, ...) \
+    case ZK_OP_##name:                                     \
         return size_##type(record);
 #include "proto/client_ops.def"
     }
@@ -502,9 +518,9 @@ static void write_reply(struct jute_writer *writer,
         return;
     }
     switch (reply->op) {
-#define OP(name, number, text, lop, kind, use, asked, type) \
-    case ZK_OP_##name:                                      \
-        write_##type(writer, record);                       \
+#define OP(name, number, text, lop, use, asked, type, ...) \
+    case ZK_OP_##name:                                     \
+        write_##type(writer, record);                      \
         return;
 #include "proto/client_ops.def"
     }

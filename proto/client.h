@@ -109,6 +109,29 @@ client_request_op(const struct client_request *request, size_t index)
     return index < request->multi.count ? &request->multi.ops[index] : NULL;
 }
 
+/* Returns the path of the znode that the request acts on, or an absent slice if
+ * the operation's row has NO_PATH. op is the row of the request's opcode. */
+static inline struct slice client_op_path(const struct client_op *op,
+                                          const struct client_request *request)
+{
+    const char *record = (const char *)&request->path;
+
+    return op->path_at < 0
+               ? (struct slice){NULL, 0}
+               : *(const struct slice *)(const void *)(record + op->path_at);
+}
+
+/* Works like client_op_path(). The request must have a known opcode. */
+static inline struct slice
+client_request_path(const struct client_request *request)
+{
+    return client_op_path(client_op_find(request->op), request);
+}
+
+/* Returns true if the request, or an operation of a multi, asks to create an
+ * ephemeral znode. */
+bool client_request_creates_ephemeral(const struct client_request *request);
+
 /* A reply, or the result of one operation of a multi. Only the union member for
  * the record that client_ops.def lists for op is valid.
  *

@@ -1,11 +1,38 @@
 /* Defines the tables of the client protocol's operations and error codes. */
 #include "proto/client_op.h"
 
+#include "base/array_size.h"
+#include "proto/peer.h"
+
 #define OP_FIRST ZK_OP_MOVE_SESSION /* the lowest opcode */
 
+/* These macros translate the words in the columns of client_ops.def. */
+#define ZK_OP_NONE 0
+#define PEER_VERSION_ANY 0
+#define OFFSET_PATH(record) offsetof(struct record, path)
+#define OFFSET_NO_PATH(record) (-1)
+#define MAY_RESEND true
+#define MAY_ONCE false
+#define KIND_READ(how, job, handler) .kind = ZK_OP_READ, .cost = ZK_READ_##how
+#define KIND_WRITE(type, since, again, prepare)                                \
+    .kind = ZK_OP_WRITE, .txn = ZK_OP_##type, .version = PEER_VERSION_##since, \
+    .resend = MAY_##again
+#define KIND_NESTED(type, since, prepare) \
+    .kind = ZK_OP_NESTED, .txn = ZK_OP_##type, .version = PEER_VERSION_##since
+#define KIND_OTHER(which, type) .kind = ZK_OP_##which, .txn = ZK_OP_##type
+
 const struct client_op client_ops[CLIENT_OPS_COUNT] = {
-#define OP(name, number, text, lop, kind, use, ...) \
-    {(text), (lop), ZK_OP_##name, ZK_OP_##kind, ZK_OP_##use},
+#define OP(id, number, text, lop, usage, in, out, path, counter, audit, kind) \
+    {(text),                                                                  \
+     (lop),                                                                   \
+     (counter),                                                               \
+     (audit),                                                                 \
+     ZK_OP_##id,                                                              \
+     .use = ZK_OP_##usage,                                                    \
+     .request = ZK_RECORD_##in,                                               \
+     .reply = ZK_RECORD_##out,                                                \
+     .path_at = OFFSET_##path(zk_##in),                                       \
+     KIND_##kind},
 #include "proto/client_ops.def"
 };
 
@@ -13,7 +40,6 @@ const struct client_op client_ops[CLIENT_OPS_COUNT] = {
  * unknown opcodes. */
 static const uint8_t rows[] = {
 #define OP(name, number, ...) [(number)-OP_FIRST] = CLIENT_OP_##name + 1,
-#include "base/array_size.h"
 #include "proto/client_ops.def"
 };
 
@@ -34,6 +60,20 @@ const struct client_op *client_op_find(int32_t op)
         return NULL;
     }
     return &client_ops[rows[at] - 1];
+}
+
+bool zk_op_is_keeper_write(enum zk_op op)
+{
+    const struct client_op *row = client_op_find(op);
+
+    return row != NULL && row->txn == ZK_OP_MULTI && op != ZK_OP_MULTI;
+}
+
+bool zk_op_becomes_multi(enum zk_op op)
+{
+    const struct client_op *row = client_op_find(op);
+
+    return row != NULL && row->txn == ZK_OP_MULTI && row->kind == ZK_OP_WRITE;
 }
 
 const char *zk_code_text(int32_t code)

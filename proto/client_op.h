@@ -32,12 +32,57 @@ enum zk_op_use {
     ZK_OP_ADDS,
 };
 
+/* Determines how the server schedules a read. */
+enum zk_read_cost {
+    ZK_READ_SHORT,       /* always answered in one step */
+    ZK_READ_LONG,        /* may continue as a job */
+    ZK_READ_BY_CHILDREN, /* long only if the znode has many children */
+    ZK_READ_BATCH,       /* a job that decodes the request incrementally */
+    ZK_READ_ADMIN,       /* answered in one step, and rate-limited */
+    /* Bypasses the read queue, and must check all permissions itself. */
+    ZK_READ_SEPARATE,
+};
+
+/* Identifies a record of client_records.def. */
+enum zk_record {
+    ZK_RECORD_invalid,
+    ZK_RECORD_nothing,
+#define RECORD(name) ZK_RECORD_##name,
+#define BOOL(name)
+#define BYTE(name)
+#define INT(name)
+#define LONG(name)
+#define ULONG(name)
+#define BYTES(name)
+#define NESTED(type, name)
+#define VECTOR(type, name)
+#define STRINGS(name)
+#define END(name)
+#include "proto/client_records.def"
+};
+
+/* A row of client_ops.def. */
 struct client_op {
     const char *name;
-    const char *lop;
+    const char *lop; /* The abbreviation that four-letter commands print. */
+    /* The suffix of the operation's op_count_ metric, and the operation's name
+     * in the audit log. Each is empty if there is none. */
+    const char *counter, *audit;
     enum zk_op op;
     enum zk_op_kind kind;
     enum zk_op_use use;
+    enum zk_record request, reply;
+    int path_at; /* The offset of the PATH in the request record, or -1. */
+    enum zk_read_cost cost;
+    /* The type of the transaction that records the operation, or 0 (NONE). */
+    enum zk_op txn;
+    /* The first peer protocol version in which a leader accepts the request, or
+     * 0 (ANY). */
+    uint32_t version;
+    /* False (ONCE) if a write must not be sent to another leader, because a
+     * leader may act on the write without committing a transaction that carries
+     * the request's ID. */
+    bool resend;
 };
 
 enum client_op_row {
@@ -52,16 +97,15 @@ extern const struct client_op client_ops[CLIENT_OPS_COUNT];
 const struct client_op *client_op_find(int32_t op);
 
 /* Returns true for the Keeper extensions that are valid in a multi. */
-static inline bool zk_op_is_keeper_write(enum zk_op op)
-{
-    return op >= ZK_OP_CHECK_NOT_EXISTS && op <= ZK_OP_TRY_REMOVE;
-}
-
+bool zk_op_is_keeper_write(enum zk_op op);
 /* Returns true if a request with this opcode produces a MULTI transaction. */
-static inline bool zk_op_becomes_multi(enum zk_op op)
+bool zk_op_becomes_multi(enum zk_op op);
+
+/* Returns true if the operation's request is valid as request->create. */
+static inline bool client_op_creates(const struct client_op *op)
 {
-    return op == ZK_OP_MULTI || op == ZK_OP_CREATE_IF_NOT_EXISTS ||
-           op == ZK_OP_REMOVE_RECURSIVE || op == ZK_OP_TRY_REMOVE;
+    return op->request == ZK_RECORD_create_request ||
+           op->request == ZK_RECORD_create_ttl_request;
 }
 
 #define ZK_CODE_MAP(X)                                                   \

@@ -73,19 +73,15 @@ static int decode_session_change(const Disk__Change *change, struct txn *txn)
  * type op. nested is true within a multi. */
 static bool op_matches_request_op(int32_t op, int32_t request_op, bool nested)
 {
+    const struct client_op *request = client_op_find(request_op);
+
     switch (op) {
         case ZK_OP_CREATE:
-            return request_op == ZK_OP_CREATE || request_op == ZK_OP_CREATE2 ||
-                   request_op == ZK_OP_CREATE_CONTAINER ||
-                   request_op == ZK_OP_CREATE_TTL;
         case ZK_OP_DELETE:
-            return request_op == ZK_OP_DELETE ||
-                   request_op == ZK_OP_DELETE_CONTAINER;
         case ZK_OP_SET_DATA:
-            return request_op == op ||
-                   (request_op == ZK_OP_RECONFIG && !nested);
         case ZK_OP_SET_ACL:
-            return request_op == op;
+            return request != NULL && request->txn == op &&
+                   !(nested && request_op == ZK_OP_RECONFIG);
         case ZK_OP_CHECK:
             return request_op == op && nested;
         case ZK_OP_MULTI:

@@ -477,24 +477,18 @@ enum zk_code prep_single_op(struct prep_work *work,
                             struct txn *txn)
 {
     txn->request_op = request->op;
-    switch ((int)request->op) {
-        case ZK_OP_CREATE:
-        case ZK_OP_CREATE2:
-        case ZK_OP_CREATE_CONTAINER:
-        case ZK_OP_CREATE_TTL:
-            return prepare_create(work, request, txn);
-        case ZK_OP_DELETE:
-            return prepare_delete(work, request, txn);
-        case ZK_OP_SET_DATA:
-            return prepare_set_data(work, request, txn);
-        case ZK_OP_SET_ACL:
-            return prepare_set_acl(work, request, txn);
-        case ZK_OP_CHECK:
-        case ZK_OP_CHECK_STAT:
-            return prepare_check(work, request, txn);
-        case ZK_OP_RECONFIG:
-            return ZK_RECONFIG_DISABLED;
-        default: /* The client sent an unknown operation. */
-            return ZK_UNIMPLEMENTED;
-    }
+#define not_single_op(...) ZK_UNIMPLEMENTED
+#define reject_reconfig(...) ZK_RECONFIG_DISABLED
+#define CASE_WRITE(type, version, resend, prepare) \
+    return prepare(work, request, txn);
+#define CASE_NESTED(type, version, prepare) return prepare(work, request, txn);
+#define CASE_READ(...) break;
+#define CASE_OTHER(...) break;
+#define OP(id, number, text, lop, use, in, out, path, counter, audit, kind) \
+    case ZK_OP_##id:                                                        \
+        CASE_##kind
+    switch (request->op) { /* NOLINTBEGIN(bugprone-branch-clone) */
+#include "proto/client_ops.def"
+    } /* NOLINTEND(bugprone-branch-clone) */
+    return ZK_UNIMPLEMENTED;
 }

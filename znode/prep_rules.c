@@ -47,27 +47,20 @@ static unsigned rule_kind_for_path(struct slice path, bool creates)
  * or both. */
 static unsigned changed_rule_kinds(const struct client_request *request)
 {
+    const struct client_request *op;
     unsigned rules = 0;
 
-    /* The requests of all of these operations begin with the path, so
-     * request->path works for each of them. */
-    switch ((int)request->op) {
-        case ZK_OP_MULTI:
-            for (size_t i = 0; i < request->multi.count; i++) {
-                rules |= changed_rule_kinds(&request->multi.ops[i]);
-            }
-            return rules;
-        case ZK_OP_CREATE:
-        case ZK_OP_CREATE2:
-        case ZK_OP_CREATE_CONTAINER:
-        case ZK_OP_CREATE_TTL:
-            return rule_kind_for_path(request->path.path, true);
-        case ZK_OP_DELETE:
-        case ZK_OP_SET_DATA:
-            return rule_kind_for_path(request->path.path, false);
-        default:
-            return 0;
+    /* Keeper's writes need no check, because they reject /zookeeper. */
+    for (size_t i = 0; (op = client_request_op(request, i)) != NULL; i++) {
+        const struct client_op *row = client_op_find(op->op);
+
+        if (row->txn == ZK_OP_CREATE || row->txn == ZK_OP_DELETE ||
+            row->txn == ZK_OP_SET_DATA) {
+            rules |= rule_kind_for_path(client_op_path(row, op),
+                                        row->txn == ZK_OP_CREATE);
+        }
     }
+    return rules;
 }
 
 bool prep_changes_fences_or_quotas(const struct client_request *request)

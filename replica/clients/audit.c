@@ -140,57 +140,28 @@ static void audit_operation(struct replica *r, struct slice who,
                             const struct client_request *request,
                             const struct client_reply *reply)
 {
+    const struct client_op *op = client_op_find(request->op);
     struct buf *line = &r->scratch;
 
+    if (op->audit[0] == '\0') {
+        return;
+    }
     buf_clear(line);
     buf_append(line, who);
-    switch ((int)request->op) {
-        case ZK_OP_CREATE:
-        case ZK_OP_CREATE2:
-        case ZK_OP_CREATE_CONTAINER:
-        case ZK_OP_CREATE_TTL:
-        case ZK_OP_CREATE_IF_NOT_EXISTS:
-            buf_append_text(line, "\toperation=create");
-            append_field(line, "znode", created_path(request, reply));
-            buf_printf(line, "\tznode_type=%s",
-                       create_mode_name(request->create.flags));
-            break;
-        case ZK_OP_DELETE:
-        case ZK_OP_REMOVE_RECURSIVE:
-        case ZK_OP_TRY_REMOVE:
-            buf_append_text(line, "\toperation=delete");
-            append_field(line, "znode", request->path.path);
-            break;
-        case ZK_OP_SET_DATA:
-            buf_append_text(line, "\toperation=setData");
-            append_field(line, "znode", request->set_data.path);
-            break;
-        case ZK_OP_SET_ACL:
-            buf_append_text(line, "\toperation=setAcl");
-            append_field(line, "znode", request->set_acl.path);
-            append_acl_field(r, &request->set_acl);
-            break;
-        case ZK_OP_MULTI:
-            buf_append_text(line, "\toperation=multiOperation");
-            break;
-        case ZK_OP_RECONFIG:
-        case ZK_OP_MEMBERS:
-            buf_append_text(line, "\toperation=reconfig");
-            break;
-        case ZK_OP_HISTORY:
-            buf_append_text(line, "\toperation=forget");
-            append_field(line, "znode", request->history.path);
-            break;
-        case ZK_OP_RESTORE:
-            buf_append_text(line, "\toperation=restore");
-            break;
-        case ZK_OP_END_SESSION:
-            buf_printf(line, "\toperation=endSession\tended=0x%llx",
-                       (unsigned long long)request->session.session_id);
-            break;
-        /* Other operations, such as check and closeSession, are not audited. */
-        default:
-            return;
+    buf_append_text(line, "\toperation=");
+    buf_append_text(line, op->audit);
+    if (client_op_creates(op)) {
+        append_field(line, "znode", created_path(request, reply));
+        buf_printf(line, "\tznode_type=%s",
+                   create_mode_name(request->create.flags));
+    } else if (op->path_at >= 0) {
+        append_field(line, "znode", client_op_path(op, request));
+    }
+    if (op->request == ZK_RECORD_set_acl_request) {
+        append_acl_field(r, &request->set_acl);
+    } else if (request->op == ZK_OP_END_SESSION) {
+        buf_printf(line, "\tended=0x%llx",
+                   (unsigned long long)request->session.session_id);
     }
     emit_line(r, reply == NULL          ? "invoked"
                  : reply->code == ZK_OK ? "success"

@@ -149,30 +149,3 @@ struct slice inspect_operator_digest_id(const struct replica *replica)
 {
     return replica->policy.operator_digest;
 }
-
-struct slice path_of_read_request(const struct client_request *request)
-{
-    switch ((int)request->op) {
-        case ZK_OP_GET_DATA:
-        case ZK_OP_EXISTS:
-        case ZK_OP_GET_CHILDREN:
-        case ZK_OP_GET_CHILDREN2:
-            return request->path_watch.path;
-        case ZK_OP_FILTERED_LIST:
-        case ZK_OP_LIST_WITH_DATA:
-            return request->list.path;
-        case ZK_OP_GET_ACL:
-        case ZK_OP_GET_ALL_CHILDREN_NUMBER:
-            return request->path.path;
-        case ZK_OP_CHILDREN_PAGE:
-            return request->page.path;
-        case ZK_OP_FIND:
-            return request->find.path;
-        case ZK_OP_ADD_WATCH:
-        case ZK_OP_CHECK_WATCHES:
-        case ZK_OP_REMOVE_WATCHES:
-            return request->path_type.path;
-        default:
-            return (struct slice){NULL, 0};
-    }
-}

@@ -472,9 +472,11 @@ void conns_free_closed(struct replica *r);
 
 /* ---- admin_budget.c
  *
- * Returns true if the frame is an administrative query: find, sessions or
- * load. */
-bool is_admin_query(const struct client_frame *frame);
+ * Returns true if the frame is an administrative query. */
+static inline bool is_admin_query(const struct client_frame *frame)
+{
+    return frame->op != NULL && frame->op->cost == ZK_READ_ADMIN;
+}
 /* Queues a connection whose next request is an administrative query until the
  * rate limit allows the query to run. */
 void admin_query_enqueue(struct replica *r, struct conn *conn);

@@ -81,24 +81,6 @@ void local_session_close(struct replica *r, struct conn *conn,
     }
 }
 
-static bool creates_ephemeral(const struct client_request *request)
-{
-    if (request->op == ZK_OP_MULTI) {
-        for (size_t i = 0; i < request->multi.count; i++) {
-            if (creates_ephemeral(&request->multi.ops[i])) {
-                return true;
-            }
-        }
-        return false;
-    }
-    /* Inside a multi, createTTL can also create an ephemeral znode. */
-    return (request->op == ZK_OP_CREATE || request->op == ZK_OP_CREATE2 ||
-            request->op == ZK_OP_CREATE_TTL ||
-            request->op == ZK_OP_CREATE_IF_NOT_EXISTS) &&
-           (request->create.flags == ZK_EPHEMERAL ||
-            request->create.flags == ZK_EPHEMERAL_SEQUENTIAL);
-}
-
 static void send_upgrade_request(struct replica *r, struct conn *conn)
 {
     struct peer_msg msg = {.type = PEER_OPEN_SESSION};
@@ -117,7 +99,8 @@ static void send_upgrade_request(struct replica *r, struct conn *conn)
 bool local_session_start_upgrade(struct replica *r, struct conn *conn,
                                  const struct client_request *request)
 {
-    if (!r->config.local_upgrades || !creates_ephemeral(request)) {
+    if (!r->config.local_upgrades ||
+        !client_request_creates_ephemeral(request)) {
         return false;
     }
     session_set_closing(conn->session, true);

@@ -85,19 +85,14 @@ bool leader_supports_version(const struct replica *r, uint32_t version)
     return r->role.leading || leader == 0 || leader >= version;
 }
 
-/* Returns the first protocol version in which a leader accepts the request, or
- * 0 if every version does. Ignores the operations inside a multi. */
+/* Returns the first protocol version in which a leader accepts the request.
+ * Ignores the operations inside a multi. */
 static uint32_t version_required_for(const struct client_request *request)
 {
-    if (zk_op_is_keeper_write(request->op) ||
-        (request->op == ZK_OP_MULTI &&
-         request->multi.count > ZK_MULTI_PARTS_MAX)) {
-        return PEER_VERSION_KEEPER;
-    }
-    if (request->op == ZK_OP_CHECK_STAT) {
-        return PEER_VERSION_CHECK_STAT;
-    }
-    return request->op == ZK_OP_END_SESSION ? PEER_VERSION_LONG : 0;
+    return request->op == ZK_OP_MULTI &&
+                   request->multi.count > ZK_MULTI_PARTS_MAX
+               ? PEER_VERSION_KEEPER
+               : client_op_find(request->op)->version;
 }
 
 bool leader_supports_request(const struct replica *r,

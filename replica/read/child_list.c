@@ -26,7 +26,7 @@ enum zk_code child_list_find_parent(const struct replica *r,
         request->list.filter > ZK_LIST_EPHEMERAL) {
         return ZK_BAD_ARGUMENTS;
     }
-    return read_lookup_with_acl_check(r, conn, path_of_read_request(request),
+    return read_lookup_with_acl_check(r, conn, client_request_path(request),
                                       parent);
 }
 

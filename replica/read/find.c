@@ -355,24 +355,25 @@ static void continue_walk(struct find_context *finding)
 }
 
 enum zk_code find_handle_request(struct replica *r, struct conn *conn,
-                                 const struct zk_find_request *request,
-                                 struct zk_find_response *reply)
+                                 const struct client_request *request,
+                                 struct client_reply *reply)
 {
+    const struct zk_find_request *query = &request->find;
     struct find_context finding = {.r = r,
                                    .conn = conn,
-                                   .request = request,
+                                   .request = query,
                                    .units =
                                        max_size(max_znodes_per_step(r), 1)};
     const struct znode *root;
     enum zk_code code;
 
-    if (!find_request_valid(request)) {
+    if (!find_request_valid(query)) {
         return ZK_BAD_ARGUMENTS;
     }
-    code = read_lookup_with_acl_check(r, conn, request->path, &root);
+    code = read_lookup_with_acl_check(r, conn, query->path, &root);
     r->finds->requests++;
-    if (request->walk != 0 && request->walk != FIND_WALK_WAITS) {
-        finding.walk = resume_walk(r, conn, request->walk);
+    if (query->walk != 0 && query->walk != FIND_WALK_WAITS) {
+        finding.walk = resume_walk(r, conn, query->walk);
         code = finding.walk == NULL ? ZK_OPERATION_TIMEOUT : ZK_OK;
     } else if (code == ZK_OK) {
         finding.walk = begin_walk(r, conn, root);
@@ -381,7 +382,7 @@ enum zk_code find_handle_request(struct replica *r, struct conn *conn,
         return code;
     }
     if (finding.walk == NULL) {
-        *reply = (struct zk_find_response){.walk = FIND_WALK_WAITS};
+        reply->find = (struct zk_find_response){.walk = FIND_WALK_WAITS};
         return ZK_OK;
     }
     finding.walk->used_ms = r->now_ms;
@@ -390,13 +391,13 @@ enum zk_code find_handle_request(struct replica *r, struct conn *conn,
     budget_charge(&r->budget, (max_znodes_per_step(r) - finding.units +
                                finding.count * FOUND_COST) /
                                   NODES_PER_BUDGET);
-    *reply = (struct zk_find_response){.walk = finding.walk->id,
-                                       .visited = finding.visited,
-                                       .unreadable = finding.unreadable,
-                                       .nodes = finding.found,
-                                       .nodes_count = finding.count};
+    reply->find = (struct zk_find_response){.walk = finding.walk->id,
+                                            .visited = finding.visited,
+                                            .unreadable = finding.unreadable,
+                                            .nodes = finding.found,
+                                            .nodes_count = finding.count};
     if (finding.walk->cursor.next == NULL) {
-        reply->walk = 0;
+        reply->find.walk = 0;
         walk_end(finding.walk);
     }
     return ZK_OK;

@@ -65,29 +65,16 @@ void job_deinit(struct replica *r)
     arena_destroy(r->job.arena);
 }
 
-static enum job_type job_type_for_op(enum zk_op op)
-{
-    switch ((int)op) {
-        case ZK_OP_CHILDREN_PAGE:
-            return JOB_PAGE;
-        case ZK_OP_GET_CHILDREN:
-        case ZK_OP_GET_CHILDREN2:
-        case ZK_OP_FILTERED_LIST:
-        case ZK_OP_LIST_WITH_DATA:
-            return JOB_NAMES;
-        case ZK_OP_GET_EPHEMERALS:
-            return JOB_EPHEMERALS;
-        case ZK_OP_GET_ALL_CHILDREN_NUMBER:
-            return JOB_COUNT;
-        case ZK_OP_MULTI_READ:
-            return JOB_MULTI_READ;
-        case ZK_OP_SET_WATCHES:
-        case ZK_OP_SET_WATCHES2:
-            return JOB_SET_WATCHES;
-        default: /* No other kind of read becomes a job. */
-            UNREACHABLE();
-    }
-}
+/* The type of job that continues each operation, indexed like client_ops. */
+static const enum job_type job_types[CLIENT_OPS_COUNT] = {
+#define JOB_OF_READ(cost, job, handler) JOB_##job
+#define JOB_OF_WRITE(...) JOB_NONE
+#define JOB_OF_NESTED(...) JOB_NONE
+#define JOB_OF_OTHER(...) JOB_NONE
+#define OP(id, number, text, lop, use, in, out, path, counter, audit, kind) \
+    JOB_OF_##kind,
+#include "proto/client_ops.def"
+};
 
 static struct list_version list_version_of(const struct replica *r,
                                            const struct znode *node)
@@ -125,7 +112,7 @@ bool job_data_is_unchanged(const struct replica *r)
         return true;
     }
     if (!job_lists_only_names(job) ||
-        read_lookup_znode(r, path_of_read_request(&job->request), &node) !=
+        read_lookup_znode(r, client_request_path(&job->request), &node) !=
             ZK_OK) {
         return false;
     }
@@ -143,7 +130,7 @@ static void prepare_read(struct replica *r, struct job *job, struct conn *conn,
 
     job->conn = conn;
     job->received_ms = frame->received_ms;
-    job->type = job_type_for_op(frame->op->op);
+    job->type = job_types[frame->op - client_ops];
     if (job->type == JOB_MULTI_READ) {
         job->request = (struct client_request){.xid = frame->header.xid,
                                                .op = ZK_OP_MULTI_READ};
@@ -168,8 +155,8 @@ static void prepare_read(struct replica *r, struct job *job, struct conn *conn,
     buf_clear(&job->bytes);
     if (job->type == JOB_NAMES || job->type == JOB_COUNT ||
         job->type == JOB_PAGE) {
-        CHECK(read_lookup_znode(r, path_of_read_request(&job->request),
-                                &node) == ZK_OK);
+        CHECK(read_lookup_znode(r, client_request_path(&job->request), &node) ==
+              ZK_OK);
         job->root = node;
         job->version = list_version_of(r, node);
         job->at = job->type == JOB_COUNT ? node : NULL;
@@ -264,7 +251,7 @@ static void send_job_reply(struct replica *r, struct job *job)
                                  .zxid = r->zxid_delivered,
                                  .code = job->code};
 
-    r->reading = path_of_read_request(&job->request);
+    r->reading = client_request_path(&job->request);
     count_reply(r, job->conn, reply.op, reply.xid, job->received_ms);
     switch (job->type) {
         case JOB_COUNT:
@@ -330,7 +317,7 @@ bool job_continue(struct replica *r)
     budget_charge(&r->budget, r->config.slice_units / 4);
     if (job->type != JOB_CHECKPOINT) {
         activity_record_long_read(
-            r, job->conn, path_of_read_request(&job->request), job->bytes.len);
+            r, job->conn, client_request_path(&job->request), job->bytes.len);
         send_job_reply(r, job);
     }
     job_end(r);

@@ -253,10 +253,6 @@ bool access_may_backup(const struct replica *r, const struct conn *conn);
 bool access_may_restore(const struct replica *r, const struct conn *conn);
 bool access_may_redact(const struct replica *r, const struct conn *conn,
                        const struct zk_history_request *request);
-/* Returns the path of a request that reads a single znode, so that the caller
- * can check it against the subtree ACLs. Returns an absent slice for any other
- * request. */
-struct slice path_of_read_request(const struct client_request *request);
 
 /* ---- child_list.c */
 /* Validates a request for a list of children, and looks up the parent. The
@@ -314,10 +310,12 @@ handle_set_watches_request(struct replica *r, struct conn *conn,
                            const struct client_request *request,
                            struct client_reply *reply);
 enum zk_code handle_add_watch_request(struct replica *r, struct conn *conn,
-                                      const struct client_request *request);
+                                      const struct client_request *request,
+                                      struct client_reply *reply);
 enum zk_code
 handle_check_or_remove_watches(struct replica *r, struct conn *conn,
-                               const struct client_request *request);
+                               const struct client_request *request,
+                               struct client_reply *reply);
 /* The following functions continue a job until the budget is exhausted, and
  * return true if it has finished. */
 bool continue_ephemerals(struct replica *r, struct job *job);
@@ -334,8 +332,8 @@ void find_deinit(struct replica *r);
 /* Ends the walks that belong to closed connections. */
 void find_tick(struct replica *r);
 enum zk_code find_handle_request(struct replica *r, struct conn *conn,
-                                 const struct zk_find_request *request,
-                                 struct zk_find_response *reply);
+                                 const struct client_request *request,
+                                 struct client_reply *reply);
 
 /* ---- read.c */
 /* Runs a read and sends its reply. Returns false, without side effects, if the

@@ -44,14 +44,14 @@ static void validate_next_op(struct replica *r, struct job *job)
             (unsigned long long)job->conn->session_id, limit,
             job->conn->keeper_mode ? KEEPER_BATCH_HINT : "");
         job->code = read_limit_error(job->conn);
-    } else if (path_of_read_request(&op).len > r->config.frame_size_max) {
+    } else if (client_request_path(&op).len > r->config.frame_size_max) {
         /* The lookup of one path cannot be split into steps, so a path may not
          * be longer here than in any other request. */
         replica_log(r, REPLICA_WARN, "request_refused",
                     "session=0x%llx reason=\"path in multiRead is too long\" "
                     "bytes=%zu limit=%u key=jute.maxbuffer",
                     (unsigned long long)job->conn->session_id,
-                    path_of_read_request(&op).len, r->config.frame_size_max);
+                    client_request_path(&op).len, r->config.frame_size_max);
         job->code = ZK_BAD_ARGUMENTS;
     }
 }
@@ -164,7 +164,7 @@ static void run_next_op(struct replica *r, struct job *job)
         return;
     }
     budget_charge(&r->budget, COST_MULTI_READ_OP);
-    if (!fence_authorize_read(r, job->conn, path_of_read_request(&op))) {
+    if (!fence_authorize_read(r, job->conn, client_request_path(&op))) {
         code = ZK_NO_AUTH;
     } else if (op.op == ZK_OP_EXISTS || op.op == ZK_OP_GET_DATA) {
         code = run_exists_or_get_data(r, job, &op);

@@ -88,12 +88,14 @@ static enum zk_code handle_get_acl(struct replica *r, struct conn *conn,
 
 /* Handles whoAmI. A superuser gets an additional "super" entry without a name,
  * after the ID that it authenticated with. */
-static void handle_who_am_i(struct replica *r, const struct conn *conn,
-                            struct client_reply *reply)
+static enum zk_code handle_who_am_i(struct replica *r, const struct conn *conn,
+                                    const struct client_request *request,
+                                    struct client_reply *reply)
 {
     struct zk_client_info *infos =
         ARENA_NEW(r->arena, struct zk_client_info, conn->auth.count + 1);
 
+    (void)request;
     for (size_t i = 0; i < conn->auth.count; i++) {
         const struct zk_auth *auth = &conn->auth.items[i];
 
@@ -102,61 +104,35 @@ static void handle_who_am_i(struct replica *r, const struct conn *conn,
     }
     reply->infos.infos = infos;
     reply->infos.infos_count = conn->auth.count;
+    return ZK_OK;
 }
 
+/* Calls the handler that client_ops.def names. The handler of a read that can
+ * be long returns an enum read_status, and any other handler returns the code
+ * of the reply. */
 static enum read_status dispatch_read(struct replica *r, struct conn *conn,
                                       const struct client_request *request,
                                       struct client_reply *reply)
 {
-    switch ((int)request->op) {
-        case ZK_OP_GET_DATA:
-            reply->code = handle_get_data(r, conn, request, reply);
-            break;
-        case ZK_OP_EXISTS:
-            reply->code = handle_exists(r, conn, request, reply);
-            break;
-        case ZK_OP_GET_CHILDREN:
-        case ZK_OP_GET_CHILDREN2:
-            return read_children(r, conn, request, reply);
-        case ZK_OP_FILTERED_LIST:
-        case ZK_OP_LIST_WITH_DATA:
-            return read_filtered_list(r, conn, request, reply);
-        case ZK_OP_CHILDREN_PAGE:
-            return read_children_page(r, conn, request, reply);
-        case ZK_OP_FIND:
-            reply->code =
-                find_handle_request(r, conn, &request->find, &reply->find);
-            break;
-        case ZK_OP_GET_ACL:
-            reply->code = handle_get_acl(r, conn, request, reply);
-            break;
-        case ZK_OP_GET_EPHEMERALS:
-            return read_ephemerals(r, conn, request, reply);
-        case ZK_OP_GET_ALL_CHILDREN_NUMBER:
-            return read_descendant_count(r, conn, request, reply);
-        case ZK_OP_SET_WATCHES:
-        case ZK_OP_SET_WATCHES2:
-            return handle_set_watches_request(r, conn, request, reply);
-        case ZK_OP_ADD_WATCH:
-            reply->code = handle_add_watch_request(r, conn, request);
-            reply->value.value = 0;
-            break;
-        case ZK_OP_CHECK_WATCHES:
-        case ZK_OP_REMOVE_WATCHES:
-            reply->code = handle_check_or_remove_watches(r, conn, request);
-            break;
-        case ZK_OP_WHO_AM_I:
-            handle_who_am_i(r, conn, reply);
-            break;
-        case ZK_OP_SESSIONS:
-        case ZK_OP_LOAD:
-            reply->code =
-                report_handle_request(r, conn, request, &reply->report);
-            break;
-        default: /* The callers handle all other reads. */
-            UNREACHABLE();
-    }
+#define RUN_SHORT(handler)                          \
+    reply->code = handler(r, conn, request, reply); \
     return READ_ANSWER;
+#define RUN_LONG(handler) return handler(r, conn, request, reply);
+#define RUN_ADMIN RUN_SHORT
+#define RUN_BY_CHILDREN RUN_LONG
+#define RUN_BATCH(handler) break;
+#define RUN_SEPARATE(handler) break;
+#define CASE_READ(cost, job, handler) RUN_##cost(handler)
+#define CASE_WRITE(...) break;
+#define CASE_NESTED(...) break;
+#define CASE_OTHER(...) break;
+#define OP(id, number, text, lop, use, in, out, path, counter, audit, kind) \
+    case ZK_OP_##id:                                                        \
+        CASE_##kind
+    switch (request->op) { /* NOLINTBEGIN(bugprone-branch-clone) */
+#include "proto/client_ops.def"
+    } /* NOLINTEND(bugprone-branch-clone) */
+    UNREACHABLE();
 }
 
 /* A getChildren request is treated as potentially long if this many lists of
@@ -169,27 +145,16 @@ bool read_may_be_long(struct replica *r, const struct client_frame *frame)
     struct client_request request;
     const struct znode *node;
 
-    switch (frame->header.type) {
-        case ZK_OP_GET_CHILDREN:
-        case ZK_OP_GET_CHILDREN2:
-            return request_decode(r, frame->bytes, &request) == 0 &&
-                   read_lookup_znode(r, request.path_watch.path, &node) ==
-                       ZK_OK &&
-                   (child_list_is_too_long_for_step(r, node) ||
-                    znode_children_count(node) >
-                        max_names_per_step(r) / SHORT_LISTS_AT_ONCE);
-        case ZK_OP_CHILDREN_PAGE:
-        case ZK_OP_GET_EPHEMERALS:
-        case ZK_OP_GET_ALL_CHILDREN_NUMBER:
-        case ZK_OP_FILTERED_LIST:
-        case ZK_OP_LIST_WITH_DATA:
-        case ZK_OP_MULTI_READ:
-        case ZK_OP_SET_WATCHES:
-        case ZK_OP_SET_WATCHES2:
-            return true;
-        default:
-            return false;
+    if (frame->op->cost != ZK_READ_BY_CHILDREN) {
+        return frame->op->cost == ZK_READ_LONG ||
+               frame->op->cost == ZK_READ_BATCH;
     }
+    return request_decode(r, frame->bytes, &request) == 0 &&
+           read_lookup_znode(r, client_op_path(frame->op, &request), &node) ==
+               ZK_OK &&
+           (child_list_is_too_long_for_step(r, node) ||
+            znode_children_count(node) >
+                max_names_per_step(r) / SHORT_LISTS_AT_ONCE);
 }
 
 bool run_read_request(struct replica *r, struct conn *conn,
@@ -199,7 +164,7 @@ bool run_read_request(struct replica *r, struct conn *conn,
     struct client_reply reply;
     enum read_status status = READ_ANSWER;
 
-    if (frame->header.type == ZK_OP_MULTI_READ) {
+    if (frame->op->cost == ZK_READ_BATCH) {
         /* Skip the attempt if looking up the paths would take a whole step. */
         return frame->bytes.len / BUDGET_PATH_BYTES_PER_UNIT <=
                    r->config.slice_units &&
@@ -214,7 +179,7 @@ bool run_read_request(struct replica *r, struct conn *conn,
     reply.zxid = r->zxid_delivered;
     r->reading = (struct slice){NULL, 0};
     if (reply.code == ZK_OK) {
-        r->reading = path_of_read_request(&request);
+        r->reading = client_op_path(frame->op, &request);
         if (!slice_is_absent(r->reading) &&
             !fence_authorize_read(r, conn, r->reading)) {
             reply.code = ZK_NO_AUTH;

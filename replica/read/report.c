@@ -38,7 +38,7 @@ static bool report_matches_request(const struct report *report,
 
 enum zk_code report_handle_request(struct replica *r, const struct conn *conn,
                                    const struct client_request *request,
-                                   struct zk_report_response *response)
+                                   struct client_reply *reply)
 {
     const struct auth_list *auth = &conn->auth;
     const struct report *report = reports;
@@ -61,7 +61,7 @@ enum zk_code report_handle_request(struct replica *r, const struct conn *conn,
                               PAGE_BYTES_MAX);
     buf_clear(page.lines);
     code = report->fill(r, &page);
-    response->lines = buf_bytes(page.lines);
-    response->next = page.next;
+    reply->report.lines = buf_bytes(page.lines);
+    reply->report.next = page.next;
     return code;
 }

@@ -21,10 +21,10 @@ struct report_page {
 };
 
 /* Checks the client's permissions and produces one page of a report. The
- * response is valid until r->scratch is used again. */
+ * reply is valid until r->scratch is used again. */
 enum zk_code report_handle_request(struct replica *r, const struct conn *conn,
                                    const struct client_request *request,
-                                   struct zk_report_response *response);
+                                   struct client_reply *reply);
 
 /* Each of these functions fills one page of its report. page->lines is
  * r->scratch, so they must not use that buffer for anything else.

@@ -129,10 +129,12 @@ handle_set_watches_request(struct replica *r, struct conn *conn,
 }
 
 enum zk_code handle_add_watch_request(struct replica *r, struct conn *conn,
-                                      const struct client_request *request)
+                                      const struct client_request *request,
+                                      struct client_reply *reply)
 {
     struct slice path = request->path_type.path;
 
+    reply->value.value = 0;
     if (slice_is_absent(path)) {
         return ZK_MARSHALLING_ERROR;
     }
@@ -150,12 +152,14 @@ enum zk_code handle_add_watch_request(struct replica *r, struct conn *conn,
 /* Handles checkWatches and removeWatches. */
 enum zk_code
 handle_check_or_remove_watches(struct replica *r, struct conn *conn,
-                               const struct client_request *request)
+                               const struct client_request *request,
+                               struct client_reply *reply)
 {
     struct slice path = request->path_type.path;
     int32_t type = request->path_type.type;
     bool found;
 
+    (void)reply;
     if (slice_is_absent(path) || type < ZK_WATCHER_CHILDREN ||
         type > ZK_WATCHER_PERSISTENT_RECURSIVE) {
         return ZK_MARSHALLING_ERROR;

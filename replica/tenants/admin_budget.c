@@ -10,18 +10,6 @@
  * cover the event loop iterations that its request and reply cause. */
 #define COST_PART 50
 
-bool is_admin_query(const struct client_frame *frame)
-{
-    switch (frame->header.type) {
-        case ZK_OP_FIND:
-        case ZK_OP_SESSIONS:
-        case ZK_OP_LOAD:
-            return true;
-        default:
-            return false;
-    }
-}
-
 void admin_query_enqueue(struct replica *r, struct conn *conn)
 {
     list_remove(&conn->in_waiters);

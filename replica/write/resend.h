@@ -43,13 +43,12 @@ struct resend {
     uint64_t marks[RESEND_MARKS_COUNT];
 };
 
-/* Returns true if the request can be sent to another leader. Membership changes
- * and endSession cannot, because a leader may act on them without committing a
- * transaction that carries their request ID. */
+/* Returns true if the request can be sent to another leader. */
 static inline bool can_resend_request(const struct forwarded_request *wait)
 {
-    return wait->frame != NULL && wait->op != ZK_OP_RECONFIG &&
-           wait->op != ZK_OP_MEMBERS && wait->op != ZK_OP_END_SESSION;
+    const struct client_op *op = client_op_find(wait->op);
+
+    return wait->frame != NULL && (op->kind != ZK_OP_WRITE || op->resend);
 }
 
 /* ---- resend.c */

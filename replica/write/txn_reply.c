@@ -5,22 +5,15 @@
 static void fill_body(const struct apply_result *result,
                       struct client_reply *reply)
 {
-    switch ((int)result->op) {
-        case ZK_OP_CREATE:
-            reply->path.path = result->path;
-            break;
-        case ZK_OP_CREATE2:
-        case ZK_OP_CREATE_CONTAINER:
-        case ZK_OP_CREATE_TTL:
-            reply->path_stat.path = result->path;
-            reply->path_stat.stat = result->stat;
-            break;
-        case ZK_OP_SET_DATA:
-        case ZK_OP_SET_ACL:
-            reply->stat = result->stat;
-            break;
-        default: /* Replies to delete and check have no body. */
-            break;
+    enum zk_record body = client_op_find(result->op)->reply;
+
+    if (body == ZK_RECORD_path) {
+        reply->path.path = result->path;
+    } else if (body == ZK_RECORD_path_stat) {
+        reply->path_stat.path = result->path;
+        reply->path_stat.stat = result->stat;
+    } else if (body == ZK_RECORD_stat) {
+        reply->stat = result->stat;
     }
 }
 

@@ -198,9 +198,9 @@ static void write_body(struct buf *text, const struct client_reply *reply)
     }
     if (reply->op != ZK_OP_MULTI && reply->op != ZK_OP_MULTI_READ) {
         switch (reply->op) {
-#define OP(name, number, word, lop, kind, use, asked, type) \
-    case ZK_OP_##name:                                      \
-        write_##type(text, record);                         \
+#define OP(name, number, word, lop, use, asked, type, ...) \
+    case ZK_OP_##name:                                     \
+        write_##type(text, record);                        \
         return;
 #include "proto/client_ops.def"
         }

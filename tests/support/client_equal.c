@@ -64,8 +64,8 @@ bool client_request_equal(const struct client_request *a,
     }
     if (!has_parts(a->op)) {
         switch (a->op) {
-#define OP(name, number, text, lop, kind, use, type, ...) \
-    case ZK_OP_##name:                                    \
+#define OP(name, number, text, lop, use, type, ...) \
+    case ZK_OP_##name:                              \
         return equal_##type(left, right);
 #include "proto/client_ops.def"
         }
@@ -122,8 +122,8 @@ static bool bodies_equal(const struct client_reply *a,
         return parts_equal(a, b);
     }
     switch (a->op) {
-#define OP(name, number, text, lop, kind, use, asked, type) \
-    case ZK_OP_##name:                                      \
+#define OP(name, number, text, lop, use, asked, type, ...) \
+    case ZK_OP_##name:                                     \
         return equal_##type(left, right);
 #include "proto/client_ops.def"
     }
