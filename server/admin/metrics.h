@@ -30,15 +30,6 @@ struct series {
     double unit;
     const char *help;
 };
-/* A request counter. As in ZooKeeper, one counter covers all variants of an
- * operation. */
-#define OP_SERIES_OPS 5
-struct op_series {
-    struct series series;
-    enum zk_op ops[OP_SERIES_OPS]; /* unused entries are 0 */
-};
-/* The request counters, terminated by an entry whose name is NULL. */
-extern const struct op_series op_series[];
 
 /* Returns the Prometheus series for a metric, or NULL if the metric is not
  * exported. The result points into a table whose order is also the output

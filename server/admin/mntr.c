@@ -155,23 +155,31 @@ static void add_resource_metrics(const struct admin_job *job,
     metric(to, "archive_lost", archive.lost);
 }
 
+/* As in ZooKeeper, one counter covers all variants of an operation. */
 static void add_request_counts(const struct inspect_server *server,
                                struct metrics *to)
 {
+    bool counted[CLIENT_OPS_COUNT] = {false};
     uint64_t total = 0;
 
-    for (const struct op_series *op = op_series; op->series.name != NULL;
-         op++) {
+    for (size_t row = 0; row < CLIENT_OPS_COUNT; row++) {
+        const char *counter = client_ops[row].counter;
         uint64_t count = 0;
         char text[64];
 
-        for (size_t i = 0; i < OP_SERIES_OPS && op->ops[i] != 0; i++) {
-            count += server->ops[client_op_find(op->ops[i]) - client_ops];
+        if (counter[0] == '\0' || counted[row]) {
+            continue;
+        }
+        for (size_t i = row; i < CLIENT_OPS_COUNT; i++) {
+            if (strcmp(client_ops[i].counter, counter) == 0) {
+                counted[i] = true;
+                count += server->ops[i];
+            }
         }
         total += count;
-        metric(to, op->series.name, count);
-        (void)snprintf(text, sizeof(text), "op=\"%s\"",
-                       op->series.name + strlen("op_count_"));
+        (void)snprintf(text, sizeof(text), "op_count_%s", counter);
+        metric(to, text, count);
+        (void)snprintf(text, sizeof(text), "op=\"%s\"", counter);
         metric_labelled(to, "corral_requests", text, (double)count);
     }
     metric(to, "op_count_total", total);

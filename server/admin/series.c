@@ -217,47 +217,12 @@ static const struct series table[] = {
     SAME("process_max_fds", GAUGE, "Maximum number of open file descriptors"),
 };
 
-/* Defines the request counter op_count_NAME for the given opcodes. */
-#define OP(name, ...)                                      \
-    {                                                      \
-        SAME("op_count_" name, UNTYPED,                    \
-             "Number of completed requests of this type"), \
-        {                                                  \
-            __VA_ARGS__                                    \
-        }                                                  \
-    }
-
-const struct op_series op_series[] = {
-    OP("add_watch", ZK_OP_ADD_WATCH),
-    OP("check", ZK_OP_CHECK, ZK_OP_CHECK_STAT, ZK_OP_CHECK_NOT_EXISTS,
-       ZK_OP_CHECK_FULL_STAT),
-    OP("check_watches", ZK_OP_CHECK_WATCHES),
-    OP("close_session", ZK_OP_CLOSE_SESSION),
-    OP("create", ZK_OP_CREATE, ZK_OP_CREATE2, ZK_OP_CREATE_CONTAINER,
-       ZK_OP_CREATE_TTL, ZK_OP_CREATE_IF_NOT_EXISTS),
-    OP("create_session", ZK_OP_CREATE_SESSION),
-    OP("delete", ZK_OP_DELETE, ZK_OP_DELETE_CONTAINER, ZK_OP_REMOVE_RECURSIVE,
-       ZK_OP_TRY_REMOVE),
-    OP("exists", ZK_OP_EXISTS),
-    OP("find", ZK_OP_FIND),
-    OP("get_acl", ZK_OP_GET_ACL),
-    OP("get_all_children_number", ZK_OP_GET_ALL_CHILDREN_NUMBER),
-    OP("get_children", ZK_OP_GET_CHILDREN, ZK_OP_GET_CHILDREN2,
-       ZK_OP_CHILDREN_PAGE, ZK_OP_FILTERED_LIST, ZK_OP_LIST_WITH_DATA),
-    OP("get_data", ZK_OP_GET_DATA),
-    OP("get_ephemerals", ZK_OP_GET_EPHEMERALS),
-    OP("history", ZK_OP_HISTORY),
-    OP("multi", ZK_OP_MULTI),
-    OP("multi_read", ZK_OP_MULTI_READ),
-    OP("ping", ZK_OP_PING),
-    OP("reconfig", ZK_OP_RECONFIG),
-    OP("remove_watches", ZK_OP_REMOVE_WATCHES),
-    OP("set_acl", ZK_OP_SET_ACL),
-    OP("set_data", ZK_OP_SET_DATA),
-    OP("set_watches", ZK_OP_SET_WATCHES, ZK_OP_SET_WATCHES2),
-    OP("sync", ZK_OP_SYNC),
-    OP("who_am_i", ZK_OP_WHO_AM_I),
-    {.series.name = NULL},
+/* The request counters, indexed like client_ops. */
+static const struct series op_series[CLIENT_OPS_COUNT] = {
+#define OP(id, number, text, lop, use, in, out, path, counter, ...) \
+    SAME("op_count_" counter, UNTYPED,                              \
+         "Number of completed requests of this type"),
+#include "proto/client_ops.def"
 };
 
 const struct series *series_find(const char *name)
@@ -267,10 +232,9 @@ const struct series *series_find(const char *name)
             return &table[i];
         }
     }
-    for (const struct op_series *op = op_series; op->series.name != NULL;
-         op++) {
-        if (strcmp(op->series.name, name) == 0) {
-            return &op->series;
+    for (size_t i = 0; i < CLIENT_OPS_COUNT; i++) {
+        if (strcmp(op_series[i].name, name) == 0) {
+            return &op_series[i];
         }
     }
     return NULL;
