@@ -4,6 +4,7 @@
 
 #include "base/bytes.h"
 #include "base/mem.h"
+#include "proto/path.h"
 #include "replica/replica_internal.h"
 
 /* The first SAMPLED_FIRST requests of a period are all sampled, so that lightly
@@ -337,6 +338,8 @@ void activity_record_slow(struct replica *r, const struct conn *conn,
                           const struct client_op *op, int64_t received_ms)
 {
     struct activity_minute *minute = minute_at(r->activity, current_minute(r));
+    struct slice path =
+        op->kind == ZK_OP_READ ? r->reading : write_timing_path(r);
     struct activity_slow *slow;
     char identity[IDENTITY_MAX];
 
@@ -351,9 +354,11 @@ void activity_record_slow(struct replica *r, const struct conn *conn,
         .session_id = conn->session_id,
         .steps = write_timing_stages(r, received_ms),
     };
-    slow->path_len =
-        copy_text(slow->path, sizeof(slow->path),
-                  op->kind == ZK_OP_READ ? r->reading : write_timing_path(r));
+    /* Omit an invalid path, which may be a misspelling of a protected path but
+     * matches no subtree ACL. */
+    if (path_is_valid(path)) {
+        slow->path_len = copy_text(slow->path, sizeof(slow->path), path);
+    }
     slow->address_len =
         copy_text(slow->address, sizeof(slow->address), client_address(conn));
     slow->identity_len = copy_text(slow->identity, sizeof(slow->identity),

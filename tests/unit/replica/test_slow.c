@@ -1,6 +1,8 @@
 /* Requests that take long are logged, with the time of each step. */
 #include <criterion/criterion.h>
 
+#include "replica/replica_internal.h"
+#include "replica/stats/activity.h"
 #include "tests/unit/replica/rig.h"
 
 static struct rig rig;
@@ -72,6 +74,23 @@ Test(replica_slow, a_long_read_has_its_own_path)
     rig.now_ms += 150;
     rig_settle(&rig);
     rig_expect_log(&rig, " op=getChildren path=\"/long\" answered=150\n");
+}
+
+/* No subtree ACL matches an invalid path, so the report could not hide it. */
+Test(replica_slow, the_load_report_omits_invalid_paths)
+{
+    const struct activity_minute *minute;
+
+    rig_send(&rig, client, request_create("/a", "", ZK_PERSISTENT));
+    rig_send(&rig, client, request_watch(ZK_OP_GET_DATA, "//secret", false));
+    rig.now_ms += 150;
+    rig_settle(&rig);
+    minute = &rig.replica->activity
+                  ->minutes[(rig.now_ms / 60000 + 1) % ACTIVITY_MINUTES];
+    cr_assert_eq(minute->count, 2);
+    cr_assert_eq(minute->slow[0].path_len, strlen("/a"));
+    cr_assert_eq(minute->slow[1].op->op, ZK_OP_GET_DATA);
+    cr_assert_eq(minute->slow[1].path_len, 0);
 }
 
 Test(replica_slow, others_are_not_logged)
