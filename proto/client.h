@@ -53,6 +53,8 @@ struct zk_auth {
 /* The maximum number of znodes that the removeRecursive operations of one
  * request delete. */
 #define ZK_REMOVE_RECURSIVE_MAX 10000
+/* The maximum number of names that firstChildren may request. */
+#define ZK_FIRST_CHILDREN_MAX 1024
 /* The maximum number of results in a multi reply that a client accepts, unless
  * its request had more operations. Without a limit, decoding a reply could take
  * 50 times the frame's size in memory. */
@@ -76,6 +78,7 @@ struct client_request {
         struct zk_path_watch path_watch;
         struct zk_list_request list;
         struct zk_page_request page;
+        struct zk_first_children_request first_children;
         struct zk_backup_request backup;
         struct zk_restore_request restore;
         struct zk_report_request report;

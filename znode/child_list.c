@@ -2,6 +2,7 @@
 #include "znode/child_list.h"
 
 #include "base/mem.h"
+#include "znode/first_children.h"
 #include "znode/node.h"
 
 /* A list's size is tracked once it has CHILDREN_MIN children or a name of
@@ -16,6 +17,7 @@ struct child_list {
     const struct znode *parent;
     size_t bytes;
     bool is_long;
+    struct first_children first;
 };
 
 void child_lists_init(struct child_lists *child_lists, uint64_t hash_seed)
@@ -35,6 +37,7 @@ static void destroy_child_list(struct child_lists *child_lists,
     list_remove(&child_list->newly_long);
     map_remove(&child_lists->by_parent, &child_list->link);
     child_lists->last = NULL;
+    first_children_reset(&child_list->first, 0);
     mem_free(child_list);
 }
 
@@ -101,6 +104,7 @@ void child_lists_add(struct child_lists *child_lists, struct znode *parent,
     if ((parent->flags & ZNODE_LIST_COUNTED) != 0) {
         child_list = find_child_list(child_lists, parent);
         child_list->bytes += LENGTH_SIZE + child->link.len;
+        first_children_add(&child_list->first, child);
     } else if (parent->children_count >= CHILDREN_MIN ||
                child->link.len >= NAME_MIN) {
         child_list = MEM_NEW(struct child_list);
@@ -127,6 +131,7 @@ void child_lists_remove(struct child_lists *child_lists, struct znode *parent,
     }
     child_list = find_child_list(child_lists, parent);
     child_list->bytes -= LENGTH_SIZE + child->link.len;
+    first_children_remove(&child_list->first, child);
     child_lists->last = child_list;
     update_long_list_state(child_lists, child_list);
     /* Stop tracking the list when its last child is removed. */
@@ -142,6 +147,14 @@ size_t child_lists_bytes(const struct child_lists *child_lists,
     return (parent->flags & ZNODE_LIST_COUNTED) != 0
                ? find_child_list(child_lists, parent)->bytes
                : compute_list_bytes(parent);
+}
+
+struct first_children *child_lists_first(struct child_lists *child_lists,
+                                         const struct znode *parent)
+{
+    return (parent->flags & ZNODE_LIST_COUNTED) != 0
+               ? &find_child_list(child_lists, parent)->first
+               : NULL;
 }
 
 const struct znode *child_lists_next_newly_long(struct child_lists *child_lists)

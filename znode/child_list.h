@@ -10,6 +10,7 @@
 
 struct znode;
 struct child_list;
+struct first_children;
 
 struct child_lists {
     struct map by_parent;
@@ -34,6 +35,9 @@ void child_lists_remove(struct child_lists *child_lists, struct znode *parent,
                         const struct znode *child);
 size_t child_lists_bytes(const struct child_lists *child_lists,
                          const struct znode *parent);
+/* Returns the parent's cache, or NULL if the parent's list is not tracked. */
+struct first_children *child_lists_first(struct child_lists *child_lists,
+                                         const struct znode *parent);
 /* Returns the next znode whose list of children has become long, or NULL if
  * there is none. Each such znode is returned once. */
 const struct znode *

@@ -6,6 +6,7 @@ znode_libznode_a_SOURCES = \
 	znode/apply.c \
 	znode/container.c znode/container.h \
 	znode/child_list.c znode/child_list.h \
+	znode/first_children.c znode/first_children.h \
 	znode/cursor.c znode/cursor.h \
 	znode/digest.c znode/digest.h \
 	znode/dirty.c znode/dirty.h \

@@ -251,6 +251,12 @@ size_t tree_child_list_bytes(const struct tree *tree, const struct znode *node)
     return child_lists_bytes(&tree->child_lists, node);
 }
 
+struct first_children *tree_first_children(struct tree *tree,
+                                           const struct znode *node)
+{
+    return child_lists_first(&tree->child_lists, node);
+}
+
 void tree_set_long_list_threshold(struct tree *tree, size_t bytes)
 {
     tree->child_lists.long_bytes = bytes;

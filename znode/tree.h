@@ -101,6 +101,10 @@ void tree_fill_znode_record(const struct tree *tree, const struct znode *node,
 
 /* Returns the encoded size of the list of the znode's children in a reply. */
 size_t tree_child_list_bytes(const struct tree *tree, const struct znode *node);
+/* Returns the znode's cache of first children (first_children.h), or NULL if
+ * the znode has too few children to need a cache. */
+struct first_children *tree_first_children(struct tree *tree,
+                                           const struct znode *node);
 /* Sets the encoded size at which a list of children is reported as long. May be
  * called at most once. */
 void tree_set_long_list_threshold(struct tree *tree, size_t bytes);

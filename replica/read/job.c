@@ -301,6 +301,7 @@ bool job_try_in_one_step(struct replica *r, struct conn *conn,
     if (done) {
         send_job_reply(r, &job);
     }
+    mem_free(job.page.items);
     mem_free(job.multi.watches);
     buf_deinit(&job.bytes);
     return done;

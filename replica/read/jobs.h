@@ -43,13 +43,13 @@ enum job_type {
     JOB_NONE,
     JOB_CHECKPOINT,
     JOB_NAMES,      /* a list of children (child_list.c) */
-    JOB_PAGE,       /* childrenPage */
+    JOB_PAGE,       /* childrenPage and firstChildren */
     JOB_EPHEMERALS, /* getEphemerals with a long list */
     JOB_COUNT,      /* getAllChildrenNumber of a large subtree */
     JOB_MULTI_READ,
     JOB_SET_WATCHES,
 };
-/* The phases of a childrenPage job (page.c). */
+/* The phases of a JOB_PAGE (page.c). */
 enum page_phase { PAGE_SCANS, PAGE_SORTS, PAGE_WRITES, PAGE_DONE };
 struct page_child {
     /* A sort key that preserves the order of names, although different names
@@ -293,6 +293,9 @@ enum read_status {
 enum read_status read_children(struct replica *r, struct conn *conn,
                                const struct client_request *request,
                                struct client_reply *reply);
+enum read_status read_first_children(struct replica *r, struct conn *conn,
+                                     const struct client_request *request,
+                                     struct client_reply *reply);
 enum read_status read_children_page(struct replica *r, struct conn *conn,
                                     const struct client_request *request,
                                     struct client_reply *reply);

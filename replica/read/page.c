@@ -2,11 +2,16 @@
  * sorted by name and starting after a given name. The tree does not keep
  * children sorted, so every page scans all of them. A max-heap keeps the
  * smallest names, which are then sorted and encoded. The list of children is
- * stable while a page is built (job.c). */
+ * stable while a page is built (job.c).
+ *
+ * firstChildren returns a short first page. Its scan keeps more names than the
+ * request needs, and caches them for later requests (znode/first_children.h).
+ */
 #include "base/check.h"
 #include "base/mem.h"
 #include "proto/jute.h"
 #include "replica/replica_internal.h"
+#include "znode/first_children.h"
 
 /* Pages are large because every page scans all children. */
 #define PAGE_SIZE_MAX ((size_t)4 * 1024 * 1024)
@@ -29,6 +34,71 @@ enum read_status read_children_page(struct replica *r, struct conn *conn,
     reply->code =
         read_lookup_with_acl_check(r, conn, request->page.path, &node);
     return reply->code == ZK_OK ? READ_LONG : READ_ANSWER;
+}
+
+enum read_status read_first_children(struct replica *r, struct conn *conn,
+                                     const struct client_request *request,
+                                     struct client_reply *reply)
+{
+    const struct zk_first_children_request *first = &request->first_children;
+    const struct znode *node;
+
+    reply->code = first->count < 1 || first->count > ZK_FIRST_CHILDREN_MAX
+                      ? ZK_BAD_ARGUMENTS
+                      : read_lookup_with_acl_check(r, conn, first->path, &node);
+    return reply->code == ZK_OK ? READ_INCREMENTAL : READ_ANSWER;
+}
+
+static bool is_first_children(const struct job *job)
+{
+    return job->request.op == ZK_OP_FIRST_CHILDREN;
+}
+
+/* Returns the limit on the encoded size of the names in a reply. */
+static size_t names_size_max(const struct replica *r)
+{
+    return min_size(r->config.reply_size_max - REPLY_OVERHEAD, PAGE_SIZE_MAX);
+}
+
+/* Takes the page of a firstChildren request from the cache, if the cache has
+ * enough children. Returns false otherwise. */
+static bool read_from_cache(struct replica *r, struct job *job)
+{
+    const struct first_children *cache =
+        tree_first_children(r->tree, job->root);
+    struct job_page *page = &job->page;
+    size_t children = znode_children_count(job->root);
+    size_t count =
+        min_size((size_t)job->request.first_children.count, children);
+
+    if (cache == NULL || cache->count < count) {
+        return false;
+    }
+    page->items = MEM_ARRAY(struct page_child, count);
+    for (size_t i = 0; i < count; i++) {
+        page->items[i].node = cache->items[i];
+    }
+    page->count = count;
+    page->after_count = children;
+    page->phase = PAGE_WRITES;
+    return true;
+}
+
+/* Caches the sorted result of a firstChildren scan, and then shortens the page
+ * to the requested length. */
+static void store_in_cache(struct replica *r, struct job *job)
+{
+    struct first_children *cache = tree_first_children(r->tree, job->root);
+    struct job_page *page = &job->page;
+
+    if (cache != NULL) {
+        first_children_reset(cache, page->count);
+        for (size_t i = 0; i < page->count; i++) {
+            cache->items[i] = page->items[i].node;
+        }
+    }
+    page->count =
+        min_size(page->count, (size_t)job->request.first_children.count);
 }
 
 static struct slice guess_common_prefix(const struct znode *parent)
@@ -129,15 +199,19 @@ static void heap_pop(struct job_page *page)
 static size_t scan_next_child(struct replica *r, struct job *job)
 {
     struct job_page *page = &job->page;
-    size_t max = r->config.reply_size_max - REPLY_OVERHEAD;
+    bool first = is_first_children(job);
+    size_t bytes_max = first ? SIZE_MAX : names_size_max(r);
+    size_t count_max = first ? FIRST_CHILDREN_CACHED : SIZE_MAX;
     size_t cost = COST_HEAP;
     struct page_child child;
     struct slice name;
 
     if (job->at == NULL) {
+        if (first && read_from_cache(r, job)) {
+            return 1;
+        }
         page->common = guess_common_prefix(job->root);
     }
-    max = min_size(max, PAGE_SIZE_MAX);
     job->at = znode_child_next(job->root, job->at);
     if (job->at == NULL) {
         page->count = page->heap_count;
@@ -146,7 +220,7 @@ static size_t scan_next_child(struct replica *r, struct job *job)
     }
     name = znode_name(job->at);
     budget_charge_bytes(&r->budget, name.len);
-    if (slice_compare(name, job->request.page.after) <= 0) {
+    if (!first && slice_compare(name, job->request.page.after) <= 0) {
         return 1;
     }
     page->after_count++;
@@ -157,7 +231,8 @@ static size_t scan_next_child(struct replica *r, struct job *job)
     heap_push(page, &child);
     /* Always keep at least one name, however long it is, so that the next
      * request makes progress. */
-    while (page->bytes > max && page->heap_count > 1) {
+    while ((page->bytes > bytes_max && page->heap_count > 1) ||
+           page->heap_count > count_max) {
         heap_pop(page);
         page->full = true;
         cost += COST_HEAP;
@@ -166,9 +241,14 @@ static size_t scan_next_child(struct replica *r, struct job *job)
     return cost;
 }
 
-static size_t heap_sort_step(struct replica *r, struct job_page *page)
+static size_t heap_sort_step(struct replica *r, struct job *job)
 {
+    struct job_page *page = &job->page;
+
     if (page->heap_count == 0) {
+        if (is_first_children(job)) {
+            store_in_cache(r, job);
+        }
         page->phase = PAGE_WRITES;
         return 1;
     }
@@ -187,7 +267,15 @@ static void write_name(struct replica *r, struct job *job)
         job->page.phase = PAGE_DONE;
         return;
     }
-    name = znode_name(job->page.items[job->count++].node);
+    name = znode_name(job->page.items[job->count].node);
+    /* The scan of firstChildren does not limit the size. Sorting has left
+     * page.bytes at zero. */
+    job->page.bytes += jute_size_bytes(name);
+    if (job->count > 0 && job->page.bytes > names_size_max(r)) {
+        job->page.phase = PAGE_DONE;
+        return;
+    }
+    job->count++;
     writer.at = buf_extend(&job->bytes, jute_size_bytes(name));
     jute_write_bytes(&writer, name);
     budget_charge_bytes(&r->budget, name.len);
@@ -208,7 +296,7 @@ bool continue_children_page(struct replica *r, struct job *job)
                 cost = scan_next_child(r, job);
                 break;
             case PAGE_SORTS:
-                cost = heap_sort_step(r, page);
+                cost = heap_sort_step(r, job);
                 break;
             case PAGE_WRITES:
                 write_name(r, job);

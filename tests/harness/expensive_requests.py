@@ -362,6 +362,8 @@ ROWS: Dict[str, Callable[[], List[bytes]]] = {
     'tryRemove': lambda: (reads('tryRemove', version=1 << 30) +
                           conditional('tryRemove', version=1 << 30)),
     'childrenPage': lambda: [page('/wide'), page('/names'), page('')],
+    'firstChildren': lambda: [raw('firstChildren', blob(path) + i32(1024))
+                              for path in ('/wide', '/names', '')],
     'backup': lambda: [raw('backup', i32(1))],
     'restore': lambda: [raw('restore', i32(1) + blob(b'x' * FRAME))],
     'members': lambda: [raw('members', i32(1) + blob(servers(50000)) +

@@ -447,6 +447,22 @@ static bool identities_match(const struct model_view *view,
     return response->infos_count == view->ids_count;
 }
 
+static enum zk_code
+check_first_children(struct read *read,
+                     const struct zk_first_children_request *request,
+                     const struct client_reply *reply)
+{
+    struct zk_page_request first_page = {.path = request->path};
+
+    if (request->count < 1 || request->count > ZK_FIRST_CHILDREN_MAX) {
+        return ZK_BAD_ARGUMENTS;
+    }
+    read->differs =
+        reply != NULL && (reply->page.names_count > (size_t)request->count ||
+                          !page_matches(read->view, &first_page, &reply->page));
+    return model_read_code(read->view, request->path);
+}
+
 static enum zk_code check_operation(struct read *read,
                                     const struct client_request *request,
                                     const struct client_reply *reply)
@@ -465,6 +481,8 @@ static enum zk_code check_operation(struct read *read,
             read->differs = reply != NULL &&
                             !page_matches(view, &request->page, &reply->page);
             return model_read_code(view, path);
+        case ZK_OP_FIRST_CHILDREN:
+            return check_first_children(read, &request->first_children, reply);
         case ZK_OP_GET_ALL_CHILDREN_NUMBER:
             read->differs =
                 reply != NULL &&

@@ -415,6 +415,16 @@ static void draw_page(struct request_gen *gen, struct client_request *request)
     request->page.after = gen_text(GEN_PICK(gen, names));
 }
 
+static void draw_first_children(struct request_gen *gen,
+                                struct client_request *request)
+{
+    static const int32_t counts[] = {
+        0, 1, 2, 10, ZK_FIRST_CHILDREN_MAX, ZK_FIRST_CHILDREN_MAX + 1};
+
+    request->first_children.path = gen_read_path(gen);
+    request->first_children.count = GEN_PICK(gen, counts);
+}
+
 static void draw_add_watch(struct request_gen *gen,
                            struct client_request *request)
 {
@@ -671,6 +681,7 @@ static void draw_end_session(struct request_gen *gen,
 #define GENERATE_FIND 12, draw_find
 #define GENERATE_HISTORY 8, draw_history
 #define GENERATE_CHECK_STAT 1, draw_check_stat
+#define GENERATE_FIRST_CHILDREN 10, draw_first_children
 
 static const struct generator {
     int32_t weight;

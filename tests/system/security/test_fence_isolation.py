@@ -179,14 +179,13 @@ def watches_from_before_the_fence(asker: Asker) -> Any:
         return client.events
 
 
-def children_pages(client: Client) -> Any:
-    pages: List[Any] = []
-    for path in PATHS:
-        error, body = client.send('childrenPage',
-                                  zkwire.blob(path) + zkwire.blob(None))
-        pages.append(error or zkwire.parse_body('getChildren2',
-                                                zkwire.Reader(body)))
-    return pages
+def children_pages(name: str, argument: bytes) -> Ask:
+    def page(error: int, body: bytes) -> Any:
+        return error or zkwire.parse_body('getChildren2', zkwire.Reader(body))
+
+    return on_wire(lambda client: [
+        page(*client.send(name, zkwire.blob(path) + argument))
+        for path in PATHS])
 
 
 def own_ephemerals(client: Client) -> Any:
@@ -277,7 +276,8 @@ PROTOCOL = {
     'getACL': Row(op('getACL')),
     'getChildren': Row(op('getChildren', *WATCH, paths=PATHS + ROOTS)),
     'getChildren2': Row(op('getChildren2', *WATCH, paths=PATHS + ROOTS)),
-    'childrenPage': Row(on_wire(children_pages)),
+    'childrenPage': Row(children_pages('childrenPage', zkwire.blob(None))),
+    'firstChildren': Row(children_pages('firstChildren', zkwire.i32(9))),
     'getAllChildrenNumber': Row(op('getAllChildrenNumber',
                                    paths=PATHS + ROOTS + ('/', ''))),
     'getEphemerals': Row(on_wire(own_ephemerals)),
