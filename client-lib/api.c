@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "client-lib/client.h"
 #include "client-lib/find_nodes.h"
+#include "client-lib/first_children.h"
 #include "client-lib/reason.h"
 #include "client-lib/report.h"
 #include "client-lib/sized.h"
@@ -267,6 +268,16 @@ int corral_children_page(struct corral *client, const char *path,
 
     return submit_path_request(client, &request, &request.page.path, path, NULL,
                                done, arg);
+}
+
+int client_first_children(struct corral *client, const char *path, int count,
+                          corral_done_fn *done, void *arg)
+{
+    struct client_request request = {.op = ZK_OP_FIRST_CHILDREN,
+                                     .first_children.count = count};
+
+    return submit_path_request(client, &request, &request.first_children.path,
+                               path, NULL, done, arg);
 }
 
 /* Does not validate prefix as a path, because it is a string prefix: "/a/b"

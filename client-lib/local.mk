@@ -25,6 +25,7 @@ client_sources = \
 	client-lib/history/feed.c client-lib/history/feed.h \
 	client-lib/find_server.c client-lib/find_server.h \
 	client-lib/find_nodes.h \
+	client-lib/first_children.h \
 	client-lib/guard/guarded.c client-lib/guard/guarded.h \
 	client-lib/handshake.c \
 	client-lib/liveness.c client-lib/liveness.h \

@@ -5,11 +5,20 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { HEAD_LEN = 10 }; /* the length of the prefix "entry-PPP-" */
+enum {
+    HEAD_LEN = 10, /* the length of the prefix "entry-PPP-" */
+    SEQUENCE_DIGITS = 10
+};
 
 bool queue_is_entry(const char *name)
 {
     return strncmp(name, "entry-", 6) == 0;
+}
+
+bool queue_entry_sorts_as_text(const char *name)
+{
+    return strlen(name) == HEAD_LEN + SEQUENCE_DIGITS &&
+           strspn(name + HEAD_LEN, "0123456789") == SEQUENCE_DIGITS;
 }
 
 /* Returns true if two sequence numbers consist of the same number of digits, in

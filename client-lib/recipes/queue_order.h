@@ -14,4 +14,8 @@ bool queue_is_entry(const char *name);
  * strcmp(). */
 int queue_compare_entries(const char *a, const char *b);
 
+/* Returns true if an entry's sequence number has the usual ten digits. Sorting
+ * such names bytewise gives the order of queue_compare_entries(). */
+bool queue_entry_sorts_as_text(const char *name);
+
 #endif

@@ -180,9 +180,16 @@ static void assign_entries(struct corral_queue *queue, const char **names,
     }
 }
 
+static size_t count_wanted_entries(const void *recipe)
+{
+    const struct corral_queue *queue = recipe;
+
+    return count_waiting_takes(queue) + queue->tickets.other_count;
+}
+
 static void use_refreshed_view(struct corral_queue *queue)
 {
-    size_t wanted = count_waiting_takes(queue) + queue->tickets.other_count;
+    size_t wanted = count_wanted_entries(queue);
     const char **names = MEM_ARRAY(const char *, wanted + 1);
     const char *name = NULL;
     size_t count = 0;
@@ -422,7 +429,8 @@ void queue_consumer_init(struct corral_queue *queue)
     queue->view = (struct queue_view){.recipe = &queue->recipe,
                                       .entries_path = queue->entries,
                                       .taken_path = queue->taken,
-                                      .refreshed = on_view_refreshed};
+                                      .refreshed = on_view_refreshed,
+                                      .count_wanted = count_wanted_entries};
     queue_tickets_init(&queue->tickets, &queue->recipe, queue->waiting_path,
                        on_tickets_changed);
     recipe_timer_init(&queue->take_due, &queue->recipe, check_deadlines);
@@ -431,7 +439,7 @@ void queue_consumer_init(struct corral_queue *queue)
 
 void queue_consumer_handle_disconnect(struct corral_queue *queue)
 {
-    queue_view_unsubscribe(&queue->view);
+    queue_view_handle_disconnect(&queue->view);
     if (list_empty(&queue->takes_waiting)) {
         queue_view_release(&queue->view);
     }

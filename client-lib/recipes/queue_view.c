@@ -6,8 +6,11 @@
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "client-lib/first_children.h"
+#include "client-lib/recipes/queue_order.h"
 
 enum {
+    FRONT_MARGIN = 8, /* see front_length() */
     /* The number of unlocked entries from which a subscription is cheaper than
      * a listing for every take. */
     SUBSCRIBE_MIN = 64,
@@ -82,6 +85,12 @@ void queue_view_unsubscribe(struct queue_view *view)
     if (!view->refreshing) {
         queue_set_clear(&view->entries);
     }
+}
+
+void queue_view_handle_disconnect(struct queue_view *view)
+{
+    queue_view_unsubscribe(view);
+    view->front_unusable = false;
 }
 
 static void on_watch_released(void *arg)
@@ -185,7 +194,8 @@ static void fail_refresh(struct queue_view *view, int code)
 
 static void complete_refresh(struct queue_view *view)
 {
-    size_t entries = view->entries.count, locks = view->locks.count;
+    size_t entries = view->entries.count + view->omitted;
+    size_t locks = view->locks.count;
 
     view->changes =
         view->available == 0 ? 0 : view->cversion - view->refreshed_cversion;
@@ -206,6 +216,33 @@ static void list_children(struct queue_view *view, struct recipe_watch **slot,
 }
 
 static void on_locks_listed(void *arg, const struct corral_result *result);
+static void list_entries(struct queue_view *view);
+static void read_entries(struct queue_view *view);
+
+/* Returns the number of children to request, with a margin for the locks and
+ * tickets that other consumers may have added since the last refresh. */
+static size_t front_length(const struct queue_view *view)
+{
+    return view->front_needed + view->front_needed / 4 + FRONT_MARGIN;
+}
+
+/* Completes the refresh, unless the view holds too few of the entries. */
+static void complete_or_read_more(struct queue_view *view)
+{
+    size_t needed = view->locks.count + view->count_wanted(view->recipe);
+
+    view->front_needed = view->ignored + needed;
+    if (view->omitted == 0 || view->entries.count >= needed) {
+        complete_refresh(view);
+    } else if (front_length(view) <= view->front_requested) {
+        /* The size of the reply has limited the front. */
+        list_entries(view);
+    } else {
+        /* Double the length if the entries have not even begun. */
+        view->front_needed *= view->entries.count == 0 ? 2 : 1;
+        read_entries(view);
+    }
+}
 
 /* Completes the refresh once the entries and the locks are known. The locks are
  * not needed if there are no entries. */
@@ -223,7 +260,7 @@ static void continue_refresh(struct queue_view *view)
         list_children(view, &view->locks_read, view->taken_path,
                       on_locks_listed);
     } else if (!needs_locks || recipe_watch_has_result(view->locks_read)) {
-        complete_refresh(view);
+        complete_or_read_more(view);
     }
 }
 
@@ -237,12 +274,13 @@ static void on_locks_listed(void *arg, const struct corral_result *result)
     continue_refresh(view);
 }
 
-/* Replaces the entries with a listing, or with the first page of a listing. */
+/* Replaces the entries with the names in a reply. */
 static void replace_entries(struct queue_view *view,
                             const struct corral_result *result)
 {
     view->czxid = result->stat->czxid;
     view->cversion = (uint32_t)result->stat->cversion;
+    view->ignored = view->omitted = 0;
     queue_set_clear(&view->entries);
     queue_set_add_all(&view->entries, result->names, result->names_count);
 }
@@ -310,6 +348,58 @@ static void list_entries(struct queue_view *view)
                   on_entries_listed);
 }
 
+static int send_front_request(void *arg, corral_done_fn *done, void *done_arg)
+{
+    const struct queue_view *view = arg;
+
+    return client_first_children(view->recipe->client, view->entries_path,
+                                 (int)view->front_requested, done, done_arg);
+}
+
+/* Returns true if the server's order of the names is the order of the queue. */
+static bool is_in_queue_order(const struct corral_result *result)
+{
+    for (size_t i = 0; i < result->names_count; i++) {
+        if (queue_is_entry(result->names[i]) &&
+            !queue_entry_sorts_as_text(result->names[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void on_front_read(void *arg, const struct corral_result *result)
+{
+    struct queue_view *view = arg;
+
+    if (result->code == CORRAL_UNIMPLEMENTED || !is_in_queue_order(result)) {
+        view->front_unusable = true;
+        list_entries(view);
+    } else if (result->code != CORRAL_OK) {
+        fail_refresh(view, result->code);
+    } else {
+        replace_entries(view, result);
+        view->ignored = result->names_count - view->entries.count;
+        view->omitted = (size_t)result->number;
+        continue_refresh(view);
+    }
+}
+
+/* Reads the front of the entries if possible, and otherwise lists them all.
+ * Only a listing can set a watch. */
+static void read_entries(struct queue_view *view)
+{
+    if (view->mode == QUEUE_REFRESH_WATCH || view->front_unusable ||
+        front_length(view) > ZK_FIRST_CHILDREN_MAX) {
+        list_entries(view);
+        return;
+    }
+    queue_view_unsubscribe(view);
+    view->front_requested = front_length(view);
+    retry_start(&view->page, view->recipe, send_front_request, on_front_read,
+                view);
+}
+
 static void on_entries_stat(void *arg, const struct corral_result *result)
 {
     struct queue_view *view = arg;
@@ -341,7 +431,7 @@ void queue_view_refresh(struct queue_view *view, enum queue_refresh mode)
         recipe_read(&view->entries_read, view->recipe->client, RECIPE_GET,
                     view->entries_path, on_entries_stat, view);
     } else {
-        list_entries(view);
+        read_entries(view);
     }
 }
 

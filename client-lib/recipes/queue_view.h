@@ -3,10 +3,14 @@
  * round trip.
  *
  * A refresh always lists the locks, whose number does not depend on the length
- * of the queue. It also lists the entries of a short queue. If a handle
- * refreshes the view of a long queue repeatedly, the view *subscribes*: it adds
- * a persistent recursive watch on `entries`, lists the entries one more time,
- * and from then on applies the watch events to the names.
+ * of the queue. It reads only the front of the entries, with firstChildren: the
+ * entries that may be locked or reserved for other consumers, and a few more.
+ *
+ * If the server lacks firstChildren, or the front is too long for that request,
+ * the refresh lists all entries. If a handle refreshes the view of a long queue
+ * in this way repeatedly, the view *subscribes*: it adds a persistent recursive
+ * watch on `entries`, lists the entries one more time, and from then on applies
+ * the watch events to the names.
  *
  * The refresh of a subscribed view reads only the stat of `entries`. The server
  * sends the events of earlier changes before the reply, so the view is then as
@@ -36,21 +40,31 @@ enum queue_refresh {
 };
 
 struct queue_view {
-    /* The owner sets these four fields, and zeroes the rest. */
+    /* The owner sets these five fields, and zeroes the rest. */
     struct recipe *recipe;
     const char *entries_path, *taken_path;
     /* Receives the result of each refresh. May destroy the recipe. */
     corral_code_fn *refreshed;
+    /* Returns the number of unlocked entries that a refresh must find, if the
+     * queue has that many. */
+    size_t (*count_wanted)(const void *recipe);
 
     enum queue_refresh mode; /* the mode of the latest refresh */
     bool refreshing;         /* queue_view_refresh() has not completed yet */
     struct queue_set entries, locks;
     struct recipe_watch *entries_read, *locks_read;
     int locks_code; /* the error of locks_read, or OK */
-    /* The request for a page of a listing that does not fit into one reply, and
-     * the last name of the previous page. */
+    /* The request for the front or for a page of a listing that does not fit
+     * into one reply, and the last name of the previous page. */
     struct retry *page;
     char *page_after;
+    /* The number of children that the latest refresh needed at the front, and
+     * the number that it has requested. */
+    size_t front_needed, front_requested;
+    /* The number of children at the front that are not entries, and the number
+     * of children after the front. Both are 0 if all entries are known. */
+    size_t ignored, omitted;
+    bool front_unusable; /* firstChildren is of no use on this connection */
 
     struct entries_watch *subscription; /* NULL unless subscribed */
     /* The czxid and the cversion that the `entries` znode has if the view has
@@ -80,9 +94,12 @@ const char *queue_view_next(const struct queue_view *view, const char *after);
  * page cannot set a watch. */
 bool queue_view_is_watching(const struct queue_view *view);
 
-/* Removes the persistent watch, if there is one. Must be called when the
- * connection is lost, because the next server may repeat or omit events. */
+/* Removes the persistent watch, if there is one. */
 void queue_view_unsubscribe(struct queue_view *view);
+
+/* Must be called when the connection is lost, because the next server may
+ * repeat or omit events, and may support other requests. */
+void queue_view_handle_disconnect(struct queue_view *view);
 
 /* Releases the watches and the memory that are needed only while a take is
  * waiting. A subscription remains. */

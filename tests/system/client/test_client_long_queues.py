@@ -1,7 +1,8 @@
 #!/usr/bin/python3
 """Tests of long queues in the C client: the requests, notifications and bytes
 that a take costs, and the order of the items when the consumer's sorted view
-of the queue misses events."""
+of the queue misses events. A consumer keeps such a view only if the server
+lacks firstChildren, so the proxy hides that operation in most cases."""
 
 import collections
 import contextlib
@@ -21,20 +22,21 @@ from harness.recipe_servers import (OK, PATIENT_MS, TIMEOUT, Address, agent,
                                     check, children, on_each)
 
 PING, REMOVE_WATCHES, ADD_WATCH, CHILDREN_PAGE = 11, 18, 106, 1001
-UNKNOWN_OPCODE = 999
+FIRST_CHILDREN, UNKNOWN_OPCODE = 1011, 999
 NOTIFICATION_XID = -1
 LONG = 300  # enough items for a consumer to subscribe
 
 
 class CountingProxy(Proxy):
     """Counts the requests by opcode, and the notifications. It can also drop
-    the notifications, delay a listing, or make addWatch an operation that the
-    server does not know, as in ZooKeeper 3.5."""
+    the notifications, delay a listing, or hide operations from the server, such
+    as addWatch, which ZooKeeper 3.5 does not know."""
 
     def __init__(self, target: Address) -> None:
         self.requests: Counter[int] = collections.Counter()
         self.notifications = 0
-        self.drops_notifications = self.rejects_add_watch = False
+        self.drops_notifications = False
+        self.hidden_opcodes = {FIRST_CHILDREN}
         # A reply that names an entry waits until pass_listings is set.
         self.saw_listing = threading.Event()
         self.pass_listings = threading.Event()
@@ -70,7 +72,7 @@ class CountingProxy(Proxy):
             self.pass_listings.wait(30)
         if way == 'up' and opcode != PING:
             self.requests[opcode] += 1
-            if opcode == ADD_WATCH and self.rejects_add_watch:
+            if opcode in self.hidden_opcodes:
                 return frame[:8] + struct.pack('>i', UNKNOWN_OPCODE) + \
                     frame[12:]
         return frame
@@ -423,10 +425,60 @@ def test_server_without_persistent_watches(
         address: Address, zk: Kazoo, path: str) -> None:
     fill(address, path, LONG)
     with consumer(address, path) as c:
-        c.proxy.rejects_add_watch = True
+        c.proxy.hidden_opcodes.add(ADD_WATCH)
         equal(c.consume(20), items(0, 20))
         # The attempts back off if the rejection is lost with the connection.
         check(1 <= c.proxy.requests[ADD_WATCH] <= 3, str(c.proxy.requests))
+
+
+@contextlib.contextmanager
+def front_consumer(length: int) -> Iterator[Tuple[Consumer, Kazoo, str]]:
+    """Yields a consumer that can use firstChildren, and the queue's path."""
+    server = claim_servers.servers('corral')
+    path = server.path()
+    fill(server.address, path, length)
+    with consumer(server.address, path) as c:
+        c.proxy.hidden_opcodes.clear()
+        yield c, server.zk, path
+
+
+def test_a_take_reads_only_the_front_of_the_queue() -> None:
+    cycles = 20
+    with front_consumer(20 * LONG) as (c, zk, path):
+        before = c.traffic()
+        for number in range(cycles):
+            zk.LockingQueue(path).put(b'new', 50 + 100 * (number % 2))
+            equal(c.consume(), ['item%d' % (number // 2)]
+                  if number % 2 else ['new'])
+        cost = c.traffic() - before
+        equal(c.proxy.requests[FIRST_CHILDREN], cycles, 'firstChildren')
+    check(cost['notifications'] <= cycles, str(cost))
+    check(cost['bytes'] <= 1200 * cycles, str(cost))
+
+
+def test_a_take_looks_past_locked_items_and_other_znodes() -> None:
+    """The last step needs more names than firstChildren can return."""
+    with front_consumer(1500) as (c, zk, path):
+        names = children(zk, path + '/entries')
+        for number in range(40):
+            zk.create('%s/entries/another-%d' % (path, number))
+        for first, end in (0, 100), (101, 1400):
+            with zk.transaction() as transaction:
+                for name in names[first:end]:
+                    transaction.create(path + '/taken/' + name, ephemeral=True)
+            call = c.client.start('take', c.queue, 0)
+            equal(call.result()[1][0].partition('=')[2], 'item%d' % end)
+            c.client.ok('finish', call.name)
+        zk.delete(path + '/taken/' + names[7])
+        equal(c.consume(), ['item7'])
+
+
+def test_a_sequence_number_with_eleven_digits_comes_last() -> None:
+    with front_consumer(0) as (c, zk, path):
+        for number in range(10 ** 10 - 1, 10 ** 10 + 20):
+            zk.create('%s/entries/entry-100-%d' % (path, number),
+                      b'%d' % number, makepath=True)
+        equal(c.consume(2), ['9999999999', '10000000000'])
 
 
 def test_listing_that_exceeds_the_reply_size() -> None:
