@@ -107,7 +107,8 @@ static void abandon_lock_with_cause(struct corral_claim *claim, int code,
     recipe_unwatch(&claim->size);
     recipe_unwatch(&claim->vacancy);
     recipe_unwatch(&claim->handover);
-    if (held && cause == CORRAL_LOST) {
+    /* An application that has already released the lock has stopped working. */
+    if (held && ours && cause == CORRAL_LOST) {
         claim_remove_lost_node(claim);
         claim->lost_node = claim->lease ? claim->lease : claim->queue_node;
         claim->lease = claim->queue_node = NULL;

@@ -115,5 +115,29 @@ def test_a_lost_holder_has_time_to_stop() -> None:
         assert time.monotonic() - lost_at >= 2 * TIMEOUT_MS / 4000
 
 
+def test_a_release_that_races_with_the_loss_deletes_the_znodes() -> None:
+    """The application releases the lock before the client's thread has
+    processed the loss, so the release succeeds and must not be delayed."""
+    results: 'queue.SimpleQueue[Tuple[int, List[str]]]' = queue.SimpleQueue()
+    with Server('corral', ['minSessionTimeout=1500']) as s, \
+            contextlib.closing(Proxy(s.address)) as proxy, \
+            Client(proxy.hosts, timeout_ms=1500) as client:
+        lock = client.claim('/lock')
+        on_released = libcorral.CodeFn(
+            lambda _, code: results.put((code, s.children('/lock'))))
+
+        def block_client_thread(_: Any) -> None:
+            with outage(s, proxy, client):
+                wait_for(lambda: not call('claim_held', lock), 'the loss')
+            check('claim_release', lock, on_released, None)
+
+        check('claim_acquire_wait', lock, 0)
+        posted = ctypes.CFUNCTYPE(None, Handle)(block_client_thread)
+        call('post', client.handle, 0, posted, None)
+        code, contenders = results.get(timeout=BOUND_S)
+        assert code == CONNECTION_LOSS or (code, contenders) == (OK, []), \
+            (code, contenders)
+
+
 if __name__ == '__main__':
     named_tests.main(globals())
