@@ -274,6 +274,44 @@ def test_deadline_on_a_silent_connection(address: Address, zk: Kazoo,
         equal(data_of(a.start('take', queue, 0)), 'item0')
 
 
+class SlowProxy(Proxy):
+    """Delays every reply by delay_s, however many replies are in flight."""
+
+    delay_s = 0.0
+
+    def __init__(self, target: Address) -> None:
+        self.sender = concurrent.futures.ThreadPoolExecutor(1)
+        super().__init__(target)
+
+    def _pass(self, data: bytes, sink: socket.socket, way: str) -> bool:
+        due = time.monotonic() + self.delay_s
+
+        def send() -> None:
+            time.sleep(max(0, due - time.monotonic()))
+            sink.sendall(data)
+
+        if way == 'up':
+            return super()._pass(data, sink, way)
+        self.sender.submit(send)
+        return True
+
+
+@each_server_if_long
+def test_each_listing_after_the_deadline_has_its_own_limit(s: Server) -> None:
+    """The first listing started before the deadline, so the take needs a
+    second one. Together, they take longer than the limit of two seconds."""
+    path = s.path()
+    for name in '/entries', '/taken':
+        s.zk.ensure_path(path + name)
+    with contextlib.closing(SlowProxy(s.address)) as proxy, \
+            Agent(proxy.hosts, PATIENT_MS) as a:
+        queue = a.make('queue', path)
+        a.ok('count', queue)
+        proxy.delay_s = 1.1
+        equal(a.call('take', queue, 1)[0], TIMEOUT)
+        proxy.delay_s = 0
+
+
 @each_server_if_long
 def test_programs_whose_deadline_passes_during_an_outage(s: Server) -> None:
     """The command fails, and the example worker tries again."""
