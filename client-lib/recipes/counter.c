@@ -11,7 +11,11 @@
  * repeated set fails with BAD_VERSION, the counter is read again. If the next
  * version holds a different value, another client wrote it, so this addition
  * was not applied. If it holds the same value, or the version is higher still,
- * the outcome is unknown, and the call fails with CONNECTION_LOSS. */
+ * the outcome is unknown, and the call fails with CONNECTION_LOSS.
+ *
+ * The path of an idle lock can be deleted and created again, so its version
+ * could match by chance. Before the first write to such a path, the counter
+ * creates and deletes a child, which keeps the path forever (lock_path.h). */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -35,6 +39,7 @@ struct encoded_value {
 enum counter_step {
     STEP_READ,            /* read the value and its version */
     STEP_PATH,            /* create the counter's znode */
+    STEP_KEEP_LOCK_PATH,  /* create and delete the marker in one multi */
     STEP_SET_WITH_MARKER, /* write the sum and create the marker in one multi */
     STEP_PLAIN_SET,       /* write the sum without a marker */
     STEP_VERIFY /* read the value to see if the plain set was applied */
@@ -54,7 +59,8 @@ struct counter {
     struct encoded_value bytes; /* the raw data that was read */
     int64_t sum; /* the new value, which is encoded in sum_bytes */
     struct encoded_value sum_bytes;
-    char *marker; /* the path of the marker znode */
+    char *marker;       /* the path of the marker znode */
+    int64_t kept_czxid; /* the czxid of the lock's path that was last kept */
 };
 
 static int parse_text(struct counter *counter)
@@ -153,6 +159,10 @@ static int send_step(void *arg, corral_done_fn *done, void *done_arg)
             return corral_get(client, path, NULL, done, done_arg);
         case STEP_PATH:
             return corral_make_path(client, path, done, done_arg);
+        case STEP_KEEP_LOCK_PATH:
+            ops[1] = (struct corral_op){.type = CORRAL_OP_DELETE,
+                                        .path = counter->marker};
+            return corral_multi(client, ops, 2, done, done_arg);
         case STEP_SET_WITH_MARKER:
             return corral_multi(client, ops, 2, done, done_arg);
         case STEP_PLAIN_SET:
@@ -181,9 +191,19 @@ static void start_step(struct counter *counter, enum counter_step step)
                              counter);
 }
 
-static void write_new_counter_value(struct counter *counter)
+static void start_step_with_marker(struct counter *counter,
+                                   enum counter_step step)
 {
     char name[sizeof("add-") + RECIPE_ID_SIZE] = "add-";
+
+    recipe_generate_id(name + strlen(name));
+    mem_free(counter->marker);
+    counter->marker = recipe_join_path(counter->call.path, name);
+    start_step(counter, step);
+}
+
+static void write_new_counter_value(struct counter *counter)
+{
     int code = CORRAL_OK;
 
     if (__builtin_add_overflow(counter->number, counter->add, &counter->sum)) {
@@ -196,10 +216,7 @@ static void write_new_counter_value(struct counter *counter)
         complete_counter_add(counter, code);
         return;
     }
-    recipe_generate_id(name + strlen(name));
-    mem_free(counter->marker);
-    counter->marker = recipe_join_path(counter->call.path, name);
-    start_step(counter, STEP_SET_WITH_MARKER);
+    start_step_with_marker(counter, STEP_SET_WITH_MARKER);
 }
 
 /* Returns true if a setData request whose reply was lost was certainly not
@@ -232,6 +249,11 @@ static void on_read(struct counter *counter, const struct corral_result *result)
         (found ? !write_was_not_applied(counter, before)
                : code == CORRAL_NO_NODE)) {
         complete_counter_add(counter, CORRAL_CONNECTION_LOSS);
+    } else if (code == CORRAL_OK && counter->add != 0 &&
+               lock_path_is_marker(result->data, result->data_len) &&
+               counter->kept_czxid != result->stat->czxid) {
+        counter->kept_czxid = result->stat->czxid;
+        start_step_with_marker(counter, STEP_KEEP_LOCK_PATH);
     } else if (code == CORRAL_OK) {
         write_new_counter_value(counter);
     } else if (code == CORRAL_NO_NODE && counter->add != 0) {
@@ -262,6 +284,11 @@ static void on_step_reply(void *arg, const struct corral_result *result)
             return;
         case STEP_PATH:
             changed = code == CORRAL_OK;
+            break;
+        case STEP_KEEP_LOCK_PATH:
+            /* An ACL or a quota that forbids the child also prevents the
+             * cleanup, and the next read reports any other error. */
+            changed = true;
             break;
         case STEP_SET_WITH_MARKER:
             /* Delete the marker in the background if it may exist. */

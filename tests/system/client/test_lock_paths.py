@@ -2,12 +2,13 @@
 """Tests that libcorral deletes the path of an idle lock if only libcorral has
 used the path, and never otherwise. LONG=yes also uses Apache ZooKeeper."""
 
+import contextlib
 import ctypes
 import os
 import socket
 import threading
 import time
-from typing import Any, Iterator
+from typing import Any, Callable, Iterator
 
 from kazoo.security import make_acl
 
@@ -172,6 +173,44 @@ def test_a_counter_can_use_the_path_of_a_lock(s: Server) -> None:
         a.take('l')
         equal(Cli(s.hosts)('counter', path, '7'), '7\n')
     equal(s.zk.get(path)[0], b'7')
+
+
+class InterruptedCounter(Proxy):
+    """Calls `interrupt` just before the counter's nth write passes."""
+
+    def __init__(self, s: Server, n: int,
+                 interrupt: Callable[[], None]) -> None:
+        self.writes_left, self.interrupt = n, interrupt
+        super().__init__(s.address)
+
+    def _pass(self, data: bytes, sink: socket.socket, way: str) -> bool:
+        if way == 'up' and b'/add-' in data:
+            self.writes_left -= 1
+            if self.writes_left == 0:
+                self.interrupt()
+        return super()._pass(data, sink, way)
+
+
+@each_reaping_server
+def test_the_cleanup_does_not_cost_a_counter_an_addition(s: Server) -> None:
+    """If the cleanup deletes the path after the counter has read version 1,
+    another addition creates the path again and also reaches version 1."""
+    for n in 1, 2:
+        path = s.path()
+        with contextlib.ExitStack() as holder:
+            def release_and_add() -> None:
+                holder.close()
+                Cli(s.hosts)('counter', path, '10')
+
+            a = holder.enter_context(s.agent())
+            a.new('l', path=path)
+            a.take('l')
+            Cli(s.hosts)('lock', '--wait', '0', path, '--', 'true', status=121)
+            equal(s.zk.exists(path).version, 1)
+            with contextlib.closing(
+                    InterruptedCounter(s, n, release_and_add)) as proxy:
+                Cli(proxy.hosts)('counter', path, '1')
+        equal(s.zk.get(path)[0], b'11')
 
 
 @each_reaping_server
