@@ -71,7 +71,7 @@ EXPECTED_CODES = {
 ALLOWED_REASONS = (
     'the reply to an earlier request was lost with the leader',
     'server is reloading its data',
-    'no leader for more than half of the session timeout',
+    'no contact with a leader',
 )
 
 
