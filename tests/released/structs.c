@@ -90,6 +90,9 @@ static struct corral *open_client(const char *hosts,
     options->state_file = options->helper = NULL;
     options->reply_size_max = 2 << 20; /* the minimum for the change feed */
 #endif
+#if CORRAL_VERSION >= 4000
+    options->default_acl = &corral_acl_open;
+#endif
     MUST(corral_open(options, &client) == CORRAL_OK);
     MUST(corral_connect_wait(client, 30000) == CORRAL_OK);
     /* Its own thread calls the listeners. */

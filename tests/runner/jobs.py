@@ -249,6 +249,9 @@ class Table:
                 test(name, path)
         test('ensemble-rolling-0.3.0',
              'tests/system/ensemble/test_rolling.py --release 0.3.0')
+        self.script('ensemble-rolling-0.4.0',
+                    'tests/system/ensemble/test_rolling.py --release 0.4.0',
+                    env=env, retry=True, long_only=True)
         # Run these scripts again with the sockets on client threads.
         for path in SMOKE, LIMITS:
             test(script_name(path) + '-threads', path, CLIENT_THREADS='2')

@@ -23,7 +23,7 @@ EXAMPLES = os.path.join(BUILD, 'examples')
 RELEASED = built_test('released')
 # Each release, and the scenarios whose programs it did not have yet.
 RELEASES = {'0.1.0': {'shares_go_to_the_members'}, '0.2.0': set(),
-            '0.3.0': set()}
+            '0.3.0': set(), '0.4.0': set()}
 # The released examples word some lines differently. These substitutions
 # convert their output to the current wording, which the scenarios expect.
 RELEASED_WORDING = {
@@ -348,9 +348,8 @@ def test_structs_that_a_released_program_fills() -> None:
         assert done.returncode == 0, done.stdout.decode()
 
 
-def test_released_programs_that_need_corral() -> None:
-    """Release 0.3.0 added these, and Apache's server has no history."""
-    Program.folder = os.path.join(RELEASED, '0.3.0')
+def run_programs_that_need_corral(release: str) -> None:
+    Program.folder = os.path.join(RELEASED, release)
     try:
         with CorralServer(SHORT) as server, Kazoo(server.hosts) as client:
             a_switch_is_in_memory(server.hosts, server)
@@ -364,6 +363,12 @@ def test_released_programs_that_need_corral() -> None:
                 assert follow.end() == 0, str(follow)
     finally:
         Program.folder = EXAMPLES
+
+
+def test_released_programs_that_need_corral() -> None:
+    """Release 0.3.0 added these, and Apache's server has no history."""
+    for release in '0.3.0', '0.4.0':
+        run_programs_that_need_corral(release)
 
 
 for _scenario in (one_after_the_other, loss_is_noticed, members_come_and_go,

@@ -39,7 +39,7 @@ from harness.programs import CORRALD
 logging.getLogger('kazoo').setLevel(logging.CRITICAL)
 
 RELEASED = os.environ.get('CORRALD_RELEASED')
-PEER_VERSIONS = {'0.1.0': 2, '0.2.0': 3, '0.3.0': 5}
+PEER_VERSIONS = {'0.1.0': 2, '0.2.0': 3, '0.3.0': 5, '0.4.0': 6}
 TIMEOUT_S = 20
 
 parser = argparse.ArgumentParser()
