@@ -43,6 +43,18 @@ static void on_reply(void *arg, const struct corral_result *reply)
     }
 }
 
+/* Fails a call whose item was not verified, once the client has reconnected. */
+static void on_reconnected(void *call, const struct corral_result *result)
+{
+    struct corral_result failure = {.code = result->code};
+
+    if (failure.code == CORRAL_OK) {
+        reason_set("the connection was lost before the multi was sent");
+        failure.code = CORRAL_CONNECTION_LOSS;
+    }
+    on_reply(call, &failure);
+}
+
 /* Returns OK if the handles and the number of operations are valid. */
 static int check_arguments(const struct corral_claim *lock,
                            const struct corral_item *item,
@@ -118,7 +130,11 @@ int corral_guarded_multi_sized(struct corral_claim *lock,
         code = sized_copy(&all[call->guards + i], sizeof(*all),
                           (const char *)ops + i * size, size);
     }
-    if (code == CORRAL_OK) {
+    if (code == CORRAL_OK && item != NULL && !queue_item_is_verified(item)) {
+        /* A queued multi could delete the lock znode of a successor. Wait for a
+         * reply before failing, so that a caller that retries does not spin. */
+        code = corral_sync(recipe_client(item), "/", on_reconnected, call);
+    } else if (code == CORRAL_OK) {
         code = corral_multi(recipe_client(lock != NULL ? (void *)lock : item),
                             all, call->guards + count, on_reply, call);
     }

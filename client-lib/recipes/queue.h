@@ -146,6 +146,11 @@ void queue_item_try_lock(struct queue_take *take, const char *name);
 void queue_take_handle_lock_result(struct queue_take *take,
                                    const struct queue_lock_result *result);
 
+/* Returns true if the client is connected, and has verified on this connection
+ * that the item's lock znode is its own. A successor's lock znode has the same
+ * name and version, so a write cannot tell the two apart. Thread-safe. */
+bool queue_item_is_verified(const struct corral_item *item);
+
 enum { QUEUE_FINISH_OPS = 2 };
 
 /* Writes the operations that finish an item. The lock znode is deleted first.

@@ -34,8 +34,9 @@ struct corral_item {
     struct retry *request; /* the current step's request */
     int tries;             /* the number of times that request has been sent */
     struct queue_lock_result lock_result;
-    atomic_bool locked; /* this handle holds the item's lock znode */
-    atomic_int loss;    /* why the lock was lost, for recipe_set_lost_error() */
+    atomic_bool locked;     /* this handle holds the item's lock znode */
+    atomic_bool unverified; /* the lock znode must be read again */
+    atomic_int loss; /* why the lock was lost, for recipe_set_lost_error() */
     struct recipe_watch *lock_watch;
     struct retry *reading;       /* the request that reads the entry's data */
     struct corral_result *entry; /* the result of reading the entry */
@@ -115,6 +116,7 @@ static void on_lock_node_data(void *arg, const struct corral_result *lock_node)
                                       : lock_node->code);
         atomic_store(&item->locked, false);
     }
+    atomic_store(&item->unverified, false);
     if (item->step == ITEM_FIND && ours) {
         on_item_locked(item);
     } else if (item->step == ITEM_FIND && lock_node->code == CORRAL_NO_AUTH) {
@@ -131,6 +133,27 @@ static void watch_lock_node(struct corral_item *item)
 {
     recipe_watch(&item->lock_watch, item->recipe.client, RECIPE_GET,
                  item->lock_node, on_lock_node_data, item);
+}
+
+/* Reads the lock znode after each reconnection. The sync keeps a lagging server
+ * from showing a lock znode that has been deleted. */
+static void verify_lock_node(struct corral_item *item, enum corral_state state)
+{
+    if (!item->locked || item->step == ITEM_RETURN) {
+        return;
+    }
+    if (state != CORRAL_STATE_CONNECTED) {
+        atomic_store(&item->unverified, true);
+    } else if (item->unverified) {
+        (void)corral_sync(item->recipe.client, item->lock_node, NULL, NULL);
+        watch_lock_node(item);
+    }
+}
+
+bool queue_item_is_verified(const struct corral_item *item)
+{
+    return corral_state(item->recipe.client) == CORRAL_STATE_CONNECTED &&
+           !item->unverified && item->locked;
 }
 
 static void destroy_item_and_notify(struct corral_item *item, int code)
@@ -293,6 +316,15 @@ static int send_finish(void *arg, corral_done_fn *done, void *done_arg)
     struct corral_op ops[QUEUE_FINISH_OPS];
     int code;
 
+    if (!item->locked) {
+        item->tries++;
+        return CORRAL_NO_NODE; /* the result that the multi should have */
+    }
+    if (item->unverified &&
+        corral_state(item->recipe.client) == CORRAL_STATE_CONNECTED) {
+        reason_set("");
+        return CORRAL_CONNECTION_LOSS;
+    }
     queue_item_make_finish_ops(item, ops);
     code = queue_multi_if_connected(item->recipe.client, ops, QUEUE_FINISH_OPS,
                                     done, done_arg);
@@ -315,6 +347,7 @@ static void on_session_state(void *recipe, enum corral_state state)
     int code = result_code_for_state(state);
     bool lost = state == CORRAL_STATE_LOST;
 
+    verify_lock_node(item, state);
     if (item->step == ITEM_HELD && item->locked &&
         (code != CORRAL_OK || lost)) {
         atomic_store(&item->loss, lost ? CORRAL_LOST : code);
@@ -435,7 +468,7 @@ static void handle_item_finish(void *arg)
     if (corral_item_held(item)) {
         start_step(item, ITEM_REMOVE, send_finish, on_finish_reply);
     } else {
-        remove_lock_node(item, item->locked, NULL, NULL);
+        remove_lock_node(item, queue_item_is_verified(item), NULL, NULL);
         destroy_item_and_notify(
             item,
             recipe_set_lost_error(item->locked ? CORRAL_LOST : item->loss));
@@ -465,7 +498,8 @@ static void handle_item_return(void *arg)
     item->step = ITEM_RETURN;
     recipe_unwatch(&item->lock_watch);
     recipe_ref(&item->recipe);
-    remove_lock_node(item, item->locked, on_item_returned, item);
+    remove_lock_node(item, queue_item_is_verified(item), on_item_returned,
+                     item);
     if (queue_check_session(item->recipe.client) == CORRAL_LOST) {
         destroy_item_and_notify(item, CORRAL_LOST);
     }

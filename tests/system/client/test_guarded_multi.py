@@ -1,12 +1,14 @@
 #!/usr/bin/python3
 """Tests corral_guarded_multi() and the watching of an election's leader."""
 
+import concurrent.futures
+import contextlib
 import ctypes
 import queue
 from typing import Any, List, Tuple
 
 from harness import named_tests
-from harness.checks import equal
+from harness.checks import equal, wait_for
 from harness.claim_servers import Server, each_server_if_long
 from harness.libcorral import (BAD_ARGUMENTS, CONNECTION_LOSS, LOST, NO_NODE,
                                OK, ClaimOptions, Client, Handle, Operation,
@@ -14,6 +16,7 @@ from harness.libcorral import (BAD_ARGUMENTS, CONNECTION_LOSS, LOST, NO_NODE,
 from harness.proxy import Proxy
 
 CREATE, SET, LEADER, BAD_VERSION = 0, 2, 4, -103
+CONNECTING = 0
 DEADLINE_S = 60
 
 
@@ -89,6 +92,45 @@ def test_an_item_is_finished_together_with_its_result(s: Server) -> None:
         equal(guarded(lock, item, make(data)), (OK, [OK]))
         equal((exists(client, data), call('queue_count_wait', jobs)),
               (True, 0))
+
+
+@each_server_if_long
+def test_a_reconnected_worker_leaves_the_item_to_its_successor(
+        s: Server) -> None:
+    """An operator unlocks the item while the worker is disconnected. The lock
+    znode of the successor has the same name and version."""
+    data = s.path()
+
+    def write_result(item: Handle) -> int:
+        while (code := guarded(None, item, make(data))[0]) == CONNECTION_LOSS:
+            pass
+        if code != OK:
+            check('item_return_wait', item)
+        return code
+
+    for give_up, code in (
+            (lambda item: call('item_finish_wait', item), LOST),
+            (lambda item: call('item_return_wait', item), OK),
+            (write_result, LOST)):
+        path = s.path()
+        with contextlib.closing(Proxy(s.address)) as proxy, \
+                Client(proxy.hosts) as worker, Client(s.hosts) as other, \
+                concurrent.futures.ThreadPoolExecutor() as threads:
+            jobs = worker.queue(path)
+            for _ in range(2):
+                check('queue_put_wait', jobs, 'job', 3, 100)
+            item, kept = (create('queue_take_wait', jobs, 0) for _ in range(2))
+            proxy.refuse()
+            wait_for(lambda: call('state', worker.handle) == CONNECTING,
+                     'a lost connection')
+            calls = [threads.submit(give_up, item),
+                     threads.submit(call, 'item_finish_wait', kept)]
+            s.zk.delete(path + '/taken/' + min(s.children(path + '/taken')))
+            successor = create('queue_take_wait', other.queue(path), 0)
+            proxy.allow()
+            equal([future.result(DEADLINE_S) for future in calls], [code, OK])
+            equal(call('item_finish_wait', successor), OK)
+            assert not exists(other, data)
 
 
 @each_server_if_long
