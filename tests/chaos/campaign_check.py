@@ -40,17 +40,21 @@ def check_holders(rows: List[Row]) -> List[str]:
             for finding in check.check_claims(events, 1)]
 
 
-def was_suspended_at(signals: List[Row], worker: int, time_us: float) -> bool:
-    """signals contains the events that pause and resume the workers."""
-    earlier = [row for row in signals
-               if row['w'] == worker and row['t'] <= time_us]
-    return bool(earlier) and (earlier[-1]['e'] == 'x-pause' or
-                              time_us <= earlier[-1]['t'] + RESUME_US)
+def is_excused(signals: List[Row], report: Row, due_us: float) -> bool:
+    """Returns true if a late report was delayed by a pause: from the time when
+    the report was due until it was made, the process was either suspended or
+    had just been resumed. signals contains the pauses and resumptions."""
+    excused_until = -INFINITE
+    for row in signals:
+        if check.who(row) == check.who(report) and \
+                row['t'] <= max(due_us, min(excused_until, report['t'])):
+            excused_until = INFINITE if row['e'] == 'x-pause' else \
+                row['t'] + RESUME_US
+    return due_us < report['t'] <= excused_until
 
 
 def read_losses(rows: List[Row], required: float = 0.25) -> List[Loss]:
-    signals = [row for row in rows
-               if row['e'] in ('x-pause', 'x-resume', 'x-kill')]
+    signals = [row for row in rows if row['e'] in ('x-pause', 'x-resume')]
     grants = collections.defaultdict(list)
     reports: Dict[object, Row] = {}
     survivors = set()
@@ -71,8 +75,8 @@ def read_losses(rows: List[Row], required: float = 0.25) -> List[Loss]:
                     'lock %d: %s' % (lock, check.text_of(key)),
                     (successor['t'] - reports[key]['t']) /
                     (got['timeout'] * 1000),
-                    was_suspended_at(
-                        signals, got['w'],
+                    is_excused(
+                        signals, reports[key],
                         successor['t'] - required * got['timeout'] * 1000),
                     key in survivors))
     return losses

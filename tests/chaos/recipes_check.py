@@ -18,6 +18,9 @@ SLACK_US = 150000  # a take that runs out of time may have had an item so long
 BEHIND_US = 1000000
 NOTICED_US = 1500000  # a connection that is silent is given up in this time
 FRESH_US = 500000  # a server without a fault knows what was done so long ago
+# The time for which tickets may keep a free item from being taken. The library
+# allows a second, and the rest is for slow workers.
+RESERVED_US = 2000000
 
 
 def who(row):
@@ -300,6 +303,7 @@ def in_vain(row, start, trouble, spans):
 def read_queue(rows):
     items = {}
     takes = {}
+    lost_since = {}
     unknown = Takes()
     trouble = disturbed(rows)
     spans = troubled(rows)
@@ -328,8 +332,14 @@ def read_queue(rows):
             one.marked_at = min(one.marked_at, start)
             one.taken.append((start, row['t']))
             complete(row, start)
+        elif event == 'state':
+            lost_since[who(row)] = \
+                row['t'] if row['state'] == 'lost' else INFINITE
         elif event == 'not-taken':
             start = takes.pop(key_of(row))['t']
+            if row['code'] == LOST and \
+                    lost_since.get(who(row), INFINITE) < start:
+                continue  # The take has failed without sending a request.
             complete(row, start)
             unknown.unknown.append(
                 (row['t'] - SLACK_US, row['t'])
@@ -418,16 +428,23 @@ def comes_first(a, b, spans):
 def queue_order(items, takes, spans):
     """b was taken while a, which must come first, was there and had never been
     marked: as many a as there are takes that may have marked one are let pass.
-    A take also skips one item for the ticket of each concurrent worker."""
+    A take also skips one item for the ticket of each concurrent worker, but
+    without a server fault, no item may be skipped for over RESERVED_US."""
     findings = []
     known = [item for item in items if item.put_done < INFINITE]
-    for b in items:
-        if not b.taken:
-            continue
+    skipped_since = {}
+    for b in sorted((item for item in items if item.taken),
+                    key=lambda item: min(item.taken)[1]):
         begun, at = min(b.taken)  # the first time
         before = [a for a in known if a is not b and a.marked_at > at and
                   comes_first(a, b, spans)]
-        if len(before) > takes.during(at) + takes.overlapping(begun, at):
+        overdue = [
+            since for a in before
+            if (since := skipped_since.setdefault(a.name, at)) <
+            begun - RESERVED_US and
+            not any(start < at and end > since for start, end in spans)]
+        if len(overdue) > takes.during(at) or \
+                len(before) > takes.during(at) + takes.overlapping(begun, at):
             findings.append('%s (priority %s) was taken at %d before %s' % (
                 b.name, b.priority, at, ', '.join(
                     '%s (%s)' % (a.name, a.priority) for a in before)))

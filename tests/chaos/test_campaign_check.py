@@ -93,6 +93,11 @@ def test_only_a_pause_of_the_holder_excuses_a_late_report() -> None:
     equal(paused(1, 1000, 4100), 1)
     equal(paused(0, 1000, 1500), 1)
     equal(paused(0, 3500, 4990), 1)  # The report was due before the pause.
+    equal(paused(0, 1000, 3900), 1)  # The report came long after the pause.
+    equal(paused(0, 2400, 2500), 1)
+    equal(margin_findings(handover(
+        4000, event(1000, 0, 'x-pause'), event(3500, 0, 'x-resume'),
+        event(3600, 0, 'x-pause'), event(4900, 0, 'x-resume'))), 0)
 
 
 def test_a_resumed_holder_must_not_claim_the_lock() -> None:

@@ -290,6 +290,21 @@ def test_a_concurrent_worker_excuses_one_item_at_a_time():
                   left))
 
 
+def test_tickets_excuse_an_item_only_for_a_limited_time():
+    """Worker 1 is always taking an item when worker 0 skips a."""
+    def history(later_ms):
+        hist = three().put(1, 'z')
+        for at, item, node in (40, 'b', 'n2'), (later_ms, 'c', 'n3'):
+            hist.taken(at - 1, 1, 'z', 'n0').taken(at, 0, item, node)
+            hist.finish(at + 10, 0, item)
+        return hist
+
+    left = [('n0', 'z'), ('n1', 'a')]
+    nothing(queue(history(1000), left))
+    found(queue(history(9000), left), 'c (priority 100) was')
+    nothing(queue(history(9000).row(50, -1, 'x-server'), left))
+
+
 def test_one_unknown_take_excuses_one_item_only():
     hist = three().row(39, 1, 'take', 7)  # and never heard of again
     hist.taken(40, 0, 'c', 'n3').finish(70, 0, 'c')
@@ -297,6 +312,17 @@ def test_one_unknown_take_excuses_one_item_only():
     hist = three().row(39, 1, 'take', 7)
     hist.taken(40, 0, 'b', 'n2').finish(70, 0, 'b')
     nothing(queue(hist, [('n1', 'a'), ('n3', 'c')]))
+
+
+def test_a_take_in_the_lost_state_excuses_no_item():
+    def history(lost_ms):
+        hist = three().row(lost_ms, 1, 'state', state='lost')
+        hist.row(35, 1, 'take', 7).row(39, 1, 'not-taken', 7, code=LOST)
+        return hist.taken(40, 0, 'b', 'n2').finish(70, 0, 'b')
+
+    left = [('n1', 'a'), ('n3', 'c')]
+    nothing(queue(history(37), left))
+    found(queue(history(33), left), 'b (priority 100) was')
 
 
 def test_a_take_in_vain_at_a_stopped_server_may_have_marked_one():
