@@ -72,6 +72,13 @@ static void limit_next_step(struct queue_take *take)
     }
 }
 
+void queue_extend_last_attempts(struct corral_queue *queue)
+{
+    LIST_EACH (&queue->takes_waiting, at, after) {
+        limit_next_step(LIST_ENTRY(at, struct queue_take, link));
+    }
+}
+
 /* Runs the callbacks of the completed take calls. Removes the calls from the
  * list one at a time, because any callback may destroy the queue, and
  * destroying the queue completes the remaining calls. */
@@ -221,10 +228,8 @@ static void on_view_refreshed(void *recipe, int code)
 {
     struct corral_queue *queue = recipe;
 
+    queue_extend_last_attempts(queue);
     if (code == CORRAL_OK) {
-        LIST_EACH (&queue->takes_waiting, at, after) {
-            limit_next_step(LIST_ENTRY(at, struct queue_take, link));
-        }
         use_refreshed_view(queue);
     }
     queue->tickets.fresh = false;

@@ -313,6 +313,17 @@ def test_each_listing_after_the_deadline_has_its_own_limit(s: Server) -> None:
 
 
 @each_server_if_long
+def test_creating_the_queue_after_the_deadline(s: Server) -> None:
+    with contextlib.closing(SlowProxy(s.address)) as proxy, \
+            Agent(proxy.hosts, PATIENT_MS) as a:
+        queue = a.make('queue', s.path())
+        a.ok('count', queue)
+        proxy.delay_s = 0.4
+        equal(a.call('take', queue, 1)[0], TIMEOUT)
+        proxy.delay_s = 0
+
+
+@each_server_if_long
 def test_programs_whose_deadline_passes_during_an_outage(s: Server) -> None:
     """The command fails, and the example worker tries again."""
     path = s.path()
