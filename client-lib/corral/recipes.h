@@ -19,7 +19,7 @@
  * calls fail with CORRAL_CLOSING. No callbacks run afterward.
  *
  * Connection loss. A recipe retries each request until a server replies or the
- * call fails as described under "Outages" below. A retry never creates a
+ * call fails as described under "Outages" below. A retry never leaves a
  * duplicate znode. The name of the znode contains a unique ID, so the recipe
  * can check whether a create request succeeded even if the reply was lost.
  *
