@@ -6,6 +6,7 @@ proto_libproto_a_SOURCES = \
 	proto/client_op.c proto/client_op.h proto/client_ops.def \
 	proto/client_records.def proto/client_records.h \
 	proto/cluster_id.h \
+	proto/config_keys.def \
 	proto/digest_md5.c proto/digest_md5.h \
 	proto/fence.c proto/fence.h \
 	proto/find.c proto/find.h \

@@ -18,10 +18,11 @@
 static void config_copy(struct replica *r, const struct replica_config *config)
 {
     struct slice *const texts[] = {
-        &r->config.super_digest,  &r->config.x509_super,
-        &r->config.ensemble_name, &r->config.schemes_required,
-        &r->config.audit_user,    &r->config.members_text,
-        &r->config.own_address,   &r->config.administrators,
+        &r->config.audit_user,
+        &r->config.members_text,
+        &r->config.own_address,
+#define REPLICA_TEXT(name) &r->config.name,
+#include "proto/config_keys.def"
     };
 
     r->config = *config;

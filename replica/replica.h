@@ -20,75 +20,36 @@
 struct budget;
 struct replica;
 
+/* The members follow the order of the keys, and a replica has only one copy. */
+/* NOLINTNEXTLINE(clang-analyzer-optin.performance.Padding) */
 struct replica_config {
     struct zab_config zab;
-    /* ZooKeeper's tickTime, the granularity of session expiry. */
-    int32_t tick_ms;
-    int32_t session_timeout_ms_min, session_timeout_ms_max;
-    uint32_t frame_size_max;  /* ZooKeeper's jute.maxbuffer, in bytes. */
-    uint32_t reply_size_max;  /* The maximum size of a reply, in bytes. */
-    uint32_t outstanding_max; /* ZooKeeper's globalOutstandingLimit. */
-    /* The maximum number of reads that a session may queue after an outstanding
-     * write. */
-    uint32_t reads_held_max;
-    /* The maximum number of ephemeral znodes per session. */
-    uint32_t ephemerals_max;
-    /* Limits on a znode's number of children and on the size of the list of
-     * their names. 0 means unlimited. */
-    uint32_t children_max, children_bytes_max;
-    /* The output high-water mark. Once a connection has this many unsent bytes,
-     * its queued reads wait for REPLICA_CLIENT_DRAINED. */
-    uint32_t output_mark;
+    /* The values of the zoo.cfg keys that the replica uses. The replica copies
+     * the strings. */
+#define REPLICA(type, name) type name;
+#define REPLICA_TEXT(name) struct slice name;
+#include "proto/config_keys.def"
     /* The total size of unapplied transactions, in bytes, above which
      * replica_is_backlogged() returns true. */
     uint64_t backlog_max;
     /* Random bytes from the kernel, used for the cluster ID and for hash
      * seeds. */
     uint8_t entropy[32];
-    /* The features not to advertise to ClickHouse (enum keeper_feature). */
-    uint32_t keeper_features_disabled;
-    bool ttl_nodes, hard_quotas, skip_acl, digest_enabled;
-    /* True if quotas and disk limits also apply to the writes that lock queue
-     * items (see znode/queue_lock.h). */
-    bool limit_queue_marks;
-    /* The localSessionsEnabled setting, which a standalone server ignores. */
-    bool local_sessions;
-    bool local_upgrades; /* The localSessionsUpgradingEnabled setting. */
     /* True for leaderServes=no, with which the leader of a multi-server
      * ensemble accepts no clients. */
     bool leads_only;
     /* True if the server serves read-only clients while it has no leader. */
     bool read_only;
-    /* True for linearizableReads=all, which guarantees that a read sees every
-     * write that was acknowledged before the read was sent. */
-    bool linearizable_reads;
-    bool zookeeper_passwords; /* True for sessionPasswords=zookeeper. */
-    bool sasl;                /* True if clients may authenticate with SASL. */
-    bool sasl_failed_stay;    /* The allowSaslFailedClients setting. */
-    bool sasl_acls;           /* True if ACLs may use the sasl scheme. */
-    bool x509_acls;           /* True if ACLs may use the x509 scheme. */
+    bool sasl;             /* True if clients may authenticate with SASL. */
+    bool sasl_failed_stay; /* The allowSaslFailedClients setting. */
+    bool sasl_acls;        /* True if ACLs may use the sasl scheme. */
+    bool x509_acls;        /* True if ACLs may use the x509 scheme. */
     /* True if an x509 ID may come from a subject alternative name (SAN) as well
      * as from the subject. */
     bool x509_by_san;
-    /* The enforce.auth.schemes setting, or absent. A client must authenticate
-     * with one of these schemes before it can do anything else. The replica
-     * copies the string. */
-    struct slice schemes_required;
-    /* The superuser's digest ID ("super:<base64>"), or absent. The replica
-     * copies the string. */
-    struct slice super_digest;
     /* The operator's credentials ("super:password"), which define a second
      * superuser, or absent. */
     struct slice operator_password;
-    /* The x509 ID of the superuser's certificate, or absent. The replica copies
-     * the string. */
-    struct slice x509_super;
-    /* The administrators other than the superusers, as newline-terminated
-     * "SCHEME:ID" lines, or absent. The replica copies the string. */
-    struct slice administrators;
-    /* The ensembleAuthName setting, or absent. The replica copies the
-     * string. */
-    struct slice ensemble_name;
     /* The server's own user name in the audit log, or absent to disable
      * auditing. The replica copies the string. */
     struct slice audit_user;
@@ -99,19 +60,12 @@ struct replica_config {
      * the format that follows "server.N=", or absent. The replica copies the
      * string. */
     struct slice own_address;
-    bool reconfig; /* The reconfigEnabled setting. */
-    /* If true, reconfig must leave at least two voters. */
-    bool standalone_enabled;
     /* True if this server's data directory was created by a release that
      * supports membership records. */
     bool data_is_new;
     /* True to close every connection that has a request in flight when the
      * leader is lost. The simulator sets this to imitate release 0.3.0. */
     bool never_resends;
-    /* The latency above which a request is logged, or 0 to log none. */
-    uint32_t slow_request_ms;
-    int64_t container_check_ms, container_never_used_ms;
-    uint32_t container_max_per_minute;
     /* The work budget of one step, in units of about a quarter of a
      * microsecond. The minimum is 4, and 0 selects the default of about a
      * millisecond. Tests and the simulator use low values. */
@@ -123,11 +77,7 @@ struct replica_config {
     /* The longest time for which the leader delays a COMMIT, or 0 for no
      * delay. */
     uint32_t commit_wait_ms;
-    /* A checkpoint starts after checkpoint_records changed records (or sixteen
-     * times as many transactions), checkpoint_bytes changed bytes, or
-     * checkpoint_ms milliseconds. */
-    uint32_t checkpoint_records, checkpoint_bytes, checkpoint_ms;
-    /* A checkpoint also starts after this many bytes of log. 0 means no
+    /* The number of bytes of log that triggers a checkpoint, or 0 for no
      * limit. */
     uint64_t checkpoint_log_bytes;
     /* Where the replica keeps the zxid of the transaction that it is applying,

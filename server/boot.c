@@ -160,36 +160,15 @@ static struct slice slice_or_null(const char *text)
 static void fill_replica_config(const struct config *config,
                                 struct replica_config *replica)
 {
-    replica->tick_ms = config->tick_ms;
-    replica->session_timeout_ms_min = config->session_timeout_ms_min;
-    replica->session_timeout_ms_max = config->session_timeout_ms_max;
-    replica->frame_size_max = config->frame_size_max;
-    replica->reply_size_max = config->reply_size_max;
-    replica->outstanding_max = config->outstanding_max;
-    replica->reads_held_max = config->reads_held_max;
-    replica->ephemerals_max = config->ephemerals_max;
-    replica->children_max = config->children_max;
-    replica->children_bytes_max = config->children_bytes_max;
-    replica->output_mark = config->output_mark;
+#define REPLICA(type, name) replica->name = config->name;
+#define REPLICA_TEXT(name) replica->name = slice_or_null(config->name);
+#include "proto/config_keys.def"
     replica->backlog_max = memory_usable() / BACKLOG_SHARE;
-    replica->slow_request_ms = config->slow_request_ms;
     fill_random(replica->entropy, sizeof(replica->entropy));
-    replica->keeper_features_disabled = config->keeper_features_disabled;
-    replica->ttl_nodes = config->ttl_nodes;
-    replica->hard_quotas = config->hard_quotas;
-    replica->limit_queue_marks = config->limit_queue_marks;
-    replica->skip_acl = config->skip_acl;
     replica->zab.fed = config_uses_observer_master(config);
     replica->zab.observers_fed = config->observer_port != 0;
-    replica->local_sessions = config->local_sessions;
-    replica->local_upgrades = config->local_upgrades;
     replica->leads_only = !config->leader_serves;
     replica->read_only = config->read_only_mode;
-    replica->zookeeper_passwords = config->zookeeper_passwords;
-    replica->reconfig = config->reconfig;
-    replica->standalone_enabled = config->standalone_enabled;
-    replica->linearizable_reads = config->linearizable_reads;
-    replica->digest_enabled = config->digest_enabled;
     replica->sasl = config->sasl.file != NULL;
     replica->sasl_failed_stay = config->sasl.failed_stay;
     replica->sasl_acls =
@@ -198,18 +177,7 @@ static void fill_replica_config(const struct config *config,
                          config->client_port_unified ||
                          (config->providers & CONFIG_X509_PROVIDER) != 0;
     replica->x509_by_san = config->client_ids.by_san;
-    replica->x509_super = slice_or_null(config->x509_super);
-    replica->schemes_required = slice_or_null(config->schemes_required);
-    replica->super_digest = slice_or_null(config->super_digest);
-    replica->administrators = slice_or_null(config->administrators);
-    replica->ensemble_name = slice_or_null(config->ensemble_name);
     replica->audit_user = audit_user();
-    replica->container_check_ms = config->container_check_ms;
-    replica->container_never_used_ms = config->container_never_used_ms;
-    replica->container_max_per_minute = config->container_max_per_minute;
-    replica->checkpoint_records = config->checkpoint_records;
-    replica->checkpoint_bytes = config->checkpoint_bytes;
-    replica->checkpoint_ms = config->checkpoint_ms;
     replica->lazy_after_ms = LAZY_AFTER_MS;
     replica->commit_wait_ms = COMMIT_WAIT_MS;
 }

@@ -9,12 +9,12 @@
 #include <sys/stat.h>
 
 #include "base/buf.h"
+#include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/portable.h"
 #include "base/text_file.h"
-#include "io/tls/tls.h"
 #include "server/config/config_internal.h"
 #include "server/config/secrets.h"
 
@@ -22,64 +22,40 @@
 #define REPLY_SIZE_MIN (16U * 1024 * 1024)
 #define REPLY_SPARE (1024U * 1024)
 
-/* Sets the defaults that apply both with and without a zoo.cfg. dataDir has no
- * default here. */
+static void abort_on_invalid_default(void *arg, bool error, const char *text)
+{
+    (void)arg;
+    (void)error;
+    (void)fprintf(stderr, "corrald: %s\n", text);
+    UNREACHABLE();
+}
+
+/* Sets the defaults that apply both with and without a zoo.cfg. */
 static void set_defaults(struct config *config)
 {
+    struct config_parser parser = {.config = config,
+                                   .name = "config_keys.def",
+                                   .report = abort_on_invalid_default};
+    size_t count;
+    const struct config_key *keys = config_keys(&count);
+
     *config = (struct config){
-        .tick_ms = 3000,
-        .session_timeout_ms_min = -1,
-        .session_timeout_ms_max = -1,
-        .leader_heartbeat_ms = 100,
-        .leader_timeout_ms = 700,
-        .election_bind_retries = 3,
-        .peer_version_max = 7,
-        .leader_serves = true,
-        .standalone_enabled = true,
-        .listen_backlog = -1,
-        .conns_per_address_max = 60,
-        .handshake_timeout_ms = 10000,
-        .frame_size_max = 1048575,
-        .archive_seconds = 300,
-        .history_bytes = UINT64_MAX,
-        .history_days = 30,
-        .outstanding_max = 1000,
-        .sync_warning_ms = 1000,
-        .reads_held_max = 64,
-        .ephemerals_max = 100000,
-        .output_mark = 1024 * 1024,
-        .segment_size = UINT64_C(64) << 20,
-        .disk_reserve = UINT64_C(256) << 20,
-        .checkpoint_records = 1000,
-        .checkpoint_bytes = 256 * 1024,
-        .checkpoint_ms = 1000,
-        .slow_request_ms = 1000,
-        .proposals_inflight_max = 4096,
-        .force_sync = true,
-        .ttl_nodes = true,
-        .hard_quotas = true,
-        .digest_enabled = true,
-        .quorum_secret_required = true,
-        .data_dir_autocreate = true,
-        .container_check_ms = 60000,
-        .container_never_used_ms = 300000,
-        .container_max_per_minute = 10000,
         .my_id = 1,
-        .log_level = LOG_INFO,
-        .admin = {.enabled = true, .port = 8080, .idle_ms = 30000},
-        .client_tls = {.prefix = "ssl.",
-                       .client_auth = TLS_PEER_MUST,
-                       .check_server_name = true,
-                       .handshake_timeout_ms = 5000},
-        .peer_tls = {.prefix = "ssl.quorum.",
-                     .client_auth = TLS_PEER_MUST,
-                     .check_server_name = true,
-                     .check_client_name = true,
-                     .cheap = true,
-                     .handshake_timeout_ms = 5000},
-        .client_ids.san_type = TLS_URI,
-        .tls_handshakes_max = 250,
+        .history_bytes = UINT64_MAX,
+        .client_tls = {.prefix = "ssl."},
+        .peer_tls = {.prefix = "ssl.quorum.", .cheap = true},
     };
+    for (size_t i = 0; i < count; i++) {
+        if (keys[i].initial != NULL) {
+            struct config_entry entry = {.key = mem_copy_text(keys[i].name),
+                                         .value =
+                                             mem_copy_text(keys[i].initial)};
+
+            CHECK(config_value_store(&parser, &keys[i], &entry));
+            mem_free(entry.key);
+            mem_free(entry.value);
+        }
+    }
 }
 
 uint64_t config_max_znode_size(const struct config *config)
@@ -134,6 +110,7 @@ void config_init(struct config *config)
     config->disk_reserve = UINT64_C(2) << 20;
     /* Allow all four-letter commands except those whose cost grows with the
      * number of watches. */
+    mem_free(config->words);
     config->words = mem_copy_text("conf,cons,crst,dirs,dump,envi,gtmk,hash,"
                                   "isro,mntr,ruok,srst,srvr,stat,stmk");
     set_derived_defaults(config);
@@ -396,7 +373,6 @@ static void parse_config_text(struct config_parser *parser, struct slice text)
 
     config_deinit(config);
     set_defaults(config);
-    config->words = mem_copy_text("srvr");
     if (!config_entries_add(parser, text)) {
         return;
     }

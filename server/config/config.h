@@ -1,6 +1,6 @@
 /* The server's configuration, which is read from zoo.cfg (see
- * docs/reference/configuration.md). Every limit and default is defined in this
- * module. struct config owns all of its strings. */
+ * docs/reference/configuration.md). proto/config_keys.def defines the keys and
+ * their defaults. struct config owns all of its strings. */
 #ifndef CORRAL_SERVER_CONFIG_CONFIG_H
 #define CORRAL_SERVER_CONFIG_CONFIG_H
 
@@ -16,130 +16,41 @@
 struct buf;
 
 /* The settings of the HTTP listeners for admin commands, health checks and
- * metrics. */
+ * metrics. proto/config_keys.def describes the members. */
 struct config_admin {
-    bool enabled;
-    char *address; /* the listen address; NULL means loopback only */
-    uint16_t port; /* 0 selects a free port, for tests */
+    bool enabled, unified, https_only, client_auth;
+    bool api_unrestricted, commands_need_auth;
+    char *address, *names, *url;
+    uint16_t port;
     bool port_given;
-    char *names; /* admin.serverNames; see http.h for the default (NULL) */
-    char *url;   /* admin.commandURL, the path of the admin commands */
     int32_t idle_ms;
-    /* Whether the port accepts both TLS and plaintext, accepts only TLS, and
-     * requires client certificates. */
-    bool unified, https_only, client_auth;
-    bool api_unrestricted;   /* admin.unrestrictedApi */
-    bool commands_need_auth; /* admin.commandsRequireAuth */
-    char *metrics_class;
-    char *metrics_address; /* NULL means all addresses */
-    uint16_t metrics_port; /* a separate port for /metrics; 0 disables it */
+    char *metrics_class, *metrics_address;
+    uint16_t metrics_port;
 };
 
 /* Flags for the ZooKeeper authentication providers that authProvider.X can
  * enable. */
 enum config_provider { CONFIG_SASL_PROVIDER = 1, CONFIG_X509_PROVIDER = 2 };
 
+/* The members follow the order of the keys, and there is only one instance. */
+/* NOLINTNEXTLINE(clang-analyzer-optin.performance.Padding) */
 struct config {
-    char *file;     /* path of zoo.cfg, or NULL if only defaults are used */
-    char *data_dir; /* dataDir */
-    char *log_dir;  /* dataLogDir; defaults to a copy of data_dir */
-    /* The history's size limit. 0 disables the history, and UINT64_MAX derives
-     * the limit from the disk size. */
-    uint64_t history_bytes;
-    uint32_t history_days; /* the history's age limit; 0 means no limit */
-    /* index the history in the background instead of on demand */
-    bool history_index_in_advance;
-    char *archive_dir; /* NULL disables log archiving */
-    /* age at which a log segment is closed for archiving */
-    uint32_t archive_seconds;
-    uint32_t archive_retain_days; /* 0 keeps archived files forever */
-    /* clientPortAddress; NULL means all IPv4 and IPv6 addresses */
-    char *client_address;
-    uint16_t client_port; /* 0 selects a free port, for tests */
+    /* The values of the keys. */
+#define SERVER(type, name) type name;
+#define REPLICA(type, name) type name;
+#define REPLICA_TEXT(name) char *name;
+#include "proto/config_keys.def"
+    struct config_tls client_tls, peer_tls;
+    struct config_tls_ids client_ids;
+    struct config_sasl sasl;
+    struct config_admin admin;
+
+    char *file; /* path of zoo.cfg, or NULL if only defaults are used */
     bool client_port_given;
-    /* secureClientPortAddress; NULL means all addresses */
-    char *secure_address;
-    /* secureClientPort, which is TLS-only; 0 disables it */
-    uint16_t secure_port;
-    bool client_port_unified; /* clientPort also accepts TLS */
-    /* observerMasterPort; if 0, observers connect to the leader */
-    uint16_t observer_port;
-    bool peers_use_tls; /* sslQuorum */
-    /* portUnification: other servers may still use plaintext */
-    bool peer_port_unified;
-    /* if false, listen only on the host in this server's line */
-    bool quorum_listen_on_all;
     /* True if this server's own server.N line had a wildcard host, such as
      * 0.0.0.0, before a membership change replaced the line. */
     bool own_was_any;
-    struct config_tls client_tls, peer_tls;
-    struct config_tls_ids client_ids;
-    /* maximum concurrent TLS handshakes per thread; 0 means no limit */
-    uint32_t tls_handshakes_max;
-    /* number of threads for client sockets; if 0, the event loop serves them */
-    uint32_t client_threads;
-    char *x509_super; /* X509AuthenticationProvider.superUser, or NULL */
-    int32_t tick_ms;
-    int32_t session_timeout_ms_min, session_timeout_ms_max;
-    int32_t init_limit, sync_limit; /* in ticks; 0 if not set */
-    int32_t leader_heartbeat_ms, leader_timeout_ms;
-    uint32_t election_bind_retries; /* total bind attempts; 0 retries forever */
-    uint32_t peer_version_max;      /* peerProtocolVersion */
-    /* epochCounterMax, the highest zxid counter within one epoch; 0 uses almost
-     * the full range */
-    uint32_t counter_max;
-    /* The listen() backlog. If it is not positive, 4096 is used. The kernel
-     * limits it to net.core.somaxconn. */
-    int32_t listen_backlog;
-    uint32_t conns_per_address_max, conns_max; /* 0 means no limit */
-    uint32_t handshake_timeout_ms;             /* nio.sessionlessCnxnTimeout */
-    uint32_t frame_size_max;                   /* jute.maxbuffer */
-    uint32_t reply_size_max;                   /* replySizeMax */
-    uint32_t outstanding_max;                  /* globalOutstandingLimit */
-    uint32_t sync_warning_ms;                  /* fsync.warningthresholdms */
-    uint32_t reads_held_max, ephemerals_max;
-    /* limits on the children of one znode; 0 means no limit */
-    uint32_t children_max, children_bytes_max;
-    /* A connection is not read while it has more unsent bytes than this. */
-    uint32_t output_mark;
-    /* A connection is closed if it has more unsent bytes than this. */
-    uint32_t output_max;
-    uint64_t client_memory_max; /* 0 means a quarter of the usable memory */
-    uint64_t http_memory_max;   /* 0 means an eighth of the usable memory */
-    /* preAllocSize and diskReserve, in bytes */
-    uint64_t segment_size, disk_reserve;
-    uint32_t checkpoint_records, checkpoint_bytes, checkpoint_ms;
-    /* threshold for logging a slow request; 0 disables it */
-    uint32_t slow_request_ms;
-    uint32_t proposals_inflight_max;
-    /* The features that keeperFeatures disables (enum keeper_feature). */
-    uint32_t keeper_features_disabled;
-    bool force_sync, ttl_nodes, hard_quotas, skip_acl, digest_enabled;
-    bool limit_queue_marks;
-    /* if false, servers without the secret are accepted */
-    bool quorum_secret_required;
-    bool tcp_keep_alive;
-    bool data_dir_autocreate; /* datadir.autocreate */
     bool bootstrap;
-    bool leader_serves;
-    /* localSessionsEnabled and localSessionsUpgradingEnabled */
-    bool local_sessions, local_upgrades;
-    bool read_only_mode;      /* readonlymode.enabled */
-    bool linearizable_reads;  /* linearizableReads=all */
-    bool zookeeper_passwords; /* sessionPasswords=zookeeper */
-    char *super_digest;       /* the superuser's digest, or NULL */
-    char *administrators;     /* one "SCHEME:ID" per line, or NULL */
-    char *ensemble_name;      /* ensembleAuthName, or NULL */
-    char *quorum_secret_file; /* quorumSecretFile (see secrets.h), or NULL */
-    struct config_sasl sasl;
-    uint32_t providers;     /* bit mask of enum config_provider */
-    bool schemes_enforced;  /* enforce.auth.enabled */
-    bool sasl_required;     /* sessionRequireClientSASLAuth */
-    char *schemes_required; /* enforce.auth.schemes, or NULL unless enforced */
-    int64_t container_check_ms, container_never_used_ms;
-    uint32_t container_max_per_minute;
-    int log_level; /* a value of enum log_level */
-    char *words;   /* 4lw.commands.whitelist: "*" or a comma-separated list */
     /* The id from the myid file. A standalone server uses 1 in session ids and
      * shows 0 in the output of conf. */
     uint64_t my_id;
@@ -149,34 +60,20 @@ struct config {
     /* A copy of this server's line, saved at each membership change because the
      * change may remove this server. */
     struct server_line own;
-    char *votes;       /* the group.N and weight.N lines, or NULL */
-    char *oracle_path; /* oraclePath, or NULL */
+    char *votes; /* the group.N and weight.N lines, or NULL */
     /* The ZooKeeper servers listed by migrateFrom, sorted by id. Corral's
      * servers follow them until the takeover. */
     struct server_line *sources;
     size_t sources_count;
-    char *sources_password_file; /* NULL if ZooKeeper requires no password */
     /* This server is following ZooKeeper, and has no clients or peers. */
     bool follows_sources;
     /* True in ZooKeeper's quorum mode, which means several voters or
      * standaloneEnabled=false. Otherwise the server is standalone and has at
      * most one server line. */
     bool ensemble;
-    /* standaloneEnabled, and whether peerType is observer */
-    bool standalone_enabled, observer_wanted;
-    bool reconfig; /* reconfigEnabled */
-    bool joins;    /* joinEnsemble: never start a new ensemble when empty */
-    /* How long voters may be missing before /readyz succeeds without a quorum.
-     * If 0, /readyz always requires a quorum. */
-    uint32_t ready_without_voters_ms;
-    bool audit_enable;
-    char *dynamic_file; /* dynamicConfigFile, or NULL */
     /* membership version, from the dynamic file's name */
     uint64_t members_zxid;
-    char *log_file;   /* logFile; NULL means standard error */
-    char *audit_file; /* audit.file; NULL means the server log */
-    char *ignored;    /* the keys that were set but are ignored, or NULL */
-    struct config_admin admin;
+    char *ignored; /* the keys that were set but are ignored, or NULL */
 };
 
 /* Sets the defaults for running corrald without a zoo.cfg. They need no setup

@@ -38,7 +38,7 @@ enum config_type {
     CONFIG_DIGEST,   /* super:<base64 of SHA-1> */
     CONFIG_LINES,    /* text; each value adds a line to the field */
     CONFIG_IDS,      /* identities, stored as one "SCHEME:ID" per line */
-    CONFIG_PROVIDER, /* the Java class of one of ZooKeeper's own providers */
+    CONFIG_PROVIDER, /* a Java class, stored as a mask of config_provider */
     CONFIG_FEATURES, /* Keeper features, stored as the set of disabled ones */
     CONFIG_SERVER,   /* server.N */
     CONFIG_VOTES,    /* group.N, weight.N */
@@ -61,7 +61,8 @@ struct config_key {
     size_t offset, width; /* position and size of the field in struct config */
     int64_t min, max, scale; /* allowed range; the field stores value * scale */
     const char *const *choices; /* lowercase and NULL-terminated */
-    /* For a NOT_YET, REFUSED or YES_NO key, the value that is equivalent to not
+    const char *initial;        /* the default in zoo.cfg syntax, or NULL */
+    /* For a NOT_YET or REFUSED key, the value that is equivalent to not
      * setting the key. NULL stands for "", "no" and "false". For a text key,
      * setting this field to "" allows an empty value. */
     const char *harmless;

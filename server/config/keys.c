@@ -1,38 +1,57 @@
-/* Defines the table of all configuration keys and the functions that search
- * it. */
+/* Builds the table of all configuration keys, and searches it. The supported
+ * keys come from proto/config_keys.def, and the other keys of ZooKeeper are
+ * listed here. */
 #include <ctype.h>
 
 #include "base/array_size.h"
 #include "server/config/config_internal.h"
 
-#define FIELD(field)                                          \
-    .stored = true, .offset = offsetof(struct config, field), \
-    .width = sizeof(((struct config *)0)->field)
-#define I32 INT32_MAX
 #define ALPHANUMERIC \
     "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 
-/* Defines a supported key by its name, type and field. RANGE also takes the
- * minimum, the maximum and a scale factor. */
-#define WORKS(text, kind, field)                     \
-    {                                                \
-        .name = (text), .type = (kind), FIELD(field) \
-    }
-#define RANGE(text, kind, field, least, most, unit)                   \
-    {                                                                 \
-        .name = (text), .type = (kind), FIELD(field), .min = (least), \
-        .max = (most), .scale = (unit)                                \
-    }
-#define SECRET(text, kind, field)                                    \
-    {                                                                \
-        .name = (text), .type = (kind), FIELD(field), .secret = true \
-    }
-/* Defines a yes/no key. The argument `off` is the default ("yes" or "no"), and
- * only the opposite word changes the setting. */
-#define YES_NO(text, field, off)                                               \
-    {                                                                          \
-        .name = (text), .type = CONFIG_YES_NO, FIELD(field), .harmless = (off) \
-    }
+/* The types in config_keys.def. enum config_type describes most of them. */
+#define RANGE(kind, least, most, unit) \
+    .type = (kind), .min = (least), .max = (most), .scale = (unit)
+#define TYPE_INT(least, most) RANGE(CONFIG_INT, least, most, 1)
+#define TYPE_SIZE(least, most) RANGE(CONFIG_SIZE, least, most, 1)
+#define TYPE_LIMIT RANGE(CONFIG_LIMIT, -1, INT32_MAX, 1)
+/* A number of KiB, stored in bytes. */
+#define TYPE_KIB(least, most) RANGE(CONFIG_INT, least, most, 1024)
+/* If the member is a bool, the first choice means false. */
+#define TYPE_CHOICE(...) \
+    .type = CONFIG_CHOICE, .choices = ((const char *const[]){__VA_ARGS__, NULL})
+#define TYPE_BOOL .type = CONFIG_BOOL
+#define TYPE_YES_NO .type = CONFIG_YES_NO
+#define TYPE_TEXT .type = CONFIG_TEXT
+#define TYPE_PATH .type = CONFIG_PATH
+#define TYPE_HOST .type = CONFIG_HOST
+#define TYPE_WORDS .type = CONFIG_WORDS
+#define TYPE_DIGEST .type = CONFIG_DIGEST
+#define TYPE_LINES .type = CONFIG_LINES
+#define TYPE_IDS .type = CONFIG_IDS
+#define TYPE_PROVIDER .type = CONFIG_PROVIDER
+#define TYPE_FEATURES .type = CONFIG_FEATURES
+#define TYPE_SERVER_LINE .type = CONFIG_SERVER
+#define TYPE_VOTES .type = CONFIG_VOTES
+#define TYPE_SOURCE .type = CONFIG_SOURCE
+/* A value that is never printed. */
+#define TYPE_SECRET(kind) TYPE_##kind, .secret = true
+/* A value that may be empty. */
+#define TYPE_OPTIONAL(kind) TYPE_##kind, .harmless = ""
+#define TYPE_PASSWORD TYPE_SECRET(OPTIONAL(TEXT))
+
+/* Converts the rows of config_keys.def into elements of keys[]. */
+#define KEY(text, member, kind, value, description) \
+    {.name = (text), member, TYPE_##kind, .initial = (value)},
+#define UNSET(text) NULL
+#define MEMBER(field)                                         \
+    .stored = true, .offset = offsetof(struct config, field), \
+    .width = sizeof(((struct config *)0)->field)
+#define SERVER(type, field) MEMBER(field)
+#define REPLICA(type, field) MEMBER(field)
+#define REPLICA_TEXT(field) MEMBER(field)
+#define NO_MEMBER .stored = false
+
 /* Defines a key that is accepted but irrelevant to Corral. */
 #define IGNORED(text, kind)                                                 \
     {                                                                       \
@@ -73,19 +92,7 @@
             ": use quorumSecretFile or sslQuorum to authenticate servers"   \
     }
 
-/* Defines a TLS key twice: as ssl.* for clients and as ssl.quorum.* for links
- * between servers. */
-#define TLS(text, member, ...)                                          \
-    {.name = "ssl." text, FIELD(client_tls.member), __VA_ARGS__},       \
-    {                                                                   \
-        .name = "ssl.quorum." text, FIELD(peer_tls.member), __VA_ARGS__ \
-    }
-#define TLS_TEXT(text, member) \
-    TLS(text, member, .type = CONFIG_TEXT, .harmless = "")
-#define TLS_PATH(text, member) \
-    TLS(text, member, .type = CONFIG_PATH, .harmless = "")
-#define TLS_SECRET(text, member) \
-    TLS(text, member, .type = CONFIG_TEXT, .harmless = "", .secret = true)
+/* These two macros define a key under both ssl. and ssl.quorum. */
 #define TLS_IGNORED(text) \
     IGNORED("ssl." text, CONFIG_TEXT), IGNORED("ssl.quorum." text, CONFIG_TEXT)
 #define TLS_REFUSED(text, kind, off, why)                                    \
@@ -99,74 +106,22 @@
         .harmless = (off), .instead = ": " why                               \
     }
 
-/* The choices of keys that are stored as a bool, with the name for false
- * first. */
-static const char *const peer_types[] = {"participant", "observer", NULL};
-static const char *const read_kinds[] = {"off", "all", NULL};
-static const char *const passwords[] = {"random", "zookeeper", NULL};
-static const char *const id_types[] = {"sdn", "san", NULL};
-/* Indexed by enum log_level. */
-static const char *const log_levels[] = {"error", "warn", "info", "debug",
-                                         NULL};
-/* Indexed by enum tls_peer. */
-static const char *const client_auths[] = {"none", "want", "need", NULL};
-
 static const struct config_key keys[] = {
+#include "proto/config_keys.def"
+
     /* Basic and cluster keys. */
-    WORKS("dataDir", CONFIG_PATH, data_dir),
-    WORKS("dataLogDir", CONFIG_PATH, log_dir),
-    RANGE("clientPort", CONFIG_INT, client_port, 0, 65535, 1),
-    WORKS("clientPortAddress", CONFIG_HOST, client_address),
-    RANGE("secureClientPort", CONFIG_INT, secure_port, 0, 65535, 1),
-    WORKS("secureClientPortAddress", CONFIG_HOST, secure_address),
-    RANGE("observerMasterPort", CONFIG_INT, observer_port, 0, 65535, 1),
-    RANGE("tickTime", CONFIG_INT, tick_ms, 1, 3600000, 1),
-    RANGE("initLimit", CONFIG_INT, init_limit, 1, 1000000, 1),
-    RANGE("syncLimit", CONFIG_INT, sync_limit, 1, 1000000, 1),
     NOT_YET("connectToLearnerMasterLimit", CONFIG_INT, NULL),
-    RANGE("maxClientCnxns", CONFIG_LIMIT, conns_per_address_max, -1, I32, 1),
-    RANGE("maxCnxns", CONFIG_LIMIT, conns_max, -1, I32, 1),
-    RANGE("minSessionTimeout", CONFIG_INT, session_timeout_ms_min, -1, I32, 1),
-    RANGE("maxSessionTimeout", CONFIG_INT, session_timeout_ms_max, -1, I32, 1),
-    RANGE("clientPortListenBacklog", CONFIG_INT, listen_backlog, -1, 65535, 1),
     IGNORED_RANGE("electionAlg", 3, 3),
-    {.name = "peerType",
-     .type = CONFIG_CHOICE,
-     FIELD(observer_wanted),
-     .choices = peer_types},
     NOT_YET("syncEnabled", CONFIG_BOOL, "true"),
-    WORKS("quorumListenOnAllIPs", CONFIG_BOOL, quorum_listen_on_all),
-    {.name = "server.N", .type = CONFIG_SERVER},
-    {.name = "migrateFrom.server.N", .type = CONFIG_SOURCE},
-    WORKS("migrateFrom.passwordFile", CONFIG_PATH, sources_password_file),
-    {.name = "group.N", .type = CONFIG_VOTES},
-    {.name = "weight.N", .type = CONFIG_VOTES},
-    {.name = "oraclePath",
-     .type = CONFIG_PATH,
-     FIELD(oracle_path),
-     .harmless = ""},
-    WORKS("dynamicConfigFile", CONFIG_PATH, dynamic_file),
-    WORKS("standaloneEnabled", CONFIG_BOOL, standalone_enabled),
-    WORKS("reconfigEnabled", CONFIG_BOOL, reconfig),
-    WORKS("joinEnsemble", CONFIG_BOOL, joins),
-    RANGE("readyWithoutVotersMs", CONFIG_INT, ready_without_voters_ms, 0, I32,
-          1),
-    YES_NO("leaderServes", leader_serves, "yes"),
     IGNORED("cnxTimeout", CONFIG_INT),
     IGNORED("quorumCnxnTimeoutMs", CONFIG_INT),
     IGNORED("leader.maxTimeToWaitForEpoch", CONFIG_INT),
-    RANGE("electionPortBindRetry", CONFIG_INT, election_bind_retries, 0, I32,
-          1),
     IGNORED("tcpKeepAlive", CONFIG_BOOL),
-    WORKS("clientTcpKeepAlive", CONFIG_BOOL, tcp_keep_alive),
-    WORKS("localSessionsEnabled", CONFIG_BOOL, local_sessions),
-    WORKS("localSessionsUpgradingEnabled", CONFIG_BOOL, local_upgrades),
     NOT_YET("multiAddress.enabled", CONFIG_BOOL, "false"),
     NOT_YET("multiAddress.reachabilityCheckEnabled", CONFIG_BOOL, "true"),
     NOT_YET("multiAddress.reachabilityCheckTimeoutMs", CONFIG_INT, NULL),
     IGNORED("autopurge.snapRetainCount", CONFIG_INT),
     IGNORED("autopurge.purgeInterval", CONFIG_DURATION),
-    WORKS("4lw.commands.whitelist", CONFIG_WORDS, words),
     IGNORED("fastleader.minNotificationInterval", CONFIG_INT),
     IGNORED("fastleader.maxNotificationInterval", CONFIG_INT),
     IGNORED("observer.reconnectDelayMs", CONFIG_INT),
@@ -179,10 +134,6 @@ static const struct config_key keys[] = {
     IGNORED("jvm.pause.warn-threshold.ms", CONFIG_INT),
     IGNORED("jvm.pause.info-threshold.ms", CONFIG_INT),
     IGNORED("jvm.pause.sleep.time.ms", CONFIG_INT),
-    WORKS("metricsProvider.className", CONFIG_TEXT, admin.metrics_class),
-    WORKS("metricsProvider.httpHost", CONFIG_HOST, admin.metrics_address),
-    RANGE("metricsProvider.httpPort", CONFIG_INT, admin.metrics_port, 0, 65535,
-          1),
     NOT_YET_BUT("metricsProvider.httpsPort", CONFIG_INT, "0",
                 "this port is not opened; /metrics is available on "
                 "metricsProvider.httpPort, and over TLS on admin.serverPort "
@@ -194,11 +145,8 @@ static const struct config_key keys[] = {
     IGNORED("snapCount", CONFIG_INT),
     IGNORED("snapSizeLimitInKb", CONFIG_INT),
     IGNORED("txnLogSizeLimitInKb", CONFIG_INT),
-    RANGE("preAllocSize", CONFIG_INT, segment_size, 64, 1048576, 1024),
     NOT_YET("commitLogCount", CONFIG_INT, NULL),
     NOT_YET("snapshotSizeFactor", CONFIG_FLOAT, NULL),
-    RANGE("fsync.warningthresholdms", CONFIG_INT, sync_warning_ms, 0, I32, 1),
-    YES_NO("forceSync", force_sync, "yes"),
     NOT_YET("forceSnapshotSync", CONFIG_BOOL, "false"),
     IGNORED("flushDelay", CONFIG_INT),
     IGNORED("maxWriteQueuePollTime", CONFIG_INT),
@@ -208,17 +156,12 @@ static const struct config_key keys[] = {
     IGNORED("serializeLastProcessedZxid.enabled", CONFIG_BOOL),
     IGNORED("closeSessionTxn.enabled", CONFIG_BOOL),
     IGNORED("digest.enabled", CONFIG_BOOL),
-    WORKS("datadir.autocreate", CONFIG_BOOL, data_dir_autocreate),
     REFUSED("db.autocreate", CONFIG_BOOL, "true"),
-    RANGE("globalOutstandingLimit", CONFIG_INT, outstanding_max, 1, I32, 1),
     IGNORED("maxResponseCacheSize", CONFIG_INT),
     IGNORED("maxGetChildrenResponseCacheSize", CONFIG_INT),
-    RANGE("jute.maxbuffer", CONFIG_INT, frame_size_max, 1024, 67108864, 1),
     IGNORED("jute.maxbuffer.extrasize", CONFIG_INT),
     IGNORED("nio.numSelectorThreads", CONFIG_INT),
     IGNORED("nio.numWorkerThreads", CONFIG_INT),
-    RANGE("nio.sessionlessCnxnTimeout", CONFIG_INT, handshake_timeout_ms, 1,
-          I32, 1),
     IGNORED("nio.directBufferBytes", CONFIG_INT),
     IGNORED("nio.shutdownTimeout", CONFIG_INT),
     IGNORED("commitProcessor.numWorkerThreads", CONFIG_INT),
@@ -246,16 +189,7 @@ static const struct config_key keys[] = {
     IGNORED("messageTracker.Enabled", CONFIG_BOOL),
 
     /* Behaviour and limits. */
-    WORKS("extendedTypesEnabled", CONFIG_BOOL, ttl_nodes),
     IGNORED("emulate353TTLNodes", CONFIG_BOOL),
-    RANGE("znode.container.checkIntervalMs", CONFIG_INT, container_check_ms, 1,
-          I32, 1),
-    RANGE("znode.container.maxPerMinute", CONFIG_INT, container_max_per_minute,
-          1, I32, 1),
-    RANGE("znode.container.maxNeverUsedIntervalMs", CONFIG_INT,
-          container_never_used_ms, 0, INT64_MAX / 2, 1),
-    WORKS("enforceQuota", CONFIG_BOOL, hard_quotas),
-    WORKS("limitQueueMarks", CONFIG_BOOL, limit_queue_marks),
     NOT_YET("request_throttle_max_requests", CONFIG_INT, "0"),
     NOT_YET("request_throttle_stall_time", CONFIG_INT, NULL),
     NOT_YET("request_throttle_drop_stale", CONFIG_BOOL, "true"),
@@ -277,103 +211,39 @@ static const struct config_key keys[] = {
     NOT_YET("largeRequestMaxBytes", CONFIG_INT, NULL),
     NOT_YET("largeRequestThreshold", CONFIG_INT, "-1"),
     IGNORED("netty.advancedFlowControl.enabled", CONFIG_BOOL),
-    RANGE("netty.server.outstandingHandshake.limit", CONFIG_LIMIT,
-          tls_handshakes_max, -1, I32, 1),
     IGNORED("netty.server.earlyDropSecureConnectionHandshakes", CONFIG_BOOL),
-    WORKS("readonlymode.enabled", CONFIG_BOOL, read_only_mode),
     IGNORED("enableEagerACLCheck", CONFIG_BOOL),
-    YES_NO("skipACL", skip_acl, "no"),
-    WORKS("audit.enable", CONFIG_BOOL, audit_enable),
     IGNORED("audit.impl.class", CONFIG_TEXT),
     NOT_YET("pathStats.*", CONFIG_TEXT, NULL),
 
     /* Security. */
-    WORKS("DigestAuthenticationProvider.enabled", CONFIG_BOOL, digest_enabled),
-    SECRET("DigestAuthenticationProvider.superDigest", CONFIG_DIGEST,
-           super_digest),
     REFUSED("DigestAuthenticationProvider.digestAlg", CONFIG_TEXT, "SHA1"),
     NOT_YET("IPAuthenticationProvider.usexforwardedfor", CONFIG_BOOL, "false"),
-    WORKS("X509AuthenticationProvider.superUser", CONFIG_TEXT, x509_super),
-    WORKS("superUser", CONFIG_LINES, sasl.super_users),
-    WORKS("superUser.X", CONFIG_LINES, sasl.super_users),
     REFUSED("ssl.authProvider", CONFIG_TEXT, "x509"),
-    WORKS("authProvider.X", CONFIG_PROVIDER, providers),
     REFUSED("X509ZNodeGroupAclProvider.*", CONFIG_TEXT, NULL),
-    SECRET("ensembleAuthName", CONFIG_TEXT, ensemble_name),
-    WORKS("sessionRequireClientSASLAuth", CONFIG_BOOL, sasl_required),
     IGNORED("requireClientAuthScheme", CONFIG_TEXT),
-    WORKS("enforce.auth.enabled", CONFIG_BOOL, schemes_enforced),
-    WORKS("enforce.auth.schemes", CONFIG_TEXT, schemes_required),
-    WORKS("allowSaslFailedClients", CONFIG_BOOL, sasl.failed_stay),
     NOT_YET("letAnySaslUserDoX", CONFIG_TEXT, NULL),
-    SECRET("SASLAuthenticationProvider.superPassword", CONFIG_TEXT,
-           sasl.super_password),
-    WORKS("java.security.auth.login.config", CONFIG_PATH, sasl.file),
-    WORKS("sasl.serverconfig", CONFIG_TEXT, sasl.section),
     IGNORED("sasl.*", CONFIG_TEXT),
-    WORKS("security.auth_to_local", CONFIG_TEXT, sasl.rules_text),
     IGNORED("requireKerberosConfig", CONFIG_BOOL),
     IGNORED("kinit", CONFIG_TEXT),
     IGNORED("clientCnxnSocket", CONFIG_TEXT),
     IGNORED("jaasLoginRenew", CONFIG_INT),
-    WORKS("kerberos.removeHostFromPrincipal", CONFIG_BOOL, sasl.remove_host),
-    WORKS("kerberos.removeRealmFromPrincipal", CONFIG_BOOL, sasl.remove_realm),
     IGNORED("kerberos.canonicalizeHostNames", CONFIG_BOOL),
-    WORKS("sslQuorum", CONFIG_BOOL, peers_use_tls),
-    WORKS("portUnification", CONFIG_BOOL, peer_port_unified),
     IGNORED("sslQuorumReloadCertFiles", CONFIG_BOOL),
-    WORKS("client.portUnification", CONFIG_BOOL, client_port_unified),
     IGNORED("client.certReload", CONFIG_BOOL),
-    TLS_PATH("keyStore.location", key_store.file),
-    TLS_SECRET("keyStore.password", key_store.password),
-    TLS_PATH("keyStore.passwordPath", key_store.password_file),
     TLS_IGNORED("keyStore.type"),
-    TLS_PATH("trustStore.location", trust_store.file),
-    TLS_SECRET("trustStore.password", trust_store.password),
-    TLS_PATH("trustStore.passwordPath", trust_store.password_file),
     TLS_IGNORED("trustStore.type"),
-    TLS_PATH("client.keyStore.location", client_key_store.file),
-    TLS_SECRET("client.keyStore.password", client_key_store.password),
-    TLS_PATH("client.keyStore.passwordPath", client_key_store.password_file),
     TLS_IGNORED("client.keyStore.type"),
-    TLS_PATH("server.trustStore.location", server_trust_store.file),
-    TLS_SECRET("server.trustStore.password", server_trust_store.password),
-    TLS_PATH("server.trustStore.passwordPath",
-             server_trust_store.password_file),
     TLS_IGNORED("server.trustStore.type"),
-    TLS_TEXT("protocol", protocol),
-    TLS_TEXT("enabledProtocols", protocols),
-    TLS_TEXT("ciphersuites", ciphers),
     TLS_REFUSED("context.supplier.class", CONFIG_TEXT, NULL,
                 "Java classes cannot be loaded"),
-    TLS("hostnameVerification", check_server_name, .type = CONFIG_BOOL),
-    TLS("clientHostnameVerification", check_client_name, .type = CONFIG_BOOL),
     TLS_REFUSED(
         "allowReverseDnsLookup", CONFIG_BOOL, "false",
         "reverse DNS lookups can be spoofed by whoever controls the address"),
-    TLS("crl", check_revoked, .type = CONFIG_BOOL),
-    TLS_PATH("crlFile", revoked_file),
     TLS_REFUSED("ocsp", CONFIG_BOOL, "false",
                 "use crlFile to check for revoked certificates"),
-    TLS("clientAuth", client_auth, .type = CONFIG_CHOICE,
-        .choices = client_auths),
-    TLS("handshakeDetectionTimeoutMillis", handshake_timeout_ms,
-        .type = CONFIG_INT, .min = 1, .max = 3600000, .scale = 1),
     TLS_IGNORED("sslProvider"),
-    {.name = "ssl.x509.clientCertIdType",
-     .type = CONFIG_CHOICE,
-     FIELD(client_ids.by_san),
-     .choices = id_types},
-    RANGE("ssl.x509.clientCertIdSanMatchType", CONFIG_INT, client_ids.san_type,
-          0, 8, 1),
-    WORKS("ssl.x509.clientCertIdSanMatchRegex", CONFIG_TEXT, client_ids.match),
-    WORKS("ssl.x509.clientCertIdSanExtractRegex", CONFIG_TEXT,
-          client_ids.extract),
-    RANGE("ssl.x509.clientCertIdSanExtractMatcherGroupIndex", CONFIG_INT,
-          client_ids.group, 0, 9, 1),
     IGNORED("fips-mode", CONFIG_BOOL),
-    WORKS("quorumSecretFile", CONFIG_PATH, quorum_secret_file),
-    WORKS("quorumSecretRequired", CONFIG_BOOL, quorum_secret_required),
     REFUSED_AUTH("quorum.auth.enableSasl", CONFIG_BOOL, "false"),
     REFUSED_AUTH("quorum.auth.serverRequireSasl", CONFIG_BOOL, "false"),
     REFUSED_AUTH("quorum.auth.learnerRequireSasl", CONFIG_BOOL, "false"),
@@ -383,68 +253,10 @@ static const struct config_key keys[] = {
     IGNORED("quorum.cnxn.threads.size", CONFIG_INT),
 
     /* The HTTP admin server. */
-    WORKS("admin.enableServer", CONFIG_BOOL, admin.enabled),
-    WORKS("admin.serverAddress", CONFIG_HOST, admin.address),
-    RANGE("admin.serverPort", CONFIG_INT, admin.port, 0, 65535, 1),
-    RANGE("admin.idleTimeout", CONFIG_INT, admin.idle_ms, 1, I32, 1),
-    WORKS("admin.commandURL", CONFIG_TEXT, admin.url),
-    WORKS("admin.portUnification", CONFIG_BOOL, admin.unified),
-    WORKS("admin.forceHttps", CONFIG_BOOL, admin.https_only),
-    WORKS("admin.needClientAuth", CONFIG_BOOL, admin.client_auth),
-    WORKS("admin.serverNames", CONFIG_TEXT, admin.names),
-    WORKS("admin.unrestrictedApi", CONFIG_BOOL, admin.api_unrestricted),
-    WORKS("admin.commandsRequireAuth", CONFIG_BOOL, admin.commands_need_auth),
     IGNORED("admin.httpVersion", CONFIG_INT),
     NOT_YET("admin.rateLimiterIntervalInMS", CONFIG_INT, NULL),
     NOT_YET("admin.snapshot.enabled", CONFIG_BOOL, "false"),
     NOT_YET("admin.restore.enabled", CONFIG_BOOL, "false"),
-
-    /* Keys that exist only in Corral. */
-    SECRET("administrators", CONFIG_IDS, administrators),
-    RANGE("leaderHeartbeatMs", CONFIG_INT, leader_heartbeat_ms, 20, 60000, 1),
-    RANGE("leaderTimeoutMs", CONFIG_INT, leader_timeout_ms, 100, 3600000, 1),
-    RANGE("peerProtocolVersion", CONFIG_INT, peer_version_max, 1, 7, 1),
-    RANGE("epochCounterMax", CONFIG_INT, counter_max, 1000, I32, 1),
-    {.name = "linearizableReads",
-     .type = CONFIG_CHOICE,
-     FIELD(linearizable_reads),
-     .choices = read_kinds},
-    {.name = "sessionPasswords",
-     .type = CONFIG_CHOICE,
-     FIELD(zookeeper_passwords),
-     .choices = passwords},
-    WORKS("keeperFeatures", CONFIG_FEATURES, keeper_features_disabled),
-    RANGE("replySizeMax", CONFIG_SIZE, reply_size_max, 4096, 67108864, 1),
-    RANGE("diskReserve", CONFIG_SIZE, disk_reserve, 0, INT64_C(1) << 40, 1),
-    RANGE("readsHeldMax", CONFIG_INT, reads_held_max, 1, 65536, 1),
-    RANGE("ephemeralsMax", CONFIG_INT, ephemerals_max, 1, 100000, 1),
-    RANGE("childrenMax", CONFIG_INT, children_max, 0, I32, 1),
-    RANGE("childrenBytesMax", CONFIG_SIZE, children_bytes_max, 0, I32, 1),
-    RANGE("outputMark", CONFIG_SIZE, output_mark, 4096, 67108864, 1),
-    RANGE("outputMax", CONFIG_SIZE, output_max, 65536, 1073741824, 1),
-    RANGE("clientMemoryMax", CONFIG_SIZE, client_memory_max, 0,
-          INT64_C(1) << 40, 1),
-    RANGE("httpMemoryMax", CONFIG_SIZE, http_memory_max, 0, INT64_C(1) << 40,
-          1),
-    RANGE("clientThreads", CONFIG_INT, client_threads, 0, 64, 1),
-    RANGE("proposalsInflightMax", CONFIG_INT, proposals_inflight_max, 1, 65536,
-          1),
-    RANGE("historyBytes", CONFIG_SIZE, history_bytes, 0, INT64_C(1) << 44, 1),
-    RANGE("historyDays", CONFIG_INT, history_days, 0, 36500, 1),
-    WORKS("historyIndexInAdvance", CONFIG_BOOL, history_index_in_advance),
-    WORKS("archiveDir", CONFIG_PATH, archive_dir),
-    RANGE("archiveSeconds", CONFIG_INT, archive_seconds, 1, 86400, 1),
-    RANGE("archiveRetainDays", CONFIG_INT, archive_retain_days, 0, 36500, 1),
-    RANGE("checkpointRecords", CONFIG_INT, checkpoint_records, 1, 100000, 1),
-    RANGE("checkpointBytes", CONFIG_SIZE, checkpoint_bytes, 4096, 16777216, 1),
-    RANGE("checkpointMs", CONFIG_INT, checkpoint_ms, 20, 60000, 1),
-    RANGE("slowRequestMs", CONFIG_INT, slow_request_ms, 0, 3600000, 1),
-    {.name = "logLevel",
-     .type = CONFIG_CHOICE,
-     FIELD(log_level),
-     .choices = log_levels},
-    WORKS("logFile", CONFIG_PATH, log_file),
-    WORKS("audit.file", CONFIG_PATH, audit_file),
 };
 
 #define KEYS_COUNT ARRAY_SIZE(keys)

@@ -320,13 +320,13 @@ static bool set_yes_no_value(struct config_parser *parser,
 
     if (parse_bool(entry->value, &value)) {
         word = value ? "yes" : "no";
-        if (strcmp(word, key->harmless) != 0 &&
+        if (strcmp(word, key->initial) != 0 &&
             strcmp(word, entry->value) != 0) {
             config_error(parser, entry->line,
                          "%s: ZooKeeper recognizes only yes or no for this key "
                          "and would treat \"%s\" as %s; use %s instead",
                          entry->key, config_sanitize(entry->value, shown),
-                         key->harmless, word);
+                         key->initial, word);
             return false;
         }
     }

@@ -12,20 +12,21 @@ complain() {
     failed=1
 }
 
-# Extract "CLASS NAME" from each row of the key table. A TLS row defines both
-# ssl.X and ssl.quorum.X. A row can wrap after its opening parenthesis.
+# Extract "CLASS NAME" from each row of the key tables. The manual lists only
+# ssl.X for a pair of ssl.X and ssl.quorum.X. A row can wrap after its opening
+# parenthesis.
 keys=$(sed -n \
     -e '/^    [A-Z_]*($/{N;s/\n *//;}' \
-    -e 's/^    \(WORKS\|RANGE\|SECRET\|YES_NO\)("\([^"]*\)"[,)].*/works \2/p' \
-    -e 's/^    {\.name = "\([^"]*\)"[,)].*/works \1/p' \
+    -e '/^KEY("ssl\.quorum\./d' \
+    -e 's/^KEY("\([^"]*\)",.*/works \1/p' \
+    -e 's/^TLS_KEY("\([^"]*\)",.*/works ssl.\1/p' \
     -e 's/^    TLS_IGNORED("\([^"]*\)"[,)].*/ignored ssl.\1/p' \
     -e 's/^    TLS_REFUSED("\([^"]*\)"[,)].*/refused ssl.\1/p' \
-    -e 's/^    TLS[A-Z_]*("\([^"]*\)"[,)].*/works ssl.\1/p' \
     -e 's/^    IGNORED[A-Z_]*("\([^"]*\)"[,)].*/ignored \1/p' \
     -e 's/^    NOT_YET[A-Z_]*("\([^"]*\)"[,)].*/no-effect-yet \1/p' \
     -e 's/^    REFUSED[A-Z_]*("\([^"]*\)"[,)].*/refused \1/p' \
-    server/config/keys.c)
-[ "$(echo "$keys" | wc -l)" -gt 200 ] || complain 'server/config/keys.c: not read'
+    proto/config_keys.def server/config/keys.c)
+[ "$(echo "$keys" | wc -l)" -gt 200 ] || complain 'key tables: not read'
 # Each supported key has its own table row. Other keys are listed in the first
 # column of the table under the heading for their class.
 documented=$(awk -F'|' '
@@ -43,7 +44,7 @@ echo "$keys" | while read -r key; do
 done | grep . && failed=1
 echo "$documented" | while read -r key; do
     echo "$keys" | grep -qxF -e "$key" ||
-        echo "docs/reference/configuration.md: not in server/config/keys.c: $key"
+        echo "docs/reference/configuration.md: not in the key tables: $key"
 done | grep . && failed=1
 
 ops=$(sed -n 's/^OP([A-Z0-9_]*, -*[0-9]*, "\([A-Za-z0-9]*\)", .*/\1/p' \
