@@ -46,18 +46,19 @@ void mntr_write_history(const struct history_status *history,
             unbroken = i;
         }
     }
-    metric(to, "corral_history_paused", history->state == HISTORY_PAUSED);
-    metric(to, "corral_history_bytes", history->bytes);
-    metric(to, "corral_history_max_bytes", history->bytes_max);
-    metric(to, "corral_history_reach_seconds",
+    metric(to, METRIC_corral_history_paused, history->state == HISTORY_PAUSED);
+    metric(to, METRIC_corral_history_bytes, history->bytes);
+    metric(to, METRIC_corral_history_max_bytes, history->bytes_max);
+    metric(to, METRIC_corral_history_reach_seconds,
            history->chapters_count > 0
                ? seconds_since(history->chapters[0].began)
                : 0);
-    metric(to, "corral_history_unbroken_seconds",
+    metric(to, METRIC_corral_history_unbroken_seconds,
            on ? seconds_since(history->chapters[unbroken].began) : 0);
-    metric(to, "corral_history_gaps", gaps);
-    metric(to, "corral_history_unindexed", on ? count_unindexed(history) : 0);
-    metric(to, "corral_history_rebuilds", history->rebuilds);
+    metric(to, METRIC_corral_history_gaps, gaps);
+    metric(to, METRIC_corral_history_unindexed,
+           on ? count_unindexed(history) : 0);
+    metric(to, METRIC_corral_history_rebuilds, history->rebuilds);
 }
 
 static const char *state_text(const struct history_status *history)

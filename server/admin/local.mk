@@ -9,13 +9,12 @@ server_admin_sources = \
 	server/admin/health.c \
 	server/admin/history.c \
 	server/admin/info.c \
-	server/admin/metrics.c server/admin/metrics.h \
+	server/admin/metrics.c server/admin/metrics.def server/admin/metrics.h \
 	server/admin/migrate.c \
 	server/admin/mntr.c server/admin/mntr.h \
 	server/admin/mntr_peers.c \
 	server/admin/mntr_quota.c \
 	server/admin/scrape.c \
-	server/admin/series.c \
 	server/admin/short_commands.c \
 	server/admin/stat.c \
 	server/admin/version.c \

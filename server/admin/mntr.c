@@ -60,11 +60,11 @@ static void add_descriptor_metrics(const struct admin_job *job,
     size_t conns = job->view.clients;
 
     (void)getrlimit(RLIMIT_NOFILE, &limit); /* On failure, the limit stays 0. */
-    metric(to, "max_file_descriptor_count", (uint64_t)limit.rlim_cur);
+    metric(to, METRIC_max_file_descriptor_count, (uint64_t)limit.rlim_cur);
     /* With many connections, report their number as an estimate, because
      * counting thousands of descriptors is slow and the other files are
      * negligible. */
-    metric(to, "open_file_descriptor_count",
+    metric(to, METRIC_open_file_descriptor_count,
            conns > 1000 ? conns : count_open_files());
 }
 
@@ -72,30 +72,30 @@ static void add_server_metrics(struct admin_job *job,
                                const struct inspect_server *server,
                                struct metrics *to)
 {
-    metric_decimal(to, "avg_latency", server->latency_ms_avg);
-    metric(to, "max_latency", server->latency_ms_max);
-    metric(to, "min_latency", server->latency_ms_min);
-    metric(to, "packets_received", server->received);
-    metric(to, "packets_sent", server->sent);
-    metric(to, "num_alive_connections", job->view.clients);
-    metric(to, "outstanding_requests", server->outstanding);
-    metric(to, "znode_count", server->znodes);
-    metric(to, "watch_count", server->watches);
-    metric(to, "ephemerals_count", server->ephemerals);
-    metric(to, "approximate_data_size", server->data_size);
+    metric_decimal(to, METRIC_avg_latency, server->latency_ms_avg);
+    metric(to, METRIC_max_latency, server->latency_ms_max);
+    metric(to, METRIC_min_latency, server->latency_ms_min);
+    metric(to, METRIC_packets_received, server->received);
+    metric(to, METRIC_packets_sent, server->sent);
+    metric(to, METRIC_num_alive_connections, job->view.clients);
+    metric(to, METRIC_outstanding_requests, server->outstanding);
+    metric(to, METRIC_znode_count, server->znodes);
+    metric(to, METRIC_watch_count, server->watches);
+    metric(to, METRIC_ephemerals_count, server->ephemerals);
+    metric(to, METRIC_approximate_data_size, server->data_size);
     add_descriptor_metrics(job, to);
     if (!server->standalone && server->role == ZAB_LEADING) {
         mntr_write_learners(server, to);
     } else if (server->role == ZAB_FOLLOWING &&
                job->view.config->observer_port != 0) {
-        metric(to, "synced_observers", server->synced_observers);
+        metric(to, METRIC_synced_observers, server->synced_observers);
     }
-    metric(to, "global_sessions", server->sessions);
-    metric(to, "local_sessions", server->local_sessions);
-    metric(to, "auth_failed_count", server->auth_failed);
-    metric(to, "uptime", (uint64_t)server->uptime_ms);
-    metric(to, "connection_rejected", server->connections_refused);
-    metric(to, "stale_sessions_expired", server->sessions_expired);
+    metric(to, METRIC_global_sessions, server->sessions);
+    metric(to, METRIC_local_sessions, server->local_sessions);
+    metric(to, METRIC_auth_failed_count, server->auth_failed);
+    metric(to, METRIC_uptime, (uint64_t)server->uptime_ms);
+    metric(to, METRIC_connection_rejected, server->connections_refused);
+    metric(to, METRIC_stale_sessions_expired, server->sessions_expired);
 }
 
 /* Writes the traffic metrics. They are written even on a standalone server,
@@ -103,16 +103,17 @@ static void add_server_metrics(struct admin_job *job,
 static void add_traffic_metrics(const struct inspect_server *server,
                                 struct metrics *to)
 {
-    metric(to, "bytes_received_count", server->traffic.bytes_received);
-    metric(to, "connection_drop_count", server->traffic.connections_dropped);
-    metric(to, "connection_revalidate_count", server->traffic.resumes);
-    metric(to, "revalidate_count", server->traffic.learner_resumes);
+    metric(to, METRIC_bytes_received_count, server->traffic.bytes_received);
+    metric(to, METRIC_connection_drop_count,
+           server->traffic.connections_dropped);
+    metric(to, METRIC_connection_revalidate_count, server->traffic.resumes);
+    metric(to, METRIC_revalidate_count, server->traffic.learner_resumes);
     /* In an ensemble, mntr_write_peers() writes these metrics. */
     if (server->standalone) {
-        metric(to, "looking_count", 0);
-        metric(to, "commit_count", server->zab.commits);
-        metric(to, "diff_count", 0);
-        metric(to, "snap_count", 0);
+        metric(to, METRIC_looking_count, 0);
+        metric(to, METRIC_commit_count, server->zab.commits);
+        metric(to, METRIC_diff_count, 0);
+        metric(to, METRIC_snap_count, 0);
     }
 }
 
@@ -129,30 +130,30 @@ static void add_resource_metrics(const struct admin_job *job,
         .unit_ms = 0.001,
         .max = &stats->sync_us_max};
 
-    metric_times(to, "fsynctime", &syncs);
-    metric_summary(to, "snapshottime", &server->checkpoint_ms);
+    metric_times(to, METRIC_fsynctime, &syncs);
+    metric_summary(to, METRIC_snapshottime, &server->checkpoint_ms);
     /* The following metrics are specific to Corral. */
-    metric(to, "data_dir_bytes", stats->data_bytes);
-    metric(to, "log_dir_bytes", stats->log_bytes);
-    metric(to, "bytes_written", stats->bytes_written);
-    metric(to, "disk_free_bytes", job->view.disk_free_bytes);
-    metric(to, "disk_low", server->disk_low ? 1 : 0);
-    metric(to, "disk_ops_queued", job->view.disk_queued);
-    metric(to, "checkpoints", server->checkpoints);
-    metric(to, "long_lists", server->long_lists);
-    metric(to, "client_memory_bytes", memory->held);
-    metric(to, "client_memory_max_bytes", memory->held_max);
-    metric(to, "client_memory_closed", memory->closed);
-    metric(to, "slow_steps", job->view.slow_steps);
-    metric(to, "audit_lines_lost", job->view.audit_lost);
+    metric(to, METRIC_data_dir_bytes, stats->data_bytes);
+    metric(to, METRIC_log_dir_bytes, stats->log_bytes);
+    metric(to, METRIC_bytes_written, stats->bytes_written);
+    metric(to, METRIC_disk_free_bytes, job->view.disk_free_bytes);
+    metric(to, METRIC_disk_low, server->disk_low ? 1 : 0);
+    metric(to, METRIC_disk_ops_queued, job->view.disk_queued);
+    metric(to, METRIC_checkpoints, server->checkpoints);
+    metric(to, METRIC_long_lists, server->long_lists);
+    metric(to, METRIC_client_memory_bytes, memory->held);
+    metric(to, METRIC_client_memory_max_bytes, memory->held_max);
+    metric(to, METRIC_client_memory_closed, memory->closed);
+    metric(to, METRIC_slow_steps, job->view.slow_steps);
+    metric(to, METRIC_audit_lines_lost, job->view.audit_lost);
     if (job->view.uses_tls) {
         int days = job->view.certificate_days;
 
-        metric(to, "certificate_days_left", days < 0 ? 0 : (uint64_t)days);
+        metric(to, METRIC_certificate_days_left, days < 0 ? 0 : (uint64_t)days);
     }
     archive_get_counts(&archive);
-    metric(to, "archive_waiting", archive.waiting);
-    metric(to, "archive_lost", archive.lost);
+    metric(to, METRIC_archive_waiting, archive.waiting);
+    metric(to, METRIC_archive_lost, archive.lost);
 }
 
 /* As in ZooKeeper, one counter covers all variants of an operation. */
@@ -177,12 +178,11 @@ static void add_request_counts(const struct inspect_server *server,
             }
         }
         total += count;
-        (void)snprintf(text, sizeof(text), "op_count_%s", counter);
-        metric(to, text, count);
+        metric_instance(to, METRIC_op_count_ID, counter, (int64_t)count);
         (void)snprintf(text, sizeof(text), "op=\"%s\"", counter);
-        metric_labelled(to, "corral_requests", text, (double)count);
+        metric_labelled(to, METRIC_corral_requests, text, (double)count);
     }
-    metric(to, "op_count_total", total);
+    metric(to, METRIC_op_count_total, total);
 }
 
 static void add_latency_metrics(struct admin_job *job,
@@ -191,16 +191,17 @@ static void add_latency_metrics(struct admin_job *job,
 {
     struct admin_times *times = loop_admin_state(job->loop)->times;
     const struct {
-        const char *name;
+        enum metric_id id;
         const struct histogram *all, *recent;
     } kinds[] = {
-        {"readlatency", server->reads, &times[TIMES_READS].recent},
-        {"updatelatency", server->writes, &times[TIMES_WRITES].recent},
-        {"propagation_latency", server->commits, &times[TIMES_COMMITS].recent},
+        {METRIC_readlatency, server->reads, &times[TIMES_READS].recent},
+        {METRIC_updatelatency, server->writes, &times[TIMES_WRITES].recent},
+        {METRIC_propagation_latency, server->commits,
+         &times[TIMES_COMMITS].recent},
     };
 
     for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
-        metric_times(to, kinds[i].name,
+        metric_times(to, kinds[i].id,
                      &(struct metric_times){.all = kinds[i].all,
                                             .recent = kinds[i].recent,
                                             .unit_ms = 1,
@@ -219,14 +220,14 @@ void mntr_write_metrics(struct admin_job *job,
 
     update_recent_histograms(job, server);
     admin_version(&version);
-    metric_text(to, "version", buf_text(&version));
+    metric_text(to, METRIC_version, buf_text(&version));
     buf_deinit(&version);
     mntr_write_server_state(server, to);
     add_server_metrics(job, server, to);
     if (!server->standalone) {
         mntr_write_peers(job, server, to);
     }
-    /* Omit quotas from Prometheus, because users control their metric names. */
+    /* Skip the pass over all quotas if the format omits them. */
     if (to->format != METRICS_SCRAPE) {
         mntr_write_quotas(job, to);
     }

@@ -29,18 +29,18 @@ void mntr_write_server_state(const struct inspect_server *server,
 {
     const char *state = peer_state(server->role);
 
-    metric_text(to, "server_state", admin_mode(server));
+    metric_text(to, METRIC_server_state, admin_mode(server));
     if (!server->standalone && state != NULL) {
-        metric_text(to, "peer_state", state);
+        metric_text(to, METRIC_peer_state, state);
     }
 }
 
 /* Writes a proposal size metric. As in ZooKeeper, it is -1 before the first
  * proposal. */
-static void add_proposal_size(struct metrics *to, const char *name, size_t size,
-                              uint64_t proposals)
+static void add_proposal_size(struct metrics *to, enum metric_id id,
+                              size_t size, uint64_t proposals)
 {
-    metric_signed(to, name, proposals > 0 ? (int64_t)size : -1);
+    metric_signed(to, id, proposals > 0 ? (int64_t)size : -1);
 }
 
 static void add_leader_metrics(const struct inspect_server *server,
@@ -48,12 +48,12 @@ static void add_leader_metrics(const struct inspect_server *server,
 {
     const struct zab_counts *zab = &server->zab;
 
-    metric(to, "leader_uptime", (uint64_t)server->leader_uptime_ms);
-    add_proposal_size(to, "last_proposal_size", zab->proposal_size_last,
+    metric(to, METRIC_leader_uptime, (uint64_t)server->leader_uptime_ms);
+    add_proposal_size(to, METRIC_last_proposal_size, zab->proposal_size_last,
                       zab->proposals);
-    add_proposal_size(to, "min_proposal_size", zab->proposal_size_min,
+    add_proposal_size(to, METRIC_min_proposal_size, zab->proposal_size_min,
                       zab->proposals);
-    add_proposal_size(to, "max_proposal_size", zab->proposal_size_max,
+    add_proposal_size(to, METRIC_max_proposal_size, zab->proposal_size_max,
                       zab->proposals);
 }
 
@@ -79,12 +79,13 @@ static void add_learner_metrics(const struct inspect_learner *learner,
 {
     uint64_t number = server_number(learner->id);
 
-    metric_peer_text(to, number, "stage",
+    metric_peer_text(to, number, METRIC_corral_peer_stage,
                      learner->up ? learner->stage : "away");
-    metric_peer(to, number, "synced", learner->synced ? 1 : 0);
+    metric_peer(to, number, METRIC_corral_peer_synced, learner->synced ? 1 : 0);
     if (learner->up) {
-        metric_peer(to, number, "lag", learner_lag(learner, server));
-        metric_peer(to, number, "heard_ms", learner->heard_ms);
+        metric_peer(to, number, METRIC_corral_peer_lag,
+                    learner_lag(learner, server));
+        metric_peer(to, number, METRIC_corral_peer_heard_ms, learner->heard_ms);
     }
 }
 
@@ -99,15 +100,15 @@ static void add_link_metrics(const struct net_peer_info *info,
         quorum = quorum || (link != PEER_LINK_ELECTION && info->up[link]);
         unsent += info->unsent[link];
     }
-    metric_peer(to, number, "election_link",
+    metric_peer(to, number, METRIC_corral_peer_election_link,
                 info->up[PEER_LINK_ELECTION] ? 1 : 0);
-    metric_peer(to, number, "quorum_link", quorum ? 1 : 0);
-    metric_peer(to, number, "version", info->version);
-    metric_peer(to, number, "unsent_bytes", unsent);
-    metric_peer(to, number, "bytes_received", info->bytes_in);
-    metric_peer(to, number, "bytes_sent", info->bytes_out);
-    metric_peer(to, number, "connects", info->connects);
-    metric_peer(to, number, "refused", info->refused);
+    metric_peer(to, number, METRIC_corral_peer_quorum_link, quorum ? 1 : 0);
+    metric_peer(to, number, METRIC_corral_peer_version, info->version);
+    metric_peer(to, number, METRIC_corral_peer_unsent_bytes, unsent);
+    metric_peer(to, number, METRIC_corral_peer_bytes_received, info->bytes_in);
+    metric_peer(to, number, METRIC_corral_peer_bytes_sent, info->bytes_out);
+    metric_peer(to, number, METRIC_corral_peer_connects, info->connects);
+    metric_peer(to, number, METRIC_corral_peer_refused, info->refused);
 }
 
 static void add_peer_metrics(const struct admin_job *job,
@@ -131,20 +132,20 @@ void mntr_write_peers(const struct admin_job *job,
 {
     const struct zab_counts *zab = &server->zab;
 
-    metric(to, "quorum_size", server->voters);
-    metric(to, "looking_count", zab->looks);
-    metric_summary(to, "election_time", &server->election);
-    metric_summary(to, "unavailable_time", &server->unavailable);
-    metric(to, "proposal_count", zab->proposals);
-    metric(to, "commit_count", zab->commits);
-    metric(to, "learner_proposal_received_count", zab->received_proposals);
-    metric(to, "learner_commit_received_count", zab->received_commits);
-    metric(to, "diff_count", zab->diffs);
-    metric(to, "snap_count", zab->snaps);
-    metric(to, "corral_trunc_count", zab->truncs);
-    metric_summary(to, "corral_sync_time", &server->sync);
-    metric(to, "corral_leader_id", server_number(server->leader_id));
-    metric(to, "corral_epoch", server->epoch);
+    metric(to, METRIC_quorum_size, server->voters);
+    metric(to, METRIC_looking_count, zab->looks);
+    metric_summary(to, METRIC_election_time, &server->election);
+    metric_summary(to, METRIC_unavailable_time, &server->unavailable);
+    metric(to, METRIC_proposal_count, zab->proposals);
+    metric(to, METRIC_commit_count, zab->commits);
+    metric(to, METRIC_learner_proposal_received_count, zab->received_proposals);
+    metric(to, METRIC_learner_commit_received_count, zab->received_commits);
+    metric(to, METRIC_diff_count, zab->diffs);
+    metric(to, METRIC_snap_count, zab->snaps);
+    metric(to, METRIC_corral_trunc_count, zab->truncs);
+    metric_summary(to, METRIC_corral_sync_time, &server->sync);
+    metric(to, METRIC_corral_leader_id, server_number(server->leader_id));
+    metric(to, METRIC_corral_epoch, server->epoch);
     if (server->role == ZAB_LEADING) {
         add_leader_metrics(server, to);
     }
@@ -156,9 +157,9 @@ void mntr_write_peers(const struct admin_job *job,
 void mntr_write_learners(const struct inspect_server *server,
                          struct metrics *to)
 {
-    metric(to, "learners", server->learners);
-    metric(to, "synced_followers", server->synced_voters);
-    metric(to, "synced_non_voting_followers", 0);
-    metric(to, "synced_observers", server->synced_observers);
-    metric(to, "pending_syncs", server->pending_syncs);
+    metric(to, METRIC_learners, server->learners);
+    metric(to, METRIC_synced_followers, server->synced_voters);
+    metric(to, METRIC_synced_non_voting_followers, 0);
+    metric(to, METRIC_synced_observers, server->synced_observers);
+    metric(to, METRIC_pending_syncs, server->pending_syncs);
 }

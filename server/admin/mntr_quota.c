@@ -86,7 +86,7 @@ static size_t merge_by_namespace(struct quota_sums *sums, size_t count)
 /* Writes one quota metric. Replaces special characters in the namespace,
  * because a path chosen by a client must not be able to forge another line or
  * value. */
-static void add_quota_metric(const struct quota_sums *sums, const char *name,
+static void add_quota_metric(const struct quota_sums *sums, enum metric_id id,
                              int64_t value, struct metrics *to)
 {
     struct buf text = {0};
@@ -98,8 +98,7 @@ static void add_quota_metric(const struct quota_sums *sums, const char *name,
 
         buf_printf(&text, "%c", plain ? c : '_');
     }
-    buf_printf(&text, "_quota_%s_per_namespace%c", name, '\0');
-    metric_signed(to, (const char *)text.data, value);
+    metric_instance(to, id, buf_text(&text), value);
     buf_deinit(&text);
 }
 
@@ -108,17 +107,21 @@ void mntr_write_quotas(const struct admin_job *job, struct metrics *to)
     size_t count = inspect_quotas_count(job->replica);
     struct quota_sums *sums;
 
-    metric(to, "corral_quotas", count);
+    metric(to, METRIC_corral_quotas, count);
     if (count == 0 || count > QUOTAS_MAX) {
         return;
     }
     sums = mem_alloc(count * sizeof(*sums));
     count = merge_by_namespace(sums, collect_quotas(job, sums));
     for (size_t i = 0; i < count; i++) {
-        add_quota_metric(&sums[i], "count_limit", sums[i].count_limit, to);
-        add_quota_metric(&sums[i], "count_usage", sums[i].count, to);
-        add_quota_metric(&sums[i], "bytes_limit", sums[i].bytes_limit, to);
-        add_quota_metric(&sums[i], "bytes_usage", sums[i].bytes, to);
+        add_quota_metric(&sums[i], METRIC_ID_quota_count_limit_per_namespace,
+                         sums[i].count_limit, to);
+        add_quota_metric(&sums[i], METRIC_ID_quota_count_usage_per_namespace,
+                         sums[i].count, to);
+        add_quota_metric(&sums[i], METRIC_ID_quota_bytes_limit_per_namespace,
+                         sums[i].bytes_limit, to);
+        add_quota_metric(&sums[i], METRIC_ID_quota_bytes_usage_per_namespace,
+                         sums[i].bytes, to);
     }
     mem_free(sums);
 }

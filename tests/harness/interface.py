@@ -308,7 +308,9 @@ class Build:
     def _constants(self, names: Iterable[str], *programs: str) -> Set[str]:
         """The linker stores "disk_low" as the end of "zk_disk_low", so only
         the source shows whether the shorter string still exists."""
-        source = read(SOURCE, '**/*.[ch]')
+        source = read(SOURCE, '**/*.[ch]') + read(SOURCE, '**/*.def')
+        # The preprocessor makes a string of the name in each METRIC_ constant.
+        source = re.sub(r'\bMETRIC_(\w+)', r'"\1"', source)
         content = b''
         for program in programs:
             content += Path(BUILD, program).read_bytes()

@@ -178,7 +178,7 @@ for part in server/admin server/clients server/config server/migrate \
         *) shared='config/[a-z]+|loop_input|certificates|view|admin_job' ;;
     esac
     if grep -rsnE --include='*.[ch]' '#include "(server|tools)/' $part |
-        grep -vE "\"($part/[a-z_/]+|${part%%/*}/($shared))\.h\""; then
+        grep -vE "\"($part/[a-z_/]+|${part%%/*}/($shared))\.(h|def)\""; then
         echo "$part/: only its own headers; of ${part%%/*}/: $shared"
         failed=1
     fi

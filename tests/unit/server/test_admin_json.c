@@ -3,7 +3,6 @@
 
 #include "admin_rig.h"
 #include "server/admin/admin_internal.h"
-#include "server/admin/mntr.h"
 
 static char *answer(const struct admin_request *request, int status)
 {
@@ -200,46 +199,6 @@ Test(server_admin_json, ready_says_what_is_missing)
            "invalid exclude parameter: /readyz has no such check (see "
            "/readyz?verbose)\n");
     expect(&(struct admin_request){.path = "/livez"}, 200, "ok");
-}
-
-/* Each number of mntr has a row of series.c, but for quotas, whose names users
- * choose, and texts. */
-Test(server_admin_json, metrics_have_all_of_mntr)
-{
-    struct metrics walk = {.format = METRICS_MNTR};
-    struct inspect_server server;
-    struct buf out = {0};
-    struct admin_job *job = admin_begin_http(
-        admin_rig_loop(), &(struct admin_request){.name = "mntr"});
-    char *line, *rest;
-
-    fake.config.ensemble = true;
-    walk.out = &out;
-    admin_inspect_server(job, &server);
-    mntr_write_metrics(job, &server, &walk);
-    admin_end(job);
-    buf_append(&out, slice_make("", 1));
-    rest = (char *)out.data;
-    while ((line = strsep(&rest, "\n")) != NULL && *line != '\0') {
-        char name[100], value[100];
-
-        cr_assert_eq(sscanf(line, "zk_%99s %99[^\n]", name, value), 2);
-        if (strspn(value, "-0123456789.") == strlen(value) &&
-            strcmp(name, "corral_quotas") != 0 && series_find(name) == NULL) {
-            const char *part = strchr(name, '_'); /* of a summary: "avg_" */
-
-            if (strncmp(name, "corral_", 7) == 0) {
-                part = strchr(part + 1, '_');
-                cr_assert_not_null(part, "%s", name);
-                memmove(name + 7, part + 1, strlen(part));
-                part = name;
-            } else {
-                part++;
-            }
-            cr_expect_not_null(series_find(part), "%s", line);
-        }
-    }
-    buf_deinit(&out);
 }
 
 Test(server_admin_json, scraped_series_are_whole)
