@@ -38,7 +38,7 @@ void auth_add_certificate(struct auth_list *list, struct slice ids,
 
 struct auth_policy {
     bool digest_enabled;
-    /* The superuser's digest ID, "super:<base64>". ptr is NULL if there is
+    /* The superuser's digest ID, "USER:<base64>". ptr is NULL if there is
      * none. */
     struct slice super_digest;
     /* Digest IDs of operators, who are superusers even if digest_enabled is

@@ -64,13 +64,10 @@ static bool contains_second_identity(const char *scheme, struct slice id)
  * is. */
 static const char *validate_identity(const char *scheme, struct slice id)
 {
-    const uint8_t *colon = id.len > 0 ? memchr(id.ptr, ':', id.len) : NULL;
     struct address_prefix prefix;
 
     if (strcmp(scheme, "digest") == 0) {
-        return colon != NULL && colon > id.ptr &&
-                       config_is_sha1(
-                           slice_after(id, (size_t)(colon - id.ptr) + 1))
+        return config_is_digest_id(id)
                    ? NULL
                    : "invalid digest identity: expected USER:HASH, where HASH "
                      "is the output of printf USER:PASSWORD | openssl sha1 "

@@ -35,7 +35,7 @@ enum config_type {
     CONFIG_PATH,
     CONFIG_HOST,     /* a host name or IP address, stored without brackets */
     CONFIG_WORDS,    /* a list of four-letter commands */
-    CONFIG_DIGEST,   /* super:<base64 of SHA-1> */
+    CONFIG_DIGEST,   /* USER:<base64 of SHA-1> */
     CONFIG_LINES,    /* text; each value adds a line to the field */
     CONFIG_IDS,      /* identities, stored as one "SCHEME:ID" per line */
     CONFIG_PROVIDER, /* a Java class, stored as a mask of config_provider */
@@ -212,8 +212,8 @@ void config_server_print(const struct server_line *line, const char *any,
 
 /* Appends a KEY=TEXT line, escaped as in a Java properties file. */
 void config_text_print(const char *key, struct slice text, struct buf *out);
-/* Returns true if text is a base64-encoded SHA-1 hash. */
-bool config_is_sha1(struct slice text);
+/* Returns true if id has the form USER:<base64 of SHA-1>. */
+bool config_is_digest_id(struct slice id);
 /* Parses the list of administrators and replaces *lines with it. Returns false
  * after reporting an error. */
 bool config_parse_administrators(struct config_parser *parser, char **lines,

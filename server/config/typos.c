@@ -7,6 +7,7 @@
 
 #include "base/array_size.h"
 #include "base/edit_distance.h"
+#include "base/parse.h"
 #include "server/config/config_internal.h"
 
 #define SHA1_BASE64_LEN 28
@@ -51,7 +52,7 @@ bool config_has_control_char(const char *text)
     return false;
 }
 
-bool config_is_sha1(struct slice text)
+static bool is_sha1(struct slice text)
 {
     static const char digits[] =
         "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
@@ -63,6 +64,14 @@ bool config_is_sha1(struct slice text)
     }
     return text.len == SHA1_BASE64_LEN && len == SHA1_BASE64_LEN - 1 &&
            text.ptr[len] == '=';
+}
+
+bool config_is_digest_id(struct slice id)
+{
+    size_t name_len = parse_until(id, ':').len;
+
+    return name_len > 0 && name_len < id.len &&
+           is_sha1(slice_after(id, name_len + 1));
 }
 
 static bool is_quoted(const char *text)

@@ -92,14 +92,6 @@ static bool is_duration(const char *text)
     return false;
 }
 
-/* Returns true if text has the form super:<base64 of SHA-1>, which digest
- * credentials are compared against. */
-static bool is_super_digest(const char *text)
-{
-    return strncmp(text, "super:", 6) == 0 &&
-           config_is_sha1(slice_from_text(text + 6));
-}
-
 /* Returns the address of the key's field in struct config. */
 static void *config_field(struct config_parser *parser,
                           const struct config_key *key)
@@ -408,8 +400,8 @@ bool config_value_store(struct config_parser *parser,
         case CONFIG_CHOICE:
             return set_choice_value(parser, key, entry);
         case CONFIG_DIGEST:
-            if (!is_super_digest(entry->value)) {
-                report_bad_value(parser, key, entry, "super:<base64 of SHA-1>");
+            if (!config_is_digest_id(slice_from_text(entry->value))) {
+                report_bad_value(parser, key, entry, "USER:<base64 of SHA-1>");
                 return false;
             }
             return set_text_value(parser, key, entry);

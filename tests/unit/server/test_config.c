@@ -495,7 +495,7 @@ Test(server_config, secrets_are_never_shown)
     config_rig_expect(BASE
                       "DigestAuthenticationProvider.superDigest=super:geheim\n",
                       "E z:3: DigestAuthenticationProvider.superDigest: "
-                      "invalid value: expected super:<base64 of SHA-1>\n");
+                      "invalid value: expected USER:<base64 of SHA-1>\n");
     config_rig_expect(
         BASE "ssl.keyStore.password=gehe\\u0001im\n",
         "E z:3: ssl.keyStore.password: invalid value: expected text without "

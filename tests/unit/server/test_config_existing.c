@@ -124,3 +124,21 @@ Test(server_config_found, words_that_mean_the_opposite_in_zookeeper)
     buf_deinit(&printed);
     config_deinit(&config);
 }
+
+#define SUPER_DIGEST "DigestAuthenticationProvider.superDigest"
+#define HASH "D/InIHSb7yEEbrWz8b9l71RjZJU="
+
+Test(server_config_found, superuser_may_have_any_name)
+{
+    static const char error[] =
+        "E z:3: " SUPER_DIGEST
+        ": invalid value: expected USER:<base64 of SHA-1>\n";
+    struct config config = {0};
+
+    config_rig_accept(&config, CONFIG_BASE SUPER_DIGEST "=admin:" HASH "\n");
+    cr_expect_str_eq(config.super_digest, "admin:" HASH);
+    config_deinit(&config);
+    config_rig_expect(CONFIG_BASE SUPER_DIGEST "=" HASH "\n", error);
+    config_rig_expect(CONFIG_BASE SUPER_DIGEST "=digest:admin:" HASH "\n",
+                      error);
+}
