@@ -175,7 +175,8 @@ static enum zk_code handle_digest_auth(struct auth_list *list,
         return ZK_AUTH_FAILED;
     }
     id = slice_make(text, write_digest_id(credentials, text));
-    super = matches_superuser_id(id, policy->super_digest) ||
+    super = (policy->digest_enabled &&
+             matches_superuser_id(id, policy->super_digest)) ||
             auth_is_operator(policy, id);
     if (!super && !policy->digest_enabled) {
         return ZK_AUTH_FAILED;

@@ -129,6 +129,17 @@ Test(session_auth, other_schemes_fail)
     cr_assert_eq(list.count, 0);
 }
 
+Test(session_auth, disabling_digest_disables_the_superuser_but_not_the_operator)
+{
+    policy.digest_enabled = false;
+    policy.super_digest = text("super:xQJmxLMiHGwaqBvst5y6rkB6HQs=");
+    policy.operator_digest = text("super:D/InIHSb7yEEbrWz8b9l71RjZJU=");
+    cr_assert_eq(packet("digest", "super:admin"), ZK_AUTH_FAILED);
+    cr_assert_eq(list.count, 0);
+    cr_assert_eq(packet("digest", "super:test"), ZK_OK);
+    cr_assert(has("super", ""));
+}
+
 Test(session_auth, the_ensemble_must_be_ours)
 {
     policy.ensemble_name = text("prod, prod-eu");
