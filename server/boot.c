@@ -177,6 +177,10 @@ static void fill_replica_config(const struct config *config,
                          config->client_port_unified ||
                          (config->providers & CONFIG_X509_PROVIDER) != 0;
     replica->x509_by_san = config->client_ids.by_san;
+    if (config->ensemble_name == NULL &&
+        (config->providers & CONFIG_ENSEMBLE_PROVIDER) != 0) {
+        replica->ensemble_name = SLICE_LITERAL(""); /* Accept every name. */
+    }
     replica->audit_user = audit_user();
     replica->lazy_after_ms = LAZY_AFTER_MS;
     replica->commit_wait_ms = COMMIT_WAIT_MS;

@@ -212,7 +212,8 @@ bool auth_name_list_contains(struct slice names, struct slice name)
  * and the server may have a comma-separated list of names. */
 static enum zk_code handle_ensemble_auth(struct slice name, struct slice names)
 {
-    return name.len == 0 || auth_name_list_contains(names, name)
+    return name.len == 0 || names.len == 0 ||
+                   auth_name_list_contains(names, name)
                ? ZK_OK
                : ZK_AUTH_FAILED;
 }

@@ -47,8 +47,8 @@ struct auth_policy {
     struct slice operator_digest;
     const struct slice *operators;
     size_t operators_count;
-    /* Names accepted by the "ensemble" scheme. ptr is NULL if it is
-     * disabled. */
+    /* Names accepted by the "ensemble" scheme. An empty list accepts every
+     * name. ptr is NULL if the scheme is disabled. */
     struct slice ensemble_name;
 };
 /* Handles an auth packet and adds the authenticated identities to the list, up

@@ -30,7 +30,11 @@ struct config_admin {
 
 /* Flags for the ZooKeeper authentication providers that authProvider.X can
  * enable. */
-enum config_provider { CONFIG_SASL_PROVIDER = 1, CONFIG_X509_PROVIDER = 2 };
+enum config_provider {
+    CONFIG_SASL_PROVIDER = 1,
+    CONFIG_X509_PROVIDER = 2,
+    CONFIG_ENSEMBLE_PROVIDER = 4,
+};
 
 /* The members follow the order of the keys, and there is only one instance. */
 /* NOLINTNEXTLINE(clang-analyzer-optin.performance.Padding) */

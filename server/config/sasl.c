@@ -92,6 +92,8 @@ static const struct {
     {"x509", PROVIDERS "X509AuthenticationProvider", CONFIG_X509_PROVIDER},
     {"digest", PROVIDERS "DigestAuthenticationProvider", 0},
     {"ip", PROVIDERS "IPAuthenticationProvider", 0},
+    {"ensemble", PROVIDERS "EnsembleAuthenticationProvider",
+     CONFIG_ENSEMBLE_PROVIDER},
 };
 #define PROVIDERS_COUNT ARRAY_SIZE(providers_known)
 
@@ -113,7 +115,8 @@ bool config_add_provider(struct config_parser *parser, uint32_t *providers,
             ? "%s: X509ZNodeGroupAclProvider is not supported; use "
               "X509AuthenticationProvider and list certificate names in ACLs"
             : "%s: custom Java classes are not supported; only ZooKeeper's "
-              "built-in sasl, x509, digest and ip providers are available",
+              "built-in sasl, x509, digest, ip and ensemble providers are "
+              "available",
         entry->key);
     return false;
 }
@@ -128,11 +131,12 @@ void config_provider_print(uint32_t providers, struct buf *out)
     }
 }
 
-static bool is_known_scheme(struct slice name)
+/* Returns true for a known scheme that gives a client an identity. */
+static bool is_identity_scheme(struct slice name)
 {
     for (size_t i = 0; i < PROVIDERS_COUNT; i++) {
         if (slice_equal_text(name, providers_known[i].scheme)) {
-            return true;
+            return providers_known[i].provider != CONFIG_ENSEMBLE_PROVIDER;
         }
     }
     return false;
@@ -145,7 +149,7 @@ static void check_schemes(struct config_parser *parser, const char *schemes)
     for (const char *name = schemes; *name != '\0';
          name += len + (name[len] != '\0' ? 1 : 0)) {
         len = strcspn(name, ", ");
-        if (len > 0 && !is_known_scheme(slice_make(name, len))) {
+        if (len > 0 && !is_identity_scheme(slice_make(name, len))) {
             config_error(parser,
                          config_key_line_number(parser, "enforce.auth.schemes"),
                          "enforce.auth.schemes: expected a comma-separated "
@@ -413,7 +417,7 @@ static void apply_server_section(struct config_parser *parser,
                      "sasl.serverconfig to use another section)",
                      config_sanitize(section, shown));
     } else if (sasl->users_count == 0 && sasl->principal == NULL &&
-               parser->errors == errors) {
+               sasl->super_password == NULL && parser->errors == errors) {
         config_error(parser, line,
                      "no users are defined: DigestLoginModule requires "
                      "user_NAME=\"PASSWORD\" for each user");

@@ -245,7 +245,8 @@ static bool start_mechanism(struct sasl_exchange *exchange, struct slice token,
                               "no Krb5LoginModule");
     } else if (token.len > 0) {
         exchange->ticket = ticket_create(server->service);
-    } else if (server->config->users_count == 0) {
+    } else if (server->config->users_count == 0 &&
+               server->config->super_password == NULL) {
         fail_exchange(
             answer,
             "the client uses DIGEST-MD5, but the JAAS file defines no users");

@@ -7,7 +7,8 @@ import socket
 import subprocess
 import tempfile
 
-from harness import named_tests
+from harness import named_tests, zkwire
+from harness.checks import equal
 from harness.corral_server import CorralServer
 from harness.ensemble import Ensemble
 from harness.programs import CORRALD
@@ -316,6 +317,17 @@ def test_one_voter_may_have_observers_when_told_so():
     with Ensemble(servers=1, observers=1,
                   config='standaloneEnabled=false\n').running() as e:
         assert [s.mode() for s in e.servers] == ['leader', 'observer']
+
+
+def test_ensemble_provider_checks_names_only_if_some_are_set() -> None:
+    provider = ('authProvider.1=org.apache.zookeeper.server.auth.'
+                'EnsembleAuthenticationProvider\n')
+    for names, accepted in (('', True), ('ensembleAuthName=red,blue\n', True),
+                            ('ensembleAuthName=red\n', False)):
+        with CorralServer(provider + names) as server, \
+                zkwire.open_session(server.address) as conn:
+            reply = conn.ask('auth', scheme='ensemble', auth=b'blue')
+            equal(reply.err == 0, accepted)
 
 
 def test_ports_for_servers_are_on_the_own_host_unless_on_all():

@@ -142,3 +142,11 @@ Test(server_config_found, superuser_may_have_any_name)
     config_rig_expect(CONFIG_BASE SUPER_DIGEST "=digest:admin:" HASH "\n",
                       error);
 }
+
+Test(server_config_found, ensemble_scheme_cannot_be_required)
+{
+    config_rig_expect(CONFIG_BASE "enforce.auth.enabled=true\n"
+                                  "enforce.auth.schemes=ensemble\n",
+                      "E z:4: enforce.auth.schemes: expected a comma-separated "
+                      "list of digest, ip, sasl or x509\n");
+}

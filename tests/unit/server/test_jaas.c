@@ -248,6 +248,14 @@ Test(server_jaas, a_file_that_lets_nobody_in_is_explained)
     take_once("Server {", "E z:1: missing } at the end of the section\n");
 }
 
+Test(server_jaas, super_password_needs_no_other_user)
+{
+    struct config config = {.sasl.super_password = mem_copy_text("secret")};
+
+    take(&config, "Server{" DIGEST ";};", "");
+    config_deinit(&config);
+}
+
 Test(server_jaas, keys_need_one_another)
 {
     struct config config = {0};
@@ -272,8 +280,8 @@ Test(server_jaas, keys_need_one_another)
         "JVM options (JVMFLAGS) are ignored\n");
     config_rig_expect(CONFIG_BASE "authProvider.1=org.example.Provider\n",
                       "E z:3: authProvider.1: custom Java classes are not "
-                      "supported; only ZooKeeper's built-in sasl, x509, digest "
-                      "and ip providers are available\n");
+                      "supported; only ZooKeeper's built-in sasl, x509, "
+                      "digest, ip and ensemble providers are available\n");
     config_rig_expect(
         CONFIG_BASE "authProvider.1=org.apache.zookeeper.server.auth.znode."
                     "groupacl.X509ZNodeGroupAclProvider\n"

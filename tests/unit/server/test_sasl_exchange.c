@@ -171,6 +171,13 @@ Test(server_sasl, super_users_are_named_in_the_configuration)
            "failed: wrong password (super)");
 }
 
+Test(server_sasl, super_password_needs_no_other_user)
+{
+    config.users_count = 0;
+    config.super_password = "new";
+    expect((struct person){"super", "new", NULL}, "super");
+}
+
 Test(server_sasl, tokens_of_strangers_fail)
 {
     static const char *const tokens[] = {"x", "\x60\x82", "username=\"bob\""};
