@@ -61,19 +61,14 @@ static bool can_reach(const struct client_port *port,
            IN6_ARE_ADDR_EQUAL(&port->address, local);
 }
 
-static bool is_set(const char *path)
-{
-    return path != NULL && *path != '\0';
-}
-
 static bool same_path(const char *a, const char *b)
 {
-    return is_set(a) && is_set(b) && strcmp(a, b) == 0;
+    return a != NULL && b != NULL && strcmp(a, b) == 0;
 }
 
 static const char *trust_store(const struct config_tls *tls)
 {
-    return is_set(tls->server_trust_store.file) ? tls->server_trust_store.file
+    return tls->server_trust_store.file != NULL ? tls->server_trust_store.file
                                                 : tls->trust_store.file;
 }
 
@@ -97,7 +92,7 @@ struct api_access *api_access_create(const struct config *config,
     access->needs_certificate = tls->client_auth == TLS_PEER_MUST;
     access->verifies_address = tls->check_client_name;
     access->same_trust = same_path(trust_store(tls), trust_store(http_tls)) &&
-                         (!is_set(tls->revoked_file) ||
+                         (tls->revoked_file == NULL ||
                           same_path(tls->revoked_file, http_tls->revoked_file));
     return access;
 }

@@ -165,8 +165,7 @@ static void apply_entry(struct config_parser *parser,
         report_unknown_key(parser, entry);
         return;
     }
-    harmless = (key->class == CONFIG_NOT_YET || key->class == CONFIG_REFUSED) &&
-               config_value_is_harmless(key, entry->value);
+    harmless = config_value_is_harmless(key, entry->value);
     if (!harmless && !config_value_store(parser, key, entry)) {
         return;
     }

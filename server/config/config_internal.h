@@ -57,14 +57,15 @@ struct config_key {
     enum config_class class;
     enum config_type type;
     bool secret;          /* the value is never printed */
+    bool clamped;         /* a number out of range is clamped, with a warning */
     bool stored;          /* the value is stored in struct config */
     size_t offset, width; /* position and size of the field in struct config */
     int64_t min, max, scale; /* allowed range; the field stores value * scale */
     const char *const *choices; /* lowercase and NULL-terminated */
     const char *initial;        /* the default in zoo.cfg syntax, or NULL */
-    /* For a NOT_YET or REFUSED key, the value that is equivalent to not
-     * setting the key. NULL stands for "", "no" and "false". For a text key,
-     * setting this field to "" allows an empty value. */
+    /* The value that is equivalent to not setting the key. A supported key
+     * need not have one. For a NOT_YET or REFUSED key, NULL stands for "", "no"
+     * and "false", and a text may list several values, separated by spaces. */
     const char *harmless;
     /* For NOT_YET and REFUSED keys, advice on what to use instead. NULL means
      * that the key may be supported later. */
@@ -178,7 +179,7 @@ void config_tls_check_files(struct config_parser *parser);
 bool config_value_store(struct config_parser *parser,
                         const struct config_key *key,
                         const struct config_entry *entry);
-/* Returns true if a NOT_YET or REFUSED key has no effect with this value. */
+/* Returns true if the value is equivalent to not setting the key. */
 bool config_value_is_harmless(const struct config_key *key, const char *value);
 void config_value_print(const struct config *config,
                         const struct config_key *key, struct buf *out);

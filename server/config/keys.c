@@ -14,7 +14,7 @@
     .type = (kind), .min = (least), .max = (most), .scale = (unit)
 #define TYPE_INT(least, most) RANGE(CONFIG_INT, least, most, 1)
 #define TYPE_SIZE(least, most) RANGE(CONFIG_SIZE, least, most, 1)
-#define TYPE_LIMIT RANGE(CONFIG_LIMIT, -1, INT32_MAX, 1)
+#define TYPE_LIMIT(most) RANGE(CONFIG_LIMIT, INT32_MIN, most, 1)
 /* A number of KiB, stored in bytes. */
 #define TYPE_KIB(least, most) RANGE(CONFIG_INT, least, most, 1024)
 /* If the member is a bool, the first choice means false. */
@@ -36,8 +36,11 @@
 #define TYPE_SOURCE .type = CONFIG_SOURCE
 /* A value that is never printed. */
 #define TYPE_SECRET(kind) TYPE_##kind, .secret = true
-/* A value that may be empty. */
+/* A number for which the nearest value in the range is a safe substitute. */
+#define TYPE_CLAMPED(kind) TYPE_##kind, .clamped = true
+/* A key that may be set to an empty value, or to 0, to select the default. */
 #define TYPE_OPTIONAL(kind) TYPE_##kind, .harmless = ""
+#define TYPE_OR_ZERO(kind) TYPE_##kind, .harmless = "0"
 #define TYPE_PASSWORD TYPE_SECRET(OPTIONAL(TEXT))
 
 /* Converts the rows of config_keys.def into elements of keys[]. */
@@ -53,10 +56,10 @@
 #define NO_MEMBER .stored = false
 
 /* Defines a key that is accepted but irrelevant to Corral. */
-#define IGNORED(text, kind)                                                 \
-    {                                                                       \
-        .name = (text), .class = CONFIG_IGNORED, .type = (kind), .min = -1, \
-        .max = INT64_MAX                                                    \
+#define IGNORED(text, kind)                                      \
+    {                                                            \
+        .name = (text), .class = CONFIG_IGNORED, .type = (kind), \
+        .min = INT64_MIN, .max = INT64_MAX                       \
     }
 #define IGNORED_RANGE(text, least, most)                             \
     {                                                                \
@@ -65,16 +68,17 @@
     }
 /* Defines a key that is not implemented yet. Any value other than the argument
  * `off` causes a warning. */
-#define NOT_YET(text, kind, off)                                            \
-    {                                                                       \
-        .name = (text), .class = CONFIG_NOT_YET, .type = (kind), .min = -1, \
-        .max = INT64_MAX, .harmless = (off)                                 \
+#define NOT_YET(text, kind, off)                                 \
+    {                                                            \
+        .name = (text), .class = CONFIG_NOT_YET, .type = (kind), \
+        .min = INT64_MIN, .max = INT64_MAX, .harmless = (off)    \
     }
 /* Works like NOT_YET, and adds the advice in `why` to the warning. */
-#define NOT_YET_BUT(text, kind, off, why)                                   \
-    {                                                                       \
-        .name = (text), .class = CONFIG_NOT_YET, .type = (kind), .min = -1, \
-        .max = INT64_MAX, .harmless = (off), .instead = ": " why            \
+#define NOT_YET_BUT(text, kind, off, why)                        \
+    {                                                            \
+        .name = (text), .class = CONFIG_NOT_YET, .type = (kind), \
+        .min = INT64_MIN, .max = INT64_MAX, .harmless = (off),   \
+        .instead = ": " why                                      \
     }
 /* Defines an unsupported key that affects security, durability or quorums. Any
  * value other than the argument `off` prevents startup. */
@@ -130,6 +134,8 @@ static const struct config_key keys[] = {
     IGNORED("follower.nodelay", CONFIG_BOOL),
     IGNORED("observer.election.DelayMs", CONFIG_INT),
     IGNORED("observerMaster.sizeLimit", CONFIG_INT),
+    IGNORED("jmx.log4j.disable", CONFIG_BOOL),
+    IGNORED("jmx.log4j.mbean", CONFIG_TEXT),
     IGNORED("jvm.pause.monitor", CONFIG_BOOL),
     IGNORED("jvm.pause.warn-threshold.ms", CONFIG_INT),
     IGNORED("jvm.pause.info-threshold.ms", CONFIG_INT),
@@ -217,7 +223,8 @@ static const struct config_key keys[] = {
     NOT_YET("pathStats.*", CONFIG_TEXT, NULL),
 
     /* Security. */
-    REFUSED("DigestAuthenticationProvider.digestAlg", CONFIG_TEXT, "SHA1"),
+    REFUSED("DigestAuthenticationProvider.digestAlg", CONFIG_TEXT,
+            "SHA1 SHA-1 SHA"),
     NOT_YET("IPAuthenticationProvider.usexforwardedfor", CONFIG_BOOL, "false"),
     REFUSED("ssl.authProvider", CONFIG_TEXT, "x509"),
     REFUSED("X509ZNodeGroupAclProvider.*", CONFIG_TEXT, NULL),
@@ -227,6 +234,9 @@ static const struct config_key keys[] = {
     IGNORED("requireKerberosConfig", CONFIG_BOOL),
     IGNORED("kinit", CONFIG_TEXT),
     IGNORED("clientCnxnSocket", CONFIG_TEXT),
+    IGNORED("client.secure", CONFIG_BOOL),
+    IGNORED("request.timeout", CONFIG_INT),
+    IGNORED("disableAutoWatchReset", CONFIG_BOOL),
     IGNORED("jaasLoginRenew", CONFIG_INT),
     IGNORED("kerberos.canonicalizeHostNames", CONFIG_BOOL),
     IGNORED("sslQuorumReloadCertFiles", CONFIG_BOOL),
@@ -247,9 +257,10 @@ static const struct config_key keys[] = {
     REFUSED_AUTH("quorum.auth.enableSasl", CONFIG_BOOL, "false"),
     REFUSED_AUTH("quorum.auth.serverRequireSasl", CONFIG_BOOL, "false"),
     REFUSED_AUTH("quorum.auth.learnerRequireSasl", CONFIG_BOOL, "false"),
-    REFUSED_AUTH("quorum.auth.kerberos.servicePrincipal", CONFIG_TEXT, NULL),
-    REFUSED_AUTH("quorum.auth.learner.saslLoginContext", CONFIG_TEXT, NULL),
-    REFUSED_AUTH("quorum.auth.server.saslLoginContext", CONFIG_TEXT, NULL),
+    /* ZooKeeper uses these three keys only with quorum.auth.enableSasl. */
+    IGNORED("quorum.auth.kerberos.servicePrincipal", CONFIG_TEXT),
+    IGNORED("quorum.auth.learner.saslLoginContext", CONFIG_TEXT),
+    IGNORED("quorum.auth.server.saslLoginContext", CONFIG_TEXT),
     IGNORED("quorum.cnxn.threads.size", CONFIG_INT),
 
     /* The HTTP admin server. */

@@ -37,13 +37,6 @@ static const struct config_store *key_store_at(const struct config_tls *tls,
     return (const void *)((const char *)tls + stores[i].offset);
 }
 
-/* Returns text, or NULL if it is empty. ZooKeeper treats an empty value as
- * unset. */
-static const char *null_if_empty(const char *text)
-{
-    return text != NULL && *text != '\0' ? text : NULL;
-}
-
 static int format_key_error(const struct config_tls *tls, const char *key,
                             const char *cause, struct buf *why)
 {
@@ -55,11 +48,8 @@ static int format_key_error(const struct config_tls *tls, const char *key,
 static int parse_tls_versions(const struct config_tls *tls,
                               enum tls_versions *versions, struct buf *why)
 {
-    const char *key =
-        null_if_empty(tls->protocols) != NULL ? "enabledProtocols" : "protocol";
-    const char *rest = null_if_empty(tls->protocols) != NULL
-                           ? null_if_empty(tls->protocols)
-                           : null_if_empty(tls->protocol);
+    const char *key = tls->protocols != NULL ? "enabledProtocols" : "protocol";
+    const char *rest = tls->protocols != NULL ? tls->protocols : tls->protocol;
     bool old = false, new = false;
 
     *versions = TLS_1_2_AND_1_3;
@@ -91,12 +81,11 @@ static int check_tls_settings(const struct config_tls *tls, struct buf *why)
     enum tls_versions versions;
     int err = parse_tls_versions(tls, &versions, why);
 
-    if (err == 0 && null_if_empty(tls->ciphers) != NULL &&
+    if (err == 0 && tls->ciphers != NULL &&
         tls_ciphers_check(tls->ciphers, &cause) != 0) {
         err = format_key_error(tls, "ciphersuites", buf_text(&cause), why);
     }
-    if (err == 0 && tls->check_revoked &&
-        null_if_empty(tls->revoked_file) == NULL) {
+    if (err == 0 && tls->check_revoked && tls->revoked_file == NULL) {
         err = format_key_error(tls, "crl",
                                "downloading certificate revocation lists is "
                                "not supported; set crlFile to a local file",
@@ -127,15 +116,14 @@ int config_tls_create_id_rule(const struct config_tls_ids *ids,
     /* Compile the match expression on its own first, so that an error names the
      * correct key. */
     buf_append_text(why, "ssl.x509.clientCertIdSanMatchRegex: ");
-    err = tls_id_rule_create((enum tls_id_type)ids->san_type,
-                             null_if_empty(ids->match), NULL, 0, &match, why);
+    err = tls_id_rule_create((enum tls_id_type)ids->san_type, ids->match, NULL,
+                             0, &match, why);
     tls_id_rule_destroy(match);
     if (err == 0) {
         buf_clear(why);
         buf_append_text(why, "ssl.x509.clientCertIdSanExtractRegex: ");
-        err = tls_id_rule_create(
-            (enum tls_id_type)ids->san_type, null_if_empty(ids->match),
-            null_if_empty(ids->extract), ids->group, rule, why);
+        err = tls_id_rule_create((enum tls_id_type)ids->san_type, ids->match,
+                                 ids->extract, ids->group, rule, why);
     }
     if (err == 0) {
         buf_clear(why);
@@ -193,8 +181,8 @@ static void wipe_store_buffers(struct store_buffers *buffers)
 char *config_store_password(const struct config_store *store)
 {
     struct store_buffers buffers = {.name = ""};
-    struct tls_store read = {.password = null_if_empty(store->password)};
-    const char *file = null_if_empty(store->password_file), *wrong;
+    struct tls_store read = {.password = store->password};
+    const char *file = store->password_file, *wrong;
     char *password = NULL;
 
     if (file != NULL &&
@@ -215,14 +203,13 @@ static int prepare_key_store(const struct config_tls *tls, enum store_kind kind,
 {
     const struct config_store *from = key_store_at(tls, kind);
     const char *key = stores[kind].key;
-    const char *file = null_if_empty(from->password_file);
+    const char *file = from->password_file;
     const char *wrong;
 
     (void)snprintf(buffers->name, sizeof(buffers->name), "%s%s.location",
                    tls->prefix, key);
-    *store = (struct tls_store){.file = null_if_empty(from->file),
-                                .password = null_if_empty(from->password),
-                                .name = buffers->name};
+    *store = (struct tls_store){
+        .file = from->file, .password = from->password, .name = buffers->name};
     if (store->file != NULL && file != NULL &&
         read_password_file(file, buffers, store, &wrong) != 0) {
         buf_printf(why, "%s%s.passwordPath: %s: %s", tls->prefix, key, file,
@@ -258,15 +245,13 @@ int config_tls_create_context(const struct config_tls *tls, bool accepts,
     struct tls_settings settings = {
         .server = accepts,
         .peer = accepts ? (enum tls_peer)tls->client_auth : TLS_PEER_MUST,
-        .revoked = {.file = null_if_empty(tls->revoked_file), .name = revoked},
-        .ciphers = null_if_empty(tls->ciphers),
+        .revoked = {.file = tls->revoked_file, .name = revoked},
+        .ciphers = tls->ciphers,
         .ciphers_name = ciphers,
         .cheap = tls->cheap,
     };
-    bool shows_other =
-        !accepts && null_if_empty(tls->client_key_store.file) != NULL;
-    bool trusts_other =
-        accepts && null_if_empty(tls->server_trust_store.file) != NULL;
+    bool shows_other = !accepts && tls->client_key_store.file != NULL;
+    bool trusts_other = accepts && tls->server_trust_store.file != NULL;
     int err = check_tls_settings(tls, why);
 
     *context = NULL;
@@ -298,7 +283,7 @@ static uint64_t hash_file_metadata(uint64_t stamp, const char *file)
 {
     struct stat status = {0};
 
-    if (null_if_empty(file) != NULL && stat(file, &status) == 0) {
+    if (file != NULL && stat(file, &status) == 0) {
         stamp = hash_number(stamp, status.st_ino);
         stamp = hash_number(stamp, (uint64_t)status.st_size);
         stamp = hash_number(stamp, (uint64_t)status.st_mtim.tv_sec);
@@ -342,7 +327,7 @@ static void check_path(struct config_parser *parser,
     char key[CONFIG_KEY_MAX];
 
     (void)snprintf(key, sizeof(key), "%s%s%s", tls->prefix, store, end);
-    if (null_if_empty(path) != NULL) {
+    if (path != NULL) {
         config_path_check(parser, key, path);
     }
 }
@@ -421,9 +406,8 @@ static void check_tls_files(struct config_parser *parser,
     if (config_tls_create_context(tls, accepts, &context, &why) != 0) {
         report_tls_error(parser, &why);
     } else if (stat(store->file, &status) == 0 &&
-               (status.st_mode & S_IROTH) != 0 &&
-               null_if_empty(store->password) == NULL &&
-               null_if_empty(store->password_file) == NULL) {
+               (status.st_mode & S_IROTH) != 0 && store->password == NULL &&
+               store->password_file == NULL) {
         (void)snprintf(key, sizeof(key), "%s%s.location", tls->prefix,
                        stores[kind].key);
         config_warning(parser, config_key_line_number(parser, key),
@@ -443,7 +427,7 @@ void config_tls_check_files(struct config_parser *parser)
     if (config->ensemble &&
         (config->peers_use_tls || config->peer_port_unified)) {
         check_tls_files(parser, &config->peer_tls, true);
-        if (null_if_empty(config->peer_tls.client_key_store.file) != NULL) {
+        if (config->peer_tls.client_key_store.file != NULL) {
             check_tls_files(parser, &config->peer_tls, false);
         }
     }

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "base/parse.h"
+#include "base/text_file.h"
 #include "proto/frame.h"
 #include "server/config/config_internal.h"
 
@@ -174,7 +175,13 @@ static bool set_int_value(struct config_parser *parser,
                          size ? "a number of bytes" : "a number");
         return false;
     }
-    if (value < key->min || value > key->max) {
+    if (key->clamped && (value < key->min || value > key->max)) {
+        value = value < key->min ? key->min : key->max;
+        config_warning(parser, entry->line,
+                       "%s is not between %" PRId64 " and %" PRId64
+                       "; using %" PRId64,
+                       entry->key, key->min, key->max, value);
+    } else if (value < key->min || value > key->max) {
         config_error(parser, entry->line,
                      "%s: %" PRId64 " is not between %" PRId64 " and %" PRId64,
                      entry->key, value, key->min, key->max);
@@ -219,8 +226,7 @@ static bool set_text_value(struct config_parser *parser,
     if (key->stored) {
         char **text = config_field(parser, key);
 
-        if (entry->value[0] == '\0' && key->type != CONFIG_WORDS &&
-            (key->harmless == NULL || *key->harmless != '\0')) {
+        if (entry->value[0] == '\0' && key->type != CONFIG_WORDS) {
             config_error(parser, entry->line, "%s requires a value",
                          entry->key);
             return false;
@@ -434,6 +440,9 @@ bool config_value_is_harmless(const struct config_key *key, const char *value)
     int64_t number, harmless_number;
     bool flag, harmless_flag;
 
+    if (key->class == CONFIG_WORKS || key->class == CONFIG_IGNORED) {
+        return key->harmless != NULL && strcmp(value, key->harmless) == 0;
+    }
     if (key->harmless == NULL || key->type == CONFIG_TEXT) {
         if (value[0] == '\0' || equals_ignoring_case(value, "false") ||
             equals_ignoring_case(value, "no")) {
@@ -453,7 +462,7 @@ bool config_value_is_harmless(const struct config_key *key, const char *value)
                config_parse_int(key->harmless, &harmless_number) &&
                number == harmless_number;
     }
-    return strcmp(value, key->harmless) == 0;
+    return text_has_word_nocase(key->harmless, value);
 }
 
 static void print_int(const struct config_key *key, int64_t value,

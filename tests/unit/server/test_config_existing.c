@@ -2,6 +2,8 @@
  * more said of it than what has no effect yet. */
 #include <criterion/criterion.h>
 
+#include "base/array_size.h"
+#include "base/mem.h"
 #include "config_rig.h"
 #include "server/config/config_internal.h"
 
@@ -149,4 +151,73 @@ Test(server_config_found, ensemble_scheme_cannot_be_required)
                                   "enforce.auth.schemes=ensemble\n",
                       "E z:4: enforce.auth.schemes: expected a comma-separated "
                       "list of digest, ip, sasl or x509\n");
+}
+
+static char *print_settings(const char *text)
+{
+    struct config config = {0};
+    struct buf printed = {0};
+
+    config_rig_accept(&config, text);
+    config_print(&config, &printed);
+    config_deinit(&config);
+    return buf_text(&printed);
+}
+
+Test(server_config_found, values_that_select_the_default_are_accepted)
+{
+    static const char *const lines[] = {
+        "initLimit=0",
+        "syncLimit=0",
+        "maxCnxns=-2",
+        "observerMasterPort=-1",
+        "metricsProvider.httpPort=-1",
+        "maxResponseCacheSize=-400",
+        (SUPER_DIGEST "="),
+        "X509AuthenticationProvider.superUser=",
+        "enforce.auth.schemes=",
+        "ssl.clientAuth=",
+        "ssl.quorum.clientAuth=",
+        "DigestAuthenticationProvider.digestAlg=SHA-1",
+        "DigestAuthenticationProvider.digestAlg=sha",
+        "quorum.auth.kerberos.servicePrincipal=zookeeper/_HOST",
+        "quorum.auth.learner.saslLoginContext=QuorumLearner",
+        "quorum.auth.server.saslLoginContext=QuorumServer",
+        "client.secure=true",
+        "request.timeout=1000",
+        "disableAutoWatchReset=true",
+        "jmx.log4j.disable=true",
+    };
+    char *defaults = print_settings(CONFIG_BASE);
+
+    for (size_t i = 0; i < ARRAY_SIZE(lines); i++) {
+        char *text = text_printf(CONFIG_BASE "%s\n", lines[i]);
+        char *printed = print_settings(text);
+
+        cr_expect_str_eq(printed, defaults, "%s", lines[i]);
+        mem_free(printed);
+        mem_free(text);
+    }
+    mem_free(defaults);
+    config_rig_expect(CONFIG_BASE "enforce.auth.enabled=true\n"
+                                  "enforce.auth.schemes=\n",
+                      "E z:3: enforce.auth.enabled requires "
+                      "enforce.auth.schemes (for example, sasl)\n");
+}
+
+Test(server_config_found, tuning_values_beyond_the_range_are_accepted)
+{
+    struct config config = {0};
+    struct buf reports;
+
+    config_rig_accept(&config, CONFIG_BASE "clientPortListenBacklog=100000\n");
+    cr_expect_eq(config.listen_backlog, 100000);
+    cr_expect_eq(
+        config_rig_parse(&config, CONFIG_BASE "preAllocSize=1\n", &reports), 0);
+    cr_expect_eq(config.segment_size, 65536);
+    buf_deinit(&reports);
+    config_deinit(&config);
+    config_rig_expect(
+        CONFIG_BASE "preAllocSize=131072000\n",
+        "W z:3: preAllocSize is not between 64 and 1048576; using 1048576\n");
 }
