@@ -63,8 +63,8 @@ static const struct {
     [WAIT_CODE_EMPTY_EXISTING_ENSEMBLE] =
         {"empty_existing_ensemble",
          "this server has no data and is waiting for the existing ensemble "
-         "that its dynamicConfigFile describes (use --bootstrap to create a "
-         "new ensemble)",
+         "because of its dynamicConfigFile or db.autocreate=false (use "
+         "--bootstrap to create a new ensemble)",
          "empty, and the dynamicConfigFile is of an ensemble that has data: "
          "waiting for it (--bootstrap begins a new one)",
          ""},

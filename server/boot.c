@@ -127,6 +127,23 @@ static struct member *make_members(const struct config *config, size_t *count)
     return members;
 }
 
+/* Returns true if db.autocreate=false forbids this server to form a new
+ * ensemble. As in ZooKeeper, the file dataDir/initialize lifts the restriction
+ * for one start, so this function deletes the file. */
+static bool must_wait_for_data(const struct config *config)
+{
+    char *path;
+    bool initialize;
+
+    if (config->db_autocreate || !config->ensemble || config->follows_sources) {
+        return false;
+    }
+    path = text_printf("%s/initialize", config->data_dir);
+    initialize = unlink(path) == 0;
+    mem_free(path);
+    return !initialize;
+}
+
 static void fill_zab_config(const struct config *config, struct zab_config *zab)
 {
     int64_t init = config->init_limit > 0 ? config->init_limit : INIT_LIMIT;
@@ -141,7 +158,8 @@ static void fill_zab_config(const struct config *config, struct zab_config *zab)
     /* A nonzero membership version means that the members were copied from an
      * existing ensemble. ZooKeeper also puts this version in the names of its
      * dynamic files. */
-    zab->members_of_record = config->joins || config->members_zxid != 0;
+    zab->members_of_record = must_wait_for_data(config) || config->joins ||
+                             config->members_zxid != 0;
     zab->joins = config->joins;
     zab->standalone = !config->ensemble;
     zab->proposals_inflight_max = config->proposals_inflight_max;

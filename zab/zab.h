@@ -36,8 +36,9 @@ struct zab_config {
      * server. zab_create() copies it. */
     const struct member *members;
     size_t members_count;
-    /* True if the configured members were copied from a membership record. The
-     * ensemble then already exists, so this server never starts a new one. */
+    /* True if the configuration shows that the ensemble already exists, for
+     * example because the members were copied from a membership record. This
+     * server then never starts a new ensemble. */
     bool members_of_record;
     /* The joinEnsemble setting. If true, the configured members are only
      * servers to contact, and this server belongs to no ensemble until it has a

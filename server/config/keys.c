@@ -162,7 +162,6 @@ static const struct config_key keys[] = {
     IGNORED("serializeLastProcessedZxid.enabled", CONFIG_BOOL),
     IGNORED("closeSessionTxn.enabled", CONFIG_BOOL),
     IGNORED("digest.enabled", CONFIG_BOOL),
-    REFUSED("db.autocreate", CONFIG_BOOL, "true"),
     IGNORED("maxResponseCacheSize", CONFIG_INT),
     IGNORED("maxGetChildrenResponseCacheSize", CONFIG_INT),
     IGNORED("jute.maxbuffer.extrasize", CONFIG_INT),

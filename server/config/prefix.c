@@ -63,6 +63,7 @@ static const struct rule {
     OVERRIDE("reconfigEnabled", OFF),
     OVERRIDE("audit.enable", ON),
     OVERRIDE("datadir.autocreate", OFF),
+    OVERRIDE("db.autocreate", OFF),
     OVERRIDE("clientPortAddress", ""),
     OVERRIDE("secureClientPortAddress", ""),
     OVERRIDE("admin.enableServer", OFF),

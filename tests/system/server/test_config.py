@@ -8,7 +8,7 @@ import subprocess
 import tempfile
 
 from harness import named_tests, zkwire
-from harness.checks import equal
+from harness.checks import equal, wait_for
 from harness.corral_server import CorralServer
 from harness.ensemble import Ensemble
 from harness.programs import CORRALD
@@ -48,12 +48,12 @@ BASE = 'dataDir=./data\nclientPort=0\nclientPortAddress=127.0.0.1\n'
 def test_every_problem_stops_the_start():
     with Directory() as place:
         status, out, err = place.run(
-            BASE + 'tickTme=2000\ndb.autocreate=false\nforceSync=perhaps\n'
+            BASE + 'tickTme=2000\nssl.authProvider=own\nforceSync=perhaps\n'
             'server.1=a:2888:3888\nserver.2=b:2888:3888|c:2888:3888\n')
         assert status == 1 and out == '', (status, out)
         assert err.splitlines() == [
             'corrald: zoo.cfg:4: unknown key tickTme (did you mean tickTime?)',
-            'corrald: not supported yet: db.autocreate (zoo.cfg:5)',
+            'corrald: not supported yet: ssl.authProvider (zoo.cfg:5)',
             'corrald: zoo.cfg:6: forceSync: invalid value "perhaps": expected '
             'yes, no, true or false',
             'corrald: zoo.cfg:8: server.2: multiple addresses (multiAddress) '
@@ -328,6 +328,25 @@ def test_ensemble_provider_checks_names_only_if_some_are_set() -> None:
                 zkwire.open_session(server.address) as conn:
             reply = conn.ask('auth', scheme='ensemble', auth=b'blue')
             equal(reply.err == 0, accepted)
+
+
+def test_db_autocreate_false_requires_an_initialize_file() -> None:
+    with Ensemble(config='db.autocreate=false\n') as ensemble:
+        markers = [os.path.join(server.data_dir, 'initialize')
+                   for server in ensemble.servers]
+        ensemble.start()
+        for server in ensemble.servers:
+            wait_for(lambda: 'empty_existing_ensemble' in server.word('hlth'),
+                     'the empty server to wait for data')
+        for server, marker in zip(ensemble.servers, markers):
+            server.kill()
+            open(marker, 'w').close()
+        ensemble.start().wait_serving()
+        assert not any(map(os.path.exists, markers))
+        # Servers that have data need no file.
+        for server in ensemble.servers:
+            server.kill()
+        ensemble.start().wait_serving()
 
 
 def test_ports_for_servers_are_on_the_own_host_unless_on_all():

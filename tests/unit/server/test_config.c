@@ -271,7 +271,7 @@ Test(server_config, refused_keys_stop_the_start_only_when_on)
 {
     static const char *const on[] = {
         "DigestAuthenticationProvider.digestAlg=SHA-256",
-        "db.autocreate=false",
+        "ssl.authProvider=custom",
     };
     static const char off[] = BASE
         "secureClientPort=0\nssl.keyStore.password=\nssl.quorum.ocsp=false\n"
