@@ -83,6 +83,9 @@ const struct config_key *config_keys(size_t *count);
 struct config_location {
     const char *file; /* not owned by this structure */
     size_t line;      /* 0 refers to the whole file */
+    /* The TLS client address in a server.N line, or empty. It points into the
+     * entry's value. */
+    struct slice tls_address;
 };
 
 struct config_entry {
@@ -193,6 +196,10 @@ void config_add_votes_entry(struct config_parser *parser,
 /* Adds a server.N entry to config->servers. */
 void config_add_server(struct config_parser *parser,
                        const struct config_entry *entry);
+/* Reports an error if the server line with the given index has a TLS client
+ * address that differs from secureClientPort and secureClientPortAddress. */
+void config_server_check_tls_address(struct config_parser *parser,
+                                     size_t index);
 /* Adds a migrateFrom.server.N entry to config->sources. */
 void config_add_migration_source(struct config_parser *parser,
                                  const struct config_entry *entry);

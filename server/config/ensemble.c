@@ -521,6 +521,10 @@ void config_identify_own_server(struct config_parser *parser)
         }
     }
     line = config_own_server_line(config);
+    if (line != NULL) {
+        config_server_check_tls_address(parser,
+                                        (size_t)(line - config->servers));
+    }
     if (line != NULL && line->client_port != 0) {
         apply_client_address(parser, line);
     }

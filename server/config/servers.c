@@ -1,8 +1,10 @@
 /* Parses individual server.N and migrateFrom.server.N lines. */
 #include <arpa/inet.h>
 #include <inttypes.h>
+#include <strings.h>
 
 #include "base/mem.h"
+#include "base/parse.h"
 #include "proto/server_id.h"
 #include "server/config/config_internal.h"
 
@@ -122,15 +124,27 @@ static bool report_if_too_many_servers(struct config_parser *parser,
     return count == CONFIG_SERVERS_MAX;
 }
 
+/* Returns the value without the TLS client address, which ZooKeeper 3.10 and
+ * later put after a second semicolon. */
+static struct slice strip_tls_address(const char *value)
+{
+    const char *first = strchr(value, ';');
+    const char *second = first == NULL ? NULL : strchr(first + 1, ';');
+
+    return second == NULL ? slice_from_text(value)
+                          : slice_make(value, (size_t)(second - value));
+}
+
 void config_add_server(struct config_parser *parser,
                        const struct config_entry *entry)
 {
     struct config *config = parser->config;
     struct server_line line = {0};
+    struct slice value = strip_tls_address(entry->value);
+    const char *rest = entry->value + value.len;
 
     if (report_if_too_many_servers(parser, entry, config->servers_count) ||
-        !parse_server_entry(parser, entry, slice_from_text(entry->value),
-                            &line)) {
+        !parse_server_entry(parser, entry, value, &line)) {
         return;
     }
     if (report_if_duplicate_id(parser, entry, line.id)) {
@@ -142,7 +156,9 @@ void config_add_server(struct config_parser *parser,
 
         memmove(location + 1, location,
                 (config->servers_count - 1 - at) * sizeof(*location));
-        *location = (struct config_location){entry->file, entry->line};
+        *location = (struct config_location){
+            entry->file, entry->line,
+            slice_from_text(*rest == ';' ? rest + 1 : rest)};
     }
 }
 
@@ -159,17 +175,6 @@ void config_add_votes_entry(struct config_parser *parser,
     mem_free(before);
 }
 
-/* Removes the TLS client port that ZooKeeper 3.10 and later put after a second
- * semicolon. Corral never connects to ZooKeeper's client ports. */
-static struct slice strip_tls_port(const char *value)
-{
-    const char *first = strchr(value, ';');
-    const char *second = first == NULL ? NULL : strchr(first + 1, ';');
-
-    return second == NULL ? slice_from_text(value)
-                          : slice_make(value, (size_t)(second - value));
-}
-
 void config_add_migration_source(struct config_parser *parser,
                                  const struct config_entry *entry)
 {
@@ -177,7 +182,7 @@ void config_add_migration_source(struct config_parser *parser,
     struct server_line line = {0};
 
     if (!report_if_too_many_servers(parser, entry, config->sources_count) &&
-        parse_server_entry(parser, entry, strip_tls_port(entry->value),
+        parse_server_entry(parser, entry, strip_tls_address(entry->value),
                            &line)) {
         (void)insert_server_line(&config->sources, &config->sources_count,
                                  &line);
@@ -195,6 +200,49 @@ void config_server_report(struct config_parser *parser, bool error,
         parser, location->line, "server.%" PRIu64 ": %s",
         server_number(parser->config->servers[index].id), what);
     parser->name = name;
+}
+
+/* Returns true if the TLS port listens on the host that a server line names. */
+static bool is_secure_host(const struct config *config, struct slice name)
+{
+    char *text = text_copy(name), *host = config_parse_host(text);
+    bool same =
+        host != NULL && (config_is_wildcard_address(host) ||
+                         (config->secure_address != NULL &&
+                          strcasecmp(host, config->secure_address) == 0));
+
+    mem_free(host);
+    mem_free(text);
+    return same;
+}
+
+void config_server_check_tls_address(struct config_parser *parser, size_t index)
+{
+    struct slice address = parser->servers[index].tls_address;
+    size_t port_at = address.len;
+    uint16_t port;
+
+    if (address.len == 0) {
+        return;
+    }
+    while (port_at > 0 && address.ptr[port_at - 1] != ':') {
+        port_at--;
+    }
+    /* Require the keys instead of applying the address, because the membership
+     * has no TLS addresses. The next membership change rewrites the line
+     * without the address. */
+    if (!parse_port(slice_after(address, port_at), &port) ||
+        port != parser->config->secure_port) {
+        config_server_report(
+            parser, true, index,
+            "set secureClientPort to the TLS client port in this line");
+    } else if (port_at > 0 &&
+               !is_secure_host(parser->config,
+                               slice_make(address.ptr, port_at - 1))) {
+        config_server_report(
+            parser, true, index,
+            "set secureClientPortAddress to the TLS client host in this line");
+    }
 }
 
 const struct server_line *

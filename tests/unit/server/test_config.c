@@ -465,12 +465,6 @@ Test(server_config, broken_server_lines_say_what_is_wrong)
          "supported" SERVER_FORM},
         {"server.1=h:1:2;x", "E z:3: server.1: client port must be a number "
                              "from 1 to 65535" SERVER_FORM},
-        {"server.1=h:1:2;2181;2281",
-         "E z:3: server.1: the TLS client port must be set with "
-         "secureClientPort" SERVER_FORM},
-        {"server.1=h:1:2:observer;;[::1]:2281",
-         "E z:3: server.1: the TLS client port must be set with "
-         "secureClientPort" SERVER_FORM},
         {"server.256=h:1:2",
          "E z:3: server.256: server ID must be between 0 and 255\n"},
     };

@@ -221,3 +221,25 @@ Test(server_config_found, tuning_values_beyond_the_range_are_accepted)
         CONFIG_BASE "preAllocSize=131072000\n",
         "W z:3: preAllocSize is not between 64 and 1048576; using 1048576\n");
 }
+
+Test(server_config_found, tls_address_in_a_server_line_must_match_the_keys)
+{
+    static const char wrong_port[] = "E z:3: server.1: set secureClientPort to "
+                                     "the TLS client port in this line\n";
+
+    config_rig_expect(CONFIG_BASE "server.1=h:1:2;2181;0.0.0.0:2281\n"
+                                  "secureClientPort=2281\n",
+                      "");
+    config_rig_expect(CONFIG_BASE "server.1=h:1:2;;[::1]:2281\n"
+                                  "secureClientPort=2281\n"
+                                  "secureClientPortAddress=::1\n",
+                      "");
+    config_rig_expect(CONFIG_BASE "server.1=h:1:2;2181;2281\n", wrong_port);
+    config_rig_expect(CONFIG_BASE "server.1=h:1:2;2181;2281\n"
+                                  "secureClientPort=2282\n",
+                      wrong_port);
+    config_rig_expect(CONFIG_BASE "server.1=h:1:2;;[::1]:2281\n"
+                                  "secureClientPort=2281\n",
+                      "E z:3: server.1: set secureClientPortAddress to the TLS "
+                      "client host in this line\n");
+}
