@@ -288,6 +288,8 @@ struct completion {
     void *arg;
     /* The watch to set or remove, or NULL. client_submit() takes ownership. */
     struct watch_action *extra;
+    /* Treats a standard request like an extension (see server_kind.h). */
+    bool only_corral;
 };
 /* Assigns the request an xid and appends it to the inbox. Returns OK or an
  * error code. On error, the watch action in asked->extra is freed, but the

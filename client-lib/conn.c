@@ -316,6 +316,16 @@ static bool flush_tls(struct corral *client)
     return false;
 }
 
+/* Discards the first unsent frame of the outbox. */
+static void skip_frame(struct outbox *outbox, size_t size)
+{
+    outbox->at += size;
+    if (outbox->at == outbox->bytes.len) {
+        outbox->at = 0;
+        buf_clear(&outbox->bytes);
+    }
+}
+
 /* Marks more queued requests as sent, as far as the flow control window allows.
  * Works in small batches, so that the recorded send times stay close to the
  * actual ones. */
@@ -323,13 +333,15 @@ static void fill_send_window(struct conn *conn, int64_t now_ms)
 {
     struct outbox *outbox = &conn->outbox;
     struct request_queue *sent = &outbox->sent;
+    struct identification *server = &conn->link.server;
     size_t bytes_max = outbox->window * WINDOW_ITEM_BYTES;
 
     if (bytes_max > WINDOW_BYTES_MAX) {
         bytes_max = WINDOW_BYTES_MAX;
     }
     while (sent->unsent != sent->tail && outbox->sendable < SEND_BATCH_BYTES) {
-        size_t size = request_queue_at(sent, sent->unsent)->size;
+        const struct pending *next = request_queue_at(sent, sent->unsent);
+        size_t size = next->size;
 
         /* The byte limit never blocks a request if no other request is in
          * flight. */
@@ -339,8 +351,17 @@ static void fill_send_window(struct conn *conn, int64_t now_ms)
             outbox->window_was_full = true;
             break;
         }
+        if (!next->only_corral || server->kind == SERVER_CORRAL) {
+            outbox->sendable += size;
+        } else if (outbox->sendable > 0) {
+            break; /* Send the earlier frames, such as credentials, first. */
+        } else if (server->kind == SERVER_UNKNOWN) {
+            server_probe_send(server, &conn->link.urgent);
+            break;
+        } else {
+            skip_frame(outbox, size); /* See input_complete_unsupported(). */
+        }
         request_queue_mark_sent(sent, now_ms);
-        outbox->sendable += size;
     }
 }
 
@@ -368,6 +389,9 @@ void conn_flush(struct corral *client)
         if (outbox->sendable == 0 && conn->phase == CONN_UP &&
             link->set_watches.bytes.len == 0) {
             fill_send_window(conn, clock_boot_ms());
+        }
+        if (link->urgent.len > 0) {
+            continue; /* Send the probe that has just been queued. */
         }
         if (outbox->sendable == 0) {
             return;
@@ -443,6 +467,21 @@ void conn_fail_all(struct corral *client, int code)
         client_fail_request(client, &pending, code);
     }
     request_queue_shrink(&outbox->sent);
+}
+
+void conn_fail_oldest(struct corral *client, int code)
+{
+    struct outbox *outbox = &client->conn.outbox;
+    bool has_frame = request_queue_in_flight(&outbox->sent) == 0;
+    struct pending pending = request_queue_pop(&outbox->sent);
+
+    if (has_frame) {
+        skip_frame(outbox, pending.size);
+    }
+    if (pending.extra != NULL) {
+        outbox->extras--;
+    }
+    client_fail_request(client, &pending, code);
 }
 
 void conn_attempt_failed(struct corral *client)

@@ -1,6 +1,6 @@
 /* Searches for znodes on the server, one page per request, for `corral find`,
- * `corral du` and the HTTP gateway. Servers other than Corral reply with
- * UNIMPLEMENTED. These functions are not exported. */
+ * `corral du` and the HTTP gateway. On servers other than Corral, a search
+ * fails with UNIMPLEMENTED. These functions are not exported. */
 #ifndef CORRAL_CLIENT_LIB_FIND_NODES_H
 #define CORRAL_CLIENT_LIB_FIND_NODES_H
 

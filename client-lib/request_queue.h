@@ -16,8 +16,9 @@ struct pending {
     int64_t at_ms;              /* when queued; updated when sent */
     uint32_t size;              /* frame size, including the length prefix */
     int32_t xid;
-    int32_t op;     /* enum zk_op */
-    uint32_t parts; /* number of operations in a multi */
+    int16_t op;       /* enum zk_op */
+    bool only_corral; /* must not be sent to other servers (server_kind.h) */
+    uint32_t parts;   /* number of operations in a multi */
 };
 
 /* The ring buffer. head, unsent and tail are ever-increasing indexes with head

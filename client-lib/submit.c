@@ -9,6 +9,21 @@
 /* The initial capacity of the inbox's item array. */
 #define FIRST_ITEMS 64
 
+/* Returns true if the request is or contains an operation that ZooKeeper does
+ * not define. The opcodes of all extensions follow those of ZooKeeper. */
+static bool uses_extension(const struct client_request *request)
+{
+    bool is_multi =
+        request->op == ZK_OP_MULTI || request->op == ZK_OP_MULTI_READ;
+
+    for (size_t i = 0; is_multi && i < request->multi.count; i++) {
+        if (request->multi.ops[i].op >= ZK_OP_FILTERED_LIST) {
+            return true;
+        }
+    }
+    return request->op >= ZK_OP_FILTERED_LIST;
+}
+
 static void append_inbox_item(struct inbox *inbox,
                               const struct client_request *request,
                               const struct completion *asked, size_t size)
@@ -25,7 +40,8 @@ static void append_inbox_item(struct inbox *inbox,
         .extra = asked->extra,
         .size = (uint32_t)size,
         .xid = request->xid,
-        .op = (int32_t)request->op,
+        .op = (int16_t)request->op,
+        .only_corral = asked->only_corral || uses_extension(request),
         .parts = request->op == ZK_OP_MULTI || request->op == ZK_OP_MULTI_READ
                      ? (uint32_t)request->multi.count
                      : 0,

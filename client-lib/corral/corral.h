@@ -516,8 +516,7 @@ CORRAL_API int corral_children(struct corral *client, const char *path,
  *
  * Each page is consistent. Children that are created or deleted between two
  * pages may or may not be listed, and all other children are listed exactly
- * once. Apache ZooKeeper servers reply with UNIMPLEMENTED and close the
- * connection. */
+ * once. Fails with UNIMPLEMENTED on servers other than Corral. */
 CORRAL_API int corral_children_page(struct corral *client, const char *path,
                                     const char *after, corral_done_fn *done,
                                     void *arg);
@@ -599,8 +598,8 @@ enum corral_op_type {
     /* Like CHECK, but also fails if the znode was deleted and re-created. data
      * points to a struct corral_stat, and len is the size of that struct. Fails
      * with BAD_VERSION unless the znode's czxid, version and aversion all match
-     * (-1 matches any version). Requires Corral 0.3.0 or later; other servers
-     * reject the entire multi. */
+     * (-1 matches any version). Requires Corral 0.3.0 or later; on other
+     * servers, the entire multi fails. */
     CORRAL_OP_CHECK_STAT
 };
 

@@ -6,9 +6,8 @@
  * sees every change that the client's earlier requests saw. Unlike other
  * requests, however, a query may complete after requests that were made later.
  *
- * The client does not send queries to servers that have no history (Apache
- * ZooKeeper and older Corral releases). On such a server, a query fails with
- * CORRAL_UNIMPLEMENTED, and the connection stays open. */
+ * On servers that have no history (Apache ZooKeeper and older Corral releases),
+ * a query fails with CORRAL_UNIMPLEMENTED. */
 #ifndef CORRAL_HISTORY_H
 #define CORRAL_HISTORY_H
 

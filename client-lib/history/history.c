@@ -1,6 +1,4 @@
-/* Sends history queries, each of which returns one page. ZooKeeper closes the
- * connection when it receives an unknown operation, so the client first probes
- * each connection for history support (see ZK_HISTORY_PROBE). */
+/* Sends history queries, each of which returns one page. */
 #include "client-lib/history/history.h"
 
 #include <stdio.h>
@@ -68,11 +66,10 @@ static void fail_query(struct history_query *question, int code)
                       : corral_reason()));
 }
 
-static void submit_request(struct history_query *question,
-                           struct client_request *request, corral_done_fn *done)
+static void submit_request(struct history_query *question, corral_done_fn *done)
 {
     struct completion asked = {.done = done, .arg = question};
-    int code = client_submit(question->client, request, &asked);
+    int code = client_submit(question->client, &question->request, &asked);
 
     if (code != CORRAL_OK) {
         fail_query(question, code);
@@ -104,7 +101,7 @@ static void on_page(void *arg, const struct corral_result *result)
                (question->wait_ms <= 0 ||
                 clock_boot_ms() - question->sent_ms < question->wait_ms)) {
         report_waiting(question, response->reason);
-        submit_request(question, &question->request, on_page);
+        submit_request(question, on_page);
     } else {
         struct corral *client = question->client;
         struct corral_page *page =
@@ -118,43 +115,13 @@ static void on_page(void *arg, const struct corral_result *result)
     }
 }
 
-static void send_first_attempt(struct history_query *question)
-{
-    question->sent_ms = clock_boot_ms();
-    question->report_ms = question->sent_ms + FIRST_REPORT_MS;
-    submit_request(question, &question->request, on_page);
-}
-
-static void on_probe(void *arg, const struct corral_result *result)
-{
-    struct history_query *question = arg;
-    struct link *link = &question->client->conn.link;
-
-    if (result->code == CORRAL_OK) {
-        link->has_history = true;
-        send_first_attempt(question);
-    } else if (result->code == CORRAL_NO_NODE ||
-               result->code == CORRAL_BAD_ARGUMENTS) {
-        fail_query(question, CORRAL_UNIMPLEMENTED);
-    } else {
-        fail_query(question, result->code);
-    }
-}
-
-/* Sends the query, or a probe if the connection's history support is unknown.
- * Because this function runs on the client's thread, the request cannot be sent
- * on a later connection that has not been probed. */
 static void start_query(void *arg)
 {
     struct history_query *question = arg;
-    struct client_request probe = {
-        .op = ZK_OP_EXISTS, .path_watch.path = SLICE_LITERAL(ZK_HISTORY_PROBE)};
 
-    if (question->client->conn.link.has_history) {
-        send_first_attempt(question);
-    } else {
-        submit_request(question, &probe, on_probe);
-    }
+    question->sent_ms = clock_boot_ms();
+    question->report_ms = question->sent_ms + FIRST_REPORT_MS;
+    submit_request(question, on_page);
 }
 
 int client_history_probe(struct corral *client, corral_done_fn *done, void *arg)
@@ -162,7 +129,7 @@ int client_history_probe(struct corral *client, corral_done_fn *done, void *arg)
     struct client_request probe = {
         .op = ZK_OP_EXISTS, .path_watch.path = SLICE_LITERAL(ZK_HISTORY_PROBE)};
 
-    return client->conn.link.has_history
+    return client->conn.link.server.kind == SERVER_CORRAL
                ? client_submit(client, &probe,
                                &(struct completion){.done = done, .arg = arg})
                : CORRAL_UNIMPLEMENTED;

@@ -15,8 +15,8 @@ int client_history_query(struct corral *client, const char *path,
                          const struct corral_history_options *options,
                          corral_page_fn *done, void *arg);
 /* Sends an exists request for the special path ZK_HISTORY_PROBE. Returns
- * UNIMPLEMENTED unless an earlier request on this connection has shown that the
- * server supports history queries. Must be called on the client's thread. */
+ * UNIMPLEMENTED unless the connected server has already been identified as
+ * Corral. Must be called on the client's thread. */
 int client_history_probe(struct corral *client, corral_done_fn *done,
                          void *arg);
 /* Sets a callback that reports why the server is keeping a query waiting, such

@@ -8,14 +8,10 @@
 #include "client-lib/admin/find_conditions.h"
 #include "http/gateway/gateway_internal.h"
 
-enum { TRIES = 4 };
-
 struct search {
     struct call *call;
     struct search_request request;
     bool in_flight, done;
-    /* the remaining attempts to reconnect before falling back to a traversal */
-    int tries;
     struct found_totals totals;
     /* For du, the path of the child whose totals are being accumulated. Empty
      * if there is none. */
@@ -134,26 +130,6 @@ static void finish_search(struct search *search)
     mem_free(search);
 }
 
-/* Falls back to a client-side traversal once the client has reconnected.
- * ZooKeeper closes the connection when it receives an unknown operation such as
- * find. */
-static void on_reconnected(void *arg, const struct corral_result *result)
-{
-    struct search *search = arg;
-    struct call *call = search->call;
-    int code = result->code;
-
-    if (code == CORRAL_CONNECTION_LOSS && --search->tries > 0) {
-        code = corral_exists(call->client, call->path, NULL, on_reconnected,
-                             search);
-        if (code == CORRAL_OK) {
-            return;
-        }
-    }
-    subtree_find(call, &search->request);
-    mem_free(search);
-}
-
 /* Ends the call with an error, or falls back to a traversal if the server does
  * not support find. */
 static void handle_search_error(struct search *search, int code)
@@ -162,13 +138,10 @@ static void handle_search_error(struct search *search, int code)
 
     call_set_resume_callback(call, NULL, NULL);
     if (code == CORRAL_UNIMPLEMENTED && !call->streams) {
-        call->session->uses_fallbacks = true;
-        search->tries = TRIES;
-        on_reconnected(search,
-                       &(struct corral_result){.code = CORRAL_CONNECTION_LOSS});
-        return;
+        subtree_find(call, &search->request);
+    } else {
+        call_fail_stream(call, code, call->path);
     }
-    call_fail_stream(call, code, call->path);
     buf_deinit(&search->child);
     mem_free(search);
 }
@@ -233,10 +206,6 @@ static void start_search(struct call *call, bool sums)
     }
     asked.find.depth = sums ? 1 : -1;
     asked.find.kinds |= sums ? ZK_FIND_NAME_BYTES : 0;
-    if (call->session->uses_fallbacks) {
-        subtree_find(call, &asked);
-        return;
-    }
     search = MEM_NEW(struct search);
     search->call = call;
     search->request = asked;

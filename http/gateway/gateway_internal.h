@@ -106,10 +106,6 @@ struct api_session {
     bool opening; /* POST /v1/session is waiting for the connection. */
     /* The session has permission to read /zookeeper/config. */
     bool reads_members;
-    /* True once a server has rejected a search or a session report as
-     * unimplemented. The gateway then uses only standard ZooKeeper requests in
-     * place of both. */
-    bool uses_fallbacks;
     bool reading_values; /* True while a page of child values is being read. */
     size_t users;        /* the number of calls in progress */
     /* The session has ended, and closes when its last call completes. */

@@ -37,8 +37,6 @@ static void on_session_reports(struct call *call, struct reports *reports)
     session_list_deinit(&list);
 }
 
-static void on_lock_queue(void *arg, const struct corral_result *result);
-
 /* Handles the local session report, which succeeds only for an administrator.
  * Only then are the sessions of all servers collected. */
 static void on_admin_check(void *arg, const struct corral_result *result)
@@ -49,15 +47,6 @@ static void on_admin_check(void *arg, const struct corral_result *result)
         api_reports_collect(call, ZK_OP_SESSIONS, NULL,
                             call->session->ensemble->operator_file != NULL,
                             on_session_reports);
-    } else if (result->code == CORRAL_UNIMPLEMENTED) {
-        /* The server does not support session reports, and ZooKeeper closes the
-         * connection after an unknown operation. Remember not to request the
-         * report again. Read the lock's queue once more, so that the response
-         * is delayed until the client has reconnected and can serve later
-         * calls. */
-        call->session->uses_fallbacks = true;
-        call_fail_on_error(call, corral_claim_line(call->client, call->path,
-                                                   on_lock_queue, call));
     } else {
         reply_with_lock_queue(call, call->lock_queue, NULL);
     }
@@ -70,8 +59,7 @@ static void on_lock_queue(void *arg, const struct corral_result *result)
     if (!call_check_result(call, result->code)) {
         return;
     }
-    if (http_query(call->request, "addresses") == NULL ||
-        call->session->uses_fallbacks) {
+    if (http_query(call->request, "addresses") == NULL) {
         reply_with_lock_queue(call, result, NULL);
         return;
     }

@@ -11,6 +11,7 @@
 #include "client-lib/keeper_ops.h"
 #include "client-lib/reason.h"
 #include "client-lib/recipes/delete_tree.h"
+#include "client-lib/server_kind.h"
 #include "client-lib/walk.h"
 #include "http/gateway/gateway_internal.h"
 #include "proto/client.h"
@@ -473,9 +474,9 @@ void api_tree_get(struct call *call)
 static void on_keeper_checked(void *arg, const struct corral_result *result)
 {
     struct call *call = arg;
-    bool keeper = result->code == CORRAL_OK;
+    bool keeper = result->number == SERVER_KEEPER;
 
-    if (!keeper && result->code != CORRAL_NO_NODE) {
+    if (result->code != CORRAL_OK) {
         call_fail(call, result->code, call->path);
     } else if (keeper &&
                client_is_keeper_system_path(call->client, call->path)) {
@@ -496,7 +497,7 @@ static void on_keeper_checked(void *arg, const struct corral_result *result)
 void api_export_get(struct call *call)
 {
     call_fail_on_error(
-        call, client_detect_keeper(call->client, on_keeper_checked, call));
+        call, client_identify_server(call->client, on_keeper_checked, call));
 }
 
 static void on_root_to_delete(void *arg, const struct corral_result *result)

@@ -112,7 +112,7 @@ static void ask_plain(struct fuzz *fuzz)
     code |= corral_reconfig(client, &change, done, call(fuzz));
     code |= corral_multi(client, writes, 4, done, call(fuzz));
     code |= corral_multi(client, reads, 2, done, call(fuzz));
-    client->conn.link.has_history = true; /* Skip the probe. */
+    client->conn.link.server.kind = SERVER_CORRAL; /* Skip the probes. */
     code |= client_list_with_data(client, "/n", done, call(fuzz));
     CHECK(code == CORRAL_OK);
 }

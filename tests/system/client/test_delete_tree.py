@@ -56,8 +56,11 @@ class NonAtomic(Proxy):
     """Hides that the server is Corral, which forces individual deletes."""
 
     def _pass(self, data: bytes, sink: Any, way: str) -> bool:
-        return super()._pass(
-            data.replace(b'corral:history', b'corral:unknown'), sink, way)
+        for path in 'corral:history', '/zookeeper':
+            data = data.replace(
+                zkwire.request(-18, 'exists', path=path, watch=False),
+                zkwire.request(-18, 'exists', path='/missing', watch=False))
+        return super()._pass(data, sink, way)
 
 
 class BeforeAtomicDelete(Proxy):

@@ -120,6 +120,15 @@ def check_deletion(zk: Kazoo, cli: Cli, client: Client, web: Web,
     equal(web('DELETE', '/v1/tree/tree').status, 404)
 
 
+def check_other_extensions(client: Client, web: Web, is_corral: bool) -> None:
+    equal(call('children_page_wait', client.handle, '/list', None, None),
+          OK if is_corral else zkwire.UNIMPLEMENTED)
+    equal(call('exists_wait', client.handle, '/list', None, None), OK)
+    for route in 'du/list/null', 'find/list/null', 'lock/list/null?addresses':
+        reply = web('GET', '/v1/' + route)
+        assert reply.status == 200 and '"error"' not in reply.text, reply.text
+
+
 def check_tools(server: Any, chroot: str, atomic_list: bool,
                 atomic_delete: bool) -> None:
     """Also checks that the server closes none of the connections."""
@@ -131,6 +140,8 @@ def check_tools(server: Any, chroot: str, atomic_list: bool,
         equal(web('GET', '/v1/node/').status, 200)
         connections = list(proxy.pairs)
         check_listing(zk, client, web, atomic_list)
+        check_other_extensions(
+            client, web, not isinstance(server, apache_server.ApacheServer))
         check_deletion(zk, Cli(server.hosts + chroot), client, web,
                        atomic_delete)
         equal(proxy.pairs, connections)
@@ -158,7 +169,11 @@ def test_apache_zookeeper() -> None:
     apache_server.require()
     with apache_server.ApacheServer() as server:
         check_tools(server, '/app', False, False)
-        Cli(server.hosts)('multi', stdin=b'check /\n' * 10001)
+        cli = Cli(server.hosts)
+        cli('multi', stdin=b'check /\n' * 10001)
+        # An ordinary znode does not make the server look like Keeper.
+        cli('create', '-p', '/keeper/api_version')
+        assert '"/keeper/api_version"' in cli('export', '/keeper')
 
 
 def test_older_peer_protocol() -> None:

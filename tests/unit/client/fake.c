@@ -15,6 +15,7 @@
 
 #include "base/clock.h"
 #include "client-lib/result.h"
+#include "client-lib/server_kind.h"
 #include "io/tls/tls.h"
 #include "proto/frame.h"
 
@@ -378,6 +379,29 @@ void fake_code(struct fake *fake, int32_t xid, int32_t code)
         .xid = xid, .op = ZK_OP_PING, .zxid = 7, .code = code};
 
     fake_reply(fake, &reply);
+}
+
+void fake_answer_probe(struct fake *fake, enum zk_code code)
+{
+    cr_assert_eq(fake_expect(fake, ZK_OP_EXISTS).xid, SERVER_PROBE_XID);
+    fake_reply(fake, &(struct client_reply){.op = ZK_OP_EXISTS,
+                                            .xid = SERVER_PROBE_XID,
+                                            .code = code});
+}
+
+void fake_answer_all_probes(struct fake *fake, bool as_old_corral)
+{
+    struct client_request request;
+
+    fake_answer_probe(fake, ZK_NO_NODE);
+    fake_answer_probe(fake, ZK_NO_NODE);
+    fake_answer_probe(fake, ZK_OK);
+    /* Old Corral servers are recognized by their failure to decode this. */
+    cr_assert_neq(
+        client_request_decode(fake_frame(fake), fake->arena, &request), 0);
+    cr_assert_eq(request.op, ZK_OP_SET_WATCHES);
+    fake_code(fake, SERVER_PROBE_XID,
+              as_old_corral ? ZK_MARSHALLING_ERROR : ZK_OK);
 }
 
 void fake_pong(struct fake *fake, int ms)

@@ -31,15 +31,6 @@ static void ask(struct fake *fake, const struct corral_history_options *options,
                  CORRAL_OK);
 }
 
-static void answer_probe(struct fake *fake, enum zk_code code)
-{
-    struct client_request probe = fake_expect(fake, ZK_OP_EXISTS);
-
-    cr_assert(slice_equal_text(probe.path_watch.path, ZK_HISTORY_PROBE));
-    fake_reply(fake, &(struct client_reply){
-                         .op = ZK_OP_EXISTS, .xid = probe.xid, .code = code});
-}
-
 /* Returns the question, which is valid until the next one. */
 static struct zk_history_request answer(struct fake *fake,
                                         struct zk_history_response response)
@@ -69,7 +60,7 @@ Test(history, a_server_without_it_is_not_asked)
 
     fake_start(&fake, FAKE_TIMEOUT_MS);
     ask(&fake, &log_of_node, &asked);
-    answer_probe(&fake, ZK_NO_NODE);
+    fake_answer_all_probes(&fake, false);
     ends_with(&fake, &asked, CORRAL_UNIMPLEMENTED, "does not support history");
     cr_assert_not(fake_hears(&fake, 10));
     fake_finish(&fake);
@@ -84,7 +75,7 @@ Test(history, each_connection_has_one_probe)
     for (int i = 0; i < 2; i++) {
         ask(&fake, &log_of_node, &asked);
         if (i == 0) {
-            answer_probe(&fake, ZK_OK);
+            fake_answer_probe(&fake, ZK_OK);
         }
         answer(&fake, (struct zk_history_response){.zxid = 1});
         ends_with(&fake, &asked, CORRAL_OK, "");
@@ -93,7 +84,7 @@ Test(history, each_connection_has_one_probe)
     fake_accept(&fake);
     ask(&fake, &log_of_node, &asked);
     fake_welcome(&fake, FAKE_TIMEOUT_MS);
-    answer_probe(&fake, ZK_NO_NODE);
+    fake_answer_all_probes(&fake, false);
     ends_with(&fake, &asked, CORRAL_UNIMPLEMENTED, "");
     fake_finish(&fake);
 }
@@ -108,7 +99,7 @@ Test(history, busy_is_repeated_and_other_outcomes_have_their_reason)
 
     fake_start(&fake, FAKE_TIMEOUT_MS);
     ask(&fake, &log_of_node, &asked);
-    answer_probe(&fake, ZK_OK);
+    fake_answer_probe(&fake, ZK_OK);
     answer(&fake, busy);
     answer(&fake, busy);
     answer(&fake,
@@ -145,7 +136,7 @@ Test(history, a_page_below_a_chroot_leads_to_the_next)
     fake_accept(&fake);
     fake_welcome(&fake, FAKE_TIMEOUT_MS);
     ask(&fake, &options, &first);
-    answer_probe(&fake, ZK_OK);
+    fake_answer_probe(&fake, ZK_OK);
     request = answer(
         &fake, (struct zk_history_response){.zxid = 0x1f,
                                             .cluster = slice_from_text("\xa0z"),

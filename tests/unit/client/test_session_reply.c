@@ -35,32 +35,88 @@ Test(reply, answers_come_in_order_and_once)
     fake_finish(&fake);
 }
 
-static void reject_search(struct fake *fake, struct call *call, zxid_t zxid)
+static void search(struct fake *fake, struct call *call)
 {
-    struct client_reply reply = {
-        .op = ZK_OP_ERROR, .zxid = zxid, .code = ZK_UNIMPLEMENTED};
-
     cr_assert_eq(client_find(fake->client, "/", &(struct zk_find_request){0},
                              call_done, call),
                  CORRAL_OK);
-    reply.xid = fake_expect(fake, ZK_OP_FIND).xid;
-    fake_reply(fake, &reply);
 }
 
-Test(reply, only_a_search_that_zookeeper_rejects_closes_the_connection)
+Test(reply, zookeeper_is_not_sent_extensions_and_order_is_kept)
 {
+    const struct corral_stat stat = {0};
+    const struct corral_op check = {.type = CORRAL_OP_CHECK_STAT,
+                                    .path = "/n",
+                                    .data = &stat,
+                                    .len = sizeof(stat)};
+    struct call calls[6] = {{0}};
     struct fake fake;
-    struct call by_corral = {.count = 0}, by_zookeeper = {.count = 0};
+    int32_t first, second;
 
     fake_start(&fake, FAKE_TIMEOUT_MS);
-    reject_search(&fake, &by_corral, 7);
-    fake_until_called(&fake, &by_corral);
-    call_was(&by_corral, CORRAL_UNIMPLEMENTED);
+    search(&fake, &calls[0]);
+    ask(&fake, &calls[1]);
+    search(&fake, &calls[2]);
+    cr_assert_eq(corral_multi(fake.client, &check, 1, call_done, &calls[3]),
+                 CORRAL_OK);
+    ask(&fake, &calls[4]);
+    search(&fake, &calls[5]);
+    fake_answer_all_probes(&fake, false);
+    first = fake_expect(&fake, ZK_OP_GET_DATA).xid;
+    second = fake_expect(&fake, ZK_OP_GET_DATA).xid;
+    fake_until_called(&fake, &calls[0]);
+    cr_assert_eq(calls[2].count, 0);
+    fake_data(&fake, first, "data");
+    fake_until_called(&fake, &calls[3]);
+    cr_assert_eq(calls[5].count, 0);
+    fake_data(&fake, second, "data");
+    fake_until_called(&fake, &calls[5]);
+    for (int i = 0; i < 6; i++) {
+        call_was(&calls[i], i % 3 == 1 ? CORRAL_OK : CORRAL_UNIMPLEMENTED);
+    }
+    cr_assert_eq(fake_told(&fake, CORRAL_STATE_CONNECTING), 0);
+    fake_finish(&fake);
+}
 
-    /* This search arrives on the same connection. */
-    reject_search(&fake, &by_zookeeper, (zxid_t)-1);
-    fake_until_gone(&fake);
-    call_was(&by_zookeeper, CORRAL_UNIMPLEMENTED);
+Test(reply, a_queued_extension_is_judged_by_the_next_server)
+{
+    struct call withheld = {0}, sent = {0};
+    struct fake fake;
+
+    fake_start(&fake, FAKE_TIMEOUT_MS);
+    search(&fake, &withheld);
+    fake_answer_all_probes(&fake, false);
+    fake_until_called(&fake, &withheld);
+    call_was(&withheld, CORRAL_UNIMPLEMENTED);
+
+    fake_hang_up(&fake);
+    (void)fake_accept(&fake);
+    search(&fake, &sent);
+    fake_welcome(&fake, FAKE_TIMEOUT_MS);
+    fake_answer_all_probes(&fake, true);
+    fake_code(&fake, fake_expect(&fake, ZK_OP_FIND).xid, ZK_NO_NODE);
+    fake_until_called(&fake, &sent);
+    call_was(&sent, CORRAL_NO_NODE);
+    fake_finish(&fake);
+}
+
+Test(reply, a_probe_follows_credentials_and_is_repeated_after_a_refusal)
+{
+    struct call refused = {0}, sent = {0};
+    struct fake fake;
+
+    fake_start(&fake, FAKE_TIMEOUT_MS);
+    cr_assert_eq(corral_add_auth(fake.client, "digest", "a:b", 3, NULL, NULL),
+                 CORRAL_OK);
+    search(&fake, &refused);
+    search(&fake, &sent);
+    fake_code(&fake, fake_expect(&fake, ZK_OP_AUTH).xid, ZK_OK);
+    fake_answer_probe(&fake, ZK_THROTTLED_OP);
+    fake_answer_probe(&fake, ZK_OK);
+    call_was(&refused, ZK_THROTTLED_OP);
+    fake_code(&fake, fake_expect(&fake, ZK_OP_FIND).xid, ZK_NO_NODE);
+    fake_until_called(&fake, &sent);
+    call_was(&sent, CORRAL_NO_NODE);
     fake_finish(&fake);
 }
 

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "client-lib/admin/export_json.h"
 #include "client-lib/keeper_ops.h"
+#include "client-lib/server_kind.h"
 #include "proto/record.h"
 #include "tools/corral/atomic_file.h"
 #include "tools/corral/backup/backup.h"
@@ -179,11 +180,14 @@ static int check_keeper(struct cli *cli, const struct cli_args *args,
                         bool *without_keeper)
 {
     const char *path = args->words[0];
-    int code = client_detect_keeper_wait(cli->client);
+    enum server_kind kind;
+    int code = client_identify_server_wait(cli->client, &kind);
 
     if (code != CORRAL_OK) {
-        return code == CORRAL_NO_NODE ? CLI_OK
-                                      : cli_fail(cli, code, "export", path);
+        return cli_fail(cli, code, "export", path);
+    }
+    if (kind != SERVER_KEEPER) {
+        return CLI_OK;
     }
     if (client_is_keeper_system_path(cli->client, path)) {
         return cli_error(cli, CLI_FAILED, "export: " EXPORT_KEEPER_SYSTEM);

@@ -111,15 +111,6 @@ int cli_search_run(struct cli_search *search)
              search->request.walk != 0 && !limit_reached(search));
     cli_progress_end(&progress);
     if (code == CORRAL_UNIMPLEMENTED) {
-        /* The server does not support searches. Apache ZooKeeper closes the
-         * connection after an unknown request, so wait for the client to
-         * reconnect before walking the subtree instead. */
-        for (int tries = 0; tries < 3; tries++) {
-            if (corral_exists_wait(cli->client, search->path, NULL, NULL) !=
-                CORRAL_CONNECTION_LOSS) {
-                break;
-            }
-        }
         return search_by_walking(search);
     }
     if (code == CORRAL_OPERATION_TIMEOUT && search->visited > 0) {
