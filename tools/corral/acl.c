@@ -9,6 +9,7 @@
 #include "base/text_file.h"
 #include "client-lib/acl_text.h"
 #include "client-lib/admin/password.h"
+#include "client-lib/server_kind.h"
 #include "tools/corral/output.h"
 #include "tools/corral/text.h"
 
@@ -26,45 +27,75 @@ static bool is_own_credential(const struct cli *cli,
     return false;
 }
 
+/* Sets *only_sha1 if the server supports no other digest algorithm, which is
+ * true of every server except ZooKeeper. Returns an exit status. */
+static int check_only_sha1(struct cli *cli, bool *only_sha1)
+{
+    enum server_kind kind;
+    int status, code;
+    struct corral *client = cli_get_client(cli, &status);
+
+    if (client == NULL) {
+        return status;
+    }
+    code = client_identify_server_wait(client, &kind);
+    *only_sha1 = kind != SERVER_ZOOKEEPER;
+    return cli_fail(cli, code, "cannot identify the server", NULL);
+}
+
+/* Reports error unless it is NULL, and returns the exit status. */
+static int status_from_error(const struct cli *cli, const char *error)
+{
+    return error == NULL ? CLI_OK : cli_error(cli, CLI_USAGE, "%s", error);
+}
+
 /* Appends an ACL id whose secret could be either a password or a SHA-2 or SHA-3
- * hash. The user must say which it is, because a wrong guess would lock the
- * user out. Returns NULL, or an error message. */
-static const char *append_ambiguous_id(const struct corral_acl *entry,
-                                       struct buf *text)
+ * hash. If the server may use such hashes, the user must say which it is,
+ * because a wrong guess would lock the user out. Returns an exit status. */
+static int append_ambiguous_id(struct cli *cli, const struct corral_acl *entry,
+                               struct buf *text)
 {
     char *choice = text_copy_env("CORRAL_AMBIGUOUS_DIGEST");
-    const char *error = NULL;
+    bool is_password = choice != NULL && strcmp(choice, "password") == 0;
+    bool is_hash = choice != NULL && strcmp(choice, "hash") == 0;
+    int status = choice == NULL ? check_only_sha1(cli, &is_password) : CLI_OK;
 
-    if (choice != NULL && strcmp(choice, "password") == 0) {
-        error = password_hash_login(entry->id, text);
-    } else if (choice != NULL && strcmp(choice, "hash") == 0) {
-        buf_append_text(text, entry->id);
-    } else {
-        error = "cannot use the ACL: a digest secret could be a password or a "
-                "SHA-2 or SHA-3 hash (set CORRAL_AMBIGUOUS_DIGEST to "
-                "\"password\" to hash it, or to \"hash\" to store it unchanged "
-                "for an Apache ZooKeeper server that uses digestAlg)";
-    }
     mem_free(choice);
-    return error;
+    if (status != CLI_OK) {
+        return status;
+    }
+    if (is_password) {
+        return status_from_error(cli, password_hash_login(entry->id, text));
+    }
+    if (is_hash) {
+        buf_append_text(text, entry->id);
+        return CLI_OK;
+    }
+    return cli_error(
+        cli, CLI_USAGE,
+        "cannot use the ACL: a digest secret could be a password or a SHA-2 or "
+        "SHA-3 hash (set CORRAL_AMBIGUOUS_DIGEST to \"password\" to hash it, "
+        "or to \"hash\" to store it unchanged for an Apache ZooKeeper server "
+        "that uses digestAlg)");
 }
 
-/* Appends the id that the servers must store. Returns NULL, or the reason why
- * the entry is invalid. */
-static const char *append_acl_id(const struct cli *cli,
-                                 const struct corral_acl *entry, bool only_sha1,
-                                 struct buf *text)
+/* Appends the id that the servers must store. Returns an exit status. */
+static int append_acl_id(struct cli *cli, const struct corral_acl *entry,
+                         bool only_sha1, struct buf *text)
 {
+    const char *error;
+
     if (strcmp(entry->scheme, "digest") == 0 && is_own_credential(cli, entry)) {
-        return password_hash_login(entry->id, text);
+        error = password_hash_login(entry->id, text);
+    } else if (only_sha1 || !password_resembles_long_hash(entry)) {
+        error = password_hash(entry, text);
+    } else {
+        return append_ambiguous_id(cli, entry, text);
     }
-    if (only_sha1 || !password_resembles_long_hash(entry)) {
-        return password_hash(entry, text);
-    }
-    return append_ambiguous_id(entry, text);
+    return status_from_error(cli, error);
 }
 
-static int read_acl(const struct cli *cli, const char *text, bool only_sha1,
+static int read_acl(struct cli *cli, const char *text, bool only_sha1,
                     struct cli_acl *acl)
 {
     struct buf hashed = {0};
@@ -75,17 +106,17 @@ static int read_acl(const struct cli *cli, const char *text, bool only_sha1,
     if (cli_acl_parse(text, &given, &reason) != 0) {
         return cli_error_about(cli, CLI_USAGE, reason, text);
     }
-    reason = NULL;
-    for (size_t i = 0; i < given.list.count && reason == NULL; i++) {
+    for (size_t i = 0; i < given.list.count && status == CLI_OK; i++) {
         const struct corral_acl *entry = &given.list.items[i];
         char perms[6];
 
         acl_perms_format(entry->perms, perms);
         buf_printf(&hashed, "%s%s:", i > 0 ? "," : "", entry->scheme);
-        reason = append_acl_id(cli, entry, only_sha1, &hashed);
+        status = append_acl_id(cli, entry, only_sha1, &hashed);
         buf_printf(&hashed, ":%s", perms);
     }
-    if (reason != NULL || cli_acl_parse(buf_text(&hashed), acl, &reason) != 0) {
+    if (status == CLI_OK &&
+        cli_acl_parse(buf_text(&hashed), acl, &reason) != 0) {
         status = cli_error(cli, CLI_USAGE, "%s", reason);
     }
     cli_acl_deinit(&given);
@@ -93,13 +124,12 @@ static int read_acl(const struct cli *cli, const char *text, bool only_sha1,
     return status;
 }
 
-int cli_read_acl(const struct cli *cli, const char *text, struct cli_acl *acl)
+int cli_read_acl(struct cli *cli, const char *text, struct cli_acl *acl)
 {
     return read_acl(cli, text, false, acl);
 }
 
-int cli_read_fence_acl(const struct cli *cli, const char *text,
-                       struct cli_acl *acl)
+int cli_read_fence_acl(struct cli *cli, const char *text, struct cli_acl *acl)
 {
     return read_acl(cli, text, true, acl);
 }

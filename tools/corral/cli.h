@@ -405,15 +405,15 @@ struct cli_data {
 };
 int cli_read_data(struct cli *cli, const struct cli_args *args,
                   const char *word, struct cli_data *data);
-/* cli_read_acl() parses an ACL and hashes its passwords. If it returns
- * CLI_USAGE, the error has been reported and acl needs no cleanup. */
+/* cli_read_acl() parses an ACL and hashes its passwords. It connects to the
+ * server if a secret is ambiguous. Unless it returns CLI_OK, the error has been
+ * reported and acl needs no cleanup. */
 struct cli_acl;
-int cli_read_acl(const struct cli *cli, const char *text, struct cli_acl *acl);
+int cli_read_acl(struct cli *cli, const char *text, struct cli_acl *acl);
 /* Parses a subtree ACL. Only Corral has subtree ACLs, and Corral supports only
  * SHA-1 digests, so a secret that resembles a longer hash is treated as a
  * password. */
-int cli_read_fence_acl(const struct cli *cli, const char *text,
-                       struct cli_acl *acl);
+int cli_read_fence_acl(struct cli *cli, const char *text, struct cli_acl *acl);
 /* Returns the kind of znode that CLI_CREATE_OPTIONS select. */
 struct corral_create_options
 cli_create_options_from_args(const struct cli_args *args);

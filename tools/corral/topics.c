@@ -133,12 +133,11 @@ static const char acl_text[] =
     "as a password, also pass the same user and password with --auth.\n"
     "\n"
     "A PASSWORD value that looks like a SHA-2 or SHA-3 hash (28, 32, 48 or 64 "
-    "bytes in "
-    "base64) could also be a random password, so corral rejects the value "
-    "unless you set CORRAL_AMBIGUOUS_DIGEST. Set the variable to 'password' to "
-    "hash the value with SHA-1. Set it to 'hash' to store the value unchanged, "
-    "which is useful only for an Apache ZooKeeper server that uses "
-    "'digestAlg'.\n";
+    "bytes in base64) is hashed as a password, because Corral supports only "
+    "SHA-1. Apache ZooKeeper can use such hashes, so on a ZooKeeper server "
+    "corral rejects the value unless you set CORRAL_AMBIGUOUS_DIGEST. Set the "
+    "variable to 'password' to hash the value with SHA-1. Set it to 'hash' to "
+    "store the value unchanged for a server that uses 'digestAlg'.\n";
 
 static const char time_text[] =
     "A DURATION is a number with one of the units 'ms', 's', 'm', 'h', 'd' and "

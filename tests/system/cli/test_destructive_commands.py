@@ -147,14 +147,11 @@ def stored_id(client: Cli, path: str) -> str:
     return str(client.json('getacl', path)[0]['acl'][0]['id'])
 
 
-def test_an_ambiguous_secret_is_refused() -> None:
+def test_an_ambiguous_secret_is_a_password_on_corral() -> None:
     for algorithm in ('sha224', 'sha256', 'sha3_256', 'sha384', 'sha512'):
-        acl = 'digest:%s:cdrwa' % digest_id(algorithm)
-        cli('create', '/refused', '', acl, status=2)
-        cli('setacl', '-R', '/app', acl, status=2)
-        cli('multi', stdin=b'create /refused x %s\n' % acl.encode(), status=2)
-    equal(cli('exists', '/app'), 'yes\n')
-    equal(stored_id(cli, '/app'), 'anyone')
+        login, path = digest_id(algorithm), '/' + algorithm
+        cli('create', path, '', 'digest:%s:cdrwa' % login)
+        equal(stored_id(root, path), hashed(login))
 
 
 def test_apache_stores_a_sha256_hash_as_given() -> None:
@@ -165,6 +162,9 @@ def test_apache_stores_a_sha256_hash_as_given() -> None:
         anonymous = Cli('127.0.0.1:%d' % apache.port)
         create = 'create', '/a', 'x', 'digest:%s:cdrwa' % digest_id('sha256')
         anonymous(*create, status=2)
+        anonymous('setacl', '-R', '/', create[3], status=2)
+        anonymous('multi', stdin=' '.join(create).encode(), status=2)
+        equal(stored_id(anonymous, '/'), 'anyone')
         anonymous(*create, env={'CORRAL_AMBIGUOUS_DIGEST': 'hash'})
         anonymous('get', '/a', status=6)
         equal(anonymous('--auth', 'digest:app:secret', 'get', '/a'), 'x')

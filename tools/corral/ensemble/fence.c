@@ -78,8 +78,8 @@ static int report_fence_error(const struct cli *cli,
 
 /* Parses the arguments after the path into one ACL. Each argument holds one or
  * more entries. Returns CLI_USAGE after reporting an error. */
-static int parse_acl_arguments(const struct cli *cli,
-                               const struct cli_args *args, struct cli_acl *acl)
+static int parse_acl_arguments(struct cli *cli, const struct cli_args *args,
+                               struct cli_acl *acl)
 {
     struct buf all = {0};
     int status = CLI_OK;

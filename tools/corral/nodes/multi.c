@@ -153,7 +153,7 @@ int multi_read(struct cli *cli, char *text, struct multi *multi)
         if (status != CLI_OK) {
             cli_multi_deinit(multi);
             return cli_error(
-                cli, CLI_USAGE,
+                cli, status,
                 "multi: error on line %d; no operations were applied", number);
         }
     }

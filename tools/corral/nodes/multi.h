@@ -21,7 +21,7 @@ struct multi {
 };
 
 /* Parses text, which is modified in place, into multi. On failure, reports the
- * error, leaves multi empty and returns CLI_USAGE. */
+ * error, leaves multi empty and returns the exit status. */
 int multi_read(struct cli *cli, char *text, struct multi *multi);
 void cli_multi_deinit(struct multi *multi);
 
