@@ -29,7 +29,10 @@ enum message_type {
     SOCKET_OPEN,
     /* Sent after CONN_OPENED: the receiving thread now owns the socket. */
     SOCKET_MOVE,
-    SOCKET_SEND,   /* send the packet or text in bytes */
+    SOCKET_SEND, /* send the packet or text in bytes */
+    /* Like SOCKET_SEND, but the socket takes ownership of the bytes, even if it
+     * is closed. */
+    SOCKET_SEND_OWNED,
     SOCKET_PAUSE,  /* stop reading */
     SOCKET_RESUME, /* resume reading */
     /* Asks the socket to report the state of its output after the next write,

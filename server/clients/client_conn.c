@@ -148,35 +148,22 @@ void client_conn_close_after_output(struct client_conn *conn, const char *why)
                      &(struct message){.type = SOCKET_FINISH, .why = why});
 }
 
-/* Transfers the memory of a large reply to a socket on the loop thread. Returns
- * false if the socket must copy whatever it cannot send immediately. */
-static bool transfer_large_reply(struct net_client *net,
-                                 struct client_conn *conn, struct slice frame)
-{
-    uint8_t *packet;
-
-    if (frame.len <= COPIED_REPLY_MAX || conn->io_thread->thread != NULL) {
-        return false;
-    }
-    packet = arena_release(loop_output_arena(net->loop), frame.ptr);
-    if (packet == NULL) {
-        return false;
-    }
-    client_socket_queue_owned(conn->sock, packet, frame.len);
-    return true;
-}
-
 void net_client_send(struct net_client *net, uint64_t conn_id,
                      struct slice frame)
 {
     struct client_conn *conn = client_conn_find(net, conn_id);
+    struct message message = {.type = SOCKET_SEND, .bytes = frame};
 
-    if (conn == NULL || conn->closing ||
-        transfer_large_reply(net, conn, frame)) {
+    if (conn == NULL || conn->closing) {
         return;
     }
-    client_conn_send(conn,
-                     &(struct message){.type = SOCKET_SEND, .bytes = frame});
+    /* Transfer the memory of a large reply, because the socket would otherwise
+     * copy whatever it cannot send immediately. */
+    if (frame.len > COPIED_REPLY_MAX &&
+        arena_release(loop_output_arena(net->loop), frame.ptr) != NULL) {
+        message.type = SOCKET_SEND_OWNED;
+    }
+    client_conn_send(conn, &message);
     if (conn->io_thread->thread == NULL || conn->output_full) {
         return;
     }
@@ -464,6 +451,7 @@ void client_conn_handle_message(struct net_client *net,
         case SOCKET_OPEN:
         case SOCKET_MOVE:
         case SOCKET_SEND:
+        case SOCKET_SEND_OWNED:
         case SOCKET_PAUSE:
         case SOCKET_RESUME:
         case SOCKET_REPORT:

@@ -387,6 +387,7 @@ static void handle_message(struct client_socket *sock,
         case SOCKET_BREAK:
             client_socket_close(sock, message->why);
             break;
+        case SOCKET_SEND_OWNED:
         case SOCKET_FREE:
         case CONN_OPENED:
         case CONN_FRAMES:
@@ -407,6 +408,10 @@ void client_sockets_handle_message(struct client_sockets *sockets,
         /* Free the socket later, because callers up the stack may still use
          * it. */
         list_push_back(&sockets->ended, &message->sock->dirty);
+    } else if (message->type == SOCKET_SEND_OWNED) {
+        client_socket_queue_owned(message->sock,
+                                  (uint8_t *)(uintptr_t)message->bytes.ptr,
+                                  message->bytes.len);
     } else if (message->sock->stream.fd >= 0) {
         handle_message(message->sock, message);
     }
