@@ -79,6 +79,8 @@ static void set_derived_defaults(struct config *config)
     }
     config->session_timeout_ms_min = (int32_t)min;
     config->session_timeout_ms_max = (int32_t)max;
+    config->reply_size_given = config->reply_size_max != 0;
+    config->output_max_given = config->output_max != 0;
     /* Make replies large enough to return any data that can be written. */
     if (config->reply_size_max == 0) {
         config->reply_size_max = config->frame_size_max + REPLY_SPARE;

@@ -54,6 +54,7 @@ struct config {
     /* True if this server's own server.N line had a wildcard host, such as
      * 0.0.0.0, before a membership change replaced the line. */
     bool own_was_any;
+    bool reply_size_given, output_max_given; /* false if the default applies */
     bool bootstrap;
     /* The id from the myid file. A standalone server uses 1 in session ids and
      * shows 0 in the output of conf. */
