@@ -50,6 +50,9 @@ struct zk_auth {
 #define ZK_MULTI_WRITE_PARTS_MAX 262144
 /* The maximum number of operations in a multiRead outside Keeper mode. */
 #define ZK_MULTI_READ_PARTS_MAX 65536
+/* The maximum size of the reply to a multiRead, whatever memory the server has.
+ * No writes are applied while the server builds the reply. */
+#define ZK_MULTI_READ_REPLY_MAX (1024U * 1024 * 1024)
 /* The maximum number of znodes that the removeRecursive operations of one
  * request delete. */
 #define ZK_REMOVE_RECURSIVE_MAX 10000

@@ -4,9 +4,22 @@
 #include "base/check.h"
 #include "replica/replica_internal.h"
 
+/* Returns the size of the reply that the job is building. */
+static size_t job_reply_bytes(const struct job *job)
+{
+    return job->conn == NULL ? 0
+                             : max_size(job->bytes.len, job->multi.reserved);
+}
+
+bool inspect_conn_has_job(const struct replica *replica, uint64_t id)
+{
+    return replica->job.conn != NULL && conn_id(replica->job.conn) == id;
+}
+
 size_t inspect_client_memory(const struct replica *replica)
 {
-    return replica->conns.held + watch_bytes(replica->watches);
+    return replica->conns.held + watch_bytes(replica->watches) +
+           job_reply_bytes(&replica->job);
 }
 
 size_t inspect_conn_memory(const struct replica *replica, uint64_t conn_id)
@@ -18,6 +31,7 @@ size_t inspect_conn_memory(const struct replica *replica, uint64_t conn_id)
     }
     return conn->inbox_bytes + conn->auth_bytes +
            watch_conn_bytes(replica->watches, conn_id) +
+           (replica->job.conn == conn ? job_reply_bytes(&replica->job) : 0) +
            (conn->replies == NULL ? 0 : reply_queue_bytes(conn->replies));
 }
 

@@ -109,6 +109,8 @@ void inspect_server(const struct replica *replica,
  * one connection would free. */
 size_t inspect_client_memory(const struct replica *replica);
 size_t inspect_conn_memory(const struct replica *replica, uint64_t conn_id);
+/* Returns true if a long read of the connection is running. */
+bool inspect_conn_has_job(const struct replica *replica, uint64_t id);
 
 /* The credentials of an administrative request that does not arrive through a
  * session. The scheme is one of ZooKeeper's "digest", "ip" and "x509". */

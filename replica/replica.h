@@ -20,6 +20,13 @@
 struct budget;
 struct replica;
 
+/* The size limits of a multiRead, in bytes. A limit that is lower than
+ * reply_size_max has no effect. */
+struct multi_read_limits {
+    uint32_t request_max;
+    uint32_t reply_max, keeper_reply_max; /* outside and in Keeper mode */
+};
+
 /* The members follow the order of the keys, and a replica has only one copy. */
 /* NOLINTNEXTLINE(clang-analyzer-optin.performance.Padding) */
 struct replica_config {
@@ -29,6 +36,7 @@ struct replica_config {
 #define REPLICA(type, name) type name;
 #define REPLICA_TEXT(name) struct slice name;
 #include "proto/config_keys.def"
+    struct multi_read_limits multi_read;
     /* The total size of unapplied transactions, in bytes, above which
      * replica_is_backlogged() returns true. */
     uint64_t backlog_max;
@@ -133,8 +141,7 @@ enum replica_input_type {
 /* Used instead of REPLICA_TOO_BIG for a multi, whose error reply has a
  * different format. */
 #define REPLICA_MULTI_TOO_BIG (INT32_MIN + 2)
-/* Used instead of REPLICA_TOO_BIG for a multiRead, whose limit is the greater
- * of frame_size_max and reply_size_max. */
+/* Used instead of REPLICA_TOO_BIG for a multiRead, which has its own limit. */
 #define REPLICA_MULTI_READ_TOO_BIG (INT32_MIN + 3)
 
 /* The result of verifying a client's SASL token. */

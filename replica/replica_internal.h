@@ -217,6 +217,25 @@ static inline int request_decode(struct replica *r, struct slice frame,
     return err;
 }
 
+static inline size_t multi_read_request_max(const struct replica *r)
+{
+    return max_size(
+        r->config.multi_read.request_max,
+        max_size(r->config.reply_size_max, r->config.frame_size_max));
+}
+
+/* Returns the size limit of the reply to a multiRead. The HTTP API keeps the
+ * ordinary limit, because its responses have a separate memory budget. */
+static inline size_t multi_read_reply_max(const struct replica *r,
+                                          const struct conn *conn)
+{
+    const struct multi_read_limits *limits = &r->config.multi_read;
+    size_t max =
+        conn->keeper_mode ? limits->keeper_reply_max : limits->reply_max;
+
+    return max_size(conn->internal ? 0 : max, r->config.reply_size_max);
+}
+
 /* Returns the maximum number of child names that a read may list in one step.
  * The following functions give similar limits for other kinds of work. */
 static inline size_t max_names_per_step(const struct replica *r)

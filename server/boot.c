@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "proto/members_text.h"
+#include "server/clients/clients.h"
 #include "server/clients/machine_memory.h"
 #include "server/config/config.h"
 #include "server/log/audit.h"
@@ -181,6 +182,7 @@ static void fill_replica_config(const struct config *config,
 #define REPLICA(type, name) replica->name = config->name;
 #define REPLICA_TEXT(name) replica->name = slice_or_null(config->name);
 #include "proto/config_keys.def"
+    replica->multi_read = net_multi_read_limits(config);
     replica->backlog_max = memory_usable() / BACKLOG_SHARE;
     fill_random(replica->entropy, sizeof(replica->entropy));
     replica->zab.fed = config_uses_observer_master(config);

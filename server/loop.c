@@ -698,6 +698,11 @@ size_t loop_client_memory(const struct loop *loop, uint64_t conn_id)
     return inspect_conn_memory(loop->replica, conn_id);
 }
 
+bool loop_client_has_job(const struct loop *loop, uint64_t conn_id)
+{
+    return inspect_conn_has_job(loop->replica, conn_id);
+}
+
 void loop_close_client(struct loop *loop, uint64_t conn_id, const char *why)
 {
     struct replica_input input = {.type = REPLICA_CLIENT_CLOSED,

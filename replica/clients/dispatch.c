@@ -49,9 +49,8 @@ static void handle_ping_or_auth(struct replica *r, struct conn *conn,
 static uint32_t exceeded_size_limit(const struct replica *r,
                                     const struct client_frame *frame)
 {
-    return frame->header.type == REPLICA_MULTI_READ_TOO_BIG &&
-                   r->config.reply_size_max > r->config.frame_size_max
-               ? r->config.reply_size_max
+    return frame->header.type == REPLICA_MULTI_READ_TOO_BIG
+               ? (uint32_t)multi_read_request_max(r)
                : r->config.frame_size_max;
 }
 

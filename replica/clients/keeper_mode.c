@@ -129,9 +129,7 @@ bool keeper_handle_request(struct replica *r, struct conn *conn,
         /* Report the limit of a multiRead, because the client applies the value
          * to reads as well as writes. */
         buf_clear(&r->scratch);
-        buf_printf(
-            &r->scratch, "%zu",
-            max_size(r->config.reply_size_max, r->config.frame_size_max));
+        buf_printf(&r->scratch, "%zu", multi_read_request_max(r));
         send_virtual_znode(r, conn, frame, path, buf_bytes(&r->scratch));
         return true;
     }

@@ -35,28 +35,23 @@ void reply_reject_oversized(struct replica *r, struct conn *conn, size_t size,
                             struct client_reply *reply)
 {
     const struct client_op *op = client_op_find(reply->op);
+    size_t limit = r->config.reply_size_max;
 
     if (op != NULL && (op->kind == ZK_OP_WRITE || op->op == ZK_OP_BACKUP)) {
         return;
     }
-    /* ZooKeeper sends a multiRead reply of any size, and its client then closes
-     * the connection. Report the same connection loss, because applications
-     * react to it by reading each znode separately. */
-    reply->code = reply->op == ZK_OP_MULTI_READ && !conn->keeper_mode
-                      ? ZK_CONNECTION_LOSS
-                      : read_limit_error(conn);
-    if (is_keeper_multi_read(conn, reply->op)) {
-        replica_log(r, REPLICA_WARN, "reply_too_big",
-                    "session=0x%llx op=multiRead bytes=%zu limit=%zu%s",
-                    (unsigned long long)conn->session_id, size,
-                    KEEPER_REPLY_SIZE_MAX, KEEPER_BATCH_HINT);
-        return;
+    reply->code = oversized_reply_error(conn, reply->op);
+    if (reply->op == ZK_OP_MULTI_READ) {
+        limit = multi_read_reply_max(r, conn);
     }
-    replica_log(r, REPLICA_WARN, "reply_too_big",
-                "session=0x%llx op=%s bytes=%zu limit=%u path=%s",
-                (unsigned long long)conn->session_id,
-                op == NULL ? "?" : op->name, size, r->config.reply_size_max,
-                quote_for_log(r, r->reading));
+    replica_log(
+        r, REPLICA_WARN, "reply_too_big",
+        "session=0x%llx op=%s bytes=%zu limit=%zu path=%s key=%s%s",
+        (unsigned long long)conn->session_id, op == NULL ? "?" : op->name, size,
+        limit, quote_for_log(r, r->reading),
+        limit > r->config.reply_size_max ? "clientMemoryMax" : "replySizeMax",
+        conn->keeper_mode && reply->op == ZK_OP_MULTI_READ ? KEEPER_BATCH_HINT
+                                                           : "");
 }
 
 /* Returns the zxid to put in a reply header, which is never lower than one sent

@@ -9,7 +9,8 @@
 #define COUNT_SIZE ((size_t)4)
 /* The work that one request may spend on reading children, about 2 s. No writes
  * are applied meanwhile. The size limit of the reply does not bound this work,
- * because filters and permission checks produce no output. */
+ * because filters and permission checks produce no output, and the reply to a
+ * multiRead can hold hundreds of millions of names. */
 #define LIST_UNITS_MAX ((uint64_t)2000 * SLICE_UNITS)
 
 static bool has_filter_field(enum zk_op op)
@@ -163,7 +164,9 @@ static void end_pass(struct job *job)
         begin_array(job, PASS_NAMES);
         return;
     }
-    bytes_store32(job->bytes.data + list->count_at, (uint32_t)job->count);
+    if (job->size_omitted == 0) {
+        bytes_store32(job->bytes.data + list->count_at, (uint32_t)job->count);
+    }
     if (list->pass == PASS_NAMES && list->op != ZK_OP_GET_CHILDREN) {
         job_append_stat(job, job->root);
     }
@@ -202,10 +205,12 @@ bool continue_child_list(struct replica *r, struct job *job)
     uint64_t before = budget_spent(&r->budget);
     bool done = run_passes(r, job);
 
-    if (child_list_reads_children(&job->list)) {
+    if (child_list_reads_children(&job->list) || job->type == JOB_MULTI_READ) {
         job->list_units += budget_spent(&r->budget) - before;
     }
-    if (job->list_units <= LIST_UNITS_MAX) {
+    /* Leave half of the work for building a reply that is being measured. */
+    if (job->failed ||
+        job->list_units <= LIST_UNITS_MAX / (job->size_omitted > 0 ? 2 : 1)) {
         return done;
     }
     replica_log(r, REPLICA_WARN, "request_too_expensive",
@@ -213,6 +218,8 @@ bool continue_child_list(struct replica *r, struct job *job)
                 "path=%s",
                 (unsigned long long)job->conn->session_id,
                 quote_for_log(r, job->list.request.path));
-    job->code = ZK_BAD_ARGUMENTS;
+    job->code = job->size_omitted > 0 || job->multi.reserved > 0
+                    ? oversized_reply_error(job->conn, job->request.op)
+                    : ZK_BAD_ARGUMENTS;
     return true;
 }

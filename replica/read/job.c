@@ -146,10 +146,10 @@ static void prepare_read(struct replica *r, struct job *job, struct conn *conn,
     job->index = 0;
     job->count = 0;
     job->failed = false;
-    job->size_max = is_keeper_multi_read(conn, job->request.op)
-                        ? KEEPER_REPLY_SIZE_MAX
-                        : r->config.reply_size_max;
-    job->size_rejected = 0;
+    job->size_max = job->type == JOB_MULTI_READ ? multi_read_reply_max(r, conn)
+                                                : r->config.reply_size_max;
+    job->stored_max = r->config.reply_size_max;
+    job->size_omitted = 0;
     job->code = ZK_OK;
     job->list_units = 0;
     buf_clear(&job->bytes);
@@ -266,7 +266,7 @@ static void send_job_reply(struct replica *r, struct job *job)
         case JOB_MULTI_READ:
             if (job->failed) {
                 reply_reject_oversized(
-                    r, job->conn, job->bytes.len + job->size_rejected, &reply);
+                    r, job->conn, job->bytes.len + job->size_omitted, &reply);
             }
             if (reply.code != ZK_OK) {
                 reply_send(r, job->conn, &reply);

@@ -106,6 +106,7 @@ struct job_multi {
     struct slice ops, left;
     struct requested_watch *watches; /* Freed with the job. */
     size_t watches_count, watches_capacity;
+    size_t reserved; /* The measured size of a large reply, or 0. */
 };
 struct job {
     struct arena *arena;
@@ -125,11 +126,14 @@ struct job {
     /* Blocks transactions from being applied until the job finishes. */
     bool exclusive;
     size_t index, count;
-    struct buf bytes;     /* the reply, or a part of the checkpoint's records */
-    bool failed;          /* True if the reply exceeds the size limit. */
-    size_t size_max;      /* The size limit of the reply. */
-    size_t size_rejected; /* The number of bytes that did not fit. */
-    enum zk_code code;    /* Any other error that fails the whole request. */
+    struct buf bytes; /* the reply, or a part of the checkpoint's records */
+    bool failed;      /* True if the reply exceeds the size limit. */
+    size_t size_max;  /* The size limit of the reply. */
+    /* The part of the reply beyond this size is only measured, not stored. The
+     * value is less than size_max only in the first pass of a multiRead. */
+    size_t stored_max;
+    size_t size_omitted; /* The number of bytes that were not stored. */
+    enum zk_code code;   /* Any other error that fails the whole request. */
     struct job_list list;
     /* The budget units that the request's lists have spent reading children. */
     uint64_t list_units;
@@ -147,39 +151,46 @@ static inline bool job_may_succeed(const struct job *job)
     return !job->failed && job->code == ZK_OK;
 }
 
-/* Appends `size` bytes to the job's reply and returns their address. If the
- * reply would exceed its limit, sets job->failed and returns NULL. */
+/* Appends `size` bytes to the job's reply and returns their address. Returns
+ * NULL if the bytes are only measured. Sets job->failed if the reply exceeds
+ * its limit. */
 static inline uint8_t *job_extend_reply(struct job *job, size_t size)
 {
-    if (job->bytes.len + size > job->size_max) {
-        job->failed = true;
-        job->size_rejected += size;
+    size_t total = job->bytes.len + job->size_omitted + size;
+
+    if (total > job->stored_max) {
+        job->failed = total > job->size_max;
+        job->size_omitted += size;
         return NULL;
     }
     return buf_extend(&job->bytes, size);
 }
 
-/* The maximum size of the reply to a multiRead in Keeper mode. ClickHouse never
- * splits a batch of reads, so a scan fails if its reply does not fit. */
-#define KEEPER_REPLY_SIZE_MAX ((size_t)64 * 1024 * 1024)
 /* The maximum number of operations in a multiRead in Keeper mode. A replicated
- * table reads its whole queue in one request when it starts. With paths of 50
- * bytes or more, the default replySizeMax is the tighter limit. */
+ * table reads its whole queue in one request when it starts. The limit bounds
+ * the time during which the request keeps writes from being applied. */
 #define KEEPER_MULTI_READ_PARTS_MAX 262144
 /* The suffix of the log message that reports an oversized batch of reads from
  * ClickHouse. */
 #define KEEPER_BATCH_HINT " hint=\"reduce max_block_size in ClickHouse\""
-
-static inline bool is_keeper_multi_read(const struct conn *conn, enum zk_op op)
-{
-    return conn->keeper_mode && op == ZK_OP_MULTI_READ;
-}
 
 /* Returns the error for a read that exceeds a limit. ClickHouse would react to
  * ZK_MARSHALLING_ERROR by abandoning the session that all its tables share. */
 static inline enum zk_code read_limit_error(const struct conn *conn)
 {
     return conn->keeper_mode ? ZK_BAD_ARGUMENTS : ZK_MARSHALLING_ERROR;
+}
+
+/* Returns the error for a reply that is too large. ZooKeeper sends a multiRead
+ * reply of any size, and its client then closes the connection. Report the same
+ * connection loss, because applications react to it by reading each znode
+ * separately. */
+static inline enum zk_code oversized_reply_error(const struct conn *conn,
+                                                 enum zk_op op)
+{
+    return op == ZK_OP_MULTI_READ && !conn->keeper_mode
+               ? ZK_CONNECTION_LOSS
+               : read_limit_error(conn);
 }
 
 /* The state of loading the tree from disk (load.c). */

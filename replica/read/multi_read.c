@@ -3,7 +3,12 @@
  *
  * The first phase validates the request, the second encodes the results, and
  * the third registers the watches of a client in Keeper mode. The watches come
- * last so that a request that fails as a whole leaves none behind. */
+ * last so that a request that fails as a whole leaves none behind.
+ *
+ * Once the reply exceeds reply_size_max, the second phase only measures the
+ * remaining results. If the reply fits within its limit, the phase is repeated
+ * with a buffer of the measured size. A reply that is too large therefore fails
+ * early, and takes no memory from other clients. */
 #include "base/mem.h"
 #include "proto/jute.h"
 #include "replica/replica_internal.h"
@@ -143,12 +148,44 @@ static void end_list(struct job *job)
 {
     if (job->list.pass == PASS_DENIED) {
         /* Replace the header, which is all that the list has appended. */
-        job->bytes.len -= RESULT_HEADER_SIZE;
+        if (job->size_omitted > 0) {
+            job->size_omitted -= RESULT_HEADER_SIZE;
+        } else {
+            job->bytes.len -= RESULT_HEADER_SIZE;
+        }
         append_error(job, job->list.op, ZK_NO_AUTH);
     } else if (job->list.request.watch) {
         request_watch(job, WATCH_CHILD, job->list.request.path);
     }
     job->multi.phase = MULTI_READ_RUNS;
+}
+
+/* Restarts the second phase after it has measured a large reply. */
+static void begin_large_reply(struct replica *r, struct job *job)
+{
+    /* Reserve nothing for job_try_in_one_step(), which may give up. */
+    if (job == &r->job) {
+        job->multi.reserved = job->bytes.len + job->size_omitted;
+        job->bytes.data = mem_realloc(job->bytes.data, job->multi.reserved);
+        job->bytes.capacity = job->multi.reserved;
+    }
+    job->bytes.len = sizeof(int32_t) + ZK_REPLY_HEADER_SIZE;
+    job->stored_max = job->size_max;
+    job->size_omitted = 0;
+    job->multi.left = job->multi.ops;
+    job->multi.watches_count = 0;
+}
+
+static void end_results(struct replica *r, struct job *job)
+{
+    append_header(job, -1, true, -1);
+    if (job->size_omitted > 0 && !job->failed) {
+        begin_large_reply(r, job);
+        return;
+    }
+    job->index = 0;
+    job->multi.phase =
+        job->multi.watches_count > 0 ? MULTI_READ_WATCHES : MULTI_READ_DONE;
 }
 
 static void run_next_op(struct replica *r, struct job *job)
@@ -157,10 +194,7 @@ static void run_next_op(struct replica *r, struct job *job)
     enum zk_code code;
 
     if (client_multi_read_next(&job->multi.left, &op) != 1) {
-        append_header(job, -1, true, -1);
-        job->index = 0;
-        job->multi.phase =
-            job->multi.watches_count > 0 ? MULTI_READ_WATCHES : MULTI_READ_DONE;
+        end_results(r, job);
         return;
     }
     budget_charge(&r->budget, COST_MULTI_READ_OP);

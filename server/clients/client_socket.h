@@ -42,6 +42,7 @@ struct net_total {
     atomic_size_t held;   /* memory held for clients (see memory.c) */
     atomic_size_t unsent; /* output that has not been sent yet */
     size_t held_max;
+    uint32_t multi_read_max; /* the size limit of a multiRead request */
     /* While `unsent` exceeds this limit, the server does not read from
      * connections that have unsent output, and starts no new admin dump. */
     size_t unsent_max;
@@ -84,7 +85,7 @@ struct socket_output {
     size_t unsent; /* unsent bytes in the chunks */
     size_t queued; /* bytes queued since the last CONN_OUTPUT_SENT */
     /* The size of the largest unsent reply that exceeds replySizeMax, which a
-     * multiRead in Keeper mode may. It does not count toward outputMax. */
+     * multiRead may. It does not count toward outputMax. */
     size_t exempt;
 };
 

@@ -9,6 +9,7 @@
 #define CORRAL_SERVER_CLIENTS_CLIENTS_H
 
 #include "base/slice.h"
+#include "replica/replica.h"
 #include "server/view.h"
 
 struct arena;
@@ -18,6 +19,9 @@ struct thread_pulse;
 struct event_base;
 struct config;
 struct sockaddr_storage;
+
+/* Derives the size limits of a multiRead from the memory limit for clients. */
+struct multi_read_limits net_multi_read_limits(const struct config *config);
 
 /* Opens the client ports. Connections are accepted only after
  * net_client_start_accepting(). Logs the reason and returns ERR_IO on failure.

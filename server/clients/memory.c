@@ -26,6 +26,9 @@
  * request or reply in transit is normal. */
 #define ACTIVE_MS 1000
 #define ACTIVE_DIVISOR 16
+/* Upper bound for the size of a multiRead request, which is copied in a single
+ * step of the event loop. */
+#define MULTI_READ_REQUEST_MAX ((size_t)128 * 1024 * 1024)
 
 /* Returns the memory held for a client by its socket, its connection and the
  * replica. */
@@ -36,14 +39,16 @@ static size_t connection_memory(const struct net_client *net,
            conn->input.capacity + loop_client_memory(net->loop, conn->id);
 }
 
-static unsigned size_class(const struct client_conn *conn, size_t held,
+static unsigned size_class(const struct net_client *net,
+                           const struct client_conn *conn, size_t held,
                            int64_t now_ms)
 {
     int64_t moved_ms =
         atomic_load_explicit(&conn->sock->last_io_ms, memory_order_relaxed);
     unsigned bits;
 
-    if (now_ms - moved_ms < ACTIVE_MS) {
+    if (now_ms - moved_ms < ACTIVE_MS ||
+        loop_client_has_job(net->loop, conn->id)) {
         held /= ACTIVE_DIVISOR;
     }
     if (held < 4) {
@@ -53,12 +58,39 @@ static unsigned size_class(const struct client_conn *conn, size_t held,
     return bits * 4 + (unsigned)(held >> (bits - 2) & 3);
 }
 
+static size_t client_memory_limit(const struct config *config)
+{
+    return memory_limit(config->client_memory_max, MEMORY_DIVISOR,
+                        config->reply_size_max);
+}
+
+/* A request may use an eighth of the memory limit and its reply three quarters,
+ * so that a stored request and its reply leave an eighth for other clients. */
+struct multi_read_limits net_multi_read_limits(const struct config *config)
+{
+    size_t memory = client_memory_limit(config);
+    size_t request = config->reply_size_given
+                         ? 0
+                         : min_size(memory / 8, MULTI_READ_REQUEST_MAX);
+    uint32_t reply =
+        (uint32_t)min_size(memory / 4 * 3, ZK_MULTI_READ_REPLY_MAX);
+
+    /* Neither replySizeMax nor outputMax applies to a reply in Keeper mode. */
+    return (struct multi_read_limits){
+        .request_max = (uint32_t)max_size(
+            request, max_size(config->reply_size_max, config->frame_size_max)),
+        .reply_max =
+            config->reply_size_given || config->output_max_given ? 0 : reply,
+        .keeper_reply_max = reply,
+    };
+}
+
 void net_memory_init(struct net_client *net)
 {
     struct net_total *total = &net->total;
 
-    total->held_max = memory_limit(net->config->client_memory_max,
-                                   MEMORY_DIVISOR, net->config->reply_size_max);
+    total->held_max = client_memory_limit(net->config);
+    total->multi_read_max = net_multi_read_limits(net->config).request_max;
     total->unsent_max =
         total->held_max / 2 < UNSENT_MAX ? total->held_max / 2 : UNSENT_MAX;
 }
@@ -96,7 +128,7 @@ static unsigned find_cutoff_class(const struct net_client *net, size_t wanted,
         if (can_close_for_memory(conn)) {
             size_t held = connection_memory(net, conn);
 
-            sums[size_class(conn, held, now_ms)] += held;
+            sums[size_class(net, conn, held, now_ms)] += held;
         }
     }
     while (class > 0 && freed < wanted) {
@@ -149,7 +181,7 @@ void net_memory_enforce_limit(struct net_client *net)
                 continue;
             }
             held_here = connection_memory(net, conn);
-            class = size_class(conn, held_here, now_ms);
+            class = size_class(net, conn, held_here, now_ms);
             if (same ? class == last && freed < wanted : class > last) {
                 freed += close_for_memory(net, conn, held_here);
                 if (++closes == CLOSES_MAX) {

@@ -19,27 +19,46 @@
 #define OPCODE_AT 8
 /* A frame that exceeds the configured limit is skipped only up to this size,
  * which is the largest possible jute.maxbuffer. A longer frame cannot be a real
- * request. */
+ * request, unless the frame is a multiRead. */
 #define SKIPPED_MAX (64U * 1024 * 1024)
+#define MULTI_READ_SKIPPED_MAX (1024U * 1024 * 1024)
+
+static bool is_multi_read(struct slice bytes)
+{
+    return bytes.len >= HEAD_SIZE &&
+           bytes_load32(bytes.ptr + OPCODE_AT) == ZK_OP_MULTI_READ;
+}
+
+/* Returns the memory that the input buffer counts for. A very large multiRead
+ * also counts for the copy that is made when its last byte arrives, so that the
+ * memory for the copy is free by then. */
+static size_t input_memory(const struct client_socket *sock)
+{
+    const struct buf *input = &sock->input;
+    bool copied = input->len > sock->sockets->config->reply_size_max &&
+                  is_multi_read(buf_bytes(input));
+
+    return input->capacity + (copied ? input->len : 0);
+}
 
 /* Appends bytes to the socket's input buffer. The buffer grows only with the
  * bytes received, never according to an untrusted length field. */
 static void buffer_input(struct client_socket *sock, struct slice bytes)
 {
-    size_t before = sock->input.capacity;
-
     if (bytes.len > 0) {
+        size_t before = input_memory(sock);
+
         atomic_store_explicit(&sock->last_io_ms, clock_monotonic_ms(),
                               memory_order_relaxed);
         buf_append(&sock->input, bytes);
-        client_socket_add_memory(sock, sock->input.capacity - before);
+        client_socket_add_memory(sock, input_memory(sock) - before);
     }
 }
 
 void client_socket_free_input(struct client_socket *sock)
 {
     if (sock->input.capacity > 0) {
-        client_socket_sub_memory(sock, sock->input.capacity);
+        client_socket_sub_memory(sock, input_memory(sock));
         buf_deinit(&sock->input);
     }
 }
@@ -56,27 +75,36 @@ static uint32_t frame_size_max(const struct client_socket *sock)
 }
 
 /* Returns the size limit of the frame at the start of bytes. A multiRead is
- * never replicated, so it may also be as large as a reply. Returns the ordinary
- * limit until the opcode has arrived. */
+ * never replicated, so it may be larger than other requests. Returns the
+ * ordinary limit until the opcode has arrived. */
 static uint32_t request_size_max(const struct client_socket *sock,
                                  struct slice bytes)
 {
-    const struct config *config = sock->sockets->config;
-
-    if (sock->established && bytes.len >= HEAD_SIZE &&
-        bytes_load32(bytes.ptr + OPCODE_AT) == ZK_OP_MULTI_READ &&
-        config->reply_size_max > config->frame_size_max) {
-        return config->reply_size_max;
-    }
-    return frame_size_max(sock);
+    return sock->established && is_multi_read(bytes)
+               ? sock->sockets->total->multi_read_max
+               : frame_size_max(sock);
 }
 
-/* Returns true if an oversized frame can be rejected and skipped without
- * closing the connection. */
+/* Returns false if the oversized frame at the start of bytes cannot be rejected
+ * and skipped, so that the connection must be closed. */
 static bool can_skip_oversized_frame(const struct client_socket *sock,
-                                     uint32_t len)
+                                     struct slice bytes)
 {
-    return sock->established && len <= SKIPPED_MAX;
+    bool may_be_multi_read = bytes.len < HEAD_SIZE || is_multi_read(bytes);
+
+    return sock->established &&
+           bytes_load32(bytes.ptr) <=
+               (may_be_multi_read ? MULTI_READ_SKIPPED_MAX : SKIPPED_MAX);
+}
+
+/* Returns the configuration key that determines a request's size limit. */
+static const char *key_of_limit(const struct client_socket *sock, uint32_t max)
+{
+    if (max == frame_size_max(sock)) {
+        return "jute.maxbuffer";
+    }
+    return sock->sockets->config->reply_size_given ? "replySizeMax"
+                                                   : "clientMemoryMax";
 }
 
 const char *client_socket_wrong_protocol(uint32_t first)
@@ -143,7 +171,7 @@ static size_t refuse_frame(struct client_socket *sock, struct slice bytes)
     uint32_t max = request_size_max(sock, bytes);
     uint8_t head[HEAD_SIZE];
 
-    if (!can_skip_oversized_frame(sock, len)) {
+    if (!can_skip_oversized_frame(sock, bytes)) {
         close_for_bad_length(sock, len);
         return 0;
     }
@@ -156,9 +184,7 @@ static size_t refuse_frame(struct client_socket *sock, struct slice bytes)
     }
     net_log_too_big("request_refused", &sock->from,
                     &(struct net_size){"request is too large", len, max,
-                                       max == frame_size_max(sock)
-                                           ? "jute.maxbuffer"
-                                           : "replySizeMax"});
+                                       key_of_limit(sock, max)});
     memcpy(head, bytes.ptr, sizeof(head));
     bytes_store32(head, HEAD_SIZE - LENGTH_SIZE);
     bytes_store32(head + OPCODE_AT,
@@ -239,7 +265,7 @@ static void forward_buffered_frames(struct client_socket *sock)
     struct buf kept = sock->input;
     struct slice rest;
 
-    client_socket_sub_memory(sock, kept.capacity);
+    client_socket_sub_memory(sock, input_memory(sock));
     sock->input = (struct buf){0};
     rest = forward_frames(sock, buf_bytes(&kept));
     if (sock->stream.fd >= 0) {
@@ -277,7 +303,7 @@ static bool complete_buffered_frame(struct client_socket *sock,
     if (len <= frame_size_max(sock)) {
         return fill_input(sock, LENGTH_SIZE + (size_t)len, bytes);
     }
-    if (!can_skip_oversized_frame(sock, len)) {
+    if (!can_skip_oversized_frame(sock, buf_bytes(&sock->input))) {
         close_for_bad_length(sock, len);
         return false;
     }

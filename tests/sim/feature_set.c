@@ -75,6 +75,7 @@ void features_apply(struct sim_options *options, struct replica_config *config)
     config->children_bytes_max = features->children_bytes_max;
     config->ephemerals_max = features_ephemerals_max(features);
     config->reply_size_max = features_reply_size_max(features);
+    config->multi_read.keeper_reply_max = FEATURES_KEEPER_REPLY_MAX;
     config->slow_request_ms = features->slow_request_ms;
     if (features->audit) {
         config->audit_user = SLICE_LITERAL("corral");

@@ -14,6 +14,7 @@ struct sim_options;
 #define FEATURES_EPHEMERALS_MAX 1000U
 #define FEATURES_FRAME_SIZE_MAX (1U << 20)
 #define FEATURES_REPLY_SIZE_MAX (16U * 1024 * 1024)
+#define FEATURES_KEEPER_REPLY_MAX (64U * 1024 * 1024)
 
 struct sim_features {
     /* The percentage of requests that come from request_gen.h. The other

@@ -12,7 +12,6 @@
 #define OVERHEAD_MAX 100U
 #define LENGTH_SIZE 4U
 #define PART_HEADER_SIZE 9U
-#define KEEPER_MULTI_READ_SIZE_MAX ((size_t)64 * 1024 * 1024)
 
 /* The check of one reply. */
 struct read {
@@ -505,7 +504,7 @@ const char *model_check_read(const struct model_view *view,
     struct read read = {.view = view,
                         .nested = request->op == ZK_OP_MULTI_READ};
     size_t max = view->keeper && request->op == ZK_OP_MULTI_READ
-                     ? KEEPER_MULTI_READ_SIZE_MAX
+                     ? FEATURES_KEEPER_REPLY_MAX
                      : features_reply_size_max(view->features);
     enum zk_code code =
         check_operation(&read, request, reply->code == ZK_OK ? reply : NULL);

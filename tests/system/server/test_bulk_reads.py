@@ -68,17 +68,34 @@ def test_an_oversized_request_is_rejected_with_its_limit() -> None:
         conn.must('exists', path='/')
 
 
+def test_the_memory_budget_limits_a_request() -> None:
+    rows = ['/%d' % row + 'x' * 100000 for row in range(180)]
+    with CorralServer('clientMemoryMax=160M\n') as server, \
+            keeper_session(server) as conn:
+        limit = conn.must('getData', path='/keeper/max_request_size').body
+        equal(int(limit['data']), 20 * MIB)
+        equal(len(conn.must('multiRead', ops=gets(rows)).body['results']), 180)
+        equal(conn.ask('multiRead', ops=gets(rows * 4)).err,
+              zkwire.BAD_ARGUMENTS)
+        server.wait_log('key=clientMemoryMax')
+        equal(conn.ask('create', path='/v', data=bytes(2 * MIB)).err,
+              zkwire.BAD_ARGUMENTS)
+
+
 def check_largest_reply(config: str) -> None:
-    with CorralServer(config) as server, keeper_session(server) as conn:
+    """The limit is 75 MiB, which is enough for 78 values."""
+    with CorralServer('clientMemoryMax=100M\n' + config) as server, \
+            keeper_session(server) as conn:
         conn.must('create', path='/v', data=VALUE)
-        equal(conn.ask('multiRead', ops=gets(['/v'] * 68)).err,
+        equal(conn.ask('multiRead', ops=gets(['/v'] * 79)).err,
               zkwire.BAD_ARGUMENTS)
         server.wait_log('max_block_size')
         equal(conn.ask('checkWatches', path='/v').err, zkwire.NO_WATCHER)
         with zkwire.open_session(server.address) as other:
-            equal(other.ask('multiRead', ops=gets(['/v'] * 17)).err,
+            equal(other.ask('multiRead', ops=gets(['/v'] * 79)).err,
                   zkwire.CONNECTION_LOSS)
-        counts = (1, 67, 5, 1)
+            other.must('multiRead', ops=gets(['/v'] * 17))
+        counts = (1, 78, 5, 1)
         for count in counts:
             conn.send_request(count, 'multiRead', ops=gets(['/v'] * count))
         for count in counts:
@@ -87,12 +104,22 @@ def check_largest_reply(config: str) -> None:
                   [True] * count)
 
 
-def test_a_reply_in_keeper_mode_may_have_64_mib() -> None:
+def test_the_memory_budget_limits_a_reply() -> None:
     check_largest_reply('')
 
 
-def test_a_client_thread_sends_a_reply_of_64_mib() -> None:
+def test_a_client_thread_sends_the_largest_reply() -> None:
     check_largest_reply('clientThreads=1\n')
+
+
+def test_configured_limits_apply_outside_keeper_mode() -> None:
+    for config in 'replySizeMax=16M\n', 'outputMax=32M\n':
+        with CorralServer(config) as server, keeper_session(server) as conn, \
+                zkwire.open_session(server.address) as other:
+            conn.must('create', path='/v', data=VALUE)
+            conn.must('multiRead', ops=gets(['/v'] * 17))
+            equal(other.ask('multiRead', ops=gets(['/v'] * 17)).err,
+                  zkwire.CONNECTION_LOSS, config)
 
 
 def check_memory_is_bounded(request: bytes) -> None:

@@ -30,6 +30,7 @@ void rig_init(struct rig *rig)
         .session_timeout_ms_max = 40000,
         .frame_size_max = 4 * 1024 * 1024,
         .reply_size_max = 16 * 1024 * 1024,
+        .multi_read.keeper_reply_max = 64 * 1024 * 1024,
         .outstanding_max = 1000,
         .reads_held_max = 64,
         .ephemerals_max = 200000,

@@ -176,6 +176,86 @@ Test(replica_keeper_reads, lists_that_return_nothing_have_a_work_limit)
     rig_expect_log(&rig, "request_too_expensive");
 }
 
+/* Moves the point at which the server starts to measure through every field of
+ * the reply, including the header of a list that is then denied. */
+Test(replica_keeper_reads, a_measured_reply_equals_a_stored_reply)
+{
+    struct client_request ops[] = {
+        request_watch(ZK_OP_GET_DATA, "/p", true),
+        list(ZK_LIST_ALL, true, true),
+        list(ZK_LIST_ALL, true, true),
+        request_watch(ZK_OP_EXISTS, "/none", true),
+        request_watch(ZK_OP_GET_CHILDREN, "/p", true),
+    };
+    struct client_request request =
+        request_multi(ZK_OP_MULTI_READ, ops, ARRAY_SIZE(ops));
+    struct zk_acl acl = {ZK_PERM_ADMIN,
+                         {SLICE_LITERAL("world"), SLICE_LITERAL("anyone")}};
+    struct client_request hidden =
+        request_create("/q/hidden", "", ZK_PERSISTENT);
+    char expected[256];
+
+    create_children(1);
+    hidden.create.acl = &acl;
+    hidden.create.acl_count = 1;
+    rig_ask(&rig, writer, request_create("/q", "", ZK_PERSISTENT));
+    rig_ask(&rig, writer, hidden);
+    ops[2].list.path = SLICE_LITERAL("/q");
+    enter_keeper_mode();
+    rig_ask(&rig, reader, request);
+    /* Skip the xid, which differs between the replies. */
+    snprintf(expected, sizeof(expected), "%s",
+             strchr(buf_text(&reader->text), ' '));
+    expect_reply_contains("[listWithData -102][exists -101]");
+    for (uint32_t stored = 20; stored < 400; stored++) {
+        rig.replica->config.reply_size_max = stored;
+        rig_ask(&rig, reader, request);
+        expect_reply_contains(expected);
+    }
+    cr_assert_eq(rig_view(&rig).watches, 3);
+}
+
+/* Returns the most memory that the reader holds while its request runs. */
+static size_t peak_memory_of(struct client_request request)
+{
+    size_t peak = 0;
+
+    rig_send(&rig, reader, request);
+    while (reader->asked_count > 0) {
+        size_t held = inspect_conn_memory(rig.replica, reader->conn_id);
+
+        cr_assert_geq(inspect_client_memory(rig.replica), held);
+        peak = max_size(peak, held);
+        rig_continue(&rig);
+    }
+    return peak;
+}
+
+Test(replica_keeper_reads, a_large_reply_is_measured_before_it_uses_memory)
+{
+    struct client_request get = request_watch(ZK_OP_GET_DATA, "/p", false);
+    size_t result_size = 9 + 5 + ZK_STAT_SIZE,
+           size = 20 + 9 + 20000 * result_size;
+
+    rig.replica->config.reply_size_max = 4096;
+    rig.replica->config.multi_read.reply_max = (uint32_t)size;
+    cr_assert_lt(peak_memory_of(repeated(get, 20001)), size / 2);
+    expect_reply_contains(" -4\n");
+    rig_expect_log(&rig, "key=clientMemoryMax");
+    cr_assert_geq(peak_memory_of(repeated(get, 20000)), size);
+    expect_reply_contains("[getData 'x' v0 c0]\n");
+}
+
+Test(replica_keeper_reads, lists_of_names_in_a_multi_read_have_a_work_limit)
+{
+    create_children(1000);
+    rig.replica->config.multi_read.reply_max = ZK_MULTI_READ_REPLY_MAX;
+    rig_ask(&rig, reader,
+            repeated(request_watch(ZK_OP_GET_CHILDREN, "/p", false), 20000));
+    expect_reply_contains(" -4\n");
+    rig_expect_log(&rig, "request_too_expensive");
+}
+
 Test(replica_keeper_reads, keeper_mode_changes_errors_and_enables_watches)
 {
     struct client_request ops[] = {

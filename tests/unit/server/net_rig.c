@@ -102,6 +102,13 @@ size_t loop_total_client_memory(const struct loop *loop)
     return loop->held_each * net_client_count(loop->net);
 }
 
+bool loop_client_has_job(const struct loop *loop, uint64_t conn_id)
+{
+    (void)loop;
+    (void)conn_id;
+    return false;
+}
+
 size_t loop_client_memory(const struct loop *loop, uint64_t conn_id)
 {
     (void)conn_id;

@@ -93,6 +93,7 @@ Test(server_net, only_a_multi_read_may_be_as_large_as_a_reply)
 
     loop->config.frame_size_max = 20;
     loop->config.reply_size_max = 40;
+    loop->config.reply_size_given = true;
     cr_assert_eq(rig_listen(loop), 0);
     fd = rig_connect(loop);
     rig_write_frame(fd, "connect");
