@@ -83,7 +83,9 @@ static void set_options(struct corral *client,
     if (mine->outstanding_bytes_max == 0) {
         mine->outstanding_bytes_max = OUTSTANDING_BYTES_DEFAULT;
     }
+    client->multi_read_reply_max = mine->reply_size_max;
     if (mine->reply_size_max == 0) {
+        client->multi_read_reply_max = ZK_MULTI_READ_REPLY_MAX;
         mine->reply_size_max = REPLY_SIZE_DEFAULT;
     }
     if (mine->request_size_max == 0) {

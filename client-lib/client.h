@@ -131,6 +131,7 @@ struct corral {
     /* A copy of the options, in which all pointers except the callbacks and
      * their arguments are NULL. */
     struct corral_options options;
+    uint32_t multi_read_reply_max; /* The size limit of a multiRead's reply. */
     /* Holds a copy of options.default_acl in its acl field, or is NULL if the
      * option was not set. */
     struct corral_result *default_acl;

@@ -222,6 +222,27 @@ def test_listing_larger_than_a_reply() -> None:
         equal(web('GET', '/v1/children/large?values&at=now').status, 400)
 
 
+def test_multi_read_larger_than_other_replies() -> None:
+    def read(client: Client, count: int) -> int:
+        get = libcorral.Operation(GET, b'/v')
+        ops = (libcorral.Operation * count)(*[get] * count)
+        return int(call('multi_wait_sized', client.handle, ops, count, None,
+                        ctypes.sizeof(get)))
+
+    with server_and_web('clientMemoryMax=100M\n') as (server, web), \
+            Kazoo(server.hosts) as zk, Client(server.hosts) as client, \
+            Client(server.hosts, reply_size_max=2 << 20) as limited:
+        zk.create('/v', b'v' * 1000000)
+        equal(read(client, 70), OK)
+        equal(read(client, 80), CONNECTION_LOSS)
+        assert 'clientMemoryMax' in libcorral.reason()
+        equal(read(limited, 3), CONNECTION_LOSS)
+        # The HTTP API has a separate memory budget.
+        web('POST', '/v1/multi',
+            json.dumps([{'op': 'get', 'path': '/v'}] * 17))
+        server.wait_log('key=replySizeMax')
+
+
 def test_changes_between_individual_reads() -> None:
     request = zkwire.request(0, 'getData', path='/large/a', watch=False)[8:]
 
