@@ -72,9 +72,9 @@ struct multi_read_limits net_multi_read_limits(const struct config *config)
     size_t request = config->reply_size_given
                          ? 0
                          : min_size(memory / 8, MULTI_READ_REQUEST_MAX);
-    uint32_t reply =
-        (uint32_t)min_size(memory / 4 * 3, ZK_MULTI_READ_REPLY_MAX);
+    uint32_t reply = ZK_MULTI_READ_REPLY_MAX;
 
+    reply = (uint32_t)min_size(reply, memory / 4 * 3);
     /* Neither replySizeMax nor outputMax applies to a reply in Keeper mode. */
     return (struct multi_read_limits){
         .request_max = (uint32_t)max_size(

@@ -17,11 +17,10 @@
  * order to reject a request. */
 #define HEAD_SIZE 12
 #define OPCODE_AT 8
-/* A frame that exceeds the configured limit is skipped only up to this size,
- * which is the largest possible jute.maxbuffer. A longer frame cannot be a real
- * request, unless the frame is a multiRead. */
-#define SKIPPED_MAX (64U * 1024 * 1024)
-#define MULTI_READ_SKIPPED_MAX (1024U * 1024 * 1024)
+/* The sizes up to which a frame that exceeds its limit is skipped. The first is
+ * the largest possible jute.maxbuffer. */
+#define SKIPPED_MAX ((size_t)64 * 1024 * 1024)
+#define MULTI_READ_SKIPPED_MAX ((size_t)1024 * 1024 * 1024)
 
 static bool is_multi_read(struct slice bytes)
 {
@@ -90,11 +89,14 @@ static uint32_t request_size_max(const struct client_socket *sock,
 static bool can_skip_oversized_frame(const struct client_socket *sock,
                                      struct slice bytes)
 {
-    bool may_be_multi_read = bytes.len < HEAD_SIZE || is_multi_read(bytes);
+    /* ClickHouse applies the advertised limit of a multiRead to its writes too,
+     * so a write of that size must not close the connection. */
+    size_t max =
+        bytes.len < HEAD_SIZE || is_multi_read(bytes)
+            ? MULTI_READ_SKIPPED_MAX
+            : max_size(SKIPPED_MAX, sock->sockets->total->multi_read_max);
 
-    return sock->established &&
-           bytes_load32(bytes.ptr) <=
-               (may_be_multi_read ? MULTI_READ_SKIPPED_MAX : SKIPPED_MAX);
+    return sock->established && bytes_load32(bytes.ptr) <= max;
 }
 
 /* Returns the configuration key that determines a request's size limit. */

@@ -108,7 +108,8 @@ def test_identity_chroot_and_restricted_root() -> None:
 def test_oversized_requests_keep_the_session() -> None:
     insert = ("INSERT INTO map SELECT number + 100, repeat('y', 600000) "
               'FROM numbers(%d)')
-    with CorralServer(CONFIG) as server, ClickHouse(server.address) as house:
+    with CorralServer(CONFIG + 'clientMemoryMax=128M\n') as server, \
+            ClickHouse(server.address) as house:
         check_map(house, 100)
         before = sessions(server)
         error = house.error(insert % 2)

@@ -78,8 +78,15 @@ def test_the_memory_budget_limits_a_request() -> None:
         equal(conn.ask('multiRead', ops=gets(rows * 4)).err,
               zkwire.BAD_ARGUMENTS)
         server.wait_log('key=clientMemoryMax')
-        equal(conn.ask('create', path='/v', data=bytes(2 * MIB)).err,
-              zkwire.BAD_ARGUMENTS)
+
+
+def test_a_write_of_the_advertised_size_keeps_the_session() -> None:
+    with CorralServer('clientMemoryMax=1G\n') as server, \
+            keeper_session(server) as conn:
+        for size in 2 * MIB, 65 * MIB:
+            equal(conn.ask('create', path='/v', data=bytes(size)).err,
+                  zkwire.BAD_ARGUMENTS)
+        conn.must('exists', path='/')
 
 
 def check_largest_reply(config: str) -> None:

@@ -24,11 +24,11 @@ def uses_keeper_encoding(conn: zkwire.Conn) -> bool:
 
 
 def test_authentication_and_pings_may_come_first() -> None:
-    with CorralServer() as server, \
+    with CorralServer('clientMemoryMax=256M\n') as server, \
             zkwire.open_session(server.address, 'user:secret') as conn:
         conn.call(-2, 'ping')
         equal(get(conn, FLAGS), b'\xff\xea')
-        equal(get(conn, SIZE), b'16777216')
+        equal(get(conn, SIZE), b'33554432')
         assert uses_keeper_encoding(conn)
         equal(conn.must('getChildren', path='/').body['names'], [b'zookeeper'])
 
@@ -66,7 +66,7 @@ def test_a_resumed_session_does_not_enter_keeper_mode() -> None:
 
 
 def test_virtual_znodes_ignore_real_znodes_and_subtree_acls() -> None:
-    with CorralServer() as server:
+    with CorralServer('clientMemoryMax=256M\n') as server:
         with zkwire.open_session(server.address) as conn:
             for path in '/keeper', FLAGS, SIZE:
                 conn.must('create', path=path, data=b'copied')
@@ -75,7 +75,7 @@ def test_virtual_znodes_ignore_real_znodes_and_subtree_acls() -> None:
         with zkwire.open_session(server.address) as conn:
             for _ in range(2):
                 equal(get(conn, FLAGS), b'\xff\xea')
-                equal(get(conn, SIZE), b'16777216')
+                equal(get(conn, SIZE), b'33554432')
                 equal(conn.ask('getData', path='/keeper').err, zkwire.NO_AUTH)
 
 
@@ -96,6 +96,8 @@ def test_configuration_determines_the_virtual_znodes() -> None:
             ('extendedTypesEnabled=false', FLAGS, b'\xff\xe2'),
             ('keeperFeatures=none', FLAGS, b'\0\0'),
             ('keeperFeatures=-multi_read,-try_remove', FLAGS, b'\xbf\xaa'),
+            ('clientMemoryMax=32M', SIZE, b'16777216'),
+            ('clientMemoryMax=8G', SIZE, b'134217728'),
             ('replySizeMax=2M', SIZE, b'2097152')]:
         with CorralServer(config + '\n') as server, \
                 zkwire.open_session(server.address) as conn:
