@@ -165,6 +165,9 @@ static struct api_session *open_client(struct gateway *gateway,
     options.listener = on_session_state;
     options.listener_arg = session;
     options.read_only = shared;
+    /* Apply the library's usual limit to a multi of reads too, because the
+     * reply is converted to JSON in memory. */
+    options.reply_size_max = 64U * 1024 * 1024;
     /* An in-process connection does not need TLS. */
     if (ensemble->connect != NULL) {
         options.tls = CORRAL_TLS_OFF;

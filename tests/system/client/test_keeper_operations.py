@@ -229,7 +229,8 @@ def test_multi_read_larger_than_other_replies() -> None:
         return int(call('multi_wait_sized', client.handle, ops, count, None,
                         ctypes.sizeof(get)))
 
-    with server_and_web('clientMemoryMax=100M\n') as (server, web), \
+    config = 'clientMemoryMax=100M\n4lw.commands.whitelist=mntr\n'
+    with server_and_web(config) as (server, web), \
             Kazoo(server.hosts) as zk, Client(server.hosts) as client, \
             Client(server.hosts, reply_size_max=2 << 20) as limited:
         zk.create('/v', b'v' * 1000000)
@@ -237,10 +238,11 @@ def test_multi_read_larger_than_other_replies() -> None:
         equal(read(client, 80), CONNECTION_LOSS)
         assert 'clientMemoryMax' in libcorral.reason()
         equal(read(limited, 3), CONNECTION_LOSS)
-        # The HTTP API has a separate memory budget.
-        web('POST', '/v1/multi',
-            json.dumps([{'op': 'get', 'path': '/v'}] * 17))
-        server.wait_log('key=replySizeMax')
+        equal(read(limited, 2), OK)
+        reply = web('POST', '/v1/multi',
+                    json.dumps([{'op': 'get', 'path': '/v'}] * 70))
+        equal(reply.json['error'], 'CONNECTION_LOSS')
+        equal(server.metrics()['zk_connection_drop_count'], '0')
 
 
 def test_changes_between_individual_reads() -> None:

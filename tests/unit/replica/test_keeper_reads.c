@@ -244,6 +244,10 @@ Test(replica_keeper_reads, a_large_reply_is_measured_before_it_uses_memory)
     rig_expect_log(&rig, "key=clientMemoryMax");
     cr_assert_geq(peak_memory_of(repeated(get, 20000)), size);
     expect_reply_contains("[getData 'x' v0 c0]\n");
+    /* The server's own HTTP API keeps the ordinary limit. */
+    conn_find(rig.replica, reader->conn_id)->internal = true;
+    rig_ask(&rig, reader, repeated(get, 100));
+    expect_reply_contains(" -4\n");
 }
 
 Test(replica_keeper_reads, lists_of_names_in_a_multi_read_have_a_work_limit)
