@@ -337,9 +337,7 @@ struct corral_options {
     const struct corral_session *resume; /* a session to resume, or NULL */
     size_t outstanding_max;       /* limit on requests (default 1,000,000) */
     size_t outstanding_bytes_max; /* limit on request bytes (default 256 MB) */
-    /* The maximum reply size in bytes (default 64 MB, or 1 GB for a multi of
-     * reads). */
-    uint32_t reply_size_max;
+    uint32_t reply_size_max; /* default 64 MB, or 1 GB for a multi of reads */
     /* The maximum request size in bytes, which should match the servers'
      * jute.maxbuffer (default 1,048,575). */
     uint32_t request_size_max;
