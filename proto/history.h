@@ -78,8 +78,8 @@ enum zk_history_outcome {
 
 /* The bits of the `notes` field of a history reply. */
 enum zk_history_note {
-    /* The leader's clock went backward, so the requested time occurred more
-     * than once. The reply refers to the first occurrence. */
+    /* The leader's clock passed the requested time and was then set back.
+     * docs/operate/history.md explains which state the reply refers to. */
     ZK_HISTORY_CLOCK_WENT_BACK = 1,
     /* The server has set the requested watch. If this bit is missing, the
      * client must poll. */

@@ -178,8 +178,9 @@ struct corral_chapter {
 
 /* Flags that provide additional information about the result of a query. */
 enum corral_page_note {
-    /* The leader's clock went backward and passed the requested time more than
-     * once. The result refers to the first occurrence. */
+    /* The leader's clock passed the requested time and was then set back. The
+     * result refers to the first pass, unless that pass was a forward jump that
+     * the setback corrected. */
     CORRAL_PAGE_CLOCK_WENT_BACK = 1,
     /* After a FORGET request, the data is hidden but still present in files on
      * disk, usually the server's transaction log or checkpoint. */

@@ -114,9 +114,9 @@ function drawPlan({ zxid, clock_went_back: wentBack, cause, refused, steps: all 
     const author = cause !== null && renderAuthor(cause);
 
     return [
-        wentBack && h("p", { class: "notice" }, "This time occurred more than once "
-            + "because the leader’s clock was set back. The plan uses the first "
-            + `occurrence, at zxid ${zxid}.`),
+        wentBack && h("p", { class: "notice" }, "The leader’s clock was set back "
+            + `across this time. The plan uses the state at zxid ${zxid}, so check that `
+            + "this is the state that you want."),
         cause !== null && h("p", { class: "hint" }, "This reverts the change made at ",
             renderTime(cause), author && [", by ", author], "."),
         h("p", {}, steps.length === 0 ? "No changes are needed."

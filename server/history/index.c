@@ -16,7 +16,7 @@
 #include "base/mem.h"
 #include "server/history/index_internal.h"
 
-#define INDEX_FORMAT 5
+#define INDEX_FORMAT 6
 #define FILTER_BITS 10 /* Bloom filter bits per key. */
 #define BLOCK_CACHE_BYTES ((size_t)2 << 20)
 #define READER_CACHE_BYTES ((size_t)1 << 20)

@@ -104,9 +104,10 @@ struct index_progress {
     uint64_t has_base;
     zxid_t zxid; /* The last indexed zxid. */
     struct log_resume_point log;
-    /* The time of the last transaction, and the latest time of any
+    int64_t time_ms; /* The time of the last transaction. */
+    /* The last transaction at which the clock was set back, or else the first
      * transaction. */
-    int64_t time_ms, time_max_ms;
+    zxid_t setback;
     uint64_t acls; /* The highest number assigned to an ACL. */
 };
 
@@ -124,6 +125,19 @@ struct found_change {
     struct change_position position;
     struct slice path;
     struct historical_change change;
+};
+
+/* The state of a search for the zxid that corresponds to a time. A search can
+ * continue through several chapters, from the oldest to the newest. */
+struct time_search {
+    int64_t time_ms; /* The requested time. */
+    /* The last time that the clock showed before it passed time_ms. The caller
+     * sets the value for the start of the search. */
+    int64_t before_ms;
+    zxid_t zxid;    /* The result, if `found` is true. */
+    bool found;     /* A transaction after zxid is later than time_ms. */
+    bool went_back; /* The clock passed time_ms and was set back again. */
+    bool is_final;  /* No further transaction can change the result. */
 };
 
 /* ---- index.c */
@@ -258,10 +272,12 @@ void index_add_time(struct index *index, zxid_t zxid, int64_t time_ms);
 /* Returns true if neither zxid nor zxid + 1 was assigned to a transaction, as
  * in the unused range between two epochs. */
 bool index_zxid_was_skipped(struct index *index, zxid_t zxid);
-/* Finds the first transaction that is later than time_ms, and stores the
- * preceding zxid in *zxid. Returns false if there is no later transaction. */
-bool index_zxid_at_time(struct index *index, int64_t time_ms, zxid_t *zxid);
-/* Returns true if, after zxid, the clock was set back to time_ms or earlier. */
-bool index_clock_went_back(struct index *index, zxid_t zxid, int64_t time_ms);
+/* Continues the search through the chapter, which has the transactions after
+ * `base` up to `last`. The result is the zxid that precedes the first
+ * transaction that is later than the requested time. However, if the clock
+ * jumped over that time and was later set back into the interval that it had
+ * skipped, the jump was an error, and the search resumes at the correction. */
+void index_search_time(struct index *index, zxid_t base, zxid_t last,
+                       struct time_search *search);
 
 #endif

@@ -9,6 +9,12 @@
  * would have to skip the deleted keys of all later sessions. */
 #define END_OF_PATHS SLICE_LITERAL("~")
 
+/* The value of a KEY_TIME key, which describes the preceding transaction. */
+struct previous_txn {
+    zxid_t zxid;
+    int64_t time_ms;
+};
+
 static bool decode_current_change(struct index *index,
                                   struct found_change *found)
 {
@@ -161,28 +167,35 @@ struct slice index_find_author(struct index *index, uint64_t session_id,
     return pair.value;
 }
 
+/* Builds the key of a timestamp. Timestamps are ordered only from one setback
+ * of the clock to the next, so the key starts with the zxid of the setback. */
+static void build_time_key(struct index *index, zxid_t setback, int64_t time_ms)
+{
+    key_begin(index, KEY_TIME);
+    key_add_number(index, setback);
+    key_add_number(index, (uint64_t)time_ms ^ TIME_BIAS);
+}
+
 /* Records the transaction's timestamp. A chapter's first transaction is always
  * recorded as if the clock had been set back, because the preceding timestamp
  * is stored in another chapter and cannot be compared. */
 void index_add_time(struct index *index, zxid_t zxid, int64_t time_ms)
 {
     struct index_progress *progress = &index->progress;
-    bool first = progress->log.segment == 0;
 
-    if (first || time_ms > progress->time_max_ms) {
-        if (first || index->scope == NULL ||
-            scope_has_time_between(index->scope, progress->time_max_ms,
-                                   time_ms)) {
-            key_begin(index, KEY_TIME);
-            key_add_number(index, (uint64_t)time_ms ^ TIME_BIAS);
-            index_put(index, slice_make(&progress->zxid, sizeof(zxid_t)));
-        }
-        progress->time_max_ms = time_ms;
-    }
-    if (first || time_ms < progress->time_ms) {
+    if (progress->log.segment == 0 || time_ms < progress->time_ms) {
+        progress->setback = zxid;
         key_begin(index, KEY_CLOCK_BACK);
         key_add_number(index, zxid);
         index_put(index, slice_make(&time_ms, sizeof(time_ms)));
+    } else if (time_ms > progress->time_ms &&
+               (index->scope == NULL ||
+                scope_has_time_between(index->scope, progress->time_ms,
+                                       time_ms))) {
+        struct previous_txn previous = {progress->zxid, progress->time_ms};
+
+        build_time_key(index, progress->setback, time_ms);
+        index_put(index, slice_make(&previous, sizeof(previous)));
     }
     if (zxid != progress->zxid + 1) {
         key_begin(index, KEY_JUMP);
@@ -208,36 +221,59 @@ bool index_zxid_was_skipped(struct index *index, zxid_t zxid)
     return before < zxid;
 }
 
-bool index_zxid_at_time(struct index *index, int64_t time_ms, zxid_t *zxid)
-{
-    struct key_value pair;
-
-    key_begin(index, KEY_TIME);
-    key_add_number(index, (uint64_t)time_ms ^ TIME_BIAS);
-    /* Seek to the first key after that time. */
-    *buf_extend(&index->key, 1) = '\0';
-    if (!index_seek(index, 1, &pair) || pair.value.len != sizeof(*zxid)) {
-        return false;
-    }
-    memcpy(zxid, pair.value.ptr, sizeof(*zxid));
-    return true;
-}
-
-bool index_clock_went_back(struct index *index, zxid_t zxid, int64_t time_ms)
+/* Advances *zxid to the next transaction at which the clock was set back, and
+ * stores that transaction's time. Returns false if there is none. */
+static bool next_setback(struct index *index, zxid_t *zxid, int64_t *time_ms)
 {
     struct key_value pair;
 
     key_begin(index, KEY_CLOCK_BACK);
-    key_add_number(index, zxid + 1);
-    for (bool found = index_seek(index, 1, &pair);
-         found && pair.value.len == sizeof(int64_t);
-         found = index_seek_next(index, 1, &pair)) {
-        int64_t to_ms;
+    key_add_number(index, *zxid + 1);
+    if (!index_seek(index, 1, &pair) || pair.key.len != 9 ||
+        pair.value.len != sizeof(*time_ms)) {
+        return false;
+    }
+    *zxid = bytes_load64(pair.key.ptr + 1);
+    memcpy(time_ms, pair.value.ptr, sizeof(*time_ms));
+    return true;
+}
 
-        memcpy(&to_ms, pair.value.ptr, sizeof(to_ms));
-        if (to_ms <= time_ms) {
-            return true;
+/* Searches the transactions between this setback and the next one. */
+static void search_after_setback(struct index *index, zxid_t setback,
+                                 zxid_t last, struct time_search *search)
+{
+    struct previous_txn previous = {last, index->progress.time_ms};
+    struct key_value pair;
+
+    build_time_key(index, setback, search->time_ms);
+    /* Seek to the first key after that time. */
+    *buf_extend(&index->key, 1) = '\0';
+    if (index_seek(index, 9, &pair) && pair.value.len == sizeof(previous)) {
+        memcpy(&previous, pair.value.ptr, sizeof(previous));
+    }
+    search->found = previous.zxid < last;
+    search->zxid = previous.zxid;
+    search->before_ms = previous.time_ms;
+}
+
+void index_search_time(struct index *index, zxid_t base, zxid_t last,
+                       struct time_search *search)
+{
+    zxid_t setback = base;
+    int64_t time_ms;
+
+    while (!search->is_final && next_setback(index, &setback, &time_ms) &&
+           setback <= last) {
+        if (time_ms > search->time_ms) {
+            /* Only the chapter's first transaction can pass the time here. */
+            search->zxid = search->found ? search->zxid : base;
+            search->found = true;
+            continue;
+        }
+        search->went_back |= search->found;
+        search->is_final = search->found && time_ms < search->before_ms;
+        if (!search->is_final) {
+            search_after_setback(index, setback, last, search);
         }
     }
-    return false;
 }

@@ -180,10 +180,12 @@ static bool find_range_start(struct query_context *query,
     zxid_t base = chapter->head.base;
     zxid_t too_old = base;
 
-    if (request->since_time > 0 &&
-        !index_zxid_at_time(chapter->index, request->since_time - 1,
-                            &too_old)) {
-        too_old = chapter->indexed;
+    if (request->since_time > 0) {
+        struct time_search search = {.time_ms = request->since_time - 1,
+                                     .before_ms = chapter->head.began_ms};
+
+        index_search_time(chapter->index, base, chapter->indexed, &search);
+        too_old = search.found ? search.zxid : chapter->indexed;
     }
     *after = request->since_zxid > too_old ? request->since_zxid : too_old;
     return *after == base && base > request->since_zxid &&

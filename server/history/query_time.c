@@ -20,69 +20,65 @@ static bool find_oldest_gapless_zxid(struct query_context *query, zxid_t *zxid)
     return query->err == 0;
 }
 
-static bool clock_went_back(struct query_context *query,
-                            struct chapter *chapter, zxid_t zxid)
+/* Continues the search through a chapter. Uses the chapter's summary to avoid
+ * building an index that cannot affect the result. */
+static void search_chapter(struct query_context *query, struct chapter *chapter,
+                           struct time_search *search)
 {
-    for (; chapter != NULL; chapter = chapter->newer) {
-        const struct chapter_summary *summary =
-            query_get_summary(query, chapter);
-        struct index *index;
+    const struct chapter_summary *summary = query_get_summary(query, chapter);
+    zxid_t now = query->sources->retention.now.zxid;
 
-        if (summary != NULL && summary->time_min_ms > query->request.time) {
-            continue;
-        }
-        index = query_get_index(query, chapter);
-        if (index != NULL &&
-            index_clock_went_back(index, zxid, query->request.time)) {
-            return true;
-        }
+    if (chapter_last_zxid(chapter, now) == chapter->head.base ||
+        (summary != NULL && search->found &&
+         summary->time_min_ms > search->time_ms)) {
+        return;
     }
-    return false;
+    if (summary != NULL && !search->found &&
+        summary->time_max_ms <= search->time_ms) {
+        search->before_ms = summary->time_last_ms;
+    } else if (query_get_index(query, chapter) != NULL) {
+        index_search_time(chapter->index, chapter->head.base,
+                          chapter_last_zxid(chapter, now), search);
+    }
 }
 
-/* Finds the zxid that precedes the first transaction after the requested time.
- * If that time is before a chapter's first transaction, uses the chapter's base
- * checkpoint, but only if the checkpoint's state is known to have existed at
- * that time. After a gap, the state is known only from the time at which the
- * chapter began. */
+/* Finds the zxid that corresponds to the requested time (see
+ * index_search_time()). If that time is before a chapter's first transaction,
+ * uses the chapter's base checkpoint, but only if the checkpoint's state is
+ * known to have existed at that time. After a gap, the state is known only from
+ * the time at which the chapter began. */
 static bool find_zxid_at_time(struct query_context *query, zxid_t *zxid)
 {
-    int64_t time_ms = query->request.time;
-    zxid_t now = query->sources->retention.now.zxid;
-    struct chapter *chapter = query->sources->retention.oldest;
+    const struct retention *retention = &query->sources->retention;
+    struct chapter *chapter = retention->oldest;
+    struct time_search search = {.time_ms = query->request.time,
+                                 .before_ms = chapter->head.base == 0
+                                                  ? INT64_MIN
+                                                  : chapter->head.began_ms};
 
-    for (;; chapter = chapter->newer) {
-        const struct chapter_summary *summary =
-            query_get_summary(query, chapter);
-        struct index *index;
-
-        if (summary != NULL && summary->time_max_ms <= time_ms) {
-            continue;
-        }
-        index = query_get_index(query, chapter);
-        if (index == NULL) {
-            return false;
-        }
-        if (index_zxid_at_time(index, time_ms, zxid) &&
-            *zxid < chapter_last_zxid(chapter, now)) {
-            break;
-        }
-        if (chapter->newer == NULL) {
-            *zxid = chapter_last_zxid(chapter, now);
-            break;
+    for (struct chapter *c = chapter; c != NULL && !search.is_final;
+         c = c->newer) {
+        search_chapter(query, c, &search);
+        if (!search.found || search.zxid >= c->head.base) {
+            chapter = c;
         }
     }
+    if (query->err != 0) {
+        return false;
+    }
+    *zxid = search.found ? search.zxid
+                         : chapter_last_zxid(chapter, retention->now.zxid);
     if (*zxid == chapter->head.base && *zxid != 0 &&
         !chapter_follows_without_gap(chapter) &&
-        time_ms < chapter->head.began_ms) {
+        search.time_ms < chapter->head.began_ms) {
         query_set_outcome_unknown(query,
                                   chapter->older == NULL ? TOO_OLD : IN_GAP);
         return false;
     }
-    if (clock_went_back(query, chapter, *zxid)) {
+    if (search.went_back) {
         query->response.notes |= ZK_HISTORY_CLOCK_WENT_BACK;
     }
-    return query->err == 0;
+    return true;
 }
 
 static struct chapter *chapter_containing(const struct query_context *query,

@@ -13,7 +13,7 @@
 
 struct index_scope {
     struct slice path;
-    /* The only times for which index_zxid_at_time() may be called. */
+    /* The only times for which index_search_time() may be called. */
     int64_t times_ms[SCOPE_TIMES];
     /* True once an ephemeral znode in the scope has been indexed. Until then,
      * the indexer can skip the closing of sessions. */

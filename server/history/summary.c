@@ -59,6 +59,7 @@ static void add_txn(struct chapter_summary *summary, const struct txn *txn)
     for (size_t i = 0; txn->op == ZK_OP_MULTI && i < txn->multi.count; i++) {
         summary->table_bytes += estimate_table_bytes(&txn->multi.ops[i]);
     }
+    summary->time_last_ms = txn->time_ms;
     if (txn->time_ms < summary->time_min_ms) {
         summary->time_min_ms = txn->time_ms;
     }

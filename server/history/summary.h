@@ -21,6 +21,7 @@ struct chapter_summary {
     uint64_t table_bytes; /* The estimated size of the full index's tables. */
     /* The range of the transactions' timestamps. */
     int64_t time_min_ms, time_max_ms;
+    int64_t time_last_ms; /* The timestamp of the last transaction. */
 };
 
 /* Returns the estimated size of the full index on disk. */

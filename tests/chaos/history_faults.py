@@ -363,7 +363,8 @@ class Run:
                 self.counts['whos compared'] += 1
 
     def check_time(self, member: Member, wire: h.Wire) -> None:
-        """It means the state before the first transaction that is later."""
+        """Checks that a time selects the state before the first later
+        transaction, unless the reply reports that the clock was corrected."""
         time = self.random.choice(list(self.times.values())[-500:])
         answer = wire.page(h.STATE, '/', time=time, options=h.BY_TIME)
         if answer['outcome'] != h.ANSWERED:
@@ -371,10 +372,11 @@ class Run:
         meant = answer['zxid']
         assert self.times.get(meant + 1, time + 1) > time, (member, time)
         for chapter in wire.page(h.CHAPTERS, '/')['chapters']:
-            assert not [
-                zxid for zxid, at in self.times.items() if at > time and
-                chapter['first'] < zxid <= min(chapter['last'], meant)
-            ], (member, time, meant)
+            later = [zxid for zxid, at in self.times.items() if at > time and
+                     chapter['first'] < zxid <= min(chapter['last'], meant)]
+            assert not later or (
+                meant not in later and answer['notes'] & h.CLOCK_WENT_BACK
+            ), (member, time, meant)
         self.counts['times compared'] += 1
 
     def check(self) -> None:

@@ -168,21 +168,48 @@ void history_check_log(struct histories *all, struct server *server,
     sim_count(all->sim, "logs compared");
 }
 
-/* True if a transaction that the server knows, from first to last, is later
- * than the time, or is not. */
-static bool any_is(const struct question *q, const struct moment *first,
-                   const struct moment *last, bool later)
+/* Returns true if the clock passed the requested time and was then set back,
+ * judging by the transactions that the server knows. Fails if `meant` is after
+ * a setback that repeated the time, or before a setback that corrected a jump
+ * over the time. */
+static bool check_setbacks(struct question *q, const struct moment *first,
+                           const struct moment *meant)
 {
-    for (const struct moment *at = first; at <= last; at++) {
-        if (at->is_txn && (at->time_ms > q->request.time) == later &&
-            question_reach(q, at->zxid) < at->zxid) {
+    const struct moment *before = NULL;
+    bool passed = false, went_back = false;
+
+    for (const struct moment *at = first; at <= q->now; at++) {
+        if (!at->is_txn || question_reach(q, at->zxid) >= at->zxid) {
+            continue;
+        }
+        if (at->time_ms > q->request.time) {
+            passed = true;
+            continue;
+        }
+        if (passed && before != NULL &&
+            (at->time_ms >= before->time_ms) != (at <= meant)) {
+            question_fail(q, "the setback at 0x%llx was misjudged",
+                          (unsigned long long)at->zxid);
+        }
+        if (at > meant) {
             return true;
         }
+        went_back |= passed;
+        passed = false;
+        before = at;
     }
-    return false;
+    return went_back;
 }
 
-/* A time means the state before the first transaction that is later. */
+/* Returns true if the server knows the transaction, and the transaction is
+ * later than the requested time. */
+static bool is_later(const struct question *q, const struct moment *at)
+{
+    return at->is_txn && at->time_ms > q->request.time &&
+           question_reach(q, at->zxid) < at->zxid;
+}
+
+/* Checks that a time selects a state at which the clock passed that time. */
 void history_check_time(struct histories *all, struct server *server)
 {
     struct question q =
@@ -203,11 +230,11 @@ void history_check_time(struct histories *all, struct server *server)
     q.request.zxid = q.page.zxid;
     meant = past_at(&all->past, q.page.zxid);
     noted = (q.page.notes & ZK_HISTORY_CLOCK_WENT_BACK) != 0;
-    if (meant > q.now || any_is(&q, all->past.moments, meant, true) ||
-        (meant < q.now && !any_is(&q, meant + 1, meant + 1, true))) {
+    if (meant > q.now || is_later(&q, meant) ||
+        (meant < q.now && !is_later(&q, meant + 1))) {
         question_fail(&q, "the time %lld means another zxid",
                       (long long)q.request.time);
-    } else if (noted != any_is(&q, meant + 1, q.now, false)) {
+    } else if (noted != check_setbacks(&q, all->past.moments, meant)) {
         question_fail(&q, "the clock %s back to %lld",
                       noted ? "did not go" : "went", (long long)q.request.time);
     }

@@ -530,12 +530,12 @@ def test_a_clock_that_went_back_is_named() -> None:
     with shifting() as (clock, zk, cli):
         zk.create('/c')
         times = []
-        for minutes in (0, 20, 5, 30):
+        for minutes in (0, 7, 20, 5, 30):
             clock.shift_clock(minutes * 60000)
             times.append(zk.set('/c', b'%d' % minutes).mtime // 1000)
         words = ('get', '/c', '--at', '@%d' % (times[0] + 600))
         got, = cli.json(*words)
-        equal((got['data'], got['clock_went_back']), ('0', True))
+        equal((got['data'], got['clock_went_back']), ('7', True))
         assert 'clock went back' in said(cli, *words, status=0)
 
 

@@ -163,6 +163,8 @@ def test_a_clock_that_went_back_is_named() -> None:
         shifted.start()
         with Web('--servers', shifted.hosts) as other:
             stat = other('POST', '/v1/node/c', 'first').json['stat']
+            clock.shift_clock(7 * 60000)
+            other('PUT', '/v1/node/c', 'first')
             for minutes in (20, 5, 30):
                 clock.shift_clock(minutes * 60000)
                 other('PUT', '/v1/node/c', 'later')

@@ -230,6 +230,48 @@ Test(history_answers, a_time_means_the_first_pass_of_the_clock)
     expect_text(at_time(INT64_MAX), "/a=1100");
 }
 
+/* Makes a change with a wrong timestamp, and corrects the clock. */
+static void change_under_wrong_clock(int64_t offset_ms)
+{
+    past.time_ms += offset_ms;
+    change("set /a misdated");
+    past.time_ms -= offset_ms;
+}
+
+Test(history_answers, a_corrected_clock_does_not_affect_other_times)
+{
+    change("create /a 1010");
+    change_under_wrong_clock(900);
+    change("set /a 1030");
+    change("set /a 1040");
+    change_under_wrong_clock(-900);
+    change("set /a 1060");
+    begin_chapter();
+    change_under_wrong_clock(800);
+    begin_chapter();
+    change("set /a 1080");
+    change("set /a 1090");
+    expect_text(at_time(1015), "/a=1010");
+    expect_text(at_time(1035), "/a=1030");
+    cr_expect_eq(past.reply.history.notes, ZK_HISTORY_CLOCK_WENT_BACK);
+    expect_text(at_time(1065), "/a=1060");
+    expect_text(at_time(1085), "/a=1080");
+    expect_text(at_time(1095), "/a=1090");
+}
+
+Test(history_answers, a_corrected_clock_does_not_extend_a_log)
+{
+    struct zk_history_request request =
+        about(ZK_HISTORY_LOG, "/a", ZK_HISTORY_NOW);
+
+    change("create /a");
+    change_under_wrong_clock(900);
+    change("set /a 1030");
+    change("set /a 1040");
+    request.since_time = 1035;
+    expect_text(ask(request), "set /a@4");
+}
+
 Test(history_answers, a_time_in_a_gap_is_unknown)
 {
     change("create /a 1010");

@@ -47,8 +47,8 @@ void cli_report_resolved_zxid(const struct cli *cli,
         cli_notice(
             cli, "%s corresponds to zxid 0x%" PRIx64 "%s", time, (uint64_t)zxid,
             (notes & CORRAL_PAGE_CLOCK_WENT_BACK) != 0
-                ? "; this time occurred more than once because the leader's "
-                  "clock went back, so the first occurrence is used"
+                ? "; the leader's clock went back across this time, so check "
+                  "the zxid with 'corral log'"
             : moment->at > clock_wall_ms()
                 ? " (the current state, because this time is in the future)"
                 : "");
