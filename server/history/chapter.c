@@ -311,8 +311,8 @@ static int index_records(struct chapter *chapter, struct segment_reader *reader,
             break;
         }
         arena_reset(arena);
-        done += indexer_add_txn(index, reader, arena, indexing->listener);
-        chapter->records++;
+        done += indexer_add_txn(index, reader, arena, indexing->listener,
+                                &chapter->records);
     }
     arena_destroy(arena);
     if (err == ERR_CORRUPT) {

@@ -44,7 +44,8 @@ struct chapter {
      * the last indexed zxid, are valid once the index has been opened. */
     bool has_base;
     zxid_t indexed;
-    /* The number of records indexed since startup, for progress reports. */
+    /* The number of checkpoint records and operations indexed since startup,
+     * for progress reports. */
     uint64_t records;
     /* True if the open index has been written to, and so holds write
      * buffers. */

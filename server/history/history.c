@@ -342,6 +342,13 @@ bool history_answer_query(struct history *history,
 
     query_context_init(&query, &history->sources, question);
     dispatch_query(history, &query);
+    if (query.awaited != NULL && !query.awaits_summary) {
+        /* The summary provides the total for the progress. The zxids alone do
+         * not tell how many operations the transactions contain. */
+        (void)chapter_update_summary(query.awaited,
+                                     history->sources.retention.now.zxid,
+                                     &history->sources.indexing);
+    }
     history->progress = describe_progress(&query);
     if (should_subscribe(&query) &&
         subscribers_add(&history->subscribers, &query)) {

@@ -431,7 +431,8 @@ static bool add_txn(struct txn_indexer *indexer)
 }
 
 size_t indexer_add_txn(struct index *index, const struct segment_reader *reader,
-                       struct arena *arena, struct change_listener listener)
+                       struct arena *arena, struct change_listener listener,
+                       uint64_t *records)
 {
     const struct log_walk *walk = &reader->walk;
     struct txn txn;
@@ -446,6 +447,7 @@ size_t indexer_add_txn(struct index *index, const struct segment_reader *reader,
         index_invalidate(index, INDEXER_INCONSISTENT);
         return 1;
     }
+    *records += txn.op == ZK_OP_MULTI ? txn.multi.count : 1;
     index_add_time(index, walk->zxid, txn.time_ms);
     index_progress(index)->zxid = walk->zxid;
     index_progress(index)->log = segment_reader_position(reader);

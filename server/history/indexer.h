@@ -37,9 +37,11 @@ int base_loader_run(struct base_loader *loader, struct index *index,
                     size_t work_max, uint64_t *records);
 const char *base_loader_failure(const struct base_loader *loader);
 
-/* Indexes the transaction that the reader has just read. Returns an estimate of
- * the work done (see INDEXER_CHANGE_WORK). */
+/* Indexes the transaction that the reader has just read, and adds the number of
+ * its operations to *records. Returns an estimate of the work done (see
+ * INDEXER_CHANGE_WORK). */
 size_t indexer_add_txn(struct index *index, const struct segment_reader *reader,
-                       struct arena *arena, struct change_listener listener);
+                       struct arena *arena, struct change_listener listener,
+                       uint64_t *records);
 
 #endif

@@ -89,7 +89,7 @@ struct query_context {
      * be built. In both cases, the response must be discarded. */
     int err;
     /* The chapter whose index or summary the query is waiting for, or NULL. */
-    const struct chapter *awaited;
+    struct chapter *awaited;
     bool awaits_summary;
     /* True if a path index that includes `scope` can answer the query. */
     bool has_scope;

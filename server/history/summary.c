@@ -54,7 +54,7 @@ static uint64_t estimate_table_bytes(const struct txn *op)
 
 static void add_txn(struct chapter_summary *summary, const struct txn *txn)
 {
-    summary->records++;
+    summary->records += txn->op == ZK_OP_MULTI ? txn->multi.count : 1;
     summary->table_bytes += estimate_table_bytes(txn);
     for (size_t i = 0; txn->op == ZK_OP_MULTI && i < txn->multi.count; i++) {
         summary->table_bytes += estimate_table_bytes(&txn->multi.ops[i]);

@@ -16,7 +16,8 @@ struct chapter_summary {
     bool failed;
     zxid_t zxid; /* The last zxid that the summary covers. */
     struct log_resume_point log;
-    /* The number of checkpoint records and transactions. */
+    /* The number of checkpoint records and operations. A multi counts as the
+     * operations that it contains. */
     uint64_t records;
     uint64_t table_bytes; /* The estimated size of the full index's tables. */
     /* The range of the transactions' timestamps. */

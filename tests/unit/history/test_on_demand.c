@@ -147,6 +147,22 @@ Test(history_on_demand, newer_changes_do_not_wait_for_an_older_chapter)
     expect_text(history_last_progress(past.history).text, "");
 }
 
+Test(history_on_demand, the_progress_counts_the_operations_of_multis)
+{
+    change("create /a");
+    change("create /b");
+    for (int i = 0; i < 200; i++) {
+        change("set /b %d", i);
+    }
+    set_many_times("/b", 20);
+    begin_chapter();
+    change("set /a new");
+    /* One step indexes the single writes and four of the twenty multis. */
+    (void)ask(about(ZK_HISTORY_LOG, "/a", ZK_HISTORY_NOW));
+    expect_text(history_last_progress(past.history).text,
+                "indexing history chapter 2 of 2 (20%)");
+}
+
 Test(history_on_demand, a_partial_page_has_no_entry_whose_author_is_pending)
 {
     past.administers = true;
