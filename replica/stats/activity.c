@@ -52,12 +52,38 @@ static double round_to_tenth(double ms)
     return (double)(uint64_t)(ms * 10 + 0.5) / 10;
 }
 
-struct activity_latency activity_latency(const struct histogram *times)
+/* Returns the latency of the slowest request since the start of the minute that
+ * contains begin_ms. Returns at least 1, because faster requests are not
+ * recorded. */
+static double slowest_since_ms(const struct activity *activity,
+                               int64_t begin_ms)
 {
+    int64_t ms = 1;
+
+    for (size_t i = 0; i < ACTIVITY_MINUTES; i++) {
+        const struct activity_minute *minute = &activity->minutes[i];
+
+        for (size_t j = 0;
+             minute->number > begin_ms / 60000 && j < minute->count; j++) {
+            ms = minute->slow[j].ms > ms ? minute->slow[j].ms : ms;
+        }
+    }
+    return (double)ms;
+}
+
+struct activity_latency activity_latency(const struct replica *r,
+                                         const struct histogram *times,
+                                         int64_t begin_ms)
+{
+    /* The histogram's estimate can be up to twice the real latency. */
+    double max_ms = slowest_since_ms(r->activity, begin_ms);
+    double p50_ms = histogram_quantile(times, 0.5);
+    double p99_ms = histogram_quantile(times, 0.99);
+
     return (struct activity_latency){
         .count = histogram_count(times),
-        .p50_ms = round_to_tenth(histogram_quantile(times, 0.5)),
-        .p99_ms = round_to_tenth(histogram_quantile(times, 0.99)),
+        .p50_ms = round_to_tenth(p50_ms < max_ms ? p50_ms : max_ms),
+        .p99_ms = round_to_tenth(p99_ms < max_ms ? p99_ms : max_ms),
     };
 }
 
@@ -106,8 +132,8 @@ static void end_period(struct replica *r)
             .end_ms = r->now_ms,
             .requests = activity_request_count(&totals),
             .connections = map_count(&r->conns.by_id),
-            .reads = activity_latency(&totals.reads),
-            .writes = activity_latency(&totals.writes),
+            .reads = activity_latency(r, &totals.reads, period->begin_ms),
+            .writes = activity_latency(r, &totals.writes, period->begin_ms),
         };
     activity->points_made++;
 }

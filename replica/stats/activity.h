@@ -116,7 +116,10 @@ uint64_t activity_first_period(const struct replica *r);
 struct activity_totals
 activity_totals_since(const struct replica *r,
                       const struct activity_totals *before);
-struct activity_latency activity_latency(const struct histogram *times);
+/* Summarizes the latencies of the requests since the time begin_ms. */
+struct activity_latency activity_latency(const struct replica *r,
+                                         const struct histogram *times,
+                                         int64_t begin_ms);
 /* Returns the number of client requests in totals, excluding pings. */
 uint64_t activity_request_count(const struct activity_totals *totals);
 

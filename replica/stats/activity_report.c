@@ -78,8 +78,10 @@ static void put_last_minute_stats(const struct replica *r, struct json *json)
     const struct activity_period *first =
         activity_period_at(r->activity, activity_first_period(r));
     struct activity_totals totals = activity_totals_since(r, &first->before);
-    struct activity_latency reads = activity_latency(&totals.reads);
-    struct activity_latency writes = activity_latency(&totals.writes);
+    struct activity_latency reads =
+        activity_latency(r, &totals.reads, first->begin_ms);
+    struct activity_latency writes =
+        activity_latency(r, &totals.writes, first->begin_ms);
     struct write_stages steps = average_write_stages(&totals);
 
     json_int(json, "period_ms", r->now_ms - first->begin_ms);

@@ -96,6 +96,19 @@ Test(replica_activity, the_last_minute_is_counted_and_then_forgotten)
               "\"queue_ms\":null");
 }
 
+Test(replica_activity, percentiles_do_not_exceed_the_slowest_request)
+{
+    const char *latency = "\"count\":1,\"p50_ms\":130,\"p99_ms\":130";
+
+    rig_send(&rig, client, request_create("/a", "", ZK_PERSISTENT));
+    rig.now_ms += 130;
+    rig_settle(&rig);
+    HAS(load(client, false), latency);
+    pass(11000);
+    /* The point of the completed period has the same values. */
+    cr_expect_eq(count_of(load(client, true), latency), 2);
+}
+
 Test(replica_activity, a_slow_write_says_where_its_time_went)
 {
     struct test_client *super = administrator();
