@@ -75,6 +75,8 @@ struct cli_walk {
     enum walk_reads reads;
     bool without_system; /* skips /zookeeper */
     bool without_keeper; /* skips /keeper */
+    /* Ignores permission errors for which cli_is_superuser_znode() is true. */
+    bool skips_superuser_znodes;
     void (*visit)(void *arg, const struct walk_node *node);
     void *arg;
 };
@@ -82,6 +84,12 @@ struct cli_walk {
  * the exit status. */
 int cli_walk(struct cli *cli, struct corral *client,
              const struct cli_walk *walk);
+
+/* Returns true if a listing of top has reached a znode that Corral creates for
+ * subtree ACLs or redactions. Only the superuser can read these znodes, so the
+ * listing must not fail because of them. */
+bool cli_is_superuser_znode(const struct cli *cli, const char *top,
+                            const char *path);
 
 /* A growable list of owned strings, such as the paths in a subtree. */
 struct cli_paths {

@@ -314,6 +314,19 @@ def test_walks_of_a_stranger() -> None:
         equal(people.stranger('ls', '/shop'), 'cart\nopen\n')
 
 
+def test_walks_skip_the_znodes_of_the_superuser() -> None:
+    with alone() as (_, people):
+        people.root('fence', 'try', '/shop', SHOP_ACL)
+        people.root('log', '--forget', '/shop/cart')
+        for words in (['tree', '/'], ['ls', '-R', '/'],
+                      ['ls', '-R', '--at', 'now', '/']):
+            assert 'try:' in people.root(*words)
+            listing = people.stranger(*words)
+            assert 'cart' in listing and 'try:' not in listing, listing
+        people.stranger('tree', '/zookeeper/fences', status=6)
+        people.stranger('export', '/zookeeper', status=6)
+
+
 def test_a_repair_of_all_acls_leaves_the_fences() -> None:
     with alone() as (_, people):
         people.root('fence', 'set', '/shop', SHOP_ACL)

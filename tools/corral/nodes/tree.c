@@ -74,6 +74,7 @@ static void finish_listing(const struct cli *cli, struct json *json,
 }
 
 struct historical_paths {
+    const struct cli *cli;
     struct cli_paths *paths;
     const char *unreadable; /* Path of the first unreadable znode, or NULL. */
 };
@@ -84,7 +85,9 @@ static void add_historical_path(void *arg, const struct corral_entry *node)
 
     cli_paths_add(found->paths, slice_from_text(node->path));
     if (found->unreadable == NULL &&
-        (node->flags & CORRAL_ENTRY_NAME_ONLY) != 0) {
+        (node->flags & CORRAL_ENTRY_NAME_ONLY) != 0 &&
+        !cli_is_superuser_znode(found->cli, found->paths->items[0],
+                                node->path)) {
         found->unreadable = found->paths->items[found->paths->count - 1];
     }
 }
@@ -94,7 +97,7 @@ static void add_historical_path(void *arg, const struct corral_entry *node)
 static int collect_sorted_paths(struct cli *cli, const struct cli_args *args,
                                 const char *path, struct cli_paths *paths)
 {
-    struct historical_paths found = {.paths = paths};
+    struct historical_paths found = {.cli = cli, .paths = paths};
     struct cli_read_at past = {0};
     int status = cli_has_opt(args, CLI_OPTION_AT)
                      ? cli_read_at_open(cli, args, path, &past)
@@ -180,7 +183,7 @@ static int list_from_history(struct cli *cli, const struct cli_args *args,
                              const char *path)
 {
     struct cli_paths paths = {0};
-    struct historical_paths found = {.paths = &paths};
+    struct historical_paths found = {.cli = cli, .paths = &paths};
     struct cli_read_at past;
     int status = cli_read_at_open(cli, args, path, &past);
 

@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "proto/fence.h"
+#include "proto/redaction.h"
 #include "tools/corral/pipeline.h"
 
 struct walker {
@@ -10,6 +12,14 @@ struct walker {
     struct walk walk;
     struct cli_pipeline pipe; /* Tracks the whole traversal as one request. */
 };
+
+bool cli_is_superuser_znode(const struct cli *cli, const char *top,
+                            const char *path)
+{
+    return cli_get_chroot(cli)[0] == '\0' && strcmp(path, top) != 0 &&
+           (strcmp(path, FENCES_PATH) == 0 ||
+            strcmp(path, REDACTIONS_PATH) == 0);
+}
 
 static void record_result(struct walker *walker, int code, const char *path)
 {
@@ -28,8 +38,14 @@ static void on_node_visited(void *arg, const struct walk_node *node)
 
 static void on_walk_failure(void *arg, int code, const char *path, bool listing)
 {
+    struct walker *walker = arg;
+
+    if (code == CORRAL_NO_AUTH && walker->request->skips_superuser_znodes &&
+        cli_is_superuser_znode(walker->pipe.cli, walker->request->path, path)) {
+        return;
+    }
     /* If the server cannot list in pages, report that the list is too long. */
-    record_result(arg,
+    record_result(walker,
                   listing && code == CORRAL_UNIMPLEMENTED
                       ? CORRAL_MARSHALLING_ERROR
                       : code,
@@ -103,6 +119,7 @@ int cli_collect_subtree_paths(struct cli *cli, struct corral *client,
     const struct cli_walk walk = {
         .path = path,
         .what = "list",
+        .skips_superuser_znodes = true,
         .visit = collect_path,
         .arg = paths,
     };
