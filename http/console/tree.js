@@ -34,6 +34,20 @@ class Item {
         // When a change was last noticed, in milliseconds since the Unix epoch.
         this.changed = 0;
     }
+
+    /**
+     * Appends a child, unless another request has already loaded that child.
+     * Returns the child's item in the tree.
+     * @param {Item} child
+     */
+    add(child) {
+        const known = this.children.find(({ path }) => path === child.path);
+
+        if (known === undefined) {
+            this.children.push(child);
+        }
+        return known ?? child;
+    }
 }
 
 /**
@@ -156,8 +170,9 @@ export class Tree {
             item.loading = true;
             runAndReportErrors(async () => {
                 try {
-                    item.children.push(...await this.fetchChildren(item,
-                        { limit: PAGE, after }));
+                    const page = await this.fetchChildren(item, { limit: PAGE, after });
+
+                    page.forEach((child) => item.add(child));
                 } finally {
                     item.loading = false;
                 }
@@ -208,8 +223,7 @@ export class Tree {
                 if (stat === null) {
                     break;
                 }
-                child = new Item(wanted, stat.stat, item.depth + 1);
-                item.children.push(child);
+                child = item.add(new Item(wanted, stat.stat, item.depth + 1));
             }
             item = child;
         }

@@ -215,6 +215,21 @@ def test_dialogs_end_with_their_page() -> None:
     page.click('dialog button', 'Cancel')
 
 
+def test_the_tree_shows_a_revealed_znode_once() -> None:
+    make('/revealed', '/revealed/a')
+    # Both calls fetch the child, which the tree has not loaded yet.
+    equal(page.driver.execute_async_script("""
+        const done = arguments[0];
+        import("/tree.js").then(async ({ Tree }) => {
+            const tree = new Tree(() => { });
+            await tree.show("/revealed/a");
+            tree.find("/revealed").children = [];
+            await Promise.all([tree.show("/revealed/a"),
+                tree.show("/revealed/a")]);
+            done(tree.find("/revealed").children.map(({ path }) => path));
+        });"""), ['/revealed/a'])
+
+
 def test_a_tap_opens_a_folder() -> None:
     make('/phone', '/phone/a', '/phone/a/b')
     page.driver.set_window_size(500, 800)  # the narrowest without a phone
