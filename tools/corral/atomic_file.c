@@ -191,8 +191,10 @@ static int report_write_error(const struct cli *cli,
 }
 
 int atomic_file_finish(const struct cli *cli, struct atomic_file *file,
-                       int status)
+                       const char *unit, int status)
 {
+    bool prints_result = cli->json && file->file != stdout;
+
     if (file->part != NULL && status == CLI_OK &&
         (fflush(file->file) != 0 || fsync(fileno(file->file)) != 0)) {
         status = report_write_error(cli, file, status);
@@ -207,6 +209,12 @@ int atomic_file_finish(const struct cli *cli, struct atomic_file *file,
     }
     if (file->part != NULL && status != CLI_OK) {
         (void)unlink(file->part);
+    }
+    if (status == CLI_OK && prints_result) {
+        struct json json = cli_json_begin("file", file->name);
+
+        json_int(&json, unit, (int64_t)file->count);
+        cli_print_json(&json);
     }
     mem_free(file->target);
     mem_free(file->part);

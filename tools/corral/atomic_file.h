@@ -16,8 +16,9 @@ struct atomic_file {
     FILE *file;
     /* Name given by the user, or "-" for stdout; not owned. */
     const char *name;
-    char *target; /* the name with symbolic links resolved */
-    char *part;   /* the temporary file; NULL when writing to a stream */
+    char *target;   /* the name with symbolic links resolved */
+    char *part;     /* the temporary file; NULL when writing to a stream */
+    uint64_t count; /* the number of units written, which the caller sets */
 };
 
 /* Opens the output. Returns the exit status. After an error, which has been
@@ -25,8 +26,9 @@ struct atomic_file {
 int atomic_file_open(const struct cli *cli, const char *name, mode_t mode,
                      struct atomic_file *file);
 /* Renames the temporary file to the target if status is CLI_OK, and removes the
- * temporary file otherwise. Returns the exit status. */
+ * temporary file otherwise. With --json, prints {"file":name,unit:count} after
+ * a success, unless the data went to stdout. Returns the exit status. */
 int atomic_file_finish(const struct cli *cli, struct atomic_file *file,
-                       int status);
+                       const char *unit, int status);
 
 #endif

@@ -535,6 +535,16 @@ void cli_print_number(const struct cli *cli, const char *path, const char *key,
     }
 }
 
+int cli_print_done(const struct cli *cli, int status, const char *path)
+{
+    if (status == CLI_OK && cli->json) {
+        struct json json = cli_json_begin("path", path);
+
+        cli_print_json(&json);
+    }
+    return status;
+}
+
 void cli_println(const struct cli *cli, enum cli_color color, const char *text)
 {
     print_colored(cli, color, slice_from_text(text));

@@ -67,6 +67,9 @@ void cli_print_name(const struct cli *cli, const char *name);
 /* Prints a number by itself, or as {"path":path,"key":number} in JSON mode. */
 void cli_print_number(const struct cli *cli, const char *path, const char *key,
                       int64_t number);
+/* Prints {"path":path} in JSON mode if status is CLI_OK, as the result of a
+ * command that prints no text. Returns status. */
+int cli_print_done(const struct cli *cli, int status, const char *path);
 /* Prints bytes as a part of a line, escaped. */
 void cli_print_bytes(struct slice bytes);
 /* Prints a znode's data unchanged or, on a terminal, escaped and followed by a

@@ -62,15 +62,15 @@ ROWS = {
     'diff': Row('--at {first} /'),
     'undo': Row('--dry-run -p {first}'),
     'revert': Row('--yes --deleted /gone'),
-    'export': Row('/a'),
+    'export': Row('/a {files}/export'),
     'import': Row(stdin='{"path":"/imported","data":""}\n'),
     'deleteall': Row('/imported'),
-    'backup': silent('{files}/backup'),
+    'backup': Row('{files}/backup'),
     'backup verify': Row('{files}/backup'),
-    'backup export': Row('{files}/backup /a'),
-    'quota set': silent('/a -n 100'),
+    'backup export': Row('{files}/backup /a {files}/export'),
+    'quota set': Row('/a -n 100'),
     'quota list': Row(),
-    'quota delete': silent('/a'),
+    'quota delete': Row('/a'),
     'fence try': Row('/a world:anyone:r'),
     'fence set': Row('/a world:anyone:r'),
     'fence list': Row(),
@@ -80,13 +80,13 @@ ROWS = {
     'semaphore': Row('-n 2 /semaphore', endless=True),
     'elect': Row('/election', endless=True),
     'line': Row('/held'),
-    'revoke': silent('/held'),
-    'queue put': silent('/queue item'),
+    'revoke': Row('/held'),
+    'queue put': Row('/queue item'),
     'queue count': Row('/queue'),
     'queue take': Row('/queue'),
-    'barrier raise': silent('/barrier'),
-    'barrier lift': silent('/barrier'),
-    'barrier wait': silent('/barrier'),
+    'barrier raise': Row('/barrier'),
+    'barrier lift': Row('/barrier'),
+    'barrier wait': Row('/barrier'),
     'barrier enter': silent('/double 1 -- true'),
     'member join': Row('/group me', endless=True),
     'member watch': Row('/members', endless=True),
@@ -98,7 +98,7 @@ ROWS = {
     'word': Row('ruok'),
     'web': Row('--listen 127.0.0.1:0', endless=True),
     'sessions': Row(),
-    'session end': silent('{session}'),
+    'session end': Row('{session}'),
     'top': Row('--once'),
     'usage': Row(),
     'migrate status': Row(NOBODY, status=7),
@@ -115,7 +115,7 @@ ROWS = {
     'server add': Row('{third}'),
     'reconfig': Row('--add server.{third}'),
     'server remove': Row('3'),
-    'restore': silent('--yes {files}/backup'),
+    'restore': Row('--yes {files}/backup'),
 }
 
 
@@ -179,6 +179,12 @@ def test_every_command_prints_json() -> None:
             b'addauth digest bob:secret\nbarrier enter /shell 1\n'
             b'barrier leave /shell\nwhoami\nquit\n'))
         equal((status, 'ids' in objects(out)[-1]), (0, True))
+        equal(objects(out)[-3:-1], [{'path': '/shell'}] * 2)
+        saved = os.path.join(directory, 'saved')
+        equal(cli.json('backup', saved),
+              [{'file': saved, 'bytes': os.path.getsize(saved)}])
+        equal(cli.json('export', '/a', saved), [{'file': saved, 'znodes': 2}])
+        equal(cli('--json', 'export', '/a'), cli('export', '/a'))
         objects(err)
         holder.end()
         member.end()

@@ -171,14 +171,15 @@ int cli_backup(struct cli *cli, const struct cli_args *args)
     }
     if (isatty(fileno(file.file)) == 1) {
         return atomic_file_finish(
-            cli, &file,
+            cli, &file, "bytes",
             cli_error(cli, CLI_USAGE,
                       "backup: refusing to write binary data to a terminal "
                       "(specify a file or redirect the output)"));
     }
     backup.file = file.file;
-    return atomic_file_finish(
-        cli, &file, write_backup_with_retries(cli, &backup, file.part != NULL));
+    status = write_backup_with_retries(cli, &backup, file.part != NULL);
+    file.count = backup.bytes;
+    return atomic_file_finish(cli, &file, "bytes", status);
 }
 
 /* ---- verify -------------------------------------------------------------- */

@@ -207,10 +207,10 @@ static int check_keeper(struct cli *cli, const struct cli_args *args,
 }
 
 static int export_to_file(struct cli *cli, struct corral *client,
-                          const struct cli_args *args, FILE *file)
+                          const struct cli_args *args, struct atomic_file *file)
 {
     const char *path = args->words[0];
-    struct export export = {.file = file,
+    struct export export = {.file = file->file,
                             .no_acl = cli_has_opt(args, CLI_OPTION_NO_ACL)};
     struct cli_walk walk = {
         .path = path,
@@ -227,7 +227,7 @@ static int export_to_file(struct cli *cli, struct corral *client,
     } else {
         status = check_keeper(cli, args, &walk.without_keeper);
         if (status == CLI_OK) {
-            write_header(file, path);
+            write_header(export.file, path);
             status = cli_walk(cli, client, &walk);
         }
     }
@@ -242,6 +242,7 @@ static int export_to_file(struct cli *cli, struct corral *client,
     if (status == CLI_OK && !cli->quiet) {
         warn_fences_not_exported(cli, path);
     }
+    file->count = export.nodes;
     return status == CLI_OK ? write_trailer(cli, &export) : status;
 }
 
@@ -254,8 +255,8 @@ static int run_export(struct cli *cli, const struct cli_args *args)
     return status != CLI_OK
                ? status
                : atomic_file_finish(
-                     cli, &file,
-                     export_to_file(cli, cli->client, args, file.file));
+                     cli, &file, "znodes",
+                     export_to_file(cli, cli->client, args, &file));
 }
 
 /* ---- from a backup --------------------------------------------------------
@@ -330,16 +331,16 @@ static int write_records(const struct cli *cli, struct export *export,
 /* Exports a subtree from a backup. No sorting is needed, because a backup
  * stores parents before their children. */
 static int export_backup(struct cli *cli, struct backup_file *backup,
-                         const struct cli_args *args, FILE *file)
+                         const struct cli_args *args, struct atomic_file *file)
 {
-    struct export export = {.file = file,
+    struct export export = {.file = file->file,
                             .no_acl = cli_has_opt(args, CLI_OPTION_NO_ACL)};
     struct arena *arena = arena_create(4096);
     const char *root = args->words[1];
     struct slice records;
     int status;
 
-    write_header(file, root);
+    write_header(export.file, root);
     do {
         status = backup_file_next(cli, backup, &records);
         if (status == CLI_OK &&
@@ -357,6 +358,7 @@ static int export_backup(struct cli *cli, struct backup_file *backup,
                                  "backup export: znode not found in the backup",
                                  root);
     }
+    file->count = export.nodes;
     return status == CLI_OK ? write_trailer(cli, &export) : status;
 }
 
@@ -392,8 +394,8 @@ static int run_backup_export(struct cli *cli, const struct cli_args *args)
                                   0666, &file);
     }
     if (status == CLI_OK) {
-        status = atomic_file_finish(
-            cli, &file, export_backup(cli, &backup, args, file.file));
+        status = atomic_file_finish(cli, &file, "znodes",
+                                    export_backup(cli, &backup, args, &file));
     }
     backup_file_close(&backup);
     return status;

@@ -443,6 +443,14 @@ static void print_restore_result(const struct cli *cli,
     }
     cli_notice(cli, "restored: %" PRIu64 " znodes%s, at zxid 0x%" PRIx64,
                restore->znodes, without, (uint64_t)zxid);
+    if (cli->json) {
+        struct json json = cli_json_begin(NULL, NULL);
+
+        json_hex(&json, "zxid", zxid);
+        json_int(&json, "znodes", (int64_t)restore->znodes);
+        json_int(&json, "ephemerals", (int64_t)restore->ephemerals);
+        cli_print_json(&json);
+    }
 }
 
 /* Warns about each enforced fence (subtree ACL) that the restore removed

@@ -249,7 +249,7 @@ int cli_quota_set(struct cli *cli, const struct cli_args *args)
         status = set_limits(cli, client, node, args);
     }
     mem_free(node);
-    return status;
+    return cli_print_done(cli, status, args->words[0]);
 }
 
 /* ---- list ---------------------------------------------------------------- */
@@ -422,7 +422,7 @@ static int delete_all_limits(struct cli *cli, const struct cli_args *args)
         }
     }
     mem_free(node);
-    return status;
+    return cli_print_done(cli, status, args->words[0]);
 }
 
 int cli_quota_delete(struct cli *cli, const struct cli_args *args)

@@ -439,6 +439,12 @@ static int close_session(struct cli *cli, const char *id, int64_t number)
     switch (code) {
         case CORRAL_OK:
             cli_notice(cli, "session 0x%" PRIx64 " closed", (uint64_t)number);
+            if (cli->json) {
+                struct json json = cli_json_begin(NULL, NULL);
+
+                json_hex(&json, "session", number);
+                cli_print_json(&json);
+            }
             return CLI_OK;
         case CORRAL_NO_AUTH:
             return cli_fail_needs_admin(cli, "session end");

@@ -444,12 +444,7 @@ static int run_sync(struct cli *cli, const struct cli_args *args)
     int status =
         cli_fail(cli, corral_sync_wait(cli->client, path), "sync", path);
 
-    if (status == CLI_OK && cli->json) {
-        struct json json = cli_json_begin("path", path);
-
-        cli_print_json(&json);
-    }
-    return status;
+    return cli_print_done(cli, status, path);
 }
 
 const struct cli_command cli_tree_commands[] = {

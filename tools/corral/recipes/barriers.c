@@ -19,14 +19,19 @@ struct cli_barrier {
 
 int cli_barrier_raise(struct cli *cli, const struct cli_args *args)
 {
-    return cli_fail(cli, corral_barrier_raise_wait(cli->client, args->words[0]),
-                    "barrier raise", args->words[0]);
+    const char *path = args->words[0];
+    int code = corral_barrier_raise_wait(cli->client, path);
+
+    return cli_print_done(cli, cli_fail(cli, code, "barrier raise", path),
+                          path);
 }
 
 int cli_barrier_lift(struct cli *cli, const struct cli_args *args)
 {
-    return cli_fail(cli, corral_barrier_lift_wait(cli->client, args->words[0]),
-                    "barrier lift", args->words[0]);
+    const char *path = args->words[0];
+    int code = corral_barrier_lift_wait(cli->client, path);
+
+    return cli_print_done(cli, cli_fail(cli, code, "barrier lift", path), path);
 }
 
 /* Waits for an asynchronous barrier operation, reports any error, and returns
@@ -79,7 +84,7 @@ int cli_barrier_await(struct cli *cli, const struct cli_args *args)
         cli_close_session(cli);
     }
     cli_signals_end_command(cli);
-    return status;
+    return cli_print_done(cli, status, args->words[0]);
 }
 
 /* ---- Double barriers ---- */
@@ -154,7 +159,8 @@ int cli_barrier_enter(struct cli *cli, const struct cli_args *args)
     }
     corral_double_barrier_destroy(barrier);
     cli_signals_end_command(cli);
-    return status;
+    return args->command != NULL ? status
+                                 : cli_print_done(cli, status, args->words[0]);
 }
 
 static void remove_entered_barrier(struct cli_barrier **at)
@@ -192,7 +198,7 @@ int cli_barrier_leave(struct cli *cli, const struct cli_args *args)
         remove_entered_barrier(at);
     }
     cli_signals_end_command(cli);
-    return status;
+    return cli_print_done(cli, status, args->words[0]);
 }
 
 void cli_barriers_leave_all(struct cli *cli)

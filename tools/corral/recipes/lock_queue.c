@@ -202,7 +202,7 @@ int cli_lock_revoke(struct cli *cli, const struct cli_args *args)
         buf_deinit(&who);
     }
     corral_result_free(line);
-    return status;
+    return cli_print_done(cli, status, path);
 }
 
 /* ---- Progress messages for waiting commands ---- */

@@ -87,7 +87,7 @@ static int run_queue_put(struct cli *cli, const struct cli_args *args)
         corral_queue_destroy(queue);
     }
     mem_free(data.memory);
-    return status;
+    return cli_print_done(cli, status, path);
 }
 
 static int run_queue_count(struct cli *cli, const struct cli_args *args)
