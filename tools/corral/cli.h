@@ -405,6 +405,9 @@ struct cli_data {
 };
 int cli_read_data(struct cli *cli, const struct cli_args *args,
                   const char *word, struct cli_data *data);
+/* Returns true if standard input is a file with data, or a pipe that has data
+ * or is still open. Neither waits nor consumes the data. */
+bool cli_stdin_may_have_data(void);
 /* cli_read_acl() parses an ACL and hashes its passwords. It connects to the
  * server if a secret is ambiguous. Unless it returns CLI_OK, the error has been
  * reported and acl needs no cleanup. */

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/base64.h"
@@ -149,6 +150,18 @@ static bool stdin_has_data(void)
 
     return isatty(STDIN_FILENO) != 1 && poll(&input, 1, STDIN_WAIT_MS) > 0 &&
            ioctl(STDIN_FILENO, FIONREAD, &bytes) == 0 && bytes > 0;
+}
+
+bool cli_stdin_may_have_data(void)
+{
+    struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
+    struct stat status;
+
+    if (poll(&input, 1, 0) > 0) {
+        return stdin_has_data();
+    }
+    /* The program that writes to the pipe may not have begun its output. */
+    return fstat(STDIN_FILENO, &status) == 0 && S_ISFIFO(status.st_mode);
 }
 
 /* Detects "set PATH -s HOST:PORT", where -s is an option of the command and the

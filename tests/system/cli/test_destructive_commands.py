@@ -138,6 +138,20 @@ def test_a_server_address_as_data_gets_a_warning() -> None:
         equal((status, err), (0, b''))
 
 
+def test_create_reports_ignored_input() -> None:
+    status, _, err = cli.result('create', '/piped', stdin=b'ignored')
+    equal((status, b'use - as DATA' in err), (0, True))
+    equal(cli('get', '/piped'), '')
+    # The command does not wait for a program that has not written yet.
+    with cli.start('create', '/slow', stdin=subprocess.PIPE,
+                   stdout=subprocess.DEVNULL, stderr=subprocess.PIPE) as slow:
+        assert b'use - as DATA' in slow.stderr.read()
+    for words, stdin in ((['/empty'], b''), (['/given', ''], b'unrelated'),
+                         (['/stored', '-'], b'data')):
+        equal(cli.result('create', *words, stdin=stdin)[::2], (0, b''))
+    equal(cli.result(stdin=b'create /script\nls /\n')[::2], (0, b''))
+
+
 def digest_id(algorithm: str) -> str:
     return 'app:' + base64.b64encode(
         hashlib.new(algorithm, b'app:secret').digest()).decode()

@@ -187,6 +187,11 @@ static int run_create(struct cli *cli, const struct cli_args *args)
         status = create_node(cli, args, &data, &options);
         mem_free(data.memory);
     }
+    if (status == CLI_OK && word == NULL && !from_file && args->dash_is_stdin &&
+        cli_stdin_may_have_data()) {
+        cli_notice(cli, "create: the znode has no data, because standard input "
+                        "was not read (to store the input, use - as DATA)");
+    }
     cli_acl_deinit(&acl);
     return status;
 }
