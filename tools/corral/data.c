@@ -125,14 +125,14 @@ int cli_read_text(struct cli *cli, const char *name, char **text)
     return finish_reading(cli, name, status, &all, text);
 }
 
-/* Returns true if word is a connect string with an explicit port. Returns false
- * for a time of day such as 12:30. */
-static bool is_server_address(const char *word)
+/* Returns true if word is a connect string, with an explicit port if needs_port
+ * is true. Returns false for a number or a time of day such as 12:30. */
+static bool is_server_address(const char *word, bool needs_port)
 {
     const char *reason;
     struct hosts *hosts;
 
-    if (memchr(word, ':', strcspn(word, "/")) == NULL ||
+    if ((needs_port && memchr(word, ':', strcspn(word, "/")) == NULL) ||
         word[strspn(word, "0123456789:")] == '\0' ||
         hosts_create(word, true, 0, &hosts, &reason) != 0) {
         return false;
@@ -165,14 +165,18 @@ bool cli_stdin_may_have_data(void)
 }
 
 /* Detects "set PATH -s HOST:PORT", where -s is an option of the command and the
- * address is therefore taken as the data. Fails if standard input also has
- * data. Otherwise only warns, because the user may have intended to write the
- * address. */
-static int check_data_is_not_address(const struct cli *cli,
+ * address is therefore taken as the data. Asks a user at a terminal, even if
+ * the port is missing. In a script, fails if standard input also has data, and
+ * otherwise only warns, because the address may be the intended data. */
+static int check_data_is_not_address(struct cli *cli,
                                      const struct cli_args *args,
                                      const char *word)
 {
-    if (word == NULL || word != args->after_s || !is_server_address(word)) {
+    bool asks = cli_can_prompt();
+    char text[512];
+
+    if (word == NULL || word != args->after_s ||
+        !is_server_address(word, !asks)) {
         return CLI_OK;
     }
     if (args->dash_is_stdin && stdin_has_data()) {
@@ -183,11 +187,17 @@ static int check_data_is_not_address(const struct cli *cli,
             "--servers to select a server, and - to read stdin)",
             args->name, word);
     }
-    cli_notice(cli,
-               "warning: -s does not select a server here, so %.300s is "
-               "written as the data (use --servers to select a server, or put "
-               "-s before the path to avoid this warning)",
-               word);
+    (void)snprintf(
+        text, sizeof(text),
+        "warning: -s does not select a server here, so %.300s is "
+        "written as the data (use --servers to select a server, or put "
+        "-s before the path to avoid this warning)",
+        word);
+    if (asks) {
+        cli_warn(cli, text);
+        return cli_ask_confirmation(cli, args->name);
+    }
+    cli_notice(cli, "%s", text);
     return CLI_OK;
 }
 
@@ -203,7 +213,7 @@ int cli_read_data(struct cli *cli, const struct cli_args *args,
     struct slice bytes = {0};
     struct buf out;
     bool valid;
-    int status = CLI_OK;
+    int status;
 
     *data = (struct cli_data){0};
     if (name != NULL && word != NULL) {
@@ -213,8 +223,9 @@ int cli_read_data(struct cli *cli, const struct cli_args *args,
     if (hex && base64) {
         return cli_error(cli, CLI_USAGE, "--hex cannot be used with --base64");
     }
-    if (check_data_is_not_address(cli, args, word) != CLI_OK) {
-        return CLI_USAGE;
+    status = check_data_is_not_address(cli, args, word);
+    if (status != CLI_OK) {
+        return status;
     }
     if (word != NULL && args->dash_is_stdin && strcmp(word, "-") == 0) {
         name = word;

@@ -12,7 +12,7 @@ from typing import Iterator
 
 from harness import apache_server, named_tests
 from harness.checks import equal
-from harness.corral_cli import CONFIG, Cli
+from harness.corral_cli import CONFIG, Cli, Terminal
 from harness.corral_server import CorralServer
 from harness.fenced import SUPER, SUPER_CONFIG, hashed
 
@@ -136,6 +136,17 @@ def test_a_server_address_as_data_gets_a_warning() -> None:
                   ('/address', '-s', 'text'), ('/address', 'prod:2181', '-s')):
         status, _, err = cli.result('set', *words, stdin=b'unrelated')
         equal((status, err), (0, b''))
+
+
+def test_a_terminal_asks_before_storing_a_server_address() -> None:
+    for address, answer, status, data in (('prod:2181', 'no', 1, 'data'),
+                                          ('prod', '', 1, 'data'),
+                                          ('prod', 'yes', 0, 'prod')):
+        terminal = Terminal(cli, '-q', 'set', '/app', '-s', address,
+                            home=server.directory)
+        terminal.see(r'--servers[\s\S]*Type yes')
+        terminal.type(answer + '\n')
+        equal((terminal.end(), cli('get', '/app')), (status, data))
 
 
 def test_create_reports_ignored_input() -> None:
