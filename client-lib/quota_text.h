@@ -14,9 +14,12 @@
 #define QUOTA_NESTED                                                  \
     "an ancestor or descendant already has a quota, and this server " \
     "(Apache ZooKeeper or Corral 0.2.0) does not support nested quotas"
-#define QUOTA_CLOSED                                                       \
-    "changing a quota requires an administrator who is also permitted by " \
-    "any subtree ACL (fence) on the path"
+#define QUOTA_PERMISSIONS                                                     \
+    "READ permission in any subtree ACL (fence) on the path, and permission " \
+    "to change the znodes below " QUOTA_ROOT
+#define QUOTA_CLOSED                                       \
+    "changing a quota requires an administrator who also " \
+    "has " QUOTA_PERMISSIONS
 
 /* A quota's limits or usage. A field is -1 if it is not set. */
 struct quota {

@@ -124,12 +124,13 @@ export function renderAuthor({ type, by_server: byServer, users, address, sessio
 
 /**
  * Returns true if the author of any change is missing. The API reports authors
- * only to administrators.
+ * only to administrators. Changes to /zookeeper/config never have an author.
  * @param {Change[]} changes
  */
 export function hidesAuthors(changes) {
     return changes.some((change) =>
-        change.type !== "gap" && renderAuthor(change) === false);
+        change.type !== "gap" && change.path !== "/zookeeper/config" &&
+        renderAuthor(change) === false);
 }
 
 /** @param {Change} gap */

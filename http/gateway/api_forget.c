@@ -2,6 +2,11 @@
  * servers. */
 #include "http/gateway/history_calls.h"
 
+#define DENIED                                                               \
+    "a redaction requires an administrator who also has READ permission in " \
+    "any subtree ACL on the path, or in every subtree ACL if the redaction " \
+    "is recursive"
+
 static void reply_with_redaction_result(struct call *call,
                                         struct reports *reports)
 {
@@ -9,6 +14,10 @@ static void reply_with_redaction_result(struct call *call,
     bool whole = reports_are_complete(reports);
     struct json *json;
 
+    if (code == CORRAL_NO_AUTH) {
+        call_fail_with_message(call, code, DENIED);
+        return;
+    }
     if (code != CORRAL_OK) {
         call_fail(call, code, call->path);
         return;
@@ -34,7 +43,9 @@ static void redact_on_all_servers(struct call *call)
 
 static void on_permission_checked(void *arg, const struct corral_page *page)
 {
-    if (call_check_page(arg, page)) {
+    if (page->code == CORRAL_NO_AUTH) {
+        call_fail_with_message(arg, page->code, DENIED);
+    } else if (call_check_page(arg, page)) {
         redact_on_all_servers(arg);
     }
 }

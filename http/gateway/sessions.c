@@ -3,6 +3,16 @@
 #include "client-lib/admin/session_list.h"
 #include "http/gateway/gateway_internal.h"
 
+static void fail_sessions_call(struct call *call, int code)
+{
+    if (code == CORRAL_NO_AUTH) {
+        call_fail_with_message(
+            call, code, "only administrators can list or close sessions");
+    } else {
+        call_fail(call, code, NULL);
+    }
+}
+
 static void reply_with_sessions(struct call *call, struct reports *reports)
 {
     int code = reports_overall_code(reports);
@@ -10,7 +20,7 @@ static void reply_with_sessions(struct call *call, struct reports *reports)
     struct json *json;
 
     if (code != CORRAL_OK) {
-        call_fail(call, code, NULL);
+        fail_sessions_call(call, code);
         return;
     }
     session_list_from_reports(reports, &list);
@@ -31,7 +41,7 @@ static void on_admin_check(void *arg, const struct corral_result *result)
         api_reports_collect(arg, ZK_OP_SESSIONS, NULL, true,
                             reply_with_sessions);
     } else {
-        call_fail(arg, result->code, NULL);
+        fail_sessions_call(arg, result->code);
     }
 }
 
@@ -58,7 +68,7 @@ static void on_session_terminated(void *arg, const struct corral_result *result)
     if (result->code == CORRAL_OK) {
         call_reply_no_content(arg);
     } else {
-        call_fail(arg, result->code, NULL);
+        fail_sessions_call(arg, result->code);
     }
 }
 

@@ -146,6 +146,11 @@ struct corral *cli_get_client_nowait(struct cli *cli);
 /* Replaces a client whose session has expired while a command runs, without
  * waiting for the connection. Returns NULL after reporting an error. */
 struct corral *cli_client_renew(struct cli *cli);
+/* Reports a denied operation that needs an administrator who also meets the
+ * given requirement, and asks the server which of the two is missing. Returns
+ * the exit status. */
+int cli_fail_needs_admin_with(struct cli *cli, const char *what,
+                              const char *requirement);
 /* Frees the previous result and returns &cli->answer, for use as the output
  * argument of a blocking call. The new result is valid until the next call or
  * the end of the command. */

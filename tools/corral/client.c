@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/portable.h"
 #include "client-lib/client.h"
+#include "client-lib/report.h"
 #include "client-lib/result.h"
 #include "tools/corral/output.h"
 #include "tools/corral/recipes/recipes.h"
@@ -421,4 +422,36 @@ void cli_client_close(struct cli *cli)
     mem_free(cli->auths);
     cli->auths = NULL;
     cli->auths_count = cli->auths_capacity = 0;
+}
+
+int cli_fail_needs_admin_with(struct cli *cli, const char *what,
+                              const char *requirement)
+{
+    int status;
+    struct corral *client = cli_get_client(cli, &status);
+
+    if (client == NULL) {
+        return status;
+    }
+    /* Every administrator, and nobody else, may list the sessions. */
+    switch (client_report_wait(client, ZK_OP_SESSIONS, NULL, NULL,
+                               cli_reset_result_slot(cli))) {
+        case CORRAL_NO_AUTH:
+            status = cli_fail_needs_admin(cli, what);
+            if (!cli->json) {
+                cli_notice(cli, "%s also requires %s", what, requirement);
+            }
+            return status;
+        case CORRAL_OK:
+            return cli_error(
+                cli, CLI_NO_AUTH,
+                "%s: not authorized: you are an administrator, but "
+                "this also requires %s. To act as the superuser, use "
+                "--auth-file DATADIR/operator.auth on a server's machine",
+                what, requirement);
+        default:
+            return cli_error(cli, CLI_NO_AUTH,
+                             "%s: not authorized: this requires %s", what,
+                             requirement);
+    }
 }

@@ -139,6 +139,29 @@ def test_each_refusal_names_its_cause() -> None:
         equal(root.json('fence', 'list')[0]['acl'], [READERS])
 
 
+def test_an_administrator_is_told_what_else_is_required() -> None:
+    config = 'administrators=digest:%s\n' % hashed(STRANGER)
+    with alone(config) as (server, people), \
+            Web('--servers', server.hosts) as web:
+        file = os.path.join(server.directory, 'backup')
+        people.root('fence', 'set', '/shop', SHOP_ACL)
+        people.root('backup', file)
+        for pattern, words in (
+                ('READ permission in every subtree', ['backup', file]),
+                ('the superuser while a subtree', ['restore', '-y', file]),
+                ('READ permission in any', ['log', '--forget', '/shop']),
+                ('READ permission in every', ['log', '--forget', '-R', '/a']),
+                ('READ permission in any', ['quota', 'set', '/shop', '-N9'])):
+            says(people.stranger, 6, 'you are an administrator.*' + pattern,
+                 *words)
+            says(people.shop, 6, 'only administrators', *words)
+        says(people.stranger, 6, 'subtree ACL', 'log', '--user', 'a', '/shop')
+        answer = web('POST', '/v1/forget/shop', **basic(STRANGER))
+        assert 'subtree ACL' in answer.json['message'], answer
+        answer = web('GET', '/v1/sessions', **basic(SHOP))
+        assert 'only administrators' in answer.json['message'], answer
+
+
 def test_paths_are_those_of_the_chroot() -> None:
     with alone() as (_, people):
         below = People(people.hosts + '/shop')

@@ -94,8 +94,6 @@ static int write_backup_parts(struct cli *cli, struct backup *backup,
 int cli_backup_report_error(struct cli *cli, int code, const char *what)
 {
     switch (code) {
-        case CORRAL_NO_AUTH:
-            return cli_fail_needs_admin(cli, what);
         case CORRAL_UNIMPLEMENTED:
             return cli_error(cli, CLI_FAILED,
                              "%s: not supported by this server (Apache "
@@ -135,6 +133,12 @@ static int write_backup_with_retries(struct cli *cli, struct backup *backup,
         }
         if (code == CORRAL_OK) {
             return status;
+        }
+        if (code == CORRAL_NO_AUTH) {
+            return cli_fail_needs_admin_with(
+                cli, "backup",
+                "READ permission in every subtree ACL, and on every znode "
+                "unless you are listed under 'administrators'");
         }
         if ((code != CORRAL_CONNECTION_LOSS &&
              code != CORRAL_OPERATION_TIMEOUT) ||

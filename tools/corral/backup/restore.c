@@ -198,6 +198,12 @@ static int send_restore_step(struct cli *cli, struct restore *restore,
              * have succeeded, so let wait_for_restore_result() determine the
              * outcome. */
             return step == ZK_RESTORE_END ? CLI_OK : report_leader_lost(cli);
+        case CORRAL_NO_AUTH:
+            return cli_fail_needs_admin_with(
+                cli, "restore",
+                "the superuser while a subtree ACL is enforced, and READ "
+                "permission on every znode unless you are listed under "
+                "'administrators'");
         case CORRAL_QUOTA_EXCEEDED:
             return cli_error(cli, CLI_FAILED,
                              "restore: not enough disk space on the leader or "

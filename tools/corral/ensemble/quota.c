@@ -77,19 +77,12 @@ static int read_quota(struct cli *cli, struct corral *client, const char *node,
 
 /* Reports the error, if any, from changing a quota, and returns the exit
  * status. */
-static int report_change_result(const struct cli *cli,
-                                const struct cli_args *args, int code)
+static int report_change_result(struct cli *cli, const struct cli_args *args,
+                                int code)
 {
-    int status;
-
-    if (code != CORRAL_NO_AUTH) {
-        return cli_fail(cli, code, "quota", args->words[0]);
-    }
-    status = cli_fail_needs_admin(cli, args->name);
-    if (!cli->json) {
-        cli_notice(cli, QUOTA_CLOSED);
-    }
-    return status;
+    return code == CORRAL_NO_AUTH
+               ? cli_fail_needs_admin_with(cli, args->name, QUOTA_PERMISSIONS)
+               : cli_fail(cli, code, "quota", args->words[0]);
 }
 
 /* ---- set ----------------------------------------------------------------- */

@@ -188,7 +188,13 @@ static int run_log_forget(struct cli *cli, const struct cli_args *args)
     if (any) {
         warn_if_path_unknown(cli, path, request.recursive);
     }
-    status = cli_check_reports(cli, "log --forget", &reports);
+    status = reports_overall_code(&reports) == CORRAL_NO_AUTH
+                 ? cli_fail_needs_admin_with(
+                       cli, "log --forget",
+                       request.recursive
+                           ? "READ permission in every subtree ACL"
+                           : "READ permission in any subtree ACL on the path")
+                 : cli_check_reports(cli, "log --forget", &reports);
     reports_deinit(&reports);
     return status;
 }
@@ -248,8 +254,10 @@ static struct corral_page fetch_log_page(struct corral *client, void *arg)
                                                      &log->options, &log->page);
 
     if (page.code == CORRAL_NO_AUTH && log->options.user != NULL) {
-        page.reason = "permission denied (--user requires an "
-                      "administrator; " CLI_AS_OPERATOR ")";
+        page.reason =
+            "permission denied (--user requires an administrator whom "
+            "the znode's ACL and any subtree ACL allow to read "
+            "it; " CLI_AS_OPERATOR ")";
     }
     return page;
 }
