@@ -46,8 +46,7 @@ void first_children_add(struct first_children *cache, const struct znode *child)
 {
     size_t at = count_before(cache, child);
 
-    /* A child that is not cached may sort before a child that follows all
-     * cached children. */
+    /* Do not append the child, because an uncached child may sort before it. */
     if (at == cache->count) {
         return;
     }

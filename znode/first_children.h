@@ -1,7 +1,7 @@
 /* Remembers the children of a znode whose names sort first. The tree does not
  * keep children sorted, so finding them takes a scan of all children. Once a
  * scan has stored its result here, the tree keeps the result correct, and
- * another scan is needed only after most of those children have been deleted.
+ * another scan is needed only when too few of those children remain.
  *
  * Only long lists of children have such a cache (see child_list.h). The cache
  * is not replicated, and has no effect on the result of any request. */

@@ -238,8 +238,11 @@ static void complete_or_read_more(struct queue_view *view)
         /* The size of the reply has limited the front. */
         list_entries(view);
     } else {
-        /* Double the length if the entries have not even begun. */
+        /* Double the length if the front contains no entries, and stop trying
+         * once other znodes fill the longest front. */
         view->front_needed *= view->entries.count == 0 ? 2 : 1;
+        view->front_unusable = view->entries.count == 0 &&
+                               front_length(view) > ZK_FIRST_CHILDREN_MAX;
         read_entries(view);
     }
 }
