@@ -249,6 +249,13 @@ static struct slice peek_request_path(const struct client_frame *frame)
     return slice_make(frame->bytes.ptr + at, len);
 }
 
+/* Returns the path, or an empty slice if the path is invalid. An invalid path
+ * may be a misspelling of a protected path, but matches no subtree ACL. */
+static struct slice reportable_path(struct slice path)
+{
+    return path_is_valid_sequential(path) ? path : SLICE_LITERAL("");
+}
+
 /* Returns the first two components of the path, such as "/app/locks". */
 static struct slice top_level_subtree(struct slice path)
 {
@@ -303,7 +310,7 @@ void activity_record_sample(struct replica *r, const struct conn *conn,
                             const struct client_frame *frame, uint64_t sent)
 {
     struct activity *activity = r->activity;
-    struct slice path = peek_request_path(frame);
+    struct slice path = reportable_path(peek_request_path(frame));
 
     count_top_talkers(r, conn, path, activity->gap,
                       activity->gap * (frame->bytes.len + sent));
@@ -318,7 +325,7 @@ void activity_record_sample(struct replica *r, const struct conn *conn,
 void activity_record_long_read(struct replica *r, const struct conn *conn,
                                struct slice path, uint64_t sent)
 {
-    count_top_talkers(r, conn, path, 0, sent);
+    count_top_talkers(r, conn, reportable_path(path), 0, sent);
 }
 
 /* ---- slow requests ------------------------------------------------------- */
@@ -380,11 +387,8 @@ void activity_record_slow(struct replica *r, const struct conn *conn,
         .session_id = conn->session_id,
         .steps = write_timing_stages(r, received_ms),
     };
-    /* Omit an invalid path, which may be a misspelling of a protected path but
-     * matches no subtree ACL. */
-    if (path_is_valid(path)) {
-        slow->path_len = copy_text(slow->path, sizeof(slow->path), path);
-    }
+    slow->path_len =
+        copy_text(slow->path, sizeof(slow->path), reportable_path(path));
     slow->address_len =
         copy_text(slow->address, sizeof(slow->address), client_address(conn));
     slow->identity_len = copy_text(slow->identity, sizeof(slow->identity),
