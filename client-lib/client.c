@@ -427,6 +427,11 @@ void client_copy_failure_to_reason(const struct corral *client)
     unlock_const_client(client);
 }
 
+int64_t client_last_reply_ms(const struct corral *client)
+{
+    return client->conn.link.replied_ms;
+}
+
 struct watch_audit *client_get_watch_audit_state(struct corral *client)
 {
     return &client->audit;

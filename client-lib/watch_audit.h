@@ -43,6 +43,10 @@ struct watch_audit {
  * be used only on the client's thread. */
 struct watch_audit *client_get_watch_audit_state(struct corral *client);
 
+/* Returns when the connection last received a reply other than that of a ping,
+ * or 0 if it has received none. Must be called on the client's thread. */
+int64_t client_last_reply_ms(const struct corral *client);
+
 /* Returns true if the client has set or requested a watch on path that receives
  * CHILDREN events, and whose callback is not `ignored`. Must be called on the
  * client's thread. */

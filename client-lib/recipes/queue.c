@@ -236,7 +236,6 @@ static void on_parent_created(void *arg, const struct corral_result *result)
      * exceed a quota. */
     int last = list_empty(&queue->puts_sent) ? 2 : 3;
 
-    queue_extend_last_attempts(queue);
     if (result->code == CORRAL_OK && queue->making < last) {
         queue->making++;
         create_next_parent(queue);

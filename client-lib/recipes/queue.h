@@ -128,10 +128,6 @@ void queue_consumer_handle_disconnect(struct corral_queue *queue);
 /* Advances the pending takes: refreshes the view, or waits for an entry. */
 void queue_serve_pending_takes(struct corral_queue *queue);
 
-/* Gives the takes whose deadline has passed time for another request. Must be
- * called after each step that a server has completed for the waiting takes. */
-void queue_extend_last_attempts(struct corral_queue *queue);
-
 /* Fails all pending takes with code. */
 void queue_fail_pending_takes(struct corral_queue *queue, int code);
 void queue_consumer_shutdown(struct corral_queue *queue);

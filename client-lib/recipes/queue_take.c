@@ -20,6 +20,7 @@
 #include "base/mem.h"
 #include "client-lib/recipes/queue.h"
 #include "client-lib/wait.h"
+#include "client-lib/watch_audit.h"
 
 enum {
     /* Together with QUEUE_STALL_MS, this interval limits the time for which a
@@ -57,25 +58,6 @@ static void mark_take_done(struct queue_take *take, int code)
     if (take->ticket != NULL) {
         queue_ticket_release(take->ticket, CORRAL_OK);
         take->ticket = NULL;
-    }
-}
-
-/* Sets the time by which the next step of a last attempt must complete, so that
- * a silent connection cannot keep a timed take waiting. */
-static void limit_next_step(struct queue_take *take)
-{
-    if (take->last_attempt) {
-        int64_t due_ms = clock_boot_ms() + LAST_REPLY_MS;
-
-        take->due_ms =
-            take->wait_ms > 0 && due_ms < take->end_ms ? due_ms : take->end_ms;
-    }
-}
-
-void queue_extend_last_attempts(struct corral_queue *queue)
-{
-    LIST_EACH (&queue->takes_waiting, at, after) {
-        limit_next_step(LIST_ENTRY(at, struct queue_take, link));
     }
 }
 
@@ -134,7 +116,6 @@ static void start_locking(struct queue_take *take, const char *name,
         ticket->in_use = true;
         take->ticket = ticket;
     }
-    limit_next_step(take);
     queue_item_try_lock(take, name);
 }
 
@@ -228,7 +209,6 @@ static void on_view_refreshed(void *recipe, int code)
 {
     struct corral_queue *queue = recipe;
 
-    queue_extend_last_attempts(queue);
     if (code == CORRAL_OK) {
         use_refreshed_view(queue);
     }
@@ -363,25 +343,38 @@ static void request_refresh(struct queue_take *take)
     take->queue->stale = true;
 }
 
-/* Starts the last attempt of a take whose deadline has passed. The attempt is
- * limited to the session timeout, because a client that has never had a session
- * does not become LOST. Only a take with a wait_ms of 0 waits for a
- * connection. */
+/* Sets the time by which a last attempt needs another reply from the server, so
+ * that a silent connection cannot keep a timed take waiting. */
+static void await_reply(struct queue_take *take, int64_t since_ms)
+{
+    int64_t due_ms = since_ms + LAST_REPLY_MS;
+
+    take->due_ms =
+        take->wait_ms > 0 && due_ms < take->end_ms ? due_ms : take->end_ms;
+}
+
+/* Starts the last attempt of a take whose deadline has passed, or extends the
+ * attempt if the server is replying. The attempt is limited to the session
+ * timeout, because a client that has never had a session does not become LOST.
+ * Only a take with a wait_ms of 0 waits for a connection. */
 static void handle_deadline(struct queue_take *take, int64_t now_ms)
 {
     struct corral *client = take->queue->recipe.client;
 
-    if (take->last_attempt ||
-        (take->wait_ms > 0 && corral_state(client) != CORRAL_STATE_CONNECTED)) {
+    if (take->last_attempt) {
+        await_reply(take, client_last_reply_ms(client));
+    } else if (take->wait_ms == 0 ||
+               corral_state(client) == CORRAL_STATE_CONNECTED) {
+        take->last_attempt = true;
+        take->end_ms = now_ms + recipe_timeout_ms(client, 0);
+        await_reply(take, now_ms);
+        if (take->item == NULL) {
+            request_refresh(take);
+        }
+    }
+    if (take->due_ms <= now_ms) {
         reason_set("no server has completed the take in time");
         mark_take_done(take, CORRAL_CONNECTION_LOSS);
-        return;
-    }
-    take->last_attempt = true;
-    take->end_ms = now_ms + recipe_timeout_ms(client, 0);
-    limit_next_step(take);
-    if (take->item == NULL) {
-        request_refresh(take);
     }
 }
 
@@ -588,7 +581,6 @@ void queue_take_handle_lock_result(struct queue_take *take,
     }
     list_remove(&take->link);
     list_push_front(&queue->takes_waiting, &take->link);
-    limit_next_step(take);
     request_refresh(take);
     if (result->no_parent) {
         queue_create_parents(queue);
