@@ -355,7 +355,7 @@ static void fill_send_window(struct conn *conn, int64_t now_ms)
             outbox->sendable += size;
         } else if (outbox->sendable > 0) {
             break; /* Send the earlier frames, such as credentials, first. */
-        } else if (server->kind == SERVER_UNKNOWN) {
+        } else if (!server_lacks_extensions(server)) {
             server_probe_send(server, &conn->link.urgent);
             break;
         } else {
@@ -611,6 +611,20 @@ static int close_limit_ms(const struct corral *client)
     return timeout_ms < CLOSE_MS ? timeout_ms : CLOSE_MS;
 }
 
+/* Returns true if a queued request needs the server to be identified. */
+static bool awaits_identification(const struct conn *conn)
+{
+    const struct request_queue *sent = &conn->outbox.sent;
+
+    for (size_t at = sent->unsent;
+         conn->link.server.kind == SERVER_UNKNOWN && at != sent->tail; at++) {
+        if (request_queue_at(sent, at)->only_corral) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void conn_continue_close(struct corral *client, int64_t now_ms)
 {
     struct close_cleanup *cleanup = &client->audit.cleanup;
@@ -618,8 +632,11 @@ void conn_continue_close(struct corral *client, int64_t now_ms)
     int limit_ms = close_limit_ms(client);
 
     if (cleanup->delays_close &&
-        (cleanup->running == 0 || !up || now_ms >= client->close_until_ms)) {
+        (!up || now_ms >= client->close_until_ms ||
+         (cleanup->running == 0 && !awaits_identification(&client->conn)))) {
         cleanup->delays_close = false;
+        client->conn.link.server.abandoned =
+            client->conn.link.server.kind == SERVER_UNKNOWN;
         /* A slow callback may have overrun the deadline. Leave time to send
          * the request anyway, because the session would otherwise stay open. */
         if (client->close_until_ms < now_ms) {

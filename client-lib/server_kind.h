@@ -15,6 +15,7 @@
 
 #include "proto/client.h"
 
+/* The xid that follows ZK_XID_CONFIRM and LIVENESS_XID_SYNC. */
 enum { SERVER_PROBE_XID = ZK_XID_CONFIRM - 2 };
 
 enum server_kind {
@@ -41,12 +42,14 @@ struct identification {
     enum server_kind kind;
     enum probe_type probe; /* the first probe that has not been answered */
     bool awaiting;         /* that probe has been sent */
+    bool abandoned; /* the session is closing, and cannot wait for probes */
 };
 
-/* Returns true if the server is known not to accept extension requests. */
+/* Returns true if extension requests complete without being sent. */
 static inline bool server_lacks_extensions(const struct identification *server)
 {
-    return server->kind != SERVER_UNKNOWN && server->kind != SERVER_CORRAL;
+    return server->kind == SERVER_UNKNOWN ? server->abandoned
+                                          : server->kind != SERVER_CORRAL;
 }
 
 /* Appends the next probe to out, unless a probe is awaiting its reply. */

@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "client-lib/find_nodes.h"
+#include "client-lib/server_kind.h"
 #include "tests/unit/client/fake.h"
 
 #define CALLS 8
@@ -75,6 +76,24 @@ Test(reply, zookeeper_is_not_sent_extensions_and_order_is_kept)
         call_was(&calls[i], i % 3 == 1 ? CORRAL_OK : CORRAL_UNIMPLEMENTED);
     }
     cr_assert_eq(fake_told(&fake, CORRAL_STATE_CONNECTING), 0);
+    fake_finish(&fake);
+}
+
+Test(reply, an_unanswered_probe_does_not_keep_the_session_open)
+{
+    struct call withheld = {0};
+    struct fake fake;
+    int32_t close_xid;
+
+    fake_start(&fake, FAKE_TIMEOUT_MS);
+    search(&fake, &withheld);
+    drive_close(fake.client, false);
+    cr_assert_eq(fake_expect(&fake, ZK_OP_EXISTS).xid, SERVER_PROBE_XID);
+    close_xid = fake_expect(&fake, ZK_OP_CLOSE_SESSION).xid;
+    fake_code(&fake, SERVER_PROBE_XID, ZK_NO_NODE);
+    fake_code(&fake, close_xid, ZK_OK);
+    fake_until_called(&fake, &withheld);
+    call_was(&withheld, CORRAL_CLOSING);
     fake_finish(&fake);
 }
 
