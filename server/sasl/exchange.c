@@ -246,7 +246,9 @@ static bool start_mechanism(struct sasl_exchange *exchange, struct slice token,
     } else if (token.len > 0) {
         exchange->ticket = ticket_create(server->service);
     } else if (server->config->users_count == 0 &&
-               server->config->super_password == NULL) {
+               (server->config->super_password == NULL ||
+                server->service != NULL)) {
+        /* A server with only Kerberos must not accept the super password. */
         fail_exchange(
             answer,
             "the client uses DIGEST-MD5, but the JAAS file defines no users");
