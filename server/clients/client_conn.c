@@ -105,8 +105,10 @@ void client_conn_send(struct client_conn *conn, const struct message *message)
     if (conn->io_thread->thread == NULL) {
         client_sockets_handle_message(&conn->io_thread->sockets, &told);
     } else {
-        *channel_add(&conn->io_thread->down,
-                     message->type == SOCKET_SEND ? message->bytes.len : 0) =
+        bool sends =
+            message->type == SOCKET_SEND || message->type == SOCKET_SEND_OWNED;
+
+        *channel_add(&conn->io_thread->down, sends ? message->bytes.len : 0) =
             told;
     }
 }
