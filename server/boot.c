@@ -2,6 +2,7 @@
  * configuration into the options of each layer. */
 #include "server/boot.h"
 
+#include <errno.h>
 #include <string.h>
 #include <sys/random.h>
 #include <unistd.h>
@@ -11,6 +12,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "proto/members_text.h"
 #include "server/clients/clients.h"
 #include "server/clients/machine_memory.h"
@@ -25,6 +27,7 @@
 
 /* Unapplied transactions may use up to 1/BACKLOG_SHARE of the usable memory. */
 #define BACKLOG_SHARE 8
+#define INITIALIZE_FILE "initialize" /* see must_wait_for_data() */
 
 /* A learner lets the leader delay its commit messages only after none of the
  * learner's clients has had a watch for this long. The wait is needed because
@@ -130,19 +133,32 @@ static struct member *make_members(const struct config *config, size_t *count)
 
 /* Returns true if db.autocreate=false forbids this server to form a new
  * ensemble. As in ZooKeeper, the file dataDir/initialize lifts the restriction
- * for one start, so this function deletes the file. */
+ * for one start. */
 static bool must_wait_for_data(const struct config *config)
 {
-    char *path;
-    bool initialize;
+    char *path = text_printf("%s/" INITIALIZE_FILE, config->data_dir);
+    bool waits = !config->db_autocreate && config->ensemble &&
+                 !config->follows_sources && access(path, F_OK) != 0;
 
-    if (config->db_autocreate || !config->ensemble || config->follows_sources) {
-        return false;
-    }
-    path = text_printf("%s/initialize", config->data_dir);
-    initialize = unlink(path) == 0;
     mem_free(path);
-    return !initialize;
+    return waits;
+}
+
+int boot_delete_initialize_file(const struct config *config)
+{
+    char *path = text_printf("%s/" INITIALIZE_FILE, config->data_dir);
+    int err = 0;
+
+    if (!config->db_autocreate && unlink(path) != 0 && errno != ENOENT) {
+        char *reason =
+            text_printf("cannot delete %s: %s", path, errno_text(errno));
+
+        log_single_field(LOG_ERROR, "start_failed", "reason", reason);
+        mem_free(reason);
+        err = ERR_IO;
+    }
+    mem_free(path);
+    return err;
 }
 
 static void fill_zab_config(const struct config *config, struct zab_config *zab)

@@ -23,4 +23,9 @@ struct restart_state {
 int boot_open(struct config *config, struct restart_state *previous,
               struct store **store, struct replica **replica);
 
+/* Deletes the file that overrides db.autocreate=false. Call this function once
+ * the server has started, so that a failed start does not use up the file.
+ * Returns 0, or an ERR_* value after logging the reason. */
+int boot_delete_initialize_file(const struct config *config);
+
 #endif

@@ -288,6 +288,9 @@ int loop_create(struct config *config, struct restart_state *restart_state,
     if (err == 0) {
         err = net_client_listen(made->base, config, made, &made->clients);
     }
+    if (err == 0) {
+        err = boot_delete_initialize_file(config);
+    }
     if (err != 0) {
         loop_destroy(made);
         return err;

@@ -361,6 +361,14 @@ static void check_dependent_keys(struct config_parser *parser)
             parser, config_key_line_number(parser, "forceSync"),
             "forceSync=no: acknowledged writes can be lost in a power failure");
     }
+    if (config->super_digest != NULL && !config->digest_enabled) {
+        config_warning(
+            parser,
+            config_key_line_number(parser,
+                                   "DigestAuthenticationProvider.enabled"),
+            "DigestAuthenticationProvider.enabled=false: the superDigest user "
+            "cannot authenticate");
+    }
     if (config->skip_acl) {
         config_warning(parser, config_key_line_number(parser, "skipACL"),
                        "skipACL=yes: ACL checks are disabled");
