@@ -215,9 +215,11 @@ Test(server_net, closes_on_what_may_not_be_passed_over)
 {
     static const char *const heads[] = {
         "\0\x10\0\0\xff\xff\xff\xf8\0\0\0\x65", /* setWatches */
-        "\4\0\0\1\0\0\0\1\0\0\0\1", "\xff\xff\xff\xff\0\0\0\1\0\0\0\1"};
+        "\x08\0\0\1\0\0\0\1\0\0\0\1",           /* a create above 128 MiB */
+        "\x40\0\0\1\0\0\0\1\0\0\0\x16",         /* a multiRead above 1 GiB */
+        "\xff\xff\xff\xff\0\0\0\1\0\0\0\1"};
 
-    for (size_t i = 0; i < 3; i++) {
+    for (size_t i = 0; i < sizeof(heads) / sizeof(*heads); i++) {
         struct loop *loop = rig_create();
         int fd = rig_connect(loop);
         char reply[5];
