@@ -36,6 +36,7 @@ client_sources = \
 	client-lib/input.c \
 	client-lib/keeper_ops.c client-lib/keeper_ops.h \
 	client-lib/server_kind.c client-lib/server_kind.h \
+	client-lib/server_query.c \
 	client-lib/auth/library.c client-lib/auth/library.h \
 	client-lib/listeners.c \
 	client-lib/auth/login.c \
