@@ -16,9 +16,8 @@ queue       Cycles per second while SIZE items of 100 bytes are waiting. One
             Curator uses DistributedQueue with a lock path and synchronous
             puts, and kazoo uses LockingQueue, so every client would redeliver
             the item of a crashed consumer. Every item must be taken once.
-            libcorral lists the items in each of the first two cycles of a
-            handle. The rate includes neither, and the column "First operation"
-            shows the duration of the first.
+            The rate excludes the first two cycles of a handle, and the column
+            "First operation" shows the duration of the first.
 workers     Items per second that SIZE workers take and finish, with the same
             classes as in "queue". Each worker has a session, and replaces each
             item that it takes, so the queue keeps its length. The jobs take no
@@ -27,8 +26,7 @@ workers     Items per second that SIZE workers take and finish, with the same
             libcorral runs the longer queue and the sizes above --max-sessions.
             The requests per item exclude the put, and the bytes are those that
             the servers send to the workers. No item may be finished twice.
-            The two listings with which a libcorral handle starts are part of
-            the setup.
+            The first two takes of a libcorral handle are part of the setup.
 membership  Cycles per second in a group of SIZE members, which share a
             session. A second session joins and leaves, and waits each time
             until an observer with a third session has seen the change. Curator

@@ -278,7 +278,7 @@ static void *process_items(void *arg)
     return NULL;
 }
 
-/* Creates a handle and makes its first two takes, which list the queue. */
+/* Creates a handle and makes its first two takes. */
 static struct corral_queue *open_queue(struct corral *session, const char *path)
 {
     struct corral_queue *queue;
