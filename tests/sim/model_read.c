@@ -454,7 +454,11 @@ check_first_children(struct read *read,
     struct zk_page_request first_page = {.path = request->path};
 
     if (request->count < 1 || request->count > ZK_FIRST_CHILDREN_MAX) {
-        return ZK_BAD_ARGUMENTS;
+        return slice_is_absent(request->path) ||
+                       model_fences_allow(read->view, request->path,
+                                          ZK_PERM_READ)
+                   ? ZK_BAD_ARGUMENTS
+                   : ZK_NO_AUTH;
     }
     read->differs =
         reply != NULL && (reply->page.names_count > (size_t)request->count ||

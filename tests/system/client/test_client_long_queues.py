@@ -29,8 +29,8 @@ LONG = 300  # enough items for a consumer to subscribe
 
 class CountingProxy(Proxy):
     """Counts the requests by opcode, and the notifications. It can also drop
-    the notifications, delay a listing, or hide operations from the server, such
-    as addWatch, which ZooKeeper 3.5 does not know."""
+    the notifications, delay a listing, or hide operations from the server,
+    such as addWatch, which ZooKeeper 3.5 does not know."""
 
     def __init__(self, target: Address) -> None:
         self.requests: Counter[int] = collections.Counter()
