@@ -429,7 +429,7 @@ void client_copy_failure_to_reason(const struct corral *client)
 
 int64_t client_last_reply_ms(const struct corral *client)
 {
-    return client->conn.link.replied_ms;
+    return client->conn.session.replied_ms;
 }
 
 struct watch_audit *client_get_watch_audit_state(struct corral *client)

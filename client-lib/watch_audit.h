@@ -43,8 +43,9 @@ struct watch_audit {
  * be used only on the client's thread. */
 struct watch_audit *client_get_watch_audit_state(struct corral *client);
 
-/* Returns when the connection last received a reply other than that of a ping,
- * or 0 if it has received none. Must be called on the client's thread. */
+/* Returns when the client last received a reply to an ordinary request or to a
+ * probe, or 0 if it has received none. Must be called on the client's thread.
+ */
 int64_t client_last_reply_ms(const struct corral *client);
 
 /* Returns true if the client has set or requested a watch on path that receives

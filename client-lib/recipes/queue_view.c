@@ -239,7 +239,7 @@ static void complete_or_read_more(struct queue_view *view)
         list_entries(view);
     } else {
         /* Double the length if the front contains no entries, and stop trying
-         * once other znodes fill the longest front. */
+         * once that length exceeds the limit. */
         view->front_needed *= view->entries.count == 0 ? 2 : 1;
         view->front_unusable = view->entries.count == 0 &&
                                front_length(view) > ZK_FIRST_CHILDREN_MAX;
