@@ -27,7 +27,7 @@
 
 /* Unapplied transactions may use up to 1/BACKLOG_SHARE of the usable memory. */
 #define BACKLOG_SHARE 8
-#define INITIALIZE_FILE "initialize" /* see must_wait_for_data() */
+#define INITIALIZE_FILE "initialize" /* see needs_initialize_file() */
 
 /* A learner lets the leader delay its commit messages only after none of the
  * learner's clients has had a watch for this long. The wait is needed because
@@ -134,11 +134,16 @@ static struct member *make_members(const struct config *config, size_t *count)
 /* Returns true if db.autocreate=false forbids this server to form a new
  * ensemble. As in ZooKeeper, the file dataDir/initialize lifts the restriction
  * for one start. */
+static bool needs_initialize_file(const struct config *config)
+{
+    return !config->db_autocreate && config->ensemble &&
+           !config->follows_sources;
+}
+
 static bool must_wait_for_data(const struct config *config)
 {
     char *path = text_printf("%s/" INITIALIZE_FILE, config->data_dir);
-    bool waits = !config->db_autocreate && config->ensemble &&
-                 !config->follows_sources && access(path, F_OK) != 0;
+    bool waits = needs_initialize_file(config) && access(path, F_OK) != 0;
 
     mem_free(path);
     return waits;
@@ -149,7 +154,7 @@ int boot_delete_initialize_file(const struct config *config)
     char *path = text_printf("%s/" INITIALIZE_FILE, config->data_dir);
     int err = 0;
 
-    if (!config->db_autocreate && unlink(path) != 0 && errno != ENOENT) {
+    if (needs_initialize_file(config) && unlink(path) != 0 && errno != ENOENT) {
         char *reason =
             text_printf("cannot delete %s: %s", path, errno_text(errno));
 
