@@ -186,7 +186,9 @@ def test_apache_stores_a_sha256_hash_as_given() -> None:
             ]) as apache:
         anonymous = Cli('127.0.0.1:%d' % apache.port)
         create = 'create', '/a', 'x', 'digest:%s:cdrwa' % digest_id('sha256')
-        anonymous(*create, status=2)
+        for algorithm in 'sha224', 'sha256', 'sha3_256', 'sha384', 'sha512':
+            anonymous(*create[:3], 'digest:%s:cdrwa' % digest_id(algorithm),
+                      status=2)
         anonymous('setacl', '-R', '/', create[3], status=2)
         anonymous('multi', stdin=' '.join(create).encode(), status=2)
         equal(stored_id(anonymous, '/'), 'anyone')

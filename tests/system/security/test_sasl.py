@@ -329,6 +329,14 @@ def test_a_client_that_goes_by_the_standard() -> None:
     assert offered_layers(SPNEGO) is None
 
 
+def test_a_server_with_only_kerberos_accepts_no_password() -> None:
+    config = 'SASLAuthenticationProvider.superPassword=old\n'
+    with kerberos_server('only', 'zookeeper/localhost', scene.key,
+                         config) as server:
+        corral('--sasl', 'DIGEST-MD5:super', port=server.port, status=6,
+               CORRAL_SASL_PASSWORD='old')
+
+
 def test_used_tickets_need_no_file() -> None:
     """Else Kerberos would write one to TMPDIR."""
     scene.realm.log_in('bob', scene.users)

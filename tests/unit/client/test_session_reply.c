@@ -94,6 +94,7 @@ Test(reply, an_unanswered_probe_does_not_keep_the_session_open)
     fake_code(&fake, close_xid, ZK_OK);
     fake_until_called(&fake, &withheld);
     call_was(&withheld, CORRAL_CLOSING);
+    cr_assert_eq(fake_told(&fake, CORRAL_STATE_CONNECTING), 0);
     fake_finish(&fake);
 }
 
