@@ -91,6 +91,17 @@ def make_workloads(args: argparse.Namespace, rig: clients.Rig) -> List[Any]:
             *(clients.Workload(rig, recipe, args.seed) for recipe in recipes)]
 
 
+def await_progress(injector: faults.SiteNemesis) -> None:
+    """Waits until every recipe has succeeded since the first fault. A double
+    barrier needs all sites, and the pauses between the rounds can be too short
+    for it. check_run_was_meaningful() reports a recipe that stays stuck."""
+    end = time.monotonic() + RECOVERY_S
+    while 0 in injector.clients.successes().values() and \
+            time.monotonic() < end:
+        injector.look()
+        time.sleep(clients.POLL_S)
+
+
 def inject_faults(args: argparse.Namespace,
                   injector: faults.SiteNemesis) -> None:
     for number in range(1, args.rounds + 1):
@@ -99,6 +110,8 @@ def inject_faults(args: argparse.Namespace,
         else:
             planned = faults.draw_partition_round(args.seed, number, SITES,
                                                   args.timeout_max)
+        if number == args.rounds:
+            await_progress(injector)
         start = time.monotonic() + planned.quiet_s
         while time.monotonic() < start:
             injector.look()
