@@ -37,7 +37,8 @@ def check_failure_keeps_session(server: CorralServer, house: ClickHouse,
 
 def test_oversized_scan_keeps_the_session() -> None:
     scan = 'SELECT sum(length(v)) FROM map'
-    with CorralServer(CONFIG) as server, ClickHouse(server.address) as house:
+    with CorralServer(CONFIG + 'clientMemoryMax=80M\n') as server, \
+            ClickHouse(server.address) as house:
         house.query(CREATE_MAP)
         for key in range(68):
             house.query(

@@ -309,7 +309,8 @@ def test_concurrent_pages_of_large_values_use_little_memory() -> None:
 
 
 def test_large_multis() -> None:
-    with server_and_web('jute.maxbuffer=4000000\n') as (server, web), \
+    config = 'jute.maxbuffer=4000000\nmaxSessionTimeout=30000\n'
+    with server_and_web(config) as (server, web), \
             Client(server.hosts, request_size_max=4000000) as client:
         equal(multi(client, CHECK, 140000), (OK, 140000))
         equal(multi(client, GET, 10001), (OK, 10001))
