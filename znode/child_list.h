@@ -1,6 +1,7 @@
 /* Tracks the encoded size of a znode's list of children in a getChildren reply.
  * The size is maintained incrementally for znodes that have many children or a
- * child with a very long name, and is computed on demand for other znodes. The
+ * child with a very long name, and is computed on demand for other znodes. Each
+ * tracked list also has a cache of its first children (first_children.h). The
  * tracker is owned by the tree. */
 #ifndef CORRAL_ZNODE_CHILD_LIST_H
 #define CORRAL_ZNODE_CHILD_LIST_H
