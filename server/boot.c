@@ -27,7 +27,7 @@
 
 /* Unapplied transactions may use up to 1/BACKLOG_SHARE of the usable memory. */
 #define BACKLOG_SHARE 8
-#define INITIALIZE_FILE "initialize" /* see needs_initialize_file() */
+#define INITIALIZE_FILE "initialize" /* see must_wait_for_data() */
 
 /* A learner lets the leader delay its commit messages only after none of the
  * learner's clients has had a watch for this long. The wait is needed because
@@ -131,15 +131,16 @@ static struct member *make_members(const struct config *config, size_t *count)
     return members;
 }
 
-/* Returns true if db.autocreate=false forbids this server to form a new
- * ensemble. As in ZooKeeper, the file dataDir/initialize lifts the restriction
- * for one start. */
+/* Returns true if db.autocreate=false applies to this server. */
 static bool needs_initialize_file(const struct config *config)
 {
     return !config->db_autocreate && config->ensemble &&
            !config->follows_sources;
 }
 
+/* Returns true if db.autocreate=false forbids this server to form a new
+ * ensemble. As in ZooKeeper, the file dataDir/initialize lifts the restriction
+ * for one start. */
 static bool must_wait_for_data(const struct config *config)
 {
     char *path = text_printf("%s/" INITIALIZE_FILE, config->data_dir);
