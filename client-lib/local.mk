@@ -35,6 +35,7 @@ client_sources = \
 	client-lib/hosts.c client-lib/hosts.h \
 	client-lib/input.c \
 	client-lib/keeper_ops.c client-lib/keeper_ops.h \
+	client-lib/restore_znode.c client-lib/restore_znode.h \
 	client-lib/server_kind.c client-lib/server_kind.h \
 	client-lib/server_query.c \
 	client-lib/auth/library.c client-lib/auth/library.h \

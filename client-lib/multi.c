@@ -1,8 +1,10 @@
-/* Implements corral_multi(), which sends several operations as one request. */
+/* Implements corral_multi(), which sends several operations as one request, and
+ * its variants for restoreZnode. */
 #include "base/mem.h"
 #include "client-lib/api.h"
 #include "client-lib/client.h"
 #include "client-lib/reason.h"
+#include "client-lib/restore_znode.h"
 #include "client-lib/sized.h"
 
 /* Temporary storage for one operation while the multi is being encoded. */
@@ -173,6 +175,81 @@ int corral_multi_sized(struct corral *client, const struct corral_op *ops,
         request.op = reads ? ZK_OP_MULTI_READ : ZK_OP_MULTI;
         request.multi.ops = requests;
         request.multi.count = count;
+        code = client_submit(client, &request, &asked);
+    }
+    for (size_t i = 0; i < count; i++) {
+        part_deinit(&parts[i]);
+    }
+    mem_free(parts);
+    mem_free(requests);
+    return code;
+}
+
+static int build_restore_request(struct corral *client,
+                                 const struct restore_znode *znode,
+                                 struct client_request *request,
+                                 struct part *part)
+{
+    const struct corral_op op = {.type = CORRAL_OP_CREATE,
+                                 .path = znode->path,
+                                 .data = znode->data,
+                                 .len = znode->len,
+                                 .create = znode->create};
+    struct client_request as_create;
+    const struct zk_create_ttl_request *create = &as_create.create;
+    bool has_acl = (znode->flags & (ZK_ZNODE_CREATE | ZK_ZNODE_SET_ACL)) != 0;
+    int code = build_op_request(client, &op, &as_create, part);
+
+    if (code == CORRAL_OK) {
+        request->op = ZK_OP_RESTORE_ZNODE;
+        request->restore_znode = (struct zk_restore_znode_request){
+            .path = create->path,
+            .data = create->data,
+            .acl = create->acl,
+            .acl_count = has_acl ? create->acl_count : 0,
+            .mode = create->flags,
+            .ttl = create->ttl,
+            .sequence = znode->sequence,
+            .flags = znode->flags};
+    }
+    return code;
+}
+
+int client_restore_znode(struct corral *client,
+                         const struct restore_znode *znode,
+                         corral_done_fn *done, void *arg)
+{
+    const struct completion asked = {.done = done, .arg = arg};
+    struct client_request request = {0};
+    struct part part = {0};
+    int code = build_restore_request(client, znode, &request, &part);
+
+    if (code == CORRAL_OK) {
+        code = client_submit(client, &request, &asked);
+    }
+    part_deinit(&part);
+    return code;
+}
+
+int client_restore_multi(struct corral *client, const struct restore_op *ops,
+                         size_t count, corral_done_fn *done, void *arg)
+{
+    const struct completion asked = {.done = done, .arg = arg};
+    struct client_request *requests =
+        MEM_ARRAY(struct client_request, count + 1);
+    struct client_request request = {.op = ZK_OP_MULTI,
+                                     .multi = {requests, count}};
+    struct part *parts = MEM_ARRAY(struct part, count + 1);
+    int code = client_check_usable(client);
+
+    for (size_t i = 0; i < count && code == CORRAL_OK; i++) {
+        code =
+            ops[i].znode.path != NULL
+                ? build_restore_request(client, &ops[i].znode, &requests[i],
+                                        &parts[i])
+                : build_op_request(client, &ops[i].op, &requests[i], &parts[i]);
+    }
+    if (code == CORRAL_OK) {
         code = client_submit(client, &request, &asked);
     }
     for (size_t i = 0; i < count; i++) {

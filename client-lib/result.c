@@ -278,6 +278,9 @@ static void convert_reply_body(const struct client_reply *reply,
                                             history/history.c */
             result->data = &reply->history;
             return;
+        case ZK_RECORD_znode_response: /* converted by restore_znode.c */
+            result->data = &reply->znode;
+            return;
         case ZK_RECORD_backup_response:
             set_result_data(reply->backup.bytes, result);
             result->number = reply->backup.last;

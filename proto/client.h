@@ -84,6 +84,7 @@ struct client_request {
         struct zk_first_children_request first_children;
         struct zk_backup_request backup;
         struct zk_restore_request restore;
+        struct zk_restore_znode_request restore_znode;
         struct zk_report_request report;
         struct zk_session_request session;
         struct zk_find_request find;
@@ -156,6 +157,7 @@ struct client_reply {
         struct zk_stat stat;
         struct zk_data_response data;
         struct zk_acl_response acl;
+        struct zk_znode_response znode;
         struct zk_strings_response names;
         struct zk_children2_response children2;
         struct zk_list_response list;

@@ -62,7 +62,7 @@ const struct client_op *client_op_find(int32_t op)
     return &client_ops[rows[at] - 1];
 }
 
-bool zk_op_is_keeper_write(enum zk_op op)
+bool zk_op_is_translated(enum zk_op op)
 {
     const struct client_op *row = client_op_find(op);
 

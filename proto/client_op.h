@@ -96,8 +96,9 @@ extern const struct client_op client_ops[CLIENT_OPS_COUNT];
 /* Returns the table entry for an opcode, or NULL if the opcode is unknown. */
 const struct client_op *client_op_find(int32_t op);
 
-/* Returns true for the Keeper extensions that are valid in a multi. */
-bool zk_op_is_keeper_write(enum zk_op op);
+/* Returns true for the extensions that the leader translates into ordinary
+ * changes, so that a transaction does not record their opcodes. */
+bool zk_op_is_translated(enum zk_op op);
 /* Returns true if a request with this opcode produces a MULTI transaction. */
 bool zk_op_becomes_multi(enum zk_op op);
 

@@ -136,6 +136,16 @@ enum zk_history_flag {
     ZK_HISTORY_NOT_RECORDED = 64,
 };
 
+/* An entry's stat reveals only the low 31 bits of the znode's sequence counter.
+ * The flags from this bit upward hold the higher bits, which releases up to
+ * 0.4.0 do not report. */
+#define ZK_HISTORY_SEQUENCE_SHIFT 10
+
+static inline int32_t history_sequence_flags(uint64_t sequence)
+{
+    return (int32_t)((sequence >> 31 << ZK_HISTORY_SEQUENCE_SHIFT) & INT32_MAX);
+}
+
 /* The reasons for starting a chapter, which is a segment of the history that
  * consists of a base snapshot and the log that follows it. */
 enum zk_history_cause {

@@ -61,7 +61,7 @@ enum peer_link {
  * - Version 5 adds subtree ACLs and the checkStat operation.
  * - Version 6 adds the write operations of ClickHouse Keeper, multis with more
  *   than ZK_MULTI_PARTS_MAX operations, and struct peer_versions.
- * - Version 7 adds CONFIRM and CONFIRM_REPLY. */
+ * - Version 7 adds CONFIRM, CONFIRM_REPLY and the restoreZnode operation. */
 #define PEER_VERSION_MIN 1U
 #define PEER_VERSION_OWNED 2U
 #define PEER_VERSION_MEMBERS 3U
@@ -70,6 +70,7 @@ enum peer_link {
 #define PEER_VERSION_CHECK_STAT 5U
 #define PEER_VERSION_KEEPER 6U
 #define PEER_VERSION_CONFIRM 7U
+#define PEER_VERSION_RESTORE_ZNODE 7U
 #define PEER_VERSION_MAX 7U
 
 #define PEER_MSG_MAP(X)                                              \

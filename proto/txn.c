@@ -118,6 +118,7 @@ static int decode_change(const Disk__Change *change, bool nested,
     }
     txn->op = (enum zk_op)change->op;
     txn->request_op = (enum zk_op)request_op;
+    txn->counter_only = nested && change->counter_only;
     if (txn->op == ZK_OP_CREATE) {
         return decode_create(change, arena, txn);
     }
@@ -239,6 +240,7 @@ static void txn_to_protobuf_change(Disk__Change *change, const struct txn *txn,
     change->op = txn->op;
     change->has_request_op = txn->request_op != txn->op;
     change->request_op = txn->request_op;
+    change->has_counter_only = change->counter_only = txn->counter_only;
     if (txn->op == ZK_OP_CREATE) {
         put_path(change, txn->create.path);
         pb_set_optional_bytes(&change->has_data, &change->data,

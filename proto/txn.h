@@ -49,6 +49,10 @@ struct txn {
      * CREATE_CONTAINER and CREATE_TTL all produce a CREATE transaction, but
      * their replies differ. */
     enum zk_op request_op;
+    /* True for a CREATE and the DELETE that follows it in a multi, if they only
+     * raise the parent's sequence counter. Watches and the history do not
+     * report such changes. */
+    bool counter_only;
     union {
         struct {
             struct slice path; /* includes the sequence number, if any */
@@ -84,7 +88,7 @@ struct txn {
             uint8_t password[16];
         } create_session;
         struct {
-            /* Only op, request_op and the union are set in each element. */
+            /* Only the fields from op onward are set in each element. */
             const struct txn *ops;
             size_t count;
         } multi;
@@ -96,12 +100,13 @@ struct txn {
 struct slice txn_path(const struct txn *txn);
 
 /* Returns true if a change in a multi is the last one that a client's operation
- * produced. removeRecursive produces any number of DELETEs followed by a CHECK,
- * and every other operation produces one change. */
+ * produced. removeRecursive and restoreZnode produce any number of changes
+ * followed by a CHECK, and every other operation produces one change. */
 static inline bool txn_change_completes_op(const struct txn *change,
                                            enum zk_op op)
 {
-    return op != ZK_OP_REMOVE_RECURSIVE || change->op == ZK_OP_CHECK;
+    return (op != ZK_OP_REMOVE_RECURSIVE && op != ZK_OP_RESTORE_ZNODE) ||
+           change->op == ZK_OP_CHECK;
 }
 
 /* ephemeralOwner encodes container and TTL znodes in the same way as

@@ -80,7 +80,7 @@ static void update_parent_after_create(struct tree *tree, struct znode *parent,
 {
     tree_advance_child_counters(tree, parent, path, sequence, tree->work.zxid);
     if (parent->children_count == 1) {
-        container_gc_update(&tree->collect, parent);
+        container_gc_update(tree, parent);
     }
 }
 
@@ -130,7 +130,7 @@ static void apply_create(struct apply_context *context, const struct txn *op,
     if (node_is_ephemeral(node)) {
         ephemerals_add(&tree->ephemerals, node, path.len);
     }
-    container_gc_update(&tree->collect, node);
+    container_gc_update(tree, node);
     dirty_mark(tree, node, path.len);
     result->path = path;
     znode_stat(node, &result->stat);
@@ -149,7 +149,7 @@ static void update_parent_after_delete(struct tree *tree, struct znode *parent,
 {
     tree_advance_child_counters(tree, parent, path, 0, tree->work.zxid);
     if (parent->children_count == 0) {
-        container_gc_update(&tree->collect, parent);
+        container_gc_update(tree, parent);
     }
 }
 
@@ -207,7 +207,7 @@ static void apply_set_data(struct apply_context *context, const struct txn *op,
     tree->digest += digest_of_data(path_digest, node) +
                     tree_stat_digest(tree, node, path_digest);
     tree->data_size += (uint64_t)bytes;
-    container_gc_update(&tree->collect, node);
+    container_gc_update(tree, node);
     dirty_mark(tree, node, path.len);
     znode_stat(node, &result->stat);
     add_event(tree, ZK_EVENT_DATA_CHANGED, path, node->acl_id);
@@ -232,6 +232,7 @@ static void apply_set_acl(struct tree *tree, const struct txn *op,
         acl_table_ref(&tree->acls, op->set_acl.acl, op->set_acl.acl_count);
     node->aversion = op->set_acl.version;
     tree->digest += tree_stat_digest(tree, node, path_digest);
+    container_gc_update(tree, node);
     dirty_mark(tree, node, path.len);
     znode_stat(node, &result->stat);
 }
@@ -289,11 +290,15 @@ static void apply_next_change(struct apply_context *context,
     }
     if (txn->op == ZK_OP_MULTI) {
         const struct txn *op = &txn->multi.ops[work->next];
+        size_t events_count = work->events_count;
 
         CHECK(work->parts != NULL);
         result = &work->parts[work->next];
         *result = (struct apply_result){.op = op->request_op};
         apply_op(context, op, result);
+        if (op->counter_only) {
+            work->events_count = events_count;
+        }
     } else {
         apply_op(context, txn, result);
     }

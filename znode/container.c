@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "proto/restore_znode.h"
 #include "znode/tree_internal.h"
 
 /* The total path length at which a search for expired container and TTL znodes
@@ -116,13 +117,19 @@ static void heap_add(struct container_gc *collect, struct expiry_heap *heap,
     sift_up(collect, heap, heap->count - 1);
 }
 
-void container_gc_update(struct container_gc *collect, struct znode *node)
+void container_gc_update(struct tree *tree, struct znode *node)
 {
+    struct container_gc *collect = &tree->collect;
+    const struct zk_acl *acl;
+    size_t count;
+
     if ((node->flags & ZNODE_EXPIRABLE) == 0) {
         return;
     }
     container_gc_remove(collect, node);
-    if (node->children_count > 0) {
+    acl = tree_acl(tree, node->acl_id, &count);
+    /* An unfinished znode awaits the children that are being restored. */
+    if (node->children_count > 0 || zk_acl_final_count(acl, count) < count) {
         return;
     }
     if (zk_owner_kind(node->owner) == ZK_NODE_CONTAINER &&

@@ -8,6 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct tree;
 struct znode;
 
 struct expiry_item {
@@ -32,8 +33,8 @@ struct container_gc {
 void container_gc_deinit(struct container_gc *collect);
 /* Updates the heap position of a container or TTL znode, and ignores other
  * znodes. Call this after creating a znode and after changing its mtime,
- * children or sequence counter. */
-void container_gc_update(struct container_gc *collect, struct znode *node);
+ * ACL, children or sequence counter. */
+void container_gc_update(struct tree *tree, struct znode *node);
 void container_gc_remove(struct container_gc *collect, struct znode *node);
 
 #endif

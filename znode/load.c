@@ -135,9 +135,9 @@ static void index_loaded_znode(struct tree *tree, struct znode *node,
     if (node_is_ephemeral(node)) {
         ephemerals_add(&tree->ephemerals, node, path.len);
     }
-    container_gc_update(&tree->collect, node);
+    container_gc_update(tree, node);
     if (node->parent->children_count == 1) {
-        container_gc_update(&tree->collect, node->parent);
+        container_gc_update(tree, node->parent);
     }
     if ((node->flags & (ZNODE_LIMITS | ZNODE_USAGE)) != 0) {
         quota_node_added(tree, node, path);

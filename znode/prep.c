@@ -189,6 +189,13 @@ bool prep_has_permission(const struct prep_work *work,
                               author->auth_count);
 }
 
+bool prep_may_restore_below(const struct prep_work *work,
+                            const struct pending_view *view)
+{
+    return view->czxid == work->context->zxid ||
+           prep_has_permission(work, view, ZK_PERM_CREATE);
+}
+
 void prep_add_size(struct prep_work *work, size_t texts,
                    const struct zk_acl *acl, size_t acl_count)
 {
@@ -261,7 +268,8 @@ static enum zk_code prepare_create(struct prep_work *work,
         return ZK_NO_NODE;
     }
     parent = pending_view(parent_entry);
-    if (!prep_has_permission(work, parent, ZK_PERM_CREATE)) {
+    if (work->restoring ? !prep_may_restore_below(work, parent)
+                        : !prep_has_permission(work, parent, ZK_PERM_CREATE)) {
         return ZK_NO_AUTH;
     }
     if (sequential) {
@@ -294,18 +302,21 @@ static enum zk_code prepare_create(struct prep_work *work,
     return ZK_OK;
 }
 
-/* Checks the expected version and computes the next version. The counter skips
- * -1, which means "any version" in a request. Only the configuration znode
- * starts with a version of -1. */
-static enum zk_code next_version(int32_t current, int32_t expected,
-                                 int32_t *next)
+int32_t prep_next_version(int32_t current)
 {
     uint32_t raised = (uint32_t)current + 1;
 
+    return raised == UINT32_MAX ? 0 : (int32_t)raised;
+}
+
+/* Checks the expected version and computes the next version. */
+static enum zk_code next_version(int32_t current, int32_t expected,
+                                 int32_t *next)
+{
     if (expected != -1 && expected != current) {
         return ZK_BAD_VERSION;
     }
-    *next = raised == UINT32_MAX ? 0 : (int32_t)raised;
+    *next = prep_next_version(current);
     return ZK_OK;
 }
 

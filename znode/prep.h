@@ -31,6 +31,7 @@ struct prep_context {
     bool ttl_nodes, hard_quotas, skip_acl;
     /* True if every server runs a release that supports subtree ACLs. */
     bool fences_known;
+    bool restore_known; /* True if every server supports restoreZnode. */
     /* The IDs that may change quotas, in the format of acl_auth_is_listed(). */
     struct slice administrators;
     /* the maximum number of ephemeral znodes per session */

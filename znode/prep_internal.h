@@ -42,7 +42,8 @@ struct prep_work {
     struct arena *arena;
     const struct client_request *request;
     struct txn *txn;
-    bool nested; /* true while preparing the operations of a multi */
+    bool nested;    /* true while preparing the operations of a multi */
+    bool restoring; /* true while restoreZnode creates a znode */
     /* Lower and upper bounds for the encoded size of the transaction so far. */
     size_t size_min, size_max;
     /* The remaining fields are used only for a multi. */
@@ -82,6 +83,15 @@ enum zk_code prep_single_op(struct prep_work *work,
 /* Returns true if the znode's own ACL grants the permission to the client. */
 bool prep_has_permission(const struct prep_work *work,
                          const struct pending_view *view, enum zk_perm perm);
+/* Returns true if restoreZnode may create children of the znode. A znode that
+ * this transaction creates permits that regardless of its ACL, because the
+ * client could have chosen any ACL. */
+bool prep_may_restore_below(const struct prep_work *work,
+                            const struct pending_view *view);
+/* Returns the version that follows `current`. The counter skips -1, which means
+ * "any version" in a request. Only the configuration znode starts with a
+ * version of -1. */
+int32_t prep_next_version(int32_t current);
 /* Adds one change to the bounds of the transaction's size. texts is the total
  * length of the change's path and data. */
 void prep_add_size(struct prep_work *work, size_t texts,
@@ -123,6 +133,11 @@ enum zk_code prep_conditional_op(struct prep_work *work,
 enum zk_code
 prep_continue_removal(struct prep_work *work,
                       const struct zk_remove_recursive_request *request);
+
+/* ---- Functions defined in prep_restore.c. */
+/* Prepares a restoreZnode, and appends its changes to work->parts. */
+enum zk_code prep_restore_znode(struct prep_work *work,
+                                const struct zk_restore_znode_request *request);
 
 /* ---- Functions defined in prep_rules.c. */
 /* Checks the client's permission for path against the subtree ACLs and the

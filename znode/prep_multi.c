@@ -102,17 +102,23 @@ static void prepare_next_op(struct prep_work *work,
     uint64_t before = budget_spent(budget);
     size_t size_before = work->size_max;
     size_t index = work->ops_done++;
-    struct txn *part = prep_append_part(work);
+    size_t first_part = work->parts_count;
+    const struct txn *part;
 
-    result->code = zk_op_is_keeper_write(op->op)
-                       ? prep_conditional_op(work, op, part)
-                       : prep_single_op(work, op, part);
+    if (op->op == ZK_OP_RESTORE_ZNODE) {
+        result->code = prep_restore_znode(work, &op->restore_znode);
+    } else if (zk_op_is_translated(op->op)) {
+        result->code = prep_conditional_op(work, op, prep_append_part(work));
+    } else {
+        result->code = prep_single_op(work, op, prep_append_part(work));
+    }
     budget_charge(budget, COST_PART);
     work->units += budget_spent(budget) - before;
     if (result->code != ZK_OK) {
         result->failed_index = index;
         return;
     }
+    part = &work->parts[first_part];
     /* Stop as soon as the transaction is too large. An "auth" ACL entry expands
      * to all IDs of the connection, so an operation can become many times
      * larger than its request. */

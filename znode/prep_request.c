@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "proto/path.h"
+#include "proto/restore_znode.h"
 
 struct prep *prep_create(const struct tree *tree, uint64_t hash_seed)
 {
@@ -186,7 +187,12 @@ static bool is_expired(const struct prep *prep,
 {
     enum zk_node_kind kind = zk_owner_kind(view->owner);
     int64_t age_ms, due_ms;
+    size_t count;
+    const struct zk_acl *acl = pending_acl(&prep->pending, view, &count);
 
+    if (zk_acl_final_count(acl, count) < count) {
+        return false; /* The znode is being restored. */
+    }
     if (kind == ZK_NODE_CONTAINER && view->sequence > 0) {
         return true;
     }

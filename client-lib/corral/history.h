@@ -138,7 +138,7 @@ enum corral_entry_flag {
  * znode just before its deletion. */
 struct corral_entry {
     enum corral_entry_kind kind;
-    int flags; /* a mask of enum corral_entry_flag */
+    int flags; /* a mask of enum corral_entry_flag; ignore other bits */
     int64_t zxid;
     int64_t time;     /* ms since the Unix epoch, by the leader's clock */
     const char *path; /* relative to the chroot; may be "" in a GAP entry */

@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "proto/history.h"
+
 #define NO_VALUE (CORRAL_ENTRY_FORGOTTEN | CORRAL_ENTRY_DATA_LOST)
 
 const char *entries_copy_text(struct arena *arena, const char *text)
@@ -76,6 +78,16 @@ struct corral_acl_list entry_masked_acl(struct arena *arena,
         }
     }
     return (struct corral_acl_list){acl, entry->acl.count};
+}
+
+int64_t entry_sequence(const struct corral_entry *entry)
+{
+    const struct corral_stat *stat = &entry->stat;
+    /* cversion counts creates and deletes, modulo 2^32. */
+    uint32_t twice = (uint32_t)stat->cversion + (uint32_t)stat->children_count;
+
+    return (int64_t)(entry->flags >> ZK_HISTORY_SEQUENCE_SHIFT) << 31 |
+           twice / 2;
 }
 
 enum corral_why entry_missing_data_reason(const struct corral_entry *entry)

@@ -156,8 +156,9 @@ static void decode_node_kind(uint64_t owner, struct corral_entry *entry)
     }
 }
 
-static struct corral_entry convert_entry(const struct zk_history_entry *from,
-                                         size_t chroot_len, struct arena *arena)
+struct corral_entry history_convert_entry(const struct zk_history_entry *from,
+                                          size_t chroot_len,
+                                          struct arena *arena)
 {
     struct corral_entry entry = {
         .kind = (enum corral_entry_kind)from->kind,
@@ -225,7 +226,8 @@ struct corral_page *history_page_create(const struct zk_history_response *from,
         ARENA_NEW(arena, struct corral_chapter, from->chapters_count);
 
     for (size_t i = 0; i < from->entries_count; i++) {
-        entries[i] = convert_entry(&from->entries[i], chroot_len, arena);
+        entries[i] =
+            history_convert_entry(&from->entries[i], chroot_len, arena);
     }
     for (size_t i = 0; i < from->chapters_count; i++) {
         const struct zk_history_chapter *chapter = &from->chapters[i];

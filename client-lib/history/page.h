@@ -16,6 +16,11 @@ struct corral_page *history_page_create(const struct zk_history_response *from,
  * with corral_page_free(). */
 struct corral_page *history_page_create_error(int code, const char *reason);
 
+/* Converts one entry, copying its contents into the arena. */
+struct corral_entry history_convert_entry(const struct zk_history_entry *from,
+                                          size_t chroot_len,
+                                          struct arena *arena);
+
 /* These functions parse a page's cluster ID and its next-page token,
  * respectively, into request. They return false if the text is malformed. */
 bool history_parse_cluster(const char *text, struct arena *arena,

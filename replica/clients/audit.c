@@ -175,12 +175,19 @@ static void audit_change(struct replica *r, struct slice who,
                          const struct txn *change)
 {
     struct client_reply reply = {.path.path = txn_path(change)};
-    struct client_request deletion = {.op = ZK_OP_DELETE, .path = reply.path};
+    struct client_request shown = {.op = change->op, .path = reply.path};
 
-    if (change->op != ZK_OP_CHECK) {
-        audit_operation(r, who, change->op == ZK_OP_DELETE ? &deletion : op,
-                        &reply);
+    if (change->op == ZK_OP_CHECK ||
+        (change->counter_only && change->op == ZK_OP_DELETE)) {
+        return;
     }
+    if (change->op == ZK_OP_SET_ACL) {
+        shown.set_acl.acl = change->set_acl.acl;
+        shown.set_acl.acl_count = change->set_acl.acl_count;
+    } else if (change->op != ZK_OP_DELETE) {
+        shown = *op;
+    }
+    audit_operation(r, who, &shown, &reply);
 }
 
 /* Returns the session, user and address fields of a request saved by

@@ -256,7 +256,7 @@ struct forwarded_request {
     /* The most znodes that the request's removeRecursive operations can
      * delete. */
     uint16_t removals_max;
-    bool has_keeper_ops; /* True if the write has any Keeper operation. */
+    bool has_translated_ops; /* See zk_op_is_translated(). */
 };
 struct forwarded_requests {
     /* A queue of struct forwarded_request with consecutive request IDs. */

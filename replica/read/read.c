@@ -59,30 +59,62 @@ static enum zk_code handle_exists(struct replica *r, struct conn *conn,
     return code;
 }
 
+/* Returns the ACL of the znode at path, with its password hashes masked unless
+ * the client has ADMIN permission. */
+static const struct zk_acl *visible_acl(struct replica *r, struct conn *conn,
+                                        const struct znode *node,
+                                        struct slice path, size_t *count)
+{
+    const struct zk_acl *acl = tree_acl(r->tree, znode_acl_id(node), count);
+
+    if (read_allowed(r, conn, znode_acl_id(node), ZK_PERM_ADMIN) &&
+        fence_permits(r, conn, path, ZK_PERM_ADMIN)) {
+        return acl;
+    }
+    budget_charge(&r->budget, *count / 4);
+    return acl_mask_digests(acl, *count, r->arena);
+}
+
 static enum zk_code handle_get_acl(struct replica *r, struct conn *conn,
                                    const struct client_request *request,
                                    struct client_reply *reply)
 {
     const struct znode *node;
     enum zk_code code = read_lookup_znode(r, request->path.path, &node);
-    uint32_t acl_id;
-    bool admin;
 
     if (code != ZK_OK) {
         return code;
     }
-    acl_id = znode_acl_id(node);
-    admin = read_allowed(r, conn, acl_id, ZK_PERM_ADMIN);
-    if (!admin && !read_allowed(r, conn, acl_id, ZK_PERM_READ)) {
+    if (!read_allowed(r, conn, znode_acl_id(node), ZK_PERM_READ) &&
+        !read_allowed(r, conn, znode_acl_id(node), ZK_PERM_ADMIN)) {
         return ZK_NO_AUTH;
     }
-    reply->acl.acl = tree_acl(r->tree, acl_id, &reply->acl.acl_count);
-    if (!admin || !fence_permits(r, conn, request->path.path, ZK_PERM_ADMIN)) {
-        budget_charge(&r->budget, reply->acl.acl_count / 4);
-        reply->acl.acl =
-            acl_mask_digests(reply->acl.acl, reply->acl.acl_count, r->arena);
-    }
+    reply->acl.acl =
+        visible_acl(r, conn, node, request->path.path, &reply->acl.acl_count);
     znode_stat(node, &reply->acl.stat);
+    return ZK_OK;
+}
+
+static enum zk_code handle_get_znode(struct replica *r, struct conn *conn,
+                                     const struct client_request *request,
+                                     struct client_reply *reply)
+{
+    struct zk_znode_response *znode = &reply->znode;
+    const struct znode *node;
+    enum zk_code code = read_lookup_znode(r, request->path.path, &node);
+
+    if (code != ZK_OK) {
+        return code;
+    }
+    if (!read_allowed(r, conn, znode_acl_id(node), ZK_PERM_READ)) {
+        return ZK_NO_AUTH;
+    }
+    znode->data = znode_data(node);
+    znode->acl =
+        visible_acl(r, conn, node, request->path.path, &znode->acl_count);
+    znode_stat(node, &znode->stat);
+    znode->owner = znode_owner(node);
+    znode->sequence = znode_sequence(node);
     return ZK_OK;
 }
 

@@ -214,7 +214,7 @@ static bool audit_deleted_ephemerals(struct replica *r)
 /* Returns true if a transaction that was created for request_op is the answer
  * to a request with the opcode `asked`. The transaction that completes a
  * membership change answers both ZooKeeper's reconfig request and Corral's
- * members request. A standalone Keeper operation is executed as a multi. */
+ * members request. A translated operation is always executed as a multi. */
 static bool txn_answers_op(enum zk_op asked, enum zk_op request_op)
 {
     return asked == request_op ||
@@ -309,13 +309,22 @@ static void close_session(struct replica *r, const struct txn *txn)
     }
 }
 
+static bool sets_acl(const struct txn *txn)
+{
+    for (size_t i = 0; txn->op == ZK_OP_MULTI && i < txn->multi.count; i++) {
+        if (txn->multi.ops[i].op == ZK_OP_SET_ACL) {
+            return true;
+        }
+    }
+    return txn->op == ZK_OP_SET_ACL;
+}
+
 static void complete_delivery(struct replica *r)
 {
     struct delivery *d = &r->delivery;
 
     r->zxid_delivered = d->zxid;
-    if (d->txn.op == ZK_OP_SET_ACL ||
-        r->fence_changes != r->fences.table->changes) {
+    if (sets_acl(&d->txn) || r->fence_changes != r->fences.table->changes) {
         r->zxid_permissions = d->zxid;
         r->fence_changes = r->fences.table->changes;
     }

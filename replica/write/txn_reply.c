@@ -18,7 +18,7 @@ static void fill_body(const struct apply_result *result,
 }
 
 /* Fills in one result for each operation of a multi. The request is needed
- * because a transaction does not record Keeper's opcodes. */
+ * because a transaction does not record translated opcodes. */
 static void fill_multi_results(struct replica *r,
                                const struct forwarded_request *wait,
                                struct client_reply *reply)
@@ -29,7 +29,7 @@ static void fill_multi_results(struct replica *r,
         ARENA_NEW(d->arena, struct client_reply, d->txn.multi.count + 1);
     size_t count = 0;
 
-    if (wait->has_keeper_ops) {
+    if (wait->has_translated_ops) {
         /* The frame was decoded successfully on arrival. */
         CHECK(request_decode(r, blob_bytes(wait->frame), &request) == 0);
     }
@@ -39,7 +39,7 @@ static void fill_multi_results(struct replica *r,
         struct client_reply *part = &parts[count];
 
         part->code = ZK_OK;
-        if (op != NULL && zk_op_is_keeper_write(op->op)) {
+        if (op != NULL && zk_op_is_translated(op->op)) {
             part->op = op->op;
             part->path.path = txn_path(change);
         } else {

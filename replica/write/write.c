@@ -45,13 +45,13 @@ static bool handle_end_local_session(struct replica *r, struct conn *conn,
     return true;
 }
 
-static void record_keeper_ops(const struct client_request *request,
-                              struct forwarded_request *wait)
+static void record_translated_ops(const struct client_request *request,
+                                  struct forwarded_request *wait)
 {
     const struct client_request *op;
 
     for (size_t i = 0; (op = client_request_op(request, i)) != NULL; i++) {
-        wait->has_keeper_ops |= zk_op_is_keeper_write(op->op);
+        wait->has_translated_ops |= zk_op_is_translated(op->op);
         if (op->op == ZK_OP_REMOVE_RECURSIVE) {
             size_t left = (size_t)ZK_REMOVE_RECURSIVE_MAX - wait->removals_max;
 
@@ -91,7 +91,7 @@ static struct blob *register_pending_request(
     if (kind == WAIT_WRITE && !slice_is_absent(r->config.audit_user)) {
         wait.audit = audit_save_request(r, conn, frame->bytes);
     }
-    record_keeper_ops(request, &wait);
+    record_translated_ops(request, &wait);
     if (fair_queue_active(r)) {
         identity_write_sent(r, conn, &wait);
     }

@@ -333,6 +333,22 @@ static bool add_deletion(struct txn_indexer *indexer, struct slice path,
     return true;
 }
 
+/* Indexes a raised sequence counter without recording a change. The change is
+ * still numbered, as in the indexes of older releases. */
+static bool add_counter_change(struct txn_indexer *indexer,
+                               const struct txn *op)
+{
+    struct change_position position = indexer->position;
+
+    indexer->position.part++;
+    return op->op != ZK_OP_CREATE ||
+           !scope_has_path(index_scope(indexer->index),
+                           path_parent(op->create.path)) ||
+           update_parent(indexer->index, op->create.path, position,
+                         (struct historical_children){
+                             position.zxid, op->create.parent_sequence, 0});
+}
+
 static bool add_op(struct txn_indexer *indexer, const struct txn *op)
 {
     const struct log_walk *walk = &indexer->reader->walk;
@@ -344,6 +360,9 @@ static bool add_op(struct txn_indexer *indexer, const struct txn *op)
 
     if (path.len == 0 || op->op == ZK_OP_CHECK) {
         return true;
+    }
+    if (op->counter_only) {
+        return add_counter_change(indexer, op);
     }
     if (!scope_has_path(index_scope(indexer->index), path)) {
         /* Number the changes as the full index does, because a page cursor may

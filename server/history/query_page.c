@@ -214,6 +214,7 @@ struct zk_history_entry *page_add_entry(struct query_context *query,
     if (node != NULL) {
         entry->stat = build_stat(node);
         entry->owner = node->owner;
+        entry->flags |= history_sequence_flags(node->children.sequence);
         set_entry_data(query, ref, node, entry);
         set_entry_acl(query, ref, node, entry);
     }

@@ -81,7 +81,7 @@ static bool is_redaction_of(const struct ask *ask, const struct txn *txn)
 /* Returns the opcode that the transaction of a request must record. */
 static enum zk_op request_op_of(const struct client_request *request)
 {
-    return zk_op_is_keeper_write(request->op) ? ZK_OP_MULTI : request->op;
+    return zk_op_is_translated(request->op) ? ZK_OP_MULTI : request->op;
 }
 
 /* Each txn of a session must belong to a pending request on the client's

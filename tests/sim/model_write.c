@@ -10,7 +10,7 @@ static enum zk_code evaluate(struct write *w,
                              struct txn *txn, struct client_reply *reply)
 {
     *reply = (struct client_reply){.op = request->op};
-    if (zk_op_is_keeper_write(request->op)) {
+    if (zk_op_is_translated(request->op)) {
         return write_keeper_op(w, request, txn, reply);
     }
     switch ((int)request->op) {
@@ -115,19 +115,19 @@ void model_predict_write(const struct model_view *view,
         }
         outcome->reply.code = outcome->code;
     }
-    if (outcome->code == ZK_OK && zk_op_is_keeper_write(request->op)) {
+    if (outcome->code == ZK_OK && zk_op_is_translated(request->op)) {
         outcome->txn = flatten(&outcome->txn, 1, view->arena);
     }
 }
 
 bool model_needs_keeper_version(const struct client_request *request)
 {
-    bool found = zk_op_is_keeper_write(request->op);
+    bool found = zk_op_is_translated(request->op);
 
     for (size_t i = 0; request->op == ZK_OP_MULTI && i < request->multi.count;
          i++) {
         found |= i >= ZK_MULTI_PARTS_MAX ||
-                 zk_op_is_keeper_write(request->multi.ops[i].op);
+                 zk_op_is_translated(request->multi.ops[i].op);
     }
     return found;
 }

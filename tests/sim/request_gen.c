@@ -214,7 +214,7 @@ static void draw_part(struct request_gen *gen, enum zk_op multi, bool keeper,
 
     for (enum client_op_row row = 0; row < CLIENT_OPS_COUNT; row++) {
         if (client_ops[row].use != ZK_OP_ALONE &&
-            (keeper || !zk_op_is_keeper_write(client_ops[row].op)) &&
+            (keeper || !zk_op_is_translated(client_ops[row].op)) &&
             (client_ops[row].kind == ZK_OP_READ) ==
                 (multi == ZK_OP_MULTI_READ)) {
             rows[count++] = row;
@@ -682,6 +682,8 @@ static void draw_end_session(struct request_gen *gen,
 #define GENERATE_HISTORY 8, draw_history
 #define GENERATE_CHECK_STAT 1, draw_check_stat
 #define GENERATE_FIRST_CHILDREN 10, draw_first_children
+#define GENERATE_RESTORE_ZNODE 0, NULL
+#define GENERATE_GET_ZNODE 0, NULL
 
 static const struct generator {
     int32_t weight;
