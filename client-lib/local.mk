@@ -48,7 +48,8 @@ client_sources = \
 	client-lib/poll_loop.c \
 	client-lib/names.c client-lib/names.h \
 	client-lib/guard/own_sessions.c client-lib/guard/own_sessions.h \
-	client-lib/history/plan.h client-lib/history/plan_apply.c client-lib/history/plan_read.c \
+	client-lib/history/plan.h client-lib/history/plan_batch.c \
+	client-lib/history/plan_apply.c client-lib/history/plan_read.c \
 	client-lib/history/plan_steps.c \
 	client-lib/acl_text.c client-lib/acl_text.h \
 	client-lib/quota_text.c client-lib/quota_text.h \

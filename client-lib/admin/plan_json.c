@@ -94,6 +94,7 @@ void json_plan(struct json *json, const struct corral_plan *plan,
     write_masked_entry(json, "cause", plan->cause, false,
                        json_write_history_entry);
     json_int(json, "changes", (int64_t)plan->changes);
+    json_int(json, "transactions", (int64_t)plan->transactions);
     if (plan->applied != 0) {
         json_hex(json, "applied", plan->applied);
     } else {

@@ -126,8 +126,6 @@ enum corral_action {
     CORRAL_STEP_CREATE,
     CORRAL_STEP_SET,
     CORRAL_STEP_DELETE,
-    /* Sent as a separate request after the multi, because a multi cannot set
-     * ACLs. */
     CORRAL_STEP_SET_ACL,
     CORRAL_STEP_STAYS /* the znode differs but is left unchanged */
 };
@@ -138,7 +136,8 @@ CORRAL_API const char *corral_action_text(enum corral_action action);
 
 /* Lists the explanations for a step as X(name, keyword, description). Most of
  * them explain why a znode is left unchanged. CORRAL_WHY_PARENT and
- * CORRAL_WHY_COUNTER instead provide details about a CREATE step. */
+ * CORRAL_WHY_COUNTER instead provide details about a CREATE step. The latter
+ * occurs only in a plan that is not exact. */
 #define CORRAL_WHY_MAP(X)                                                     \
     X(CORRAL_WHY_NONE, "", "")                                                \
     X(CORRAL_WHY_CHANGED, "changed", "the znode has changed since then")      \
@@ -195,9 +194,9 @@ struct corral_step {
  * was not found.
  *
  * If a plan has steps but its code is not OK, the plan was rejected, and reason
- * explains why. The code is MARSHALLING_ERROR if the steps do not fit in one
- * multi. Any other code is the error that the leader returned when the library
- * tested the steps in a dry run. */
+ * explains why. The code is MARSHALLING_ERROR if a znode, or a whole plan that
+ * is not exact, does not fit in one multi. Any other code is the error that the
+ * leader returned when the library tested the first multi in a dry run. */
 struct corral_plan {
     int code;
     int notes; /* a mask of enum corral_page_note */
@@ -211,9 +210,17 @@ struct corral_plan {
     const struct corral_step *steps; /* parents precede their children */
     size_t steps_count;
     size_t changes;  /* the number of steps other than CORRAL_STEP_STAYS */
-    int64_t applied; /* the zxid of the applied multi, or 0 if not applied */
+    int64_t applied; /* the zxid of the last applied multi, or 0 */
     const struct corral_chapter *chapters; /* set if code is HISTORY_UNKNOWN */
     size_t chapters_count;
+    /* The number of multis that the plan needs. The plan is atomic if this
+     * is 1. The number may rise from 2 or more while the plan is being applied.
+     */
+    size_t transactions;
+    /* False if a server runs release 0.4.0 or older. The plan must then fit in
+     * one multi, does not restore sequence counters, and sends its SET_ACL
+     * steps one at a time after the multi. */
+    bool exact;
 };
 
 typedef void corral_plan_fn(void *arg, struct corral_plan *plan);
@@ -232,10 +239,10 @@ corral_plan_make_wait(struct corral *client, const char *path,
                       const struct corral_plan_options *options,
                       struct corral_plan **plan);
 
-/* Applies a plan in a single multi, which fails atomically if any affected
- * znode has been changed or re-created since plan->base. A multi cannot set
- * ACLs, so any SET_ACL steps are sent one at a time after the multi has
- * succeeded.
+/* Applies a plan in plan->transactions multis, each of which fails atomically
+ * if any affected znode has been changed or re-created since plan->base. If a
+ * later multi fails, make and apply a new plan with the same options to
+ * continue.
  *
  * The plan must remain valid until done is called, at which point its `code`,
  * `reason`, `applied` and `steps` fields describe the outcome. Returns

@@ -1,6 +1,6 @@
 /* The internal representation of an undo or revert plan (see corral/revert.h).
  * plan_read.c collects a row for each affected znode, plan_steps.c converts the
- * rows into steps and multi operations, and plan_apply.c sends the operations.
+ * rows into steps, plan_batch.c into multis, and plan_apply.c sends the multis.
  * While a call is in progress, only the client's thread may access the plan. */
 #ifndef CORRAL_CLIENT_PLAN_H
 #define CORRAL_CLIENT_PLAN_H
@@ -9,6 +9,7 @@
 
 #include "base/arena.h"
 #include "base/map.h"
+#include "client-lib/restore_znode.h"
 
 enum plan_state {
     PLAN_THEN, /* the earlier state that the plan restores */
@@ -28,14 +29,37 @@ struct plan_row {
     const struct corral_entry *states[PLAN_STATES];
     bool known[PLAN_STATES];
     bool only_parent; /* create the znode only if a restored child needs it */
-    /* The remaining fields are computed by plan_steps.c. */
+    /* The highest value that the znode's sequence counter is known to have had
+     * since the earlier state. */
+    int64_t sequence;
+    bool searched; /* the deletion of this missing parent has been searched for
+                    */
+    /* The following fields are computed by plan_steps.c. */
+    bool was_unfinished; /* an interrupted plan left temporary ACL entries */
     struct plan_row *parent; /* NULL if the parent znode has no row */
     struct corral_step steps[3];
     size_t steps_count;
+    size_t first_step; /* the index of steps[0] in plan.steps */
     int64_t children_created, children_deleted;
     /* The highest sequence number among the restored sequential children, plus
      * 1. */
     int64_t last_number;
+    bool has_numbered_child; /* a restored child's name ends in ten digits */
+    /* The indexes in plan.work of this row and of its last created child. */
+    size_t position, last_child;
+    size_t checked_in; /* the number of the last batch that checks the znode */
+    int64_t
+        created_zxid; /* the zxid at which the plan created the znode, or 0 */
+};
+
+/* The operations of one multi. */
+struct plan_batch {
+    size_t number;     /* counts the batches that were built, from 1 */
+    size_t start, end; /* the range of plan.work */
+    size_t bytes;      /* the estimated size of the request */
+    struct restore_op *ops;
+    size_t count, capacity;
+    struct arena *arena;
 };
 
 struct plan {
@@ -51,31 +75,44 @@ struct plan {
      * system subtree. */
     bool has_system;
     struct corral_step *steps;
-    /* The operations of the multi. The array has one spare element for
-     * plan_dry_run(). */
-    struct corral_op *ops;
-    size_t ops_count;
+    struct plan_row **work; /* the rows to apply, in order */
+    size_t work_count;
+    size_t batch_bytes_max;
+    struct plan_batch batch;
     /* The client and the callback of the call in progress. */
     struct corral *client;
     corral_plan_fn *done;
     void *arg;
-    bool sent;       /* corral_plan_apply() has submitted the multi */
-    size_t next_acl; /* index of the SET_ACL step in progress */
+    bool sent; /* corral_plan_apply() has submitted a multi */
+    size_t batches_applied;
+    size_t next_acl; /* index of the separate SET_ACL step in progress */
 };
 
 struct plan *plan_create(void);
 /* Returns the row for path, or NULL if there is none. */
 struct plan_row *plan_find_row(const struct plan *plan, struct slice path);
 struct plan_row *plan_add_row(struct plan *plan, struct slice path);
-/* Computes the plan's steps and multi operations from its rows, whose states
- * must all be known. Performs no I/O. */
+bool plan_row_has_action(const struct plan_row *row, enum corral_action action);
+/* Computes the plan's steps and work list from its rows, whose states must all
+ * be known. Performs no I/O. */
 void plan_build_steps(struct plan *plan);
+
+/* Fills in plan->work from the rows, which are sorted by path. */
+void plan_list_work(struct plan *plan, struct plan_row *const *rows,
+                    size_t count);
+/* Returns the number of batches for plan->work from the index `start` on. */
+size_t plan_count_batches(const struct plan *plan, size_t start);
+/* Builds plan->batch from as much of plan->work as batch_bytes_max allows. */
+void plan_build_batch(struct plan *plan, size_t start);
+/* Appends a check that cannot succeed, which turns a batch into a dry run. */
+void plan_append_failing_check(struct plan_batch *batch, const char *path);
 
 /* Sets the plan's result code and error message, and invokes the callback. */
 void plan_complete(struct plan *plan, int code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-/* Checks with a dry run whether the leader would accept the multi, and then
- * invokes the callback. */
+/* Finds out whether the servers can restore znodes exactly, checks with a dry
+ * run whether the leader would accept the first multi, and then invokes the
+ * callback. */
 void plan_dry_run(struct plan *plan);
 
 #endif

@@ -1,4 +1,4 @@
-/* Sends a plan's multi, either as a dry run or to apply the plan, and produces
+/* Sends a plan's multis, either as a dry run or to apply the plan, and produces
  * error messages that explain why a multi was rejected. */
 #include <inttypes.h>
 #include <stdarg.h>
@@ -12,6 +12,9 @@
 #include "proto/path.h"
 
 #define REASON_MAX 2048
+/* The initial size limit of the multis of a plan that needs several. It is half
+ * of the default jute.maxbuffer, so that other writes do not wait long. */
+#define BATCH_BYTES_MAX ((size_t)512 * 1024)
 /* The command to suggest when a single multi cannot restore the znodes. This
  * format string takes a zxid. It must end the reason, because the corral tool
  * replaces it with a complete command. */
@@ -39,6 +42,15 @@ void plan_complete(struct plan *plan, int code, const char *format, ...)
     va_start(args, format);
     (void)vsnprintf(reason, sizeof(reason), format, args);
     va_end(args);
+    if (plan->batches_applied > 0) {
+        size_t len = strlen(reason);
+
+        (void)snprintf(reason + len, sizeof(reason) - len,
+                       "%s; %zu of %zu transactions were committed, and a new "
+                       "plan will apply the remaining changes",
+                       len == 0 ? corral_code_text(code) : "",
+                       plan->batches_applied, plan->out.transactions);
+    }
     set_plan_result(plan, code, reason);
     invoke_callback(plan);
 }
@@ -50,6 +62,12 @@ static void fail_too_large(struct plan *plan, const char *how)
     char by_copy[128] = "";
     size_t deletions = 0;
 
+    if (plan->out.exact) {
+        plan_complete(plan, CORRAL_MARSHALLING_ERROR,
+                      "%.512s does not fit in one transaction (%s)",
+                      plan->work[plan->batch.start]->path, how);
+        return;
+    }
     for (size_t i = 0; i < plan->out.steps_count; i++) {
         deletions += plan->steps[i].action == CORRAL_STEP_DELETE;
     }
@@ -59,20 +77,45 @@ static void fail_too_large(struct plan *plan, const char *how)
     }
     plan_complete(
         plan, CORRAL_MARSHALLING_ERROR,
-        "%zu changes do not fit in one transaction (%s). Restore smaller "
-        "subtrees%s%s",
+        "%zu changes do not fit in one transaction (%s). Upgrade all servers, "
+        "or restore smaller subtrees%s%s",
         plan->out.changes, how,
         deletions > 0 ? ", or delete the new znodes with corral deleteall" : "",
         by_copy);
 }
 
-static void fail_permission_denied(struct plan *plan,
-                                   const struct corral_op *op)
+static bool op_creates(const struct restore_op *op)
 {
-    const struct plan_row *row = plan_find_row(plan, slice_from_text(op->path));
-    const struct plan_row *parent = row == NULL ? NULL : row->parent;
+    return op->znode.path != NULL ? (op->znode.flags & ZK_ZNODE_CREATE) != 0
+                                  : op->op.type == CORRAL_OP_CREATE;
+}
 
-    if (op->type == CORRAL_OP_CREATE && parent != NULL &&
+static const char *op_path(const struct restore_op *op)
+{
+    return op->znode.path != NULL ? op->znode.path : op->op.path;
+}
+
+static const char *op_verb(const struct restore_op *op)
+{
+    if (op_creates(op)) {
+        return "create";
+    }
+    if (op->znode.path != NULL) {
+        return (op->znode.flags & ZK_ZNODE_SET_ACL) != 0 ? "set the ACL of"
+                                                         : "create children of";
+    }
+    return op->op.type == CORRAL_OP_DELETE ? "delete"
+           : op->op.type == CORRAL_OP_SET  ? "set"
+                                           : "read";
+}
+
+static void fail_permission_denied(struct plan *plan,
+                                   const struct restore_op *op,
+                                   const struct plan_row *row)
+{
+    const struct plan_row *parent = row->parent;
+
+    if (!plan->out.exact && op_creates(op) && parent != NULL &&
         parent->states[PLAN_NOW] == NULL) {
         plan_complete(
             plan, CORRAL_NO_AUTH,
@@ -83,24 +126,24 @@ static void fail_permission_denied(struct plan *plan,
         return;
     }
     plan_complete(plan, CORRAL_NO_AUTH, "no permission to %s %.512s",
-                  op->type == CORRAL_OP_CREATE   ? "create"
-                  : op->type == CORRAL_OP_DELETE ? "delete"
-                  : op->type == CORRAL_OP_SET    ? "set"
-                                                 : "read",
-                  op->path);
+                  op_verb(op), row->path);
 }
 
-static void report_op_failure(struct plan *plan, const struct corral_op *op,
+static void report_op_failure(struct plan *plan, const struct restore_op *op,
                               int code)
 {
-    for (size_t i = 0; i < plan->out.steps_count; i++) {
-        if (plan->steps[i].action != CORRAL_STEP_STAYS &&
-            plan->steps[i].path == op->path) {
-            plan->steps[i].code = code;
+    const char *path = op_path(op);
+    const struct plan_row *row = plan_find_row(plan, slice_from_text(path));
+    const struct corral_entry *then = row->states[PLAN_THEN];
+
+    for (size_t i = 0; i < row->steps_count; i++) {
+        struct corral_step *step = &plan->steps[row->first_step + i];
+
+        if (step->action != CORRAL_STEP_STAYS && !step->done) {
+            step->code = code;
         }
     }
-    if (code == CORRAL_NO_NODE && op->type == CORRAL_OP_CREATE &&
-        strcmp(op->path, "/") == 0) {
+    if (code == CORRAL_NO_NODE && op_creates(op) && strcmp(path, "/") == 0) {
         plan_complete(plan, code,
                       "the parent of the chroot does not exist; connect "
                       "without the chroot and specify the full path");
@@ -111,24 +154,25 @@ static void report_op_failure(struct plan *plan, const struct corral_op *op,
         case CORRAL_NO_NODE:
         case CORRAL_NODE_EXISTS:
         case CORRAL_NOT_EMPTY:
-            plan_complete(
-                plan, CORRAL_BAD_VERSION,
-                "%.512s has changed since the plan was made (%s)", op->path,
-                code == CORRAL_BAD_VERSION     ? "modified or re-created"
-                : code == CORRAL_NODE_EXISTS   ? "created"
-                : code == CORRAL_NOT_EMPTY     ? "it has new children"
-                : op->type == CORRAL_OP_CREATE ? "its parent is missing"
-                                               : "deleted");
+            plan_complete(plan, CORRAL_BAD_VERSION,
+                          "%.512s has changed since the plan was made (%s)",
+                          path,
+                          code == CORRAL_BAD_VERSION ? "modified or re-created"
+                          : code == CORRAL_NODE_EXISTS ? "created"
+                          : code == CORRAL_NOT_EMPTY   ? "it has new children"
+                          : op_creates(op)             ? "its parent is missing"
+                                                       : "deleted");
             return;
         case CORRAL_NO_AUTH:
-            fail_permission_denied(plan, op);
+            fail_permission_denied(plan, op, row);
             return;
         default:
             plan_complete(plan, code, "%s: %.512s",
-                          code == CORRAL_UNIMPLEMENTED
+                          code == CORRAL_UNIMPLEMENTED && op_creates(op) &&
+                                  then->node_kind == CORRAL_TTL
                               ? "TTL znodes are disabled on the servers"
                               : corral_code_text(code),
-                          op->path);
+                          path);
     }
 }
 
@@ -136,16 +180,16 @@ static void report_op_failure(struct plan *plan, const struct corral_op *op,
  * size limit or a lost connection. */
 static void report_multi_failure(struct plan *plan, int code)
 {
-    /* Older servers limit the operations, and the dry run adds one. */
+    /* Older servers limit the number of operations. */
     bool too_many =
-        plan->ops_count + !plan->sent > ZK_MULTI_PARTS_MAX &&
+        !plan->out.exact && plan->batch.count > ZK_MULTI_PARTS_MAX &&
         (code == CORRAL_MARSHALLING_ERROR || code == CORRAL_UNIMPLEMENTED);
 
     if (too_many || (code == CORRAL_BAD_ARGUMENTS && reason_is_too_big())) {
         fail_too_large(plan, corral_reason());
     } else if (code == CORRAL_MARSHALLING_ERROR) {
         fail_too_large(plan, "the request exceeds the leader's jute.maxbuffer");
-    } else if (code == CORRAL_UNIMPLEMENTED) {
+    } else if (code == CORRAL_UNIMPLEMENTED && !plan->out.exact) {
         plan_complete(plan, code,
                       "the leader does not support czxid checks, which are "
                       "needed to apply the plan safely (upgrade the servers; "
@@ -175,13 +219,68 @@ static size_t first_failed_op_index(const struct corral_result *result)
     return i;
 }
 
-static void report_failure(struct plan *plan,
-                           const struct corral_result *result)
+/* ---- sending a batch ----------------------------------------------------- */
+
+static void on_dry_run_done(void *arg, const struct corral_result *result);
+static void on_applied(void *arg, const struct corral_result *result);
+
+/* Lowers the size limit if the whole batch was rejected for its size or cost.
+ * Returns false if smaller batches are impossible or would not help. */
+static bool shrink_batches(struct plan *plan, int code)
+{
+    const struct plan_batch *batch = &plan->batch;
+
+    if (!plan->out.exact || batch->end - batch->start == 1 ||
+        (code != CORRAL_MARSHALLING_ERROR && code != CORRAL_BAD_ARGUMENTS)) {
+        return false;
+    }
+    /* The user has agreed to an atomic change if the plan had one batch. */
+    if (plan->sent && plan->out.transactions == 1) {
+        return false;
+    }
+    plan->batch_bytes_max = min_size(batch->bytes / 2, BATCH_BYTES_MAX);
+    plan->out.transactions =
+        plan->batches_applied + plan_count_batches(plan, batch->start);
+    return true;
+}
+
+/* Submits the batch that begins at `start`. Until the plan is applied, a check
+ * that cannot succeed is appended. If that check is the first operation to
+ * fail, the real multi would have succeeded. */
+static int submit_batch(struct plan *plan, size_t start)
+{
+    int code;
+
+    do {
+        plan_build_batch(plan, start);
+        if (!plan->sent) {
+            plan_append_failing_check(&plan->batch, plan->work[start]->path);
+        }
+        code = client_restore_multi(
+            plan->client, plan->batch.ops, plan->batch.count,
+            plan->sent ? on_applied : on_dry_run_done, plan);
+    } while (code != CORRAL_OK && shrink_batches(plan, code));
+    return code;
+}
+
+static void send_batch(struct plan *plan, size_t start)
+{
+    int code = submit_batch(plan, start);
+
+    if (code != CORRAL_OK) {
+        report_multi_failure(plan, code);
+    }
+}
+
+static void handle_rejection(struct plan *plan,
+                             const struct corral_result *result)
 {
     size_t i = first_failed_op_index(result);
 
-    if (i < result->parts_count && i < plan->ops_count) {
-        report_op_failure(plan, &plan->ops[i], result->code);
+    if (i < result->parts_count && i < plan->batch.count) {
+        report_op_failure(plan, &plan->batch.ops[i], result->code);
+    } else if (shrink_batches(plan, result->code)) {
+        send_batch(plan, plan->batch.start);
     } else {
         report_multi_failure(plan, result->code);
     }
@@ -194,32 +293,50 @@ static void on_dry_run_done(void *arg, const struct corral_result *result)
     struct plan *plan = arg;
 
     if (result->parts_count > 0 &&
-        first_failed_op_index(result) == plan->ops_count) {
+        first_failed_op_index(result) == plan->batch.count - 1) {
         invoke_callback(plan);
     } else {
-        report_failure(plan, result);
+        handle_rejection(plan, result);
     }
 }
 
-/* Tests the plan's multi without changing anything. An extra check for an
- * impossible czxid is appended, so that the multi always fails. If that check
- * is the first operation to fail, the real multi would have succeeded. */
+/* Marks the new parents that could reuse the number of a restored child. */
+static void warn_about_counters(struct plan *plan)
+{
+    for (size_t i = 0; i < plan->work_count; i++) {
+        const struct plan_row *row = plan->work[i];
+
+        if (plan_row_has_action(row, CORRAL_STEP_CREATE) &&
+            row->last_number > row->children_created) {
+            plan->steps[row->first_step].why = CORRAL_WHY_COUNTER;
+        }
+    }
+}
+
+static void on_probed(void *arg, const struct corral_result *result)
+{
+    struct plan *plan = arg;
+
+    plan->out.exact = result->code == CORRAL_OK;
+    if (result->code == CORRAL_UNIMPLEMENTED) {
+        warn_about_counters(plan);
+    } else if (result->code != CORRAL_OK) {
+        report_multi_failure(plan, result->code);
+        return;
+    }
+    send_batch(plan, 0);
+}
+
 void plan_dry_run(struct plan *plan)
 {
-    static const struct corral_stat impossible = {.czxid = -1};
     int code;
 
-    if (plan->ops_count == 0) {
+    if (plan->work_count == 0) {
         invoke_callback(plan);
         return;
     }
-    plan->ops[plan->ops_count] =
-        (struct corral_op){.type = CORRAL_OP_CHECK_STAT,
-                           .path = plan->ops[0].path,
-                           .data = &impossible,
-                           .len = sizeof(impossible)};
-    code = corral_multi(plan->client, plan->ops, plan->ops_count + 1,
-                        on_dry_run_done, plan);
+    plan->out.transactions = 1;
+    code = client_probe_restore(plan->client, on_probed, plan);
     if (code != CORRAL_OK) {
         report_multi_failure(plan, code);
     }
@@ -244,15 +361,15 @@ static void record_acl_failure(struct plan *plan, struct corral_step *step,
     }
 }
 
-/* Sends the next SET_ACL step, or invokes the callback if none remains. ACLs
- * are set after the multi, which cannot contain setACL operations. */
+/* Sends the next SET_ACL step, or invokes the callback if none remains. Servers
+ * without restoreZnode cannot set ACLs in a multi. */
 static void set_next_acl(struct plan *plan)
 {
     for (; plan->next_acl < plan->out.steps_count; plan->next_acl++) {
         struct corral_step *step = &plan->steps[plan->next_acl];
         int code;
 
-        if (step->action != CORRAL_STEP_SET_ACL) {
+        if (step->action != CORRAL_STEP_SET_ACL || step->done) {
             continue;
         }
         code = corral_set_acl(plan->client, step->path, &step->then->acl,
@@ -290,20 +407,39 @@ static void on_acl_set(void *arg, const struct corral_result *result)
     set_next_acl(plan);
 }
 
+static void record_batch_applied(struct plan *plan, int64_t zxid)
+{
+    plan->out.applied = zxid;
+    plan->batches_applied++;
+    for (size_t i = plan->batch.start; i < plan->batch.end; i++) {
+        struct plan_row *row = plan->work[i];
+
+        row->created_zxid =
+            plan_row_has_action(row, CORRAL_STEP_CREATE) ? zxid : 0;
+        for (size_t j = 0; j < row->steps_count; j++) {
+            struct corral_step *step = &plan->steps[row->first_step + j];
+
+            step->done =
+                step->action != CORRAL_STEP_STAYS &&
+                (plan->out.exact || step->action != CORRAL_STEP_SET_ACL);
+        }
+    }
+}
+
 static void on_applied(void *arg, const struct corral_result *result)
 {
     struct plan *plan = arg;
 
     if (result->code != CORRAL_OK) {
-        report_failure(plan, result);
+        handle_rejection(plan, result);
         return;
     }
-    plan->out.applied = result->zxid;
-    for (size_t i = 0; i < plan->out.steps_count; i++) {
-        plan->steps[i].done = plan->steps[i].action != CORRAL_STEP_STAYS &&
-                              plan->steps[i].action != CORRAL_STEP_SET_ACL;
+    record_batch_applied(plan, result->zxid);
+    if (plan->batch.end < plan->work_count) {
+        send_batch(plan, plan->batch.end);
+    } else {
+        set_next_acl(plan);
     }
-    set_next_acl(plan);
 }
 
 int corral_plan_apply(struct corral *client, struct corral_plan *out,
@@ -326,7 +462,7 @@ int corral_plan_apply(struct corral *client, struct corral_plan *out,
     plan->done = done;
     plan->arg = arg;
     plan->sent = true;
-    code = corral_multi(client, plan->ops, plan->ops_count, on_applied, plan);
+    code = submit_batch(plan, 0);
     if (code != CORRAL_OK) {
         plan->sent = false;
     }

@@ -26,6 +26,12 @@ struct plan_reader {
                         const struct corral_page *page);
     struct map_link *row;  /* the next row whose states must be fetched */
     enum plan_state state; /* the state that the current query fetches */
+    /* The latest deletion that the plan reverses, or 0 if it is unknown. */
+    int64_t last_deletion;
+    /* The path at or below which deletions are being searched, and the number
+     * of rows whose deletions are still to be found. */
+    const char *counters_path;
+    size_t deletions_wanted;
     bool saw_gap; /* the search for a deletion crossed a gap in the history */
 };
 
@@ -101,6 +107,46 @@ static void add_parent_row(struct plan *plan, const struct plan_row *row)
     }
 }
 
+static bool is_missing(const struct plan_row *row)
+{
+    return row->states[PLAN_THEN] != NULL && row->states[PLAN_NOW] == NULL &&
+           !entry_is_unreadable(row->states[PLAN_THEN]);
+}
+
+/* Returns true if the plan needs the given state of the row. Of an existing
+ * parent, the plan needs only the earlier sequence counter, and only if the
+ * parent has been re-created. */
+static bool needs_state(const struct plan *plan, const struct plan_row *row,
+                        size_t state)
+{
+    const struct corral_entry *now = row->states[PLAN_NOW];
+
+    return !row->known[state] && (!row->only_parent || now == NULL ||
+                                  now->stat.czxid > plan->out.zxid);
+}
+
+static void handle_state_page(struct plan_reader *job,
+                              const struct corral_page *page);
+static void handle_counters_page(struct plan_reader *job,
+                                 const struct corral_page *page);
+
+/* Searches for the deletions of missing znodes, whose sequence counters may
+ * have risen between the earlier state and the deletion. */
+static void search_counters(struct plan_reader *job, const char *path,
+                            int depth, int64_t until)
+{
+    job->question =
+        (struct corral_history_options){.question = CORRAL_HISTORY_LOG,
+                                        .moment = CORRAL_AT_ZXID,
+                                        .at = until,
+                                        .since_zxid = job->plan->out.zxid,
+                                        .depth = depth,
+                                        .flags = CORRAL_HISTORY_ONLY_DELETED};
+    job->counters_path = path;
+    job->handle_page = handle_counters_page;
+    send_query(job, path, NULL);
+}
+
 /* Queries the next unknown state of a row. Once all states are known, builds
  * the plan's steps and starts the dry run. */
 static void fetch_missing_states(struct plan_reader *job)
@@ -113,8 +159,8 @@ static void fetch_missing_states(struct plan_reader *job)
         struct plan_row *row = MAP_ENTRY(job->row, struct plan_row, link);
 
         for (size_t state = PLAN_STATES; state-- > 0;) {
-            if (!row->known[state] &&
-                !(row->only_parent && row->states[PLAN_NOW] != NULL)) {
+            if (needs_state(plan, row, state)) {
+                job->handle_page = handle_state_page;
                 job->state = (enum plan_state)state;
                 job->question = (struct corral_history_options){
                     .question = CORRAL_HISTORY_STATE,
@@ -126,6 +172,12 @@ static void fetch_missing_states(struct plan_reader *job)
                 send_query(job, row->path, NULL);
                 return;
             }
+        }
+        if (row->only_parent && is_missing(row) && !row->searched) {
+            row->searched = true;
+            job->deletions_wanted = 1;
+            search_counters(job, row->path, 0, plan->out.base);
+            return;
         }
         add_parent_row(plan, row);
     }
@@ -154,11 +206,29 @@ static void handle_state_page(struct plan_reader *job,
     fetch_missing_states(job);
 }
 
-static void start_fetching_states(struct plan_reader *job)
+static void handle_counters_page(struct plan_reader *job,
+                                 const struct corral_page *page)
 {
-    job->row = map_first(&job->plan->rows);
-    job->handle_page = handle_state_page;
-    fetch_missing_states(job);
+    for (size_t i = 0; i < page->entries_count; i++) {
+        const struct corral_entry *entry = &page->entries[i];
+        struct plan_row *row =
+            plan_find_row(job->plan, slice_from_text(entry->path));
+
+        if (row == NULL || !is_missing(row) ||
+            entry->kind == CORRAL_ENTRY_GAP) {
+            continue;
+        }
+        if (entry_sequence(entry) > row->sequence) {
+            row->sequence = entry_sequence(entry);
+        }
+        job->deletions_wanted -=
+            entry->stat.czxid == row->states[PLAN_THEN]->stat.czxid;
+    }
+    if (page->next != NULL && job->deletions_wanted > 0) {
+        send_query(job, job->counters_path, page->next);
+    } else {
+        fetch_missing_states(job);
+    }
 }
 
 /* ---- undo ---------------------------------------------------------------- */
@@ -216,7 +286,8 @@ static void handle_transaction_page(struct plan_reader *job,
                       "at or below this path",
                       zxid);
     } else {
-        start_fetching_states(job);
+        job->row = map_first(&plan->rows);
+        fetch_missing_states(job);
     }
 }
 
@@ -286,9 +357,17 @@ static void on_compared(void *arg, struct corral_diff *diff)
             row->states[PLAN_THEN] = item->from;
             row->states[PLAN_AFTER] = row->states[PLAN_NOW] = item->to;
             memset(row->known, true, sizeof(row->known));
+            job->deletions_wanted += is_missing(row);
         }
     }
-    start_fetching_states(job);
+    job->row = map_first(&plan->rows);
+    if (job->deletions_wanted == 0) {
+        fetch_missing_states(job);
+        return;
+    }
+    search_counters(
+        job, job->path, job->options.depth == 0 ? 0 : CORRAL_ALL_DEPTHS,
+        job->last_deletion != 0 ? job->last_deletion : plan->out.base);
 }
 
 static void begin_revert(struct plan_reader *job, enum corral_moment moment,
@@ -362,6 +441,9 @@ static void handle_deletions_page(struct plan_reader *job,
         job->saw_gap |= page->entries[i].kind == CORRAL_ENTRY_GAP;
         more = trace_back_recursive_deletion(plan, &page->entries[i]) &&
                !(alone && plan->out.cause != NULL);
+        if (job->last_deletion == 0 && plan->out.cause != NULL) {
+            job->last_deletion = plan->out.cause->zxid;
+        }
     }
     cause = plan->out.cause;
     if (more && page->next != NULL &&

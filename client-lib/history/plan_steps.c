@@ -1,5 +1,5 @@
-/* Decides which action a plan takes for each znode, and builds the plan's
- * multi. This file performs no I/O. */
+/* Decides which action a plan takes for each znode. This file performs no
+ * I/O. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -46,6 +46,8 @@ struct plan *plan_create(void)
     struct plan *plan = MEM_NEW(struct plan);
 
     plan->arena = arena_create(FIRST_CHUNK);
+    plan->batch.arena = arena_create(FIRST_CHUNK);
+    plan->batch_bytes_max = SIZE_MAX;
     plan->out.reason = "";
     map_init(&plan->rows, 0);
     return plan;
@@ -58,6 +60,8 @@ void corral_plan_free(struct corral_plan *out)
     if (plan != NULL) {
         map_deinit(&plan->rows);
         corral_diff_free(plan->diff);
+        mem_free(plan->batch.ops);
+        arena_destroy(plan->batch.arena);
         arena_destroy(plan->arena);
         mem_free(plan);
     }
@@ -104,8 +108,7 @@ static void add_step(struct plan_row *row, enum corral_action action,
     };
 }
 
-static bool row_has_action(const struct plan_row *row,
-                           enum corral_action action)
+bool plan_row_has_action(const struct plan_row *row, enum corral_action action)
 {
     for (size_t i = 0; i < row->steps_count; i++) {
         if (row->steps[i].action == action) {
@@ -125,7 +128,7 @@ static bool can_have_children(const struct plan_row *parent)
 {
     const struct corral_entry *now = parent->states[PLAN_NOW];
 
-    return now == NULL ? row_has_action(parent, CORRAL_STEP_CREATE)
+    return now == NULL ? plan_row_has_action(parent, CORRAL_STEP_CREATE)
                        : now->node_kind != CORRAL_EPHEMERAL;
 }
 
@@ -232,18 +235,23 @@ static void add_row_steps(const struct plan *plan, struct plan_row *row)
     }
 }
 
-/* Returns the sequence number at the end of a sequential znode's name plus 1,
- * or 0 if the name has no sequence number. */
-static int64_t next_sequence_number(const char *path)
+/* Records the sequence number, if any, of a child that the plan creates. */
+static void record_child_number(struct plan_row *parent, const char *path)
 {
     size_t len = strlen(path);
     const char *digits = path + len - min_size(len, SEQUENCE_DIGITS);
+    int64_t next;
 
+    if (strspn(digits, "0123456789") != SEQUENCE_DIGITS) {
+        return;
+    }
+    parent->has_numbered_child = true;
+    next = strtoll(digits, NULL, 10) + 1;
     /* Require a leading 0 to exclude Unix timestamps, which also have ten
      * digits. */
-    return strspn(digits, "0123456789") == SEQUENCE_DIGITS && digits[0] == '0'
-               ? strtoll(digits, NULL, 10) + 1
-               : 0;
+    if (digits[0] == '0' && next > parent->last_number) {
+        parent->last_number = next;
+    }
 }
 
 /* Adjusts a row's steps according to what happens to its children, for example
@@ -254,92 +262,42 @@ static void adjust_steps_for_children(struct plan_row *row)
     struct corral_step *step = &row->steps[0];
     struct plan_row *parent = row->parent;
 
-    if (row_has_action(row, CORRAL_STEP_DELETE) &&
+    if (plan_row_has_action(row, CORRAL_STEP_DELETE) &&
         step->now->stat.children_count != row->children_deleted) {
         step->action = CORRAL_STEP_STAYS;
         step->why = CORRAL_WHY_CHILDREN;
-    } else if (row_has_action(row, CORRAL_STEP_CREATE) && row->only_parent) {
+    } else if (plan_row_has_action(row, CORRAL_STEP_CREATE) &&
+               row->only_parent) {
         row->steps_count = row->children_created > 0;
         step->why = CORRAL_WHY_PARENT;
     }
-    if (row_has_action(row, CORRAL_STEP_CREATE) &&
-        row->last_number > row->children_created) {
-        step->why = CORRAL_WHY_COUNTER;
-    }
-    if (parent != NULL && row_has_action(row, CORRAL_STEP_CREATE)) {
-        int64_t number = next_sequence_number(row->path);
-
+    if (parent != NULL && plan_row_has_action(row, CORRAL_STEP_CREATE)) {
         parent->children_created++;
-        parent->last_number =
-            number > parent->last_number ? number : parent->last_number;
-    } else if (parent != NULL && row_has_action(row, CORRAL_STEP_DELETE)) {
+        record_child_number(parent, row->path);
+    } else if (parent != NULL && plan_row_has_action(row, CORRAL_STEP_DELETE)) {
         parent->children_deleted++;
     }
 }
 
-/* ---- the multi ----------------------------------------------------------- */
-
-/* Adds an operation that checks that the row's znode has not changed since the
- * plan was made. A create needs no check, because it fails if the znode exists.
- * The parent of a created znode must have the same czxid, but its data may
- * change. */
-static void add_check_op(struct plan *plan, const struct plan_row *row)
+/* Removes the temporary ACL entries of an interrupted restore from the row's
+ * states, so that the plan neither compares nor restores those entries. */
+static void hide_temporary_acl_entries(struct plan *plan, struct plan_row *row)
 {
-    const struct corral_entry *now = row->states[PLAN_NOW];
-    bool changes = row_has_action(row, CORRAL_STEP_SET) ||
-                   row_has_action(row, CORRAL_STEP_DELETE) ||
-                   row_has_action(row, CORRAL_STEP_SET_ACL);
-    struct corral_stat *stat;
+    for (size_t state = 0; state < PLAN_STATES; state++) {
+        const struct corral_entry *entry = row->states[state];
+        size_t count = entry == NULL ? 0 : entry->acl.count;
+        struct corral_entry *copy;
 
-    if (now == NULL || entry_is_unreadable(now) ||
-        (!changes && row->children_created == 0)) {
-        return;
-    }
-    stat = ARENA_NEW(plan->arena, struct corral_stat, 1);
-    *stat = now->stat;
-    if (!changes) {
-        stat->version = stat->aversion = -1;
-    }
-    plan->ops[plan->ops_count++] =
-        (struct corral_op){.type = CORRAL_OP_CHECK_STAT,
-                           .path = row->path,
-                           .data = stat,
-                           .len = sizeof(*stat)};
-}
-
-static void add_write_op(struct plan *plan, const struct corral_step *step)
-{
-    const struct corral_entry *then = step->then;
-    struct corral_op *op = &plan->ops[plan->ops_count++];
-
-    *op = (struct corral_op){
-        .type = CORRAL_OP_DELETE, .path = step->path, .version = -1};
-    if (step->action != CORRAL_STEP_DELETE) {
-        op->type =
-            step->action == CORRAL_STEP_SET ? CORRAL_OP_SET : CORRAL_OP_CREATE;
-        op->data = then->data;
-        op->len = then->data_len;
-        op->create = (struct corral_create_options){then->node_kind,
-                                                    then->ttl_ms, &then->acl};
-    }
-}
-
-static void build_multi_ops(struct plan *plan, struct plan_row *const *rows,
-                            size_t count)
-{
-    plan->ops = ARENA_NEW(plan->arena, struct corral_op, 2 * count + 1);
-    for (size_t i = 0; i < count; i++) {
-        add_check_op(plan, rows[i]);
-    }
-    for (size_t i = plan->out.steps_count; i-- > 0;) {
-        if (plan->steps[i].action == CORRAL_STEP_DELETE) {
-            add_write_op(plan, &plan->steps[i]);
+        while (count > 1 &&
+               zk_perms_are_temporary(entry->acl.items[count - 1].perms)) {
+            count--;
         }
-    }
-    for (size_t i = 0; i < plan->out.steps_count; i++) {
-        if (plan->steps[i].action == CORRAL_STEP_CREATE ||
-            plan->steps[i].action == CORRAL_STEP_SET) {
-            add_write_op(plan, &plan->steps[i]);
+        if (entry != NULL && count < entry->acl.count) {
+            copy = ARENA_NEW(plan->arena, struct corral_entry, 1);
+            *copy = *entry;
+            copy->acl.count = count;
+            row->states[state] = copy;
+            row->was_unfinished |= state == PLAN_NOW;
         }
     }
 }
@@ -362,10 +320,15 @@ void plan_build_steps(struct plan *plan)
     }
     qsort(rows, count, sizeof(struct plan_row *), compare_rows_by_path);
     for (size_t i = 0; i < count; i++) {
+        const struct corral_entry *then = rows[i]->states[PLAN_THEN];
         struct slice path = rows[i]->link.key.bytes;
 
         rows[i]->parent =
             path.len > 1 ? plan_find_row(plan, path_parent(path)) : NULL;
+        hide_temporary_acl_entries(plan, rows[i]);
+        if (then != NULL && entry_sequence(then) > rows[i]->sequence) {
+            rows[i]->sequence = entry_sequence(then);
+        }
         add_row_steps(plan, rows[i]);
     }
     for (size_t i = count; i-- > 0;) {
@@ -375,11 +338,12 @@ void plan_build_steps(struct plan *plan)
     plan->steps = ARENA_NEW(plan->arena, struct corral_step, steps);
     plan->out.steps = plan->steps;
     for (size_t i = 0; i < count; i++) {
+        rows[i]->first_step = plan->out.steps_count;
         for (size_t j = 0; j < rows[i]->steps_count; j++) {
             plan->steps[plan->out.steps_count++] = rows[i]->steps[j];
             plan->out.changes += rows[i]->steps[j].action != CORRAL_STEP_STAYS;
         }
     }
-    build_multi_ops(plan, rows, count);
+    plan_list_work(plan, rows, count);
     mem_free(rows);
 }

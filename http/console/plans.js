@@ -27,6 +27,7 @@ import { escapeInvisible, formatCount, pluralize } from "./text.js";
  * @property {boolean} clock_went_back
  * @property {Change | null} cause
  * @property {number} changes
+ * @property {number} transactions
  * @property {string | null} refused
  * @property {Step[]} steps
  */
@@ -103,7 +104,8 @@ function drawFirstSteps(steps, draw) {
 }
 
 /** @param {Plan} plan */
-function drawPlan({ zxid, clock_went_back: wentBack, cause, refused, steps: all }) {
+function drawPlan(plan) {
+    const { zxid, clock_went_back: wentBack, cause, refused, steps: all } = plan;
     const steps = all.filter(({ action }) => action !== "stays");
     const staying = all.filter(({ action }) => action === "stays");
     const numbers = Object.entries(VERBS).flatMap(([action, verb]) => {
@@ -121,6 +123,9 @@ function drawPlan({ zxid, clock_went_back: wentBack, cause, refused, steps: all 
             renderTime(cause), author && [", by ", author], "."),
         h("p", {}, steps.length === 0 ? "No changes are needed."
             : `Planned changes: ${numbers.join(", ")}.`),
+        plan.transactions > 1 && h("p", { class: "notice" }, "These changes are too large "
+            + `to be atomic, and need ${pluralize(plan.transactions, "transaction")}. If they `
+            + "are interrupted, repeat this action to apply the remaining changes."),
         h("div", { class: "steps" }, drawFirstSteps(steps, (step) =>
             drawStep(step, steps.length <= OPENED))),
         staying.length > 0 && h("div", { class: "notice chosen" },

@@ -17,6 +17,7 @@ OPS = {
     'getEphemerals': 103, 'getAllChildrenNumber': 104, 'setWatches2': 105,
     'addWatch': 106, 'whoAmI': 107, 'sessions': 1005, 'endSession': 1006,
     'load': 1007, 'find': 1008, 'history': 1009, 'checkStat': 1010,
+    'restoreZnode': 1012, 'getZnode': 1013,
     'closeSession': -11, 'createSession': -10,
     'filteredList': 500, 'checkNotExists': 501, 'createIfNotExists': 502,
     'removeRecursive': 503, 'checkFullStat': 504, 'tryRemove': 505,
@@ -141,8 +142,12 @@ def body_of(op, **f):
         return path + boolean(f.get('watch', False))
     if op == 'setData':
         return path + blob(f.get('data', b'')) + i32(f.get('version', -1))
-    if op in ('getACL', 'sync', 'getAllChildrenNumber', 'getEphemerals'):
+    if op in ('getACL', 'sync', 'getAllChildrenNumber', 'getEphemerals',
+              'getZnode'):
         return path
+    if op == 'restoreZnode':
+        return (body_of('createTTL', **dict(f, flags=f.get('mode', 0))) +
+                i64(f.get('sequence', 0)) + i32(f.get('flags', 0)))
     if op == 'setACL':
         return path + acl_vector(f.get('acl', OPEN_ACL)) + \
             i32(f.get('version', -1))
@@ -247,6 +252,9 @@ def parse_body(op, r):
         return {'stat': r.stat()}
     if op in ('getData', 'reconfig'):
         return {'data': r.blob(), 'stat': r.stat()}
+    if op == 'getZnode':
+        return {'data': r.blob(), 'acl': r.vector(r.acl), 'stat': r.stat(),
+                'owner': r.i64(), 'sequence': r.i64()}
     if op == 'getACL':
         return {'acl': r.vector(r.acl), 'stat': r.stat()}
     if op in ('getChildren', 'getEphemerals'):

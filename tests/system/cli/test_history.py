@@ -45,6 +45,15 @@ def world(config: str = '') -> Generator[World, None, None]:
                     ('--auth-file', server.operator_file))
 
 
+@contextlib.contextmanager
+def without_restore_znode(
+        config: str = '') -> Generator[Tuple[Kazoo, Cli], None, None]:
+    """An ensemble that appears to contain servers of release 0.4.0."""
+    with Ensemble(config='peerProtocolVersion=6\n' + config).running() as old, \
+            bob(old.leader().hosts) as zk:
+        yield zk, Cli(old.leader().hosts)
+
+
 def last(zk: Kazoo) -> str:
     zk.sync('/')
     return hex(zk.last_zxid)
@@ -379,12 +388,28 @@ def test_revert_with_a_chroot_and_acls() -> None:
         equal(steps(cli, *words), ['set /'])
         equal(steps(cli, *words, '--deleted'),
               ['create /gone', 'create /gone/deep'])
-        assert 'after the transaction (not atomic): 1.' in cli(*words, '-R')
         words = ['revert', '/', '--at', zxid, '--yes', '-R']
+        assert 'nothing was changed: no permission to set the ACL of /acl' in \
+            said(cli, *words, status=6)
+        equal(zk.get('/root')[0], b'new')
+        assert 'set-acl /acl' in steps(cli, *BOB, *words)
+        equal(nodes(zk, '/root'), before)
+
+
+def test_older_servers_set_acls_after_the_transaction() -> None:
+    with without_restore_znode() as (zk, cli):
+        zk.create('/acl', b'old')
+        before, zxid = nodes(zk, '/acl'), last(zk)
+        zk.set('/acl', b'new')
+        zk.set_acls('/acl', [BOB_ALL, make_acl('world', 'anyone', read=True,
+                                               write=True)])
+        words = ['revert', '/acl', '--at', zxid, '--yes']
+        assert 'after the transaction (not atomic): 1.' in cli(*words,
+                                                               '--dry-run')
         assert 'transaction was committed, but the ACL of /acl' in said(
             cli, *words, status=6)
         equal(steps(cli, *BOB, *words), ['set-acl /acl'])
-        equal(nodes(zk, '/root'), before)
+        equal(nodes(zk, '/acl'), before)
 
 
 def test_what_is_not_known_is_named() -> None:
@@ -403,7 +428,7 @@ def test_what_is_not_known_is_named() -> None:
         equal(steps(cli, 'revert', '/k', '-R', '--at', zxid, '--yes'), [
             'create /k', 'stays /k/erased forgotten',
             'stays /k/masked acl-masked', 'stays /k/masked/below no-parent',
-            'create /k/queue counter', 'create /k/queue/n-0000000001',
+            'create /k/queue', 'create /k/queue/n-0000000001',
             'stays /k/shut unreadable'])
         assert 'redacted' in said(cli, 'get', '/k/erased', '--at', zxid,
                                   status=UNKNOWN)
@@ -422,8 +447,8 @@ def copy_as_told(cli: Cli, error: str) -> None:
     cli(*load.split(), stdin=cli(*export.split()).encode())
 
 
-def test_a_refusal_names_a_way_that_works() -> None:
-    with world('jute.maxbuffer=100000\n') as (_, zk, cli, _):
+def test_a_refusal_by_older_servers_names_a_way_that_works() -> None:
+    with without_restore_znode('jute.maxbuffer=100000\n') as (zk, cli):
         create_many(zk, '/large', 30, b'x' * 4000)
         zk.create('/closed/child', makepath=True)
         zk.set_acls('/closed', [make_acl('world', 'anyone', read=True,
@@ -441,8 +466,8 @@ def test_a_refusal_names_a_way_that_works() -> None:
             equal(nodes(zk, path), before)
 
 
-def test_too_many_operations_are_refused() -> None:
-    with world('jute.maxbuffer=100000\n') as (_, zk, cli, _):
+def test_older_servers_refuse_too_many_operations() -> None:
+    with without_restore_znode('jute.maxbuffer=100000\n') as (zk, cli):
         zxid = last(zk)
         create_many(zk, '/many', 5000, b'')
         error = said(cli, 'revert', '/', '-R', '--at', zxid, '-y',
@@ -484,9 +509,8 @@ def test_undo_of_a_deleteall_that_exceeds_a_request() -> None:
         create_many(zk, '/large', 30, b'x' * 40000)
         before = nodes(zk, '/large')
         cli('deleteall', '/large')
-        error = said(cli, 'undo', hex(zk.exists('/').pzxid), '-y', status=1)
-        assert 'jute.maxbuffer' in error and not zk.exists('/large'), error
-        copy_as_told(cli, error)
+        assert 'in 3 transactions' in cli('undo', hex(zk.exists('/').pzxid),
+                                          '-y')
         assert nodes(zk, '/large') == before
 
 

@@ -164,6 +164,8 @@ static void print_plan(const struct plan_job *job)
 {
     const struct corral_plan *plan = job->plan;
     size_t acls = count_steps(plan, CORRAL_STEP_SET_ACL);
+    char extent[sizeof("18446744073709551615 transactions")] =
+        "one transaction";
 
     if (job->cli->json) {
         struct json json = cli_json_begin("path", job->history.path);
@@ -181,11 +183,15 @@ static void print_plan(const struct plan_job *job)
                        : "The deletion started with:");
         cli_print_change(job->cli, plan->cause);
     }
+    if (plan->transactions > 1) {
+        (void)snprintf(extent, sizeof(extent), "%zu transactions",
+                       plan->transactions);
+    }
     if (plan->changes > 0) {
         (void)printf("Plan to revert to 0x%" PRIx64
-                     " in one transaction: %zu to create, %zu to set, %zu to "
-                     "delete, %zu to skip.\n",
-                     (uint64_t)plan->zxid,
+                     " in %s: %zu to create, %zu to set, %zu to delete, %zu to "
+                     "skip.\n",
+                     (uint64_t)plan->zxid, extent,
                      count_steps(plan, CORRAL_STEP_CREATE),
                      count_steps(plan, CORRAL_STEP_SET),
                      count_steps(plan, CORRAL_STEP_DELETE),
@@ -194,7 +200,13 @@ static void print_plan(const struct plan_job *job)
     if (plan->steps_count > STEPS_ON_A_SCREEN) {
         print_unchanged_summary(plan);
     }
-    if (acls > 0) {
+    if (plan->transactions > 1) {
+        (void)puts("The plan is too large to be atomic. If it is interrupted, "
+                   "run the same command again.");
+    }
+    if (acls > 0 && plan->exact) {
+        (void)printf("ACLs to set: %zu.\n", acls);
+    } else if (acls > 0) {
         (void)printf("ACLs to set individually after the transaction (not "
                      "atomic): %zu.\n",
                      acls);
@@ -337,7 +349,8 @@ static int report_plan_failure(const struct plan_job *job)
         hint != NULL ? (size_t)(hint - plan->reason) : strlen(plan->reason);
     char *text;
 
-    if (plan->reason[0] == '\0' || plan->code == CORRAL_QUOTA_EXCEEDED) {
+    if (plan->reason[0] == '\0' ||
+        (plan->code == CORRAL_QUOTA_EXCEEDED && plan->applied == 0)) {
         return cli_fail(job->cli, plan->code, what, job->history.path);
     }
     text = text_printf("%s: %s%.*s", what,
@@ -348,7 +361,7 @@ static int report_plan_failure(const struct plan_job *job)
     (void)cli_fail_with_text(job->cli, plan->code, text, NULL);
     mem_free(text);
     for (size_t i = 0; i < plan->steps_count && plan->applied != 0; i++) {
-        if (plan->steps[i].code != CORRAL_OK) {
+        if (plan->steps[i].code != CORRAL_OK && !plan->exact) {
             (void)cli_fail(job->cli, plan->steps[i].code, "set-acl",
                            plan->steps[i].path);
         }
@@ -399,7 +412,8 @@ static int apply_plan(struct plan_job *job)
     }
     if (cli->json) {
         print_plan(job);
-    } else if (job->plan->applied != 0) {
+    } else if (job->plan->applied != 0 &&
+               (code == CORRAL_OK || !job->plan->exact)) {
         (void)printf("Applied at zxid 0x%" PRIx64 ".\n",
                      (uint64_t)job->plan->applied);
     }

@@ -1,0 +1,314 @@
+#!/usr/bin/python3
+"""undo, revert and import restore znodes exactly, and in several transactions
+if necessary.
+
+    [CORRALD_RELEASED=PATH] [LONG=yes] test_exact_restore.py
+
+CORRALD_RELEASED is the corrald of release 0.4.0. Without it, the older servers
+run the current release with peer protocol version 6."""
+
+import contextlib
+import os
+import random
+
+from harness import named_tests, seeds, zkwire
+from harness.checks import equal, wait_for
+from harness.corral_cli import CONFIG, Cli
+from harness.corral_server import CorralServer
+from harness.ensemble import Ensemble
+
+RELEASED = os.environ.get('CORRALD_RELEASED')
+BOB = ('--auth', 'digest:bob:secret')
+SMALL = 'jute.maxbuffer=20000\n'
+EXPIRY = 'znode.container.checkIntervalMs=50\n'
+NO_EXPIRY = 'znode.container.checkIntervalMs=86400000\n'
+READ, CREATE, DELETE, ADMIN, ALL = 1, 4, 8, 16, 31
+PERSISTENT, SEQUENTIAL, CONTAINER, TTL = 0, 2, 4, 5
+ONLY_BOB = [(ALL, 'auth', '')]
+# Bob can delete and read the children, but cannot create them again.
+CLOSED = [(READ | DELETE | ADMIN, 'auth', '')]
+
+
+@contextlib.contextmanager
+def served(config):
+    with CorralServer(CONFIG + config) as server, \
+            zkwire.open_session(server.address, 'bob:secret') as conn:
+        yield conn, Cli(server.hosts)
+
+
+def create(conn, path, flags=PERSISTENT, **fields):
+    op = {CONTAINER: 'createContainer', TTL: 'createTTL'}.get(flags, 'create')
+    return conn.must(op, path=path, flags=flags, **fields).body['path'].decode()
+
+
+def children(conn, path):
+    names = conn.must('getChildren', path=path).body['names']
+    return sorted(path + '/' + name.decode() for name in names)
+
+
+def snapshot(conn, path):
+    """Maps each path to its data, ACL and owner, which encodes type and TTL."""
+    znode = conn.must('getZnode', path=path).body
+    found = {path: (znode['data'], znode['acl'], znode['owner'])}
+    for child in children(conn, path):
+        found.update(snapshot(conn, child))
+    return found
+
+
+def counter(conn, path):
+    return conn.must('getZnode', path=path).body['sequence']
+
+
+def raise_counter(conn, path, sequence):
+    conn.must('restoreZnode', path=path, sequence=sequence)
+
+
+def last_zxid(conn):
+    return hex(conn.must('sync', path='/').zxid)
+
+
+def exists(conn, path):
+    return conn.ask('exists', path=path).err != zkwire.NO_NODE
+
+
+def create_random_tree(conn, rng, path, depth):
+    flags = rng.choice([PERSISTENT, SEQUENTIAL, CONTAINER, TTL] if depth else
+                       [PERSISTENT, CONTAINER, TTL])
+    data = rng.choice([None, b'', rng.randbytes(rng.randrange(3000))])
+    path = create(conn, path, flags, data=data,
+                  ttl=rng.randrange(1 << 30, 1 << 40))
+    if rng.random() < 0.2:
+        raise_counter(conn, path, rng.choice([1 << 31, 1 << 32, 10 ** 14]) - 2)
+    for index in range(rng.randrange(2 if depth < 2 else 0, 6 - depth)):
+        if rng.random() < 0.3:
+            conn.must('delete', path=create(conn, path + '/gone-', SEQUENTIAL))
+        if depth < 3:
+            create_random_tree(conn, rng, '%s/n%d-' % (path, index), depth + 1)
+    conn.must('setACL', path=path, acl=rng.choice(
+        [zkwire.OPEN_ACL, ONLY_BOB, CLOSED,
+         CLOSED + [(READ, 'world', 'anyone')]]))
+
+
+def restore_by_undo(conn, cli, path):
+    cli(*BOB, 'deleteall', path)
+    cli(*BOB, 'undo', '-y', hex(conn.must('exists', path='/').body['stat']['pzxid']))
+
+
+def restore_by_revert(conn, cli, path):
+    cli(*BOB, 'deleteall', path)
+    cli(*BOB, 'revert', '--deleted', '-y', path)
+
+
+def restore_by_import(conn, cli, path):
+    exported = cli(*BOB, 'export', path)
+    cli(*BOB, 'deleteall', path)
+    cli(*BOB, 'import', stdin=exported.encode())
+
+
+def test_a_random_subtree_is_restored_by_every_route():
+    rng = random.Random(seeds.SEED)
+    for config in '', SMALL:
+        with served(NO_EXPIRY + config) as (conn, cli):
+            for tree in range(3):
+                root = '/tree%d' % tree
+                create_random_tree(conn, rng, root, 0)
+                before = snapshot(conn, root)
+                for restore in (restore_by_undo, restore_by_revert,
+                                restore_by_import):
+                    used = {path: counter(conn, path) for path in before}
+                    restore(conn, cli, root)
+                    equal(snapshot(conn, root), before, restore.__name__)
+                    for path, sequence in used.items():
+                        restored = counter(conn, path)
+                        assert restored == sequence or (
+                            config and restored > sequence), (restore, path)
+                for path, sequence in used.items():
+                    conn.must('setACL', path=path, acl=ONLY_BOB)
+                    name = create(conn, path + '/x', SEQUENTIAL)
+                    assert int(name[len(path) + 2:]) >= sequence, name
+
+
+def test_numbers_used_after_the_point_in_time_are_not_reused():
+    with served('') as (conn, cli):
+        create(conn, '/jobs')
+        create(conn, '/jobs/a')
+        early = last_zxid(conn)
+        conn.must('delete', path='/jobs/a')
+        deletion = last_zxid(conn)
+        for words in (['revert', '/jobs', '-R', '--at', early],
+                      ['undo', deletion]):
+            raise_counter(conn, '/jobs', counter(conn, '/jobs') + 10)
+            used = counter(conn, '/jobs')
+            cli('deleteall', '/jobs')
+            cli(*words, '-y')
+            equal(counter(conn, '/jobs'), used, words)
+
+
+def test_the_counter_of_a_recreated_parent_is_raised():
+    with served('') as (conn, cli):
+        create(conn, '/jobs')
+        raise_counter(conn, '/jobs', 7)
+        old = create(conn, '/jobs/n-', SEQUENTIAL)
+        cli('deleteall', '/jobs')
+        create(conn, '/jobs')
+        cli('revert', '--deleted', '-y', '/jobs')
+        equal(children(conn, '/jobs'), [old])
+        equal(counter(conn, '/jobs'), 8)
+
+
+def test_a_raised_counter_is_neither_logged_nor_watched():
+    with served('') as (conn, cli):
+        create(conn, '/a')
+        conn.must('addWatch', path='/a', mode=1)
+        raise_counter(conn, '/a', 5)
+        raise_counter(conn, '/a', 3)
+        equal(create(conn, '/a/', SEQUENTIAL), '/a/0000000005')
+        equal([event.body['path'] for event in conn.events], [b'/a/0000000005'])
+        equal([entry['path'] for entry in cli.json('log', '-R', '/a')
+               if entry['path']], ['/a/0000000005', '/a'])
+
+
+def wait_for_an_expiry_pass(conn):
+    create(conn, '/sentinel', TTL, ttl=1)
+    wait_for(lambda: not exists(conn, '/sentinel'), 'a TTL znode to expire')
+
+
+def test_an_interrupted_plan_is_safe_and_can_be_repeated():
+    large = b'x' * 12000
+    with served(SMALL + EXPIRY) as (conn, cli):
+        create(conn, '/q')
+        create(conn, '/q/app')
+        create(conn, '/q/app/box', CONTAINER, data=large)
+        create(conn, '/q/app/box/n-', SEQUENTIAL, data=large)
+        conn.must('delete', path=create(conn, '/q/app/box/n-', SEQUENTIAL))
+        create(conn, '/q/app/last', data=large, acl=ONLY_BOB)
+        conn.must('setACL', path='/q/app', acl=CLOSED)
+        before = snapshot(conn, '/q')
+        for undo in False, True:
+            cli(*BOB, 'deleteall', '/q/app')
+            words = (['undo', hex(conn.must('exists', path='/q').body[
+                'stat']['pzxid'])] if undo else ['revert', '--deleted', '/q/app'])
+            used = 2 + undo
+            cli('quota', 'set', '/q', '-N', '3')
+            assert 'run the same command again' in cli(*BOB, *words, '--dry-run')
+            status, _, error = cli.result(*BOB, *words, '-y')
+            assert status != 0 and b'transactions were committed' in error, error
+            wait_for_an_expiry_pass(conn)
+            equal(children(conn, '/q/app'), ['/q/app/box'])
+            equal(children(conn, '/q/app/box'), [])
+            assert counter(conn, '/q/app/box') >= used
+            for line in 'ls /q/app', 'create /q/app/x', 'setacl /q/app ' \
+                    'world:anyone:r':
+                cli(*line.split(), status=6)
+            cli('quota', 'delete', '/q')
+            cli(*BOB, *words, '-y')
+            equal(snapshot(conn, '/q'), before)
+        conn.must('delete', path=children(conn, '/q/app/box')[0])
+        wait_for(lambda: not exists(conn, '/q/app/box'), 'the container to go')
+
+
+def test_a_container_survives_the_replacement_of_its_children():
+    with served(SMALL + EXPIRY) as (conn, cli):
+        create(conn, '/q')
+        create(conn, '/q/box', CONTAINER)
+        for name in 'ab':
+            create(conn, '/q/box/' + name, data=b'x' * 12000)
+        before, zxid = snapshot(conn, '/q'), last_zxid(conn)
+        create(conn, '/q/box/new')
+        for name in 'ab':
+            conn.must('delete', path='/q/box/' + name)
+        cli('quota', 'set', '/q', '-B', '100')
+        assert cli.result('revert', '-R', '/q', '--at', zxid, '-y')[0] != 0
+        wait_for_an_expiry_pass(conn)
+        equal(children(conn, '/q/box'), [])
+        cli('quota', 'delete', '/q')
+        cli('revert', '-R', '/q', '--at', zxid, '-y')
+        equal(snapshot(conn, '/q'), before)
+
+
+def test_old_data_is_restored_together_with_its_acl():
+    with served('') as (conn, cli):
+        create(conn, '/a', data=b'secret')
+        create(conn, '/a/child')
+        conn.must('setACL', path='/a', acl=CLOSED)
+        before, zxid = snapshot(conn, '/a'), last_zxid(conn)
+        conn.must('setACL', path='/a', acl=zkwire.OPEN_ACL)
+        conn.must('setData', path='/a', data=b'public')
+        conn.must('delete', path='/a/child')
+        plan, = cli.json(*BOB, 'revert', '-R', '/a', '--at', zxid, '-y')
+        equal(snapshot(conn, '/a'), before)
+        equal({entry['zxid'] for entry in cli.json(
+            *BOB, 'log', '-R', '/a', '-n', '4')}, {plan['applied']})
+
+
+def test_a_large_deleteall_is_reversed_by_one_command():
+    count = 100000 if os.environ.get('LONG') else 12000
+    with served('') as (conn, cli):
+        create(conn, '/app')
+        for first in range(0, count, 2000):
+            conn.must('multi', ops=[
+                ('create', {'path': '/app/item-%d' % n, 'data': b'x' * 100})
+                for n in range(first, first + 2000)])
+        before = cli('export', '/app')
+        cli('deleteall', '/app')
+        plan, = cli.json('revert', '--deleted', '-y', '/app')
+        assert plan['transactions'] > 1
+        assert cli('export', '/app') == before
+
+
+def select_release(member, old):
+    member.config = 'peerProtocolVersion=6\n' if old else ''
+    member.binary = os.path.abspath(RELEASED) if old and RELEASED else None
+
+
+def restart(member, old):
+    equal(member.stop(), 0)
+    select_release(member, old)
+    member.start()
+    member.ensemble.wait_serving()
+
+
+def restored_counter(ensemble, path):
+    """Deletes and restores a queue whose counter is 3, and returns the number
+    of the next item."""
+    cli = Cli(ensemble.servers[0].hosts)
+    with zkwire.open_session(ensemble.servers[0].address) as conn:
+        create(conn, path)
+        for _ in range(2):
+            conn.must('delete', path=create(conn, path + '/', SEQUENTIAL))
+        create(conn, path + '/', SEQUENTIAL)
+        cli('deleteall', path)
+        plan, = cli.json('revert', '--deleted', '-y', path)
+        number = int(create(conn, path + '/', SEQUENTIAL)[-10:])
+        equal(plan['steps'][0]['why'], None if number == 3 else 'counter')
+        return number
+
+
+def test_rolling_upgrade_and_rollback():
+    with Ensemble() as ensemble:
+        for member in ensemble.servers:
+            select_release(member, old=True)
+        ensemble.start().wait_serving()
+        for member in ensemble.servers:
+            equal(restored_counter(ensemble, '/before%d' % member.id), 1)
+            restart(member, old=False)
+        equal(restored_counter(ensemble, '/exact'), 3)
+        # After a crash, the older release must replay the transaction.
+        ensemble.servers[2].kill()
+        equal(restored_counter(ensemble, '/missed'), 3)
+        select_release(ensemble.servers[2], old=True)
+        ensemble.servers[2].start()
+        ensemble.wait_serving()
+        for member in ensemble.servers[:2]:
+            restart(member, old=True)
+        for member in ensemble.servers:
+            assert 'event=diverged' not in member.log_text()
+            with zkwire.open_session(member.address) as conn:
+                conn.must('sync', path='/')
+                for path in '/exact', '/missed':
+                    stat = conn.must('exists', path=path).body['stat']
+                    equal((stat['cversion'], stat['numChildren']), (6, 2))
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())
