@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/file.h>
 #include <unistd.h>
 
 #include "base/err.h"
@@ -12,6 +13,9 @@
 /* The maximum time to wait for a killed process to finish its pending I/O and
  * exit. */
 #define EXIT_WAIT_MS 10000
+/* The maximum time to wait if the lock file names no process, as is briefly the
+ * case while a server starts or stops. */
+#define UNKNOWN_OWNER_WAIT_MS 1000
 #define RETRY_MS 20
 #define PF_EXITING 0x4 /* A bit in the Linux kernel's task flags. */
 #define SIGKILL_BIT 0x100
@@ -58,28 +62,46 @@ static bool process_is_exiting(long pid)
 
 static int report_lock_conflict(struct store_fs *fs, long pid, const char *path)
 {
-    char text[96];
+    char text[96] = "in use by another server, whose lock file was deleted";
 
-    (void)snprintf(text, sizeof(text), "in use by another server, pid %ld",
-                   pid);
+    if (pid != 0) {
+        (void)snprintf(text, sizeof(text), "in use by another server, pid %ld",
+                       pid);
+    }
     (void)store_fs_report_error(fs, path, text);
     fs->err = ERR_BUSY;
     return ERR_BUSY;
 }
 
-/* Acquires the lock, waiting if its owner is exiting. The wait is needed
- * because a server is often restarted immediately after kill -9. */
-static int lock_file(struct store_fs *fs, int fd, const char *path,
-                     struct flock *range)
+/* Tries to lock the directory and then the lock file. Returns false and sets
+ * errno on failure. Some network file systems cannot lock a directory, so only
+ * a conflict makes that lock fail. */
+static bool try_lock(const struct lock *lock, struct flock *range)
 {
-    for (int ms = 0; fcntl(fd, F_OFD_SETLK, range) != 0; ms += RETRY_MS) {
+    int mode = range->l_type == F_WRLCK ? LOCK_EX : LOCK_SH;
+
+    if (flock(lock->dir_fd, mode | LOCK_NB) != 0 && errno == EAGAIN) {
+        return false;
+    }
+    /* Use an open file description lock, because a traditional POSIX lock is
+     * lost when the process closes any descriptor of the file. */
+    return fcntl(lock->fd, F_OFD_SETLK, range) == 0;
+}
+
+/* Acquires the locks, waiting if their owner is exiting or unknown. The wait is
+ * needed because a server is often restarted immediately after kill -9. */
+static int wait_for_lock(struct store_fs *fs, const struct lock *lock,
+                         const char *path, struct flock *range)
+{
+    for (int ms = 0; !try_lock(lock, range); ms += RETRY_MS) {
         long pid;
 
         if (errno != EAGAIN && errno != EACCES) {
             return store_fs_report_errno(fs, "lock", path);
         }
-        pid = read_pid(fs, fd, path);
-        if (ms >= EXIT_WAIT_MS || !process_is_exiting(pid)) {
+        pid = read_pid(fs, lock->fd, path);
+        if (pid == 0 ? ms >= UNKNOWN_OWNER_WAIT_MS
+                     : ms >= EXIT_WAIT_MS || !process_is_exiting(pid)) {
             return report_lock_conflict(fs, pid, path);
         }
         (void)usleep(RETRY_MS * 1000);
@@ -103,13 +125,23 @@ static int write_pid(struct store_fs *fs, int fd, const char *path)
     return 0;
 }
 
+/* Releases both locks, even if close() fails. */
+static void close_descriptors(struct lock *lock)
+{
+    if (lock->dir_fd >= 0) {
+        (void)close(lock->dir_fd);
+    }
+    (void)close(lock->fd);
+    lock->fd = lock->dir_fd = -1;
+}
+
 int lock_acquire(struct lock *lock, struct store_fs *fs, const char *dir)
 {
     struct flock range = {.l_whence = SEEK_SET};
     char path[STORE_PATH_SIZE];
     int err;
 
-    lock->fd = -1;
+    lock->fd = lock->dir_fd = -1;
     store_fs_join_path(path, dir, "lock");
     range.l_type = fs->read_only ? F_RDLCK : F_WRLCK;
     if (fs->read_only) {
@@ -125,17 +157,15 @@ int lock_acquire(struct lock *lock, struct store_fs *fs, const char *dir)
             return err;
         }
     }
-    /* Use an open file description lock, because a traditional POSIX lock is
-     * lost when the process closes any descriptor of the file. */
-    err = lock_file(fs, lock->fd, path, &range);
+    err = file_open(fs, dir, O_RDONLY | O_DIRECTORY, &lock->dir_fd);
+    if (err == 0) {
+        err = wait_for_lock(fs, lock, path, &range);
+    }
     if (err == 0 && !fs->read_only) {
         err = write_pid(fs, lock->fd, path);
     }
     if (err != 0) {
-        /* Ignore errors from close(), because an error has already been
-         * recorded. */
-        (void)close(lock->fd);
-        lock->fd = -1;
+        close_descriptors(lock);
     }
     return err;
 }
@@ -147,8 +177,6 @@ void lock_release(struct lock *lock)
             /* Ignore the error. Without write permission, a stale process ID
              * remains in the file, which is harmless. */
         }
-        /* This releases the lock even if close() fails. */
-        (void)close(lock->fd);
-        lock->fd = -1;
+        close_descriptors(lock);
     }
 }

@@ -1,7 +1,7 @@
-/* Ensures that only one process uses a directory, by means of an open file
- * description lock on DIR/lock. The file contains the owner's process ID for
- * use in error messages. The lock is released when the process exits, but the
- * file is never deleted. */
+/* Ensures that only one process uses a directory. The directory itself is
+ * locked, because an operator may delete the file DIR/lock. That file is locked
+ * as well, which excludes older releases, and contains the owner's process ID
+ * for error messages. The locks are released when the process exits. */
 #ifndef CORRAL_STORE_LOCK_H
 #define CORRAL_STORE_LOCK_H
 
@@ -9,6 +9,7 @@
 
 struct lock {
     int fd; /* The lock file, or -1 if the lock is not held. */
+    int dir_fd; /* The directory. Valid only if fd is valid. */
 };
 
 /* Locks dir. In read-only mode, takes a shared lock and does not create the

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/file.h>
 #include <unistd.h>
 
 #include "base/check.h"
@@ -168,6 +169,15 @@ int simfs_call_fcntl(struct simfs *fs, int fd, int command,
     file->write_lock = exclusive;
     file->read_lock = range->l_type == F_RDLCK;
     return 0;
+}
+
+int simfs_call_flock(struct simfs *fs, int fd, int operation)
+{
+    const struct flock range = {
+        .l_type = (operation & LOCK_EX) != 0 ? F_WRLCK : F_RDLCK};
+
+    CHECK((operation & LOCK_NB) != 0);
+    return simfs_call_fcntl(fs, fd, F_OFD_SETLK, &range);
 }
 
 /* ---- File data */

@@ -32,6 +32,7 @@ int simfs_call_posix_fadvise(struct simfs *fs, int fd, off_t offset, off_t len,
                              int advice);
 int simfs_call_fcntl(struct simfs *fs, int fd, int command,
                      const struct flock *range);
+int simfs_call_flock(struct simfs *fs, int fd, int operation);
 
 int simfs_call_stat(struct simfs *fs, const char *path, struct stat *status);
 int simfs_call_lstat(struct simfs *fs, const char *path, struct stat *status);

@@ -7,6 +7,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/file.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -53,6 +54,7 @@ FORWARD(off_t, lseek, LARGE, (int fd, off_t offset, int whence), fd, offset,
 FORWARD(int, ftruncate, LARGE, (int fd, off_t size), fd, size)
 FORWARD(int, fallocate, LARGE, (int fd, int mode, off_t offset, off_t len), fd,
         mode, offset, len)
+FORWARD(int, flock, "", (int fd, int operation), fd, operation)
 FORWARD(int, fsync, "", (int fd), fd)
 FORWARD(int, fdatasync, "", (int fd), fd)
 FORWARD(int, sync_file_range, "",
