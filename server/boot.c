@@ -278,6 +278,13 @@ static int open_store(const struct config *config, struct store **store)
         return err;
     }
     err = store_open(&options, store, error, sizeof(error));
+    if (err == 0 && !config->ensemble) {
+        err = own_data_check_standalone(config, *store, error, sizeof(error));
+        if (err != 0) {
+            store_close(*store);
+            *store = NULL;
+        }
+    }
     if (err == 0 && (options.quarantine || config->sources_count > 0)) {
         err = own_data_discard_if_empty(&options, store, error, sizeof(error));
     }

@@ -29,6 +29,13 @@ static int verify_checkpoint(struct store *store)
                                              &store->leveldb);
 }
 
+/* Returns true if the caller accepts a log whose end is missing. */
+static bool accept_outdated_log(struct store *store)
+{
+    store->log_outdated = store->options.accept_outdated_log;
+    return store->log_outdated;
+}
+
 /* Reports corruption if the log ends before the batch that the state files
  * record as durable. What looked like a torn write is then a loss of synced
  * data. */
@@ -39,7 +46,7 @@ static int check_log_end(struct store *store)
     char path[STORE_PATH_SIZE];
     char what[160];
 
-    if (log->number >= store->state.batch) {
+    if (log->number >= store->state.batch || accept_outdated_log(store)) {
         return 0;
     }
     (void)snprintf(
@@ -309,7 +316,7 @@ int store_check_consistency(struct store *store)
         return report_stale_checkpoint(store, known);
     }
     if (log->count == 0 || (log->count == 1 && log->drop_last)) {
-        if (marker == store->state.base) {
+        if (marker == store->state.base || accept_outdated_log(store)) {
             return 0;
         }
         store_fs_join_path(path, store->fs.log_dir, "log.*");
@@ -328,7 +335,7 @@ int store_check_consistency(struct store *store)
             log->floor, marker);
         return store_fs_report_corruption(&store->fs, path, 0, what);
     }
-    if (log->last < marker) {
+    if (log->last < marker && !accept_outdated_log(store)) {
         const struct segment *last =
             &log->segments[log->count - (log->drop_last ? 2 : 1)];
 

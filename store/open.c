@@ -313,7 +313,8 @@ static int open_or_quarantine(struct store *store)
 static void fill_durable_state(struct store *store)
 {
     const struct log *log = &store->log;
-    bool empty = log->last == log->floor;
+    bool empty =
+        log->last == log->floor || log->last < store->checkpoint.marker.zxid;
 
     store->durable = (struct durable_state){
         .epoch_accepted = store->state.epoch_accepted,

@@ -40,7 +40,7 @@ void store_close(struct store *store)
     if (store == NULL) {
         return;
     }
-    if (!store->failed && !store->fs.read_only) {
+    if (!store->failed && !store->fs.read_only && !store->log_outdated) {
         /* Ignore errors. No data is lost, because the next start truncates any
          * torn tail. */
         (void)record_clean_shutdown(store);
@@ -51,6 +51,23 @@ void store_close(struct store *store)
 const struct durable_state *store_durable_state(const struct store *store)
 {
     return &store->durable;
+}
+
+bool store_log_is_outdated(const struct store *store)
+{
+    return store->log_outdated;
+}
+
+uint64_t store_server_id(const struct store *store)
+{
+    return store->state.server_id;
+}
+
+int store_clear_server_id(struct store *store)
+{
+    store->state.server_id = 0;
+    store->state.flags &= ~STATE_STANDALONE;
+    return state_write(&store->fs, &store->state);
 }
 
 struct chapters *store_chapters(struct store *store)
@@ -123,9 +140,27 @@ static int record_log_not_empty(struct store *store)
     return state_write(&store->fs, &store->state);
 }
 
+/* Replaces a log that ends before the checkpoint with an empty log. The caller
+ * must write the state files, which makes the new log valid. */
+static int discard_outdated_log(struct store *store)
+{
+    zxid_t marker = store->checkpoint.marker.zxid;
+    int err;
+
+    store->log_outdated = false;
+    if (store->log.last >= marker) {
+        return 0;
+    }
+    err = log_retire_all(&store->log);
+    log_restart(&store->log, store->state.generation, marker);
+    store->state.base = marker;
+    return err;
+}
+
 static int write_epochs(struct store *store, const struct store_op *op)
 {
-    int err = commit_log_batch(store);
+    int err = store->log_outdated ? discard_outdated_log(store)
+                                  : commit_log_batch(store);
 
     if (err != 0) {
         return err;

@@ -35,6 +35,9 @@ struct store_options {
      * starts empty in the recovering state. Use this only in an ensemble, where
      * other servers have copies of the data. */
     bool quarantine;
+    /* If true, a log that ends earlier than the checkpoint or the state files
+     * require is not an error. See store_log_is_outdated(). */
+    bool accept_outdated_log;
     /* The age at which a log segment is finished even if it is not full. If
      * nonzero, purged segments are kept for the archive (archive.h). If 0, they
      * are deleted. */
@@ -83,6 +86,14 @@ bool store_owns_directory(const char *dir);
 /* Returns the persistent state that was found when the store was opened. The
  * result is valid until the store is closed. */
 const struct durable_state *store_durable_state(const struct store *store);
+/* Returns true if the store was opened although the end of its log is missing.
+ * The first operation must then be STORE_EPOCHS, which makes the files
+ * consistent. Until then, a normal start still reports corruption. */
+bool store_log_is_outdated(const struct store *store);
+/* Returns the ID of the ensemble member that the data belongs to, or 0. */
+uint64_t store_server_id(const struct store *store);
+/* Records that the data belongs to no ensemble member. Returns 0 or ERR_IO. */
+int store_clear_server_id(struct store *store);
 /* Returns the state that the store shares with the history thread. The result
  * is valid until the store is closed. */
 struct chapters *store_chapters(struct store *store);

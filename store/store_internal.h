@@ -35,6 +35,7 @@ struct store {
     bool fresh; /* True if the directories were empty at startup. */
     /* True if the state files must be rewritten at startup. */
     bool repair_state;
+    bool log_outdated; /* See store_log_is_outdated(). */
     /* The result of verifying an older release's LevelDB checkpoint. */
     struct leveldb_scan leveldb;
     bool failed;

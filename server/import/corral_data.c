@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "base/err.h"
+#include "base/parse.h"
 #include "server/import/progress.h"
 #include "store/store.h"
 
@@ -238,4 +239,28 @@ bool corral_data_has_znodes(struct store *store, const char *data_dir)
     }
     tree_destroy(unused);
     return is;
+}
+
+bool corral_data_lists_servers(struct store *store, const char *data_dir)
+{
+    char text[APACHE_TEXT_SIZE];
+    struct loaded_data loaded;
+    struct store_reader reader = {
+        .store = store, .loaded = &loaded, .data_dir = data_dir, .text = text};
+    bool lists = true;
+
+    if (load_store(&reader) == 0) {
+        const struct znode *config =
+            tree_find(loaded.tree, SLICE_LITERAL("/zookeeper/config"));
+        struct slice rest = znode_data(config);
+        size_t servers = 0;
+
+        while (rest.len > 0) {
+            servers += slice_starts_with(parse_field(&rest, '\n'),
+                                         SLICE_LITERAL("server."));
+        }
+        lists = servers > 1;
+    }
+    loaded_data_deinit(&loaded);
+    return lists;
 }

@@ -17,5 +17,8 @@ int load_corral_data(const struct import_location *location,
  * is unreadable or larger than 1 MB is assumed to contain one. No other
  * operation may run on the store during the call. */
 bool corral_data_has_znodes(struct store *store, const char *data_dir);
+/* Returns true if /zookeeper/config lists several servers, or if the open store
+ * is unreadable. Loads all data, so the same restriction applies. */
+bool corral_data_lists_servers(struct store *store, const char *data_dir);
 
 #endif

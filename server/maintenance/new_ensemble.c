@@ -25,6 +25,7 @@
 #include "server/import/as_owner.h"
 #include "server/import/import.h"
 #include "server/maintenance/new_ensemble_plan.h"
+#include "server/maintenance/own_data.h"
 #include "store/store.h"
 
 enum { CONNECT_TIMEOUT_MS = 1000 };
@@ -49,12 +50,14 @@ static int report_failure(const char *why)
 static int open_existing_store(struct recovery_run *recovery)
 {
     const struct config *config = recovery->config;
-    const struct store_options options = {.data_dir = config->data_dir,
-                                          .log_dir = config->log_dir,
-                                          .segment_size = config->segment_size,
-                                          .reserve_size = config->disk_reserve,
-                                          .sync = true,
-                                          .server_id = config->my_id};
+    const struct store_options options = {
+        .data_dir = config->data_dir,
+        .log_dir = config->log_dir,
+        .segment_size = config->segment_size,
+        .reserve_size = config->disk_reserve,
+        .sync = true,
+        .accept_outdated_log = true,
+        .server_id = config->ensemble ? config->my_id : 0};
     char error[512] = "";
     int err;
 
@@ -75,7 +78,10 @@ static int open_existing_store(struct recovery_run *recovery)
     if (err != 0) {
         return report_failure(error[0] != '\0' ? error : err_text(err));
     }
-    return 0;
+    return own_data_has_other_identity(config, recovery->store, error,
+                                       sizeof(error))
+               ? report_failure(error)
+               : 0;
 }
 
 static int prepare_plan(struct recovery_run *recovery)
@@ -84,6 +90,9 @@ static int prepare_plan(struct recovery_run *recovery)
     const char *wrong;
 
     plan->durable = *store_durable_state(recovery->store);
+    /* A copy with an outdated log may lack writes, even if it was standalone.
+     */
+    plan->durable.alone &= !store_log_is_outdated(recovery->store);
     plan->self_id = recovery->config->my_id;
     plan->ensemble = recovery->config->ensemble;
     plan->keep_sessions = recovery->options->keep_sessions;
@@ -183,6 +192,13 @@ static void print_data_loss_warning(struct recovery_run *recovery)
 
 static void print_plan(struct recovery_run *recovery)
 {
+    if (store_log_is_outdated(recovery->store)) {
+        (void)printf("The transaction log is missing or older than the rest of "
+                     "the data. This is\nexpected if the files were copied at "
+                     "different times. Otherwise, do not continue,\nand check "
+                     "that %s is the right directory.\n\n",
+                     recovery->config->log_dir);
+    }
     if (recovery->plan.writes_members) {
         print_data_loss_warning(recovery);
     } else {
@@ -281,6 +297,9 @@ static int write_all_changes(const struct recovery_run *recovery)
     CHECK(getrandom(&random, sizeof(random), 0) == sizeof(random));
     err = new_ensemble_plan_write(&recovery->plan, &store, clock_wall_ms(),
                                   random, &closed);
+    if (err == 0 && !recovery->plan.writes_members) {
+        err = store_clear_server_id(recovery->store);
+    }
     if (err != 0) {
         const char *failure = store_failure(recovery->store);
 

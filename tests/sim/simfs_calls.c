@@ -173,8 +173,8 @@ int simfs_call_fcntl(struct simfs *fs, int fd, int command,
 
 int simfs_call_flock(struct simfs *fs, int fd, int operation)
 {
-    const struct flock range = {
-        .l_type = (operation & LOCK_EX) != 0 ? F_WRLCK : F_RDLCK};
+    const struct flock range = {.l_type = (operation & LOCK_EX) != 0 ? F_WRLCK
+                                                                     : F_RDLCK};
 
     CHECK((operation & LOCK_NB) != 0);
     return simfs_call_fcntl(fs, fd, F_OFD_SETLK, &range);

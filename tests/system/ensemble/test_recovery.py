@@ -204,6 +204,70 @@ def test_a_restore_into_another_ensemble() -> None:
         assert token(newer) > first
 
 
+def wait_for_a_checkpoint(server: CorralServer) -> None:
+    """Waits for two checkpoints, because one may already have begun."""
+    def count() -> int:
+        server.corral('sync', '/')  # A new session is a change to save.
+        return int(server.metrics().get('zk_checkpoints', '0'))
+
+    before = count()
+    wait_for(lambda: count() >= before + 2, 'two checkpoints')
+
+
+def test_a_log_that_was_copied_earlier_than_the_checkpoint() -> None:
+    with CorralServer(start=False) as server:
+        logs = os.path.join(server.directory, 'logs')
+        server.config = ('dataLogDir=%s\ncheckpointMs=50\n'
+                         '4lw.commands.whitelist=*\n' % logs)
+        for name in 'early', 'late':
+            server.start()
+            server.corral('create', '/' + name)
+            wait_for_a_checkpoint(server)
+            server.stop()
+            shutil.copytree(logs, logs + name, symlinks=True)
+        shutil.rmtree(logs)
+        os.rename(logs + 'early', logs)
+        config = os.path.join(server.directory, 'zoo.cfg')
+        declined = capture([CORRALD, '--new-ensemble', config], status=1,
+                           input='no\n')
+        assert 'older than the rest of the data' in declined.stdout
+        assert 'the end of the log is missing' in start_error(config)
+        recover(server)
+        for _ in range(2):
+            server.start()
+            server.corral('exists', '/late')
+            server.corral('create', '--sequential', '/new')
+            server.stop()
+
+
+def start_error(config: str) -> str:
+    done = capture([CORRALD, config], status=1)
+    return done.stdout + done.stderr
+
+
+def test_the_data_of_a_member_does_not_start_standalone() -> None:
+    with Ensemble().running() as e:
+        member = e.servers[2]
+        member.corral('create', '/kept')
+        member.stop()
+        with CorralServer(directory=member.directory, start=False) as alone:
+            error = start_error(alone.command()[-1])
+            assert 'belongs to server 3 of an ensemble' in error, error
+            assert '--new-ensemble' in error, error
+            member.start().wait_serving()
+            member.stop()
+            alone.command()
+            recover(alone)
+            alone.start()
+            alone.corral('exists', '/kept')
+
+
+def test_a_deleted_lock_file_does_not_admit_a_second_server() -> None:
+    with CorralServer() as server:
+        os.unlink(os.path.join(server.data_dir, 'lock'))
+        assert 'in use by another server' in start_error(server.command()[-1])
+
+
 def test_refusals_name_the_next_step() -> None:
     with CorralServer() as server:
         assert 'stop that server first' in recover(server, status=1)
