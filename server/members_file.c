@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -72,6 +73,22 @@ static int write_and_sync(int fd, const struct buf *bytes)
     return fsync(fd) == 0 ? 0 : errno;
 }
 
+/* Makes the directory entry of the file at path durable. Returns 0 or an errno
+ * value. */
+static int sync_parent_dir(const char *path)
+{
+    char *copy = mem_copy_text(path);
+    int fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    /* Some file systems cannot sync a directory, and report EINVAL. */
+    int err = fd < 0 || (fsync(fd) != 0 && errno != EINVAL) ? errno : 0;
+
+    if (fd >= 0) {
+        (void)close(fd); /* nothing was written */
+    }
+    mem_free(copy);
+    return err;
+}
+
 /* Atomically replaces the file at path, copying the owner and mode from `like`.
  * Returns 0 or an errno value. */
 static int replace_file(const char *path, const struct buf *bytes,
@@ -98,7 +115,7 @@ static int replace_file(const char *path, const struct buf *bytes,
         (void)unlink(temporary);
     }
     mem_free(temporary);
-    return err;
+    return err != 0 ? err : sync_parent_dir(path);
 }
 
 static int read_file(const char *path, struct buf *bytes, struct stat *status)

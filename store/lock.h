@@ -8,7 +8,7 @@
 #include "store/store_fs.h"
 
 struct lock {
-    int fd; /* The lock file, or -1 if the lock is not held. */
+    int fd;     /* The lock file, or -1 if the lock is not held. */
     int dir_fd; /* The directory. Valid only if fd is valid. */
 };
 
