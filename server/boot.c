@@ -278,13 +278,6 @@ static int open_store(const struct config *config, struct store **store)
         return err;
     }
     err = store_open(&options, store, error, sizeof(error));
-    if (err == 0 && !config->ensemble) {
-        err = own_data_check_standalone(config, *store, error, sizeof(error));
-        if (err != 0) {
-            store_close(*store);
-            *store = NULL;
-        }
-    }
     if (err == 0 && (options.quarantine || config->sources_count > 0)) {
         err = own_data_discard_if_empty(&options, store, error, sizeof(error));
     }
@@ -292,6 +285,29 @@ static int open_store(const struct config *config, struct store **store)
         (void)log_start_failure(error[0] != '\0' ? error : err_text(err));
     }
     return err;
+}
+
+/* Returns 0 if the configuration suits the data, and otherwise logs why the
+ * server cannot start. */
+static int check_role(const struct config *config, struct store *store,
+                      const uint8_t *cluster_id)
+{
+    char error[512] = "";
+    int err = 0;
+
+    if (config->sources_count == 0 && cluster_is_following(cluster_id)) {
+        return log_start_failure(
+            "dataDir contains data from an unfinished ZooKeeper migration: "
+            "restore the migrateFrom lines in zoo.cfg, or move the contents of "
+            "dataDir elsewhere. If this server has already served clients with "
+            "this data under release 0.2.0, run corrald --new-ensemble");
+    }
+    if (!config->ensemble) {
+        err = own_data_check_standalone(config, store, error, sizeof(error));
+    }
+    return err == 0 ? 0
+                    : log_start_failure(
+                          error[0] != '\0' ? error : store_failure(store));
 }
 
 int boot_open(struct config *config, struct restart_state *previous,
@@ -314,13 +330,10 @@ int boot_open(struct config *config, struct restart_state *previous,
     cluster_id = previous->store == NULL
                      ? store_durable_state(*store)->cluster_id
                      : previous->cluster_id;
-    if (config->sources_count == 0 && cluster_is_following(cluster_id)) {
+    err = check_role(config, *store, cluster_id);
+    if (err != 0) {
         store_close(*store);
-        return log_start_failure(
-            "dataDir contains data from an unfinished ZooKeeper migration: "
-            "restore the migrateFrom lines in zoo.cfg, or move the contents of "
-            "dataDir elsewhere. If this server has already served clients with "
-            "this data under release 0.2.0, run corrald --new-ensemble");
+        return err;
     }
     config->follows_sources =
         config->sources_count > 0 &&

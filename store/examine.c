@@ -29,10 +29,12 @@ static int verify_checkpoint(struct store *store)
                                              &store->leveldb);
 }
 
-/* Returns true if the caller accepts a log whose end is missing. */
+/* Returns true if the caller accepts a log whose end is missing. A log without
+ * any segment is never accepted, because its volume may just not be mounted. */
 static bool accept_outdated_log(struct store *store)
 {
-    store->log_outdated = store->options.accept_outdated_log;
+    store->log_outdated =
+        store->options.accept_outdated_log && store->log.count > 0;
     return store->log_outdated;
 }
 

@@ -190,10 +190,12 @@ static int prepare_for_writing(struct store *store)
     }
     if (err == 0) {
         store->log.archive_ms = store->options.archive_ms;
-        err = log_open(&store->log,
-                       reserve_limit_to_disk_share(fs->log_dir,
-                                                   store->options.segment_size,
-                                                   SEGMENT_SHARE));
+        store->log.segment_size = reserve_limit_to_disk_share(
+            fs->log_dir, store->options.segment_size, SEGMENT_SHARE);
+    }
+    /* Leave an outdated log unmodified until the operator has decided. */
+    if (err == 0 && !store->log_outdated) {
+        err = log_open(&store->log, store->log.segment_size);
     }
     if (err == 0) {
         store->log.checkpoint = store->checkpoint.marker.zxid;

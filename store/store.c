@@ -140,16 +140,16 @@ static int record_log_not_empty(struct store *store)
     return state_write(&store->fs, &store->state);
 }
 
-/* Replaces a log that ends before the checkpoint with an empty log. The caller
- * must write the state files, which makes the new log valid. */
-static int discard_outdated_log(struct store *store)
+/* Opens an outdated log, and empties it if it ends before the checkpoint. The
+ * caller must write the state files, which makes the log valid. */
+static int open_outdated_log(struct store *store)
 {
     zxid_t marker = store->checkpoint.marker.zxid;
-    int err;
+    int err = log_open(&store->log, store->log.segment_size);
 
     store->log_outdated = false;
-    if (store->log.last >= marker) {
-        return 0;
+    if (err != 0 || store->log.last >= marker) {
+        return err;
     }
     err = log_retire_all(&store->log);
     log_restart(&store->log, store->state.generation, marker);
@@ -159,7 +159,7 @@ static int discard_outdated_log(struct store *store)
 
 static int write_epochs(struct store *store, const struct store_op *op)
 {
-    int err = store->log_outdated ? discard_outdated_log(store)
+    int err = store->log_outdated ? open_outdated_log(store)
                                   : commit_log_batch(store);
 
     if (err != 0) {

@@ -193,10 +193,9 @@ static void print_data_loss_warning(struct recovery_run *recovery)
 static void print_plan(struct recovery_run *recovery)
 {
     if (store_log_is_outdated(recovery->store)) {
-        (void)printf("The transaction log is missing or older than the rest of "
-                     "the data. This is\nexpected if the files were copied at "
-                     "different times. Otherwise, do not continue,\nand check "
-                     "that %s is the right directory.\n\n",
+        (void)printf("The end of the transaction log in %s is missing or "
+                     "corrupt.\nThis is expected if the log was copied earlier "
+                     "than the rest of the data.\n\n",
                      recovery->config->log_dir);
     }
     if (recovery->plan.writes_members) {

@@ -230,7 +230,7 @@ def test_a_log_that_was_copied_earlier_than_the_checkpoint() -> None:
         config = os.path.join(server.directory, 'zoo.cfg')
         declined = capture([CORRALD, '--new-ensemble', config], status=1,
                            input='no\n')
-        assert 'older than the rest of the data' in declined.stdout
+        assert 'copied earlier than the rest' in declined.stdout
         assert 'the end of the log is missing' in start_error(config)
         recover(server)
         for _ in range(2):
