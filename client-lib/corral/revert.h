@@ -137,7 +137,8 @@ CORRAL_API const char *corral_action_text(enum corral_action action);
 /* Lists the explanations for a step as X(name, keyword, description). Most of
  * them explain why a znode is left unchanged. CORRAL_WHY_PARENT and
  * CORRAL_WHY_COUNTER instead provide details about a CREATE step. The latter
- * occurs only in a plan that is not exact. */
+ * occurs only in a plan that is not exact. CORRAL_WHY_UNFINISHED describes a
+ * SET_ACL step. */
 #define CORRAL_WHY_MAP(X)                                                     \
     X(CORRAL_WHY_NONE, "", "")                                                \
     X(CORRAL_WHY_CHANGED, "changed", "the znode has changed since then")      \
@@ -162,7 +163,9 @@ CORRAL_API const char *corral_action_text(enum corral_action action);
       "missing parent, restored to its earlier state")                        \
     X(CORRAL_WHY_COUNTER, "counter",                                          \
       "the sequence counter restarts, so new sequential children may reuse "  \
-      "old numbers")
+      "old numbers")                                                          \
+    X(CORRAL_WHY_UNFINISHED, "unfinished",                                    \
+      "removes the temporary ACL entries of an interrupted restore")
 
 enum corral_why {
 #define X(name, word, text) name,

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "proto/history.h"
+#include "proto/restore_znode.h"
 
 #define NO_VALUE (CORRAL_ENTRY_FORGOTTEN | CORRAL_ENTRY_DATA_LOST)
 
@@ -100,6 +101,12 @@ enum corral_why entry_missing_data_reason(const struct corral_entry *entry)
 bool entry_is_unreadable(const struct corral_entry *entry)
 {
     return entry != NULL && (entry->flags & CORRAL_ENTRY_NAME_ONLY) != 0;
+}
+
+bool entry_is_unfinished(const struct corral_entry *entry)
+{
+    return entry != NULL && entry->acl.count > 1 &&
+           zk_perms_are_temporary(entry->acl.items[entry->acl.count - 1].perms);
 }
 
 static int data_difference_mask(const struct corral_entry *a,

@@ -37,6 +37,9 @@ enum corral_why entry_missing_data_reason(const struct corral_entry *entry);
 /* Returns true if the client may not read the entry's znode. Returns false if
  * entry is NULL, which represents a nonexistent znode. */
 bool entry_is_unreadable(const struct corral_entry *entry);
+/* Returns true if the entry's ACL ends with a temporary entry of restoreZnode.
+ * Returns false if entry is NULL. */
+bool entry_is_unfinished(const struct corral_entry *entry);
 /* Compares two states of a znode and returns a mask of enum corral_differs. A
  * NULL state means that the znode does not exist. */
 int entries_difference_mask(const struct corral_entry *from,

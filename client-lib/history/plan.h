@@ -36,6 +36,7 @@ struct plan_row {
                     */
     /* The following fields are computed by plan_steps.c. */
     bool was_unfinished; /* an interrupted plan left temporary ACL entries */
+    bool only_finishes;  /* no other step would remove those entries */
     struct plan_row *parent; /* NULL if the parent znode has no row */
     struct corral_step steps[3];
     size_t steps_count;
@@ -47,6 +48,7 @@ struct plan_row {
     bool has_numbered_child; /* a restored child's name ends in ten digits */
     /* The indexes in plan.work of this row and of its last created child. */
     size_t position, last_child;
+    bool held; /* a deletion's batch has marked the znode as unfinished */
     size_t checked_in; /* the number of the last batch that checks the znode */
     int64_t
         created_zxid; /* the zxid at which the plan created the znode, or 0 */
@@ -102,6 +104,9 @@ void plan_list_work(struct plan *plan, struct plan_row *const *rows,
                     size_t count);
 /* Returns the number of batches for plan->work from the index `start` on. */
 size_t plan_count_batches(const struct plan *plan, size_t start);
+/* Returns the index of the largest row of plan->work if that row exceeds
+ * batch_bytes_max, and otherwise 0. */
+size_t plan_find_oversized_row(const struct plan *plan);
 /* Builds plan->batch from as much of plan->work as batch_bytes_max allows. */
 void plan_build_batch(struct plan *plan, size_t start);
 /* Appends a check that cannot succeed, which turns a batch into a dry run. */

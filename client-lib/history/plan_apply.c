@@ -64,7 +64,8 @@ static void fail_too_large(struct plan *plan, const char *how)
 
     if (plan->out.exact) {
         plan_complete(plan, CORRAL_MARSHALLING_ERROR,
-                      "%.512s does not fit in one transaction (%s)",
+                      "%.512s does not fit in one transaction (%s); raise that "
+                      "limit, or restore the other znodes separately",
                       plan->work[plan->batch.start]->path, how);
         return;
     }
@@ -288,13 +289,45 @@ static void handle_rejection(struct plan *plan,
 
 /* ---- dry run ------------------------------------------------------------- */
 
+static void on_size_checked(void *arg, const struct corral_result *result)
+{
+    struct plan *plan = arg;
+
+    if (result->parts_count == 0) { /* The multi was rejected as a whole. */
+        report_multi_failure(plan, result->code);
+    } else {
+        invoke_callback(plan);
+    }
+}
+
+/* Checks that the largest znode fits in a multi, because the plan would
+ * otherwise stop there in every attempt. The failing check also stands in for
+ * the check of a parent that does not exist yet. */
+static void check_largest_row(struct plan *plan)
+{
+    size_t largest = plan_find_oversized_row(plan);
+    int code;
+
+    if (largest == 0) {
+        invoke_callback(plan);
+        return;
+    }
+    plan_build_batch(plan, largest);
+    plan_append_failing_check(&plan->batch, plan->work[largest]->path);
+    code = client_restore_multi(plan->client, plan->batch.ops,
+                                plan->batch.count, on_size_checked, plan);
+    if (code != CORRAL_OK) {
+        report_multi_failure(plan, code);
+    }
+}
+
 static void on_dry_run_done(void *arg, const struct corral_result *result)
 {
     struct plan *plan = arg;
 
     if (result->parts_count > 0 &&
         first_failed_op_index(result) == plan->batch.count - 1) {
-        invoke_callback(plan);
+        check_largest_row(plan);
     } else {
         handle_rejection(plan, result);
     }
@@ -372,8 +405,11 @@ static void set_next_acl(struct plan *plan)
         if (step->action != CORRAL_STEP_SET_ACL || step->done) {
             continue;
         }
-        code = corral_set_acl(plan->client, step->path, &step->then->acl,
-                              step->now->stat.aversion, on_acl_set, plan);
+        /* The ACL in a finishing step may have masked password hashes. */
+        code = step->why == CORRAL_WHY_UNFINISHED
+                   ? CORRAL_UNIMPLEMENTED
+                   : corral_set_acl(plan->client, step->path, &step->then->acl,
+                                    step->now->stat.aversion, on_acl_set, plan);
         if (code == CORRAL_OK) {
             return;
         }

@@ -34,7 +34,8 @@ void plan_list_work(struct plan *plan, struct plan_row *const *rows,
     for (size_t i = 0; i < count; i++) {
         struct plan_row *row = rows[i];
 
-        if (!has_change(row) && row->children_created == 0) {
+        if (!has_change(row) && row->children_created == 0 &&
+            !row->only_finishes) {
             continue;
         }
         row->position = plan->work_count++;
@@ -82,6 +83,21 @@ static size_t find_batch_end(const struct plan *plan, size_t start,
         *bytes += more;
     }
     return end;
+}
+
+size_t plan_find_oversized_row(const struct plan *plan)
+{
+    size_t found = 0, max = plan->batch_bytes_max;
+
+    for (size_t i = 0; i < plan->work_count; i++) {
+        size_t bytes = estimate_bytes(plan->work[i]);
+
+        if (bytes > max) {
+            found = i;
+            max = bytes;
+        }
+    }
+    return found;
 }
 
 size_t plan_count_batches(const struct plan *plan, size_t start)
@@ -132,14 +148,6 @@ static bool awaits_children(const struct plan *plan, const struct plan_row *row)
     return row->children_created > 0 && row->last_child >= plan->batch.end;
 }
 
-/* Returns true if the znode could expire after the plan has deleted its
- * children and before the plan has created others. */
-static bool could_expire_when_emptied(const struct plan_row *row)
-{
-    return row->children_deleted > 0 && row->children_created > 0 &&
-           can_expire(row->states[PLAN_NOW]);
-}
-
 /* Checks that an existing znode has not changed since the plan was made. */
 static void check_unchanged(struct plan *plan, struct plan_row *row)
 {
@@ -147,8 +155,9 @@ static void check_unchanged(struct plan *plan, struct plan_row *row)
         ARENA_NEW(plan->batch.arena, struct corral_stat, 1);
 
     *stat = row->states[PLAN_NOW]->stat;
-    if (plan->out.transactions > 1 && could_expire_when_emptied(row)) {
-        stat->aversion = -1; /* The plan may have added a temporary entry. */
+    if (row->held && !row->was_unfinished) {
+        /* Allow for the temporary entry that add_deletion() has added. */
+        stat->aversion = (int32_t)((uint32_t)stat->aversion + 1);
     }
     append_check(&plan->batch, row->path, stat);
     row->checked_in = plan->batch.number;
@@ -180,8 +189,10 @@ static void add_deletion(struct plan *plan, struct plan_row *row)
 {
     struct plan_row *parent = row->parent;
 
-    if (parent != NULL && could_expire_when_emptied(parent) &&
+    /* Keep the parent from expiring until its old children are back. */
+    if (parent != NULL && can_expire(parent->states[PLAN_NOW]) &&
         awaits_children(plan, parent) && check_parent(plan, parent)) {
+        parent->held = true;
         append_op(&plan->batch)->znode = (struct restore_znode){
             .path = parent->path, .flags = ZK_ZNODE_UNFINISHED};
     }
@@ -229,7 +240,7 @@ static void add_restore_op(struct plan *plan, struct plan_row *row)
     } else if (plan_row_has_action(row, CORRAL_STEP_SET_ACL)) {
         znode.flags = ZK_ZNODE_SET_ACL;
         znode.create.acl = &then->acl;
-    } else if (znode.sequence == 0 &&
+    } else if (znode.sequence == 0 && !row->only_finishes &&
                !(awaits && can_expire(row->states[PLAN_NOW]))) {
         return;
     }

@@ -338,6 +338,7 @@ static void on_compared(void *arg, struct corral_diff *diff)
         bool may_lack = item->from != NULL &&
                         (item->differs & (CORRAL_DIFFERS_DELETED |
                                           CORRAL_DIFFERS_UNREADABLE)) != 0;
+        bool restores = may_lack || job->options.kind == CORRAL_PLAN_REVERT;
 
         /* Refuse to delete the root of the subtree. Otherwise, a mistyped point
          * in time would delete everything that the user wanted to restore. */
@@ -350,10 +351,11 @@ static void on_compared(void *arg, struct corral_diff *diff)
                 (uint64_t)diff->from_zxid);
             return;
         }
-        if ((may_lack || job->options.kind == CORRAL_PLAN_REVERT) &&
+        if ((restores || entry_is_unfinished(item->to)) &&
             path_is_valid(path)) {
             struct plan_row *row = plan_add_row(plan, path);
 
+            row->only_parent = !restores;
             row->states[PLAN_THEN] = item->from;
             row->states[PLAN_AFTER] = row->states[PLAN_NOW] = item->to;
             memset(row->known, true, sizeof(row->known));

@@ -111,7 +111,8 @@ static void add_step(struct plan_row *row, enum corral_action action,
 bool plan_row_has_action(const struct plan_row *row, enum corral_action action)
 {
     for (size_t i = 0; i < row->steps_count; i++) {
-        if (row->steps[i].action == action) {
+        if (row->steps[i].action == action &&
+            row->steps[i].why != CORRAL_WHY_UNFINISHED) {
             return true;
         }
     }
@@ -279,23 +280,41 @@ static void adjust_steps_for_children(struct plan_row *row)
     }
 }
 
+/* Adds a step that removes the temporary ACL entries of an interrupted restore,
+ * unless another step removes the entries. */
+static void add_finishing_step(struct plan_row *row)
+{
+    const struct corral_entry *now = row->states[PLAN_NOW];
+
+    row->only_finishes = row->was_unfinished && row->children_created == 0 &&
+                         !plan_row_has_action(row, CORRAL_STEP_SET_ACL) &&
+                         !plan_row_has_action(row, CORRAL_STEP_DELETE) &&
+                         row->steps_count < ARRAY_SIZE(row->steps);
+    if (row->only_finishes) {
+        row->steps[row->steps_count++] =
+            (struct corral_step){.action = CORRAL_STEP_SET_ACL,
+                                 .why = CORRAL_WHY_UNFINISHED,
+                                 .path = row->path,
+                                 .then = now,
+                                 .now = now};
+    }
+}
+
 /* Removes the temporary ACL entries of an interrupted restore from the row's
  * states, so that the plan neither compares nor restores those entries. */
 static void hide_temporary_acl_entries(struct plan *plan, struct plan_row *row)
 {
     for (size_t state = 0; state < PLAN_STATES; state++) {
         const struct corral_entry *entry = row->states[state];
-        size_t count = entry == NULL ? 0 : entry->acl.count;
-        struct corral_entry *copy;
 
-        while (count > 1 &&
-               zk_perms_are_temporary(entry->acl.items[count - 1].perms)) {
-            count--;
-        }
-        if (entry != NULL && count < entry->acl.count) {
-            copy = ARENA_NEW(plan->arena, struct corral_entry, 1);
+        if (entry_is_unfinished(entry)) {
+            struct corral_entry *copy =
+                ARENA_NEW(plan->arena, struct corral_entry, 1);
+
             *copy = *entry;
-            copy->acl.count = count;
+            while (entry_is_unfinished(copy)) {
+                copy->acl.count--;
+            }
             row->states[state] = copy;
             row->was_unfinished |= state == PLAN_NOW;
         }
@@ -333,6 +352,7 @@ void plan_build_steps(struct plan *plan)
     }
     for (size_t i = count; i-- > 0;) {
         adjust_steps_for_children(rows[i]);
+        add_finishing_step(rows[i]);
         steps += rows[i]->steps_count;
     }
     plan->steps = ARENA_NEW(plan->arena, struct corral_step, steps);

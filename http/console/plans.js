@@ -125,7 +125,7 @@ function drawPlan(plan) {
             : `Planned changes: ${numbers.join(", ")}.`),
         plan.transactions > 1 && h("p", { class: "notice" }, "These changes are too large "
             + `to be atomic, and need ${pluralize(plan.transactions, "transaction")}. If they `
-            + "are interrupted, repeat this action to apply the remaining changes."),
+            + "are interrupted, repeat this action with the same point in time."),
         h("div", { class: "steps" }, drawFirstSteps(steps, (step) =>
             drawStep(step, steps.length <= OPENED))),
         staying.length > 0 && h("div", { class: "notice chosen" },

@@ -207,6 +207,33 @@ def test_an_interrupted_plan_is_safe_and_can_be_repeated():
         wait_for(lambda: not exists(conn, '/q/app/box'), 'the container to go')
 
 
+def test_a_repeated_plan_finishes_a_parent_that_lacks_no_children():
+    with served(SMALL) as (conn, cli):
+        create(conn, '/q')
+        create(conn, '/q/box', CONTAINER, data=b'x' * 12000)
+        create(conn, '/q/box/a', data=b'x' * 12000)
+        before = snapshot(conn, '/q')
+        cli('deleteall', '/q/box')
+        cli('quota', 'set', '/q', '-N', '2')
+        assert cli.result('revert', '--deleted', '/q/box', '-y')[0] != 0
+        cli('quota', 'delete', '/q')
+        create(conn, '/q/box/a', data=b'x' * 12000)
+        plan, = cli.json('revert', '--deleted', '/q/box', '-y')
+        equal([step['why'] for step in plan['steps']], ['unfinished'])
+        equal(snapshot(conn, '/q'), before)
+
+
+def test_a_znode_that_cannot_fit_stops_the_plan_before_any_change():
+    with served(SMALL) as (conn, cli):
+        create(conn, '/a', data=b'x' * 5000)
+        create(conn, '/a/full')
+        conn.must('setData', path='/a/full', data=b'x' * 19960)
+        cli('deleteall', '/a')
+        error = cli.result('revert', '--deleted', '/a', '-y')[2]
+        assert b'nothing was changed: /a/full does not fit' in error, error
+        assert not exists(conn, '/a')
+
+
 def test_a_container_survives_the_replacement_of_its_children():
     with served(SMALL + EXPIRY) as (conn, cli):
         create(conn, '/q')

@@ -201,8 +201,13 @@ static void print_plan(const struct plan_job *job)
         print_unchanged_summary(plan);
     }
     if (plan->transactions > 1) {
-        (void)puts("The plan is too large to be atomic. If it is interrupted, "
-                   "run the same command again.");
+        (void)fputs("The plan is too large to be atomic. If it is interrupted, "
+                    "run the same command again",
+                    stdout);
+        if (job->options.kind != CORRAL_PLAN_UNDO) {
+            (void)printf(" with --at 0x%" PRIx64, (uint64_t)plan->zxid);
+        }
+        (void)puts(".");
     }
     if (acls > 0 && plan->exact) {
         (void)printf("ACLs to set: %zu.\n", acls);
