@@ -94,7 +94,7 @@ void json_plan(struct json *json, const struct corral_plan *plan,
     write_masked_entry(json, "cause", plan->cause, false,
                        json_write_history_entry);
     json_int(json, "changes", (int64_t)plan->changes);
-    json_int(json, "transactions", (int64_t)plan->transactions);
+    json_int(json, "transactions", (int64_t)corral_plan_transactions(plan));
     if (plan->applied != 0) {
         json_hex(json, "applied", plan->applied);
     } else {

@@ -137,7 +137,7 @@ CORRAL_API const char *corral_action_text(enum corral_action action);
 /* Lists the explanations for a step as X(name, keyword, description). Most of
  * them explain why a znode is left unchanged. CORRAL_WHY_PARENT and
  * CORRAL_WHY_COUNTER instead provide details about a CREATE step. The latter
- * occurs only in a plan that is not exact. CORRAL_WHY_UNFINISHED describes a
+ * occurs only with older servers. CORRAL_WHY_UNFINISHED describes a
  * SET_ACL step. */
 #define CORRAL_WHY_MAP(X)                                                     \
     X(CORRAL_WHY_NONE, "", "")                                                \
@@ -197,9 +197,10 @@ struct corral_step {
  * was not found.
  *
  * If a plan has steps but its code is not OK, the plan was rejected, and reason
- * explains why. The code is MARSHALLING_ERROR if a znode, or a whole plan that
- * is not exact, does not fit in one multi. Any other code is the error that the
- * leader returned when the library tested the first multi in a dry run. */
+ * explains why. The code is MARSHALLING_ERROR if a znode, or the whole plan
+ * with older servers, does not fit in one multi. Any other code is the error
+ * that the leader returned when the library tested the first multi in a dry
+ * run. */
 struct corral_plan {
     int code;
     int notes; /* a mask of enum corral_page_note */
@@ -216,14 +217,6 @@ struct corral_plan {
     int64_t applied; /* the zxid of the last applied multi, or 0 */
     const struct corral_chapter *chapters; /* set if code is HISTORY_UNKNOWN */
     size_t chapters_count;
-    /* The number of multis that the plan needs. The plan is atomic if this
-     * is 1. The number may rise from 2 or more while the plan is being applied.
-     */
-    size_t transactions;
-    /* False if a server runs release 0.4.0 or older. The plan must then fit in
-     * one multi, does not restore sequence counters, and sends its SET_ACL
-     * steps one at a time after the multi. */
-    bool exact;
 };
 
 typedef void corral_plan_fn(void *arg, struct corral_plan *plan);
@@ -242,10 +235,17 @@ corral_plan_make_wait(struct corral *client, const char *path,
                       const struct corral_plan_options *options,
                       struct corral_plan **plan);
 
-/* Applies a plan in plan->transactions multis, each of which fails atomically
- * if any affected znode has been changed or re-created since plan->base. If a
- * later multi fails, make and apply a new plan with the same options to
- * continue.
+/* Returns the number of multis that a plan needs. The plan is atomic if the
+ * number is 1. A higher number may rise while the plan is being applied. */
+CORRAL_API size_t corral_plan_transactions(const struct corral_plan *plan);
+
+/* Applies a plan in one or more multis, each of which fails atomically if any
+ * affected znode has been changed or re-created since plan->base. If a later
+ * multi fails, make and apply a new plan for the same point in time.
+ *
+ * While any server runs release 0.4.0 or older, the plan must fit in one multi,
+ * does not restore sequence counters, and sends its SET_ACL steps one at a time
+ * after the multi.
  *
  * The plan must remain valid until done is called, at which point its `code`,
  * `reason`, `applied` and `steps` fields describe the outcome. Returns

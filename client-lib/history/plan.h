@@ -79,6 +79,8 @@ struct plan {
     struct corral_step *steps;
     struct plan_row **work; /* the rows to apply, in order */
     size_t work_count;
+    bool exact;          /* every server supports restoreZnode */
+    size_t transactions; /* the number of batches */
     size_t batch_bytes_max;
     struct plan_batch batch;
     /* The client and the callback of the call in progress. */
@@ -91,6 +93,8 @@ struct plan {
 };
 
 struct plan *plan_create(void);
+/* Returns true if the plan restores counters, and sets ACLs atomically. */
+bool plan_is_exact(const struct corral_plan *plan);
 /* Returns the row for path, or NULL if there is none. */
 struct plan_row *plan_find_row(const struct plan *plan, struct slice path);
 struct plan_row *plan_add_row(struct plan *plan, struct slice path);

@@ -49,7 +49,7 @@ void plan_complete(struct plan *plan, int code, const char *format, ...)
                        "%s; %zu of %zu transactions were committed, and a new "
                        "plan will apply the remaining changes",
                        len == 0 ? corral_code_text(code) : "",
-                       plan->batches_applied, plan->out.transactions);
+                       plan->batches_applied, plan->transactions);
     }
     set_plan_result(plan, code, reason);
     invoke_callback(plan);
@@ -62,7 +62,7 @@ static void fail_too_large(struct plan *plan, const char *how)
     char by_copy[128] = "";
     size_t deletions = 0;
 
-    if (plan->out.exact) {
+    if (plan->exact) {
         plan_complete(plan, CORRAL_MARSHALLING_ERROR,
                       "%.512s does not fit in one transaction (%s); raise that "
                       "limit, or restore the other znodes separately",
@@ -116,7 +116,7 @@ static void fail_permission_denied(struct plan *plan,
 {
     const struct plan_row *parent = row->parent;
 
-    if (!plan->out.exact && op_creates(op) && parent != NULL &&
+    if (!plan->exact && op_creates(op) && parent != NULL &&
         parent->states[PLAN_NOW] == NULL) {
         plan_complete(
             plan, CORRAL_NO_AUTH,
@@ -183,14 +183,14 @@ static void report_multi_failure(struct plan *plan, int code)
 {
     /* Older servers limit the number of operations. */
     bool too_many =
-        !plan->out.exact && plan->batch.count > ZK_MULTI_PARTS_MAX &&
+        !plan->exact && plan->batch.count > ZK_MULTI_PARTS_MAX &&
         (code == CORRAL_MARSHALLING_ERROR || code == CORRAL_UNIMPLEMENTED);
 
     if (too_many || (code == CORRAL_BAD_ARGUMENTS && reason_is_too_big())) {
         fail_too_large(plan, corral_reason());
     } else if (code == CORRAL_MARSHALLING_ERROR) {
         fail_too_large(plan, "the request exceeds the leader's jute.maxbuffer");
-    } else if (code == CORRAL_UNIMPLEMENTED && !plan->out.exact) {
+    } else if (code == CORRAL_UNIMPLEMENTED && !plan->exact) {
         plan_complete(plan, code,
                       "the leader does not support czxid checks, which are "
                       "needed to apply the plan safely (upgrade the servers; "
@@ -231,16 +231,16 @@ static bool shrink_batches(struct plan *plan, int code)
 {
     const struct plan_batch *batch = &plan->batch;
 
-    if (!plan->out.exact || batch->end - batch->start == 1 ||
+    if (!plan->exact || batch->end - batch->start == 1 ||
         (code != CORRAL_MARSHALLING_ERROR && code != CORRAL_BAD_ARGUMENTS)) {
         return false;
     }
     /* The user has agreed to an atomic change if the plan had one batch. */
-    if (plan->sent && plan->out.transactions == 1) {
+    if (plan->sent && plan->transactions == 1) {
         return false;
     }
     plan->batch_bytes_max = min_size(batch->bytes / 2, BATCH_BYTES_MAX);
-    plan->out.transactions =
+    plan->transactions =
         plan->batches_applied + plan_count_batches(plan, batch->start);
     return true;
 }
@@ -350,7 +350,7 @@ static void on_probed(void *arg, const struct corral_result *result)
 {
     struct plan *plan = arg;
 
-    plan->out.exact = result->code == CORRAL_OK;
+    plan->exact = result->code == CORRAL_OK;
     if (result->code == CORRAL_UNIMPLEMENTED) {
         warn_about_counters(plan);
     } else if (result->code != CORRAL_OK) {
@@ -368,7 +368,7 @@ void plan_dry_run(struct plan *plan)
         invoke_callback(plan);
         return;
     }
-    plan->out.transactions = 1;
+    plan->transactions = 1;
     code = client_probe_restore(plan->client, on_probed, plan);
     if (code != CORRAL_OK) {
         report_multi_failure(plan, code);
@@ -455,9 +455,8 @@ static void record_batch_applied(struct plan *plan, int64_t zxid)
         for (size_t j = 0; j < row->steps_count; j++) {
             struct corral_step *step = &plan->steps[row->first_step + j];
 
-            step->done =
-                step->action != CORRAL_STEP_STAYS &&
-                (plan->out.exact || step->action != CORRAL_STEP_SET_ACL);
+            step->done = step->action != CORRAL_STEP_STAYS &&
+                         (plan->exact || step->action != CORRAL_STEP_SET_ACL);
         }
     }
 }

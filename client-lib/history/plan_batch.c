@@ -295,7 +295,7 @@ static void add_restoration(struct plan *plan, struct plan_row *row)
     if (plan_row_has_action(row, CORRAL_STEP_SET)) {
         add_write_op(plan, row, CORRAL_OP_SET);
     }
-    if (!plan->out.exact) {
+    if (!plan->exact) {
         if (creates) {
             add_write_op(plan, row, CORRAL_OP_CREATE);
         }

@@ -67,6 +67,16 @@ void corral_plan_free(struct corral_plan *out)
     }
 }
 
+size_t corral_plan_transactions(const struct corral_plan *plan)
+{
+    return plan == NULL ? 0 : ((const struct plan *)plan)->transactions;
+}
+
+bool plan_is_exact(const struct corral_plan *plan)
+{
+    return ((const struct plan *)plan)->exact;
+}
+
 struct plan_row *plan_find_row(const struct plan *plan, struct slice path)
 {
     struct map_link *link = map_find_bytes(&plan->rows, path);

@@ -10,12 +10,14 @@ run the current release with peer protocol version 6."""
 import contextlib
 import os
 import random
+from typing import Any, Dict, Iterator, List, Tuple
 
 from harness import named_tests, seeds, zkwire
 from harness.checks import equal, wait_for
 from harness.corral_cli import CONFIG, Cli
 from harness.corral_server import CorralServer
-from harness.ensemble import Ensemble
+from harness.ensemble import Ensemble, Member
+from harness.zkwire import Conn
 
 RELEASED = os.environ.get('CORRALD_RELEASED')
 BOB = ('--auth', 'digest:bob:secret')
@@ -30,23 +32,25 @@ CLOSED = [(READ | DELETE | ADMIN, 'auth', '')]
 
 
 @contextlib.contextmanager
-def served(config):
+def served(config: str) -> Iterator[Tuple[Conn, Cli]]:
     with CorralServer(CONFIG + config) as server, \
             zkwire.open_session(server.address, 'bob:secret') as conn:
         yield conn, Cli(server.hosts)
 
 
-def create(conn, path, flags=PERSISTENT, **fields):
+def create(conn: Conn, path: str, flags: int = PERSISTENT,
+           **fields: Any) -> str:
     op = {CONTAINER: 'createContainer', TTL: 'createTTL'}.get(flags, 'create')
-    return conn.must(op, path=path, flags=flags, **fields).body['path'].decode()
+    reply = conn.must(op, path=path, flags=flags, **fields)
+    return reply.body['path'].decode()
 
 
-def children(conn, path):
+def children(conn: Conn, path: str) -> List[str]:
     names = conn.must('getChildren', path=path).body['names']
     return sorted(path + '/' + name.decode() for name in names)
 
 
-def snapshot(conn, path):
+def snapshot(conn: Conn, path: str) -> Dict[str, Any]:
     """Maps each path to its data, ACL and owner, which encodes type and TTL."""
     znode = conn.must('getZnode', path=path).body
     found = {path: (znode['data'], znode['acl'], znode['owner'])}
@@ -55,23 +59,28 @@ def snapshot(conn, path):
     return found
 
 
-def counter(conn, path):
+def counter(conn: Conn, path: str) -> int:
     return conn.must('getZnode', path=path).body['sequence']
 
 
-def raise_counter(conn, path, sequence):
+def raise_counter(conn: Conn, path: str, sequence: int) -> None:
     conn.must('restoreZnode', path=path, sequence=sequence)
 
 
-def last_zxid(conn):
+def last_zxid(conn: Conn) -> str:
     return hex(conn.must('sync', path='/').zxid)
 
 
-def exists(conn, path):
+def last_child_change(conn: Conn, path: str) -> str:
+    return hex(conn.must('exists', path=path).body['stat']['pzxid'])
+
+
+def exists(conn: Conn, path: str) -> bool:
     return conn.ask('exists', path=path).err != zkwire.NO_NODE
 
 
-def create_random_tree(conn, rng, path, depth):
+def create_random_tree(conn: Conn, rng: random.Random, path: str,
+                       depth: int) -> None:
     flags = rng.choice([PERSISTENT, SEQUENTIAL, CONTAINER, TTL] if depth else
                        [PERSISTENT, CONTAINER, TTL])
     data = rng.choice([None, b'', rng.randbytes(rng.randrange(3000))])
@@ -89,23 +98,23 @@ def create_random_tree(conn, rng, path, depth):
          CLOSED + [(READ, 'world', 'anyone')]]))
 
 
-def restore_by_undo(conn, cli, path):
+def restore_by_undo(conn: Conn, cli: Cli, path: str) -> None:
     cli(*BOB, 'deleteall', path)
-    cli(*BOB, 'undo', '-y', hex(conn.must('exists', path='/').body['stat']['pzxid']))
+    cli(*BOB, 'undo', '-y', last_child_change(conn, '/'))
 
 
-def restore_by_revert(conn, cli, path):
+def restore_by_revert(conn: Conn, cli: Cli, path: str) -> None:
     cli(*BOB, 'deleteall', path)
     cli(*BOB, 'revert', '--deleted', '-y', path)
 
 
-def restore_by_import(conn, cli, path):
+def restore_by_import(conn: Conn, cli: Cli, path: str) -> None:
     exported = cli(*BOB, 'export', path)
     cli(*BOB, 'deleteall', path)
     cli(*BOB, 'import', stdin=exported.encode())
 
 
-def test_a_random_subtree_is_restored_by_every_route():
+def test_a_random_subtree_is_restored_by_every_route() -> None:
     rng = random.Random(seeds.SEED)
     for config in '', SMALL:
         with served(NO_EXPIRY + config) as (conn, cli):
@@ -128,7 +137,7 @@ def test_a_random_subtree_is_restored_by_every_route():
                     assert int(name[len(path) + 2:]) >= sequence, name
 
 
-def test_numbers_used_after_the_point_in_time_are_not_reused():
+def test_numbers_used_after_the_point_in_time_are_not_reused() -> None:
     with served('') as (conn, cli):
         create(conn, '/jobs')
         create(conn, '/jobs/a')
@@ -144,7 +153,7 @@ def test_numbers_used_after_the_point_in_time_are_not_reused():
             equal(counter(conn, '/jobs'), used, words)
 
 
-def test_the_counter_of_a_recreated_parent_is_raised():
+def test_the_counter_of_a_recreated_parent_is_raised() -> None:
     with served('') as (conn, cli):
         create(conn, '/jobs')
         raise_counter(conn, '/jobs', 7)
@@ -156,24 +165,25 @@ def test_the_counter_of_a_recreated_parent_is_raised():
         equal(counter(conn, '/jobs'), 8)
 
 
-def test_a_raised_counter_is_neither_logged_nor_watched():
+def test_a_raised_counter_is_neither_logged_nor_watched() -> None:
     with served('') as (conn, cli):
         create(conn, '/a')
         conn.must('addWatch', path='/a', mode=1)
         raise_counter(conn, '/a', 5)
         raise_counter(conn, '/a', 3)
         equal(create(conn, '/a/', SEQUENTIAL), '/a/0000000005')
-        equal([event.body['path'] for event in conn.events], [b'/a/0000000005'])
+        equal([event.body['path'] for event in conn.events],
+              [b'/a/0000000005'])
         equal([entry['path'] for entry in cli.json('log', '-R', '/a')
                if entry['path']], ['/a/0000000005', '/a'])
 
 
-def wait_for_an_expiry_pass(conn):
+def wait_for_an_expiry_pass(conn: Conn) -> None:
     create(conn, '/sentinel', TTL, ttl=1)
     wait_for(lambda: not exists(conn, '/sentinel'), 'a TTL znode to expire')
 
 
-def test_an_interrupted_plan_is_safe_and_can_be_repeated():
+def test_an_interrupted_plan_is_safe_and_can_be_repeated() -> None:
     large = b'x' * 12000
     with served(SMALL + EXPIRY) as (conn, cli):
         create(conn, '/q')
@@ -186,13 +196,13 @@ def test_an_interrupted_plan_is_safe_and_can_be_repeated():
         before = snapshot(conn, '/q')
         for undo in False, True:
             cli(*BOB, 'deleteall', '/q/app')
-            words = (['undo', hex(conn.must('exists', path='/q').body[
-                'stat']['pzxid'])] if undo else ['revert', '--deleted', '/q/app'])
+            words = (['undo', last_child_change(conn, '/q')] if undo else
+                     ['revert', '--deleted', '/q/app'])
             used = 2 + undo
             cli('quota', 'set', '/q', '-N', '3')
-            assert 'run the same command again' in cli(*BOB, *words, '--dry-run')
+            assert 'same command again' in cli(*BOB, *words, '--dry-run')
             status, _, error = cli.result(*BOB, *words, '-y')
-            assert status != 0 and b'transactions were committed' in error, error
+            assert status != 0 and b'were committed' in error, error
             wait_for_an_expiry_pass(conn)
             equal(children(conn, '/q/app'), ['/q/app/box'])
             equal(children(conn, '/q/app/box'), [])
@@ -207,7 +217,7 @@ def test_an_interrupted_plan_is_safe_and_can_be_repeated():
         wait_for(lambda: not exists(conn, '/q/app/box'), 'the container to go')
 
 
-def test_a_repeated_plan_finishes_a_parent_that_lacks_no_children():
+def test_a_repeated_plan_finishes_a_parent_with_all_children() -> None:
     with served(SMALL) as (conn, cli):
         create(conn, '/q')
         create(conn, '/q/box', CONTAINER, data=b'x' * 12000)
@@ -223,7 +233,7 @@ def test_a_repeated_plan_finishes_a_parent_that_lacks_no_children():
         equal(snapshot(conn, '/q'), before)
 
 
-def test_a_znode_that_cannot_fit_stops_the_plan_before_any_change():
+def test_a_znode_that_cannot_fit_prevents_all_changes() -> None:
     with served(SMALL) as (conn, cli):
         create(conn, '/a', data=b'x' * 5000)
         create(conn, '/a/full')
@@ -234,7 +244,7 @@ def test_a_znode_that_cannot_fit_stops_the_plan_before_any_change():
         assert not exists(conn, '/a')
 
 
-def test_a_container_survives_the_replacement_of_its_children():
+def test_a_container_survives_the_replacement_of_its_children() -> None:
     with served(SMALL + EXPIRY) as (conn, cli):
         create(conn, '/q')
         create(conn, '/q/box', CONTAINER)
@@ -253,7 +263,7 @@ def test_a_container_survives_the_replacement_of_its_children():
         equal(snapshot(conn, '/q'), before)
 
 
-def test_old_data_is_restored_together_with_its_acl():
+def test_old_data_is_restored_together_with_its_acl() -> None:
     with served('') as (conn, cli):
         create(conn, '/a', data=b'secret')
         create(conn, '/a/child')
@@ -268,7 +278,7 @@ def test_old_data_is_restored_together_with_its_acl():
             *BOB, 'log', '-R', '/a', '-n', '4')}, {plan['applied']})
 
 
-def test_a_large_deleteall_is_reversed_by_one_command():
+def test_a_large_deleteall_is_reversed_by_one_command() -> None:
     count = 100000 if os.environ.get('LONG') else 12000
     with served('') as (conn, cli):
         create(conn, '/app')
@@ -283,19 +293,19 @@ def test_a_large_deleteall_is_reversed_by_one_command():
         assert cli('export', '/app') == before
 
 
-def select_release(member, old):
+def select_release(member: Member, old: bool) -> None:
     member.config = 'peerProtocolVersion=6\n' if old else ''
     member.binary = os.path.abspath(RELEASED) if old and RELEASED else None
 
 
-def restart(member, old):
+def restart(member: Member, old: bool) -> None:
     equal(member.stop(), 0)
     select_release(member, old)
     member.start()
     member.ensemble.wait_serving()
 
 
-def restored_counter(ensemble, path):
+def restored_counter(ensemble: Ensemble, path: str) -> int:
     """Deletes and restores a queue whose counter is 3, and returns the number
     of the next item."""
     cli = Cli(ensemble.servers[0].hosts)
@@ -311,7 +321,7 @@ def restored_counter(ensemble, path):
         return number
 
 
-def test_rolling_upgrade_and_rollback():
+def test_rolling_upgrade_and_rollback() -> None:
     with Ensemble() as ensemble:
         for member in ensemble.servers:
             select_release(member, old=True)

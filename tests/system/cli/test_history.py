@@ -49,7 +49,8 @@ def world(config: str = '') -> Generator[World, None, None]:
 def without_restore_znode(
         config: str = '') -> Generator[Tuple[Kazoo, Cli], None, None]:
     """An ensemble that appears to contain servers of release 0.4.0."""
-    with Ensemble(config='peerProtocolVersion=6\n' + config).running() as old, \
+    config += 'peerProtocolVersion=6\n'
+    with Ensemble(config=config).running() as old, \
             bob(old.leader().hosts) as zk:
         yield zk, Cli(old.leader().hosts)
 

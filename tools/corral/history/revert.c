@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "client-lib/admin/plan_json.h"
 #include "client-lib/history/entries.h"
+#include "client-lib/history/plan.h"
 #include "proto/path.h"
 #include "tools/corral/history/changes.h"
 #include "tools/corral/history/read_at.h"
@@ -183,9 +184,9 @@ static void print_plan(const struct plan_job *job)
                        : "The deletion started with:");
         cli_print_change(job->cli, plan->cause);
     }
-    if (plan->transactions > 1) {
+    if (corral_plan_transactions(plan) > 1) {
         (void)snprintf(extent, sizeof(extent), "%zu transactions",
-                       plan->transactions);
+                       corral_plan_transactions(plan));
     }
     if (plan->changes > 0) {
         (void)printf("Plan to revert to 0x%" PRIx64
@@ -200,7 +201,7 @@ static void print_plan(const struct plan_job *job)
     if (plan->steps_count > STEPS_ON_A_SCREEN) {
         print_unchanged_summary(plan);
     }
-    if (plan->transactions > 1) {
+    if (corral_plan_transactions(plan) > 1) {
         (void)fputs("The plan is too large to be atomic. If it is interrupted, "
                     "run the same command again",
                     stdout);
@@ -209,7 +210,7 @@ static void print_plan(const struct plan_job *job)
         }
         (void)puts(".");
     }
-    if (acls > 0 && plan->exact) {
+    if (acls > 0 && plan_is_exact(plan)) {
         (void)printf("ACLs to set: %zu.\n", acls);
     } else if (acls > 0) {
         (void)printf("ACLs to set individually after the transaction (not "
@@ -366,7 +367,7 @@ static int report_plan_failure(const struct plan_job *job)
     (void)cli_fail_with_text(job->cli, plan->code, text, NULL);
     mem_free(text);
     for (size_t i = 0; i < plan->steps_count && plan->applied != 0; i++) {
-        if (plan->steps[i].code != CORRAL_OK && !plan->exact) {
+        if (plan->steps[i].code != CORRAL_OK && !plan_is_exact(plan)) {
             (void)cli_fail(job->cli, plan->steps[i].code, "set-acl",
                            plan->steps[i].path);
         }
@@ -418,7 +419,7 @@ static int apply_plan(struct plan_job *job)
     if (cli->json) {
         print_plan(job);
     } else if (job->plan->applied != 0 &&
-               (code == CORRAL_OK || !job->plan->exact)) {
+               (code == CORRAL_OK || !plan_is_exact(job->plan))) {
         (void)printf("Applied at zxid 0x%" PRIx64 ".\n",
                      (uint64_t)job->plan->applied);
     }
