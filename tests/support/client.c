@@ -100,6 +100,16 @@ static void write_acl_response(struct buf *text,
     write_stat(text, &reply->stat);
 }
 
+static void write_znode_response(struct buf *text,
+                                 const struct zk_znode_response *reply)
+{
+    write_data_response(text,
+                        &(struct zk_data_response){reply->data, reply->stat});
+    buf_printf(text, " acls=%zu owner=%llx sequence=%llu", reply->acl_count,
+               (unsigned long long)reply->owner,
+               (unsigned long long)reply->sequence);
+}
+
 static void write_strings_response(struct buf *text,
                                    const struct zk_strings_response *reply)
 {
