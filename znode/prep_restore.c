@@ -162,6 +162,13 @@ static void set_temporary_entries(struct prep_work *work, struct slice path,
     pending_set_acl(&work->prep->pending, txn);
 }
 
+static bool may_read(struct prep_work *work, struct slice path,
+                     const struct pending_view *node)
+{
+    return prep_authorize_path(work, path, ZK_PERM_READ) == ZK_OK &&
+           prep_has_permission(work, node, ZK_PERM_READ);
+}
+
 /* Handles a request for an existing znode that keeps its ACL. Any client that
  * may create children can already raise the counter and prevent expiry, so the
  * request needs CREATE permission. READ suffices if nothing changes. */
@@ -190,7 +197,7 @@ static enum zk_code update_znode(struct prep_work *work,
     if (!prep_may_restore_below(work, &node)) {
         return acl.count == count &&
                        (uint64_t)request->sequence <= node.sequence &&
-                       prep_has_permission(work, &node, ZK_PERM_READ)
+                       may_read(work, request->path, &node)
                    ? ZK_OK
                    : ZK_NO_AUTH;
     }

@@ -4,6 +4,7 @@
 
 #include "base/array_size.h"
 #include "leader.h"
+#include "proto/fence.h"
 #include "proto/restore_znode.h"
 
 enum {
@@ -63,6 +64,14 @@ static enum zk_code restore(const char *path, int32_t flags,
 {
     struct client_request request = make_restore(path, flags, acl);
 
+    return commit(&request);
+}
+
+static enum zk_code raise_counter(const char *path, int64_t sequence)
+{
+    struct client_request request = make_restore(path, 0, NULL);
+
+    request.restore_znode.sequence = sequence;
     return commit(&request);
 }
 
@@ -165,4 +174,31 @@ Test(znode_prep_restore, an_unfinished_znode_does_not_expire)
         cr_assert_eq(restore("/a", 0, NULL), ZK_OK);
         cr_assert_eq(ask_container(leader, "/a"), ZK_OK);
     }
+}
+
+Test(znode_prep_restore, a_subtree_acl_hides_the_counter)
+{
+    const struct zk_auth superuser = make_auth("super", "");
+    const struct zk_acl readable = make_acl(ZK_PERM_READ, "world", "anyone");
+    const struct zk_acl drop_box = make_acl(ZK_PERM_CREATE, "world", "anyone");
+    struct client_request parent = make_create(FENCES_PATH, 0);
+    struct client_request fence = make_create(FENCES_PATH "/%2Fa", 0);
+
+    act_as(&superuser, 1);
+    cr_assert_eq(restore("/a", ZK_ZNODE_CREATE, &readable), ZK_OK);
+    cr_assert_eq(raise_counter("/a", 7), ZK_OK);
+    act_as(alice, 2);
+    cr_expect_eq(raise_counter("/a", 7), ZK_OK);
+    cr_expect_eq(raise_counter("/a", 8), ZK_NO_AUTH);
+
+    act_as(&superuser, 1);
+    leader->context.fences_known = true;
+    parent.create.acl = &fence_parent_acl;
+    parent.create.data = fence.create.data = text("");
+    fence.create.acl = &drop_box;
+    cr_assert_eq(commit(&parent), ZK_OK);
+    cr_assert_eq(commit(&fence), ZK_OK);
+    act_as(alice, 2);
+    cr_expect_eq(raise_counter("/a", 7), ZK_NO_AUTH);
+    cr_expect_eq(raise_counter("/a", 8), ZK_NO_AUTH);
 }
