@@ -81,15 +81,16 @@ static void continue_removal(struct prep_work *work,
     }
 }
 
-/* Returns true if the change creates a larger znode than a single request could
- * create. size_max is an upper bound for the encoded size of the change. */
-static bool creates_oversized_znode(const struct prep_work *work,
-                                    const struct txn *part, size_t size_max)
+/* Returns true if the change creates a larger znode, or sets a larger ACL, than
+ * a single request could. size_max is an upper bound for the encoded size of
+ * the change. */
+static bool is_oversized(const struct prep_work *work, const struct txn *part,
+                         size_t size_max)
 {
     size_t limit = work->context->txn_size_max;
 
-    return part->op == ZK_OP_CREATE && size_max > limit &&
-           txn_encoded_size(part) > limit;
+    return (part->op == ZK_OP_CREATE || part->op == ZK_OP_SET_ACL) &&
+           size_max > limit && txn_encoded_size(part) > limit;
 }
 
 /* Prepares the next operation of the multi, which sees the pending changes of
@@ -123,7 +124,7 @@ static void prepare_next_op(struct prep_work *work,
      * to all IDs of the connection, so an operation can become many times
      * larger than its request. */
     if (work->size_min > prep_size_limit(work) ||
-        creates_oversized_znode(work, part, work->size_max - size_before)) {
+        is_oversized(work, part, work->size_max - size_before)) {
         work->context->over_budget = TXN_TOO_LARGE;
         result->code = ZK_MARSHALLING_ERROR;
         return;

@@ -1,6 +1,7 @@
 /* Tests the rules of restoreZnode that the simulator rarely or never reaches.
  */
 #include <criterion/criterion.h>
+#include <string.h>
 
 #include "base/array_size.h"
 #include "leader.h"
@@ -201,4 +202,19 @@ Test(znode_prep_restore, a_subtree_acl_hides_the_counter)
     act_as(alice, 2);
     cr_expect_eq(raise_counter("/a", 7), ZK_NO_AUTH);
     cr_expect_eq(raise_counter("/a", 8), ZK_NO_AUTH);
+}
+
+Test(znode_prep_restore, an_acl_is_no_larger_than_set_acl_allows)
+{
+    static char long_id[1200];
+    const struct zk_acl own = make_acl(ZK_PERM_ALL, "auth", "");
+    struct client_request set_acl = make_set_acl("/", &own, 1, -1);
+
+    memset(long_id, 'a', sizeof(long_id) - 1);
+    alice[1] = make_auth("digest", long_id);
+    leader->context.txn_size_max = leader->context.multi_size_extra = 1000;
+    cr_expect_eq(commit(&set_acl), ZK_MARSHALLING_ERROR);
+    cr_expect_eq(restore("/", ZK_ZNODE_SET_ACL, &own), ZK_MARSHALLING_ERROR);
+    alice[1].id.len = 800;
+    cr_expect_eq(restore("/", ZK_ZNODE_SET_ACL, &own), ZK_OK);
 }
