@@ -29,11 +29,18 @@ static inline bool zk_perms_are_temporary(int32_t perms)
     return (perms & ~(ZK_PERM_CREATE | ZK_PERM_DELETE)) == ZK_PERM_UNFINISHED;
 }
 
-/* Returns the number of entries that precede the temporary entries of an ACL.
- * The first entry always remains, because an empty ACL allows everything. */
+/* Returns true if an ACL ends with a temporary entry. The first entry is never
+ * temporary, because an empty ACL allows everything. */
+static inline bool zk_acl_is_unfinished(const struct zk_acl *acl, size_t count)
+{
+    return count > 1 && zk_perms_are_temporary(acl[count - 1].perms);
+}
+
+/* Returns the number of entries that precede the temporary entries of an
+ * ACL. */
 static inline size_t zk_acl_final_count(const struct zk_acl *acl, size_t count)
 {
-    while (count > 1 && zk_perms_are_temporary(acl[count - 1].perms)) {
+    while (zk_acl_is_unfinished(acl, count)) {
         count--;
     }
     return count;

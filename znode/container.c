@@ -129,7 +129,7 @@ void container_gc_update(struct tree *tree, struct znode *node)
     container_gc_remove(collect, node);
     acl = tree_acl(tree, node->acl_id, &count);
     /* An unfinished znode awaits the children that are being restored. */
-    if (node->children_count > 0 || zk_acl_final_count(acl, count) < count) {
+    if (node->children_count > 0 || zk_acl_is_unfinished(acl, count)) {
         return;
     }
     if (zk_owner_kind(node->owner) == ZK_NODE_CONTAINER &&

@@ -190,7 +190,7 @@ static bool is_expired(const struct prep *prep,
     size_t count;
     const struct zk_acl *acl = pending_acl(&prep->pending, view, &count);
 
-    if (zk_acl_final_count(acl, count) < count) {
+    if (zk_acl_is_unfinished(acl, count)) {
         return false; /* The znode is being restored. */
     }
     if (kind == ZK_NODE_CONTAINER && view->sequence > 0) {

@@ -191,7 +191,7 @@ static enum zk_code update_znode(struct prep_work *work,
     if ((request->flags & ZK_ZNODE_UNFINISHED) == 0) {
         acl.count = zk_acl_final_count(acl.items, count);
     } else if (can_expire(node.owner) && count > 0 &&
-               zk_acl_final_count(acl.items, count) == count) {
+               !zk_acl_is_unfinished(acl.items, count)) {
         append_entry(work, &acl, hold_entry());
     }
     if (!prep_may_restore_below(work, &node)) {
