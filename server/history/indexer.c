@@ -341,10 +341,14 @@ static bool add_counter_change(struct txn_indexer *indexer,
     struct change_position position = indexer->position;
 
     indexer->position.part++;
-    return op->op != ZK_OP_CREATE ||
-           !scope_has_path(index_scope(indexer->index),
-                           path_parent(op->create.path)) ||
-           update_parent(indexer->index, op->create.path, position,
+    if (op->op != ZK_OP_CREATE ||
+        !scope_has_path(index_scope(indexer->index),
+                        path_parent(op->create.path))) {
+        return true;
+    }
+    indexer->changes++;
+    indexer->path_bytes += op->create.path.len;
+    return update_parent(indexer->index, op->create.path, position,
                          (struct historical_children){
                              position.zxid, op->create.parent_sequence, 0});
 }
