@@ -5,6 +5,7 @@
  * session. */
 #include "base/array_size.h"
 #include "base/bytes.h"
+#include "proto/restore_znode.h"
 #include "proto/text.h"
 #include "replica/replica_internal.h"
 
@@ -168,6 +169,16 @@ static void audit_operation(struct replica *r, struct slice who,
                                         : "failure");
 }
 
+/* Returns true if the line of another change of the same operation covers this
+ * change. A raised counter has one line, unless the znode is new. */
+static bool is_covered(const struct client_request *op,
+                       const struct txn *change)
+{
+    return change->counter_only &&
+           (change->op == ZK_OP_DELETE ||
+            (op->restore_znode.flags & ZK_ZNODE_CREATE) != 0);
+}
+
 /* Writes the line for one change that the operation op of a committed multi
  * produced. An operation that changed nothing has no line. */
 static void audit_change(struct replica *r, struct slice who,
@@ -177,8 +188,7 @@ static void audit_change(struct replica *r, struct slice who,
     struct client_reply reply = {.path.path = txn_path(change)};
     struct client_request shown = {.op = change->op, .path = reply.path};
 
-    if (change->op == ZK_OP_CHECK ||
-        (change->counter_only && change->op == ZK_OP_DELETE)) {
+    if (change->op == ZK_OP_CHECK || is_covered(op, change)) {
         return;
     }
     if (change->op == ZK_OP_SET_ACL) {

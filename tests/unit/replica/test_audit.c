@@ -3,10 +3,13 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
+#include "proto/restore_znode.h"
 #include "tests/support/client_samples.h"
 #include "tests/unit/replica/peers.h"
 
 #define WHO "session=0x100000000000001\tuser=127.0.0.1\tip=127.0.0.1\t"
+#define WHO_AT_LEADER \
+    "session=0x100000200000001\tuser=127.0.0.1\tip=127.0.0.1\t"
 
 static struct peers peers;
 static struct rig *const rig = &peers.rig;
@@ -154,6 +157,33 @@ Test(replica_audit, a_sessions_end_names_its_ephemerals)
     expect("session=0x100000000000001\tuser=corral\t"
            "operation=ephemeralZNodeDeletionOnSessionCloseOrExpire\t"
            "znode=/e\tresult=success\n");
+}
+
+Test(replica_audit, a_restored_znode_has_one_line_for_each_effect)
+{
+    struct zk_create_ttl_request create = request_create("/a", "", 0).create;
+    struct client_request request = {
+        .op = ZK_OP_RESTORE_ZNODE,
+        .restore_znode = {.path = create.path,
+                          .acl = create.acl,
+                          .acl_count = 1,
+                          .sequence = 5,
+                          .flags = ZK_ZNODE_CREATE}};
+
+    peers_finish(&peers);
+    peers_init(&peers, 1, 3, 0);
+    peers.version = PEER_VERSION_MAX;
+    rig->config.audit_user = SLICE_LITERAL("corral");
+    peers_lead(&peers);
+    client = rig_connect(rig);
+    rig_ask(rig, client, request);
+    expect(WHO_AT_LEADER "operation=restoreZnode\tznode=/a\tresult=success\n");
+    request.restore_znode.flags = ZK_ZNODE_SET_ACL;
+    request.restore_znode.sequence++;
+    rig_ask(rig, client, request);
+    expect(WHO_AT_LEADER "operation=setAcl\tznode=/a\tacl=world:anyone:cdrwa\t"
+                         "result=success\n" WHO_AT_LEADER
+                         "operation=restoreZnode\tznode=/a\tresult=success\n");
 }
 
 /* The rejections wait for the commit of the create, and all become due at
