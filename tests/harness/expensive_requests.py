@@ -279,6 +279,29 @@ def failing_deletes() -> List[bytes]:
             request('removeRecursive', path='/d', limit=DEPTH - 1)]
 
 
+def restores() -> List[bytes]:
+    """Returns multis with three changes for each operation, and small requests
+    that copy a large ACL or make the server expand one."""
+    def restore(path: str, flags: int, **fields: Any) -> Tuple[str, Any]:
+        return 'restoreZnode', dict(fields, path=path, flags=flags)
+
+    create, unfinished = zkwire.ZNODE_CREATE, zkwire.ZNODE_UNFINISHED
+    path = '/new/restored'
+    start = restore(path, create | unfinished, mode=5, ttl=600000,
+                    acl=large_acl(5)[1:])
+    toggles = [restore(path, n % 2 * unfinished) for n in range(PARTS)]
+    delete = 'delete', {'path': path}
+    return [request('multi', ops=ops) for ops in (
+        [restore(path, create)] +
+        [restore(path, 0, sequence=n) for n in range(PARTS)] + [delete],
+        [restore(name, create, sequence=1)
+         for name in largest_subtree(path)[:PARTS * 2 // 3]],
+        [('removeRecursive', {'path': path})],
+        [start], *[[toggle] for toggle in toggles[:4]], toggles, [delete],
+        [restore('/own/0', zkwire.ZNODE_SET_ACL, acl=OWN_ACL)] * PARTS,
+        [restore('/acl%d' % (n % 2), unfinished) for n in range(PARTS)])]
+
+
 def servers(count: int) -> str:
     return ','.join('%d=h%d:1:2;3' % (4 + n % 250, n) for n in range(count))
 
@@ -364,6 +387,8 @@ ROWS: Dict[str, Callable[[], List[bytes]]] = {
     'childrenPage': lambda: [page('/wide'), page('/names'), page('')],
     'firstChildren': lambda: [raw('firstChildren', blob(path) + i32(1024))
                               for path in ('/wide', '/names', '')],
+    'restoreZnode': restores,
+    'getZnode': lambda: reads('getZnode'),
     'backup': lambda: [raw('backup', i32(1))],
     'restore': lambda: [raw('restore', i32(1) + blob(b'x' * FRAME))],
     'members': lambda: [raw('members', i32(1) + blob(servers(50000)) +
@@ -399,6 +424,7 @@ ERRORS: Dict[str, List[int]] = {
     'removeRecursive': [],
     'checkFullStat': [zkwire.BAD_ARGUMENTS],
     'tryRemove': [zkwire.BAD_ARGUMENTS],  # the empty path
+    'restoreZnode': [zkwire.MARSHALLING_ERROR] * 2 + [zkwire.BAD_ARGUMENTS],
     'largestMulti': [zkwire.BAD_ARGUMENTS],
     'largestMultiRead': [],
     'largestReadFrame': [],

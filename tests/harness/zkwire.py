@@ -58,6 +58,9 @@ STAT_FORMAT = '>qqqqiiiqiiq'
 # The filters of filteredList and listWithData.
 LIST_ALL, LIST_NON_EPHEMERAL, LIST_EPHEMERAL = range(3)
 
+# The flags of restoreZnode.
+ZNODE_CREATE, ZNODE_SET_ACL, ZNODE_UNFINISHED = 1, 2, 4
+
 # The xid of a notification is -1.
 Reply = collections.namedtuple('Reply', 'xid zxid err body')
 
@@ -120,6 +123,9 @@ def body_of(op, **f):
         if op == 'createTTL':
             body += i64(f.get('ttl', 0))
         return body
+    if op == 'restoreZnode':
+        return (body_of('createTTL', **dict(f, flags=f.get('mode', 0))) +
+                i64(f.get('sequence', 0)) + i32(f.get('flags', 0)))
     if op in ('delete', 'check', 'checkNotExists', 'tryRemove'):
         return path + i32(f.get('version', -1))
     if op == 'removeRecursive':
@@ -257,6 +263,9 @@ def parse_body(op, r):
                 'owner': r.i64(), 'sequence': r.i64()}
     if op == 'getACL':
         return {'acl': r.vector(r.acl), 'stat': r.stat()}
+    if op == 'getZnode':
+        return {'data': r.blob(), 'acl': r.vector(r.acl), 'stat': r.stat(),
+                'owner': r.i64(), 'sequence': r.i64()}
     if op in ('getChildren', 'getEphemerals'):
         return {'names': r.vector(r.blob)}
     if op == 'listWithData':

@@ -274,6 +274,7 @@ PROTOCOL = {
     'exists': Row(op('exists', *WATCH)),
     'getData': Row(op('getData', *WATCH)),
     'getACL': Row(op('getACL')),
+    'getZnode': Row(op('getZnode')),
     'getChildren': Row(op('getChildren', *WATCH, paths=PATHS + ROOTS)),
     'getChildren2': Row(op('getChildren2', *WATCH, paths=PATHS + ROOTS)),
     'childrenPage': Row(children_pages('childrenPage', zkwire.blob(None))),
@@ -302,6 +303,9 @@ PROTOCOL = {
     'checkFullStat': Row(alone_and_in_multi(
         'checkFullStat', *VERSIONS, {'stat': {'numChildren': 0}})),
     'tryRemove': Row(alone_and_in_multi('tryRemove', *VERSIONS)),
+    'restoreZnode': Row(alone_and_in_multi(
+        'restoreZnode', {'sequence': 99}, {'flags': 1, 'acl': []},
+        *({'flags': flags} for flags in range(7)), paths=NEW)),
     'addWatch': Row(op('addWatch', {'mode': 0}, {'mode': 1},
                        paths=PATHS + ROOTS + ('/',))),
     'setWatches': Row(set_watches('setWatches', 'data', 'exist', 'child')),

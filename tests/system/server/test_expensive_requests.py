@@ -15,7 +15,8 @@ from harness.programs import CORRALD, uses_asan
 from harness.zkwire import MARSHALLING_ERROR
 
 # Their replies can exceed replySizeMax, or their transactions the frame limit.
-MAY_BE_TOO_LARGE = {'getChildren', 'getChildren2', 'getEphemerals', 'multi'}
+MAY_BE_TOO_LARGE = {'getChildren', 'getChildren2', 'getEphemerals', 'multi',
+                    'restoreZnode'}
 
 
 def start_writer(address: table.Address) -> Background:
