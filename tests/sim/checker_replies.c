@@ -80,6 +80,9 @@ bool replies_predict(struct clients *clients, const struct client *client,
     if (outcome.code != ZK_OK || !model_txns_equal(&outcome.txn, txn)) {
         return false;
     }
+    if (model_required_version(&ask->request) == PEER_VERSION_RESTORE_ZNODE) {
+        sim_count(clients->sim, "committed writes with a restoreZnode");
+    }
     ask->expected = encode_result(&outcome.reply, ask->arena);
     return true;
 }
@@ -175,6 +178,7 @@ static const char *check_rejected(const struct clients *clients,
     struct model_view view =
         client_view(clients, client, reply->zxid, ask->ids_count);
     zxid_t oldest = may_be_raised(client, reply) ? ask->seen : reply->zxid;
+    uint32_t version = model_required_version(&ask->request);
     int32_t code = error_of(reply);
     struct model_outcome outcome;
 
@@ -189,8 +193,12 @@ static const char *check_rejected(const struct clients *clients,
         adds_data(&ask->request)) {
         return NULL;
     }
+    if (code == ZK_UNIMPLEMENTED && clients->has_release_before_restore &&
+        version == PEER_VERSION_RESTORE_ZNODE) {
+        return NULL;
+    }
     if (reply->code == ZK_UNIMPLEMENTED && clients->has_release_before_keeper &&
-        model_needs_keeper_version(&ask->request)) {
+        version == PEER_VERSION_KEEPER) {
         return client->keeper.has_writes
                    ? "Keeper: an advertised operation is rejected"
                    : NULL;

@@ -96,9 +96,10 @@ void clients_note_low_disk(struct clients *clients)
     clients->disk_was_low = true;
 }
 
-void clients_note_release_before_keeper(struct clients *clients)
+void clients_note_peer_version(struct clients *clients, uint32_t version)
 {
-    clients->has_release_before_keeper = true;
+    clients->has_release_before_keeper |= version < PEER_VERSION_KEEPER;
+    clients->has_release_before_restore |= version < PEER_VERSION_RESTORE_ZNODE;
 }
 
 const char *clients_reply_counter(const struct clients *clients, size_t row,

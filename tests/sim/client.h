@@ -31,8 +31,9 @@ void clients_report_author(struct clients *clients, uint64_t session_id,
                            int32_t xid, struct slice who);
 /* Allows the servers to reject writes that add data from now on. */
 void clients_note_low_disk(struct clients *clients);
-/* Allows the servers to withhold and reject Keeper's writes from now on. */
-void clients_note_release_before_keeper(struct clients *clients);
+/* Allows the servers, from now on, to withhold and reject the writes that a
+ * server with this peer protocol version lacks. */
+void clients_note_peer_version(struct clients *clients, uint32_t version);
 /* Returns a counter's name and the number of replies that the clients have
  * received for a row of client_ops. Returns NULL after the last row. */
 const char *clients_reply_counter(const struct clients *clients, size_t row,

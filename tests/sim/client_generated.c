@@ -156,6 +156,13 @@ static void adapt(const struct clients *clients, struct client *client,
                         -1};
             }
             break;
+        case ZK_OP_RESTORE_ZNODE:
+            /* All clients keep creating sequential children of these znodes. */
+            if (request->restore_znode.flags == 0 && client_draw(client, 8)) {
+                request->restore_znode.path =
+                    slice_from_text(client_draw(client, 2) ? "/q" : "/l");
+            }
+            break;
         case ZK_OP_MULTI:
             if (client_draw(client, 2000)) {
                 make_oversized(client, request);

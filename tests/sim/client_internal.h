@@ -234,7 +234,8 @@ struct clients {
     struct arena *arena;
     bool history;      /* the run checks the servers' histories */
     bool disk_was_low; /* a server has reported a nearly full disk */
-    bool has_release_before_keeper; /* such a server has been started */
+    /* A server has been started that lacks Keeper's writes, or restoreZnode. */
+    bool has_release_before_keeper, has_release_before_restore;
     uint64_t replies[CLIENT_OPS_COUNT];
 };
 

@@ -245,6 +245,9 @@ void question_check_node(const struct question *q,
         : !has_data(q, entry, was->data) ? "had other data"
         : !has_stat(&entry->stat, &was->stat) || entry->owner != was->owner
             ? "had another stat"
+        : (uint64_t)entry->flags >> ZK_HISTORY_SEQUENCE_SHIFT !=
+                was->sequence >> 31
+            ? "had another sequence counter"
         : !has_acl(q, entry, was) ? "had another ACL, or one with fewer hashes"
                                   : NULL;
 

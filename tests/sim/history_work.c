@@ -1,8 +1,9 @@
 /* Changes below /h, which the clients leave alone: deep paths, ACLs, fences,
- * containers, null data, and multis that change one path several times. The
- * leader makes them for a local session. */
+ * containers, null data, raised counters, and multis that change one path
+ * several times. The leader makes them for a local session. */
 #include "proto/fence.h"
 #include "proto/path.h"
+#include "proto/restore_znode.h"
 #include "replica/replica_internal.h"
 #include "tests/sim/history_internal.h"
 
@@ -92,9 +93,31 @@ static struct client_request draw_set_acl(struct histories *all,
                                    .set_acl = {path, draw_acl(all), 2, -1}};
 }
 
-static struct client_request draw_change(struct histories *all,
-                                         struct slice path, bool exists)
+/* Generates a restoreZnode, which is the only way to change an ACL within a
+ * multi. Some of the counters exceed the 31 bits that a stat reveals. */
+static struct client_request draw_restore(struct histories *all,
+                                          struct slice path, bool exists)
 {
+    struct zk_create_ttl_request create = draw_create(all, path).create;
+    int32_t flags = history_draw(all, 3) == 0 ? 0 : ZK_ZNODE_SET_ACL;
+    uint64_t sequence = history_draw(all, 8);
+
+    sequence <<= history_draw(all, 47);
+    flags = exists ? flags : ZK_ZNODE_CREATE;
+    flags |= history_draw(all, 4) == 0 ? ZK_ZNODE_UNFINISHED : 0;
+    return (struct client_request){
+        .op = ZK_OP_RESTORE_ZNODE,
+        .restore_znode = {path, create.data, create.acl, create.acl_count,
+                          create.flags, 0, (int64_t)sequence, flags}};
+}
+
+static struct client_request draw_change(struct histories *all,
+                                         struct slice path, bool exists,
+                                         bool restores)
+{
+    if (restores && history_draw(all, 3) == 0) {
+        return draw_restore(all, path, exists);
+    }
     if (!exists) {
         return draw_create(all, path);
     }
@@ -107,7 +130,7 @@ static struct client_request draw_change(struct histories *all,
 }
 
 static struct client_request draw_multi(struct histories *all,
-                                        const struct tree *tree)
+                                        const struct tree *tree, bool restores)
 {
     size_t count = 2 + history_draw(all, PARTS_MAX - 1);
     struct client_request *parts =
@@ -122,7 +145,7 @@ static struct client_request draw_multi(struct histories *all,
                        : history_draw_path(all);
             exists = tree_find(tree, path) != NULL;
         }
-        parts[i] = draw_change(all, path, exists);
+        parts[i] = draw_change(all, path, exists, restores);
         exists = parts[i].op != ZK_OP_DELETE;
     }
     return (struct client_request){.op = ZK_OP_MULTI, .multi = {parts, count}};
@@ -153,8 +176,8 @@ static struct client_request draw_fence(struct histories *all,
     return request;
 }
 
-static struct client_request draw_request(struct histories *all,
-                                          const struct tree *tree)
+static struct client_request
+draw_request(struct histories *all, const struct tree *tree, bool restores)
 {
     static const char *const of_clients[] = {"/l", "/e0", "/e1", "/r0"};
     struct slice path = history_draw_path(all);
@@ -170,15 +193,17 @@ static struct client_request draw_request(struct histories *all,
     if (die < 5) {
         return draw_set_acl(all, path);
     }
-    return die < 11 ? draw_multi(all, tree)
-                    : draw_change(all, path, tree_find(tree, path) != NULL);
+    return die < 11 ? draw_multi(all, tree, restores)
+                    : draw_change(all, path, tree_find(tree, path) != NULL,
+                                  restores);
 }
 
 /* What does not fit the tree is left out. */
 static void propose(struct replica *r, void *context)
 {
     struct histories *all = context;
-    struct client_request request = draw_request(all, r->tree);
+    struct client_request request = draw_request(
+        all, r->tree, peers_support_version(r, PEER_VERSION_RESTORE_ZNODE));
     struct origin origin = {.id = r->self_id,
                             .session_id = session_id_make_local(254, 1),
                             .session_local = true,

@@ -52,6 +52,7 @@ tests_sim_libsim_a_SOURCES = \
 	tests/sim/model_write.c tests/sim/model_write.h \
 	tests/sim/model_write_internal.h \
 	tests/sim/model_write_keeper.c \
+	tests/sim/model_write_restore.c \
 	tests/sim/model_write_ops.c \
 	tests/sim/net.c \
 	tests/sim/operator.c tests/sim/operator.h \
@@ -63,6 +64,7 @@ tests_sim_libsim_a_SOURCES = \
 	tests/sim/recovery.c \
 	tests/sim/request_fields.c tests/sim/request_fields.h \
 	tests/sim/request_gen.c tests/sim/request_gen.h \
+	tests/sim/request_restore.c tests/sim/request_restore.h \
 	tests/sim/real_store.c tests/sim/real_store.h \
 	tests/sim/runs.c tests/sim/runs.h \
 	tests/sim/server.c \
@@ -131,6 +133,7 @@ fuzz_replica_sources = tests/fuzz/fuzz_replica.c \
 	tests/sim/checker_cost.c tests/sim/load_requests.c \
 	tests/sim/meter.c tests/sim/meter_wrap.c \
 	tests/sim/request_fields.c tests/sim/request_gen.c \
+	tests/sim/request_restore.c \
 	tests/support/disk_model.c tests/support/fake_disk.c tests/support/lanes.c
 if UNIT_TESTS
 check_PROGRAMS += tests/unit-fuzz-replica

@@ -8,6 +8,7 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "proto/path.h"
+#include "proto/restore_znode.h"
 #include "tests/sim/model_internal.h"
 
 #define ARENA_SIZE ((size_t)64 * 1024)
@@ -225,12 +226,27 @@ size_t model_sessions_open(const struct model *model)
     return model->open_count;
 }
 
+struct model_acl model_final_acl(struct model_acl acl)
+{
+    const int32_t optional = ZK_PERM_CREATE | ZK_PERM_DELETE;
+    size_t count = 0;
+
+    for (size_t i = 0; i < acl.count; i++) {
+        if (i == 0 || (acl.entries[i].perms | optional) !=
+                          (ZK_PERM_UNFINISHED | optional)) {
+            count = i + 1;
+        }
+    }
+    return (struct model_acl){acl.entries, count};
+}
+
 bool model_has_expired(const struct model_state *state, int64_t wall_ms)
 {
     enum zk_node_kind kind = zk_owner_kind(state->owner);
     int64_t age_ms = wall_ms - state->mtime;
 
-    if (state->children_count > 0) {
+    if (!state->exists || state->children_count > 0 ||
+        model_final_acl(*state->acl).count < state->acl->count) {
         return false;
     }
     if (kind == ZK_NODE_CONTAINER) {
@@ -427,6 +443,7 @@ void model_end_txn(struct model *model, const struct txn *txn)
                            model->txns_count + 1, sizeof(*model->txns));
     model->txns[model->txns_count++] =
         (struct model_txn){.zxid = model->zxid,
+                           .acl_changed = model->acl_changed,
                            .events = events,
                            .events_count = count,
                            .unordered = txn->op == ZK_OP_CLOSE_SESSION};

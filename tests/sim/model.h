@@ -34,7 +34,7 @@ struct model_state {
     zxid_t czxid, mzxid, pzxid;
     int64_t ctime, mtime;
     int32_t version, aversion;
-    uint64_t sequence; /* the number of children that were ever created */
+    uint64_t sequence; /* the number of the next sequential child */
     uint64_t owner;    /* the ephemeralOwner field as stored */
     const struct model_acl *acl;
     uint64_t data;        /* the model_hash() of the value */
@@ -78,6 +78,7 @@ struct model_txn {
     bool unordered; /* the server may send the events in any order */
     /* A zxid that the leader had applied when it proposed this transaction. */
     zxid_t leader_applied;
+    zxid_t acl_changed; /* the last change to an ACL so far, or 0 */
 };
 
 struct model_ephemeral {
@@ -146,6 +147,9 @@ const struct model_session *model_session(const struct model *model,
                                           uint64_t id);
 size_t model_sessions_open(const struct model *model);
 
+/* Returns the ACL without the temporary entries at its end, which mark a znode
+ * as unfinished. The first entry of an ACL is never temporary. */
+struct model_acl model_final_acl(struct model_acl acl);
 /* Returns true if the leader must delete this container or TTL znode when its
  * clock shows wall_ms. */
 bool model_has_expired(const struct model_state *state, int64_t wall_ms);

@@ -178,6 +178,13 @@ static const char *set_data(struct model *model, const struct txn *txn,
     return NULL;
 }
 
+static void record_subtree_change(struct model *model, struct model_node *node)
+{
+    for (; node->parent != NULL; node = node->parent) {
+        (void)model_change(model, node);
+    }
+}
+
 static const char *set_acl(struct model *model, const struct txn *op)
 {
     struct slice path = op->set_acl.path;
@@ -191,12 +198,41 @@ static const char *set_acl(struct model *model, const struct txn *op)
         return wrong_at(model, path, "skips or repeats an ACL version");
     }
     state = model_change(model, node);
+    model->acl_changed = model->zxid;
     state->aversion = op->set_acl.version;
     state->acl =
         model_intern_acl(model, op->set_acl.acl, op->set_acl.acl_count);
-    for (; node->parent != NULL; node = node->parent) {
-        (void)model_change(model, node); /* records that the subtree changed */
+    record_subtree_change(model, node);
+    return NULL;
+}
+
+/* Applies a pair of counter_only changes, which watches do not report. Older
+ * releases really create and delete the child, so that must be possible and
+ * must leave nothing behind. `deletion` is NULL at the end of the multi. */
+static const char *raise_counter(struct model *model, const struct txn *op,
+                                 const struct txn *deletion)
+{
+    struct slice path = txn_path(op);
+    struct model_node *parent = model_find_node(model, path_parent(path));
+    struct model_state *state;
+
+    if (op->op != ZK_OP_CREATE || deletion == NULL || !deletion->counter_only ||
+        deletion->op != ZK_OP_DELETE ||
+        !slice_equal(deletion->remove.path, path)) {
+        return wrong_at(model, path, "has an unpaired change of a counter");
     }
+    if (!path_is_valid(path) || !model_latest(parent)->exists ||
+        zk_owner_kind(model_latest(parent)->owner) == ZK_NODE_EPHEMERAL ||
+        model_latest(model_find_node(model, path))->exists) {
+        return wrong_at(model, path, "raises a counter with an invalid child");
+    }
+    if (op->create.parent_sequence <= model_latest(parent)->sequence) {
+        return wrong_at(model, path, "does not raise the counter");
+    }
+    state = model_change(model, parent);
+    state->sequence = op->create.parent_sequence;
+    state->pzxid = model->zxid;
+    record_subtree_change(model, parent);
     return NULL;
 }
 
@@ -257,7 +293,15 @@ static const char *apply_op(struct model *model, const struct txn *txn,
             return close_session(model, txn);
         case ZK_OP_MULTI:
             for (size_t i = 0; i < op->multi.count && wrong == NULL; i++) {
-                wrong = apply_op(model, txn, &op->multi.ops[i]);
+                const struct txn *part = &op->multi.ops[i];
+
+                if (part->counter_only) {
+                    i++;
+                    wrong = raise_counter(
+                        model, part, i < op->multi.count ? part + 1 : NULL);
+                } else {
+                    wrong = apply_op(model, txn, part);
+                }
             }
             return wrong;
         default: /* A check and a moveSession change nothing. */

@@ -38,7 +38,7 @@ struct model {
     const struct model_acl *open_acl;
     struct model_txn *txns;
     size_t txns_count, txns_capacity, open_count;
-    zxid_t zxid;
+    zxid_t zxid, acl_changed;
     /* The events of the transaction that is being applied. */
     struct model_event *events;
     size_t events_count, events_capacity;

@@ -109,13 +109,18 @@ static enum zk_code check_exists(struct read *read, struct slice path,
     enum zk_code code = access_code(read->view, path, state, ZK_PERM_READ);
 
     if (!read->nested && slice_equal_text(path, ZK_HISTORY_PROBE)) {
-        /* The mzxid must not precede the last change to the subtree ACLs. */
+        /* The mzxid must not precede the last change to an ACL or to the
+         * subtree ACLs. */
+        const struct model *model = read->view->model;
+        size_t count = model_txns_upto(model, read->view->zxid);
         const struct model_state *fences =
-            model_state(model_fences(read->view->model), read->view->zxid);
+            model_state(model_fences(model), read->view->zxid);
 
         read->differs |=
             reply != NULL &&
             (reply->stat.mzxid > read->view->zxid ||
+             (count > 0 &&
+              reply->stat.mzxid < model_txn(model, count - 1)->acl_changed) ||
              (fences->sequence > 0 && reply->stat.mzxid < fences->pzxid));
         return ZK_OK;
     }
@@ -294,34 +299,71 @@ static bool entry_matches(const struct zk_acl *own, const struct zk_acl *shown,
            slice_equal_text(slice_after(shown->id.id, user.len), ":x");
 }
 
-static enum zk_code check_acl(struct read *read, struct slice path,
-                              const struct client_reply *reply)
+/* Compares the ACL in a reply with that of a znode that the client may read.
+ * `shown` is NULL for an error. Only ADMIN permission reveals the hashes. */
+static void compare_acl(struct read *read, struct slice path,
+                        const struct model_acl *shown)
 {
     const struct model_view *view = read->view;
-    const struct model_state *state = state_of(view, path);
-    enum zk_code code = access_code(view, path, state, ZK_PERM_ADMIN);
-    bool masked =
-        code != ZK_OK || !model_fences_allow(view, path, ZK_PERM_ADMIN);
+    const struct model_acl *acl = state_of(view, path)->acl;
+    bool masked = !model_acl_allows(view, acl, ZK_PERM_ADMIN) ||
+                  !model_fences_allow(view, path, ZK_PERM_ADMIN);
 
-    if (code != ZK_OK) {
-        code = access_code(view, path, state, ZK_PERM_READ);
-    }
-    if (code != ZK_OK) {
-        return code;
-    }
-    read->differs =
-        reply != NULL && (reply->acl.acl_count != state->acl->count ||
-                          !model_stat_matches(state, &reply->acl.stat));
-    for (size_t i = 0; i < state->acl->count && !read->differs; i++) {
-        const struct zk_acl *own = &state->acl->entries[i];
+    read->differs |= shown != NULL && shown->count != acl->count;
+    for (size_t i = 0; i < acl->count && !read->differs; i++) {
+        const struct zk_acl *own = &acl->entries[i];
         size_t user_len = user_name(own->id.scheme, own->id.id).len;
 
         read->size += (size_t)3 * LENGTH_SIZE + own->id.scheme.len +
                       (masked && user_len < own->id.id.len ? user_len + 2
                                                            : own->id.id.len);
         read->differs =
-            reply != NULL && !entry_matches(own, &reply->acl.acl[i], masked);
+            shown != NULL && !entry_matches(own, &shown->entries[i], masked);
     }
+}
+
+static enum zk_code check_acl(struct read *read, struct slice path,
+                              const struct client_reply *reply)
+{
+    const struct model_state *state = state_of(read->view, path);
+    enum zk_code code = access_code(read->view, path, state, ZK_PERM_ADMIN);
+
+    if (code != ZK_OK) {
+        code = access_code(read->view, path, state, ZK_PERM_READ);
+    }
+    if (code != ZK_OK) {
+        return code;
+    }
+    read->differs =
+        reply != NULL && !model_stat_matches(state, &reply->acl.stat);
+    compare_acl(read, path,
+                reply == NULL ? NULL
+                              : &(struct model_acl){reply->acl.acl,
+                                                    reply->acl.acl_count});
+    return ZK_OK;
+}
+
+static enum zk_code check_znode(struct read *read, struct slice path,
+                                const struct client_reply *reply)
+{
+    const struct zk_znode_response *znode =
+        reply == NULL ? NULL : &reply->znode;
+    const struct model_state *state = state_of(read->view, path);
+    enum zk_code code = access_code(read->view, path, state, ZK_PERM_READ);
+
+    if (code != ZK_OK) {
+        return code;
+    }
+    read->size += LENGTH_SIZE + state->data_len;
+    read->differs =
+        znode != NULL &&
+        (!model_stat_matches(state, &znode->stat) ||
+         !model_value_matches(state, znode->data) ||
+         znode->owner != state->owner || znode->sequence != state->sequence);
+    compare_acl(read, path,
+                znode == NULL
+                    ? NULL
+                    : &(struct model_acl){znode->acl, znode->acl_count});
     return ZK_OK;
 }
 
@@ -476,6 +518,8 @@ static enum zk_code check_operation(struct read *read,
     switch ((int)request->op) {
         case ZK_OP_GET_ACL:
             return check_acl(read, path, reply);
+        case ZK_OP_GET_ZNODE:
+            return check_znode(read, path, reply);
         case ZK_OP_GET_EPHEMERALS:
             return check_ephemerals(read, path, reply);
         case ZK_OP_MULTI_READ:

@@ -3,6 +3,8 @@
 #include "tests/sim/model_write.h"
 
 #include "base/check.h"
+#include "proto/path.h"
+#include "proto/peer.h"
 #include "tests/sim/model_write_internal.h"
 
 static enum zk_code evaluate(struct write *w,
@@ -10,6 +12,9 @@ static enum zk_code evaluate(struct write *w,
                              struct txn *txn, struct client_reply *reply)
 {
     *reply = (struct client_reply){.op = request->op};
+    if (request->op == ZK_OP_RESTORE_ZNODE) {
+        return write_restore_znode(w, &request->restore_znode, txn);
+    }
     if (zk_op_is_translated(request->op)) {
         return write_keeper_op(w, request, txn, reply);
     }
@@ -120,16 +125,20 @@ void model_predict_write(const struct model_view *view,
     }
 }
 
-bool model_needs_keeper_version(const struct client_request *request)
+uint32_t model_required_version(const struct client_request *request)
 {
-    bool found = zk_op_is_translated(request->op);
+    const struct client_request *op;
+    uint32_t version = 0;
 
-    for (size_t i = 0; request->op == ZK_OP_MULTI && i < request->multi.count;
-         i++) {
-        found |= i >= ZK_MULTI_PARTS_MAX ||
-                 zk_op_is_translated(request->multi.ops[i].op);
+    for (size_t i = 0; (op = client_request_op(request, i)) != NULL; i++) {
+        if (op->op == ZK_OP_RESTORE_ZNODE) {
+            return PEER_VERSION_RESTORE_ZNODE;
+        }
+        if (i >= ZK_MULTI_PARTS_MAX || zk_op_is_translated(op->op)) {
+            version = PEER_VERSION_KEEPER;
+        }
     }
-    return found;
+    return version;
 }
 
 static bool values_equal(struct slice a, struct slice b)
@@ -175,7 +184,16 @@ static bool changes_equal(const struct txn *predicted, const struct txn *actual,
 
 bool model_txns_equal(const struct txn *a, const struct txn *b)
 {
-    if (a->op != b->op || !slice_equal(txn_path(a), txn_path(b))) {
+    if (a->op != b->op || a->counter_only != b->counter_only) {
+        return false;
+    }
+    if (a->counter_only) {
+        /* The leader may choose any name for the child. */
+        return slice_equal(txn_path(a), path_parent(txn_path(b))) &&
+               (a->op == ZK_OP_DELETE ||
+                a->create.parent_sequence == b->create.parent_sequence);
+    }
+    if (!slice_equal(txn_path(a), txn_path(b))) {
         return false;
     }
     switch ((int)a->op) {

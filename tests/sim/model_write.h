@@ -17,7 +17,8 @@ struct model_outcome {
     /* The server may also return ZK_UNIMPLEMENTED, because the write needs a
      * feature that another server might lack. */
     bool may_be_unimplemented;
-    /* A createIfNotExists found no znode, and therefore needs disk space. */
+    /* A createIfNotExists or restoreZnode creates a znode, and therefore needs
+     * disk space. */
     bool creates_missing;
 };
 
@@ -29,8 +30,9 @@ void model_predict_write(const struct model_view *view,
 /* Returns true if the transaction b makes the same changes to the tree as the
  * predicted transaction a. */
 bool model_txns_equal(const struct txn *a, const struct txn *b);
-/* Returns true if the request is or contains one of Keeper's writes, or is a
- * multi with more operations than release 0.3.0 accepts. */
-bool model_needs_keeper_version(const struct client_request *request);
+/* Returns the peer protocol version that the request needs because it is or
+ * contains restoreZnode or one of Keeper's writes, or is a multi with more
+ * operations than release 0.3.0 accepts. Returns 0 for other requests. */
+uint32_t model_required_version(const struct client_request *request);
 
 #endif

@@ -28,6 +28,7 @@ struct write {
     zxid_t zxid;
     int64_t time_ms;
     bool nested, exempt; /* exempt: hard quotas do not have to be enforced */
+    bool restoring;      /* the current create belongs to a restoreZnode */
     size_t index;        /* of the current operation of a multi */
     int64_t ephemerals;  /* the change in the session's ephemeral znodes */
     size_t removed;      /* the znodes that recursive deletes have deleted */
@@ -39,6 +40,9 @@ struct write {
 
 /* Returns the state of a path for this request, which the caller may modify. */
 struct model_state *write_draft(struct write *w, struct slice path);
+/* Returns true if restoreZnode may create children of the existing znode. */
+bool write_may_restore_below(const struct write *w,
+                             const struct model_state *node);
 size_t write_first_over_quota(const struct write *w);
 bool write_may_lock_queue_item(const struct write *w,
                                const struct client_request *request);
@@ -66,5 +70,13 @@ enum zk_code write_check(struct write *w, const struct client_request *request,
 enum zk_code write_keeper_op(struct write *w,
                              const struct client_request *request,
                              struct txn *txn, struct client_reply *reply);
+
+/* ---- model_write_restore.c */
+
+/* Evaluates a restoreZnode. txn is a multi, whose counter_only changes have the
+ * path of the znode instead of the path of its temporary child. */
+enum zk_code write_restore_znode(struct write *w,
+                                 const struct zk_restore_znode_request *request,
+                                 struct txn *txn);
 
 #endif

@@ -303,6 +303,14 @@ static enum zk_code check_permission(const struct write *w,
     return model_acl_allows(w->view, state->acl, perm) ? ZK_OK : ZK_NO_AUTH;
 }
 
+bool write_may_restore_below(const struct write *w,
+                             const struct model_state *node)
+{
+    return node->exists &&
+           (node->czxid == w->zxid ||
+            model_acl_allows(w->view, node->acl, ZK_PERM_CREATE));
+}
+
 static enum zk_code check_loose_path(struct slice path)
 {
     if (slice_is_absent(path)) {
@@ -334,7 +342,8 @@ static enum zk_code choose_path(struct write *w,
     if (code == ZK_OK) {
         code = choose_acl(w, request, acl);
     }
-    if (code == ZK_OK) {
+    if (code == ZK_OK &&
+        !(w->restoring && write_may_restore_below(w, parent))) {
         code = check_permission(w, parent, ZK_PERM_CREATE);
     }
     if (code == ZK_OK && sequential) {
@@ -480,14 +489,15 @@ enum zk_code write_set_acl(struct write *w,
                            const struct zk_set_acl_request *request,
                            struct txn *txn, struct client_reply *reply)
 {
-    struct model_acl acl = {request->acl, request->acl_count};
+    struct model_acl *acl = ARENA_NEW(w->view->arena, struct model_acl, 1);
     struct model_state *node = write_draft(w, request->path);
     enum zk_code code;
 
     if (!path_is_valid(request->path)) {
         return ZK_BAD_ARGUMENTS;
     }
-    if (!model_acl_normalize(w->view, &acl)) {
+    *acl = (struct model_acl){request->acl, request->acl_count};
+    if (!model_acl_normalize(w->view, acl)) {
         return ZK_INVALID_ACL;
     }
     code = check_access(w, request->path, ZK_PERM_ADMIN);
@@ -495,9 +505,10 @@ enum zk_code write_set_acl(struct write *w,
         return code != ZK_OK ? code : ZK_BAD_VERSION;
     }
     node->aversion++;
+    node->acl = acl;
     *txn = (struct txn){
         .op = ZK_OP_SET_ACL,
-        .set_acl = {request->path, acl.entries, acl.count, node->aversion}};
+        .set_acl = {request->path, acl->entries, acl->count, node->aversion}};
     reply->stat = model_stat(node);
     return ZK_OK;
 }

@@ -160,16 +160,18 @@ static struct wire *effect_wire(struct sim *sim, struct server *server,
     return wire;
 }
 
-static bool request_needs_keeper_version(const struct peer_msg *msg)
+static uint32_t required_version(const struct peer_msg *msg)
 {
     struct arena *arena = arena_create(1024);
     struct client_request request;
-    bool needs = client_request_decode(blob_bytes(msg->payloads[0]), arena,
-                                       &request) == 0 &&
-                 model_needs_keeper_version(&request);
+    uint32_t version = 0;
 
+    if (client_request_decode(blob_bytes(msg->payloads[0]), arena, &request) ==
+        0) {
+        version = model_required_version(&request);
+    }
     arena_destroy(arena);
-    return needs;
+    return version;
 }
 
 /* Checks that a server of an earlier version understands the message. */
@@ -187,12 +189,12 @@ static void check_version(struct sim *sim, const struct wire *wire,
         sim_fail(sim, "Codec: server %u says %s of version 3 on a link of %u",
                  from, peer_msg_name(msg->type), wire->version);
     }
-    if (wire->version < PEER_VERSION_KEEPER && msg->type == PEER_REQUEST &&
-        request_needs_keeper_version(msg)) {
+    if (wire->version < PEER_VERSION_MAX && msg->type == PEER_REQUEST &&
+        wire->version < required_version(msg)) {
         sim_fail(sim,
-                 "Codec: server %u forwards a request of version 6 on a link "
+                 "Codec: server %u forwards a request of version %u on a link "
                  "of version %u",
-                 from, wire->version);
+                 from, required_version(msg), wire->version);
     }
 }
 

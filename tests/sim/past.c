@@ -51,6 +51,19 @@ bool past_is_computed(struct slice path)
     return slice_ends_with(path, SLICE_LITERAL("/zookeeper_stats"));
 }
 
+static const struct zk_acl *copy_acl(struct past *past,
+                                     const struct zk_acl *acl, size_t count)
+{
+    struct zk_acl *copy = ARENA_NEW(past->arena, struct zk_acl, count);
+
+    for (size_t i = 0; i < count; i++) {
+        copy[i] = (struct zk_acl){acl[i].perms,
+                                  {arena_copy(past->arena, acl[i].id.scheme),
+                                   arena_copy(past->arena, acl[i].id.id)}};
+    }
+    return copy;
+}
+
 /* A node that has not changed shares its state with the moment before. */
 static const struct was *keep(struct past *past, const struct moment *before,
                               const struct znode *node)
@@ -58,7 +71,6 @@ static const struct was *keep(struct past *past, const struct moment *before,
     struct slice path = znode_path(node, past->scratch);
     const struct was *old = before == NULL ? NULL : past_find(before, path);
     const struct zk_acl *acl;
-    struct zk_acl *copy;
     struct zk_stat stat;
     struct was *was;
 
@@ -74,15 +86,10 @@ static const struct was *keep(struct past *past, const struct moment *before,
     *was = (struct was){.path = arena_copy(past->arena, path),
                         .data = arena_copy(past->arena, znode_data(node)),
                         .stat = stat,
-                        .owner = znode_owner(node)};
+                        .owner = znode_owner(node),
+                        .sequence = znode_sequence(node)};
     acl = tree_acl(past->tree, znode_acl_id(node), &was->acl_count);
-    copy = ARENA_NEW(past->arena, struct zk_acl, was->acl_count);
-    for (size_t i = 0; i < was->acl_count; i++) {
-        copy[i] = (struct zk_acl){acl[i].perms,
-                                  {arena_copy(past->arena, acl[i].id.scheme),
-                                   arena_copy(past->arena, acl[i].id.id)}};
-    }
-    was->acl = copy;
+    was->acl = copy_acl(past, acl, was->acl_count);
     return was;
 }
 
@@ -92,7 +99,7 @@ static void add_moment(struct past *past, struct moment moment)
     const struct moment *before =
         moment.is_txn ? &past->moments[past->count - 1] : NULL;
 
-    if (before != NULL && moment.changes_count == 0) {
+    if (before != NULL && moment.changes_count == 0 && !moment.raises_counter) {
         moment.nodes = before->nodes;
         moment.nodes_count = before->nodes_count;
     } else {
@@ -140,7 +147,13 @@ static bool describe(struct past *past, const struct txn *txn,
         change->kind = ZK_HISTORY_SET;
         change->data = arena_copy(past->arena, txn->set_data.data);
     } else if (txn->op == ZK_OP_SET_ACL) {
+        struct was *was = ARENA_NEW(past->arena, struct was, 1);
+
+        *was = (struct was){
+            .acl = copy_acl(past, txn->set_acl.acl, txn->set_acl.acl_count),
+            .acl_count = txn->set_acl.acl_count};
         change->kind = ZK_HISTORY_ACL_SET;
+        change->with_acl = was;
     } else if (txn->op == ZK_OP_DELETE) {
         change->kind = ZK_HISTORY_DELETED;
     }
@@ -159,7 +172,9 @@ static void list_changes(struct past *past, const struct txn *txn,
                   count + tree_ephemeral_count(past->tree, txn->session_id));
 
     for (size_t i = 0; i < count; i++) {
+        moment->raises_counter |= parts[i].counter_only;
         moment->changes_count +=
+            !parts[i].counter_only &&
             describe(past, &parts[i], &changes[moment->changes_count]);
     }
     while (txn->op == ZK_OP_CLOSE_SESSION &&
@@ -296,6 +311,27 @@ static bool has_change(const struct moment *moment, struct slice path,
     return false;
 }
 
+/* Returns the last ACL that a transaction gives to the existing znode at path,
+ * even if the transaction then deletes the znode. Returns `before` if the
+ * transaction does not change the ACL. */
+static const struct was *last_acl_set(const struct moment *moment,
+                                      struct slice path,
+                                      const struct was *before)
+{
+    for (size_t i = 0; i < moment->changes_count; i++) {
+        const struct happening *change = &moment->changes[i];
+
+        if (!slice_equal(change->path, path)) {
+            continue;
+        }
+        if (change->kind == ZK_HISTORY_CREATED) {
+            break;
+        }
+        before = change->with_acl != NULL ? change->with_acl : before;
+    }
+    return before;
+}
+
 /* Returns true if a restore after `then` has removed the znode, brought it
  * back, or changed its ACL. The history has no record of such a change. */
 static bool restore_has_changed(const struct moment *then,
@@ -356,6 +392,7 @@ static enum past_right right_now(const struct moment *then,
 
     for (const struct moment *at = then + 1; at <= now && !created_again;
          at++) {
+        last = last_acl_set(at, path, last);
         created_again = has_change(at, path, true);
         if (!created_again && has_change(at, path, false) &&
             past_find(at, path) != NULL) {

@@ -16,13 +16,14 @@ struct was {
     const struct zk_acl *acl;
     size_t acl_count;
     struct zk_stat stat;
-    uint64_t owner;
+    uint64_t owner, sequence;
 };
 
 struct happening {
     enum zk_history_kind kind;
     struct slice path;
-    struct slice data; /* of CREATED and SET */
+    struct slice data;          /* of CREATED and SET */
+    const struct was *with_acl; /* of ACL_SET; only the ACL is set */
 };
 
 /* A transaction, and the tree after it. */
@@ -31,6 +32,7 @@ struct moment {
     int64_t time_ms;
     bool is_txn; /* false: the empty tree, or a restored one */
     bool is_multi;
+    bool raises_counter; /* A raised counter is not among the changes. */
     uint64_t session_id;
     struct slice who; /* ptr NULL: nobody */
     zxid_t who_zxid;  /* the transaction that said it */

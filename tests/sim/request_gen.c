@@ -10,6 +10,7 @@
 #include "proto/txn.h"
 #include "replica/replica.h"
 #include "tests/sim/request_fields.h"
+#include "tests/sim/request_restore.h"
 
 #define HEADER_SIZE 12U /* the length prefix, the xid and the opcode */
 
@@ -205,7 +206,7 @@ static void draw_remove_recursive(struct request_gen *gen,
 }
 
 /* Generates an operation that the table allows in the given multi. `keeper`
- * includes Keeper's writes. */
+ * includes Keeper's writes and restoreZnode. */
 static void draw_part(struct request_gen *gen, enum zk_op multi, bool keeper,
                       struct client_request *part)
 {
@@ -345,6 +346,11 @@ static void draw_multi(struct request_gen *gen, struct client_request *request)
             draw_dependent_keeper_part(gen, parts[0].path.path,
                                        &parts[count - 1]);
         }
+        return;
+    }
+    if (writes && count > 1 && (gen->omitted & GEN_BIT(RESTORE_ZNODE)) == 0 &&
+        one_in(gen, 4)) {
+        gen_restore_plan(gen, parts, count);
         return;
     }
     if (keeper && count == 2 && one_in(gen, 2)) {
@@ -682,8 +688,8 @@ static void draw_end_session(struct request_gen *gen,
 #define GENERATE_HISTORY 8, draw_history
 #define GENERATE_CHECK_STAT 1, draw_check_stat
 #define GENERATE_FIRST_CHILDREN 10, draw_first_children
-#define GENERATE_RESTORE_ZNODE 0, NULL
-#define GENERATE_GET_ZNODE 0, NULL
+#define GENERATE_RESTORE_ZNODE 50, gen_restore_znode
+#define GENERATE_GET_ZNODE 20, draw_path
 
 static const struct generator {
     int32_t weight;

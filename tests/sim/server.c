@@ -541,9 +541,7 @@ void server_start(struct sim *sim, struct server *server)
     server->started_us = sim->now_us;
     server->version = draw_version(sim, server);
     sim->has_old_releases |= server->version < PEER_VERSION_FENCES;
-    if (server->version < PEER_VERSION_KEEPER) {
-        clients_note_release_before_keeper(sim->clients);
-    }
+    clients_note_peer_version(sim->clients, server->version);
     config.zab.self_id = server->number;
     config.zab.members = server->files;
     config.zab.members_count = server->files_count;
