@@ -127,7 +127,7 @@ void container_gc_update(struct tree *tree, struct znode *node)
         return;
     }
     container_gc_remove(collect, node);
-    acl = tree_acl(tree, node->acl_id, &count);
+    acl = acl_table_get(&tree->acls, node->acl_id, &count);
     /* An unfinished znode awaits the children that are being restored. */
     if (node->children_count > 0 || zk_acl_is_unfinished(acl, count)) {
         return;
