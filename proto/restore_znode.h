@@ -26,7 +26,7 @@ enum zk_restore_znode_flag {
 
 static inline bool zk_perms_are_temporary(int32_t perms)
 {
-    return (perms & ~(ZK_PERM_CREATE | ZK_PERM_DELETE)) == ZK_PERM_UNFINISHED;
+    return (perms & ~ZK_PERM_CREATE) == ZK_PERM_UNFINISHED;
 }
 
 /* Returns true if an ACL ends with a temporary entry. The first entry is never

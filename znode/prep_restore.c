@@ -53,12 +53,12 @@ static struct zk_acl hold_entry(void)
                            {SLICE_LITERAL("world"), SLICE_LITERAL("anyone")}};
 }
 
-/* Returns a temporary entry that grants perms to the client's authenticated
+/* Returns a temporary entry that grants CREATE to the client's authenticated
  * IDs, or to the address of an anonymous client. */
-static struct zk_acl author_entry(const struct prep_work *work, int32_t perms)
+static struct zk_acl author_entry(const struct prep_work *work)
 {
     const struct acl_author *author = &work->context->author;
-    struct zk_acl entry = {ZK_PERM_UNFINISHED | perms,
+    struct zk_acl entry = {ZK_PERM_UNFINISHED | ZK_PERM_CREATE,
                            {SLICE_LITERAL("auth"), SLICE_LITERAL("")}};
     struct acl_list expanded;
 
@@ -76,12 +76,11 @@ static struct zk_acl author_entry(const struct prep_work *work, int32_t perms)
 }
 
 /* Returns the request's ACL, with a temporary entry if the znode is unfinished
- * and either can expire or would deny the client one of the permissions in
- * `needed`. The caller validates the result. */
+ * and either can expire or would deny the client CREATE permission. The caller
+ * validates the result. */
 static struct acl_list
 requested_acl(const struct prep_work *work,
-              const struct zk_restore_znode_request *request, bool expires,
-              int32_t needed)
+              const struct zk_restore_znode_request *request, bool expires)
 {
     const struct acl_author *author = &work->context->author;
     struct acl_list acl = {
@@ -98,9 +97,9 @@ requested_acl(const struct prep_work *work,
                                  acl_stored_bytes(fixed.items, fixed.count),
                                  author->auth_count));
     if (!work->context->skip_acl &&
-        !acl_allows(fixed.items, fixed.count, (enum zk_perm)needed,
-                    author->auth, author->auth_count)) {
-        append_entry(work, &acl, author_entry(work, needed));
+        !acl_allows(fixed.items, fixed.count, ZK_PERM_CREATE, author->auth,
+                    author->auth_count)) {
+        append_entry(work, &acl, author_entry(work));
     } else if (expires) {
         append_entry(work, &acl, hold_entry());
     }
@@ -110,8 +109,8 @@ requested_acl(const struct prep_work *work,
 static enum zk_code create_znode(struct prep_work *work,
                                  const struct zk_restore_znode_request *request)
 {
-    struct acl_list acl = requested_acl(
-        work, request, request->mode != ZK_PERSISTENT, ZK_PERM_CREATE);
+    struct acl_list acl =
+        requested_acl(work, request, request->mode != ZK_PERSISTENT);
     struct client_request create = {.op = ZK_OP_CREATE_TTL,
                                     .create = {request->path, request->data,
                                                acl.items, acl.count,
@@ -130,8 +129,7 @@ static enum zk_code replace_acl(struct prep_work *work,
     struct pending_view node;
     bool expires = pending_find(&work->prep->pending, request->path, &node) &&
                    can_expire(node.owner);
-    struct acl_list acl =
-        requested_acl(work, request, expires, ZK_PERM_CREATE | ZK_PERM_DELETE);
+    struct acl_list acl = requested_acl(work, request, expires);
     struct client_request set = {
         .op = ZK_OP_SET_ACL,
         .set_acl = {request->path, acl.items, acl.count, -1}};

@@ -151,9 +151,6 @@ def body_of(op, **f):
     if op in ('getACL', 'sync', 'getAllChildrenNumber', 'getEphemerals',
               'getZnode'):
         return path
-    if op == 'restoreZnode':
-        return (body_of('createTTL', **dict(f, flags=f.get('mode', 0))) +
-                i64(f.get('sequence', 0)) + i32(f.get('flags', 0)))
     if op == 'setACL':
         return path + acl_vector(f.get('acl', OPEN_ACL)) + \
             i32(f.get('version', -1))
@@ -258,9 +255,6 @@ def parse_body(op, r):
         return {'stat': r.stat()}
     if op in ('getData', 'reconfig'):
         return {'data': r.blob(), 'stat': r.stat()}
-    if op == 'getZnode':
-        return {'data': r.blob(), 'acl': r.vector(r.acl), 'stat': r.stat(),
-                'owner': r.i64(), 'sequence': r.i64()}
     if op == 'getACL':
         return {'acl': r.vector(r.acl), 'stat': r.stat()}
     if op == 'getZnode':

@@ -228,7 +228,7 @@ size_t model_sessions_open(const struct model *model)
 
 struct model_acl model_final_acl(struct model_acl acl)
 {
-    const int32_t optional = ZK_PERM_CREATE | ZK_PERM_DELETE;
+    const int32_t optional = ZK_PERM_CREATE;
     size_t count = 0;
 
     for (size_t i = 0; i < acl.count; i++) {

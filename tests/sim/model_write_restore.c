@@ -71,10 +71,9 @@ static struct model_acl with_temporary_entry(const struct model_view *view,
 }
 
 /* Returns the ACL to request. The client cannot supply temporary entries. While
- * a znode is unfinished, the client keeps the permissions in `kept`, and the
+ * a znode is unfinished, the client keeps the CREATE permission, and the
  * znode must not expire. */
-static struct model_acl choose_acl(const struct restore *restore, int32_t kept,
-                                   bool expires)
+static struct model_acl choose_acl(const struct restore *restore, bool expires)
 {
     const struct model_view *view = restore->w->view;
     struct model_acl acl = model_final_acl(
@@ -84,8 +83,8 @@ static struct model_acl choose_acl(const struct restore *restore, int32_t kept,
     if (!restore->unfinished || !model_acl_normalize(view, &stored)) {
         return acl;
     }
-    if (!model_acl_allows(view, &stored, (enum zk_perm)kept)) {
-        return with_temporary_entry(view, acl, kept);
+    if (!model_acl_allows(view, &stored, ZK_PERM_CREATE)) {
+        return with_temporary_entry(view, acl, ZK_PERM_CREATE);
     }
     return expires ? with_temporary_entry(view, acl, 0) : acl;
 }
@@ -93,8 +92,7 @@ static struct model_acl choose_acl(const struct restore *restore, int32_t kept,
 static enum zk_code create(struct restore *restore)
 {
     const struct zk_restore_znode_request *request = restore->request;
-    struct model_acl acl =
-        choose_acl(restore, ZK_PERM_CREATE, request->mode != ZK_PERSISTENT);
+    struct model_acl acl = choose_acl(restore, request->mode != ZK_PERSISTENT);
     struct client_request plain = {
         .op = request->mode == ZK_PERSISTENT  ? ZK_OP_CREATE
               : request->mode == ZK_CONTAINER ? ZK_OP_CREATE_CONTAINER
@@ -115,8 +113,8 @@ static enum zk_code create(struct restore *restore)
 
 static enum zk_code set_acl(struct restore *restore)
 {
-    struct model_acl acl = choose_acl(restore, ZK_PERM_CREATE | ZK_PERM_DELETE,
-                                      is_container_or_ttl(restore->node));
+    struct model_acl acl =
+        choose_acl(restore, is_container_or_ttl(restore->node));
     struct zk_set_acl_request plain = {restore->request->path, acl.entries,
                                        acl.count, -1};
     struct client_reply unused;

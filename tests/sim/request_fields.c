@@ -391,7 +391,7 @@ static struct zk_acl draw_entry(struct request_gen *gen)
     if (gen_one_in(&gen->source, 2)) {
         entry.perms = (int32_t)gen_below(&gen->source, 64);
     } else if (gen_one_in(&gen->source, 8)) {
-        /* A quarter of these entries count as temporary. */
+        /* An eighth of these entries count as temporary. */
         entry.perms = ZK_PERM_UNFINISHED | (int32_t)gen_below(&gen->source, 16);
     }
     entry.id = gen_one_in(&gen->source, 8) ? GEN_PICK(gen, rare)

@@ -51,7 +51,7 @@ def children(conn: Conn, path: str) -> List[str]:
 
 
 def snapshot(conn: Conn, path: str) -> Dict[str, Any]:
-    """Maps each path to its data, ACL and owner, which encodes type and TTL."""
+    """Maps each path to its data, ACL and owner (its type and TTL)."""
     znode = conn.must('getZnode', path=path).body
     found = {path: (znode['data'], znode['acl'], znode['owner'])}
     for child in children(conn, path):

@@ -110,15 +110,14 @@ Test(znode_prep_restore, every_server_must_support_the_operation)
     cr_expect_eq(restore("", 0, NULL), ZK_BAD_ARGUMENTS);
 }
 
-Test(znode_prep_restore, temporary_entries_grant_only_create_and_delete)
+Test(znode_prep_restore, temporary_entries_grant_only_create)
 {
     cr_assert_eq(restore("/new", CREATE_UNFINISHED, &closed_acl), ZK_OK);
     cr_expect_eq(permissions("/new", alice, 2), ZK_PERM_CREATE);
     cr_expect_eq(permissions("/new", bob, 2), 0);
     cr_assert_eq(restore("/old", ZK_ZNODE_CREATE, &open_acl), ZK_OK);
     cr_assert_eq(restore("/old", SET_ACL_UNFINISHED, &closed_acl), ZK_OK);
-    cr_expect_eq(permissions("/old", alice, 2),
-                 ZK_PERM_CREATE | ZK_PERM_DELETE);
+    cr_expect_eq(permissions("/old", alice, 2), ZK_PERM_CREATE);
     cr_expect_eq(permissions("/old", bob, 2), 0);
 
     act_as(bob, 2);
