@@ -188,3 +188,13 @@ int path_text_compare(const char *a, const char *b)
     }
     return (unsigned char)*a < (unsigned char)*b ? -1 : 1;
 }
+
+size_t path_depth(struct slice path)
+{
+    size_t depth = 0;
+
+    for (size_t i = 0; i + 1 < path.len; i++) {
+        depth += path.ptr[i] == '/';
+    }
+    return depth;
+}

@@ -40,5 +40,7 @@ struct slice path_with_sequence(struct slice path, uint64_t sequence,
 /* Compares two paths like strcmp(), but in preorder: parents sort before their
  * children, and siblings sort bytewise. */
 int path_text_compare(const char *a, const char *b);
+/* Returns the number of names in a valid path, which is 0 for the root. */
+size_t path_depth(struct slice path);
 
 #endif

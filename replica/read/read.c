@@ -1,6 +1,7 @@
 /* Dispatches read requests and answers them from this server's tree. */
 #include "base/check.h"
 #include "proto/history.h"
+#include "proto/path.h"
 #include "replica/read/report.h"
 #include "replica/replica_internal.h"
 
@@ -95,6 +96,20 @@ static enum zk_code handle_get_acl(struct replica *r, struct conn *conn,
     return ZK_OK;
 }
 
+static int32_t innermost_fence_depth(const struct replica *r, struct slice path)
+{
+    const struct fence *fence;
+    int32_t depth = -1;
+    size_t at = 0;
+
+    while ((fence = fences_next_covering(r->fences.table, path, &at)) != NULL) {
+        if (fence->nodes[FENCE_ENFORCED] != NULL) {
+            depth = (int32_t)path_depth(fence_path(fence));
+        }
+    }
+    return depth;
+}
+
 static enum zk_code handle_get_znode(struct replica *r, struct conn *conn,
                                      const struct client_request *request,
                                      struct client_reply *reply)
@@ -115,6 +130,7 @@ static enum zk_code handle_get_znode(struct replica *r, struct conn *conn,
     znode_stat(node, &znode->stat);
     znode->owner = znode_owner(node);
     znode->sequence = znode_sequence(node);
+    znode->fence_depth = innermost_fence_depth(r, request->path.path);
     return ZK_OK;
 }
 

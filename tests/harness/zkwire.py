@@ -259,7 +259,7 @@ def parse_body(op, r):
         return {'acl': r.vector(r.acl), 'stat': r.stat()}
     if op == 'getZnode':
         return {'data': r.blob(), 'acl': r.vector(r.acl), 'stat': r.stat(),
-                'owner': r.i64(), 'sequence': r.i64()}
+                'owner': r.i64(), 'sequence': r.i64(), 'fenceDepth': r.i32()}
     if op in ('getChildren', 'getEphemerals'):
         return {'names': r.vector(r.blob)}
     if op == 'listWithData':

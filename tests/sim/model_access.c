@@ -211,6 +211,30 @@ static bool any_fence_is_enforced(const struct model_view *view)
     return fence != NULL;
 }
 
+int32_t model_fence_depth(const struct model_view *view, struct slice path)
+{
+    const struct model_path *fence = NULL;
+    int32_t depth = -1;
+
+    if (slice_equal_text(path, "/zookeeper/config")) {
+        return -1;
+    }
+    if (path_is_within(path, QUOTAS)) {
+        path = slice_after(path, QUOTAS.len);
+    }
+    while ((fence = next_fence(view, fence)) != NULL) {
+        struct slice top = fence->fenced;
+        int32_t names = (int32_t)path_depth(top);
+
+        top.len -= top.len == 1;
+        if (fence->fence_kind == FENCE_ENFORCED && path_is_within(path, top) &&
+            names > depth) {
+            depth = names;
+        }
+    }
+    return depth;
+}
+
 bool model_fences_allow(const struct model_view *view, struct slice path,
                         enum zk_perm perm)
 {

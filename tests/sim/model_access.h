@@ -32,6 +32,8 @@ bool model_acl_allows(const struct model_view *view,
 /* Returns true unless an enforced subtree ACL denies the access. */
 bool model_fences_allow(const struct model_view *view, struct slice path,
                         enum zk_perm perm);
+/* Returns the depth of the innermost enforced subtree ACL for path, or -1. */
+int32_t model_fence_depth(const struct model_view *view, struct slice path);
 /* Returns the result of the checks that precede a write and that depend only on
  * the path being written. */
 enum zk_code model_authorize_write(const struct model_view *view,

@@ -359,6 +359,7 @@ static enum zk_code check_znode(struct read *read, struct slice path,
         znode != NULL &&
         (!model_stat_matches(state, &znode->stat) ||
          !model_value_matches(state, znode->data) ||
+         znode->fence_depth != model_fence_depth(read->view, path) ||
          znode->owner != state->owner || znode->sequence != state->sequence);
     compare_acl(read, path,
                 znode == NULL

@@ -298,7 +298,7 @@ const struct client_reply client_sample_replies[] = {
     {HEAD(ZK_OP_FIRST_CHILDREN, 0), .page = {names, COUNT(names), STAT, 7}},
     {HEAD(ZK_OP_RESTORE_ZNODE, 0)},
     {HEAD(ZK_OP_GET_ZNODE, 0),
-     .znode = {T("data"), acl, COUNT(acl), STAT, 1, 7}},
+     .znode = {T("data"), acl, COUNT(acl), STAT, 1, 7, -1}},
     {HEAD(ZK_OP_BACKUP, 0), .backup = {true, T("bytes")}},
     {HEAD(ZK_OP_FIND, 0), .find = {7, 1000, 1, found, COUNT(found)}},
     {HEAD(ZK_OP_FIND, 0), .find = {.visited = 1}},
