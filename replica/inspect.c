@@ -11,15 +11,25 @@ static size_t job_reply_bytes(const struct job *job)
                              : max_size(job->bytes.len, job->multi.reserved);
 }
 
+/* Returns the size of the reply for which memory is being prepared. */
+static size_t prepared_reply_bytes(const struct reply_memory *memory)
+{
+    return memory->holder == NULL ? 0 : memory->holder->measured_reply;
+}
+
 bool inspect_conn_has_job(const struct replica *replica, uint64_t id)
 {
-    return replica->job.conn != NULL && conn_id(replica->job.conn) == id;
+    const struct conn *holder = replica->conns.reply_memory.holder;
+
+    return (replica->job.conn != NULL && conn_id(replica->job.conn) == id) ||
+           (holder != NULL && conn_id(holder) == id);
 }
 
 size_t inspect_client_memory(const struct replica *replica)
 {
     return replica->conns.held + watch_bytes(replica->watches) +
-           job_reply_bytes(&replica->job);
+           job_reply_bytes(&replica->job) +
+           prepared_reply_bytes(&replica->conns.reply_memory);
 }
 
 size_t inspect_conn_memory(const struct replica *replica, uint64_t conn_id)
@@ -32,6 +42,8 @@ size_t inspect_conn_memory(const struct replica *replica, uint64_t conn_id)
     return conn->inbox_bytes + conn->auth_bytes +
            watch_conn_bytes(replica->watches, conn_id) +
            (replica->job.conn == conn ? job_reply_bytes(&replica->job) : 0) +
+           (replica->conns.reply_memory.holder == conn ? conn->measured_reply
+                                                       : 0) +
            (conn->replies == NULL ? 0 : reply_queue_bytes(conn->replies));
 }
 

@@ -60,6 +60,7 @@ replica_libreplica_a_SOURCES = \
 	replica/read/child_list.c \
 	replica/read/multi_read.c \
 	replica/read/page.c \
+	replica/read/reply_memory.c \
 	replica/stats/sessions.c \
 	replica/stats/usage.c \
 	replica/stats/samples.c replica/stats/samples.h \

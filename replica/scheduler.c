@@ -13,6 +13,7 @@ bool scheduler_has_work(const struct replica *r)
            role_can_begin(r) || members_change_needs_finalizing(r) ||
            r->conns.unwatched.count > 0 || !list_empty(&r->conns.job_waiters) ||
            !list_empty(&r->conns.read_waiters) || linear_round_due(r) ||
+           reply_memory_has_work(&r->conns.reply_memory) ||
            admin_query_due(r) || r->scheduler.cleanup_due ||
            (r->checkpoint.dirty_since_ms != 0 && checkpoint_due(r));
 }
@@ -141,6 +142,8 @@ static bool task_is_ready(const struct replica *r, enum task task)
             return !list_empty(&r->conns.read_waiters);
         case TASK_NEXT_JOB:
             return !list_empty(&r->conns.job_waiters) && job_may_begin(r);
+        case TASK_MEMORY:
+            return reply_memory_has_work(&r->conns.reply_memory);
         case TASK_INBOXES:
             return r->conns.inboxes_wake;
         case TASK_LINEAR:
@@ -168,6 +171,15 @@ static void serve_learners(struct replica *r)
         *first = 0;
     }
     r->scheduler.inboxes_first = *first == 0 && !propose_accepts_requests(r);
+}
+
+static void prepare_reply_memory(struct replica *r)
+{
+    struct conn *ready = reply_memory_continue(r);
+
+    if (ready != NULL) {
+        conn_wait_for_job(r, ready);
+    }
 }
 
 static void run_task(struct replica *r, enum task task)
@@ -199,6 +211,9 @@ static void run_task(struct replica *r, enum task task)
             break;
         case TASK_NEXT_JOB:
             replies_resume_next_conn(r);
+            break;
+        case TASK_MEMORY:
+            prepare_reply_memory(r);
             break;
         case TASK_INBOXES:
             if (r->scheduler.inboxes_first && propose_accepts_requests(r)) {

@@ -30,6 +30,7 @@ enum task {
     TASK_LEARNERS,  /* handles requests that other servers have forwarded */
     TASK_READS,     /* resumes reads that had to wait */
     TASK_NEXT_JOB,  /* begins a long read that had to wait */
+    TASK_MEMORY,    /* prepares the memory for a large reply */
     TASK_INBOXES,   /* handles frames that had to wait */
     TASK_LINEAR,    /* begins a round of linearizable reads */
     TASK_UNWATCH,   /* removes the watches of closed connections */

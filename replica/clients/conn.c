@@ -14,6 +14,7 @@ void conns_init(struct replica *r, uint64_t seed)
     list_init(&r->conns.paused);
     list_init(&r->conns.read_waiters);
     list_init(&r->conns.job_waiters);
+    list_init(&r->conns.reply_memory.waiters);
     list_init(&r->linear.waiters);
     list_init(&r->admin_queries.waiters);
     list_init(&r->conns.gone);
@@ -142,6 +143,7 @@ void conn_close(struct replica *r, struct conn *conn, const char *why)
     if (r->job.type != JOB_NONE && r->job.conn == conn) {
         job_cancel(r);
     }
+    reply_memory_release(r, conn);
     remove_conn_watches(r, conn_id(conn));
     conn_clear_long_reads(r, conn);
     list_remove(&conn->in_inboxes);
@@ -310,6 +312,7 @@ void conns_deinit(struct replica *r)
         map_remove(&r->conns.by_id, &conn->by_id);
         free_conn(r, conn);
     }
+    buf_deinit(&r->conns.reply_memory.bytes);
     map_deinit(&r->conns.by_id);
     ring_deinit(&r->conns.unwatched);
 }

@@ -114,8 +114,8 @@ struct conn {
     /* Links the connection into conns.paused while PAUSE_OUTSTANDING is set. */
     struct list in_paused;
     /* Links the connection into conns.read_waiters, conns.job_waiters,
-     * linear.waiters or admin_queries.waiters while its next read is waiting.
-     */
+     * conns.reply_memory.waiters, linear.waiters or admin_queries.waiters while
+     * its next read is waiting. */
     struct list in_waiters;
     struct reply_queue *replies; /* NULL until the first reply is queued. */
     /* The client's session, valid in state CONN_OPEN. If attachment is 0, it is
@@ -142,6 +142,9 @@ struct conn {
     size_t inbox_bytes, auth_bytes;
     /* The number of unanswered requests, which conns.outstanding includes. */
     uint32_t outstanding;
+    /* The size of the reply to the next read, if that read is waiting for
+     * memory (reply_memory.c), and otherwise 0. */
+    uint32_t measured_reply;
     int32_t read_only_ms; /* The timeout of a read-only session, or 0. */
     /* The sequence number of the last STATUS message that reported this
      * connection to the leader as alive. */
@@ -303,6 +306,21 @@ struct handshakes {
     uint64_t ahead_count;
 };
 
+/* The memory that is being prepared for a large reply (reply_memory.c). */
+struct reply_memory {
+    struct conn *holder; /* NULL if no memory is allocated. */
+    struct buf bytes;    /* The length is that of the touched part. */
+    struct list waiters;
+};
+
+/* Returns true if reply_memory_continue() must be called. */
+static inline bool reply_memory_has_work(const struct reply_memory *memory)
+{
+    return memory->holder != NULL
+               ? memory->bytes.len < memory->holder->measured_reply
+               : !list_empty(&memory->waiters);
+}
+
 /* All client connections, and the lists in which they wait (conn.c,
  * admission.c). */
 struct conns {
@@ -317,6 +335,7 @@ struct conns {
     struct list read_waiters;
     /* Connections whose next read is long, and must wait to become the job. */
     struct list job_waiters;
+    struct reply_memory reply_memory;
     /* The connection from job_waiters whose reads are being resumed, or
      * NULL. */
     const struct conn *resumed;

@@ -98,11 +98,16 @@ static bool run_queued_read(struct replica *r, struct conn *conn,
 
     if (conn->output >= r->config.output_mark) {
         /* The client has too much unread output. The read resumes on
-         * REPLICA_CLIENT_DRAINED. */
+         * REPLICA_CLIENT_DRAINED, and must not keep other large reads waiting
+         * for memory until then. */
+        reply_memory_release(r, conn);
         return false;
     }
     if (r->job.type != JOB_NONE && r->job.conn == conn) {
         return false; /* The queue resumes when this connection's job ends. */
+    }
+    if (reply_memory_wait(r, conn)) {
+        return false;
     }
     if (bytes_load64(blob_bytes(held).ptr + 8) > r->linear.done &&
         conn->state == CONN_OPEN) {
@@ -317,6 +322,10 @@ static void enqueue_read(struct replica *r, struct conn *conn,
     if (conn->long_reads < LONG_READS_MAX && read_may_be_long(r, frame)) {
         r->conns.long_readers += conn->long_reads == 0;
         conn->long_reads++;
+        if (frame->op->op == ZK_OP_MULTI_READ &&
+            multi_read_may_be_large(r, conn, frame->bytes)) {
+            conn->long_reads = LONG_READS_MAX; /* Delay the next write. */
+        }
     }
     if (reply_queue_read_count(conn->replies) >= r->config.reads_held_max ||
         reply_queue_bytes(conn->replies) > HELD_BYTES_MAX) {

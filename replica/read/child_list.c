@@ -208,9 +208,9 @@ bool continue_child_list(struct replica *r, struct job *job)
     if (child_list_reads_children(&job->list) || job->type == JOB_MULTI_READ) {
         job->list_units += budget_spent(&r->budget) - before;
     }
-    /* Leave half of the work for building a reply that is being measured. Do
-     * not fail once the memory for that reply has been reserved. */
-    if (job->failed || job->multi.reserved > 0 ||
+    /* Measuring is cheaper than copying. Allow half of the work for it, so that
+     * the request does not fail after its memory has been prepared. */
+    if (job->failed ||
         job->list_units <= LIST_UNITS_MAX / (job->size_omitted > 0 ? 2 : 1)) {
         return done;
     }
@@ -219,7 +219,7 @@ bool continue_child_list(struct replica *r, struct job *job)
                 "path=%s",
                 (unsigned long long)job->conn->session_id,
                 quote_for_log(r, job->list.request.path));
-    job->code = job->size_omitted > 0
+    job->code = job->size_omitted > 0 || job->multi.reserved > 0
                     ? oversized_reply_error(job->conn, job->request.op)
                     : ZK_BAD_ARGUMENTS;
     return true;

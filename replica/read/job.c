@@ -169,6 +169,26 @@ static void prepare_read(struct replica *r, struct job *job, struct conn *conn,
     memset(buf_extend(&job->bytes, head), 0, head);
 }
 
+/* Moves the reply into the memory that was prepared for it, if any. */
+static void use_prepared_memory(struct replica *r, struct job *job)
+{
+    bool measured = job->conn->measured_reply > 0;
+    struct buf memory = reply_memory_take(r, job->conn);
+
+    if (memory.data != NULL) {
+        job->multi.reserved = memory.len;
+        job->stored_max = memory.capacity;
+        buf_clear(&memory);
+        buf_append(&memory, buf_bytes(&job->bytes));
+        buf_deinit(&job->bytes);
+        job->bytes = memory;
+    } else if (measured) {
+        /* The client's next write is waiting for this read, so the read cannot
+         * wait for memory (see replies_run_earlier_reads()). */
+        job->stored_max = job->size_max;
+    }
+}
+
 void read_job_begin(struct replica *r, struct conn *conn,
                     const struct client_frame *frame, struct blob *held)
 {
@@ -178,6 +198,7 @@ void read_job_begin(struct replica *r, struct conn *conn,
     arena_reset(job->arena);
     job->frame = blob_ref(held);
     prepare_read(r, job, conn, frame);
+    use_prepared_memory(r, job);
     job->exclusive = !job_lists_only_names(job);
 }
 
@@ -298,7 +319,10 @@ bool job_try_in_one_step(struct replica *r, struct conn *conn,
         done = continue_job_by_type(r, &job);
     } while (!done && job.multi.phase == MULTI_READ_WATCHES);
     r->budget.limit = step_limit;
+    done = done && job.multi.phase != MULTI_READ_MEASURED;
     if (done) {
+        /* The data may have shrunk since a job measured the reply. */
+        reply_memory_release(r, conn);
         send_job_reply(r, &job);
     }
     mem_free(job.page.items);
@@ -316,6 +340,13 @@ bool job_continue(struct replica *r)
         return false;
     }
     budget_charge(&r->budget, r->config.slice_units / 4);
+    if (job->multi.phase == MULTI_READ_MEASURED) {
+        job->conn->measured_reply =
+            (uint32_t)(job->bytes.len + job->size_omitted);
+        (void)reply_memory_wait(r, job->conn);
+        job_end(r);
+        return false;
+    }
     if (job->type != JOB_CHECKPOINT) {
         activity_record_long_read(
             r, job->conn, client_request_path(&job->request), job->bytes.len);

@@ -99,6 +99,7 @@ enum multi_read_phase {
     MULTI_READ_LISTS, /* The current operation is listing children. */
     MULTI_READ_WATCHES,
     MULTI_READ_DONE,
+    MULTI_READ_MEASURED, /* The reply is too large for the job's memory. */
 };
 struct job_multi {
     enum multi_read_phase phase;
@@ -106,7 +107,7 @@ struct job_multi {
     struct slice ops, left;
     struct requested_watch *watches; /* Freed with the job. */
     size_t watches_count, watches_capacity;
-    size_t reserved; /* The measured size of a large reply, or 0. */
+    size_t reserved; /* The bytes that reply_memory.c prepared, or 0. */
 };
 struct job {
     struct arena *arena;
@@ -130,7 +131,7 @@ struct job {
     bool failed;      /* True if the reply exceeds the size limit. */
     size_t size_max;  /* The size limit of the reply. */
     /* The part of the reply beyond this size is only measured, not stored. The
-     * value is less than size_max only in the first pass of a multiRead. */
+     * value is less than size_max only for a multiRead. */
     size_t stored_max;
     size_t size_omitted; /* The number of bytes that were not stored. */
     enum zk_code code;   /* Any other error that fails the whole request. */
@@ -288,8 +289,25 @@ void job_append_stat(struct job *job, const struct znode *node);
 /* Prepares the job to run a multiRead. The frame must outlive the job. */
 void multi_read_begin(struct job *job, struct slice frame);
 /* Continues the multiRead until the budget is exhausted. Returns true if it has
- * finished. */
+ * finished, or has reached the phase MULTI_READ_MEASURED. */
 bool continue_multi_read(struct replica *r, struct job *job);
+/* Returns true if the reply to a multiRead may be so large that no transaction
+ * should wait for the reply's memory, whatever data the tree holds by then. */
+bool multi_read_may_be_large(const struct replica *r, const struct conn *conn,
+                             struct slice frame);
+
+/* ---- reply_memory.c */
+/* Returns true if the connection's next read must wait for the memory of its
+ * measured reply. The scheduler then resumes the read. */
+bool reply_memory_wait(struct replica *r, struct conn *conn);
+/* Prepares more of the memory. Returns the holder if its memory is ready, and
+ * otherwise NULL. */
+struct conn *reply_memory_continue(struct replica *r);
+/* Ends the connection's wait and returns its memory, which is empty unless the
+ * connection is the holder. The caller must free the result. */
+struct buf reply_memory_take(struct replica *r, struct conn *conn);
+/* Ends the connection's wait and frees its memory, if any. */
+void reply_memory_release(struct replica *r, struct conn *conn);
 
 /* ---- list.c, page.c, watches.c
  *
@@ -370,7 +388,9 @@ void read_job_begin(struct replica *r, struct conn *conn,
  * exceeds its work budget. Another job may be running at the same time. */
 bool job_try_in_one_step(struct replica *r, struct conn *conn,
                          const struct client_frame *frame);
-/* Runs the job for one step. Returns true if it has finished. */
+/* Runs the job for one step. Returns true if it has finished. A job that has
+ * only measured its reply ends with the result false, and its read must run
+ * again (see reply_memory.c). */
 bool job_continue(struct replica *r);
 /* Returns true if committed transactions may be applied, which is the case
  * unless the current job needs the tree to stay unchanged (job.exclusive). */

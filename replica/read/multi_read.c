@@ -5,15 +5,19 @@
  * the third registers the watches of a client in Keeper mode. The watches come
  * last so that a request that fails as a whole leaves none behind.
  *
- * Once the reply exceeds reply_size_max, the second phase only measures the
- * remaining results. If the reply fits within its limit, the phase is repeated
- * with a buffer of the measured size. A reply that is too large therefore fails
- * early, and takes no memory from other clients. */
+ * Once the reply exceeds the memory that the job may use, the second phase only
+ * measures the remaining results. If the reply fits within its limit, the
+ * request runs again with memory of the measured size (reply_memory.c). A reply
+ * that is too large therefore takes no memory from other clients. */
 #include "base/mem.h"
 #include "proto/jute.h"
 #include "replica/replica_internal.h"
 
 #define RESULT_HEADER_SIZE ((size_t)9)
+/* The reply size up to which a transaction may wait for the reply's memory. */
+#define SMALL_REPLY_MAX ((size_t)64 * 1024 * 1024)
+/* Bounds the number of operations that multi_read_may_be_large() decodes. */
+#define SMALL_REPLY_OPS_MAX 1024
 
 struct requested_watch {
     enum watch_kind kind;
@@ -26,6 +30,29 @@ void multi_read_begin(struct job *job, struct slice frame)
 
     job->multi = (struct job_multi){
         .phase = MULTI_READ_VALIDATES, .ops = ops, .left = ops};
+}
+
+bool multi_read_may_be_large(const struct replica *r, const struct conn *conn,
+                             struct slice frame)
+{
+    struct slice left = slice_after(frame, ZK_REQUEST_HEADER_SIZE);
+    struct client_request op;
+    size_t size = 0, count = 0;
+
+    if (multi_read_reply_max(r, conn) <= SMALL_REPLY_MAX) {
+        return false;
+    }
+    while (client_multi_read_next(&left, &op) == 1) {
+        if (op.op == ZK_OP_GET_DATA) {
+            size += r->config.frame_size_max;
+        } else if (op.op != ZK_OP_EXISTS) {
+            return true; /* A list of children can have any size. */
+        }
+        if (size > SMALL_REPLY_MAX || ++count > SMALL_REPLY_OPS_MAX) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static void validate_next_op(struct replica *r, struct job *job)
@@ -160,27 +187,11 @@ static void end_list(struct job *job)
     job->multi.phase = MULTI_READ_RUNS;
 }
 
-/* Restarts the second phase after it has measured a large reply. */
-static void begin_large_reply(struct replica *r, struct job *job)
-{
-    /* Reserve nothing for job_try_in_one_step(), which may give up. */
-    if (job == &r->job) {
-        job->multi.reserved = job->bytes.len + job->size_omitted;
-        job->bytes.data = mem_realloc(job->bytes.data, job->multi.reserved);
-        job->bytes.capacity = job->multi.reserved;
-    }
-    job->bytes.len = sizeof(int32_t) + ZK_REPLY_HEADER_SIZE;
-    job->stored_max = job->size_max;
-    job->size_omitted = 0;
-    job->multi.left = job->multi.ops;
-    job->multi.watches_count = 0;
-}
-
-static void end_results(struct replica *r, struct job *job)
+static void end_results(struct job *job)
 {
     append_header(job, -1, true, -1);
     if (job->size_omitted > 0 && !job->failed) {
-        begin_large_reply(r, job);
+        job->multi.phase = MULTI_READ_MEASURED;
         return;
     }
     job->index = 0;
@@ -194,7 +205,7 @@ static void run_next_op(struct replica *r, struct job *job)
     enum zk_code code;
 
     if (client_multi_read_next(&job->multi.left, &op) != 1) {
-        end_results(r, job);
+        end_results(job);
         return;
     }
     budget_charge(&r->budget, COST_MULTI_READ_OP);
@@ -241,9 +252,10 @@ bool continue_multi_read(struct replica *r, struct job *job)
                 add_next_watch(r, job);
                 break;
             case MULTI_READ_DONE:
+            case MULTI_READ_MEASURED:
                 break;
         }
-        if (!job_may_succeed(job) || job->multi.phase == MULTI_READ_DONE) {
+        if (!job_may_succeed(job) || job->multi.phase >= MULTI_READ_DONE) {
             return true;
         }
     } while (!budget_exhausted(&r->budget));

@@ -250,6 +250,85 @@ Test(replica_keeper_reads, a_large_reply_is_measured_before_it_uses_memory)
     expect_reply_contains(" -4\n");
 }
 
+/* Sets /p to `size` copies of a letter. */
+static struct client_request fill(char letter, size_t size)
+{
+    static char value[8192];
+
+    memset(value, letter, size);
+    value[size] = '\0';
+    return request_set("/p", value, -1);
+}
+
+/* Sends a read with a reply of 8 MB, and returns once the server has begun to
+ * prepare the memory for that reply. */
+static void begin_large_read(struct test_client *client)
+{
+    rig.replica->config.reply_size_max = 64 * 1024;
+    rig.replica->config.multi_read.reply_max = ZK_MULTI_READ_REPLY_MAX;
+    rig_ask(&rig, writer, fill('a', 4000));
+    rig_send(&rig, client,
+             repeated(request_watch(ZK_OP_GET_DATA, "/p", false), 2000));
+    while (inspect_conn_memory(rig.replica, client->conn_id) < 8000000) {
+        cr_assert_gt(client->asked_count, 0);
+        rig_continue(&rig);
+    }
+}
+
+/* Returns true if the writer's request completes before the reader's. */
+static bool overtakes_reader(struct client_request request)
+{
+    size_t asked = reader->asked_count;
+
+    rig_send(&rig, writer, request);
+    while (writer->asked_count > 0) {
+        while (rig_disk(&rig)) {
+        }
+        rig_continue(&rig);
+    }
+    return reader->asked_count == asked;
+}
+
+Test(replica_keeper_reads, writes_do_not_wait_for_the_memory_of_a_large_reply)
+{
+    begin_large_read(reader);
+    cr_assert(overtakes_reader(fill('b', 4000)));
+    /* The reply outgrows its memory, and must be measured again. */
+    cr_assert(overtakes_reader(fill('c', 8000)));
+    rig_settle(&rig);
+    cr_assert_null(strstr(buf_text(&reader->text), " v1 "));
+    cr_assert_null(strstr(buf_text(&reader->text), " v2 "));
+    expect_reply_contains(" v3 ");
+}
+
+Test(replica_keeper_reads, a_write_after_a_large_read_does_not_block_others)
+{
+    begin_large_read(reader);
+    rig_send(&rig, reader, fill('r', 10));
+    cr_assert(overtakes_reader(fill('b', 4000)));
+    rig_settle(&rig);
+    cr_assert_eq(reader->asked_count, 0);
+    expect_reply_contains("[getData 'bbb");
+}
+
+Test(replica_keeper_reads, large_replies_get_their_memory_one_at_a_time)
+{
+    struct test_client *first = rig_connect(&rig);
+
+    begin_large_read(first);
+    rig_send(&rig, reader,
+             repeated(request_watch(ZK_OP_GET_DATA, "/p", false), 2000));
+    while (list_empty(&rig.replica->conns.reply_memory.waiters)) {
+        cr_assert_gt(first->asked_count, 0);
+        rig_continue(&rig);
+    }
+    cr_assert_lt(inspect_client_memory(rig.replica), 9000000);
+    rig_hang_up(&rig, first);
+    rig_settle(&rig);
+    expect_reply_contains(" v1 ");
+    cr_assert_lt(inspect_client_memory(rig.replica), 100000);
+}
+
 Test(replica_keeper_reads, lists_of_names_in_a_multi_read_have_a_work_limit)
 {
     create_children(1000);
