@@ -31,6 +31,16 @@ struct blob *blob_copy(struct slice bytes)
     return blob;
 }
 
+struct blob *blob_adopt(uint8_t *memory, size_t len, size_t headroom)
+{
+    struct blob *blob = mem_realloc(memory, sizeof(*blob) + headroom + len);
+
+    memmove(blob->bytes + headroom, (uint8_t *)blob, len);
+    blob->count = 1;
+    blob->len = headroom + len;
+    return blob;
+}
+
 struct blob *blob_ref(struct blob *blob)
 {
     CHECK(blob->count > 0);

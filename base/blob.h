@@ -20,6 +20,10 @@ struct blob *blob_copy(struct slice bytes);
  * reference, and must fill in the contents through *bytes before sharing the
  * blob. */
 struct blob *blob_create(size_t len, uint8_t **bytes);
+/* Turns len bytes from mem_alloc() into a blob, which reuses their memory. The
+ * blob contains `headroom` uninitialized bytes followed by those bytes. The
+ * caller owns the only reference, and must no longer use `memory`. */
+struct blob *blob_adopt(uint8_t *memory, size_t len, size_t headroom);
 /* Adds a reference and returns the blob. */
 struct blob *blob_ref(struct blob *blob);
 /* Releases a reference, and frees the blob if it was the last. Accepts NULL. */

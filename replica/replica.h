@@ -151,6 +151,9 @@ enum replica_sasl_outcome {
     REPLICA_SASL_FAILED,
 };
 
+/* The number of bytes that precede the frame in replica_input.frame_blob. */
+#define REPLICA_FRAME_HEADROOM ((size_t)16)
+
 struct replica_input {
     enum replica_input_type type;
     int64_t now_ms;  /* The monotonic clock. */
@@ -170,6 +173,10 @@ struct replica_input {
     /* For REPLICA_TICK, true if the quorum oracle (oraclePath) allows this
      * server to continue alone in an ensemble of two voters. */
     bool oracle;
+    /* For REPLICA_CLIENT_FRAME, NULL or a blob that contains the frame after
+     * REPLICA_FRAME_HEADROOM bytes, which the replica may overwrite. To keep
+     * the frame, the replica adds a reference instead of copying. Borrowed. */
+    struct blob *frame_blob;
     union {
         struct slice frame; /* Borrowed for the duration of the step. */
         uint32_t ticks_late;

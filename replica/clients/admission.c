@@ -106,6 +106,7 @@ void admit_frame(struct replica *r, const struct replica_input *input)
         return;
     }
     frame = frame_decode(input->frame, r->now_ms);
+    frame.blob = input->frame_blob;
     r->counts.received++;
     r->counts.traffic.bytes_received += sizeof(int32_t) + input->frame.len;
     conn->counts.received++;

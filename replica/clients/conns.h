@@ -55,6 +55,7 @@ enum conn_sasl {
 /* A frame received from a client, with its arrival time and decoded header. */
 struct client_frame {
     struct slice bytes;
+    struct blob *blob; /* See replica_input.frame_blob. */
     int64_t received_ms;
     struct zk_request_header header;
     const struct client_op *op; /* NULL if the opcode is unknown. */

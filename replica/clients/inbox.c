@@ -5,8 +5,9 @@
 
 #define BLOCK_SIZE_MAX ((size_t)4096)
 
-static size_t held_frame_size(size_t len)
+static size_t held_frame_size(const struct client_frame *frame)
 {
+    size_t len = frame->blob != NULL ? 0 : frame->bytes.len;
     size_t align = _Alignof(struct held_frame);
 
     return (sizeof(struct held_frame) + len + align - 1) / align * align;
@@ -26,8 +27,7 @@ static struct held_frame *alloc_held_frame(struct conn *conn, size_t size)
             LIST_ENTRY(conn->inbox.prev, struct held_frame, link);
 
         if (last->spare_bytes >= size) {
-            held = (void *)((uint8_t *)last +
-                            held_frame_size(last->frame.bytes.len));
+            held = (void *)((uint8_t *)last + held_frame_size(&last->frame));
             held->block = last->block;
             held->spare_bytes = last->spare_bytes - size;
             last->block = NULL;
@@ -44,12 +44,16 @@ void inbox_add(struct replica *r, struct conn *conn,
                const struct client_frame *frame)
 {
     size_t len = frame->bytes.len;
-    struct held_frame *held = alloc_held_frame(conn, held_frame_size(len));
+    struct held_frame *held = alloc_held_frame(conn, held_frame_size(frame));
 
     held->frame = *frame;
-    held->frame.bytes = slice_make(held->bytes, len);
-    if (len > 0) {
-        memcpy(held->bytes, frame->bytes.ptr, len);
+    if (frame->blob != NULL) {
+        (void)blob_ref(frame->blob);
+    } else {
+        held->frame.bytes = slice_make(held->bytes, len);
+        if (len > 0) {
+            memcpy(held->bytes, frame->bytes.ptr, len);
+        }
     }
     list_push_back(&conn->inbox, &held->link);
     conn->inbox_bytes += sizeof(*held) + len;
@@ -61,6 +65,7 @@ void inbox_free_frame(struct replica *r, struct conn *conn,
 {
     conn->inbox_bytes -= sizeof(*held) + held->frame.bytes.len;
     r->conns.held -= sizeof(*held) + held->frame.bytes.len;
+    blob_unref(held->frame.blob);
     mem_free(held->block);
 }
 

@@ -8,7 +8,7 @@
 /* The size of the header that is stored before the frame of a queued read. The
  * header holds two 8-byte values: the arrival time, and the round of leader
  * confirmation that the read must wait for (linearizable.c). */
-#define HELD_PREFIX ((size_t)16)
+#define HELD_PREFIX REPLICA_FRAME_HEADROOM
 /* The server stops reading from a connection whose reply queue exceeds this
  * size. Counting the reads is not enough, because a multiRead can be large. */
 #define HELD_BYTES_MAX ((size_t)16 * 1024 * 1024)
@@ -311,12 +311,18 @@ static void enqueue_read(struct replica *r, struct conn *conn,
                          const struct client_frame *frame)
 {
     uint8_t *bytes;
-    struct blob *held = blob_create(HELD_PREFIX + frame->bytes.len, &bytes);
+    struct blob *held;
 
+    if (frame->blob != NULL) {
+        held = blob_ref(frame->blob);
+        bytes = (uint8_t *)(uintptr_t)blob_bytes(held).ptr;
+    } else {
+        held = blob_create(HELD_PREFIX + frame->bytes.len, &bytes);
+        memcpy(bytes + HELD_PREFIX, frame->bytes.ptr, frame->bytes.len);
+        budget_charge_bytes(&r->budget, frame->bytes.len);
+    }
     bytes_store64(bytes, (uint64_t)frame->received_ms);
     bytes_store64(bytes + 8, linear_required_round(r, conn));
-    memcpy(bytes + HELD_PREFIX, frame->bytes.ptr, frame->bytes.len);
-    budget_charge_bytes(&r->budget, frame->bytes.len);
     reply_queue_push_frame(conn_reply_queue(r, conn), held);
     conn_inc_outstanding(r, conn);
     if (conn->long_reads < LONG_READS_MAX && read_may_be_long(r, frame)) {

@@ -20,6 +20,7 @@
 
 #include "base/arena.h"
 
+struct blob;
 struct client_conn;
 struct client_socket;
 
@@ -46,7 +47,10 @@ enum message_type {
      * identity. After a TLS handshake, the socket waits for SOCKET_MOVE. */
     CONN_OPENED,
     CONN_FRAMES, /* bytes holds complete length-prefixed frames */
-    CONN_WORD,   /* bytes holds a four-letter command and any data after it */
+    /* Like CONN_FRAMES for one frame, which follows REPLICA_FRAME_HEADROOM
+     * bytes in `blob`. The connection takes ownership of the blob. */
+    CONN_LARGE_FRAME,
+    CONN_WORD, /* bytes holds a four-letter command and any data after it */
     /* Output has been sent. The replica is notified with
      * REPLICA_CLIENT_DRAINED. */
     CONN_OUTPUT_SENT,
@@ -68,6 +72,7 @@ struct message {
         /* The payload. It is valid until the message has been handled and its
          * block or buffer is released. */
         struct slice bytes;
+        struct blob *blob;
         const char *why; /* reason for closing, a static string for the log */
     };
 };

@@ -300,6 +300,29 @@ static void handle_frames(struct net_client *net, struct client_conn *conn,
     }
 }
 
+/* Passes a frame to the replica without copying it, and releases the blob. The
+ * frame must wait only if the connection was paused while the frame's last
+ * bytes were in transit, and is then buffered like any other frame. */
+static void handle_large_frame(struct net_client *net, struct client_conn *conn,
+                               struct blob *blob)
+{
+    struct slice bytes = blob_bytes(blob);
+    struct replica_input input = {
+        .type = REPLICA_CLIENT_FRAME,
+        .conn_id = conn->id,
+        .frame_blob = blob,
+        .frame = slice_after(bytes, REPLICA_FRAME_HEADROOM)};
+
+    if (conn->input.len == 0 && may_deliver_frames(conn)) {
+        loop_input(net->loop, &input);
+    } else {
+        /* The headroom still ends with the frame's length field. */
+        handle_frames(net, conn,
+                      slice_after(bytes, REPLICA_FRAME_HEADROOM - LENGTH_SIZE));
+    }
+    blob_unref(blob);
+}
+
 static void deliver_buffered_frames(struct net_client *net,
                                     struct client_conn *conn)
 {
@@ -429,6 +452,9 @@ void client_conn_handle_message(struct net_client *net,
             break;
         case CONN_FRAMES:
             handle_frames(net, conn, message->bytes);
+            break;
+        case CONN_LARGE_FRAME:
+            handle_large_frame(net, conn, message->blob);
             break;
         case CONN_WORD:
             if (!conn->closing) {

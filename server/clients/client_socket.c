@@ -343,6 +343,20 @@ void client_socket_notify(struct client_socket *sock, enum message_type type,
     *channel_add(sockets->up, bytes.len) = message;
 }
 
+void client_socket_notify_large_frame(struct client_socket *sock,
+                                      struct blob *blob)
+{
+    struct client_sockets *sockets = sock->sockets;
+    struct message message = {
+        .type = CONN_LARGE_FRAME, .conn = sock->conn, .blob = blob};
+
+    if (sockets->deliver != NULL && !sockets->defers) {
+        sockets->deliver(sockets->arg, &message);
+    } else {
+        *channel_add(sockets->up, blob_bytes(blob).len) = message;
+    }
+}
+
 static void begin_graceful_close(struct client_socket *sock)
 {
     sock->closing = true;
@@ -391,6 +405,7 @@ static void handle_message(struct client_socket *sock,
         case SOCKET_FREE:
         case CONN_OPENED:
         case CONN_FRAMES:
+        case CONN_LARGE_FRAME:
         case CONN_WORD:
         case CONN_OUTPUT_SENT:
         case CONN_OUTPUT_FULL:

@@ -232,6 +232,10 @@ void client_socket_free(struct client_socket *sock);
  * immediately, so the caller must check stream.fd afterwards. */
 void client_socket_notify(struct client_socket *sock, enum message_type type,
                           struct slice bytes);
+/* Works like client_socket_notify() for CONN_LARGE_FRAME. Takes ownership of
+ * the blob. */
+void client_socket_notify_large_frame(struct client_socket *sock,
+                                      struct blob *blob);
 /* Registers the socket's event for reading, writing, both or neither, according
  * to its current state. */
 void client_socket_update_events(struct client_socket *sock);

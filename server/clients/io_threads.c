@@ -174,7 +174,8 @@ static void start_client_thread(struct net_client *net, bool handshakes_only)
 static void handle_local_message(void *arg, const struct message *message)
 {
     client_conn_handle_message(arg, message);
-    if (message->type == CONN_FRAMES || message->type == CONN_MEMORY) {
+    if (message->type == CONN_FRAMES || message->type == CONN_LARGE_FRAME ||
+        message->type == CONN_MEMORY) {
         net_memory_enforce_limit(arg);
     }
 }

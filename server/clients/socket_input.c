@@ -21,6 +21,9 @@
  * the largest possible jute.maxbuffer. */
 #define SKIPPED_MAX ((size_t)64 * 1024 * 1024)
 #define MULTI_READ_SKIPPED_MAX ((size_t)1024 * 1024 * 1024)
+/* The size above which copying a multiRead to new memory would noticeably delay
+ * the event loop. */
+#define COPIED_MULTI_READ_MAX ((size_t)1024 * 1024)
 
 static bool is_multi_read(struct slice bytes)
 {
@@ -28,36 +31,24 @@ static bool is_multi_read(struct slice bytes)
            bytes_load32(bytes.ptr + OPCODE_AT) == ZK_OP_MULTI_READ;
 }
 
-/* Returns the memory that the input buffer counts for. A very large multiRead
- * also counts for the copy that is made when its last byte arrives, so that the
- * memory for the copy is free by then. */
-static size_t input_memory(const struct client_socket *sock)
-{
-    const struct buf *input = &sock->input;
-    bool copied = input->len > sock->sockets->config->reply_size_max &&
-                  is_multi_read(buf_bytes(input));
-
-    return input->capacity + (copied ? input->len : 0);
-}
-
 /* Appends bytes to the socket's input buffer. The buffer grows only with the
  * bytes received, never according to an untrusted length field. */
 static void buffer_input(struct client_socket *sock, struct slice bytes)
 {
     if (bytes.len > 0) {
-        size_t before = input_memory(sock);
+        size_t before = sock->input.capacity;
 
         atomic_store_explicit(&sock->last_io_ms, clock_monotonic_ms(),
                               memory_order_relaxed);
         buf_append(&sock->input, bytes);
-        client_socket_add_memory(sock, input_memory(sock) - before);
+        client_socket_add_memory(sock, sock->input.capacity - before);
     }
 }
 
 void client_socket_free_input(struct client_socket *sock)
 {
     if (sock->input.capacity > 0) {
-        client_socket_sub_memory(sock, input_memory(sock));
+        client_socket_sub_memory(sock, sock->input.capacity);
         buf_deinit(&sock->input);
     }
 }
@@ -267,8 +258,15 @@ static void forward_buffered_frames(struct client_socket *sock)
     struct buf kept = sock->input;
     struct slice rest;
 
-    client_socket_sub_memory(sock, input_memory(sock));
+    client_socket_sub_memory(sock, kept.capacity);
     sock->input = (struct buf){0};
+    if (kept.len > COPIED_MULTI_READ_MAX && is_multi_read(buf_bytes(&kept))) {
+        /* A buffer of this size holds exactly one complete frame. */
+        client_socket_notify_large_frame(
+            sock, blob_adopt(kept.data, kept.len,
+                             REPLICA_FRAME_HEADROOM - LENGTH_SIZE));
+        return;
+    }
     rest = forward_frames(sock, buf_bytes(&kept));
     if (sock->stream.fd >= 0) {
         buffer_input(sock, rest);

@@ -57,6 +57,23 @@ def test_a_table_scan_may_exceed_jute_maxbuffer() -> None:
         equal(results, [(zkwire.OPS['getData'], zkwire.NO_NODE, {})] * 65408)
 
 
+def test_large_requests_wait_in_order() -> None:
+    """The requests arrive while the writes are pending or held back."""
+    ops = [('getData', {'path': path})
+           for path in ['/' + 'x' * 30000] * 69 + ['/v']]
+    for config in '', 'clientThreads=1\n':
+        with CorralServer(config) as server, keeper_session(server) as conn:
+            conn.must('create', path='/v')
+            for number in range(1, 9):
+                conn.send_request(number, 'setData', path='/v',
+                                  data=b'%d' % number)
+                conn.send_request(100 + number, 'multiRead', ops=ops)
+            for number in range(1, 9):
+                equal(conn.read_reply().err, 0)
+                results = conn.read_reply().body['results']
+                equal(results[-1][2]['data'], b'%d' % number)
+
+
 def test_an_oversized_request_is_rejected_with_its_limit() -> None:
     with CorralServer('replySizeMax=2M\n') as server, \
             zkwire.open_session(server.address) as conn:

@@ -34,6 +34,7 @@ static void take_frame(struct loop *loop, const struct replica_input *input)
 {
     loop->frames++;
     loop->frames_now++;
+    loop->frames_in_blobs += input->frame_blob != NULL;
     buf_append(&loop->received, input->frame);
     if (loop->echo) {
         echo(loop, input->conn_id, input->frame);

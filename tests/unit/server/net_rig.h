@@ -21,6 +21,7 @@ struct loop {
     size_t replies_count;
     /* What was told. */
     size_t opened, frames, closed, drained;
+    size_t frames_in_blobs;
     uint64_t last_id;
     char address[64];
     struct buf received; /* the contents of all frames */

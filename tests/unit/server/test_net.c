@@ -122,6 +122,36 @@ Test(server_net, only_a_multi_read_may_be_as_large_as_a_reply)
     rig_destroy(loop);
 }
 
+Test(server_net, a_large_multi_read_is_passed_on_without_a_copy)
+{
+    enum { SIZE = 2 * 1024 * 1024 };
+    struct loop *loop = rig_new();
+    struct buf sent = {0};
+    int fd;
+
+    loop->config.reply_size_max = SIZE;
+    cr_assert_eq(rig_listen(loop), 0);
+    fd = rig_connect(loop);
+    rig_write_frame(fd, "connect");
+    RIG_UNTIL(loop, loop->frames == 1);
+    buf_clear(&loop->received);
+    append_request(&sent, ZK_OP_MULTI_READ, SIZE);
+    for (size_t i = 12; i < sent.len; i++) {
+        sent.data[i] = (uint8_t)(i % 251);
+    }
+    append_request(&sent, ZK_OP_GET_DATA, 20);
+    for (size_t at = 0; at < sent.len; rig_turn(loop)) {
+        at += rig_write_some(fd, sent.data + at, sent.len - at);
+    }
+    RIG_UNTIL(loop, loop->frames == 3);
+    cr_assert_eq(loop->frames_in_blobs, 1);
+    cr_assert_eq(loop->received.len, SIZE + 20);
+    cr_assert_eq(memcmp(loop->received.data, sent.data + 4, SIZE), 0);
+    buf_deinit(&sent);
+    (void)close(fd);
+    rig_destroy(loop);
+}
+
 static void expect_closed_on(const char *bytes, size_t size)
 {
     struct loop *loop = rig_create();
