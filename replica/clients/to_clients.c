@@ -27,6 +27,19 @@ void packet_send_copy(struct replica *r, struct conn *conn, struct slice packet)
     packet_send(r, conn, arena_copy(r->out->bytes, packet));
 }
 
+/* Returns the log field that explains the size limit of a reply. */
+static const char *cause_of_reply_limit(const struct replica *r, size_t limit)
+{
+    const uint32_t fixed = ZK_MULTI_READ_REPLY_MAX;
+
+    if (limit == r->config.reply_size_max) {
+        return "key=replySizeMax";
+    }
+    return limit < fixed
+               ? "key=clientMemoryMax"
+               : "reason=\"reply exceeds the fixed limit of a multiRead\"";
+}
+
 /* Turns an oversized reply to a read into an error. Replies to writes are never
  * rejected, because the write has already been applied and the size of the
  * request bounds the size of the reply. Nor are the parts of a backup, whose
@@ -46,10 +59,9 @@ void reply_reject_oversized(struct replica *r, struct conn *conn, size_t size,
     }
     replica_log(
         r, REPLICA_WARN, "reply_too_big",
-        "session=0x%llx op=%s bytes=%zu limit=%zu path=%s key=%s%s",
+        "session=0x%llx op=%s bytes=%zu limit=%zu path=%s %s%s",
         (unsigned long long)conn->session_id, op == NULL ? "?" : op->name, size,
-        limit, quote_for_log(r, r->reading),
-        limit > r->config.reply_size_max ? "clientMemoryMax" : "replySizeMax",
+        limit, quote_for_log(r, r->reading), cause_of_reply_limit(r, limit),
         conn->keeper_mode && reply->op == ZK_OP_MULTI_READ ? KEEPER_BATCH_HINT
                                                            : "");
 }

@@ -29,6 +29,10 @@ struct tls_id_rule;
 /* Size of the per-thread buffer that is used for both reading and writing. */
 #define SOCKETS_BUFFER ((size_t)256 * 1024)
 
+/* Upper bound for the size of a multiRead request, which is moved within its
+ * buffer in a single step of the event loop. */
+#define MULTI_READ_REQUEST_MAX ((size_t)128 * 1024 * 1024)
+
 /* A client IP address and its number of connections. Owned by the loop
  * thread. */
 struct net_address {

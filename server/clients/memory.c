@@ -26,9 +26,6 @@
  * request or reply in transit is normal. */
 #define ACTIVE_MS 1000
 #define ACTIVE_DIVISOR 16
-/* Upper bound for the size of a multiRead request, which is moved within its
- * buffer in a single step of the event loop. */
-#define MULTI_READ_REQUEST_MAX ((size_t)128 * 1024 * 1024)
 
 /* Returns the memory held for a client by its socket, its connection and the
  * replica. */

@@ -90,14 +90,23 @@ static bool can_skip_oversized_frame(const struct client_socket *sock,
     return sock->established && bytes_load32(bytes.ptr) <= max;
 }
 
-/* Returns the configuration key that determines a request's size limit. */
-static const char *key_of_limit(const struct client_socket *sock, uint32_t max)
+/* Describes an oversized request for the log, with the configuration key that
+ * determines the size limit, unless the limit is fixed. */
+static struct net_size describe_excess(const struct client_socket *sock,
+                                       uint32_t len, uint32_t max)
 {
+    struct net_size size = {"request is too large", len, max, NULL};
+
     if (max == frame_size_max(sock)) {
-        return "jute.maxbuffer";
+        size.key = "jute.maxbuffer";
+    } else if (sock->sockets->config->reply_size_given) {
+        size.key = "replySizeMax";
+    } else if (max < MULTI_READ_REQUEST_MAX) {
+        size.key = "clientMemoryMax";
+    } else {
+        size.why = "request exceeds the fixed limit of a multiRead";
     }
-    return sock->sockets->config->reply_size_given ? "replySizeMax"
-                                                   : "clientMemoryMax";
+    return size;
 }
 
 const char *client_socket_wrong_protocol(uint32_t first)
@@ -161,7 +170,8 @@ static int32_t oversized_opcode(uint32_t op)
 static size_t refuse_frame(struct client_socket *sock, struct slice bytes)
 {
     uint32_t len = bytes_load32(bytes.ptr);
-    uint32_t max = request_size_max(sock, bytes);
+    struct net_size excess =
+        describe_excess(sock, len, request_size_max(sock, bytes));
     uint8_t head[HEAD_SIZE];
 
     if (!can_skip_oversized_frame(sock, bytes)) {
@@ -175,9 +185,7 @@ static size_t refuse_frame(struct client_socket *sock, struct slice bytes)
         close_for_bad_length(sock, len);
         return 0;
     }
-    net_log_too_big("request_refused", &sock->from,
-                    &(struct net_size){"request is too large", len, max,
-                                       key_of_limit(sock, max)});
+    net_log_too_big("request_refused", &sock->from, &excess);
     memcpy(head, bytes.ptr, sizeof(head));
     bytes_store32(head, HEAD_SIZE - LENGTH_SIZE);
     bytes_store32(head + OPCODE_AT,

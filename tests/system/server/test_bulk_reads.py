@@ -97,6 +97,23 @@ def test_the_memory_budget_limits_a_request() -> None:
         server.wait_log('key=clientMemoryMax')
 
 
+def test_a_fixed_limit_is_not_blamed_on_the_memory_budget() -> None:
+    with CorralServer('clientMemoryMax=2G\n') as server, \
+            keeper_session(server) as conn:
+        conn.must('create', path='/v', data=VALUE)
+        for count, cause in ((1100, 'reply exceeds the fixed limit'),
+                             (262145, 'multiRead has too many operations')):
+            equal(conn.ask('multiRead', ops=gets(['/v'] * count)).err,
+                  zkwire.BAD_ARGUMENTS)
+            server.wait_log(cause)
+        # The server rejects a request as soon as it has read the header.
+        with zkwire.open_session(server.address) as other:
+            other.send(zkwire.i32(129 * MIB) + zkwire.i32(1) +
+                       zkwire.i32(zkwire.OPS['multiRead']))
+            server.wait_log('request exceeds the fixed limit')
+        assert 'key=clientMemoryMax' not in server.log_text()
+
+
 def test_a_write_of_the_advertised_size_keeps_the_session() -> None:
     with CorralServer('clientMemoryMax=1G\n') as server, \
             keeper_session(server) as conn:
