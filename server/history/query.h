@@ -162,6 +162,10 @@ void query_set_outcome_unknown(struct query_context *query, const char *reason);
 
 /* ---- query_time.c */
 
+/* Runs a search, in which only time_ms is set, through all chapters. Returns
+ * the chapter of the result. The caller must check query->err. */
+struct chapter *query_search_time(struct query_context *query,
+                                  struct time_search *search);
 /* Resolves the requested point in time to a zxid, and stores it in the
  * response. Returns false if the history does not cover that point, or if an
  * index is not up to date. */

@@ -181,11 +181,16 @@ static bool find_range_start(struct query_context *query,
     zxid_t too_old = base;
 
     if (request->since_time > 0) {
-        struct time_search search = {.time_ms = request->since_time - 1,
-                                     .before_ms = chapter->head.began_ms};
+        struct time_search search = {.time_ms = request->since_time - 1};
 
         index_search_time(chapter->index, base, chapter->indexed, &search);
+        if (search.went_back) {
+            /* Older chapters may show whether the setback was a correction. */
+            search = (struct time_search){.time_ms = search.time_ms};
+            (void)query_search_time(query, &search);
+        }
         too_old = search.found ? search.zxid : chapter->indexed;
+        too_old = too_old > base ? too_old : base;
     }
     *after = request->since_zxid > too_old ? request->since_zxid : too_old;
     return *after == base && base > request->since_zxid &&
@@ -211,7 +216,7 @@ static bool report_all_chapters(struct log_query *log)
             log->before =
                 position_is_before(end, log->before) ? end : log->before;
             older = find_range_start(query, c, &after);
-            if (!report_changes(log, c, after)) {
+            if (query->err != 0 || !report_changes(log, c, after)) {
                 return false;
             }
         }

@@ -42,6 +42,28 @@ static void search_chapter(struct query_context *query, struct chapter *chapter,
     }
 }
 
+struct chapter *query_search_time(struct query_context *query,
+                                  struct time_search *search)
+{
+    struct chapter *chapter = query->sources->retention.oldest;
+
+    /* If the oldest chapter began after the requested time, the clock's earlier
+     * readings are unknown. The chapter may have begun during a forward jump,
+     * so treat a setback as a correction. */
+    search->before_ms =
+        chapter->head.base != 0 && chapter->head.began_ms <= search->time_ms
+            ? chapter->head.began_ms
+            : INT64_MIN;
+    for (struct chapter *c = chapter; c != NULL && !search->is_final;
+         c = c->newer) {
+        search_chapter(query, c, search);
+        if (!search->found || search->zxid >= c->head.base) {
+            chapter = c;
+        }
+    }
+    return chapter;
+}
+
 /* Finds the zxid that corresponds to the requested time (see
  * index_search_time()). If that time is before a chapter's first transaction,
  * uses the chapter's base checkpoint, but only if the checkpoint's state is
@@ -50,19 +72,9 @@ static void search_chapter(struct query_context *query, struct chapter *chapter,
 static bool find_zxid_at_time(struct query_context *query, zxid_t *zxid)
 {
     const struct retention *retention = &query->sources->retention;
-    struct chapter *chapter = retention->oldest;
-    struct time_search search = {.time_ms = query->request.time,
-                                 .before_ms = chapter->head.base == 0
-                                                  ? INT64_MIN
-                                                  : chapter->head.began_ms};
+    struct time_search search = {.time_ms = query->request.time};
+    const struct chapter *chapter = query_search_time(query, &search);
 
-    for (struct chapter *c = chapter; c != NULL && !search.is_final;
-         c = c->newer) {
-        search_chapter(query, c, &search);
-        if (!search.found || search.zxid >= c->head.base) {
-            chapter = c;
-        }
-    }
     if (query->err != 0) {
         return false;
     }

@@ -272,6 +272,55 @@ Test(history_answers, a_corrected_clock_does_not_extend_a_log)
     expect_text(ask(request), "set /a@4");
 }
 
+/* In this fixture, every chapter begins far later than any transaction. */
+Test(history_answers, a_log_ignores_a_jump_during_which_a_chapter_began)
+{
+    struct zk_history_request request =
+        about(ZK_HISTORY_LOG, "/a", ZK_HISTORY_NOW);
+
+    change("create /a");
+    change_under_wrong_clock(900);
+    begin_chapter();
+    change_under_wrong_clock(900);
+    change("set /a 1040");
+    change("set /a 1050");
+    request.since_time = 1045;
+    expect_text(ask(request), "set /a@5");
+}
+
+Test(history_answers, a_log_begins_at_the_first_pass_in_an_older_chapter)
+{
+    struct zk_history_request request =
+        about(ZK_HISTORY_LOG, "/a", ZK_HISTORY_NOW);
+
+    change("create /a 1010");
+    change("set /a 1020");
+    begin_chapter();
+    change("set /a 1030");
+    past.time_ms = 990;
+    change("set /a 1000");
+    request.since_time = 1015;
+    expect_text(ask(request), "set /a@3, set /a@2");
+}
+
+Test(history_answers, the_oldest_chapter_may_have_begun_during_a_jump)
+{
+    past.options.days_max = 4;
+    past_reopen(NULL);
+    change("create /a 1010");
+    for (int days = 2; days <= 3; days++) {
+        past.now.monotonic_ms += days * INT64_C(86400000);
+        settle();
+    }
+    expect_text(state_of("/a", 0), "unknown");
+    change_under_wrong_clock(900);
+    change("set /a 1030");
+    change("set /a 1040");
+    expect_text(at_time(1035), "/a=1030");
+    cr_expect_eq(past.reply.history.notes, ZK_HISTORY_CLOCK_WENT_BACK);
+    expect_text(at_time(1025), "unknown");
+}
+
 Test(history_answers, a_time_in_a_gap_is_unknown)
 {
     change("create /a 1010");
