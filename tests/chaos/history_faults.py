@@ -128,6 +128,7 @@ class Run:
         self.trees: Dict[int, Tree] = {}
         self.whos: Dict[int, bytes] = {}
         self.times: Dict[int, int] = {}
+        self.clock_shifted = False
         self.followers = [Follower(SUPER, '/'), Follower('', '/'),
                           Follower(ANN, '/a')]
         self.damaged: List[Member] = []
@@ -291,6 +292,7 @@ class Run:
     def clock(self) -> None:
         member = self.random.choice(self.ensemble.followers())
         self.disks[member].shift_clock(self.random.randint(-20000, 20000))
+        self.clock_shifted = True
         member.corral('leader', 'move', str(member.id))
 
     def damage(self, pattern: str) -> None:
@@ -362,9 +364,32 @@ class Run:
                     self.whos[zxid], self.times[zxid]), (member, entry)
                 self.counts['whos compared'] += 1
 
+    def check_setbacks(self, zxids: List[int], time: int, meant: int,
+                       notes: int) -> None:
+        """Checks a time's result against the known transactions of a chapter.
+        The result may follow a later transaction only if the clock was then
+        corrected, which means that it did not return to before its jump."""
+        before, passed = None, False
+        for index, zxid in enumerate(zxids):
+            if self.times[zxid] > time:
+                passed = True
+                assert zxid != meant, (time, meant)
+                assert zxid > meant or (
+                    notes & h.CLOCK_WENT_BACK and self.clock_shifted
+                ), (time, meant, zxid)
+                continue
+            assert not passed or notes & h.CLOCK_WENT_BACK, (time, zxid)
+            if passed and before is not None and zxid <= meant:
+                # A leader without known transactions may have had any clock.
+                epochs = {known >> 32 for known in zxids[before:index + 1]}
+                assert self.times[zxid] >= self.times[zxids[before]] or (
+                    len(epochs) <= max(epochs) - min(epochs)
+                ), (time, meant, zxid)
+            before, passed = index, False
+
     def check_time(self, member: Member, wire: h.Wire) -> None:
         """Checks that a time selects the state before the first later
-        transaction, unless the reply reports that the clock was corrected."""
+        transaction that is not part of a corrected jump of the clock."""
         time = self.random.choice(list(self.times.values())[-500:])
         answer = wire.page(h.STATE, '/', time=time, options=h.BY_TIME)
         if answer['outcome'] != h.ANSWERED:
@@ -372,11 +397,10 @@ class Run:
         meant = answer['zxid']
         assert self.times.get(meant + 1, time + 1) > time, (member, time)
         for chapter in wire.page(h.CHAPTERS, '/')['chapters']:
-            later = [zxid for zxid, at in self.times.items() if at > time and
-                     chapter['first'] < zxid <= min(chapter['last'], meant)]
-            assert not later or (
-                meant not in later and answer['notes'] & h.CLOCK_WENT_BACK
-            ), (member, time, meant)
+            self.check_setbacks(
+                [zxid for zxid in sorted(self.times)
+                 if chapter['first'] < zxid <= chapter['last']],
+                time, meant, answer['notes'])
         self.counts['times compared'] += 1
 
     def check(self) -> None:
