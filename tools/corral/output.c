@@ -325,50 +325,70 @@ int cli_error_about(const struct cli *cli, int status, const char *text,
     return status;
 }
 
-static bool is_superuser(const struct cli_auth *auth)
+/* Returns the user name of digest credentials, or an empty slice. */
+static struct slice digest_user(const struct cli_auth *auth)
 {
-    return strcmp(auth->scheme, "digest") == 0 &&
-           strncmp(auth->cert, "super:", strlen("super:")) == 0;
+    const char *colon = strchr(auth->cert, ':');
+
+    return strcmp(auth->scheme, "digest") == 0 && colon != NULL
+               ? slice_make(auth->cert, (size_t)(colon - auth->cert))
+               : SLICE_LITERAL("");
 }
 
 /* Reports that an operation requires privileges. whom names the required role,
  * and others describes who has it besides the holder of the operator
- * credentials. */
+ * credentials. Only the operator's user name is known here, so any other digest
+ * user may be a privileged user with a wrong password. */
 static int report_missing_privilege(const struct cli *cli, const char *what,
                                     const char *whom, const char *others)
 {
+    struct buf hints = {0};
+    int status;
+
     for (size_t i = 0; i < cli->auths_count; i++) {
-        if (is_superuser(&cli->auths[i])) {
+        struct slice user = digest_user(&cli->auths[i]);
+
+        if (slice_equal_text(user, "super")) {
+            buf_deinit(&hints);
             return cli_error(
                 cli, CLI_NO_AUTH,
-                "%s: not authorized: the superuser password is wrong. A server "
-                "writes a new password to DATADIR/operator.auth each time it "
-                "starts. If any server still runs release 0.2.0, use the "
-                "leader's file and list only the leader in --servers",
+                "%s: not authorized: the superuser password is wrong. It must "
+                "match superDigest in zoo.cfg or DATADIR/operator.auth, to "
+                "which a server writes a new password each time it starts. If "
+                "any server still runs release 0.2.0, use the leader's file "
+                "and list only the leader in --servers",
                 what);
         }
+        if (user.len > 0) {
+            buf_printf(&hints,
+                       ". If %.*s is such a user, the password is wrong",
+                       (int)user.len, (const char *)user.ptr);
+        }
     }
-    return cli_error(
+    status = cli_error(
         cli, CLI_NO_AUTH,
         "%s: not authorized: only %s can do this. On a server's machine, use "
         "--auth-file DATADIR/operator.auth (usually "
-        "/var/lib/corral/operator.auth). On other machines, authenticate as %s",
-        what, whom, others);
+        "/var/lib/corral/operator.auth). On other machines, authenticate as "
+        "%s%s",
+        what, whom, others, buf_text(&hints));
+    buf_deinit(&hints);
+    return status;
 }
 
 int cli_fail_needs_admin(const struct cli *cli, const char *what)
 {
     return report_missing_privilege(
         cli, what, "administrators",
-        "a user listed under 'administrators' in zoo.cfg");
+        "the superuser or a user listed under 'administrators' in zoo.cfg");
 }
 
 int cli_fail_needs_superuser(const struct cli *cli, const char *what)
 {
     return report_missing_privilege(
         cli, what, "the superuser",
-        "the user that superDigest or superUser in zoo.cfg defines; being "
-        "listed under 'administrators' is not sufficient");
+        "the user that superDigest or superUser in zoo.cfg defines (being "
+        "listed under 'administrators' is not sufficient)");
 }
 
 bool cli_can_prompt(void)

@@ -139,6 +139,15 @@ def test_each_refusal_names_its_cause() -> None:
         equal(root.json('fence', 'list')[0]['acl'], [READERS])
 
 
+def test_a_superuser_with_any_name_is_told_of_a_wrong_password() -> None:
+    config = 'DigestAuthenticationProvider.superDigest=%s\n' % hashed('root:a')
+    with CorralServer(CONFIG + config) as server:
+        for words in ['fence', 'set', '/a', 'read'], ['sessions']:
+            Cli(server.hosts, CORRAL_AUTH='digest:root:a')(*words)
+            says(Cli(server.hosts, CORRAL_AUTH='digest:root:b'), 6,
+                 'If root is such a user, the password is wrong', *words)
+
+
 def test_an_administrator_is_told_what_else_is_required() -> None:
     config = 'administrators=digest:%s\n' % hashed(STRANGER)
     with alone(config) as (server, people), \
