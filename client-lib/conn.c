@@ -464,7 +464,9 @@ void conn_fail_all(struct corral *client, int code)
         if (pending.extra != NULL) {
             outbox->extras--;
         }
-        client_fail_request(client, &pending, code);
+        client_fail_request(client, &pending,
+                            pending.unknown_to_server ? CORRAL_UNIMPLEMENTED
+                                                      : code);
     }
     request_queue_shrink(&outbox->sent);
 }

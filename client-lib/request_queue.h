@@ -18,7 +18,8 @@ struct pending {
     int32_t xid;
     int16_t op;       /* enum zk_op */
     bool only_corral; /* must not be sent to other servers (server_kind.h) */
-    uint32_t parts;   /* number of operations in a multi */
+    bool unknown_to_server; /* the server has rejected the opcode */
+    uint32_t parts;         /* number of operations in a multi */
 };
 
 /* The ring buffer. head, unsent and tail are ever-increasing indexes with head

@@ -7,6 +7,9 @@
  * extension request completes with UNIMPLEMENTED in its turn, without being
  * sent. A Corral server itself rejects the extensions that its release lacks.
  *
+ * ZooKeeper's releases are not told apart, because no harmless request gets
+ * different replies from them (see docs/internals/wire-protocol.md).
+ *
  * These functions are not exported. */
 #ifndef CORRAL_CLIENT_SERVER_KIND_H
 #define CORRAL_CLIENT_SERVER_KIND_H

@@ -98,6 +98,24 @@ Test(reply, an_unanswered_probe_does_not_keep_the_session_open)
     fake_finish(&fake);
 }
 
+Test(reply, an_old_zookeeper_may_reject_a_request_ahead_of_earlier_replies)
+{
+    struct call before = {0}, rejected = {0}, after = {0};
+    struct fake fake;
+
+    fake_start(&fake, FAKE_TIMEOUT_MS);
+    ask(&fake, &before);
+    cr_assert_eq(corral_whoami(fake.client, call_done, &rejected), CORRAL_OK);
+    ask(&fake, &after);
+    (void)fake_expect(&fake, ZK_OP_GET_DATA);
+    fake_code(&fake, fake_expect(&fake, ZK_OP_WHO_AM_I).xid, ZK_UNIMPLEMENTED);
+    fake_until_called(&fake, &after);
+    call_was(&before, CORRAL_CONNECTION_LOSS);
+    call_was(&rejected, CORRAL_UNIMPLEMENTED);
+    call_was(&after, CORRAL_CONNECTION_LOSS);
+    fake_finish(&fake);
+}
+
 Test(reply, a_queued_extension_is_judged_by_the_next_server)
 {
     struct call withheld = {0}, sent = {0};
