@@ -46,13 +46,9 @@ def test_du_counts_names_on_apache() -> None:
 def test_import_keeps_the_order_of_large_sequence_numbers() -> None:
     with corral() as server:
         cli = Cli(server.hosts)
-        # An export of a server wraps the counter, but that of a backup does
-        # not.
-        for index, (counter, recorded) in enumerate((
-                (2 ** 31 + 1, 1), (2 ** 31 + 1, 2 ** 31 + 1),
-                (10 ** 10 + 1, (10 ** 10 + 1) % 2 ** 31))):
+        for index, counter in enumerate((2 ** 31 + 1, 10 ** 10 + 1)):
             top = '/q%d' % index
-            lines = [{'path': top, 'data': '', 'sequence': recorded}] + [
+            lines = [{'path': top, 'data': '', 'sequence': counter}] + [
                 {'path': '%s/n-%d' % (top, counter - age), 'data': str(age)}
                 for age in (2, 1)]
             text = '\n'.join(map(json.dumps, lines)).encode()
@@ -69,7 +65,7 @@ def test_import_does_not_mistake_ids_for_sequence_numbers() -> None:
     with corral() as server:
         cli = Cli(server.hosts)
         for name, deleted in (('at-1765230000000', 0), ('at-1765230000000', 3),
-                              ('tel-2145550123', 0)):
+                              ('tel-2145550123', 0), ('2145550123', 1)):
             top = '/%s-%d' % (name, deleted)
             cli('create', '-p', '%s/%s' % (top, name))
             for _ in range(deleted):

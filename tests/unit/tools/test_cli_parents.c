@@ -80,36 +80,19 @@ Test(cli_parents, a_parent_goes_on_where_it_was)
     import_parents_deinit(&parents);
 }
 
-Test(cli_parents, a_wrapped_counter_is_restored_from_the_names)
+Test(cli_parents, names_do_not_override_a_recorded_counter)
 {
-    static const struct {
-        int64_t recorded;
-        const char *child;
-        int64_t goal;
-        bool doubtful;
-    } cases[] = {
-        {1, "/q/n-2147483648", 2147483649, false},
-        {-1, "/q/n-2147483647", 2147483648, false},
-        {5000000, "/q/n-2147483000", 2152483648, false},
-        {3, "/q/n-10737418242", 10737418243, false},
-        {2147483640, "/q/n-4294967300", 4294967301, false},
-        {1, "/q/time-1766370000", 1, false},
-        {1, "/q/phone-4155551234", 1, false},
-        {13, "/q/job70000000012", 13, false},
-        {900000000, "/q/n-2147483000", 900000000, true},
-    };
+    static const char *const children[] = {
+        "/q/n-2147483648", "/q/2145550123", "/q/time-1766370000",
+        "/q/phone-4155551234", "/q/job70000000002"};
 
-    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+    for (size_t i = 0; i < sizeof(children) / sizeof(children[0]); i++) {
         struct import_parents parents;
 
         import_parents_init(&parents);
-        import_parents_add_node(&parents, "/q", cases[i].recorded, false);
-        import_parents_add_node(&parents, cases[i].child, -1, true);
-        import_parents_unwrap_counters(&parents);
-        check_goal(&parents, "/q", cases[i].goal, cases[i].goal > 100);
-        cr_expect_eq(
-            import_parent_may_have_wrapped(import_parents_find(&parents, "/q")),
-            cases[i].doubtful, "%s", cases[i].child);
+        import_parents_add_node(&parents, "/q", 3, false);
+        import_parents_add_node(&parents, children[i], -1, true);
+        check_goal(&parents, "/q", 3, false);
         import_parents_deinit(&parents);
     }
 }

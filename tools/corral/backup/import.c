@@ -59,13 +59,6 @@ static void print_summary(const struct import *import)
     }
 }
 
-static int discard_line(struct import *import, struct export_line *line)
-{
-    (void)import;
-    export_line_deinit(line);
-    return CLI_OK;
-}
-
 static int report_bad_line(const struct import *import, const char *reason)
 {
     return cli_error(import->cli, CLI_USAGE, "import: line %" PRIu64 ": %s",
@@ -92,8 +85,6 @@ static int check_node_count(struct import *import, int64_t nodes)
 static int check_line(struct import *import, const struct export_line *line,
                       bool *take)
 {
-    bool is_top;
-
     *take = false;
     if (import->ended) {
         return report_bad_line(
@@ -126,11 +117,6 @@ static int check_line(struct import *import, const struct export_line *line,
                         : "this path is outside the exported subtree, which is "
                           "named in the file's first line");
     }
-    /* With --to, the root of the subtree gets a different parent, so do not
-     * count it as a child of its original parent. */
-    is_top = import->to != NULL && strcmp(line->path, import->root) == 0;
-    import_parents_add_node(&import->parents, line->path, line->sequence,
-                            !line->ephemeral && !is_top);
     *take = true;
     return CLI_OK;
 }
@@ -199,12 +185,24 @@ static int for_each_line(struct import *import, FILE *file, line_fn *fn)
     return status == CLI_OK ? check_file_complete(import) : status;
 }
 
+/* Records what the import must know about a line before it changes anything. */
+static int record_line(struct import *import, struct export_line *line)
+{
+    /* With --to, the root of the subtree gets a different parent, so do not
+     * count it as a child of its original parent. */
+    bool is_top = import->to != NULL && strcmp(line->path, import->root) == 0;
+
+    import_parents_add_node(&import->parents, line->path, line->sequence,
+                            !line->ephemeral && !is_top);
+    export_line_deinit(line);
+    return CLI_OK;
+}
+
 /* Validates the whole file before anything is changed, and then rewinds it. */
 static int check_file(struct import *import, FILE *file)
 {
-    int status = for_each_line(import, file, discard_line);
+    int status = for_each_line(import, file, record_line);
 
-    import_parents_unwrap_counters(&import->parents);
     import->pipe.total = import->nodes;
     if (status == CLI_OK && fseek(file, 0, SEEK_SET) != 0) {
         status =
@@ -240,7 +238,6 @@ static int import_file(struct import *import, FILE *file)
     import->root = NULL;
     import->nodes = 0;
     import->ended = false;
-    import_parents_begin_second_pass(&import->parents);
     cli_pipeline_init(&import->pipe, import->cli, "import");
     import->pipe.total = total;
     status = for_each_line(import, file, import_line);

@@ -284,12 +284,6 @@ int import_check_parents(struct import *import)
     import->parents_checked = true;
     while (status == CLI_OK && !checked &&
            (parent = import_parents_next(&import->parents, parent)) != NULL) {
-        if (import_parent_may_have_wrapped(parent)) {
-            cli_notice(import->cli,
-                       "warning: new sequential znodes below %.512s will sort "
-                       "before an imported child whose name ends in %" PRId64,
-                       parent->path, parent->highest_seen);
-        }
         if (exceeds_create_limit(import, parent) && import->renumber) {
             import_parent_renumber(parent);
         }

@@ -17,18 +17,9 @@
 /* The maximum length of a sequence number. No counter grows this large, so
  * longer numbers are timestamps or other IDs. */
 #define DIGITS_MAX 12
-#define TEN_DIGITS_END INT64_C(10000000000)
-/* An export computes the counter from the 32-bit cversion, so it records the
- * counter modulo this number. */
-#define COUNTER_MODULUS (INT64_C(1) << 31)
-/* A large number in a child's name is attributed to a sequence counter that has
- * wrapped around only if the number is within this distance of the recorded
- * counter plus a multiple of COUNTER_MODULUS. Timestamps and other IDs are
- * rarely that close. */
-#define WRAPPED_LEAD_MAX 10000000
-/* A stricter limit that is used instead of WRAPPED_LEAD_MAX if nothing else
- * suggests that the sequence counter has wrapped around. */
-#define UNLIKELY_LEAD_MAX 1000
+/* If a file records no counter, a number from this value on is not regarded as
+ * a sequence number, because ZooKeeper's counters have only 31 bits. */
+#define UNRECORDED_END (INT64_C(1) << 31)
 
 /* Returns the number of digits at the end of name. */
 static size_t count_digits(struct slice name)
@@ -106,7 +97,7 @@ static struct import_parent *find_or_add_parent(struct import_parents *parents,
     if (parent == NULL) {
         parent = mem_zalloc(sizeof(*parent) + path.len + 1);
         memcpy(parent->path, path.ptr, path.len);
-        parent->next = parent->highest = parent->highest_seen = -1;
+        parent->next = parent->highest = -1;
         map_add_bytes(&parents->map, &parent->link,
                       slice_from_text(parent->path));
     }
@@ -125,19 +116,7 @@ static bool is_server_generated(const struct import_parent *parent,
                                 int64_t number)
 {
     return number <
-           (parent->next >= 0 ? parent->next + LATE_CREATES : COUNTER_MODULUS);
-}
-
-/* Returns true if the number actually consists of digits from the name prefix
- * followed by a ten-digit sequence number of this parent, as in "job7" followed
- * by "0000000012". */
-static bool has_numeric_prefix(const struct import_parent *parent,
-                               int64_t number)
-{
-    int64_t lead = parent->next - number % TEN_DIGITS_END;
-
-    return number >= TEN_DIGITS_END && parent->next < TEN_DIGITS_END &&
-           lead > 0 && lead <= WRAPPED_LEAD_MAX;
+           (parent->next >= 0 ? parent->next + LATE_CREATES : UNRECORDED_END);
 }
 
 void import_parents_add_node(struct import_parents *parents, const char *path,
@@ -148,10 +127,7 @@ void import_parents_add_node(struct import_parents *parents, const char *path,
     int64_t number;
 
     if (next > 0) {
-        parent = find_or_add_parent(parents, slice_from_text(path));
-        /* Only increase the counter. In the second pass over the file, it may
-         * already have been corrected for wraparound. */
-        parent->next = next > parent->next ? next : parent->next;
+        find_or_add_parent(parents, slice_from_text(path))->next = next;
     }
     if (!is_child || slash == NULL || slash[1] == '\0') {
         return;
@@ -159,11 +135,8 @@ void import_parents_add_node(struct import_parents *parents, const char *path,
     parent = find_or_add_parent(parents, parent_path(path, slash));
     parent->children++;
     number = parse_sequence_number(slash + 1);
-    if (number < 0 || has_numeric_prefix(parent, number)) {
+    if (number < 0) {
         return;
-    }
-    if (number > parent->highest_seen) {
-        parent->highest_seen = number;
     }
     if (number > parent->highest && is_server_generated(parent, number)) {
         parent->highest = number;
@@ -173,59 +146,6 @@ void import_parents_add_node(struct import_parents *parents, const char *path,
             mem_grow(parent->numbers, &parent->numbers_capacity,
                      parent->numbers_count + 1, sizeof(*parent->numbers));
         parent->numbers[parent->numbers_count++] = number;
-    }
-}
-
-/* Returns true if the file records the parent's sequence counter and the
- * counter differs from the number of children. If the two are equal, the
- * counter is unlikely to have wrapped around. */
-static bool counter_differs_from_children(const struct import_parent *parent)
-{
-    return parent->next >= 0 && parent->next != parent->children;
-}
-
-/* Corrects a sequence counter that the export recorded modulo 2^31, if the
- * numbers in the children's names reveal its high bits. */
-static void correct_counter_wraparound(struct import_parent *parent)
-{
-    int64_t recorded = parent->next < 0 ? 0 : parent->next;
-    int64_t distance = parent->highest_seen - LATE_CREATES - recorded;
-    int64_t counter;
-
-    if (recorded >= COUNTER_MODULUS || distance < 0) {
-        return;
-    }
-    counter = recorded + (distance / COUNTER_MODULUS + 1) * COUNTER_MODULUS;
-    if (imaxabs(counter - parent->highest_seen) <=
-        (counter_differs_from_children(parent) ? WRAPPED_LEAD_MAX
-                                               : UNLIKELY_LEAD_MAX)) {
-        parent->next = counter;
-        parent->highest = parent->highest_seen;
-    }
-}
-
-void import_parents_unwrap_counters(struct import_parents *parents)
-{
-    struct import_parent *parent = NULL;
-
-    while ((parent = import_parents_next(parents, parent)) != NULL) {
-        correct_counter_wraparound(parent);
-    }
-}
-
-bool import_parent_may_have_wrapped(const struct import_parent *parent)
-{
-    return parent->highest_seen > parent->highest &&
-           counter_differs_from_children(parent);
-}
-
-void import_parents_begin_second_pass(struct import_parents *parents)
-{
-    struct import_parent *parent = NULL;
-
-    parents->keep_numbers = false;
-    while ((parent = import_parents_next(parents, parent)) != NULL) {
-        parent->children = 0;
     }
 }
 

@@ -22,8 +22,6 @@ struct import_parent {
     int64_t next;
     /* Highest generated sequence number of a child in the file, or -1. */
     int64_t highest;
-    /* Highest number of a child, including user-chosen numbers. */
-    int64_t highest_seen;
     int64_t children; /* Number of non-ephemeral children in the file. */
     /* Current counter on the server; set by import_parents.c. */
     int64_t present;
@@ -51,19 +49,9 @@ void import_parents_init(struct import_parents *parents);
 void import_parents_deinit(struct import_parents *parents);
 /* Records one znode from the file. next is its next sequence number, or -1 if
  * unknown. is_child is true if the znode counts as a child of its parent in the
- * file. Recording a znode again changes only the child counts; see
- * import_parents_begin_second_pass(). */
+ * file. */
 void import_parents_add_node(struct import_parents *parents, const char *path,
                              int64_t next, bool is_child);
-/* Corrects the counters that the export recorded modulo 2^31. Call this
- * function after the first pass over the file. */
-void import_parents_unwrap_counters(struct import_parents *parents);
-/* Returns true if a child's number is too high for the recorded counter, and it
- * is unknown whether the counter has wrapped or a user chose the number. */
-bool import_parent_may_have_wrapped(const struct import_parent *parent);
-/* Resets the child counts for the second pass over the file. Sequence numbers
- * are not collected again. */
-void import_parents_begin_second_pass(struct import_parents *parents);
 struct import_parent *import_parents_find(const struct import_parents *parents,
                                           const char *path);
 /* Returns the parent after the given one in file order, or the first if parent
