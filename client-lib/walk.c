@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "client-lib/history/entries.h"
+#include "client-lib/restore_znode.h"
 #include "client-lib/result.h"
 
 /* A znode with outstanding requests. */
@@ -12,6 +14,9 @@ struct step {
     struct walk *walk;
     struct corral_result *acl;     /* kept until the data arrives */
     struct corral_result *content; /* with list_leaves, kept until listed */
+    struct walk_details details;
+    bool has_details;
+    bool repeats; /* getZnode is unsupported, so the znode is requested again */
     bool is_root;
     size_t pending; /* outstanding requests */
     char path[];
@@ -121,6 +126,19 @@ static bool check_reply(const struct step *step, int code, bool listing)
     return code == CORRAL_OK;
 }
 
+static void visit_znode(const struct step *step,
+                        const struct corral_result *content)
+{
+    /* The reply to getZnode includes the ACL. */
+    const struct walk_node node = {step->path, content,
+                                   step->has_details ? content : step->acl,
+                                   step->has_details ? &step->details : NULL};
+
+    step->walk->visit(step->walk->arg, &node);
+}
+
+static void send_requests(struct step *step);
+
 /* Marks one of the znode's requests as answered. After the last reply, frees
  * the znode's state and resumes the traversal, which can now start another
  * znode. */
@@ -128,7 +146,11 @@ static void mark_request_answered(struct step *step)
 {
     struct walk *walk = step->walk;
 
-    if (--step->pending == 0) {
+    if (--step->pending == 0 && step->repeats) {
+        step->repeats = false;
+        send_requests(step);
+    }
+    if (step->pending == 0) {
         corral_result_free(step->acl);
         corral_result_free(step->content);
         mem_free(step);
@@ -161,15 +183,19 @@ static void on_children(void *arg, const struct corral_result *result)
     struct step *step = arg;
     struct walk *walk = step->walk;
     bool too_long = result->code == CORRAL_MARSHALLING_ERROR;
-    bool listed = !too_long && check_reply(step, result->code, true);
+    bool listed;
 
+    if (step->repeats) {
+        mark_request_answered(step);
+        return;
+    }
+    listed = !too_long && check_reply(step, result->code, true);
     /* Visit the znode even if listing its children failed because the list was
      * too long or access was denied. Both errors prove that the znode
      * exists. */
     if ((walk->reads == WALK_PATHS || step->content != NULL) &&
         (listed || too_long || result->code == CORRAL_NO_AUTH)) {
-        walk->visit(walk->arg,
-                    &(struct walk_node){step->path, step->content, step->acl});
+        visit_znode(step, step->content);
     }
     if (listed) {
         enqueue_children(step, result);
@@ -201,8 +227,7 @@ static void on_content(void *arg, const struct corral_result *result)
     if (ok && walk->list_leaves) {
         step->content = result_copy(result);
     } else if (ok) {
-        walk->visit(walk->arg,
-                    &(struct walk_node){step->path, result, step->acl});
+        visit_znode(step, result);
         if (!walk->stopped && result->stat->children_count > 0) {
             request_children(step);
         }
@@ -218,32 +243,74 @@ static void on_acl(void *arg, const struct corral_result *result)
     mark_request_answered(step);
 }
 
-/* Requests the ACL, the content and the children of the next znode, as far as
- * they are needed. The replies arrive in this order. */
+static void on_znode(void *arg, int code, const struct corral_entry *entry)
+{
+    struct step *step = arg;
+
+    if (code == CORRAL_UNIMPLEMENTED) {
+        step->repeats = step->walk->lacks_get_znode = true;
+        mark_request_answered(step);
+    } else if (code != CORRAL_OK) {
+        on_content(step, &(struct corral_result){.code = code});
+    } else {
+        step->has_details = true;
+        step->details = (struct walk_details){entry->node_kind, entry->ttl_ms,
+                                              entry_sequence(entry)};
+        on_content(step,
+                   &(struct corral_result){.data = entry->data,
+                                           .data_len = entry->data_len,
+                                           .stat = &entry->stat,
+                                           .acl = entry->acl.items,
+                                           .acl_count = entry->acl.count});
+    }
+}
+
+/* Requests the data or the stat, and before that the ACL if it is needed.
+ * Returns false if a request could not be sent. */
+static bool request_content(struct step *step)
+{
+    struct walk *walk = step->walk;
+
+    if (walk->reads == WALK_DATA_AND_ACL && !walk->lacks_get_znode) {
+        return track_request(
+            step, client_get_znode(walk->client, step->path, on_znode, step),
+            false);
+    }
+    if (walk->reads == WALK_DATA_AND_ACL &&
+        !track_request(step,
+                       corral_get_acl(walk->client, step->path, on_acl, step),
+                       false)) {
+        return false;
+    }
+    return track_request(
+        step,
+        (walk->reads == WALK_STAT ? corral_exists : corral_get)(
+            walk->client, step->path, NULL, on_content, step),
+        false);
+}
+
+/* Requests the content and the children of a znode, as far as they are needed.
+ * The replies arrive in this order. */
+static void send_requests(struct step *step)
+{
+    const struct walk *walk = step->walk;
+
+    if (walk->reads == WALK_PATHS ||
+        (request_content(step) && walk->list_leaves)) {
+        request_children(step);
+    }
+}
+
 static void request_next_znode(struct walk *walk)
 {
     const char *path = dequeue_path(walk);
     size_t size = strlen(path) + 1;
     struct step *step = mem_zalloc(sizeof(*step) + size);
-    bool ok = true;
 
     step->walk = walk;
     step->is_root = !walk->found;
-    path = memcpy(step->path, path, size);
-    if (walk->reads == WALK_DATA_AND_ACL) {
-        ok = track_request(
-            step, corral_get_acl(walk->client, path, on_acl, step), false);
-    }
-    if (ok && walk->reads != WALK_PATHS) {
-        ok = track_request(
-            step,
-            (walk->reads == WALK_STAT ? corral_exists : corral_get)(
-                walk->client, path, NULL, on_content, step),
-            false);
-    }
-    if (ok && (walk->reads == WALK_PATHS || walk->list_leaves)) {
-        request_children(step);
-    }
+    memcpy(step->path, path, size);
+    send_requests(step);
     if (step->pending > 0) {
         walk->active++;
     } else {

@@ -17,11 +17,19 @@
 /* Selects what is read from each znode. The data always includes the stat. */
 enum walk_reads { WALK_PATHS, WALK_STAT, WALK_DATA, WALK_DATA_AND_ACL };
 
+/* The properties of a znode that its stat does not reveal. */
+struct walk_details {
+    enum corral_kind kind;
+    int64_t ttl_ms, sequence;
+};
+
 /* A visited znode, which is valid only during the visit callback. */
 struct walk_node {
     const char *path;
     const struct corral_result *content; /* NULL with WALK_PATHS */
     const struct corral_result *acl;     /* only with WALK_DATA_AND_ACL */
+    /* only with WALK_DATA_AND_ACL, and only if the server supports getZnode */
+    const struct walk_details *details;
 };
 
 struct walk {
@@ -55,6 +63,7 @@ struct walk {
     size_t active;    /* znodes with outstanding requests */
     bool found;       /* the first znode was read successfully */
     bool stopped;
+    bool lacks_get_znode;
 };
 
 /* Prepares a traversal of path. walk_resume() starts it. The `failed` callback

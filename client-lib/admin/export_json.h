@@ -22,8 +22,9 @@ struct export_node {
     const char *path;
     struct slice data;
     struct corral_acl_list acl;
-    int64_t sequence; /* the number of the next sequential child */
-    bool ephemeral;
+    int64_t sequence;      /* the number of the next sequential child */
+    enum corral_kind kind; /* PERSISTENT, EPHEMERAL, CONTAINER or TTL */
+    int64_t ttl_ms;
     const struct corral_stat *stat; /* needed only with EXPORT_STAT */
 };
 
@@ -38,6 +39,8 @@ enum export_flags {
  * The traversal must use WALK_DATA_AND_ACL. */
 struct export_node export_node_from_walk(const struct walk_node *node);
 struct export_node export_node_from_entry(const struct corral_entry *entry);
+/* Returns the ACL without the temporary entries of an unfinished restore. */
+struct corral_acl_list export_final_acl(struct corral_acl_list acl);
 /* Returns true if the server masked the password hashes in the znode's ACL, so
  * that an import could not restore the ACL. Returns false for ephemeral znodes,
  * which an import skips. */

@@ -57,8 +57,7 @@ export function explainBackup() {
 
 /* ---- Copying and moving ---- */
 
-const COPY_LIMITS_HINT = "Container and TTL znodes become persistent znodes. "
-    + "Quotas and subtree ACLs are not included.";
+const COPY_LIMITS_HINT = "Quotas and subtree ACLs are not included.";
 
 /**
  * Notifies the user that ephemeral znodes were skipped, if there are any.

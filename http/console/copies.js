@@ -1,11 +1,11 @@
 /* Copies, moves and imports subtrees. Znodes are read in the export format,
- * from the servers or from a file, and are recreated with their data, ACLs
- * and sequence counters. */
+ * from the servers or from a file, and are recreated with their data, ACLs,
+ * types and sequence counters. */
 import { api, ApiError, apiPath, parentOf } from "./api.js";
-import { showProgress } from "./dialogs.js";
+import { showProgress, showToast } from "./dialogs.js";
 import { escapeInvisible, formatCount, toBase64 } from "./text.js";
 
-/** @typedef {{path: string, data?: string | null, data_base64?: string, acl?: import("./api.js").Permission[], kind?: string, sequence?: number, stat?: import("./api.js").Stat}} Exported */
+/** @typedef {{path: string, data?: string | null, data_base64?: string, acl?: import("./api.js").Permission[], kind?: string, ttl_ms?: number, sequence?: number, stat?: import("./api.js").Stat}} Exported */
 /**
  * The contents of a subtree. Parents precede their children.
  * @typedef {{root: string, nodes: Exported[], ephemerals: Exported[]}} Copy
@@ -174,7 +174,8 @@ function validateAcl(acl) {
     return null;
 }
 
-const KEYS = ["path", "data", "data_base64", "acl", "kind", "sequence", "stat"];
+const KEYS = ["path", "data", "data_base64", "acl", "kind", "ttl_ms", "sequence",
+    "stat"];
 
 /**
  * Validates one parsed line of an export. Returns an error message or null.
@@ -202,9 +203,14 @@ function validateExportLine(line) {
         line.sequence >= 0)) {
         return "“sequence” must be a non-negative integer";
     }
-    return checkKeys(line, KEYS) ?? validateAcl(line.acl) ??
-        (line.kind === undefined || line.kind === "ephemeral" ? null
-            : "“kind” must be “ephemeral” or be omitted");
+    if (![undefined, "ephemeral", "container", "ttl"].includes(line.kind)) {
+        return "“kind” must be “ephemeral”, “container” or “ttl”, or be omitted";
+    }
+    if (line.kind === "ttl" ? !(Number.isInteger(line.ttl_ms) && line.ttl_ms > 0)
+        : line.ttl_ms !== undefined) {
+        return "“ttl_ms” must be positive if “kind” is “ttl”, and omitted otherwise";
+    }
+    return checkKeys(line, KEYS) ?? validateAcl(line.acl);
 }
 
 /**
@@ -321,7 +327,8 @@ function createOperation(node, rename) {
         ? { data_base64: toBase64(new TextEncoder().encode(node.data)) }
         : { data: node.data, data_base64: node.data_base64 };
 
-    return { op: "create", path: rename(node.path), ...data, acl: node.acl };
+    return { op: "create", path: rename(node.path), ...data, acl: node.acl,
+        kind: node.kind, ttl_ms: node.ttl_ms };
 }
 
 /**
@@ -364,7 +371,7 @@ function missingCreates(nodes) {
     if (far !== undefined) {
         throw new Error(`Cannot restore the sequence counter of ${
             escapeInvisible(far[0])}: advancing it by ${formatCount(far[1])} would take `
-            + "too long in the console. Use “corral import --keep-numbers” instead.");
+            + "too long in the console. Use “corral export” and “corral import” instead.");
     }
     return missing;
 }
@@ -382,11 +389,37 @@ function advanceCounterOps(parent, creates) {
 }
 
 /**
- * Executes the operations as one atomic transaction.
- * @param {object[]} operations
+ * Executes the operations as one atomic transaction. If TTL znodes are
+ * disabled, creates persistent znodes instead and tells the user.
+ * @param {Record<string, unknown>[]} operations
  */
 async function multi(operations) {
-    await api.call("/multi", { method: "POST", body: JSON.stringify(operations) });
+    try {
+        await api.call("/multi", { method: "POST", body: JSON.stringify(operations) });
+    } catch (error) {
+        if (!(error instanceof ApiError && error.name === "UNIMPLEMENTED" &&
+            operations.some(({ kind }) => kind === "ttl"))) {
+            throw error;
+        }
+        await multi(operations.map((operation) => operation.kind !== "ttl" ? operation
+            : { ...operation, kind: undefined, ttl_ms: undefined }));
+        showToast("TTL znodes were created as persistent znodes, because the servers do "
+            + "not allow TTL znodes.", "error");
+    }
+}
+
+/**
+ * Advances a sequence counter, unless the znode no longer exists. A container
+ * or TTL znode can expire as soon as it has no children.
+ * @param {string} parent
+ * @param {number} creates
+ */
+async function advanceCounter(parent, creates) {
+    await multi(advanceCounterOps(parent, creates)).catch((error) => {
+        if (!(error instanceof ApiError && error.name === "NO_NODE")) {
+            throw error;
+        }
+    });
 }
 
 /** @param {AbortSignal} [signal] */
@@ -435,8 +468,7 @@ export async function createNodes(nodes, rename, status, signal = undefined) {
                 showProgress(status,
                     `Restoring the sequence counter of ${escapeInvisible(path)}`,
                     1 - left / creates);
-                await multi(advanceCounterOps(rename(path),
-                    Math.min(left, BATCH_NODES)));
+                await advanceCounter(rename(path), Math.min(left, BATCH_NODES));
                 throwIfAborted(signal);
             }
         }

@@ -384,7 +384,8 @@ static bool write_export_node(struct historical_read *reader,
                           "permission denied to read this znode");
         return false;
     }
-    if ((node->flags & CORRAL_ENTRY_ACL_MASKED) != 0 && !line.ephemeral) {
+    if ((node->flags & CORRAL_ENTRY_ACL_MASKED) != 0 &&
+        line.kind != CORRAL_EPHEMERAL) {
         fail_read_of_node(reader, CORRAL_NO_AUTH, node,
                           "cannot export the ACL: reading its digest entries "
                           "requires ADMIN permission on the znode");

@@ -9,6 +9,7 @@
 #include "base/text_file.h"
 #include "client-lib/acl_text.h"
 #include "http/gateway/gateway_internal.h"
+#include "proto/txn.h"
 
 enum field_type {
     TYPE_TEXT,
@@ -30,7 +31,7 @@ static const struct key {
     {"data", TYPE_DATA, 0},
     {"version", TYPE_NUMBER, INT32_MAX},
     {"kind", TYPE_TEXT, 0},
-    {"ttl_ms", TYPE_NUMBER, INT64_MAX >> 24},
+    {"ttl_ms", TYPE_NUMBER, ZK_TTL_MS_MAX},
     {"sequential", TYPE_BOOL, 0},
     {"acl", TYPE_ANY, 0},
     {"scheme", TYPE_TEXT, 0},

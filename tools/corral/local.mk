@@ -33,6 +33,7 @@ corral_SOURCES = \
 	tools/corral/backup/import.h \
 	tools/corral/backup/import_nodes.c \
 	tools/corral/backup/import_parents.c \
+	tools/corral/backup/import_servers.c \
 	tools/corral/recipes/lock_queue.c tools/corral/recipes/lock_queue.h \
 	tools/corral/history/log.c \
 	tools/corral/events.c tools/corral/events.h \

@@ -147,13 +147,13 @@ int cli_pipeline_wait_and_deinit(struct cli_pipeline *pipe)
         reason_set(pipe->reason);
         status = cli_fail(cli, pipe->code, pipe->what, pipe->path);
         if (pipe->lost > 0 && !pipe->ignores_lost) {
-            cli_notice(
-                cli,
-                "%s: %" PRIu64 " request(s) received no reply and may have "
-                "been applied; run the command again%s",
-                pipe->what, pipe->lost,
-                strncmp(pipe->what, "import", 6) == 0 ? " with --skip-existing"
-                                                      : "");
+            cli_notice(cli,
+                       "%s: %" PRIu64
+                       " request(s) received no reply and may have "
+                       "been applied; run the command again%s%s",
+                       pipe->what, pipe->lost,
+                       pipe->retry_option != NULL ? " with " : "",
+                       pipe->retry_option != NULL ? pipe->retry_option : "");
         } else if (pipe->failed > 1) {
             cli_notice(cli, "%s: %" PRIu64 " more request%s also failed",
                        pipe->what, pipe->failed - 1,

@@ -29,6 +29,8 @@ struct cli_pipeline {
     /* True if lost requests are not reported, because they only read or are not
      * counted individually. */
     bool ignores_lost;
+    /* An option that the command needs when it is run again, or NULL. */
+    const char *retry_option;
     int code;   /* Result code of the first failure. */
     char *path; /* Path of the first failure. */
     char reason[REASON_SIZE];

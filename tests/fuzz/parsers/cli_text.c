@@ -189,7 +189,7 @@ static void check_request_body(cJSON *json, size_t size)
     CHECK(path.len + input_bytes(json, "data").len <= size);
     version = input_number(json, "version", -1);
     CHECK(version >= -1 && version <= INT32_MAX);
-    CHECK(input_number(json, "ttl_ms", 0) <= INT64_MAX >> 24);
+    CHECK(input_number(json, "ttl_ms", 0) < INT64_C(1) << 40);
     if (input_parse_acl(field, &acl, &why)) {
         CHECK(why.len == 0 && acl.count > 0);
         format_acl(&acl, &why);

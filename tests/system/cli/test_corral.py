@@ -119,7 +119,7 @@ def test_on_apache():
         nodes(cli)
         nodes_json(cli)
         copies(cli)
-        sequences(cli)
+        sequences(cli, restores=False)
         closed_parents(cli)
         multi(cli)
         quotas(cli)

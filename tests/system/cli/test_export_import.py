@@ -2,16 +2,42 @@
 """corral export and import, and the text files that people save: what comes
 out of a copy is what went in."""
 
+import json
 import os
 import re
 import tempfile
 import time
-from typing import Dict
+from typing import Any, Dict, List
 
-from harness import named_tests
-from harness.checks import equal
-from harness.corral_cli import Cli, Follower, corral
+from harness import apache_server, named_tests
+from harness.checks import equal, wait_for
+from harness.corral_cli import CONFIG, Cli, Follower, corral
+from harness.corral_server import CorralServer
+from harness.fenced import SHOP, SUPER, SUPER_CONFIG, hashed
 from harness.proxy import Proxy
+
+READ_ONLY = [{'scheme': 'world', 'id': 'anyone', 'perms': 'r'}]
+PRIVATE = [{'scheme': 'digest', 'id': hashed(SHOP), 'perms': 'cdrwa'}]
+TYPED: List[Dict[str, Any]] = [
+    {'path': '/t', 'data': 'top', 'sequence': 7},
+    {'path': '/t/box', 'data': '', 'acl': READ_ONLY, 'sequence': 5,
+     'kind': 'container'},
+    {'path': '/t/ttl', 'data': 'x', 'kind': 'ttl', 'ttl_ms': 2 ** 40 - 1},
+    {'path': '/t/box/a', 'data': None}]
+
+
+def file_of(lines: List[Dict[str, Any]]) -> bytes:
+    return '\n'.join(map(json.dumps, lines)).encode()
+
+
+def znodes(cli: Cli, *words: str) -> List[Dict[str, Any]]:
+    """Returns the znodes that an export command writes, sorted by path."""
+    return by_path([json.loads(line)
+                    for line in cli(*words).splitlines()[1:-1]])
+
+
+def by_path(lines: List[Dict[str, Any]]) -> List[Dict[str, Any]]:
+    return sorted(lines, key=lambda line: line['path'])
 
 
 def copies(cli: Cli) -> None:
@@ -76,7 +102,7 @@ def copies(cli: Cli) -> None:
         cli('import', '--skip-existing', two)
 
 
-def sequences(cli: Cli) -> None:
+def sequences(cli: Cli, restores: bool) -> None:
     """Who goes on with a copy gets the numbers that the first one would."""
     cli('create', '/seq')
     for _ in range(3):
@@ -100,16 +126,22 @@ def sequences(cli: Cli) -> None:
     far = whole.replace(b'"sequence":4', b'"sequence":1000')
     cli('import', '--to', '/seq3', stdin=far)
     equal(cli('create', '-s', '/seq3/n-'), '/seq3/n-0000001000\n')
-    with tempfile.NamedTemporaryFile() as file:
-        file.write(whole.replace(b'"sequence":4', b'"sequence":2000000000')
-                   .replace(b'n-0000000002', b'n-1999999999'))
-        file.flush()
-        _, _, err = cli.result('import', '--to', '/seq4', file.name)
+    far = whole.replace(b'"sequence":4', b'"sequence":2000000000').replace(
+        b'n-0000000002', b'n-1999999999')
+    status, _, err = cli.result('import', '--to', '/far', stdin=far)
+    if restores:
+        equal(status, 0)
+        equal(cli('create', '-s', '/far/n-'), '/far/n-2000000000\n')
+    else:
         assert b'2000000000' in err and b'--renumber' in err, err
-        equal(cli.result('exists', '/seq4')[0], 3)
-        cli('import', '--renumber', '--to', '/seq4', file.name)
-        equal(cli('ls', '/seq4'), 'ids\nn-0000000000\n')
-        equal(cli('create', '-s', '/seq4/n-'), '/seq4/n-0000000002\n')
+        equal(cli.result('exists', '/far')[0], 3)
+    cli('import', '--renumber', '--to', '/seq4', stdin=far)
+    equal(cli('ls', '/seq4'), 'ids\nn-0000000000\n')
+    equal(cli('create', '-s', '/seq4/n-'), '/seq4/n-0000000002\n')
+    # Without a counter, a high number is more likely to be an ID.
+    old = re.sub(rb',"sequence":\d+', b'', far)
+    cli('import', '--to', '/id', stdin=old)
+    equal(cli('create', '-s', '/id/n-'), '/id/n-0000000002\n')
     cli('import', '--renumber', '--to', '/seq5', stdin=whole)
     equal(cli('ls', '/seq5'), cli('ls', '/seq'))
     # One node alone: below its own parent, and elsewhere.
@@ -138,12 +170,95 @@ def closed_parents(cli: Cli) -> None:
     equal(cli('create', '-s', '/dark/n-'), '/dark/n-0000000009\n')
 
 
+def overwrites(cli: Cli) -> None:
+    """Data that is to become private never has the old, open ACL."""
+    secret = file_of([{'path': '/over', 'data': 'secret', 'acl': PRIVATE}])
+    shop = {'CORRAL_AUTH': 'digest:' + SHOP}
+    cli('create', '/over', 'public', 'world:anyone:rw')
+    cli('import', '--overwrite', stdin=secret, status=6)
+    equal(cli('get', '/over'), 'public')
+    cli('delete', '/over')
+    cli('create', '/over', 'public')
+    cli('import', '--overwrite', stdin=secret)
+    cli('get', '/over', status=6)
+    equal(cli('get', '/over', env=shop), 'secret')
+    equal(cli.json('getacl', '/over', env=shop)[0]['acl'], PRIVATE)
+
+
 def test_export_and_import() -> None:
     with corral() as server:
         cli = Cli(server.hosts)
         copies(cli)
-        sequences(cli)
+        sequences(cli, restores=True)
         closed_parents(cli)
+        overwrites(cli)
+
+
+def test_import_without_restore_znode() -> None:
+    """ZooKeeper also stands for older releases of Corral."""
+    apache_server.require()
+    with apache_server.ApacheServer(
+            properties=['znode.container.checkIntervalMs=50']) as apache:
+        cli = Cli('127.0.0.1:%d' % apache.port)
+        overwrites(cli)
+        status, _, err = cli.result('import', stdin=file_of(TYPED))
+        equal(status, 0)
+        assert b'1 TTL znode(s) will be imported as persistent' in err, err
+        equal(cli('get', '/t/ttl'), 'x')
+        cli('import', stdin=b'{"path":"/box","data":"","kind":"container"}\n'
+            b'{"path":"/box/a","data":""}')
+        cli('delete', '/box/a')
+        wait_for(lambda: cli.result('exists', '/box')[0] == 3,
+                 'the deletion of the container')
+
+
+def test_types_and_large_counters_are_exact() -> None:
+    lines = by_path([dict(TYPED[0], sequence=2 ** 33 + 5)] + TYPED[1:])
+    with CorralServer(CONFIG + SUPER_CONFIG) as server:
+        cli = Cli(server.hosts, CORRAL_AUTH='digest:' + SUPER)
+        backup = os.path.join(server.directory, 'backup')
+        Cli(server.hosts)('import', stdin=file_of(lines))
+        cli('backup', backup)
+        for words in (['export'], ['export', '--at', 'now'],
+                      ['backup', 'export', backup]):
+            equal((words, znodes(cli, *words, '/t')), (words, lines))
+        equal(cli('getacl', '/t/box'), 'world:anyone:r\n')
+        equal(cli('create', '-s', '/t/n-'), '/t/n-%d\n' % (2 ** 33 + 5))
+
+
+def test_disabled_ttl_znodes_become_persistent() -> None:
+    with CorralServer('extendedTypesEnabled=false\n') as server:
+        cli = Cli(server.hosts)
+        status, _, err = cli.result('-q', 'import', stdin=file_of(TYPED))
+        equal((status, b'extendedTypesEnabled' in err), (0, True))
+        equal([line.get('kind') for line in znodes(cli, 'export', '/t')],
+              [None, 'container', None, None])
+
+
+def test_an_interrupted_import_can_be_completed() -> None:
+    """A quota stops the import before the last child of a read-only parent."""
+    lines = TYPED + [{'path': '/t/box/b', 'data': 'too long' * 9}]
+    with CorralServer(CONFIG + SUPER_CONFIG) as server:
+        cli = Cli(server.hosts)
+        root = Cli(server.hosts, CORRAL_AUTH='digest:' + SUPER)
+        for option in ('--skip-existing', '--overwrite'):
+            cli('create', '/t', 'top')
+            cli('quota', 'set', '/t', '-B', '20')
+            status, _, err = cli.result('import', option, stdin=file_of(lines))
+            equal((status, b'again with ' + option.encode() in err), (9, True))
+            equal(len(cli.json('getacl', '/t/box')[0]['acl']), 2)
+            equal(znodes(cli, 'export', '/t/box')[0]['acl'], READ_ONLY)
+            cli('quota', 'delete', '/t')
+            for _ in range(2):
+                cli('import', option, stdin=file_of(lines))
+                equal(znodes(cli, 'export', '/t'), by_path(lines))
+                equal(cli('getacl', '/t/box'), 'world:anyone:r\n')
+            root('deleteall', '/t')
+        # The importing client has no access to these znodes afterward.
+        lines = [dict(line, acl=PRIVATE) for line in TYPED]
+        for _ in range(2):
+            cli('import', '--skip-existing', stdin=file_of(lines))
+            equal(znodes(root, 'export', '/t'), by_path(lines))
 
 
 def as_saved(text: str) -> Dict[str, bytes]:

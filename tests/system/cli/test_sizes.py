@@ -52,8 +52,6 @@ def test_import_keeps_the_order_of_large_sequence_numbers() -> None:
                 {'path': '%s/n-%d' % (top, counter - age), 'data': str(age)}
                 for age in (2, 1)]
             text = '\n'.join(map(json.dumps, lines)).encode()
-            status, _, err = cli.result('import', stdin=text)
-            equal((status, b'--renumber' in err), (2, True))
             cli('import', '--renumber', stdin=text)
             cli('create', '-s', top + '/n-', '0')
             equal([cli('get', '%s/n-%010d' % (top, i)) for i in range(3)],

@@ -62,6 +62,8 @@ def fill(root: str, many: int) -> None:
     """A subtree with whatever a node can have."""
     for path in ('', '/queue', '/null', '/bytes', '/long', '/acl'):
         equal(web('POST', '/v1/node' + root + path).status, 201)
+    for path in ('/box?container', '/box/a', '/ttl?ttl=3600000'):
+        equal(web('POST', '/v1/node' + root + path).status, 201)
     cli('delete', root + '/null')
     web('POST', '/v1/multi', json.dumps(
         [{'op': 'create', 'path': root + '/null', 'data': None}]))
@@ -100,6 +102,8 @@ def test_copies_and_moves_are_whole() -> None:
         # Of its next child, that is: what was made and deleted counts.
         equal([node.get('sequence') for node in before
                if node['path'] == '/queue'], [5])
+        equal([(node['kind'], node.get('ttl_ms')) for node in before
+               if 'kind' in node], [('container', None), ('ttl', 3600000)])
         act('Copy', root, root + '-copy')
         page.see('^%s-copy' % root[1:], '.node h1')
         equal(nodes(root + '-copy'), before)

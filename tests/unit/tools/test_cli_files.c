@@ -70,7 +70,7 @@ Test(cli_copy, the_lines_of_an_export_are_taken_apart)
                          &node));
     cr_expect_eq(node.len, 2);
     cr_expect_arr_eq(node.data, "\0\xff", 2);
-    cr_expect(node.ephemeral);
+    cr_expect_eq(node.kind, CORRAL_EPHEMERAL);
     cr_assert_eq(node.acl.count, 1);
     cr_expect_eq(node.acl.items[0].perms, CORRAL_PERM_READ | CORRAL_PERM_WRITE);
     export_line_deinit(&node);
@@ -103,6 +103,8 @@ Test(cli_copy, other_lines_are_refused)
         "{\"path\":\"/a\",\"data\":\"x\",\"data_base64\":\"AA==\"}",
         "{\"path\":\"/a\",\"data_base64\":\"A\"}",
         "{\"path\":\"/a\",\"data\":null,\"kind\":\"odd\"}",
+        "{\"path\":\"/a\",\"data\":null,\"kind\":\"ttl\"}",
+        "{\"path\":\"/a\",\"data\":null,\"ttl_ms\":5}",
         "{\"path\":\"/a\",\"data\":null,\"acl\":[]}",
         "{\"path\":\"/a\",\"data\":null,\"acl\":[1]}",
         "{\"path\":\"/a\",\"data\":null,\"acl\":[{\"scheme\":\"a\"}]}",

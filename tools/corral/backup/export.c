@@ -11,6 +11,7 @@
 #include "client-lib/keeper_ops.h"
 #include "client-lib/server_kind.h"
 #include "proto/record.h"
+#include "proto/txn.h"
 #include "tools/corral/atomic_file.h"
 #include "tools/corral/backup/backup.h"
 #include "tools/corral/backup/backup_file.h"
@@ -275,6 +276,12 @@ static void write_record(struct export *export,
                          const struct znode_record *record, const char *path,
                          struct arena *arena)
 {
+    static const enum corral_kind kinds[] = {
+        [ZK_NODE_PERSISTENT] = CORRAL_PERSISTENT,
+        [ZK_NODE_EPHEMERAL] = CORRAL_EPHEMERAL,
+        [ZK_NODE_CONTAINER] = CORRAL_CONTAINER,
+        [ZK_NODE_TTL] = CORRAL_TTL};
+    enum zk_node_kind kind = zk_owner_kind(record->ephemeral_owner);
     struct corral_acl *acl =
         ARENA_NEW(arena, struct corral_acl, record->acl_count);
     const struct export_node node = {
@@ -282,7 +289,9 @@ static void write_record(struct export *export,
         .data = record->data,
         .acl = {.items = acl, .count = record->acl_count},
         .sequence = (int64_t)record->sequence,
-        .ephemeral = record->ephemeral_owner != 0,
+        .kind = kinds[kind],
+        .ttl_ms =
+            kind == ZK_NODE_TTL ? zk_owner_ttl_ms(record->ephemeral_owner) : 0,
     };
 
     for (size_t i = 0; i < record->acl_count; i++) {

@@ -25,22 +25,37 @@ static const char *parse_header(struct export_line *node)
                : "\"root\" is not a valid znode path";
 }
 
+static bool parse_kind(const char *name, enum corral_kind *kind)
+{
+    *kind = name == NULL                     ? CORRAL_PERSISTENT
+            : strcmp(name, "ephemeral") == 0 ? CORRAL_EPHEMERAL
+            : strcmp(name, "container") == 0 ? CORRAL_CONTAINER
+            : strcmp(name, "ttl") == 0       ? CORRAL_TTL
+                                             : CORRAL_PERSISTENT;
+    return name == NULL || *kind != CORRAL_PERSISTENT;
+}
+
 static const char *parse_node(struct export_line *node, struct buf *why)
 {
-    const char *kind = input_text(node->json, "kind");
     struct slice data = input_bytes(node->json, "data");
     cJSON *acl = cJSON_GetObjectItemCaseSensitive(node->json, "acl");
 
     node->path = input_text(node->json, "path");
-    node->ephemeral = kind != NULL;
+    node->ttl_ms = input_number(node->json, "ttl_ms", 0);
     node->sequence = input_number(node->json, "sequence", -1);
     node->data = data.ptr;
     node->len = data.len;
     if (!path_is_valid(slice_from_text(node->path))) {
         return "\"path\" is not a valid znode path";
     }
-    if (kind != NULL && strcmp(kind, "ephemeral") != 0) {
-        return "invalid \"kind\": expected \"ephemeral\"";
+    if (!parse_kind(input_text(node->json, "kind"), &node->kind)) {
+        return "invalid \"kind\": expected \"ephemeral\", \"container\" or "
+               "\"ttl\"";
+    }
+    if (node->kind == CORRAL_TTL ? node->ttl_ms <= 0
+                                 : has_key(node->json, "ttl_ms")) {
+        return "\"ttl_ms\" must be positive if \"kind\" is \"ttl\", and "
+               "omitted otherwise";
     }
     if (node->sequence < 0 && has_key(node->json, "sequence")) {
         return "\"sequence\" is not a valid sequence number";
@@ -72,7 +87,7 @@ static void parse_line_object(struct export_line *node, struct buf *why)
             }
         }
     } else if (input_validate_object(json, "path data",
-                                     "acl kind sequence stat", why)) {
+                                     "acl kind ttl_ms sequence stat", why)) {
         reason = parse_node(node, why);
     }
     buf_append_text(why, reason == NULL ? "" : reason);

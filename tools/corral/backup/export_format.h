@@ -18,7 +18,8 @@ struct export_line {
     int64_t nodes;    /* Number of znodes in the trailer; -1 in other lines. */
     /* Number of the next sequential child, or -1 if unknown. */
     int64_t sequence;
-    bool ephemeral;
+    enum corral_kind kind; /* PERSISTENT, EPHEMERAL, CONTAINER or TTL */
+    int64_t ttl_ms;
     const void *data;
     size_t len;
     /* The znode's ACL; an empty list means the open ACL. */

@@ -12,6 +12,7 @@
 
 #include "base/mem.h"
 #include "tools/corral/backup/import.h"
+#include "tools/corral/ensemble/fence.h"
 #include "tools/corral/text.h"
 #include "tools/corral/text_file.h"
 
@@ -26,8 +27,8 @@ const struct cli_option cli_import_options[] = {
     {CLI_OPTION_NO_ACL, "no-acl",
      .help = "ignore exported ACLs; new znodes are open to everyone"},
     {CLI_OPTION_KEEP_NUMBERS, "keep-numbers", .excludes = {CLI_OPTION_RENUMBER},
-     .help = "preserve sequence counters even if they are large,\n"
-             "which can be slow"},
+     .help = "preserve large sequence counters even on ZooKeeper or\n"
+             "Corral 0.4.0 and older, where this can be slow"},
     {CLI_OPTION_RENUMBER, "renumber",
      .help = "renumber sequential znodes from 0 if their parent's\n"
              "counter is large"},
@@ -191,9 +192,18 @@ static int record_line(struct import *import, struct export_line *line)
     /* With --to, the root of the subtree gets a different parent, so do not
      * count it as a child of its original parent. */
     bool is_top = import->to != NULL && strcmp(line->path, import->root) == 0;
+    char *path = import_destination_path(import, line->path);
+    char *whole = cli_prepend_chroot(import->cli, path);
 
     import_parents_add_node(&import->parents, line->path, line->sequence,
-                            !line->ephemeral && !is_top);
+                            line->kind != CORRAL_EPHEMERAL && !is_top);
+    import->containers += line->kind == CORRAL_CONTAINER;
+    import->ttls += line->kind == CORRAL_TTL;
+    import->has_acls = import->has_acls || line->acl.count > 0;
+    import->has_system_znodes =
+        import->has_system_znodes || cli_path_is_within(whole, "/zookeeper");
+    mem_free(whole);
+    mem_free(path);
     export_line_deinit(line);
     return CLI_OK;
 }
@@ -214,7 +224,7 @@ static int check_file(struct import *import, FILE *file)
 
 static int import_line(struct import *import, struct export_line *line)
 {
-    if (line->ephemeral) {
+    if (line->kind == CORRAL_EPHEMERAL) {
         import->ephemerals++;
         export_line_deinit(line);
         return CLI_OK;
@@ -229,10 +239,18 @@ static int import_file(struct import *import, FILE *file)
 
     import->client = cli_get_client(import->cli, &status);
     if (status == CLI_OK) {
+        status = import_check_servers(import);
+    }
+    if (status == CLI_OK) {
         status = import_check_parents(import);
     }
     if (status != CLI_OK) {
         return status;
+    }
+    /* The callbacks that overwrite znodes need this ACL, and cannot wait. */
+    if (!import->restores && import->has_acls && !import->no_acl &&
+        (import->overwrite || strcmp(import->root, "/") == 0)) {
+        (void)import_build_client_only_acl(import);
     }
     mem_free(import->root);
     import->root = NULL;
@@ -240,6 +258,7 @@ static int import_file(struct import *import, FILE *file)
     import->ended = false;
     cli_pipeline_init(&import->pipe, import->cli, "import");
     import->pipe.total = total;
+    import->pipe.retry_option = import_retry_option(import);
     status = for_each_line(import, file, import_line);
     failed = cli_pipeline_wait_and_deinit(&import->pipe);
     if (import->pipe.failed > 0 && import->pipe.code == CORRAL_NODE_EXISTS) {

@@ -1,12 +1,14 @@
 /* The state of an import. import.c reads the file, import_nodes.c creates the
  * nodes, and import_parents.c completes their parents when all children
- * exist. */
+ * exist. import_servers.c finds out what the servers support. */
 #ifndef CORRAL_TOOLS_CORRAL_BACKUP_IMPORT_H
 #define CORRAL_TOOLS_CORRAL_BACKUP_IMPORT_H
 
 #include "tools/corral/backup/export_format.h"
 #include "tools/corral/backup/parents.h"
 #include "tools/corral/pipeline.h"
+
+#define IMPORT_TEMP_NAME "corral-import" /* Name of temporary znodes. */
 
 /* A znode whose requests are in flight. It owns its parsed line. */
 struct import_node {
@@ -19,6 +21,11 @@ struct import_node {
     const struct corral_acl_list *acl; /* ACL to use in the create request. */
     /* True if the ACL from the file is set only after the children exist. */
     bool acl_last;
+    int flags; /* ZK_ZNODE_UNFINISHED for a parent, and otherwise 0. */
+    /* While a znode is overwritten, its previous ACL and the result of writing
+     * the data. */
+    struct corral_result *old_acl;
+    int write_code;
 };
 
 struct import {
@@ -30,22 +37,46 @@ struct import {
     /* Options that apply if advancing a parent's sequence counter would take
      * too long: renumber its sequential children, or keep their numbers. */
     bool renumber, keep_numbers;
+    /* True if the import uses restoreZnode. Otherwise, the import uses
+     * temporary ACLs and temporary children. */
+    bool restores;
+    /* True if the servers cannot create the type, which becomes persistent. */
+    bool lacks_containers, lacks_ttls;
     char *root;    /* Root path of the exported subtree. */
     bool headless; /* True if the file has no header line. */
     bool ended;    /* True once the trailer line has been read. */
     /* Numbers of lines, znodes and ephemeral znodes read so far. */
     uint64_t line, nodes, ephemerals;
+    /* What the first pass has found: the numbers of container and TTL znodes,
+     * whether any znode has an ACL, and whether any znode is imported into
+     * /zookeeper. */
+    uint64_t containers, ttls;
+    bool has_acls, has_system_znodes;
     /* Result counters, updated on the client's thread. */
     uint64_t created, skipped, overwritten;
     char *made; /* Last path whose ancestors were created. */
     struct import_parents parents;
     bool parents_checked;
     struct import_acls *acls;
+    /* An ACL that allows only this client, or an empty list if none is known.
+     * Set by import_build_client_only_acl(). */
+    struct corral_acl_list client_only;
     /* List of created znodes whose ACL must still be set. Protected by the
      * pipeline's mutex. */
     struct import_node *late;
     struct cli_pipeline pipe;
 };
+
+/* Returns the option with which an interrupted import must be run again. */
+static inline const char *import_retry_option(const struct import *import)
+{
+    return import->overwrite ? "--overwrite" : "--skip-existing";
+}
+
+/* Finds out whether the servers support restoreZnode and the znode types in the
+ * file, and warns about the types that they lack. Changes nothing. Returns the
+ * exit status. */
+int import_check_servers(struct import *import);
 
 /* Sends the request that creates the znode, taking ownership of line. The
  * caller must stop reading on any status other than CLI_OK. Failed requests are
@@ -56,19 +87,27 @@ void import_node_free(struct import_node *node);
  * --renumber. The caller must free the result. */
 char *import_destination_path(const struct import *import, const char *path);
 
+/* Returns true if two ACLs have the same entries in the same order. */
+bool import_acls_equal(struct corral_acl_list a, struct corral_acl_list b);
+
 /* Checks, before anything is changed, how many creates are needed to advance
  * the parents' sequence counters. Returns CLI_USAGE if a parent needs too
  * many. */
 int import_check_parents(struct import *import);
-/* Returns the ACL with which to create a znode. If the znode's own ACL would
- * prevent this client from creating its children, returns a temporary ACL that
- * allows only this client, and sets node->acl_last. On failure, reports the
- * error, sets *status and returns NULL. */
+/* Sets import->client_only, based on this client's credentials or on its
+ * address as the server sees it. Returns false if neither is available. */
+bool import_build_client_only_acl(struct import *import);
+/* Returns the ACL with which to create a znode. If restoreZnode is not used and
+ * the znode's own ACL would prevent this client from creating its children,
+ * returns a temporary ACL that allows only this client, and sets
+ * node->acl_last. On failure, reports the error, sets *status and returns NULL.
+ */
 const struct corral_acl_list *
 import_choose_acl(struct import *import, struct import_node *node, int *status);
-/* Advances the parents' sequence counters to their exported values and sets the
- * deferred ACLs. Call this function after all znodes exist. status is the exit
- * status so far, and the updated status is returned. */
+/* Raises the parents' sequence counters to their exported values and gives the
+ * parents their final ACLs. Call this function after import->pipe has been
+ * drained. status is the exit status so far, and the updated status is
+ * returned. */
 int import_complete_parents(struct import *import, int status);
 
 #endif

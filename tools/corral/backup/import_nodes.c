@@ -3,6 +3,10 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "client-lib/admin/export_json.h"
+#include "client-lib/reason.h"
+#include "client-lib/restore_znode.h"
+#include "client-lib/result.h"
 #include "tools/corral/backup/import.h"
 #include "tools/corral/text.h"
 
@@ -21,6 +25,7 @@ static int create_ancestors(struct import *import, const char *path)
 void import_node_free(struct import_node *node)
 {
     export_line_deinit(&node->line);
+    corral_result_free(node->old_acl);
     mem_free(node->path);
     mem_free(node);
 }
@@ -36,6 +41,18 @@ char *import_destination_path(const struct import *import, const char *path)
     moved = cli_path_rebase(renamed, import->root, import->to);
     mem_free(renamed);
     return moved;
+}
+
+bool import_acls_equal(struct corral_acl_list a, struct corral_acl_list b)
+{
+    for (size_t i = 0; i < a.count && i < b.count; i++) {
+        if (a.items[i].perms != b.items[i].perms ||
+            strcmp(a.items[i].scheme, b.items[i].scheme) != 0 ||
+            strcmp(a.items[i].id, b.items[i].id) != 0) {
+            return false;
+        }
+    }
+    return a.count == b.count;
 }
 
 static void complete_node_import(struct import_node *node, int code)
@@ -60,6 +77,9 @@ static void complete_node_import(struct import_node *node, int code)
     import_node_free(node);
 }
 
+/* ---- overwriting ----------------------------------------------------------
+ */
+
 static void handle_overwrite_result(struct import_node *node, int code)
 {
     if (code == CORRAL_OK) {
@@ -72,25 +92,184 @@ static void handle_overwrite_result(struct import_node *node, int code)
     complete_node_import(node, code);
 }
 
-static void on_set_acl_reply(void *arg, const struct corral_result *result)
+/* Ends the overwrite if its next request could not be sent. */
+static void check_sent(struct import_node *node, int code)
+{
+    if (code != CORRAL_OK) {
+        handle_overwrite_result(node, code);
+    }
+}
+
+static void on_overwritten(void *arg, const struct corral_result *result)
 {
     handle_overwrite_result(arg, result->code);
 }
 
-static void on_set_data_reply(void *arg, const struct corral_result *result)
+static void write_data(struct import_node *node, corral_done_fn *done)
+{
+    check_sent(node,
+               corral_set(node->import->client, node->path, node->line.data,
+                          node->line.len, node->version, done, node));
+}
+
+static void write_acl(struct import_node *node,
+                      const struct corral_acl_list *acl, corral_done_fn *done)
+{
+    check_sent(node, corral_set_acl(node->import->client, node->path, acl, -1,
+                                    done, node));
+}
+
+static void on_unwritable_data(void *arg, const struct corral_result *result)
 {
     struct import_node *node = arg;
-    int code = result->code;
+    bool same = result->code == CORRAL_OK &&
+                slice_equal(slice_make(result->data, result->data_len),
+                            slice_make(node->line.data, node->line.len));
 
-    if (code == CORRAL_OK && !node->import->no_acl) {
-        code = corral_set_acl(node->import->client, node->path, node->acl,
-                              node->version, on_set_acl_reply, node);
-        if (code == CORRAL_OK) {
-            return;
+    handle_overwrite_result(node, same ? CORRAL_OK : CORRAL_NO_AUTH);
+}
+
+/* Handles the write to a znode that keeps its ACL. That ACL may come from an
+ * earlier run of the import and deny the write, which is not an error if the
+ * znode already has the data. */
+static void on_only_data_written(void *arg, const struct corral_result *result)
+{
+    struct import_node *node = arg;
+
+    if (result->code == CORRAL_NO_AUTH) {
+        check_sent(node, corral_get(node->import->client, node->path, NULL,
+                                    on_unwritable_data, node));
+    } else {
+        handle_overwrite_result(node, result->code);
+    }
+}
+
+static void overwrite_atomically(struct import_node *node)
+{
+    /* Write the data first, because the new ACL may deny the write. */
+    const struct restore_op ops[] = {
+        {.op = {.type = CORRAL_OP_SET,
+                .path = node->path,
+                .data = node->line.data,
+                .len = node->line.len,
+                .version = node->version}},
+        {.znode = {.path = node->path,
+                   .flags = ZK_ZNODE_SET_ACL | node->flags,
+                   .create.acl = node->acl}}};
+
+    check_sent(node, client_restore_multi(node->import->client, ops, 2,
+                                          on_overwritten, node));
+}
+
+static struct corral_acl_list old_acl(const struct import_node *node)
+{
+    return (struct corral_acl_list){node->old_acl->acl,
+                                    node->old_acl->acl_count};
+}
+
+static void on_old_acl_restored(void *arg, const struct corral_result *result)
+{
+    struct import_node *node = arg;
+
+    handle_overwrite_result(node, result->code == CORRAL_OK ? node->write_code
+                                                            : result->code);
+}
+
+static void on_public_data_written(void *arg,
+                                   const struct corral_result *result)
+{
+    struct import_node *node = arg;
+
+    if (result->code == CORRAL_OK) {
+        write_acl(node, node->acl, on_overwritten);
+    } else {
+        handle_overwrite_result(node, result->code);
+    }
+}
+
+static void on_private_data_written(void *arg,
+                                    const struct corral_result *result)
+{
+    struct import_node *node = arg;
+    const struct corral_acl_list old = old_acl(node);
+
+    node->write_code = result->code;
+    /* After a connection loss, the znode may already have the new data. */
+    if (result->code == CORRAL_OK || result->code == CORRAL_CONNECTION_LOSS) {
+        on_public_data_written(node, result);
+    } else {
+        write_acl(node, &old, on_old_acl_restored);
+    }
+}
+
+static void on_made_private(void *arg, const struct corral_result *result)
+{
+    if (result->code == CORRAL_OK) {
+        write_data(arg, on_private_data_written);
+    } else {
+        handle_overwrite_result(arg, result->code);
+    }
+}
+
+static bool anyone_may_read(struct corral_acl_list acl)
+{
+    for (size_t i = 0; i < acl.count; i++) {
+        if (strcmp(acl.items[i].scheme, "world") == 0 &&
+            (acl.items[i].perms & CORRAL_PERM_READ) != 0) {
+            return true;
         }
     }
-    handle_overwrite_result(node, code);
+    return false;
 }
+
+/* Chooses how to overwrite a znode, so that the old ACL never exposes the new
+ * data and the new ACL never exposes the old data. ZooKeeper's multi cannot
+ * change an ACL, so without restoreZnode, only this client has access to a
+ * private znode while the data is written. */
+static void on_old_acl(void *arg, const struct corral_result *result)
+{
+    struct import_node *node = arg;
+    struct import *import = node->import;
+    const struct corral_acl_list acl =
+        node->acl_last ? node->line.acl : *node->acl;
+    bool only_if_unmodified = node->version == 0;
+
+    if (result->code != CORRAL_OK) {
+        handle_overwrite_result(node, result->code);
+        return;
+    }
+    node->old_acl = result_copy(result);
+    if (only_if_unmodified && result->stat->version != 0) {
+        handle_overwrite_result(node, CORRAL_BAD_VERSION);
+    } else if ((only_if_unmodified && result->stat->aversion != 0) ||
+               import_acls_equal(export_final_acl(old_acl(node)), acl)) {
+        node->acl_last = false;
+        write_data(node, on_only_data_written);
+    } else if (import->restores) {
+        overwrite_atomically(node);
+    } else if (anyone_may_read(acl)) {
+        write_data(node, on_public_data_written);
+    } else if (import->client_only.count > 0) {
+        write_acl(node, &import->client_only, on_made_private);
+    } else {
+        reason_set("on this server, you must authenticate with --auth to "
+                   "overwrite a znode with private data");
+        handle_overwrite_result(node, CORRAL_NO_AUTH);
+    }
+}
+
+static void overwrite_node(struct import_node *node)
+{
+    if (node->import->no_acl) {
+        write_data(node, on_only_data_written);
+    } else {
+        check_sent(node, corral_get_acl(node->import->client, node->path,
+                                        on_old_acl, node));
+    }
+}
+
+/* ---- creating -------------------------------------------------------------
+ */
 
 /* Handles the result of a create. An existing znode is not an error if it is to
  * be skipped or overwritten. */
@@ -109,18 +288,25 @@ static void handle_create_result(struct import_node *node, int code)
         node->version = 0;
     }
     if (code == CORRAL_NODE_EXISTS && write) {
-        code =
-            corral_set(import->client, node->path, node->line.data,
-                       node->line.len, node->version, on_set_data_reply, node);
-        if (code == CORRAL_OK) {
-            return;
-        }
-    } else if (code == CORRAL_NODE_EXISTS && (import->skip || is_root)) {
+        overwrite_node(node);
+        return;
+    }
+    if (code == CORRAL_NODE_EXISTS && (import->skip || is_root)) {
         import->skipped++;
         node->acl_last = false;
         code = CORRAL_OK;
     }
     complete_node_import(node, code);
+}
+
+/* Handles the reply for a nonexistent child of a znode that this client may not
+ * read. A subtree ACL denies access to that child too, whereas an ordinary ACL
+ * does not, and proves that the znode exists. */
+static void on_child_exists_reply(void *arg, const struct corral_result *result)
+{
+    handle_create_result(arg, result->code == CORRAL_NO_NODE
+                                  ? CORRAL_NODE_EXISTS
+                                  : CORRAL_NO_AUTH);
 }
 
 /* Handles the reply to the exists request that follows a create rejected with
@@ -129,6 +315,16 @@ static void on_exists_reply(void *arg, const struct corral_result *result)
 {
     struct import_node *node = arg;
 
+    if (result->code == CORRAL_NO_AUTH) {
+        char *child = cli_path_rebase("/" IMPORT_TEMP_NAME, "/", node->path);
+        int code = corral_exists(node->import->client, child, NULL,
+                                 on_child_exists_reply, node);
+
+        mem_free(child);
+        if (code == CORRAL_OK) {
+            return;
+        }
+    }
     handle_create_result(node, result->code == CORRAL_OK ? CORRAL_NODE_EXISTS
                                                          : CORRAL_NO_AUTH);
 }
@@ -149,10 +345,37 @@ static void on_create_reply(void *arg, const struct corral_result *result)
     handle_create_result(node, result->code);
 }
 
+static int send_create(struct import_node *node)
+{
+    const struct import *import = node->import;
+    const struct export_line *line = &node->line;
+    struct import_parent *parent =
+        import_parents_find(&import->parents, line->path);
+    struct restore_znode znode = {.path = node->path,
+                                  .data = line->data,
+                                  .len = line->len,
+                                  .create.acl = node->acl};
+
+    if (line->kind == CORRAL_CONTAINER ? !import->lacks_containers
+                                       : !import->lacks_ttls) {
+        znode.create.kind = line->kind;
+        znode.create.ttl_ms = line->ttl_ms;
+    }
+    if (!import->restores) {
+        return corral_create(import->client, node->path, line->data, line->len,
+                             &znode.create, on_create_reply, node);
+    }
+    if (parent != NULL) {
+        parent->unfinished = true;
+        node->flags = ZK_ZNODE_UNFINISHED;
+    }
+    znode.flags = ZK_ZNODE_CREATE | node->flags;
+    return client_restore_znode(import->client, &znode, on_create_reply, node);
+}
+
 int import_create_node(struct import *import, struct export_line *line)
 {
     struct import_node *node = MEM_NEW(struct import_node);
-    struct corral_create_options options = {0};
     int status, code;
 
     *node = (struct import_node){
@@ -170,9 +393,7 @@ int import_create_node(struct import *import, struct export_line *line)
         import_node_free(node);
         return CLI_FAILED;
     }
-    options.acl = node->acl;
-    code = corral_create(import->client, node->path, node->line.data,
-                         node->line.len, &options, on_create_reply, node);
+    code = send_create(node);
     if (code != CORRAL_OK) {
         complete_node_import(node, code);
     }

@@ -1,16 +1,18 @@
 /* Completes the parent znodes of an import after their children exist. It
  * restores each parent's sequence counter, and sets any ACL that was deferred
- * because it would have prevented the import from creating the children. */
+ * because it would have prevented the import from creating the children. One
+ * restoreZnode request does both. The temporary ACLs and temporary children in
+ * this file are for servers that lack that operation. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "client-lib/restore_znode.h"
 #include "tools/corral/backup/import.h"
 #include "tools/corral/text.h"
 
-#define TEMP_NODE_NAME "corral-import" /* Name of temporary znodes. */
 /* Request size in bytes that every server accepts. */
 #define REQUEST_SIZE 32768
 /* The size in bytes that is reserved in the pipeline for each request. It is
@@ -31,7 +33,6 @@ struct known_acl {
 
 struct import_acls {
     struct map known; /* Maps the text of an ACL to its struct known_acl. */
-    struct corral_acl_list ours;
     struct corral_acl item;
     /* The whoami reply, which owns the strings in item. */
     struct corral_result *whoami;
@@ -50,9 +51,9 @@ static char *make_sibling_path(const char *path, const char *name)
 static bool acl_permits_create(const struct import *import, const char *path,
                                const struct corral_acl_list *acl)
 {
-    char *node = make_sibling_path(path, "/" TEMP_NODE_NAME);
+    char *node = make_sibling_path(path, "/" IMPORT_TEMP_NAME);
     char *child =
-        make_sibling_path(path, "/" TEMP_NODE_NAME "/" TEMP_NODE_NAME);
+        make_sibling_path(path, "/" IMPORT_TEMP_NAME "/" IMPORT_TEMP_NAME);
     struct corral_result *result = NULL;
     const struct corral_op ops[] = {
         {.type = CORRAL_OP_CREATE, .path = node, .create.acl = acl},
@@ -101,28 +102,39 @@ static struct known_acl *lookup_or_probe_acl(struct import *import,
     return MAP_ENTRY(link, struct known_acl, link);
 }
 
-/* Builds an ACL that allows only this client, based on its credentials or on
- * its address as the server sees it. Returns false if neither is available. */
-static bool build_client_only_acl(struct import *import)
+static void create_acl_cache(struct import *import)
 {
-    struct import_acls *acls = import->acls;
+    if (import->acls == NULL) {
+        import->acls = MEM_NEW(struct import_acls);
+        map_init(&import->acls->known, 0);
+    }
+}
 
-    if (acls->ours.count > 0) {
+bool import_build_client_only_acl(struct import *import)
+{
+    struct import_acls *acls;
+
+    if (import->client_only.count > 0) {
         return true;
     }
     if (import->cli->auths_count > 0) {
-        acls->ours = corral_acl_creator;
+        import->client_only = corral_acl_creator;
         return true;
     }
-    if (acls->whoami == NULL) {
-        (void)corral_whoami_wait(import->client, &acls->whoami);
+    create_acl_cache(import);
+    acls = import->acls;
+    if (acls->whoami == NULL &&
+        corral_whoami_wait(import->client, &acls->whoami) != CORRAL_OK) {
+        /* ZooKeeper before 3.7 now closes the connection. Let a request that
+         * does not matter discover that. */
+        (void)corral_sync_wait(import->client, "/");
     }
     for (size_t i = 0; acls->whoami != NULL && i < acls->whoami->acl_count;
          i++) {
         if (strcmp(acls->whoami->acl[i].scheme, "ip") == 0) {
             acls->item = acls->whoami->acl[i];
             acls->item.perms = CORRAL_PERM_ALL;
-            acls->ours = (struct corral_acl_list){&acls->item, 1};
+            import->client_only = (struct corral_acl_list){&acls->item, 1};
             return true;
         }
     }
@@ -137,17 +149,15 @@ import_choose_acl(struct import *import, struct import_node *node, int *status)
     if (acl->count == 0 || import->no_acl) {
         return &corral_acl_open;
     }
-    if (import_parents_find(&import->parents, node->line.path) == NULL) {
-        return acl; /* The znode has no children to create. */
+    if (import->restores ||
+        import_parents_find(&import->parents, node->line.path) == NULL) {
+        return acl;
     }
-    if (import->acls == NULL) {
-        import->acls = MEM_NEW(struct import_acls);
-        map_init(&import->acls->known, 0);
-    }
+    create_acl_cache(import);
     if (lookup_or_probe_acl(import, node->path, acl)->permits_create) {
         return acl;
     }
-    if (!build_client_only_acl(import)) {
+    if (!import_build_client_only_acl(import)) {
         *status = cli_error_about(
             import->cli, CLI_NO_AUTH,
             "import: the ACL that the export file gives this znode does not "
@@ -157,7 +167,7 @@ import_choose_acl(struct import *import, struct import_node *node, int *status)
         return NULL;
     }
     node->acl_last = true;
-    return &import->acls->ours;
+    return &import->client_only;
 }
 
 /* Sets the deferred ACLs, even if the import has failed. The requests are not
@@ -176,7 +186,8 @@ static int set_deferred_acls(struct import *import, int status)
         } while (code == CORRAL_CONNECTION_LOSS && ++tries < 5 &&
                  corral_connect_wait(import->client, import->cli->timeout_ms) ==
                      CORRAL_OK);
-        if (code != CORRAL_OK) {
+        /* A container or TTL znode may have expired in the meantime. */
+        if (code != CORRAL_OK && code != CORRAL_NO_NODE) {
             int failed =
                 cli_fail(import->cli, code,
                          "import: cannot set the exported ACL, so the znode "
@@ -210,12 +221,32 @@ static void free_acl_cache(struct import *import)
 
 /* ---- sequence counters --------------------------------------------------- */
 
-/* Context of a request that reads a parent's sequence counter. */
+/* Context of a request that reads or raises a parent's sequence counter. */
 struct counter_query {
     struct cli_pipeline *pipe;
     struct import_parent *parent;
     char *path;
+    struct corral *client;
 };
+
+static struct counter_query *create_query(const struct import *import,
+                                          struct cli_pipeline *pipe,
+                                          struct import_parent *parent)
+{
+    struct counter_query *query = MEM_NEW(struct counter_query);
+
+    *query = (struct counter_query){
+        pipe, parent, import_destination_path(import, parent->path),
+        import->client};
+    return query;
+}
+
+static void complete_query(struct counter_query *query, int code)
+{
+    cli_pipeline_complete_request(query->pipe, code, query->path, 0);
+    mem_free(query->path);
+    mem_free(query);
+}
 
 static void on_parent_stat_reply(void *arg, const struct corral_result *result)
 {
@@ -233,9 +264,7 @@ static void on_parent_stat_reply(void *arg, const struct corral_result *result)
         query->parent->present = INT64_MAX;
         code = CORRAL_OK;
     }
-    cli_pipeline_complete_request(query->pipe, code, query->path, 0);
-    mem_free(query->path);
-    mem_free(query);
+    complete_query(query, code);
 }
 
 /* Reads the current sequence counter of each parent whose target value will not
@@ -247,19 +276,19 @@ static int read_parent_counters(struct import *import)
 
     cli_pipeline_init(&pipe, import->cli,
                       "import: restoring sequence counters");
+    pipe.retry_option = import_retry_option(import);
     while ((parent = import_parents_next(&import->parents, parent)) != NULL) {
         struct counter_query *query;
         int code;
 
-        if (import_parent_target_counter(parent) <= parent->children) {
+        if (import_parent_target_counter(parent) <= parent->children ||
+            (import->restores && !import_parent_exceeds_limit(parent))) {
             continue;
         }
         if (!cli_pipeline_reserve(&pipe, 0)) {
             break;
         }
-        query = MEM_NEW(struct counter_query);
-        *query = (struct counter_query){
-            &pipe, parent, import_destination_path(import, parent->path)};
+        query = create_query(import, &pipe, parent);
         code = corral_exists(import->client, query->path, NULL,
                              on_parent_stat_reply, query);
         if (code != CORRAL_OK) {
@@ -275,6 +304,16 @@ static bool exceeds_create_limit(const struct import *import,
     return !import->keep_numbers && import_parent_exceeds_limit(parent);
 }
 
+/* Returns true if the import raises the parent's counter to its target.
+ * restoreZnode has no limit, but if the file records no counter, a high target
+ * probably comes from an ID in the name of a child. */
+static bool restores_counter(const struct import *import,
+                             const struct import_parent *parent)
+{
+    return (import->restores && parent->next >= 0) ||
+           !exceeds_create_limit(import, parent);
+}
+
 int import_check_parents(struct import *import)
 {
     struct import_parent *parent = NULL;
@@ -287,14 +326,21 @@ int import_check_parents(struct import *import)
         if (exceeds_create_limit(import, parent) && import->renumber) {
             import_parent_renumber(parent);
         }
-        if (!exceeds_create_limit(import, parent)) {
+        if (import_parent_target_counter(parent) > ZK_SEQUENCE_RAISE_MAX) {
+            return cli_error_about(import->cli, CLI_USAGE,
+                                   "import: the sequence counter is above the "
+                                   "maximum of 10^15 (use --renumber)",
+                                   parent->path);
+        }
+        if (restores_counter(import, parent)) {
             continue;
         }
         if (parent->next >= 0) {
             status = cli_error(
                 import->cli, CLI_USAGE,
                 "import: advancing the sequence counter to %" PRId64
-                " would be slow (use --keep-numbers to do so anyway, or "
+                " would be slow on these servers (use --keep-numbers to do so "
+                "anyway, or "
                 "--renumber to number the sequential znodes from 0): %.512s",
                 parent->next, parent->path);
         } else {
@@ -317,8 +363,11 @@ static void on_advance_reply(void *arg, const struct corral_result *result)
 {
     const struct counter_advance *advance = arg;
 
-    cli_pipeline_complete_request(advance->pipe, result->code, advance->path,
-                                  REQUEST_COST);
+    /* A container or TTL znode may have expired in the meantime. */
+    cli_pipeline_complete_request(advance->pipe,
+                                  result->code == CORRAL_NO_NODE ? CORRAL_OK
+                                                                 : result->code,
+                                  advance->path, REQUEST_COST);
 }
 
 /* Advances a parent's sequence counter to its target value by repeatedly
@@ -334,7 +383,8 @@ static int advance_counter(struct import *import, struct import_parent *parent)
     struct corral_op *ops;
     int status;
 
-    buf_printf(&name, "%s/" TEMP_NODE_NAME, strcmp(path, "/") == 0 ? "" : path);
+    buf_printf(&name, "%s/" IMPORT_TEMP_NAME,
+               strcmp(path, "/") == 0 ? "" : path);
     most = REQUEST_SIZE / (OPS_SIZE + 2 * name.len) + 1;
     CHECK(most > 0);
     ops = MEM_ARRAY(struct corral_op, 2 * most);
@@ -346,6 +396,7 @@ static int advance_counter(struct import *import, struct import_parent *parent)
     }
     cli_pipeline_init(&pipe, import->cli,
                       "import: restoring sequence counters");
+    pipe.retry_option = import_retry_option(import);
     pipe.total = ((uint64_t)missing + most - 1) / most;
     while (missing > 0 && cli_pipeline_reserve(&pipe, REQUEST_COST)) {
         size_t count = (uint64_t)missing < most ? (size_t)missing : most;
@@ -380,8 +431,89 @@ static int advance_counters(struct import *import)
     return status;
 }
 
+/* ---- restoreZnode -------------------------------------------------------- */
+
+/* Handles the stat of a parent that this client was not allowed to finish. If
+ * the client may not read the parent either, the parent is left unchanged. An
+ * earlier run of the import may have finished that parent. */
+static void on_denied_parent_stat(void *arg, const struct corral_result *result)
+{
+    complete_query(arg,
+                   result->code == CORRAL_NO_AUTH ? CORRAL_OK : CORRAL_NO_AUTH);
+}
+
+static void on_parent_finished(void *arg, const struct corral_result *result)
+{
+    struct counter_query *query = arg;
+
+    if (result->code != CORRAL_NO_AUTH ||
+        corral_exists(query->client, query->path, NULL, on_denied_parent_stat,
+                      query) != CORRAL_OK) {
+        /* A parent that already existed may have expired in the meantime. */
+        complete_query(query, result->code == CORRAL_NO_NODE ? CORRAL_OK
+                                                             : result->code);
+    }
+}
+
+/* Raises the counter of each parent and removes its temporary ACL entries. This
+ * includes the parents that were skipped, which an interrupted import may have
+ * left unfinished. */
+static int finish_parents(struct import *import)
+{
+    struct import_parent *parent = NULL;
+    struct cli_pipeline pipe;
+
+    cli_pipeline_init(&pipe, import->cli,
+                      "import: restoring sequence counters");
+    pipe.retry_option = import_retry_option(import);
+    while ((parent = import_parents_next(&import->parents, parent)) != NULL) {
+        struct restore_znode znode = {
+            .sequence = restores_counter(import, parent)
+                            ? import_parent_target_counter(parent)
+                            : 0};
+        struct counter_query *query;
+        int code;
+
+        if (!parent->unfinished && znode.sequence == 0) {
+            continue;
+        }
+        if (!cli_pipeline_reserve(&pipe, 0)) {
+            break;
+        }
+        query = create_query(import, &pipe, parent);
+        znode.path = query->path;
+        code = client_restore_znode(import->client, &znode, on_parent_finished,
+                                    query);
+        if (code != CORRAL_OK) {
+            complete_query(query, code);
+        }
+    }
+    return cli_pipeline_wait_and_deinit(&pipe);
+}
+
+/* Finishes the parents, unless the import has stopped early. The final ACLs
+ * could then prevent a second run from creating the remaining children. */
+static int finish_unless_stopped(struct import *import, int status)
+{
+    bool stopped =
+        import->pipe.stop || (status != CLI_OK && import->pipe.failed == 0);
+    int finished = stopped ? status : finish_parents(import);
+
+    if (finished != CLI_OK && import->created + import->overwritten > 0) {
+        cli_notice(import->cli,
+                   "the import is incomplete; until you run it again with %s, "
+                   "sequence counters may be too low, container and TTL znodes "
+                   "may not expire, and parents may have temporary ACL entries",
+                   import_retry_option(import));
+    }
+    return status != CLI_OK ? status : finished;
+}
+
 int import_complete_parents(struct import *import, int status)
 {
+    if (import->restores) {
+        return finish_unless_stopped(import, status);
+    }
     if (status == CLI_OK) {
         status = advance_counters(import);
     }

@@ -1,10 +1,10 @@
 /* Tracks the parent znodes in an import file and their sequence counters.
  *
  * A server counts the creates below each znode and uses that counter to name
- * sequential znodes. No request can set the counter. An import therefore either
- * advances a new parent's counter to its old value by creating znodes, or gives
- * the children lower numbers. This module only computes the values and performs
- * no I/O. */
+ * sequential znodes. Only restoreZnode can set the counter. On servers without
+ * that operation, an import either advances a new parent's counter to its old
+ * value by creating znodes, or gives the children lower numbers. This module
+ * only computes the values and performs no I/O. */
 #ifndef CORRAL_TOOLS_CORRAL_BACKUP_PARENTS_H
 #define CORRAL_TOOLS_CORRAL_BACKUP_PARENTS_H
 
@@ -31,7 +31,8 @@ struct import_parent {
     size_t numbers_count, numbers_capacity;
     /* True if each child's new number is its index in numbers. */
     bool renumbered;
-    char path[]; /* Path as written in the file. */
+    bool unfinished; /* True if the znode was sent with ZK_ZNODE_UNFINISHED. */
+    char path[];     /* Path as written in the file. */
 };
 
 struct import_parents {

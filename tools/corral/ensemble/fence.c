@@ -19,9 +19,7 @@ enum { OPTION_TRIAL = CLI_OPTION_LAST };
 static const struct cli_option remove_options[] = {
     {OPTION_TRIAL, "trial", .help = "Remove only the dry-run ACL"}, {0}};
 
-/* Returns path prefixed with the client's chroot. The caller must free the
- * result. */
-static char *prepend_chroot(const struct cli *cli, const char *path)
+char *cli_prepend_chroot(const struct cli *cli, const char *path)
 {
     const char *chroot = cli_get_chroot(cli);
 
@@ -37,7 +35,7 @@ int cli_fences_read(struct cli *cli, const char *path, struct fence_list *list)
     if (client == NULL) {
         return CORRAL_CONNECTION_LOSS;
     }
-    whole = prepend_chroot(cli, path);
+    whole = cli_prepend_chroot(cli, path);
     code = fence_list_read_wait(client, whole, list);
     mem_free(whole);
     return code;
@@ -158,7 +156,7 @@ static int run_fence_change(struct cli *cli, const struct cli_args *args,
 {
     const char *path = args->words[0];
     char *whole =
-        path[0] == '/' ? prepend_chroot(cli, path) : mem_copy_text(path);
+        path[0] == '/' ? cli_prepend_chroot(cli, path) : mem_copy_text(path);
     const char *problem = fence_validate_path(whole);
     struct corral *client = NULL;
     struct cli_acl acl = {0};
@@ -258,7 +256,7 @@ static void print_fence(const struct cli *cli, const char *path,
 
 static void print_fences(const struct cli *cli, const struct fence_list *list)
 {
-    char *root = prepend_chroot(cli, "/");
+    char *root = cli_prepend_chroot(cli, "/");
 
     for (size_t i = 0; i < list->count; i++) {
         const struct listed_fence *fence = &list->items[i];

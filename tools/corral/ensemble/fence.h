@@ -6,6 +6,9 @@
 #include "client-lib/admin/fence_list.h"
 #include "tools/corral/cli.h"
 
+/* Returns path prefixed with the client's chroot. The caller must free the
+ * result. */
+char *cli_prepend_chroot(const struct cli *cli, const char *path);
 /* Reads the fences above, at and below path, which is relative to the chroot,
  * as fence_list_read() does. Returns the client's result code without reporting
  * a failed read. */
