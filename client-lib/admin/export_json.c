@@ -3,6 +3,7 @@
 
 #include "client-lib/acl_text.h"
 #include "client-lib/history/entries.h"
+#include "proto/path.h"
 #include "proto/restore_znode.h"
 
 struct export_node export_node_from_walk(const struct walk_node *node)
@@ -89,5 +90,40 @@ void export_json_node(struct json *json, const struct export_node *node,
     }
     if (with_acl && (flags & EXPORT_ACL_LAST) != 0) {
         json_acl(json, "acl", acl.items, acl.count, true);
+    }
+}
+
+struct export_fence export_fence_from_list(const struct listed_fence *fence)
+{
+    return (struct export_fence){
+        .path = fence->path,
+        .kind = fence->kind,
+        .acl = {.items = fence->node->acl, .count = fence->node->acl_count},
+        .denies_all = listed_fence_denies_all(fence)};
+}
+
+bool export_includes_fence(const char *root, const struct export_fence *fence)
+{
+    struct slice top = slice_from_text(root);
+    struct slice path = slice_from_text(fence->path);
+
+    /* No subtree ACL can be set on a copy below /zookeeper. */
+    return !path_is_within(top, SLICE_LITERAL("/zookeeper")) &&
+           fence_overlaps_path(path, top) &&
+           (fence->kind == FENCE_ENFORCED || path.len >= top.len);
+}
+
+void export_json_fence(struct json *json, const struct export_fence *fence)
+{
+    static const struct corral_acl nobody = {0, "world", "anyone"};
+
+    json_bytes(json, EXPORT_FENCE, slice_from_text(fence->path));
+    if (fence->kind == FENCE_TRIAL) {
+        json_bool(json, "trial", true);
+    }
+    if (fence->denies_all || fence->acl.count == 0) {
+        json_acl(json, "acl", &nobody, 1, true);
+    } else {
+        json_acl(json, "acl", fence->acl.items, fence->acl.count, true);
     }
 }

@@ -1,12 +1,14 @@
 /* Writes the export format, for the CLI and the HTTP API. An export consists of
  * one JSON object per line: a header, the znodes with parents first, and a
- * trailer with the number of znodes, which reveals a truncated file. The caller
- * opens and closes each object. */
+ * trailer with the number of znodes, which reveals a truncated file. Lines for
+ * subtree ACLs (fences) may appear anywhere between the header and the trailer.
+ * The caller opens and closes each object. */
 #ifndef CORRAL_CLIENT_LIB_ADMIN_EXPORT_JSON_H
 #define CORRAL_CLIENT_LIB_ADMIN_EXPORT_JSON_H
 
 #include <corral/history.h>
 
+#include "client-lib/admin/fence_list.h"
 #include "client-lib/admin/json.h"
 #include "client-lib/walk.h"
 
@@ -16,6 +18,8 @@
 /* The JSON key in the last line whose value is the number of exported
  * znodes. */
 #define EXPORT_END "nodes"
+/* The JSON key of a subtree ACL's line whose value is the protected path. */
+#define EXPORT_FENCE "fence"
 
 /* A znode to export. All pointers are borrowed. */
 struct export_node {
@@ -49,6 +53,20 @@ bool export_node_has_masked_acl(const struct export_node *node);
 void export_json_header(struct json *json, const char *root);
 void export_json_node(struct json *json, const struct export_node *node,
                       int flags);
+
+/* A subtree ACL to export. All pointers are borrowed. */
+struct export_fence {
+    const char *path;
+    enum fence_kind kind;
+    struct corral_acl_list acl;
+    bool denies_all; /* see listed_fence_denies_all() */
+};
+
+struct export_fence export_fence_from_list(const struct listed_fence *fence);
+/* Returns true if an export of root records the subtree ACL, because the
+ * subtree ACL is at or below root, or is enforced on an ancestor of root. */
+bool export_includes_fence(const char *root, const struct export_fence *fence);
+void export_json_fence(struct json *json, const struct export_fence *fence);
 
 /* The reasons for refusing an export from ClickHouse Keeper. */
 #define EXPORT_KEEPER_RISK                                                     \

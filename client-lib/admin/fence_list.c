@@ -9,6 +9,7 @@
 
 #include "base/mem.h"
 #include "client-lib/admin/json.h"
+#include "client-lib/client.h"
 #include "client-lib/result.h"
 #include "client-lib/wait.h"
 #include "proto/path.h"
@@ -216,6 +217,15 @@ int fence_list_read_wait(struct corral *client, const char *path,
 {
     WAIT_FOR(NULL, fence_list_read(client, path, list,
                                    waiter_complete_with_result, waiting));
+}
+
+int fence_list_probe(struct corral *client, corral_done_fn *done, void *arg)
+{
+    struct client_request request = {
+        .op = ZK_OP_EXISTS, .path_watch.path = SLICE_LITERAL(FENCES_PATH)};
+
+    return client_submit(client, &request,
+                         &(struct completion){.done = done, .arg = arg});
 }
 
 void fence_list_deinit(struct fence_list *list)

@@ -61,6 +61,9 @@ int fence_list_read(struct corral *client, const char *path,
                     struct fence_list *list, corral_done_fn *done, void *arg);
 int fence_list_read_wait(struct corral *client, const char *path,
                          struct fence_list *list);
+/* Completes with CORRAL_NO_NODE if the ensemble has no fences. Unlike the other
+ * functions, this function also works for a client with a chroot. */
+int fence_list_probe(struct corral *client, corral_done_fn *done, void *arg);
 void fence_list_deinit(struct fence_list *list);
 /* Returns the fence with the given path and kind, or NULL if there is none. */
 struct listed_fence *fence_list_find(const struct fence_list *list,

@@ -1,8 +1,9 @@
 /* Dialogs that create, copy, move, export and import znodes. Each dialog
  * asks for confirmation and then shows the progress of the operation. */
 import { api, apiPath, join, nameOf, parentOf } from "./api.js";
-import { createNodes, exportSiblings, moveSubtree, parseExport, readSubtree }
-    from "./copies.js";
+import { createNodes, exportSiblings, moveSubtree, omitsFences, parseExport,
+    readSiblings } from "./copies.js";
+import { copyFences } from "./copy_fences.js";
 import { field, formValue, selectField, showDialog, showProgress, showToast }
     from "./dialogs.js";
 import { download, h } from "./dom.js";
@@ -57,7 +58,20 @@ export function explainBackup() {
 
 /* ---- Copying and moving ---- */
 
-const COPY_LIMITS_HINT = "Quotas and subtree ACLs are not included.";
+const COPY_LIMITS_HINT = "Quotas are not included.";
+const FENCES_UNREADABLE = "The ensemble has subtree ACLs, which only a superuser can "
+    + "read, and only if the console does not use a chroot.";
+
+/**
+ * Warns the user if a copy or an export may lack subtree ACLs.
+ * @param {boolean} omitted
+ */
+function reportOmittedFences(omitted) {
+    if (omitted) {
+        showToast("Subtree ACLs were not included, so a copy may be accessible to more "
+            + `clients than the original. ${FENCES_UNREADABLE}`, "error");
+    }
+}
 
 /**
  * Notifies the user that ephemeral znodes were skipped, if there are any.
@@ -100,21 +114,13 @@ function promptForTarget(verb, paths, hint, act) {
         place, h("p", { class: "hint" }, `${hint} ${COPY_LIMITS_HINT}`),
     ], verb, async (form, status, signal) => {
         const target = formValue(form, "target");
-        /** @type {import("./copies.js").Copy} */
-        const all = { root: parent, nodes: [], ephemerals: [] };
 
         if (paths.some((path) => target === path || target.startsWith(`${path}/`))) {
             throw new Error("The destination must be outside the source subtree.");
         }
-        for (const path of paths) {
-            const before = all.nodes.length;
-            const { nodes, ephemerals } = await readSubtree(path, (found) =>
-                showProgress(status, `Read ${pluralize(before + found, "znode")}`, NaN),
-                    signal);
+        const all = await readSiblings(paths, (found) =>
+            showProgress(status, `Read ${pluralize(found, "znode")}`, NaN), signal);
 
-            all.nodes = all.nodes.concat(nodes);
-            all.ephemerals = all.ephemerals.concat(ephemerals);
-        }
         await act(all, (from) => paths.length === 1
             ? target + from.slice(first.length)
             : join(target, from.slice(join(parent, "").length)), status, signal);
@@ -130,9 +136,11 @@ function promptForTarget(verb, paths, hint, act) {
 export function copyNodes(paths) {
     return promptForTarget("Copy", paths,
         "The copy includes all descendants, except for ephemeral znodes.",
-        async ({ nodes, ephemerals }, rename, status, signal) => {
-            await createNodes(nodes, rename, status, signal);
-            reportSkippedEphemerals(ephemerals);
+        async (copy, rename, status, signal) => {
+            await copyFences(copy, rename);
+            await createNodes(copy.nodes, rename, status, signal);
+            reportSkippedEphemerals(copy.ephemerals);
+            reportOmittedFences(copy.fencesOmitted);
         });
 }
 
@@ -145,11 +153,20 @@ export function moveNodes(paths) {
     return promptForTarget("Move", paths,
         "A small subtree (up to 200 znodes and about 400 kB) is moved atomically. "
         + "A larger subtree is copied and then deleted.",
-        async ({ nodes, ephemerals }, rename, status, signal) => {
+        async (copy, rename, status, signal) => {
+            const { nodes, ephemerals } = copy;
+
             if (ephemerals.length > 0) {
                 throw new Error(`Cannot move ${escapeInvisible(ephemerals[0].path)}: `
                     + "ephemeral znodes belong to their sessions.");
             }
+            if (copy.fencesOmitted) {
+                throw new Error("Nothing was moved, because the move could make private "
+                    + `znodes public. ${FENCES_UNREADABLE} Log in as a superuser, or copy `
+                    + "the znodes to a place that you know is protected and then delete "
+                    + "the originals.");
+            }
+            await copyFences(copy, rename);
             await moveSubtree(nodes, rename, status, signal);
         });
 }
@@ -170,13 +187,16 @@ export async function exportNodes(paths) {
                 escapeInvisible(top)}.`),
         h("p", { class: "hint" }, COPY_LIMITS_HINT),
     ], "Export", async (_form, status, signal) => {
-        const file = paths.length > 1 ? await exportSiblings(paths, signal)
-            : await (await api.call(apiPath("export", top), { signal })).blob();
+        const { file, fencesOmitted } = paths.length > 1
+            ? await exportSiblings(paths, signal)
+            : await api.call(apiPath("export", top), { signal }).then(async (response) =>
+                ({ file: await response.blob(), fencesOmitted: omitsFences(response) }));
 
         /* Parsing throws if the download was truncated. */
         parseExport(new Uint8Array(await file.arrayBuffer()));
         showProgress(status, "", 1);
         download(file, `${nameOf(top) || "root"}.jsonl`);
+        reportOmittedFences(fencesOmitted);
         return true;
     });
 }
@@ -195,14 +215,15 @@ export function importNodes(parent) {
             + "overwrites data."),
     ], "Import", async (form, status, signal) => {
         const file = /** @type {File} */ (new FormData(form).get("file"));
-        const { root, nodes, ephemerals } = parseExport(
-            new Uint8Array(await file.arrayBuffer()));
+        const copy = parseExport(new Uint8Array(await file.arrayBuffer()));
+        const { root, nodes, ephemerals } = copy;
         const above = parentOf(root);
         const rename = (/** @type {string} */ path) =>
             join(parent, path.slice(above === "/" ? 1 : above.length + 1));
         const made = nodes.filter(({ path }) => path !== "/");
         const top = nodes.find(({ path }) => path === "/");
 
+        await copyFences({ ...copy, nodes: made }, rename);
         await createNodes(made, rename, status, signal);
         reportSkippedEphemerals(ephemerals);
         if (top?.data || top?.data_base64 || top?.acl) {

@@ -203,14 +203,7 @@ class Api {
      * @param {Options} [options]
      */
     async* streamJson(call, options) {
-        for await (const line of readLines(await this.call(call, options))) {
-            const item = JSON.parse(line);
-
-            if (item.error !== undefined) {
-                throw new ApiError(200, item.error, item.message);
-            }
-            yield item;
-        }
+        yield* readJsonLines(await this.call(call, options));
     }
 }
 
@@ -311,4 +304,20 @@ export function linkToDeleted(path) {
 export function linkTo(path, tab = null) {
     return `#${path.split("/").map(encodeURIComponent).join("/")}${
         tab === null ? "" : `?tab=${tab}`}`;
+}
+
+/**
+ * Yields each object of a JSON Lines response. Throws if the stream reports an
+ * error.
+ * @param {Response} response
+ */
+export async function* readJsonLines(response) {
+    for await (const line of readLines(response)) {
+        const item = JSON.parse(line);
+
+        if (item.error !== undefined) {
+            throw new ApiError(200, item.error, item.message);
+        }
+        yield item;
+    }
 }

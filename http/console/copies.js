@@ -1,14 +1,17 @@
 /* Copies, moves and imports subtrees. Znodes are read in the export format,
  * from the servers or from a file, and are recreated with their data, ACLs,
  * types and sequence counters. */
-import { api, ApiError, apiPath, parentOf } from "./api.js";
+import { api, ApiError, apiPath, parentOf, readJsonLines } from "./api.js";
 import { showProgress, showToast } from "./dialogs.js";
 import { escapeInvisible, formatCount, toBase64 } from "./text.js";
 
 /** @typedef {{path: string, data?: string | null, data_base64?: string, acl?: import("./api.js").Permission[], kind?: string, ttl_ms?: number, sequence?: number, stat?: import("./api.js").Stat}} Exported */
+/** @typedef {{fence: string, trial?: boolean, acl: import("./api.js").Permission[]}} ExportedFence */
 /**
- * The contents of a subtree. Parents precede their children.
- * @typedef {{root: string, nodes: Exported[], ephemerals: Exported[]}} Copy
+ * The contents of a subtree. Parents precede their children. "fences" lists the
+ * subtree ACLs that affect the subtree, unless "fencesOmitted" is true because
+ * the user may not read them.
+ * @typedef {{root: string, nodes: Exported[], ephemerals: Exported[], fences: ExportedFence[], fencesOmitted: boolean}} Copy
  */
 /** @typedef {(path: string) => string} Rename */
 
@@ -26,6 +29,22 @@ const DUMMY_NAME = "corral-import";
 /* ---- Reading and parsing ---- */
 
 /**
+ * @param {string} root
+ * @returns {Copy}
+ */
+function emptyCopy(root) {
+    return { root, nodes: [], ephemerals: [], fences: [], fencesOmitted: false };
+}
+
+/**
+ * Returns true if an export lacks subtree ACLs that may affect its znodes.
+ * @param {Response} response
+ */
+export function omitsFences(response) {
+    return response.headers.has("Corral-Fences");
+}
+
+/**
  * Reads all znodes of a subtree.
  * @param {string} path
  * @param {(count: number, bytes: number) => void} tell
@@ -34,14 +53,16 @@ const DUMMY_NAME = "corral-import";
  * @returns {Promise<Copy>}
  */
 export async function readSubtree(path, tell, signal = undefined) {
-    /** @type {Copy} */
-    const copy = { root: path, nodes: [], ephemerals: [] };
+    const response = await api.call(apiPath("export", path),
+        { query: { stat: true }, signal });
+    const copy = { ...emptyCopy(path), fencesOmitted: omitsFences(response) };
     let whole = false, bytes = 0;
 
-    for await (const line of api.streamJson(apiPath("export", path),
-        { query: { stat: true }, signal })) {
+    for await (const line of readJsonLines(response)) {
         whole = line.nodes !== undefined;
-        if (line.path !== undefined) {
+        if (line.fence !== undefined) {
+            copy.fences.push(line);
+        } else if (line.path !== undefined) {
             (line.kind === "ephemeral" ? copy.ephemerals : copy.nodes).push(line);
             bytes += line.stat.bytes + line.path.length;
             tell(copy.nodes.length + copy.ephemerals.length, bytes);
@@ -51,6 +72,29 @@ export async function readSubtree(path, tell, signal = undefined) {
         throw new Error("The connection was closed before all znodes were read.");
     }
     return copy;
+}
+
+/**
+ * Reads sibling subtrees into one copy.
+ * @param {string[]} paths
+ * @param {(count: number) => void} tell reports progress
+ * @param {AbortSignal} signal
+ */
+export async function readSiblings(paths, tell, signal) {
+    const all = emptyCopy(parentOf(paths[0]));
+
+    for (const path of paths) {
+        const copy = await readSubtree(path, (found) => tell(all.nodes.length + found),
+            signal);
+        const known = new Set(all.fences.map(({ fence }) => fence));
+
+        all.nodes = all.nodes.concat(copy.nodes);
+        all.ephemerals = all.ephemerals.concat(copy.ephemerals);
+        /* Each sibling repeats the subtree ACLs of the common ancestors. */
+        all.fences.push(...copy.fences.filter(({ fence }) => !known.has(fence)));
+        all.fencesOmitted = all.fencesOmitted || copy.fencesOmitted;
+    }
+    return all;
 }
 
 /**
@@ -70,16 +114,14 @@ export async function exportSiblings(paths, signal) {
             break; /* Only the first znode, which is the parent, is needed. */
         }
     }
-    for (const path of paths) {
-        const { nodes, ephemerals } = await readSubtree(path, () => { }, signal);
+    const { nodes, ephemerals, fences, fencesOmitted } =
+        await readSiblings(paths, () => { }, signal);
+    const all = found.concat(nodes, ephemerals);
+    const lines = [{ corral_export: 1, root }, ...fences,
+        ...all.map((node) => ({ ...node, stat: undefined })), { nodes: all.length }];
 
-        found.push(...nodes, ...ephemerals);
-    }
-    const lines = [{ corral_export: 1, root },
-        ...found.map((node) => ({ ...node, stat: undefined })),
-        { nodes: found.length }];
-
-    return new Blob(lines.map((line) => `${JSON.stringify(line)}\n`));
+    return { file: new Blob(lines.map((line) => `${JSON.stringify(line)}\n`)),
+        fencesOmitted };
 }
 
 /**
@@ -214,14 +256,26 @@ function validateExportLine(line) {
 }
 
 /**
+ * Validates the line of a subtree ACL. Returns an error message or null.
+ * @param {any} line
+ * @returns {string | null}
+ */
+function validateFenceLine(line) {
+    if (line.acl === undefined || !["undefined", "boolean"].includes(typeof line.trial)) {
+        return "a subtree ACL must have an “acl”, and “trial” must be true or false";
+    }
+    return checkKeys(line, ["fence", "trial", "acl"]) ??
+        validateExportLine({ path: line.fence, data: null, acl: line.acl });
+}
+
+/**
  * Parses an export file, or an excerpt without the header and trailer lines.
  * Throws if the input is invalid.
  * @param {Uint8Array} bytes
  * @returns {Copy}
  */
 export function parseExport(bytes) {
-    /** @type {Copy} */
-    const copy = { root: "", nodes: [], ephemerals: [] };
+    const copy = emptyCopy("");
     let headed = false, ended = false, found = 0;
 
     decode(bytes).split(/\r\n?|\n/u).forEach((text, i) => {
@@ -269,10 +323,15 @@ export function parseExport(bytes) {
             ended = true;
             return;
         }
-        const why = validateExportLine(line);
+        const isFence = line?.fence !== undefined;
+        const why = isFence ? validateFenceLine(line) : validateExportLine(line);
 
         if (why !== null) {
             refuse(why);
+        }
+        if (isFence) {
+            copy.fences.push(line);
+            return;
         }
         copy.root = copy.root || line.path;
         if (copy.root !== "/" && line.path !== copy.root &&

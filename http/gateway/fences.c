@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "client-lib/admin/fence_change.h"
 #include "client-lib/admin/password.h"
+#include "client-lib/caller.h"
 #include "http/gateway/gateway_internal.h"
 #include "http/gateway/input.h"
 #include "proto/path.h"
@@ -76,6 +77,48 @@ void api_fences_get(struct call *call)
         call_fail_on_error(call,
                            fence_list_read(call->client, call->path,
                                            call->fences, on_fence_list, call));
+    }
+}
+
+/* ---- Fences of an export ---- */
+
+struct export_call {
+    struct call *call;
+    call_fn *next;
+};
+
+static void on_export_fences(void *arg, const struct corral_result *result)
+{
+    struct export_call pending = *(struct export_call *)arg;
+    struct call *call = pending.call;
+    int code = result->code;
+
+    mem_free(arg);
+    /* With a chroot, CORRAL_OK means that inaccessible fences exist. */
+    if (code == CORRAL_NO_AUTH || code == CORRAL_UNIMPLEMENTED ||
+        (code == CORRAL_OK && client_has_chroot(call->client))) {
+        http_add_header(call->request, "Corral-Fences", "omitted");
+        fence_list_deinit(call->fences);
+    } else if (code != CORRAL_OK && code != CORRAL_NO_NODE) {
+        call_fail(call, code, call->path);
+        return;
+    }
+    pending.next(call);
+}
+
+void api_fences_read_for_export(struct call *call, call_fn *next)
+{
+    struct export_call *pending = MEM_NEW(struct export_call);
+    int code;
+
+    *pending = (struct export_call){call, next};
+    call->fences = MEM_NEW(struct fence_list);
+    code = client_has_chroot(call->client)
+               ? fence_list_probe(call->client, on_export_fences, pending)
+               : fence_list_read(call->client, call->path, call->fences,
+                                 on_export_fences, pending);
+    if (code != CORRAL_OK) {
+        on_export_fences(pending, &(struct corral_result){.code = code});
     }
 }
 

@@ -162,7 +162,7 @@ struct call {
     /* a lock's wait queue, saved while the session reports are collected */
     struct corral_result *lock_queue;
     /* the subtree ACLs, saved while the servers' counts of denied requests are
-     * collected */
+     * collected, or until an export writes its first line */
     struct fence_list *fences;
     struct buf out; /* the response body, started by call_begin_reply() */
     struct json json;
@@ -277,7 +277,11 @@ call_fn api_session_post, api_session_get, api_session_delete;
 /* Runs find or du by reading every znode of the subtree, for servers that do
  * not support searching. */
 void subtree_find(struct call *call, const struct search_request *asked);
-/* Sends one znode of an export, preceded by the header if it is the first. */
+/* Reads the subtree ACLs for an export into call->fences, and then calls next.
+ * If they cannot be read, a response header reports the omission. */
+void api_fences_read_for_export(struct call *call, call_fn *next);
+/* Sends one znode of an export. The first znode is preceded by the header and
+ * by the subtree ACLs. */
 struct export_node;
 void subtree_write_export(struct call *call, const struct export_node *node);
 

@@ -425,8 +425,13 @@ static void handle_export_page(struct historical_read *reader,
     }
 }
 
-void historical_export_get(struct call *call)
+static void start_export(struct call *call)
 {
     start_historical_read(call, handle_export_page, CORRAL_ALL_DEPTHS,
                           CORRAL_HISTORY_VALUES | CORRAL_HISTORY_EXACT_ACLS);
+}
+
+void historical_export_get(struct call *call)
+{
+    api_fences_read_for_export(call, start_export);
 }

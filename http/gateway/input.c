@@ -46,6 +46,8 @@ static const struct key {
     {"nodes", TYPE_NUMBER, INT64_MAX >> 10},
     {"sequence", TYPE_NUMBER, INT64_MAX >> 10},
     {"stat", TYPE_ANY, 0},
+    {"fence", TYPE_ID, 0},
+    {"trial", TYPE_BOOL, 0},
     {"used_count", TYPE_NUMBER, INT64_MAX >> 10},
     {"used_bytes", TYPE_NUMBER, INT64_MAX >> 10},
 };

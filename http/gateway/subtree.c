@@ -89,6 +89,19 @@ static bool is_paused(void *arg)
 
 /* ---- output -------------------------------------------------------------- */
 
+static void write_export_fences(struct call *call)
+{
+    for (size_t i = 0; i < call->fences->count; i++) {
+        const struct export_fence fence =
+            export_fence_from_list(&call->fences->items[i]);
+
+        if (export_includes_fence(call->path, &fence)) {
+            export_json_fence(call_begin_reply(call, NULL), &fence);
+            call_write_line(call);
+        }
+    }
+}
+
 void subtree_write_export(struct call *call, const struct export_node *node)
 {
     int stat = http_query(call->request, "stat") != NULL ? EXPORT_STAT : 0;
@@ -96,6 +109,7 @@ void subtree_write_export(struct call *call, const struct export_node *node)
     if (!call->streams) {
         export_json_header(call_begin_reply(call, NULL), call->path);
         call_write_line(call);
+        write_export_fences(call);
     }
     export_json_node(call_begin_reply(call, NULL), node,
                      EXPORT_ACL_LAST | stat);
@@ -494,10 +508,15 @@ static void on_keeper_checked(void *arg, const struct corral_result *result)
     }
 }
 
-void api_export_get(struct call *call)
+static void start_export(struct call *call)
 {
     call_fail_on_error(
         call, client_identify_server(call->client, on_keeper_checked, call));
+}
+
+void api_export_get(struct call *call)
+{
+    api_fences_read_for_export(call, start_export);
 }
 
 static void on_root_to_delete(void *arg, const struct corral_result *result)

@@ -31,6 +31,7 @@ corral_SOURCES = \
 	tools/corral/settings.c tools/corral/settings.h \
 	tools/corral/backup/import.c \
 	tools/corral/backup/import.h \
+	tools/corral/backup/import_fences.c \
 	tools/corral/backup/import_nodes.c \
 	tools/corral/backup/import_parents.c \
 	tools/corral/backup/import_servers.c \

@@ -2,7 +2,8 @@
 """Fences in the console: the superuser tries, enforces, changes and removes
 one, and others are told that they have no permission."""
 
-from typing import Iterator
+import tempfile
+from typing import Iterator, List
 from urllib.parse import quote
 
 from harness import named_tests
@@ -68,6 +69,55 @@ def test_the_superuser_tries_a_fence_and_enforces_it() -> None:
     page.go('/')
     page.see('^/$', '.node h1')
     assert 'subtree ACL on' not in page.text(page.find('.node header'))
+
+
+def act(verb: str, path: str, target: str) -> None:
+    page.open_node(path)
+    page.choose(verb)
+    page.type('dialog input[name=target]', target)
+    page.click('dialog button.primary')
+
+
+def fenced_paths() -> List[str]:
+    return [fence['path'] for fence in root.json('fence', 'list')]
+
+
+def test_moves_and_imports_keep_znodes_private() -> None:
+    root('fence', 'set', '/shop', SHOP_ACL)
+    root('fence', 'try', '/shop/cart', 'read')
+    root('create', '/taken')
+    page.log_in(SHOP)
+    act('Move', '/shop', '/moved')
+    page.see('Nothing was moved.*superuser', 'dialog .error')
+    page.click('dialog button', 'Cancel')
+    root('get', '/moved', status=3)
+    act('Copy', '/shop/cart', '/shop/copy')
+    page.see('Subtree ACLs were not included', '.toast')
+
+    log_out()
+    page.log_in(SUPER)
+    act('Move', '/shop', '/taken')
+    page.see('/taken already exists', 'dialog .error')
+    page.type('dialog input[name=target]', '/moved')
+    page.click('dialog button.primary')
+    page.see('^moved$', '.node h1')
+    # Only the second of these destinations is outside the subtree ACL.
+    for source, target in (('/moved/copy', '/moved/in'),
+                           ('/moved/in', '/out')):
+        act('Move', source, target)
+        page.see('^%s$' % target.rpartition('/')[2], '.node h1')
+    with tempfile.NamedTemporaryFile(suffix='.jsonl') as file:
+        root('export', '/out', file.name)
+        page.open_node('/taken')
+        page.choose('Import')
+        page.find('dialog input[type=file]').send_keys(file.name)
+        page.click('dialog button.primary')
+        page.see('^out$', '.node h1')
+    equal(fenced_paths(), ['/moved', '/moved/cart', '/out', '/shop',
+                           '/shop/cart', '/taken/out'])
+    for path in ('/moved/cart', '/out', '/taken/out'):
+        equal(web('GET', '/v1/node' + path).status, 403)
+        equal(web('GET', '/v1/node' + path, **basic(SHOP)).status, 200)
 
 
 def test_others_have_no_permission() -> None:

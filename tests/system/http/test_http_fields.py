@@ -122,7 +122,8 @@ OPTIONAL = {'version', 'sequential', 'acl', 'count', 'bytes', 'hard_count',
             'hard_bytes', 'path', 'tree', 'used_count', 'used_bytes'}
 OPTIONAL_DATA = ('create',)
 # Only lines of exports have them, which no call takes.
-EXPORTED = {'corral_export', 'root', 'nodes', 'sequence', 'stat'}
+EXPORTED = {'corral_export', 'root', 'nodes', 'sequence', 'stat', 'fence',
+            'trial'}
 # Parameters.
 ANY_TEXT = {'after', 'data', 'match', 'name', 'path', 'text', 'tree', 'user'}
 NOT_EMPTY = {'name', 'text', 'user'}  # an unset variable must not choose all

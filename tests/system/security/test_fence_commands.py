@@ -368,7 +368,7 @@ def test_a_repair_of_all_acls_leaves_the_fences() -> None:
              'get', '/shop/cart')
 
 
-def test_copies_say_that_fences_stay_behind() -> None:
+def test_exports_and_backups_have_the_fences() -> None:
     with alone() as (server, people):
         root = people.root
         before, after, file = (os.path.join(server.directory, name)
@@ -376,11 +376,30 @@ def test_copies_say_that_fences_stay_behind() -> None:
         root('backup', before)
         root('fence', 'set', '/shop', SHOP_ACL)
         root('backup', after)
-        for words in (['export'], ['backup', 'export', after]):
-            says(root, 0, 'the subtree ACL at /shop is not exported',
-                 *words, '/shop/cart', file)
+        for words in (['export'], ['export', '--at', 'now'],
+                      ['backup', 'export', after]):
+            equal([line for line in root.json(*words, '/shop/cart')
+                   if 'fence' in line],
+                  [{'fence': '/shop', 'acl': [SHOP_ENTRY]}])
+            assert 'fence' not in root(*words, '--no-acl', '/shop/cart')
+        says(people.shop, 0, 'subtree ACLs, which are not exported',
+             'export', '/shop/cart', file)
         says(people.stranger, 1, 'permission denied', 'import', file)
+        people.stranger('import', '--skip-existing', '--to', '/shop', file,
+                        status=6)
         people.shop('import', '--to', '/shop/copy', file)
+        with Web('--servers', server.hosts) as web:
+            for query in ('', '?at=now'):
+                url = '/v1/export/shop/cart' + query
+                answer = web('GET', url, **basic(SUPER))
+                equal(answer.lines()[1],
+                      {'fence': '/shop', 'acl': [SHOP_ENTRY]})
+                assert 'Corral-Fences' not in answer.headers
+                equal(web('GET', url, **basic(SHOP)).headers['Corral-Fences'],
+                      'omitted')
+        with Web('--servers', server.hosts + '/shop') as web:
+            equal(web('GET', '/v1/export/cart',
+                      **basic(SUPER)).headers['Corral-Fences'], 'omitted')
 
         says(root, 2, 'Subtree ACLs will also be replaced', 'restore', before)
         says(root, 0, 'the subtree ACL at /shop was removed',
@@ -389,6 +408,73 @@ def test_copies_say_that_fences_stay_behind() -> None:
         root('backup', 'export', after, '/zookeeper/fences', file)
         root('import', file)
         people.stranger('get', '/shop/cart', status=6)
+
+
+def test_an_import_sets_the_fences() -> None:
+    with alone() as (server, people):
+        root = people.root
+        file = os.path.join(server.directory, 'export')
+        root('fence', 'set', '/shop', SHOP_ACL)
+        root('fence', 'try', '/shop/cart', 'read')
+        root('export', '/shop', file)
+        says(people.shop, 6, 'superuser.*--no-acl',
+             'import', '--to', '/copy', file)
+        root('get', '/copy', status=3)
+        people.shop('import', '--no-acl', '--to', '/open', file)
+        says(root, 4, 'already exists', 'import', '--to', '/open', file)
+        equal(people.stranger('get', '/open/cart'), 'apples')
+
+        root('import', '--to', '/copy', file)
+        root('import', '--skip-existing', '--to', '/copy', file)
+        equal(people.fences(), [('/copy', False), ('/copy/cart', True),
+                                ('/shop', False), ('/shop/cart', True)])
+        people.stranger('get', '/copy/cart', status=6)
+        equal(people.shop('get', '/copy/cart'), 'apples')
+        # The history lists the newest change first.
+        created = [line['path'] for line in root.json('log', '-R', '/')]
+        assert created.index('/zookeeper/fences/%2Fcopy') > \
+            created.index('/copy'), created
+
+        root('fence', 'set', '/copy', 'read')
+        says(root, 4, 'different subtree ACL', 'import', '--to', '/copy', file)
+        root('import', '--skip-existing', '--to', '/copy', file)
+        people.stranger('get', '/copy/cart')
+        root('import', '--overwrite', '--to', '/copy', file)
+        people.stranger('get', '/copy/cart', status=6)
+
+
+def test_an_import_keeps_inherited_protection() -> None:
+    with alone() as (server, people):
+        root = people.root
+        file = os.path.join(server.directory, 'export')
+        root('fence', 'set', '/shop', SHOP_ACL)
+        root('export', '/shop/cart', file)
+        root('import', '--to', '/out', file)
+        people.stranger('get', '/out', status=6)
+        # These destinations are covered, even if the password has changed.
+        root('fence', 'set', '/shop', 'digest:shop:new:cdrwa')
+        root('import', '--to', '/shop/again', file)
+        root('import', '--to', '/out/again', file)
+        equal(people.fences(), [('/out', False), ('/shop', False)])
+
+        # An ancestor that the import creates gets its own subtree ACL back.
+        root('fence', 'set', '/shop/cart', 'read')
+        root('export', '/shop/cart', file)
+        says(root, 2, 'only one', 'import', '--to', '/both', file)
+        root('deleteall', '/shop')
+        for path in ('/out', '/shop', '/shop/cart'):
+            root('fence', 'remove', path)
+        root('import', file)
+        equal(people.fences(), [('/shop', False), ('/shop/cart', False)])
+
+        # The subtree ACL of /shop is above this chroot.
+        root('fence', 'remove', '/shop/cart')
+        jailed = Cli(server.hosts + '/shop/cart',
+                     CORRAL_AUTH='digest:' + SUPER)
+        jailed('export', '/', file)
+        jailed('import', '--to', '/inside', file)
+        root('import', '--to', '/outside', file)
+        equal(people.fences(), [('/outside', False), ('/shop', False)])
 
 
 def corrald(server: CorralServer, *words: str) -> str:

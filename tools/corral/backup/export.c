@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "client-lib/admin/export_json.h"
 #include "client-lib/keeper_ops.h"
+#include "client-lib/result.h"
 #include "client-lib/server_kind.h"
 #include "proto/record.h"
 #include "proto/txn.h"
@@ -30,10 +31,14 @@ struct export
     uint64_t nodes;
     /* Path of the first znode whose ACL has masked passwords, or NULL. */
     char *masked;
+    /* True once a backup's /zookeeper/fences has been found to hold subtree
+     * ACLs, rather than the znodes of an application. */
+    bool has_fences;
 };
 
-#define NO_ACL_OPTION \
-    CLI_ROW(CLI_OPTION_NO_ACL, "no-acl", .help = "omit ACLs from the export")
+#define NO_ACL_OPTION                    \
+    CLI_ROW(CLI_OPTION_NO_ACL, "no-acl", \
+            .help = "omit ACLs and subtree ACLs from the export")
 
 enum { OPTION_FORCE = CLI_OPTION_LAST };
 
@@ -85,29 +90,52 @@ static int write_trailer(const struct cli *cli, const struct export *export)
     return CLI_OK;
 }
 
-static void warn_fence_not_exported(const struct cli *cli, struct slice path)
+static void write_fence(const struct export *export,
+                        const struct export_fence *fence)
 {
-    cli_notice(cli,
-               "the subtree ACL at %.*s is not exported; imported copies will "
-               "be protected only by their own ACLs",
-               (int)min_size(path.len, 512), (const char *)path.ptr);
+    struct json json = cli_json_begin(NULL, NULL);
+
+    export_json_fence(&json, fence);
+    cli_write_json(export->file, &json);
 }
 
-/* Warns that the fences (subtree ACLs) that affect path are not exported. Only
- * the superuser can list fences, so other users get no warning. */
-static void warn_fences_not_exported(struct cli *cli, const char *path)
+/* Writes the current subtree ACLs that affect path. A client that cannot read
+ * them gets a notice instead. Returns the exit status. */
+static int write_fences(struct cli *cli, const struct export *export,
+                        const char *path)
 {
     struct fence_list list = {0};
+    char *chroot = cli_prepend_chroot(cli, "/");
+    char *root = cli_prepend_chroot(cli, path);
+    int code = export->no_acl ? CORRAL_OK : cli_fences_read(cli, path, &list);
 
-    if (cli_fences_read(cli, path, &list) == CORRAL_OK) {
-        for (size_t i = 0; i < list.count; i++) {
-            if (list.items[i].kind == FENCE_ENFORCED) {
-                warn_fence_not_exported(cli,
-                                        slice_from_text(list.items[i].path));
-            }
+    for (size_t i = 0; code == CORRAL_OK && i < list.count; i++) {
+        struct export_fence fence = export_fence_from_list(&list.items[i]);
+
+        if (export_includes_fence(root, &fence)) {
+            /* A subtree ACL above the chroot protects all visible znodes. */
+            char *visible = cli_path_is_within(fence.path, chroot)
+                                ? cli_path_rebase(fence.path, chroot, "/")
+                                : mem_copy_text("/");
+
+            fence.path = visible;
+            write_fence(export, &fence);
+            mem_free(visible);
         }
     }
     fence_list_deinit(&list);
+    mem_free(root);
+    mem_free(chroot);
+    if (code != CORRAL_NO_AUTH && code != CORRAL_UNIMPLEMENTED) {
+        return cli_fail(cli, code, "export", path);
+    }
+    cli_notice(cli,
+               "the ensemble has subtree ACLs, which are not exported because "
+               "%s; an imported copy may be accessible to more clients than "
+               "the original",
+               code == CORRAL_NO_AUTH ? "only the superuser can read them"
+                                      : "this server does not support them");
+    return CLI_OK;
 }
 
 /* ---- from the history ---------------------------------------------------- */
@@ -240,8 +268,8 @@ static int export_to_file(struct cli *cli, struct corral *client,
                                  export.masked);
     }
     mem_free(export.masked);
-    if (status == CLI_OK && !cli->quiet) {
-        warn_fences_not_exported(cli, path);
+    if (status == CLI_OK) {
+        status = write_fences(cli, &export, path);
     }
     file->count = export.nodes;
     return status == CLI_OK ? write_trailer(cli, &export) : status;
@@ -272,6 +300,14 @@ static char *copy_string_to_arena(struct arena *arena, struct slice bytes)
     return text;
 }
 
+static struct corral_acl_list convert_acl(const struct znode_record *record,
+                                          struct arena *arena)
+{
+    return (struct corral_acl_list){
+        result_convert_acl(record->acl, record->acl_count, arena),
+        record->acl_count};
+}
+
 static void write_record(struct export *export,
                          const struct znode_record *record, const char *path,
                          struct arena *arena)
@@ -282,37 +318,54 @@ static void write_record(struct export *export,
         [ZK_NODE_CONTAINER] = CORRAL_CONTAINER,
         [ZK_NODE_TTL] = CORRAL_TTL};
     enum zk_node_kind kind = zk_owner_kind(record->ephemeral_owner);
-    struct corral_acl *acl =
-        ARENA_NEW(arena, struct corral_acl, record->acl_count);
     const struct export_node node = {
         .path = path,
         .data = record->data,
-        .acl = {.items = acl, .count = record->acl_count},
+        .acl = convert_acl(record, arena),
         .sequence = (int64_t)record->sequence,
         .kind = kinds[kind],
         .ttl_ms =
             kind == ZK_NODE_TTL ? zk_owner_ttl_ms(record->ephemeral_owner) : 0,
     };
 
-    for (size_t i = 0; i < record->acl_count; i++) {
-        acl[i].perms = record->acl[i].perms;
-        acl[i].scheme = copy_string_to_arena(arena, record->acl[i].id.scheme);
-        acl[i].id = copy_string_to_arena(arena, record->acl[i].id.id);
-    }
     write_line(export, node);
 }
 
+/* Exports the subtree ACL that a record defines, if it affects root. */
+static void write_fence_record(struct export *export, const char *root,
+                               const struct znode_record *record,
+                               struct arena *arena)
+{
+    const struct slice parent = SLICE_LITERAL(FENCES_PATH "/");
+    struct export_fence fence = {.denies_all = record->data.len > 0};
+    struct slice path;
+
+    if (slice_equal_text(record->path, FENCES_PATH)) {
+        export->has_fences =
+            fence_is_parent_acl(record->acl, record->acl_count);
+    }
+    if (export->no_acl || !export->has_fences ||
+        !slice_starts_with(record->path, parent) ||
+        !fence_name_parse(slice_after(record->path, parent.len), arena, &path,
+                          &fence.kind)) {
+        return;
+    }
+    fence.path = copy_string_to_arena(arena, path);
+    fence.acl = convert_acl(record, arena);
+    if (export_includes_fence(root, &fence)) {
+        write_fence(export, &fence);
+    }
+}
+
 /* Exports the znodes at or below root from the records of one backup block. */
-static int write_records(const struct cli *cli, struct export *export,
-                         const char *root, struct slice records,
-                         struct arena *arena)
+static int write_records(struct export *export, const char *root,
+                         struct slice records, struct arena *arena)
 {
     struct znode_record record;
     struct record_entry entry;
     int err;
 
     while ((err = record_next(&records, &entry)) == 0) {
-        struct slice fenced;
         const char *path;
 
         arena_reset(arena);
@@ -323,10 +376,7 @@ static int write_records(const struct cli *cli, struct export *export,
         if (err != 0) {
             return err;
         }
-        if (cli_parse_fence_node(record.path, arena, &fenced) &&
-            fence_overlaps_path(fenced, slice_from_text(root))) {
-            warn_fence_not_exported(cli, fenced);
-        }
+        write_fence_record(export, root, &record, arena);
         path = copy_string_to_arena(arena, record.path);
         if (cli_path_is_within(path, root) &&
             (strcmp(root, "/") != 0 ||
@@ -353,7 +403,7 @@ static int export_backup(struct cli *cli, struct backup_file *backup,
     do {
         status = backup_file_next(cli, backup, &records);
         if (status == CLI_OK &&
-            write_records(cli, &export, root, records, arena) != 0) {
+            write_records(&export, root, records, arena) != 0) {
             status =
                 backup_file_report_corruption(cli, backup, "invalid record");
         }

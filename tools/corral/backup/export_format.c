@@ -66,6 +66,18 @@ static const char *parse_node(struct export_line *node, struct buf *why)
     return NULL;
 }
 
+static const char *parse_fence(struct export_line *line, struct buf *why)
+{
+    line->fence = input_text(line->json, EXPORT_FENCE);
+    line->trial = input_bool(line->json, "trial");
+    if (!path_is_valid(slice_from_text(line->fence))) {
+        return "\"" EXPORT_FENCE "\" is not a valid znode path";
+    }
+    (void)input_parse_acl(cJSON_GetObjectItemCaseSensitive(line->json, "acl"),
+                          &line->acl, why);
+    return NULL;
+}
+
 static void parse_line_object(struct export_line *node, struct buf *why)
 {
     cJSON *json = node->json;
@@ -78,6 +90,11 @@ static void parse_line_object(struct export_line *node, struct buf *why)
     } else if (has_key(json, EXPORT_MARK)) {
         reason = input_validate_object(json, EXPORT_MARK " root", "", why)
                      ? parse_header(node)
+                     : NULL;
+    } else if (has_key(json, EXPORT_FENCE) ||
+               has_key(json, EXPORT_FENCE "_base64")) {
+        reason = input_validate_object(json, EXPORT_FENCE " acl", "trial", why)
+                     ? parse_fence(node, why)
                      : NULL;
     } else if (has_key(json, EXPORT_END) && !has_key(json, "path")) {
         if (input_validate_object(json, EXPORT_END, "", why)) {

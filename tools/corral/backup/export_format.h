@@ -1,6 +1,6 @@
 /* Parses the format that export writes and import reads. An export has one JSON
- * object per line: a header with the root path, one line per znode, and a
- * trailer with the number of znodes. */
+ * object per line: a header with the root path, one line per subtree ACL and
+ * per znode, and a trailer with the number of znodes. */
 #ifndef CORRAL_TOOLS_CORRAL_BACKUP_EXPORT_FORMAT_H
 #define CORRAL_TOOLS_CORRAL_BACKUP_EXPORT_FORMAT_H
 
@@ -12,8 +12,11 @@
 /* One parsed line of an export. A zeroed struct is empty. */
 struct export_line {
     cJSON *json; /* Parsed JSON, which owns the strings below. */
-    /* Path as written in the file; NULL in the header and trailer. */
+    /* Path of a znode as written in the file; NULL in all other lines. */
     const char *path;
+    /* Protected path of a subtree ACL; NULL in all other lines. */
+    const char *fence;
+    bool trial;       /* True if the subtree ACL is in dry-run mode. */
     const char *root; /* Root path of the export; set only in the header. */
     int64_t nodes;    /* Number of znodes in the trailer; -1 in other lines. */
     /* Number of the next sequential child, or -1 if unknown. */
@@ -22,7 +25,7 @@ struct export_line {
     int64_t ttl_ms;
     const void *data;
     size_t len;
-    /* The znode's ACL; an empty list means the open ACL. */
+    /* The ACL of the znode or subtree; an empty list means the open ACL. */
     struct corral_acl_list acl;
 };
 /* Parses one line into node, which the caller must release with

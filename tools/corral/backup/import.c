@@ -25,7 +25,8 @@ const struct cli_option cli_import_options[] = {
     {CLI_OPTION_OVERWRITE, "overwrite",
      .help = "overwrite the data and ACLs of existing znodes"},
     {CLI_OPTION_NO_ACL, "no-acl",
-     .help = "ignore exported ACLs; new znodes are open to everyone"},
+     .help = "ignore exported ACLs and subtree ACLs; new znodes are\n"
+             "open to everyone"},
     {CLI_OPTION_KEEP_NUMBERS, "keep-numbers", .excludes = {CLI_OPTION_RENUMBER},
      .help = "preserve large sequence counters even on ZooKeeper or\n"
              "Corral 0.4.0 and older, where this can be slow"},
@@ -82,7 +83,7 @@ static int check_node_count(struct import *import, int64_t nodes)
 }
 
 /* Validates a line against the preceding lines. Sets *take to true if the line
- * describes a znode. */
+ * describes a znode or a subtree ACL. */
 static int check_line(struct import *import, const struct export_line *line,
                       bool *take)
 {
@@ -99,6 +100,10 @@ static int check_line(struct import *import, const struct export_line *line,
         return report_bad_line(
             import,
             "unexpected export header (only the first line can be a header)");
+    }
+    if (line->fence != NULL) {
+        *take = true;
+        return CLI_OK;
     }
     if (line->path == NULL) {
         return check_node_count(import, line->nodes);
@@ -124,7 +129,7 @@ static int check_line(struct import *import, const struct export_line *line,
 
 static int check_file_complete(const struct import *import)
 {
-    if (import->nodes == 0 && !import->ended) {
+    if (import->nodes == 0 && (!import->ended || import->fences_count > 0)) {
         return cli_error(import->cli, CLI_USAGE,
                          "import: the input contains no znodes");
     }
@@ -186,8 +191,7 @@ static int for_each_line(struct import *import, FILE *file, line_fn *fn)
     return status == CLI_OK ? check_file_complete(import) : status;
 }
 
-/* Records what the import must know about a line before it changes anything. */
-static int record_line(struct import *import, struct export_line *line)
+static void record_node(struct import *import, const struct export_line *line)
 {
     /* With --to, the root of the subtree gets a different parent, so do not
      * count it as a child of its original parent. */
@@ -204,6 +208,21 @@ static int record_line(struct import *import, struct export_line *line)
         import->has_system_znodes || cli_path_is_within(whole, "/zookeeper");
     mem_free(whole);
     mem_free(path);
+}
+
+/* Records what the import must know about a line before it changes anything. */
+static int record_line(struct import *import, struct export_line *line)
+{
+    if (line->fence != NULL && !import->no_acl) {
+        import->fences =
+            mem_grow(import->fences, &import->fences_capacity,
+                     import->fences_count + 1, sizeof(*import->fences));
+        import->fences[import->fences_count++] = *line;
+        return CLI_OK;
+    }
+    if (line->path != NULL) {
+        record_node(import, line);
+    }
     export_line_deinit(line);
     return CLI_OK;
 }
@@ -224,8 +243,8 @@ static int check_file(struct import *import, FILE *file)
 
 static int import_line(struct import *import, struct export_line *line)
 {
-    if (line->kind == CORRAL_EPHEMERAL) {
-        import->ephemerals++;
+    if (line->fence != NULL || line->kind == CORRAL_EPHEMERAL) {
+        import->ephemerals += line->kind == CORRAL_EPHEMERAL;
         export_line_deinit(line);
         return CLI_OK;
     }
@@ -243,6 +262,9 @@ static int import_file(struct import *import, FILE *file)
     }
     if (status == CLI_OK) {
         status = import_check_parents(import);
+    }
+    if (status == CLI_OK) {
+        status = import_set_fences(import);
     }
     if (status != CLI_OK) {
         return status;
@@ -362,6 +384,10 @@ int cli_import(struct cli *cli, const struct cli_args *args)
     if (status == CLI_OK) {
         status = import_file(&import, file);
     }
+    for (size_t i = 0; i < import.fences_count; i++) {
+        export_line_deinit(&import.fences[i]);
+    }
+    mem_free(import.fences);
     import_parents_deinit(&import.parents);
     mem_free(import.root);
     mem_free(import.made);

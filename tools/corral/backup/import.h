@@ -1,6 +1,7 @@
 /* The state of an import. import.c reads the file, import_nodes.c creates the
  * nodes, and import_parents.c completes their parents when all children
- * exist. import_servers.c finds out what the servers support. */
+ * exist. Before that, import_servers.c finds out what the servers support, and
+ * import_fences.c sets the subtree ACLs. */
 #ifndef CORRAL_TOOLS_CORRAL_BACKUP_IMPORT_H
 #define CORRAL_TOOLS_CORRAL_BACKUP_IMPORT_H
 
@@ -55,6 +56,9 @@ struct import {
     /* Result counters, updated on the client's thread. */
     uint64_t created, skipped, overwritten;
     char *made; /* Last path whose ancestors were created. */
+    /* The lines of the subtree ACLs in the file. */
+    struct export_line *fences;
+    size_t fences_count, fences_capacity;
     struct import_parents parents;
     bool parents_checked;
     struct import_acls *acls;
@@ -77,6 +81,11 @@ static inline const char *import_retry_option(const struct import *import)
  * file, and warns about the types that they lack. Changes nothing. Returns the
  * exit status. */
 int import_check_servers(struct import *import);
+
+/* Sets the subtree ACLs that the imported znodes need. Call this function
+ * before any znode is written. Nothing is changed if the client may not set
+ * subtree ACLs or if the subtree ACLs conflict. Returns the exit status. */
+int import_set_fences(struct import *import);
 
 /* Sends the request that creates the znode, taking ownership of line. The
  * caller must stop reading on any status other than CLI_OK. Failed requests are

@@ -41,18 +41,6 @@ int cli_fences_read(struct cli *cli, const char *path, struct fence_list *list)
     return code;
 }
 
-bool cli_parse_fence_node(struct slice node, struct arena *arena,
-                          struct slice *fenced)
-{
-    struct slice parent = SLICE_LITERAL(FENCES_PATH "/");
-    enum fence_kind kind;
-
-    return slice_starts_with(node, parent) &&
-           fence_name_parse(slice_after(node, parent.len), arena, fenced,
-                            &kind) &&
-           kind == FENCE_ENFORCED;
-}
-
 static int report_fence_error(const struct cli *cli,
                               const struct cli_args *args, int code,
                               const char *why)

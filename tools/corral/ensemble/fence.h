@@ -1,5 +1,4 @@
-/* Provides the lookups of fences (subtree ACLs) that other commands need for
- * their warnings. */
+/* Provides the lookups of fences (subtree ACLs) that other commands need. */
 #ifndef CORRAL_TOOLS_CORRAL_ENSEMBLE_FENCE_H
 #define CORRAL_TOOLS_CORRAL_ENSEMBLE_FENCE_H
 
@@ -13,9 +12,5 @@ char *cli_prepend_chroot(const struct cli *cli, const char *path);
  * as fence_list_read() does. Returns the client's result code without reporting
  * a failed read. */
 int cli_fences_read(struct cli *cli, const char *path, struct fence_list *list);
-/* Returns true if node is the path of a znode that defines an enforced fence.
- * If so, sets *fenced to the protected path, which is allocated in arena. */
-bool cli_parse_fence_node(struct slice node, struct arena *arena,
-                          struct slice *fenced);
 
 #endif

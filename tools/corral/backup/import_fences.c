@@ -1,0 +1,255 @@
+/* Sets the subtree ACLs (fences) of an import, before any data is written.
+ *
+ * A subtree ACL at or below the exported root moves with its znodes. A subtree
+ * ACL on an ancestor of that root is inherited, and is set only if nothing
+ * equivalent protects the destination. http/console/copy_fences.js follows the
+ * same rules. */
+#include <string.h>
+
+#include "base/mem.h"
+#include "client-lib/admin/export_json.h"
+#include "client-lib/admin/fence_change.h"
+#include "tools/corral/backup/import.h"
+#include "tools/corral/ensemble/fence.h"
+#include "tools/corral/text.h"
+
+/* A subtree ACL of the file. The paths include the chroot. */
+struct planned_fence {
+    const struct export_line *line;
+    char *source, *target;
+    bool inherited;
+    bool needed; /* True if the subtree ACL must be set at target. */
+};
+
+struct fence_plan {
+    const struct import *import;
+    struct corral *client; /* The client without the chroot. */
+    struct fence_list existing;
+    struct planned_fence *items;
+    size_t count;
+};
+
+static int refuse(const struct fence_plan *plan, int code, const char *path,
+                  const char *why)
+{
+    return cli_fail_because(plan->import->cli, code,
+                            "import the subtree ACL of", path, why);
+}
+
+static int refuse_with_remedy(const struct fence_plan *plan, int code,
+                              const char *path, const char *why)
+{
+    char *text =
+        text_printf("%s; to import the znodes without any ACLs, use --no-acl",
+                    why != NULL ? why : corral_code_text(code));
+    int status = refuse(plan, code, path, text);
+
+    mem_free(text);
+    return status;
+}
+
+/* Returns true if the destination already provides the protection of an
+ * inherited subtree ACL. That is the case below the same ancestor, whose ACL
+ * may have been changed since the export, and below any equal subtree ACL. */
+static bool is_covered(const struct fence_plan *plan,
+                       const struct planned_fence *fence)
+{
+    for (size_t i = 0; i < plan->existing.count; i++) {
+        const struct export_fence other =
+            export_fence_from_list(&plan->existing.items[i]);
+
+        if (other.kind == FENCE_ENFORCED &&
+            cli_path_is_within(fence->target, other.path) &&
+            ((fence->inherited && strcmp(other.path, fence->source) == 0) ||
+             import_acls_equal(other.acl, fence->line->acl))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool znode_exists(const struct fence_plan *plan, const char *path)
+{
+    return corral_exists_wait(plan->client, path, NULL, NULL) != CORRAL_NO_NODE;
+}
+
+/* Decides whether a subtree ACL must be set, given what exists at its target.
+ * Returns the exit status. */
+static int check_target(const struct fence_plan *plan,
+                        struct planned_fence *fence)
+{
+    const struct import *import = plan->import;
+    const struct listed_fence *old =
+        fence_list_find(&plan->existing, fence->target,
+                        fence->line->trial ? FENCE_TRIAL : FENCE_ENFORCED);
+
+    if (old != NULL &&
+        import_acls_equal(export_fence_from_list(old).acl, fence->line->acl)) {
+        return CLI_OK;
+    }
+    if (old != NULL && import->skip) {
+        cli_notice(import->cli,
+                   "keeping the existing subtree ACL at %.512s, which differs "
+                   "from the exported subtree ACL",
+                   fence->target);
+        return CLI_OK;
+    }
+    if (old != NULL && !import->overwrite) {
+        return refuse(plan, CORRAL_NODE_EXISTS, fence->target,
+                      "the path has a different subtree ACL (use "
+                      "--skip-existing to keep it, or --overwrite to replace "
+                      "it)");
+    }
+    /* Do not lock the users out of znodes that the import will reject. */
+    if (!import->skip && !import->overwrite &&
+        strcmp(fence->target, "/") != 0 && znode_exists(plan, fence->target)) {
+        return refuse(plan, CORRAL_NODE_EXISTS, fence->target,
+                      "the znode already exists (use --skip-existing or "
+                      "--overwrite to import into it)");
+    }
+    fence->needed = true;
+    return CLI_OK;
+}
+
+/* Decides whether and where a subtree ACL must be set. Returns the exit
+ * status. */
+static int plan_fence(const struct fence_plan *plan,
+                      struct planned_fence *fence)
+{
+    /* An export records a subtree ACL above its chroot under the path "/". */
+    bool may_be_inherited =
+        fence->inherited || strcmp(fence->line->fence, "/") == 0;
+
+    if (fence->line->trial ? fence->inherited
+                           : may_be_inherited && is_covered(plan, fence)) {
+        return CLI_OK;
+    }
+    if (fence->inherited && cli_path_is_within(fence->target, fence->source) &&
+        !znode_exists(plan, fence->source)) {
+        /* The import creates the ancestor, so no other znodes are affected. */
+        mem_free(fence->target);
+        fence->target = mem_copy_text(fence->source);
+    }
+    if (fence_validate_path(fence->target) != NULL) {
+        return refuse_with_remedy(plan, CORRAL_BAD_ARGUMENTS, fence->target,
+                                  fence_validate_path(fence->target));
+    }
+    for (const struct planned_fence *other = plan->items; other < fence;
+         other++) {
+        if (!other->needed || other->line->trial != fence->line->trial ||
+            strcmp(other->target, fence->target) != 0) {
+            continue;
+        }
+        return import_acls_equal(other->line->acl, fence->line->acl)
+                   ? CLI_OK
+                   : refuse(plan, CORRAL_BAD_ARGUMENTS, other->source,
+                            "several subtree ACLs protected the exported "
+                            "znodes, but the destination can have only one "
+                            "(first give an ancestor of the destination this "
+                            "subtree ACL, with 'corral fence set')");
+    }
+    return check_target(plan, fence);
+}
+
+static int set_fence(const struct fence_plan *plan,
+                     const struct planned_fence *fence)
+{
+    struct fence_change change = {.action = fence->line->trial ? FENCE_TRY
+                                                               : FENCE_SET,
+                                  .path = fence->target,
+                                  .acl = fence->line->acl};
+    int code = fence_change_wait(plan->client, &change);
+
+    if (code != CORRAL_OK && !fence->line->trial) {
+        return refuse_with_remedy(plan, code, fence->target, change.why);
+    }
+    /* A dry run protects nothing, so the import can do without it. */
+    cli_notice(plan->import->cli, "%ssubtree ACL %s: %.512s",
+               fence->line->trial ? "dry-run " : "",
+               code == CORRAL_OK ? "set" : "could not be set", fence->target);
+    return CLI_OK;
+}
+
+/* Sets either the enforced or the dry-run subtree ACLs. */
+static int set_fences(const struct fence_plan *plan, bool trial)
+{
+    int status = CLI_OK;
+
+    for (size_t i = 0; i < plan->count && status == CLI_OK; i++) {
+        if (plan->items[i].needed && plan->items[i].line->trial == trial) {
+            status = set_fence(plan, &plan->items[i]);
+        }
+    }
+    return status;
+}
+
+/* Adds a line to the plan. Returns the exit status. */
+static int add_fence(struct fence_plan *plan, const struct export_line *line)
+{
+    const struct import *import = plan->import;
+    bool inherited = !cli_path_is_within(line->fence, import->root);
+    char *target;
+
+    if (inherited && !cli_path_is_within(import->root, line->fence)) {
+        return cli_error_about(import->cli, CLI_USAGE,
+                               "import: the file has a subtree ACL outside the "
+                               "exported subtree",
+                               line->fence);
+    }
+    target =
+        import_destination_path(import, inherited ? import->root : line->fence);
+    plan->items[plan->count++] = (struct planned_fence){
+        .line = line,
+        .source = cli_prepend_chroot(import->cli, line->fence),
+        .target = cli_prepend_chroot(import->cli, target),
+        .inherited = inherited};
+    mem_free(target);
+    return CLI_OK;
+}
+
+static int plan_and_set_fences(struct fence_plan *plan)
+{
+    int code = fence_list_read_wait(plan->client, "/", &plan->existing);
+    int status = CLI_OK;
+
+    for (size_t i = 0; i < plan->count && status == CLI_OK; i++) {
+        struct planned_fence *fence = &plan->items[i];
+
+        if (code == CORRAL_OK) {
+            status = plan_fence(plan, fence);
+        } else if (fence->line->trial) {
+            fence->needed = !fence->inherited;
+        } else {
+            status = refuse_with_remedy(plan, code, fence->source,
+                                        fence_list_explain_error(code));
+        }
+    }
+    /* Enforcing a subtree ACL ends the dry run at its path. */
+    status = status == CLI_OK ? set_fences(plan, false) : status;
+    return status == CLI_OK ? set_fences(plan, true) : status;
+}
+
+int import_set_fences(struct import *import)
+{
+    struct fence_plan plan = {.import = import};
+    int status = CLI_OK;
+
+    if (import->fences_count == 0) {
+        return CLI_OK;
+    }
+    plan.client = cli_get_root_client(import->cli, &status);
+    plan.items = MEM_ARRAY(struct planned_fence, import->fences_count);
+    for (size_t i = 0; i < import->fences_count && status == CLI_OK; i++) {
+        status = add_fence(&plan, &import->fences[i]);
+    }
+    if (status == CLI_OK) {
+        status = plan_and_set_fences(&plan);
+    }
+    for (size_t i = 0; i < plan.count; i++) {
+        mem_free(plan.items[i].source);
+        mem_free(plan.items[i].target);
+    }
+    mem_free(plan.items);
+    fence_list_deinit(&plan.existing);
+    return status;
+}
