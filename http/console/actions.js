@@ -3,7 +3,7 @@
 import { api, apiPath, join, nameOf, parentOf } from "./api.js";
 import { createNodes, exportSiblings, moveSubtree, omitsFences, parseExport,
     readSiblings } from "./copies.js";
-import { copyFences } from "./copy_fences.js";
+import { createWithFences } from "./copy_fences.js";
 import { field, formValue, selectField, showDialog, showProgress, showToast }
     from "./dialogs.js";
 import { download, h } from "./dom.js";
@@ -137,8 +137,8 @@ export function copyNodes(paths) {
     return promptForTarget("Copy", paths,
         "The copy includes all descendants, except for ephemeral znodes.",
         async (copy, rename, status, signal) => {
-            await copyFences(copy, rename);
-            await createNodes(copy.nodes, rename, status, signal);
+            await createWithFences(copy, rename,
+                () => createNodes(copy.nodes, rename, status, signal));
             reportSkippedEphemerals(copy.ephemerals);
             reportOmittedFences(copy.fencesOmitted);
         });
@@ -166,8 +166,8 @@ export function moveNodes(paths) {
                     + "the znodes to a place that you know is protected and then delete "
                     + "the originals.");
             }
-            await copyFences(copy, rename);
-            await moveSubtree(nodes, rename, status, signal);
+            await createWithFences(copy, rename,
+                () => moveSubtree(nodes, rename, status, signal));
         });
 }
 
@@ -223,8 +223,8 @@ export function importNodes(parent) {
         const made = nodes.filter(({ path }) => path !== "/");
         const top = nodes.find(({ path }) => path === "/");
 
-        await copyFences({ ...copy, nodes: made }, rename);
-        await createNodes(made, rename, status, signal);
+        await createWithFences({ ...copy, nodes: made }, rename,
+            () => createNodes(made, rename, status, signal));
         reportSkippedEphemerals(ephemerals);
         if (top?.data || top?.data_base64 || top?.acl) {
             showToast("Skipped the data and ACL of /, because the root already exists.");

@@ -408,7 +408,7 @@ function sequenceNumberOf(path) {
  * @param {Exported[]} nodes
  * @returns {[string, number][]}
  */
-function missingCreates(nodes) {
+export function missingCreates(nodes) {
     const parents = new Map(nodes.map(({ path, sequence = 0 }) =>
         [path, { sequence, next: sequence, children: 0 }]));
 
@@ -468,17 +468,87 @@ async function multi(operations) {
 }
 
 /**
- * Advances a sequence counter, unless the znode no longer exists. A container
- * or TTL znode can expire as soon as it has no children.
+ * Returns true if the servers can delete a znode once it has no children.
+ * @param {Exported} node
+ */
+function canExpire({ kind }) {
+    return kind === "container" || kind === "ttl";
+}
+
+/**
+ * Advances a sequence counter.
  * @param {string} parent
  * @param {number} creates
+ * @param {boolean} mayBeGone true if the parent is allowed to have expired
  */
-async function advanceCounter(parent, creates) {
+async function advanceCounter(parent, creates, mayBeGone) {
     await multi(advanceCounterOps(parent, creates)).catch((error) => {
-        if (!(error instanceof ApiError && error.name === "NO_NODE")) {
+        if (!(mayBeGone && error instanceof ApiError && error.name === "NO_NODE")) {
             throw error;
         }
     });
+}
+
+/**
+ * Divides znodes into groups that must each be created in one transaction. A
+ * container or TTL znode is grouped with a child, preferably a persistent one,
+ * so that the parent cannot expire before the other children are created.
+ * @param {Exported[]} nodes
+ */
+function groupWithChildren(nodes) {
+    /** @type {Map<string, Exported>} */
+    const chosen = new Map();
+    const remaining = new Set(nodes), groups = [];
+
+    for (const node of nodes) {
+        const sibling = chosen.get(parentOf(node.path));
+
+        if (sibling === undefined || canExpire(sibling) && !canExpire(node)) {
+            chosen.set(parentOf(node.path), node);
+        }
+    }
+    for (const first of remaining) {
+        const group = { members: [first], bytes: estimateRequestSize(first) };
+
+        for (let last = first; canExpire(last);) {
+            const child = chosen.get(last.path);
+
+            if (child === undefined ||
+                group.bytes + estimateRequestSize(child) > BATCH_BYTES) {
+                break;
+            }
+            remaining.delete(child);
+            group.members.push(child);
+            group.bytes += estimateRequestSize(child);
+            last = child;
+        }
+        groups.push(group);
+    }
+    return groups;
+}
+
+/**
+ * Divides znodes into batches, in which parents still precede their children.
+ * @param {Exported[]} nodes
+ */
+function splitIntoBatches(nodes) {
+    /** @type {Exported[][]} */
+    const batches = [];
+    let total = 0;
+
+    for (const { members, bytes } of groupWithChildren(nodes)) {
+        const batch = batches[batches.length - 1];
+
+        if (batch === undefined || batch.length + members.length > BATCH_NODES ||
+            total + bytes > BATCH_BYTES) {
+            batches.push(members);
+            total = bytes;
+        } else {
+            batch.push(...members);
+            total += bytes;
+        }
+    }
+    return batches;
 }
 
 /** @param {AbortSignal} [signal] */
@@ -497,25 +567,12 @@ function throwIfAborted(signal) {
  */
 export async function createNodes(nodes, rename, status, signal = undefined) {
     const missing = missingCreates(nodes);
+    const expiring = new Set(nodes.filter(canExpire).map(({ path }) => path));
     let done = 0;
 
     try {
-        while (done < nodes.length) {
-            const batch = [];
-            let bytes = 0;
-
-            while (done + batch.length < nodes.length &&
-                batch.length < BATCH_NODES) {
-                /** @type {Exported} */
-                const node = nodes[done + batch.length];
-
-                bytes += estimateRequestSize(node);
-                if (batch.length > 0 && bytes > BATCH_BYTES) {
-                    break;
-                }
-                batch.push(createOperation(node, rename));
-            }
-            await multi(batch);
+        for (const batch of splitIntoBatches(nodes)) {
+            await multi(batch.map((node) => createOperation(node, rename)));
             done += batch.length;
             throwIfAborted(signal);
             showProgress(status,
@@ -527,7 +584,8 @@ export async function createNodes(nodes, rename, status, signal = undefined) {
                 showProgress(status,
                     `Restoring the sequence counter of ${escapeInvisible(path)}`,
                     1 - left / creates);
-                await advanceCounter(rename(path), Math.min(left, BATCH_NODES));
+                await advanceCounter(rename(path), Math.min(left, BATCH_NODES),
+                    expiring.has(path));
                 throwIfAborted(signal);
             }
         }

@@ -5,7 +5,8 @@
  * ancestor of the source is inherited, and is set only if nothing equivalent
  * protects the destination. tools/corral/backup/import_fences.c follows the same
  * rules. */
-import { api, ApiError, apiPath, parentOf } from "./api.js";
+import { api, ApiError, apiPath, isUnavailable, parentOf } from "./api.js";
+import { missingCreates } from "./copies.js";
 import { messageOf, showToast } from "./dialogs.js";
 import { coversPath } from "./fences.js";
 import { escapeInvisible, pluralize } from "./text.js";
@@ -41,15 +42,22 @@ function topPaths({ nodes }) {
 function planFences(copy, rename, existing) {
     /** @type {Fence[]} */
     const planned = [];
+    /** @type {Set<string>} */
+    const changed = new Set();
 
     for (const top of topPaths(copy)) {
         for (const { fence: source, trial = false, acl } of copy.fences) {
             const inherited = !coversPath(top, source);
             const fence = { path: rename(inherited ? top : source), trial, acl };
+            const covering = existing.filter((other) =>
+                !other.trial && coversPath(other.path, fence.path));
 
-            if (inherited && (trial || !coversPath(source, top) || existing.some(
-                (other) => !other.trial && coversPath(other.path, fence.path) &&
-                    (other.path === source || haveSameAcl(other, fence))))) {
+            if (inherited && (trial || !coversPath(source, top) ||
+                covering.some((other) => haveSameAcl(other, fence)))) {
+                continue;
+            }
+            if (inherited && covering.some((other) => other.path === source)) {
+                changed.add(source);
                 continue;
             }
             const rival = existing.concat(planned).find((other) =>
@@ -64,6 +72,10 @@ function planFences(copy, rename, existing) {
                     + "subtree ACL that the source inherits.");
             }
         }
+    }
+    for (const path of changed) {
+        showToast(`The subtree ACL on ${escapeInvisible(path)} has changed since the `
+            + "export. The current subtree ACL applies to the new znodes.", "error");
     }
     /* Enforcing a subtree ACL ends the dry run at its path. */
     return planned.sort((a, b) => Number(a.trial) - Number(b.trial));
@@ -99,28 +111,80 @@ async function checkDestinations(targets) {
 }
 
 /**
- * Sets the subtree ACLs that the destination of a copy needs. Throws if that is
- * not possible. The subtree ACLs of the source remain, as after a deletion.
- * @param {Copy} copy
- * @param {import("./copies.js").Rename} rename
+ * Removes the subtree ACLs of a failed copy, unless a znode was created.
+ * @param {Fence[]} added
+ * @param {string[]} targets
  */
-export async function copyFences(copy, rename) {
-    if (copy.fences.length === 0) {
-        return;
+async function removeUnusedFences(added, targets) {
+    for (const path of targets) {
+        if (await exists(path)) {
+            return;
+        }
     }
-    const failed = (/** @type {unknown} */ error) => {
+    /* Removing an enforced subtree ACL also removes the dry run at its path. */
+    for (const { path, trial } of [...added].reverse()) {
+        await api.call(apiPath("fences", path), { method: "DELETE", query: { trial } });
+    }
+}
+
+/**
+ * Throws an error that says that subtree ACLs cannot be set. If they are only
+ * dry runs, which protect nothing, warns the user instead.
+ * @param {unknown} error
+ * @param {boolean} trial
+ */
+function reportFailure(error, trial) {
+    if (!trial) {
         throw new Error("No znodes were created, because their subtree ACLs cannot be "
             + `set: ${messageOf(error)}`);
-    };
-    const { fences } = await api.json("/fences").catch(failed);
-    const planned = planFences(copy, rename, fences);
-
-    await checkDestinations(topPaths(copy).map(rename));
-    for (const { path, trial, acl } of planned) {
-        await api.call(apiPath("fences", path),
-            { method: "PUT", query: { trial }, body: JSON.stringify(acl) }).catch(failed);
     }
-    if (planned.length > 0) {
-        showToast(`Set ${pluralize(planned.length, "subtree ACL")} at the destination.`);
+    showToast(`A dry-run subtree ACL could not be set: ${messageOf(error)}`, "error");
+}
+
+/**
+ * Sets the subtree ACLs that the destination of a copy needs, and then calls
+ * create. Throws if that is not possible. The subtree ACLs of the source remain,
+ * as after a deletion.
+ * @param {Copy} copy
+ * @param {import("./copies.js").Rename} rename
+ * @param {() => Promise<void>} create creates the znodes
+ */
+export async function createWithFences(copy, rename, create) {
+    const existing = copy.fences.length === 0 ? undefined
+        : await api.json("/fences").catch((error) =>
+            reportFailure(error, copy.fences.every(({ trial }) => trial)));
+
+    if (existing === undefined) {
+        await create();
+        return;
+    }
+    const planned = planFences(copy, rename, existing.fences);
+    const targets = topPaths(copy).map(rename);
+    /** @type {Fence[]} */
+    const added = [];
+
+    /* Both checks throw if the copy would be rejected. */
+    missingCreates(copy.nodes);
+    await checkDestinations(targets);
+    try {
+        for (const fence of planned) {
+            const { path, trial, acl } = fence;
+
+            await api.call(apiPath("fences", path),
+                { method: "PUT", query: { trial }, body: JSON.stringify(acl) })
+                .then(() => added.push(fence), (error) => reportFailure(error, trial));
+        }
+        await create();
+    } catch (error) {
+        /* A request without a reply may still create znodes. */
+        if (!isUnavailable(error)) {
+            await removeUnusedFences(added, targets).catch((cause) => showToast(
+                `Subtree ACLs may remain at the destination: ${messageOf(cause)}`,
+                "error"));
+        }
+        throw error;
+    }
+    if (added.length > 0) {
+        showToast(`Set ${pluralize(added.length, "subtree ACL")} at the destination.`);
     }
 }

@@ -39,6 +39,20 @@ import("/copies.js")
     .then((copy) => done([copy, null]),
         (error) => done([null, error.message]));
 """
+# Calls createNodes(), and deletes a znode after the first batch as soon as the
+# znode is empty, as the servers do when a znode expires.
+CREATE = """const [nodes, victim, done] = arguments;
+Promise.all([import("/copies.js"), import("/api.js")]).then(([copies, {api}]) => {
+    const call = api.call.bind(api);
+
+    api.call = async (...args) => {
+        delete api.call;
+        await call(...args);
+        await call(`/node${victim}`, {method: "DELETE"}).catch(() => {});
+    };
+    return copies.createNodes(nodes, (path) => path, document.createElement("p"));
+}).then(() => done(null), (error) => done(error.message));
+"""
 
 
 # ---- access ----------------------------------------------------------------
@@ -111,6 +125,22 @@ def test_copies_and_moves_are_whole() -> None:
         page.see('^%s-moved' % root[1:], '.node h1')
         equal(nodes(root + '-moved'), before)
         equal(web('GET', '/v1/node%s-copy' % root).status, 404)
+
+
+def test_znodes_that_disappear_between_batches() -> None:
+    def create(victim: str, *lines: Dict[str, Any]) -> Any:
+        return page.driver.execute_async_script(CREATE, lines, victim)
+
+    # The TTL znode is the last znode that fits into the first batch.
+    equal(create('/held/ttl', {'path': '/held'},
+                 *({'path': '/held/n%d' % n} for n in range(198)),
+                 {'path': '/held/ttl', 'kind': 'ttl', 'ttl_ms': 3600000},
+                 {'path': '/held/ttl/child'}), None)
+    equal(cli('ls', '/held/ttl'), 'child\n')
+    equal(create('/gone', {'path': '/gone', 'sequence': 5,
+                           'kind': 'container'}), None)
+    assert 'counters were not restored' in create(
+        '/gone', {'path': '/gone', 'sequence': 5})
 
 
 def test_ephemeral_nodes_are_spoken_of() -> None:

@@ -2,8 +2,9 @@
 """Fences in the console: the superuser tries, enforces, changes and removes
 one, and others are told that they have no permission."""
 
+import json
 import tempfile
-from typing import Iterator, List
+from typing import Any, Dict, Iterator, List
 from urllib.parse import quote
 
 from harness import named_tests
@@ -118,6 +119,33 @@ def test_moves_and_imports_keep_znodes_private() -> None:
     for path in ('/moved/cart', '/out', '/taken/out'):
         equal(web('GET', '/v1/node' + path).status, 403)
         equal(web('GET', '/v1/node' + path, **basic(SHOP)).status, 200)
+
+
+def import_lines(*lines: Dict[str, Any]) -> None:
+    with tempfile.NamedTemporaryFile('w', suffix='.jsonl') as file:
+        file.write('\n'.join(map(json.dumps, lines)))
+        file.flush()
+        page.open_node('/shop')
+        page.choose('Import')
+        page.find('dialog input[type=file]').send_keys(file.name)
+        page.click('dialog button.primary')
+        page.find('dialog .error:not(:empty), .toast.error')
+
+
+def test_imports_that_set_no_fences() -> None:
+    root('fence', 'set', '/other', SHOP_ACL)
+    root('quota', 'set', '/shop', '-B', '10')
+    page.log_in(SUPER)
+    import_lines({'fence': '/new', 'acl': 'read'},
+                 {'path': '/new', 'data': 'more than the quota'})
+    page.see('(?i)quota', 'dialog .error')
+    page.click('dialog button', 'Cancel')
+    equal(fenced_paths(), ['/other'])
+    log_out()
+    import_lines({'fence': '/new', 'acl': 'read', 'trial': True},
+                 {'path': '/new', 'data': ''})
+    page.see('^new$', '.node h1')
+    equal(fenced_paths(), ['/other'])
 
 
 def test_others_have_no_permission() -> None:
