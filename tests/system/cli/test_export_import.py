@@ -210,6 +210,9 @@ def test_import_without_restore_znode() -> None:
         cli('delete', '/box/a')
         wait_for(lambda: cli.result('exists', '/box')[0] == 3,
                  'the deletion of the container')
+        cli('import', '--to', '/', stdin=file_of(
+            [{'path': '/top', 'data': 'secret', 'acl': PRIVATE}]))
+        equal(cli('get', '/', env={'CORRAL_AUTH': 'digest:' + SHOP}), 'secret')
 
 
 def test_types_and_large_counters_are_exact() -> None:
@@ -224,6 +227,10 @@ def test_types_and_large_counters_are_exact() -> None:
             equal((words, znodes(cli, *words, '/t')), (words, lines))
         equal(cli('getacl', '/t/box'), 'world:anyone:r\n')
         equal(cli('create', '-s', '/t/n-'), '/t/n-%d\n' % (2 ** 33 + 5))
+        status, _, err = cli.result('-q', 'import', stdin=file_of(
+            [{'path': '/old', 'data': '', 'sequence': 1},
+             {'path': '/old/n-2147483648', 'data': ''}]))
+        equal((status, b'modulo 2^31' in err), (0, True))
 
 
 def test_disabled_ttl_znodes_become_persistent() -> None:
@@ -259,6 +266,9 @@ def test_an_interrupted_import_can_be_completed() -> None:
         for _ in range(2):
             cli('import', '--skip-existing', stdin=file_of(lines))
             equal(znodes(root, 'export', '/t'), by_path(lines))
+        status, _, err = cli.result('import', '--overwrite',
+                                    stdin=file_of(lines))
+        equal((status, b'use --skip-existing' in err), (6, True))
 
 
 def as_saved(text: str) -> Dict[str, bytes]:

@@ -378,12 +378,16 @@ def test_exports_and_backups_have_the_fences() -> None:
         root('backup', after)
         for words in (['export'], ['export', '--at', 'now'],
                       ['backup', 'export', after]):
+            lines = root.json(*words, '/shop')
+            equal(lines[1], {'fence': '/shop', 'acl': [SHOP_ENTRY]})
             equal([line for line in root.json(*words, '/shop/cart')
-                   if 'fence' in line],
-                  [{'fence': '/shop', 'acl': [SHOP_ENTRY]}])
+                   if 'fence' in line], [lines[1]])
             assert 'fence' not in root(*words, '--no-acl', '/shop/cart')
+        with open(after, 'rb') as backup:
+            equal(root('backup', 'export', '-', '/shop', stdin=backup.read()),
+                  root('backup', 'export', after, '/shop'))
         says(people.shop, 0, 'subtree ACLs, which are not exported',
-             'export', '/shop/cart', file)
+             '-q', 'export', '/shop/cart', file)
         says(people.stranger, 1, 'permission denied', 'import', file)
         people.stranger('import', '--skip-existing', '--to', '/shop', file,
                         status=6)
@@ -417,7 +421,7 @@ def test_an_import_sets_the_fences() -> None:
         root('fence', 'set', '/shop', SHOP_ACL)
         root('fence', 'try', '/shop/cart', 'read')
         root('export', '/shop', file)
-        says(people.shop, 6, 'superuser.*--no-acl',
+        says(people.shop, 6, 'superuser.*--no-fences',
              'import', '--to', '/copy', file)
         root('get', '/copy', status=3)
         people.shop('import', '--no-acl', '--to', '/open', file)
@@ -437,10 +441,42 @@ def test_an_import_sets_the_fences() -> None:
 
         root('fence', 'set', '/copy', 'read')
         says(root, 4, 'different subtree ACL', 'import', '--to', '/copy', file)
-        root('import', '--skip-existing', '--to', '/copy', file)
+        says(root, 0, 'keeping the existing',
+             '-q', 'import', '--skip-existing', '--to', '/copy', file)
+        says(root, 4, 'different subtree ACL',
+             'import', '--overwrite', '--to', '/copy', file)
+        people.stranger('get', '/copy/cart')
+
+        # Only --overwrite adds a subtree ACL to existing znodes.
+        root('fence', 'remove', '/copy')
+        says(root, 0, 'not setting the exported subtree ACL at /copy',
+             '-q', 'import', '--skip-existing', '--to', '/copy', file)
+        says(root, 4, 'already exists', 'import', '--to', '/', file)
         people.stranger('get', '/copy/cart')
         root('import', '--overwrite', '--to', '/copy', file)
         people.stranger('get', '/copy/cart', status=6)
+        for path in ('/copy', '/open', '/shop'):
+            root('deleteall', path)
+        root('import', '--to', '/', file)
+        people.stranger('get', '/cart', status=6)
+
+
+def test_a_tenant_imports_below_a_fence() -> None:
+    with alone() as (server, people):
+        root, shop = people.root, people.shop
+        file = os.path.join(server.directory, 'export')
+        root('fence', 'set', '/shop', SHOP_ACL)
+        root('setacl', '/shop/cart', SHOP_ACL)
+        root('export', '/shop/cart', file)
+        shop('delete', '/shop/cart')
+        says(shop, 0, 'only the superuser can check', '-q', 'import', file)
+        equal(shop('get', '/shop/cart'), 'apples')
+        says(shop, 6, '--no-fences', 'import', '--to', '/out', file)
+        shop('import', '--no-fences', '--to', '/out', file)
+        equal(shop.json('getacl', '/out')[0]['acl'], [SHOP_ENTRY])
+        equal(people.fences(), [('/shop', False)])
+        root('export', '/shop', file)
+        says(shop, 6, '--no-fences', 'import', '--skip-existing', file)
 
 
 def test_an_import_keeps_inherited_protection() -> None:
@@ -453,7 +489,8 @@ def test_an_import_keeps_inherited_protection() -> None:
         people.stranger('get', '/out', status=6)
         # These destinations are covered, even if the password has changed.
         root('fence', 'set', '/shop', 'digest:shop:new:cdrwa')
-        root('import', '--to', '/shop/again', file)
+        says(root, 0, 'at /shop has changed since the export',
+             'import', '--to', '/shop/again', file)
         root('import', '--to', '/out/again', file)
         equal(people.fences(), [('/out', False), ('/shop', False)])
 
@@ -461,6 +498,8 @@ def test_an_import_keeps_inherited_protection() -> None:
         root('fence', 'set', '/shop/cart', 'read')
         root('export', '/shop/cart', file)
         says(root, 2, 'only one', 'import', '--to', '/both', file)
+        root('fence', 'set', '/out', 'digest:shop:new:cdrwa')
+        says(root, 2, 'only one', 'import', '--overwrite', '--to', '/out', file)
         root('deleteall', '/shop')
         for path in ('/out', '/shop', '/shop/cart'):
             root('fence', 'remove', path)

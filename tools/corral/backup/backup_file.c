@@ -49,18 +49,13 @@ static int read_bytes(const struct cli *cli, struct backup_file *file,
     return CLI_OK;
 }
 
-int backup_file_open(const struct cli *cli, const char *name,
-                     struct backup_file *file)
+int backup_file_open_stream(const struct cli *cli, const char *name,
+                            FILE *stream, struct backup_file *file)
 {
-    bool is_stdin = strcmp(name, "-") == 0;
     int status;
     int err;
 
-    *file = (struct backup_file){.name = name,
-                                 .file = is_stdin ? stdin : fopen(name, "re")};
-    if (file->file == NULL) {
-        return cli_error(cli, CLI_USAGE, "%.512s: %s", name, strerror(errno));
-    }
+    *file = (struct backup_file){.name = name, .file = stream};
     status = read_bytes(cli, file, BACKUP_HEAD_SIZE);
     if (status != CLI_OK) {
         return status;
@@ -80,6 +75,28 @@ int backup_file_open(const struct cli *cli, const char *name,
     }
     return err != 0 ? backup_file_report_corruption(cli, file, "invalid header")
                     : CLI_OK;
+}
+
+int backup_file_open(const struct cli *cli, const char *name,
+                     struct backup_file *file)
+{
+    FILE *stream = strcmp(name, "-") == 0 ? stdin : fopen(name, "re");
+
+    if (stream == NULL) {
+        *file = (struct backup_file){.name = name};
+        return cli_error(cli, CLI_USAGE, "%.512s: %s", name, strerror(errno));
+    }
+    return backup_file_open_stream(cli, name, stream, file);
+}
+
+int backup_file_rewind(const struct cli *cli, struct backup_file *file)
+{
+    if (fseek(file->file, 0, SEEK_SET) != 0) {
+        return cli_error(cli, CLI_FAILED, "%.512s: %s", file->name,
+                         strerror(errno));
+    }
+    buf_deinit(&file->block);
+    return backup_file_open_stream(cli, file->name, file->file, file);
 }
 
 static int count_tree_record(const struct record_entry *entry,

@@ -31,6 +31,11 @@ struct backup_file {
  * and returns the exit status. */
 int backup_file_open(const struct cli *cli, const char *name,
                      struct backup_file *file);
+/* Like backup_file_open(), but takes ownership of a stream that is open. */
+int backup_file_open_stream(const struct cli *cli, const char *name,
+                            FILE *stream, struct backup_file *file);
+/* Starts to read a regular file again. Returns the exit status. */
+int backup_file_rewind(const struct cli *cli, struct backup_file *file);
 /* Reads the next block and points *records at its records, which remain valid
  * until the next call. *records is empty at the end of the file. Reports any
  * error and returns the exit status. */

@@ -100,7 +100,8 @@ static void write_fence(const struct export *export,
 }
 
 /* Writes the current subtree ACLs that affect path. A client that cannot read
- * them gets a notice instead. Returns the exit status. */
+ * them gets a warning instead. Subtree ACLs must precede the znodes, so that a
+ * truncated file does not lose them. Returns the exit status. */
 static int write_fences(struct cli *cli, const struct export *export,
                         const char *path)
 {
@@ -108,6 +109,7 @@ static int write_fences(struct cli *cli, const struct export *export,
     char *chroot = cli_prepend_chroot(cli, "/");
     char *root = cli_prepend_chroot(cli, path);
     int code = export->no_acl ? CORRAL_OK : cli_fences_read(cli, path, &list);
+    char *warning;
 
     for (size_t i = 0; code == CORRAL_OK && i < list.count; i++) {
         struct export_fence fence = export_fence_from_list(&list.items[i]);
@@ -129,12 +131,14 @@ static int write_fences(struct cli *cli, const struct export *export,
     if (code != CORRAL_NO_AUTH && code != CORRAL_UNIMPLEMENTED) {
         return cli_fail(cli, code, "export", path);
     }
-    cli_notice(cli,
-               "the ensemble has subtree ACLs, which are not exported because "
-               "%s; an imported copy may be accessible to more clients than "
-               "the original",
-               code == CORRAL_NO_AUTH ? "only the superuser can read them"
-                                      : "this server does not support them");
+    warning = text_printf(
+        "the ensemble has subtree ACLs, which are not exported because "
+        "%s; an imported copy may be accessible to more clients than "
+        "the original",
+        code == CORRAL_NO_AUTH ? "only the superuser can read them"
+                               : "this server does not support them");
+    cli_warn(cli, warning);
+    mem_free(warning);
     return CLI_OK;
 }
 
@@ -191,6 +195,9 @@ static int export_from_history(struct cli *cli, const struct cli_args *args,
 
     if (status == CLI_OK) {
         write_header(export->file, path);
+        status = write_fences(cli, export, path);
+    }
+    if (status == CLI_OK) {
         status = cli_read_at_walk(cli, &past, &walk);
     }
     cli_read_at_deinit(&past);
@@ -257,6 +264,9 @@ static int export_to_file(struct cli *cli, struct corral *client,
         status = check_keeper(cli, args, &walk.without_keeper);
         if (status == CLI_OK) {
             write_header(export.file, path);
+            status = write_fences(cli, &export, path);
+        }
+        if (status == CLI_OK) {
             status = cli_walk(cli, client, &walk);
         }
     }
@@ -268,9 +278,6 @@ static int export_to_file(struct cli *cli, struct corral *client,
                                  export.masked);
     }
     mem_free(export.masked);
-    if (status == CLI_OK) {
-        status = write_fences(cli, &export, path);
-    }
     file->count = export.nodes;
     return status == CLI_OK ? write_trailer(cli, &export) : status;
 }
@@ -308,9 +315,13 @@ static struct corral_acl_list convert_acl(const struct znode_record *record,
         record->acl_count};
 }
 
-static void write_record(struct export *export,
-                         const struct znode_record *record, const char *path,
-                         struct arena *arena)
+typedef void record_fn(struct export *export, const char *root,
+                       const struct znode_record *record, struct arena *arena);
+
+/* Exports the znode of a record, if the znode is at or below root. */
+static void write_node_record(struct export *export, const char *root,
+                              const struct znode_record *record,
+                              struct arena *arena)
 {
     static const enum corral_kind kinds[] = {
         [ZK_NODE_PERSISTENT] = CORRAL_PERSISTENT,
@@ -319,7 +330,7 @@ static void write_record(struct export *export,
         [ZK_NODE_TTL] = CORRAL_TTL};
     enum zk_node_kind kind = zk_owner_kind(record->ephemeral_owner);
     const struct export_node node = {
-        .path = path,
+        .path = copy_string_to_arena(arena, record->path),
         .data = record->data,
         .acl = convert_acl(record, arena),
         .sequence = (int64_t)record->sequence,
@@ -328,7 +339,11 @@ static void write_record(struct export *export,
             kind == ZK_NODE_TTL ? zk_owner_ttl_ms(record->ephemeral_owner) : 0,
     };
 
-    write_line(export, node);
+    if (cli_path_is_within(node.path, root) &&
+        (strcmp(root, "/") != 0 ||
+         !cli_path_is_within(node.path, "/zookeeper"))) {
+        write_line(export, node);
+    }
 }
 
 /* Exports the subtree ACL that a record defines, if it affects root. */
@@ -344,8 +359,7 @@ static void write_fence_record(struct export *export, const char *root,
         export->has_fences =
             fence_is_parent_acl(record->acl, record->acl_count);
     }
-    if (export->no_acl || !export->has_fences ||
-        !slice_starts_with(record->path, parent) ||
+    if (!export->has_fences || !slice_starts_with(record->path, parent) ||
         !fence_name_parse(slice_after(record->path, parent.len), arena, &path,
                           &fence.kind)) {
         return;
@@ -357,17 +371,16 @@ static void write_fence_record(struct export *export, const char *root,
     }
 }
 
-/* Exports the znodes at or below root from the records of one backup block. */
+/* Passes the znode records of one backup block to write. */
 static int write_records(struct export *export, const char *root,
-                         struct slice records, struct arena *arena)
+                         struct slice records, struct arena *arena,
+                         record_fn *write)
 {
     struct znode_record record;
     struct record_entry entry;
     int err;
 
     while ((err = record_next(&records, &entry)) == 0) {
-        const char *path;
-
         arena_reset(arena);
         if (entry.key.ptr[0] != 'n') {
             continue;
@@ -376,39 +389,50 @@ static int write_records(struct export *export, const char *root,
         if (err != 0) {
             return err;
         }
-        write_fence_record(export, root, &record, arena);
-        path = copy_string_to_arena(arena, record.path);
-        if (cli_path_is_within(path, root) &&
-            (strcmp(root, "/") != 0 ||
-             !cli_path_is_within(path, "/zookeeper"))) {
-            write_record(export, &record, path, arena);
-        }
+        write(export, root, &record, arena);
     }
     return err == ERR_NOT_FOUND ? 0 : err;
 }
 
-/* Exports a subtree from a backup. No sorting is needed, because a backup
- * stores parents before their children. */
+/* Passes all znode records of a backup to write. Returns the exit status. */
+static int scan_backup(struct cli *cli, struct backup_file *backup,
+                       struct export *export, const char *root,
+                       record_fn *write)
+{
+    struct arena *arena = arena_create(4096);
+    struct slice records;
+    int status = backup_file_rewind(cli, backup);
+
+    while (status == CLI_OK &&
+           (status = backup_file_next(cli, backup, &records)) == CLI_OK &&
+           records.len > 0) {
+        if (write_records(export, root, records, arena, write) != 0) {
+            status =
+                backup_file_report_corruption(cli, backup, "invalid record");
+        }
+    }
+    arena_destroy(arena);
+    return status;
+}
+
+/* Exports a subtree from a backup, which is read twice so that the subtree ACLs
+ * precede the znodes. No sorting is needed, because a backup stores parents
+ * before their children. */
 static int export_backup(struct cli *cli, struct backup_file *backup,
                          const struct cli_args *args, struct atomic_file *file)
 {
     struct export export = {.file = file->file,
                             .no_acl = cli_has_opt(args, CLI_OPTION_NO_ACL)};
-    struct arena *arena = arena_create(4096);
     const char *root = args->words[1];
-    struct slice records;
-    int status;
+    int status = CLI_OK;
 
     write_header(export.file, root);
-    do {
-        status = backup_file_next(cli, backup, &records);
-        if (status == CLI_OK &&
-            write_records(&export, root, records, arena) != 0) {
-            status =
-                backup_file_report_corruption(cli, backup, "invalid record");
-        }
-    } while (status == CLI_OK && records.len > 0);
-    arena_destroy(arena);
+    if (!export.no_acl) {
+        status = scan_backup(cli, backup, &export, root, write_fence_record);
+    }
+    if (status == CLI_OK) {
+        status = scan_backup(cli, backup, &export, root, write_node_record);
+    }
     /* No warning about masked passwords is needed, because a backup contains
      * the complete ACLs. */
     mem_free(export.masked);
@@ -433,8 +457,13 @@ static int run_backup_export(struct cli *cli, const struct cli_args *args)
 {
     struct backup_file backup;
     struct atomic_file file;
-    int status = backup_file_open(cli, args->words[0], &backup);
+    FILE *input = cli_open_rewindable(cli, "backup export", args->words[0]);
+    int status;
 
+    if (input == NULL) {
+        return CLI_USAGE;
+    }
+    status = backup_file_open_stream(cli, args->words[0], input, &backup);
     if (status == CLI_OK && backup.head.kind != BACKUP_TREE) {
         status = cli_error(
             cli, CLI_USAGE,
@@ -466,7 +495,7 @@ const struct cli_command cli_copy_commands[] = {
      CLI_CLIENT, .example = "export /app app.jsonl"},
     {"import",
      "[--to PATH] [--skip-existing | --overwrite] [--no-acl]\n"
-     "       [--keep-numbers | --renumber] [FILE]",
+     "       [--no-fences] [--keep-numbers | --renumber] [FILE]",
      "Create znodes from an export.", cli_import_options, 0, 1, cli_import,
      .example = "import --to /copy app.jsonl"},
     {"backup verify", "FILE", "Verify a backup file and print a summary.", NULL,

@@ -35,6 +35,12 @@ int export_line_parse(const char *line, size_t len, struct export_line *node,
                       struct buf *why);
 void export_line_deinit(struct export_line *node);
 
+/* Opens the input so that it can be read twice. Input from a pipe is first
+ * copied to a temporary file. Returns NULL after reporting an error of the
+ * command what. The caller must pass the result to cli_close_input(). */
+FILE *cli_open_rewindable(const struct cli *cli, const char *what,
+                          const char *name);
+
 extern const struct cli_option cli_import_options[];
 int cli_import(struct cli *cli, const struct cli_args *args);
 

@@ -16,6 +16,8 @@
 #include "tools/corral/text.h"
 #include "tools/corral/text_file.h"
 
+enum { OPTION_NO_FENCES = CLI_OPTION_LAST };
+
 const struct cli_option cli_import_options[] = {
     {CLI_OPTION_TO, "to", "PATH",
      .help = "import the subtree at this path\n"
@@ -27,6 +29,8 @@ const struct cli_option cli_import_options[] = {
     {CLI_OPTION_NO_ACL, "no-acl",
      .help = "ignore exported ACLs and subtree ACLs; new znodes are\n"
              "open to everyone"},
+    CLI_ROW(OPTION_NO_FENCES, "no-fences",
+            .help = "ignore exported subtree ACLs, but keep the znodes' ACLs"),
     {CLI_OPTION_KEEP_NUMBERS, "keep-numbers", .excludes = {CLI_OPTION_RENUMBER},
      .help = "preserve large sequence counters even on ZooKeeper or\n"
              "Corral 0.4.0 and older, where this can be slow"},
@@ -213,7 +217,7 @@ static void record_node(struct import *import, const struct export_line *line)
 /* Records what the import must know about a line before it changes anything. */
 static int record_line(struct import *import, struct export_line *line)
 {
-    if (line->fence != NULL && !import->no_acl) {
+    if (line->fence != NULL && !import->no_acl && !import->no_fences) {
         import->fences =
             mem_grow(import->fences, &import->fences_capacity,
                      import->fences_count + 1, sizeof(*import->fences));
@@ -271,7 +275,8 @@ static int import_file(struct import *import, FILE *file)
     }
     /* The callbacks that overwrite znodes need this ACL, and cannot wait. */
     if (!import->restores && import->has_acls && !import->no_acl &&
-        (import->overwrite || strcmp(import->root, "/") == 0)) {
+        (import->overwrite ||
+         strcmp(import->to != NULL ? import->to : import->root, "/") == 0)) {
         (void)import_build_client_only_acl(import);
     }
     mem_free(import->root);
@@ -287,6 +292,13 @@ static int import_file(struct import *import, FILE *file)
         cli_notice(import->cli,
                    "use --skip-existing to keep existing znodes, or "
                    "--overwrite to replace their data and ACLs");
+    }
+    if (import->pipe.failed > 0 && import->pipe.code == CORRAL_NO_AUTH &&
+        import->overwrite) {
+        cli_notice(import->cli,
+                   "if an earlier run has already imported this znode, the "
+                   "imported ACL may deny you access; use --skip-existing to "
+                   "complete the import");
     }
     status =
         import_complete_parents(import, failed != CLI_OK ? failed : status);
@@ -321,9 +333,8 @@ static FILE *open_temporary(void)
     return file;
 }
 
-/* Opens the input so that it can be read twice. Input from a pipe is first
- * copied to a temporary file. Returns NULL after reporting an error. */
-static FILE *open_rewindable(const struct cli *cli, const char *name)
+FILE *cli_open_rewindable(const struct cli *cli, const char *what,
+                          const char *name)
 {
     FILE *from = cli_open_input(cli, name), *copy;
     char bytes[65536];
@@ -339,9 +350,9 @@ static FILE *open_rewindable(const struct cli *cli, const char *name)
     if (copy == NULL || ferror(from) || !feof(from) || fflush(copy) != 0 ||
         fseek(copy, 0, SEEK_SET) != 0) {
         (void)cli_error(cli, CLI_USAGE,
-                        "import: cannot copy the piped input to a temporary "
+                        "%s: cannot copy the piped input to a temporary "
                         "file: %s (set TMPDIR, or specify a file)",
-                        strerror(errno));
+                        what, strerror(errno));
         cli_close_input(copy);
         copy = NULL;
     }
@@ -358,6 +369,7 @@ int cli_import(struct cli *cli, const struct cli_args *args)
         .skip = cli_has_opt(args, CLI_OPTION_SKIP),
         .overwrite = cli_has_opt(args, CLI_OPTION_OVERWRITE),
         .no_acl = cli_has_opt(args, CLI_OPTION_NO_ACL),
+        .no_fences = cli_has_opt(args, OPTION_NO_FENCES),
         .renumber = cli_has_opt(args, CLI_OPTION_RENUMBER),
         .keep_numbers = cli_has_opt(args, CLI_OPTION_KEEP_NUMBERS),
     };
@@ -374,7 +386,7 @@ int cli_import(struct cli *cli, const struct cli_args *args)
                          "import: missing FILE argument (the corral shell "
                          "cannot import from standard input)");
     }
-    file = open_rewindable(cli, name);
+    file = cli_open_rewindable(cli, "import", name);
     if (file == NULL) {
         return CLI_USAGE;
     }

@@ -5,6 +5,7 @@
 #ifndef CORRAL_TOOLS_CORRAL_BACKUP_IMPORT_H
 #define CORRAL_TOOLS_CORRAL_BACKUP_IMPORT_H
 
+#include "base/mem.h"
 #include "tools/corral/backup/export_format.h"
 #include "tools/corral/backup/parents.h"
 #include "tools/corral/pipeline.h"
@@ -22,6 +23,8 @@ struct import_node {
     const struct corral_acl_list *acl; /* ACL to use in the create request. */
     /* True if the ACL from the file is set only after the children exist. */
     bool acl_last;
+    /* True if a failed request may have left the znode with a temporary ACL. */
+    bool may_keep_temporary_acl;
     int flags; /* ZK_ZNODE_UNFINISHED for a parent, and otherwise 0. */
     /* While a znode is overwritten, its previous ACL and the result of writing
      * the data. */
@@ -34,7 +37,7 @@ struct import {
     struct corral *client;
     /* Destination root (--to), or NULL to keep the paths in the file. */
     const char *to;
-    bool skip, overwrite, no_acl;
+    bool skip, overwrite, no_acl, no_fences;
     /* Options that apply if advancing a parent's sequence counter would take
      * too long: renumber its sequential children, or keep their numbers. */
     bool renumber, keep_numbers;
@@ -65,8 +68,8 @@ struct import {
     /* An ACL that allows only this client, or an empty list if none is known.
      * Set by import_build_client_only_acl(). */
     struct corral_acl_list client_only;
-    /* List of created znodes whose ACL must still be set. Protected by the
-     * pipeline's mutex. */
+    /* List of znodes whose ACL must still be set, or whose temporary ACL must
+     * be reported. Protected by the pipeline's mutex. */
     struct import_node *late;
     struct cli_pipeline pipe;
 };
@@ -75,6 +78,13 @@ struct import {
 static inline const char *import_retry_option(const struct import *import)
 {
     return import->overwrite ? "--overwrite" : "--skip-existing";
+}
+
+/* Prints a warning even with --quiet, and frees text. */
+static inline void import_warn(const struct import *import, char *text)
+{
+    cli_warn(import->cli, text);
+    mem_free(text);
 }
 
 /* Finds out whether the servers support restoreZnode and the znode types in the

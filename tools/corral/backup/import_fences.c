@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "client-lib/admin/export_json.h"
 #include "client-lib/admin/fence_change.h"
+#include "client-lib/server_kind.h"
 #include "tools/corral/backup/import.h"
 #include "tools/corral/ensemble/fence.h"
 #include "tools/corral/text.h"
@@ -18,7 +19,8 @@ struct planned_fence {
     const struct export_line *line;
     char *source, *target;
     bool inherited;
-    bool needed; /* True if the subtree ACL must be set at target. */
+    bool needed;  /* True if the subtree ACL must be set at target. */
+    bool present; /* True if target already has the subtree ACL. */
 };
 
 struct fence_plan {
@@ -39,9 +41,9 @@ static int refuse(const struct fence_plan *plan, int code, const char *path,
 static int refuse_with_remedy(const struct fence_plan *plan, int code,
                               const char *path, const char *why)
 {
-    char *text =
-        text_printf("%s; to import the znodes without any ACLs, use --no-acl",
-                    why != NULL ? why : corral_code_text(code));
+    char *text = text_printf(
+        "%s; to import the znodes without subtree ACLs, use --no-fences",
+        why != NULL ? why : corral_code_text(code));
     int status = refuse(plan, code, path, text);
 
     mem_free(text);
@@ -51,26 +53,60 @@ static int refuse_with_remedy(const struct fence_plan *plan, int code,
 /* Returns true if the destination already provides the protection of an
  * inherited subtree ACL. That is the case below the same ancestor, whose ACL
  * may have been changed since the export, and below any equal subtree ACL. */
-static bool is_covered(const struct fence_plan *plan,
-                       const struct planned_fence *fence)
+static bool check_covered(const struct fence_plan *plan,
+                          struct planned_fence *fence)
 {
+    bool same_ancestor = false;
+
     for (size_t i = 0; i < plan->existing.count; i++) {
         const struct export_fence other =
             export_fence_from_list(&plan->existing.items[i]);
 
-        if (other.kind == FENCE_ENFORCED &&
-            cli_path_is_within(fence->target, other.path) &&
-            ((fence->inherited && strcmp(other.path, fence->source) == 0) ||
-             import_acls_equal(other.acl, fence->line->acl))) {
+        if (other.kind != FENCE_ENFORCED ||
+            !cli_path_is_within(fence->target, other.path)) {
+            continue;
+        }
+        if (import_acls_equal(other.acl, fence->line->acl)) {
+            fence->present = strcmp(other.path, fence->target) == 0;
             return true;
         }
+        same_ancestor =
+            same_ancestor ||
+            (fence->inherited && strcmp(other.path, fence->source) == 0);
     }
-    return false;
+    if (same_ancestor) {
+        import_warn(plan->import,
+                    text_printf("the subtree ACL at %.512s has changed since "
+                                "the export; the current subtree ACL applies "
+                                "to the imported znodes",
+                                fence->source));
+    }
+    return same_ancestor;
 }
 
 static bool znode_exists(const struct fence_plan *plan, const char *path)
 {
     return corral_exists_wait(plan->client, path, NULL, NULL) != CORRAL_NO_NODE;
+}
+
+/* Returns true if a subtree ACL at path would affect existing znodes. The root
+ * always exists, so the root counts only if applications have created children
+ * there. */
+static bool is_in_use(const struct fence_plan *plan, const char *path)
+{
+    struct corral_result *result = NULL;
+    bool in_use;
+
+    if (strcmp(path, "/") != 0) {
+        return znode_exists(plan, path);
+    }
+    in_use =
+        corral_children_wait(plan->client, path, NULL, &result) != CORRAL_OK;
+    for (size_t i = 0; !in_use && i < result->names_count; i++) {
+        in_use = strcmp(result->names[i], "zookeeper") != 0;
+    }
+    corral_result_free(result);
+    return in_use;
 }
 
 /* Decides whether a subtree ACL must be set, given what exists at its target.
@@ -88,26 +124,38 @@ static int check_target(const struct fence_plan *plan,
         return CLI_OK;
     }
     if (old != NULL && import->skip) {
-        cli_notice(import->cli,
-                   "keeping the existing subtree ACL at %.512s, which differs "
-                   "from the exported subtree ACL",
-                   fence->target);
+        import_warn(import,
+                    text_printf("keeping the existing subtree ACL at %.512s, "
+                                "which differs from the exported subtree ACL",
+                                fence->target));
         return CLI_OK;
     }
-    if (old != NULL && !import->overwrite) {
-        return refuse(plan, CORRAL_NODE_EXISTS, fence->target,
-                      "the path has a different subtree ACL (use "
-                      "--skip-existing to keep it, or --overwrite to replace "
-                      "it)");
+    /* Refuse even with --overwrite, because a weaker subtree ACL would expose
+     * the existing znodes. */
+    if (old != NULL) {
+        return refuse(
+            plan, CORRAL_NODE_EXISTS, fence->target,
+            "the path has a different subtree ACL (use --skip-existing "
+            "to keep it, or first change it with 'corral fence "
+            "set')");
     }
-    /* Do not lock the users out of znodes that the import will reject. */
-    if (!import->skip && !import->overwrite &&
-        strcmp(fence->target, "/") != 0 && znode_exists(plan, fence->target)) {
-        return refuse(plan, CORRAL_NODE_EXISTS, fence->target,
-                      "the znode already exists (use --skip-existing or "
-                      "--overwrite to import into it)");
+    if (import->overwrite || !is_in_use(plan, fence->target)) {
+        fence->needed = true;
+        return CLI_OK;
     }
-    fence->needed = true;
+    /* Do not lock the users out of znodes that the import leaves unchanged. */
+    if (!import->skip) {
+        return refuse(plan, CORRAL_NODE_EXISTS, fence->target,
+                      "the znode already exists (use --overwrite to apply the "
+                      "subtree ACL to all of its descendants, or "
+                      "--skip-existing to import without this subtree ACL)");
+    }
+    import_warn(import,
+                text_printf("not setting the exported %ssubtree ACL at %.512s, "
+                            "because the znode already exists (to set it, use "
+                            "'corral fence %s')",
+                            fence->line->trial ? "dry-run " : "", fence->target,
+                            fence->line->trial ? "try" : "set"));
     return CLI_OK;
 }
 
@@ -121,7 +169,7 @@ static int plan_fence(const struct fence_plan *plan,
         fence->inherited || strcmp(fence->line->fence, "/") == 0;
 
     if (fence->line->trial ? fence->inherited
-                           : may_be_inherited && is_covered(plan, fence)) {
+                           : may_be_inherited && check_covered(plan, fence)) {
         return CLI_OK;
     }
     if (fence->inherited && cli_path_is_within(fence->target, fence->source) &&
@@ -136,7 +184,8 @@ static int plan_fence(const struct fence_plan *plan,
     }
     for (const struct planned_fence *other = plan->items; other < fence;
          other++) {
-        if (!other->needed || other->line->trial != fence->line->trial ||
+        if (!(other->needed || other->present) ||
+            other->line->trial != fence->line->trial ||
             strcmp(other->target, fence->target) != 0) {
             continue;
         }
@@ -207,9 +256,28 @@ static int add_fence(struct fence_plan *plan, const struct export_line *line)
     return CLI_OK;
 }
 
+/* Returns true if the znodes return to their original path on Corral, and all
+ * enforced subtree ACLs in the file belong to ancestors of that path. Those
+ * subtree ACLs normally still exist, because a deletion does not remove them.
+ */
+static bool restores_below_fences(const struct fence_plan *plan)
+{
+    enum server_kind kind;
+
+    for (size_t i = 0; i < plan->count; i++) {
+        if (!plan->items[i].inherited && !plan->items[i].line->trial) {
+            return false;
+        }
+    }
+    return plan->import->to == NULL &&
+           client_identify_server_wait(plan->client, &kind) == CORRAL_OK &&
+           kind == SERVER_CORRAL;
+}
+
 static int plan_and_set_fences(struct fence_plan *plan)
 {
     int code = fence_list_read_wait(plan->client, "/", &plan->existing);
+    bool only_warn = code == CORRAL_NO_AUTH && restores_below_fences(plan);
     int status = CLI_OK;
 
     for (size_t i = 0; i < plan->count && status == CLI_OK; i++) {
@@ -219,6 +287,12 @@ static int plan_and_set_fences(struct fence_plan *plan)
             status = plan_fence(plan, fence);
         } else if (fence->line->trial) {
             fence->needed = !fence->inherited;
+        } else if (only_warn) {
+            import_warn(plan->import,
+                        text_printf("the exported znodes were protected by a "
+                                    "subtree ACL at %.512s; only the superuser "
+                                    "can check that it still exists",
+                                    fence->source));
         } else {
             status = refuse_with_remedy(plan, code, fence->source,
                                         fence_list_explain_error(code));

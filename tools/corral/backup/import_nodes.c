@@ -55,6 +55,13 @@ bool import_acls_equal(struct corral_acl_list a, struct corral_acl_list b)
     return a.count == b.count;
 }
 
+/* Returns true if a request with this result may have been applied. */
+static bool may_be_applied(int code)
+{
+    return code == CORRAL_OK || code == CORRAL_CONNECTION_LOSS ||
+           code == CORRAL_SESSION_EXPIRED;
+}
+
 static void complete_node_import(struct import_node *node, int code)
 {
     struct cli_pipeline *pipe = &node->import->pipe;
@@ -65,7 +72,10 @@ static void complete_node_import(struct import_node *node, int code)
         pipe->stop = true;
         (void)pthread_mutex_unlock(&pipe->mutex);
     }
-    if (node->acl_last && code == CORRAL_OK) {
+    node->may_keep_temporary_acl =
+        code != CORRAL_OK && (node->may_keep_temporary_acl ||
+                              (node->acl_last && may_be_applied(code)));
+    if ((node->acl_last && code == CORRAL_OK) || node->may_keep_temporary_acl) {
         (void)pthread_mutex_lock(&pipe->mutex);
         node->next = node->import->late;
         node->import->late = node;
@@ -171,6 +181,7 @@ static void on_old_acl_restored(void *arg, const struct corral_result *result)
 {
     struct import_node *node = arg;
 
+    node->may_keep_temporary_acl = result->code != CORRAL_OK;
     handle_overwrite_result(node, result->code == CORRAL_OK ? node->write_code
                                                             : result->code);
 }
@@ -204,10 +215,13 @@ static void on_private_data_written(void *arg,
 
 static void on_made_private(void *arg, const struct corral_result *result)
 {
+    struct import_node *node = arg;
+
+    node->may_keep_temporary_acl = may_be_applied(result->code);
     if (result->code == CORRAL_OK) {
-        write_data(arg, on_private_data_written);
+        write_data(node, on_private_data_written);
     } else {
-        handle_overwrite_result(arg, result->code);
+        handle_overwrite_result(node, result->code);
     }
 }
 

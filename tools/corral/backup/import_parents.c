@@ -170,6 +170,26 @@ import_choose_acl(struct import *import, struct import_node *node, int *status)
     return &import->client_only;
 }
 
+/* Returns the exit status. */
+static int set_deferred_acl(struct import *import,
+                            const struct import_node *node)
+{
+    int tries = 0;
+    int code;
+
+    do {
+        code = corral_set_acl_wait(import->client, node->path, &node->line.acl,
+                                   -1, NULL);
+    } while (code == CORRAL_CONNECTION_LOSS && ++tries < 5 &&
+             corral_connect_wait(import->client, import->cli->timeout_ms) ==
+                 CORRAL_OK);
+    /* A container or TTL znode may have expired in the meantime. */
+    return cli_fail(import->cli, code == CORRAL_NO_NODE ? CORRAL_OK : code,
+                    "import: cannot set the exported ACL, so the znode keeps a "
+                    "temporary ACL that gives access only to you",
+                    node->path);
+}
+
 /* Sets the deferred ACLs, even if the import has failed. The requests are not
  * pipelined because there are few of them. */
 static int set_deferred_acls(struct import *import, int status)
@@ -177,22 +197,14 @@ static int set_deferred_acls(struct import *import, int status)
     struct import_node *node;
 
     while ((node = import->late) != NULL) {
-        int tries = 0;
-        int code;
-
-        do {
-            code = corral_set_acl_wait(import->client, node->path,
-                                       &node->line.acl, -1, NULL);
-        } while (code == CORRAL_CONNECTION_LOSS && ++tries < 5 &&
-                 corral_connect_wait(import->client, import->cli->timeout_ms) ==
-                     CORRAL_OK);
-        /* A container or TTL znode may have expired in the meantime. */
-        if (code != CORRAL_OK && code != CORRAL_NO_NODE) {
-            int failed =
-                cli_fail(import->cli, code,
-                         "import: cannot set the exported ACL, so the znode "
-                         "keeps a temporary ACL that gives access only to you",
-                         node->path);
+        if (node->may_keep_temporary_acl) {
+            import_warn(import,
+                        text_printf("%.512s may keep a temporary ACL that "
+                                    "gives access only to you (check it with "
+                                    "'corral getacl')",
+                                    node->path));
+        } else {
+            int failed = set_deferred_acl(import, node);
 
             status = status == CLI_OK ? failed : status;
         }
@@ -323,6 +335,17 @@ int import_check_parents(struct import *import)
     import->parents_checked = true;
     while (status == CLI_OK && !checked &&
            (parent = import_parents_next(&import->parents, parent)) != NULL) {
+        if (parent->may_have_wrapped) {
+            import_warn(
+                import,
+                text_printf(
+                    "a child of %.512s has a number above the exported "
+                    "sequence counter, which older servers report modulo 2^31; "
+                    "if the child is sequential, export again from upgraded "
+                    "servers or correct \"sequence\" in the file, and repeat "
+                    "the import with %s",
+                    parent->path, import_retry_option(import)));
+        }
         if (exceeds_create_limit(import, parent) && import->renumber) {
             import_parent_renumber(parent);
         }
@@ -500,11 +523,13 @@ static int finish_unless_stopped(struct import *import, int status)
     int finished = stopped ? status : finish_parents(import);
 
     if (finished != CLI_OK && import->created + import->overwritten > 0) {
-        cli_notice(import->cli,
-                   "the import is incomplete; until you run it again with %s, "
-                   "sequence counters may be too low, container and TTL znodes "
-                   "may not expire, and parents may have temporary ACL entries",
-                   import_retry_option(import));
+        import_warn(
+            import,
+            text_printf(
+                "the import is incomplete; until you run it again with %s, "
+                "sequence counters may be too low, container and TTL znodes "
+                "may not expire, and parents may have temporary ACL entries",
+                import_retry_option(import)));
     }
     return status != CLI_OK ? status : finished;
 }

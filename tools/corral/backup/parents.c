@@ -141,6 +141,9 @@ void import_parents_add_node(struct import_parents *parents, const char *path,
     if (number > parent->highest && is_server_generated(parent, number)) {
         parent->highest = number;
     }
+    if (number >= UNRECORDED_END && !is_server_generated(parent, number)) {
+        parent->may_have_wrapped = true;
+    }
     if (parents->keep_numbers) {
         parent->numbers =
             mem_grow(parent->numbers, &parent->numbers_capacity,

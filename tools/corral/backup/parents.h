@@ -31,6 +31,9 @@ struct import_parent {
     size_t numbers_count, numbers_capacity;
     /* True if each child's new number is its index in numbers. */
     bool renumbered;
+    /* True if a child's number is at least 2^31 and far above the counter in
+     * the file, which may therefore lack its high bits. */
+    bool may_have_wrapped;
     bool unfinished; /* True if the znode was sent with ZK_ZNODE_UNFINISHED. */
     char path[];     /* Path as written in the file. */
 };
