@@ -42,15 +42,15 @@ import("/copies.js")
 # Calls createNodes(), and deletes a znode after the first batch as soon as the
 # znode is empty, as the servers do when a znode expires.
 CREATE = """const [nodes, victim, done] = arguments;
-Promise.all([import("/copies.js"), import("/api.js")]).then(([copies, {api}]) => {
-    const call = api.call.bind(api);
+Promise.all([import("/copies.js"), import("/api.js")]).then((modules) => {
+    const [{createNodes}, {api}] = modules, call = api.call.bind(api);
 
     api.call = async (...args) => {
         delete api.call;
         await call(...args);
         await call(`/node${victim}`, {method: "DELETE"}).catch(() => {});
     };
-    return copies.createNodes(nodes, (path) => path, document.createElement("p"));
+    return createNodes(nodes, (path) => path, document.createElement("p"));
 }).then(() => done(null), (error) => done(error.message));
 """
 

@@ -499,7 +499,8 @@ def test_an_import_keeps_inherited_protection() -> None:
         root('export', '/shop/cart', file)
         says(root, 2, 'only one', 'import', '--to', '/both', file)
         root('fence', 'set', '/out', 'digest:shop:new:cdrwa')
-        says(root, 2, 'only one', 'import', '--overwrite', '--to', '/out', file)
+        says(root, 2, 'only one',
+             'import', '--overwrite', '--to', '/out', file)
         root('deleteall', '/shop')
         for path in ('/out', '/shop', '/shop/cart'):
             root('fence', 'remove', path)
