@@ -7,6 +7,7 @@
 #include "client-lib/client.h"
 #include "client-lib/history/page.h"
 #include "proto/history.h"
+#include "proto/path.h"
 
 #define ARENA_SIZE 512
 
@@ -20,6 +21,7 @@ struct get_call {
     void *arg;
     struct arena *arena; /* holds this struct, the path and the result */
     struct slice path;
+    int depth; /* of the path including the chroot */
 };
 
 static void on_probed(void *arg, const struct corral_result *result)
@@ -77,11 +79,14 @@ static void on_znode(void *arg, const struct corral_result *result)
     struct get_call *call = arg;
 
     if (result->code == CORRAL_OK) {
-        struct corral_entry entry = convert_znode(call, result->data);
+        const struct zk_znode_response *znode = result->data;
+        struct corral_entry entry = convert_znode(call, znode);
 
-        call->done(call->arg, CORRAL_OK, &entry);
+        call->done(call->arg, CORRAL_OK, &entry,
+                   znode->fence_depth < 0 ? -1
+                                          : call->depth - znode->fence_depth);
     } else {
-        call->done(call->arg, result->code, NULL);
+        call->done(call->arg, result->code, NULL, -1);
     }
     arena_destroy(call->arena);
 }
@@ -101,7 +106,8 @@ int client_get_znode(struct corral *client, const char *path,
     arena = arena_create(ARENA_SIZE);
     call = ARENA_NEW(arena, struct get_call, 1);
     *call = (struct get_call){done, arg, arena,
-                              arena_copy(arena, slice_from_text(path))};
+                              arena_copy(arena, slice_from_text(path)),
+                              (int)path_depth(whole.path)};
     request.path.path = whole.path;
     code = client_submit(client, &request,
                          &(struct completion){.done = on_znode, .arg = call});

@@ -37,9 +37,11 @@ int client_probe_restore(struct corral *client, corral_done_fn *done,
                          void *arg);
 
 /* Receives the result of client_get_znode(). entry is NULL unless code is OK,
- * and is valid only during the call. */
+ * and is valid only during the call. fence_levels is the distance from the
+ * znode up to its innermost enforced subtree ACL, or -1 if there is none. */
 typedef void client_znode_fn(void *arg, int code,
-                             const struct corral_entry *entry);
+                             const struct corral_entry *entry,
+                             int fence_levels);
 /* Reads a znode's data, ACL, stat, type and sequence counter at once. See
  * entry_sequence() for the counter. */
 int client_get_znode(struct corral *client, const char *path,

@@ -243,7 +243,8 @@ static void on_acl(void *arg, const struct corral_result *result)
     mark_request_answered(step);
 }
 
-static void on_znode(void *arg, int code, const struct corral_entry *entry)
+static void on_znode(void *arg, int code, const struct corral_entry *entry,
+                     int fence_levels)
 {
     struct step *step = arg;
 
@@ -254,8 +255,9 @@ static void on_znode(void *arg, int code, const struct corral_entry *entry)
         on_content(step, &(struct corral_result){.code = code});
     } else {
         step->has_details = true;
-        step->details = (struct walk_details){entry->node_kind, entry->ttl_ms,
-                                              entry_sequence(entry)};
+        step->details =
+            (struct walk_details){entry->node_kind, entry->ttl_ms,
+                                  entry_sequence(entry), fence_levels};
         on_content(step,
                    &(struct corral_result){.data = entry->data,
                                            .data_len = entry->data_len,

@@ -21,6 +21,7 @@ enum walk_reads { WALK_PATHS, WALK_STAT, WALK_DATA, WALK_DATA_AND_ACL };
 struct walk_details {
     enum corral_kind kind;
     int64_t ttl_ms, sequence;
+    int fence_levels; /* see client_znode_fn */
 };
 
 /* A visited znode, which is valid only during the visit callback. */

@@ -24,7 +24,8 @@ struct export_node export_node_from_walk(const struct walk_node *node)
         .sequence = details.sequence,
         .kind = details.kind,
         .ttl_ms = details.ttl_ms,
-        .stat = content->stat};
+        .stat = content->stat,
+        .details = node->details};
 }
 
 struct export_node export_node_from_entry(const struct corral_entry *entry)

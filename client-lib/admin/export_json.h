@@ -30,6 +30,8 @@ struct export_node {
     enum corral_kind kind; /* PERSISTENT, EPHEMERAL, CONTAINER or TTL */
     int64_t ttl_ms;
     const struct corral_stat *stat; /* needed only with EXPORT_STAT */
+    const struct walk_details
+        *details; /* NULL unless getZnode read the znode */
 };
 
 enum export_flags {

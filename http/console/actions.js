@@ -3,7 +3,7 @@
 import { api, apiPath, join, nameOf, parentOf } from "./api.js";
 import { createNodes, exportSiblings, moveSubtree, omitsFences, parseExport,
     readSiblings } from "./copies.js";
-import { createWithFences } from "./copy_fences.js";
+import { createWithFences, escapesHiddenFence } from "./copy_fences.js";
 import { field, formValue, selectField, showDialog, showProgress, showToast }
     from "./dialogs.js";
 import { download, h } from "./dom.js";
@@ -140,7 +140,7 @@ export function copyNodes(paths) {
             await createWithFences(copy, rename,
                 () => createNodes(copy.nodes, rename, status, signal));
             reportSkippedEphemerals(copy.ephemerals);
-            reportOmittedFences(copy.fencesOmitted);
+            reportOmittedFences(escapesHiddenFence(copy, rename));
         });
 }
 
@@ -160,7 +160,7 @@ export function moveNodes(paths) {
                 throw new Error(`Cannot move ${escapeInvisible(ephemerals[0].path)}: `
                     + "ephemeral znodes belong to their sessions.");
             }
-            if (copy.fencesOmitted) {
+            if (escapesHiddenFence(copy, rename)) {
                 throw new Error("Nothing was moved, because the move could make private "
                     + `znodes public. ${FENCES_UNREADABLE} Log in as a superuser, or copy `
                     + "the znodes to a place that you know is protected and then delete "

@@ -5,7 +5,7 @@ import { api, ApiError, apiPath, parentOf, readJsonLines } from "./api.js";
 import { showProgress, showToast } from "./dialogs.js";
 import { escapeInvisible, formatCount, toBase64 } from "./text.js";
 
-/** @typedef {{path: string, data?: string | null, data_base64?: string, acl?: import("./api.js").Permission[], kind?: string, ttl_ms?: number, sequence?: number, stat?: import("./api.js").Stat}} Exported */
+/** @typedef {{path: string, data?: string | null, data_base64?: string, acl?: import("./api.js").Permission[], kind?: string, ttl_ms?: number, sequence?: number, fence_levels?: number, stat?: import("./api.js").Stat}} Exported */
 /** @typedef {{fence: string, trial?: boolean, acl: import("./api.js").Permission[]}} ExportedFence */
 /**
  * The contents of a subtree. Parents precede their children. "fences" lists the
@@ -54,7 +54,7 @@ export function omitsFences(response) {
  */
 export async function readSubtree(path, tell, signal = undefined) {
     const response = await api.call(apiPath("export", path),
-        { query: { stat: true }, signal });
+        { query: { stat: true, fenced: true }, signal });
     const copy = { ...emptyCopy(path), fencesOmitted: omitsFences(response) };
     let whole = false, bytes = 0;
 
@@ -118,7 +118,8 @@ export async function exportSiblings(paths, signal) {
         await readSiblings(paths, () => { }, signal);
     const all = found.concat(nodes, ephemerals);
     const lines = [{ corral_export: 1, root }, ...fences,
-        ...all.map((node) => ({ ...node, stat: undefined })), { nodes: all.length }];
+        ...all.map((node) => ({ ...node, stat: undefined, fence_levels: undefined })),
+        { nodes: all.length }];
 
     return { file: new Blob(lines.map((line) => `${JSON.stringify(line)}\n`)),
         fencesOmitted };

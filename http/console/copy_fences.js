@@ -188,3 +188,21 @@ export async function createWithFences(copy, rename, create) {
         showToast(`Set ${pluralize(added.length, "subtree ACL")} at the destination.`);
     }
 }
+
+/**
+ * Returns true if a znode could lose the protection of a subtree ACL that the
+ * user may not read, because its destination is outside that subtree ACL.
+ * @param {Copy} copy
+ * @param {import("./copies.js").Rename} rename
+ */
+export function escapesHiddenFence({ nodes, fencesOmitted }, rename) {
+    return fencesOmitted && nodes.some(({ path, fence_levels: levels }) => {
+        if (levels === undefined) {
+            return true; /* Older servers do not report the subtree ACL. */
+        }
+        const names = path.split("/");
+        const fence = names.slice(0, Math.max(names.length - levels, 0)).join("/");
+
+        return levels >= 0 && !coversPath(fence || "/", rename(path));
+    });
+}

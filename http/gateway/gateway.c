@@ -52,7 +52,7 @@ static const struct route {
     {"du", HTTP_GET, PATH, api_du_get,
      "name text kind owner larger smaller children older newer unchanged "
      "changed_within"},
-    {"export", HTTP_GET, PATH, api_export_get, "stat force at"},
+    {"export", HTTP_GET, PATH, api_export_get, "stat force fenced at"},
     {"acl", HTTP_GET, PATH | CONDITIONS, api_acl_get, "at"},
     {"acl", HTTP_PUT, REQUIRED_PATH | BODY | CONDITIONS, api_acl_set,
      "version"},
@@ -107,7 +107,8 @@ static const struct {
  * the parameters that may be repeated. */
 static const char flags[] =
     "raw base64 nodata ephemeral sequential container parents stat "
-    "history addresses refused trial state recursive values deleted force";
+    "history addresses refused trial state recursive values deleted force "
+    "fenced";
 static const char lists[] = "path tree";
 /* Values that turn a flag on. An HTML checkbox sends "on". */
 static const char flag_values[] = "1 true t yes y on enabled";

@@ -105,14 +105,18 @@ static void write_export_fences(struct call *call)
 void subtree_write_export(struct call *call, const struct export_node *node)
 {
     int stat = http_query(call->request, "stat") != NULL ? EXPORT_STAT : 0;
+    struct json *json;
 
     if (!call->streams) {
         export_json_header(call_begin_reply(call, NULL), call->path);
         call_write_line(call);
         write_export_fences(call);
     }
-    export_json_node(call_begin_reply(call, NULL), node,
-                     EXPORT_ACL_LAST | stat);
+    json = call_begin_reply(call, NULL);
+    export_json_node(json, node, EXPORT_ACL_LAST | stat);
+    if (node->details != NULL && http_query(call->request, "fenced") != NULL) {
+        json_int(json, "fence_levels", node->details->fence_levels);
+    }
     call_write_line(call);
 }
 

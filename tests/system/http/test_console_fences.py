@@ -92,8 +92,11 @@ def test_moves_and_imports_keep_znodes_private() -> None:
     page.see('Nothing was moved.*superuser', 'dialog .error')
     page.click('dialog button', 'Cancel')
     root('get', '/moved', status=3)
-    act('Copy', '/shop/cart', '/shop/copy')
+    act('Copy', '/shop/cart', '/public')
     page.see('Subtree ACLs were not included', '.toast')
+    for source, target in ('/public', '/shop/in'), ('/shop/in', '/shop/copy'):
+        act('Move', source, target)
+        page.see('^%s$' % target.rpartition('/')[2], '.node h1')
 
     log_out()
     page.log_in(SUPER)
