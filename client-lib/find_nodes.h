@@ -27,9 +27,6 @@ struct found_node {
 int client_find(struct corral *client, const char *path,
                 const struct zk_find_request *request, corral_done_fn *done,
                 void *arg);
-int client_find_wait(struct corral *client, const char *path,
-                     const struct zk_find_request *request,
-                     struct corral_result **result);
 
 struct found_page found_page(const struct corral_result *result);
 struct found_node found_node(const struct corral_result *part);

@@ -7,7 +7,6 @@
 #include "base/clock.h"
 #include "client-lib/backup.h"
 #include "client-lib/client.h"
-#include "client-lib/find_nodes.h"
 #include "client-lib/report.h"
 #include "client-lib/result.h"
 
@@ -164,14 +163,6 @@ int client_backup_wait(struct corral *client, int32_t number,
                                      .backup.number = number};
 
     return submit_and_wait(client, &request, result);
-}
-
-int client_find_wait(struct corral *client, const char *path,
-                     const struct zk_find_request *request,
-                     struct corral_result **result)
-{
-    WAIT_FOR(result, client_find(client, path, request,
-                                 waiter_complete_with_result, waiting));
 }
 
 int client_restore_wait(struct corral *client, enum zk_restore_step step,

@@ -1,4 +1,4 @@
-/* Matches, measures and formats the results of find and du. */
+/* Totals and formats the results of find and du. */
 #include "client-lib/admin/find_results.h"
 
 #include <string.h>
@@ -51,51 +51,6 @@ bool found_kinds_parse(const char *text, int32_t *kinds)
     }
 }
 
-enum zk_find_kind found_kind_from_stat(const struct corral_stat *stat)
-{
-    return stat->ephemeral_owner != 0 ? ZK_FIND_EPHEMERAL : ZK_FIND_PERSISTENT;
-}
-
-bool find_request_matches_znode(const struct zk_find_request *request,
-                                const char *path,
-                                const struct corral_stat *stat,
-                                struct slice data)
-{
-    const struct zk_stat seen = {
-        .ctime = stat->ctime,
-        .mtime = stat->mtime,
-        .ephemeral_owner = (uint64_t)stat->ephemeral_owner,
-        .data_length = stat->data_length,
-        .num_children = stat->children_count,
-    };
-
-    return find_matches(request, slice_from_text(strrchr(path, '/') + 1),
-                        found_kind_from_stat(stat), &seen) &&
-           find_has_text(request, data);
-}
-
-struct found_sums found_size_of_znode(const char *path, int64_t bytes)
-{
-    const char *slash = strrchr(path, '/');
-
-    return (struct found_sums){1, bytes,
-                               (int64_t)strlen(slash != NULL ? slash + 1 : "")};
-}
-
-struct found_sums
-found_size_of_reply_entry(const struct zk_find_request *request,
-                          const struct corral_result *part)
-{
-    struct found_node node = found_node(part);
-
-    if (request->depth < 0) {
-        return found_size_of_znode(part->path, node.bytes);
-    }
-    return node.kind == ZK_FIND_NAME_BYTES
-               ? (struct found_sums){.name_bytes = node.bytes}
-               : (struct found_sums){node.nodes, node.bytes, 0};
-}
-
 void found_sums_add(struct found_sums *to, struct found_sums more)
 {
     to->nodes += more.nodes;
@@ -108,15 +63,63 @@ int64_t found_estimate_memory(const struct found_sums *sums)
     return sums->bytes + sums->name_bytes + sums->nodes * ZNODE_MEMORY;
 }
 
-bool find_fall_back_to_listing(struct zk_find_request *request, int code)
+struct du_row *du_table_append(struct du_table *table, struct slice path)
 {
-    if (code != CORRAL_BAD_ARGUMENTS || request->walk != 0 ||
-        (request->kinds & ZK_FIND_NAME_BYTES) == 0) {
-        return false;
+    struct du_row *row = mem_zalloc(sizeof(*row) + path.len + 1);
+
+    memcpy(row->path, path.ptr, path.len);
+    table->rows = mem_grow(table->rows, &table->capacity, table->count + 1,
+                           sizeof(struct du_row *));
+    table->rows[table->count++] = row;
+    return row;
+}
+
+static struct du_row *find_or_append_row(struct du_table *table,
+                                         struct slice path)
+{
+    struct map_link *link = map_find_bytes(&table->by_path, path);
+    struct du_row *row;
+
+    if (link != NULL) {
+        return MAP_ENTRY(link, struct du_row, link);
     }
-    request->kinds &= ZK_FIND_ALL;
-    request->depth = -1;
-    return true;
+    row = du_table_append(table, path);
+    map_add_bytes(&table->by_path, &row->link, slice_make(row->path, path.len));
+    return row;
+}
+
+void du_table_add(struct du_table *table, const char *root, int64_t depth_min,
+                  int64_t depth_max, const struct found *found)
+{
+    size_t end = strcmp(root, "/") == 0 ? 0 : strlen(root);
+
+    for (int64_t depth = 0; depth <= depth_max; depth++) {
+        struct slice path =
+            end == 0 ? SLICE_LITERAL("/") : slice_make(found->path, end);
+
+        if (depth >= depth_min) {
+            found_sums_add(&find_or_append_row(table, path)->size, found->size);
+        }
+        if (found->path[end] == '\0' || found->path[end + 1] == '\0') {
+            break;
+        }
+        end += 1 + strcspn(found->path + end + 1, "/");
+    }
+}
+
+void du_table_init(struct du_table *table)
+{
+    *table = (struct du_table){0};
+    map_init(&table->by_path, 0);
+}
+
+void du_table_deinit(struct du_table *table)
+{
+    for (size_t i = 0; i < table->count; i++) {
+        mem_free(table->rows[i]);
+    }
+    mem_free(table->rows);
+    map_deinit(&table->by_path);
 }
 
 void found_write_znode_json(struct json *json, int32_t kind,
@@ -131,20 +134,4 @@ void found_write_totals_json(struct json *json, const struct found_sums *sums)
     json_int(json, "nodes", sums->nodes);
     json_int(json, "data_bytes", sums->bytes);
     json_int(json, "memory_bytes", found_estimate_memory(sums));
-}
-
-void found_write_summary_json(struct json *json,
-                              const struct search_request *asked,
-                              const struct found_totals *totals)
-{
-    if (asked->sums) {
-        found_write_totals_json(json, &totals->found);
-    } else {
-        json_int(json, "nodes", totals->found.nodes);
-    }
-    json_int(json, "visited", totals->visited);
-    json_int(json, "unreadable", totals->unreadable);
-    if (totals->found.nodes >= asked->limit) {
-        json_bool(json, "limited", true);
-    }
 }

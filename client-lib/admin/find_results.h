@@ -1,9 +1,9 @@
-/* Provides the parts of find and du that the CLI and the HTTP gateway share:
- * the names of the znode kinds, client-side matching, size totals and JSON
- * output. This module performs no I/O. */
+/* Provides the results of find and du: the names of the znode kinds, size
+ * totals and JSON output. This module performs no I/O. */
 #ifndef CORRAL_CLIENT_LIB_ADMIN_FIND_RESULTS_H
 #define CORRAL_CLIENT_LIB_ADMIN_FIND_RESULTS_H
 
+#include "base/map.h"
 #include "client-lib/admin/json.h"
 #include "client-lib/find_nodes.h"
 
@@ -12,16 +12,25 @@ struct found_sums {
     int64_t nodes, bytes, name_bytes;
 };
 
-/* The parameters of a request to /v1/find or /v1/du. */
-struct search_request {
-    struct zk_find_request find;
-    int64_t limit; /* the maximum number of znodes, or INT64_MAX for no limit */
-    /* Report totals for each child (du) instead of listing znodes (find). */
-    bool sums;
+/* One search result: a matching znode, or the totals of a subtree. */
+struct found {
+    const char *path;
+    int32_t kind; /* 0 if the znode is unreadable, in which case stat is NULL */
+    const struct corral_stat *stat;
+    struct found_sums size;
 };
-struct found_totals {
-    struct found_sums found;
-    int64_t visited, unreadable;
+
+/* The space usage of a subtree or of a single znode. */
+struct du_row {
+    struct map_link link;
+    struct found_sums size;
+    int32_t children; /* set only for a single znode */
+    char path[];
+};
+struct du_table {
+    struct map by_path;
+    struct du_row **rows;
+    size_t count, capacity;
 };
 
 /* Returns the name of a znode kind, such as "persistent" or "ttl", or NULL if
@@ -31,41 +40,24 @@ const char *found_kind_text(int32_t kind);
  * "ttl" and "sequential" into a bit mask. Returns false if a name is
  * unknown. */
 bool found_kinds_parse(const char *text, int32_t *kinds);
-/* Derives a znode's kind from its stat, for servers that do not support find.
- * Container and TTL znodes are reported as persistent, because the stat does
- * not distinguish them. */
-enum zk_find_kind found_kind_from_stat(const struct corral_stat *stat);
-/* Returns true if the znode meets all conditions of the request. data is used
- * only if the request searches for text. */
-bool find_request_matches_znode(const struct zk_find_request *request,
-                                const char *path,
-                                const struct corral_stat *stat,
-                                struct slice data);
 
-/* Returns the size of a single znode. */
-struct found_sums found_size_of_znode(const char *path, int64_t bytes);
-/* Returns the znode count and byte sizes that one entry (part) of a find reply
- * adds to the totals. request is the request that produced the reply. */
-struct found_sums
-found_size_of_reply_entry(const struct zk_find_request *request,
-                          const struct corral_result *part);
 void found_sums_add(struct found_sums *to, struct found_sums more);
 /* Estimates the memory that each server needs for the znodes. */
 int64_t found_estimate_memory(const struct found_sums *sums);
-/* Checks whether code means that the server cannot total the sizes of znode
- * names (ZK_FIND_NAME_BYTES). If so, changes the request to list every znode,
- * so that the caller can measure the names itself, and returns true. The caller
- * must then send the request again. */
-bool find_fall_back_to_listing(struct zk_find_request *request, int code);
+
+void du_table_init(struct du_table *table);
+void du_table_deinit(struct du_table *table);
+/* Appends an empty row, which the table owns. */
+struct du_row *du_table_append(struct du_table *table, struct slice path);
+/* Adds the size of a result to the row of each subtree that contains the result
+ * and is from depth_min to depth_max levels below root. */
+void du_table_add(struct du_table *table, const char *root, int64_t depth_min,
+                  int64_t depth_max, const struct found *found);
 
 /* Writes the JSON fields "kind" and "stat". */
 void found_write_znode_json(struct json *json, int32_t kind,
                             const struct corral_stat *stat);
 /* Writes the JSON fields "nodes", "data_bytes" and "memory_bytes". */
 void found_write_totals_json(struct json *json, const struct found_sums *sums);
-/* Writes the JSON fields of the summary line that ends the output. */
-void found_write_summary_json(struct json *json,
-                              const struct search_request *asked,
-                              const struct found_totals *totals);
 
 #endif

@@ -15,6 +15,7 @@ client_lib_admin_libadmin_a_SOURCES = \
 	client-lib/admin/password.c client-lib/admin/password.h \
 	client-lib/admin/plan_json.c client-lib/admin/plan_json.h \
 	client-lib/admin/reports.c client-lib/admin/reports.h \
+	client-lib/admin/search.c client-lib/admin/search.h \
 	client-lib/admin/server_client.c client-lib/admin/server_client.h \
 	client-lib/admin/servers.c client-lib/admin/servers.h \
 	client-lib/admin/session_list.c client-lib/admin/session_list.h

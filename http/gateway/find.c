@@ -1,22 +1,18 @@
-/* Implements /v1/find and /v1/du with Corral's server-side search, one page at
- * a time. For servers that do not support searching, subtree.c traverses the
- * tree instead. */
-#include <stdlib.h>
+/* Implements /v1/find and /v1/du, which stream the pages of a search. */
 #include <string.h>
 
 #include "base/mem.h"
 #include "client-lib/admin/find_conditions.h"
+#include "client-lib/admin/search.h"
 #include "http/gateway/gateway_internal.h"
+#include "proto/path.h"
 
-struct search {
+struct search_call {
     struct call *call;
-    struct search_request request;
-    bool in_flight, done;
-    struct found_totals totals;
-    /* For du, the path of the child whose totals are being accumulated. Empty
-     * if there is none. */
-    struct buf child;
-    struct found_sums child_sums;
+    struct search search;
+    bool in_flight;
+    bool is_du; /* Report totals for each child instead of listing znodes. */
+    struct du_table children; /* the totals that have not been sent yet */
 };
 
 static void continue_search(void *arg);
@@ -24,11 +20,10 @@ static void continue_search(void *arg);
 /* ---- Parameters ---- */
 
 /* Parses the query parameters. Returns false after rejecting the call. */
-static bool parse_search_parameters(struct call *call,
-                                    struct search_request *asked)
+static bool parse_search_parameters(struct call *call, struct search *search)
 {
-    find_request_init(&asked->find, (struct slice){0});
-    asked->limit = INT64_MAX;
+    find_request_init(&search->request, (struct slice){0});
+    search->limit = INT64_MAX;
     for (size_t i = 0; i < FIND_CONDITIONS; i++) {
         const struct find_condition *condition = &find_conditions[i];
         bool is_age = condition->type == FIND_AGE;
@@ -40,7 +35,7 @@ static bool parse_search_parameters(struct call *call,
                                is_age ? FIND_AGE_MAX_MS : INT64_MAX, &number)) {
             return false;
         }
-        problem = find_condition_set(condition, &asked->find,
+        problem = find_condition_set(condition, &search->request,
                                      http_query(call->request, condition->name),
                                      number);
         if (problem != NULL) {
@@ -50,7 +45,7 @@ static bool parse_search_parameters(struct call *call,
             return false;
         }
     }
-    return call_parse_number(call, "limit", 1, INT64_MAX, &asked->limit);
+    return call_parse_number(call, "limit", 1, INT64_MAX, &search->limit);
 }
 
 /* ---- Response ---- */
@@ -65,152 +60,126 @@ static struct json *begin_result_line(struct call *call, const char *path)
     return json;
 }
 
-static void flush_child_totals(struct search *search)
+static void flush_child_totals(struct search_call *job)
 {
-    if (search->child.len > 0) {
-        found_write_totals_json(
-            begin_result_line(search->call, buf_text(&search->child)),
-            &search->child_sums);
-        call_write_line(search->call);
+    for (size_t i = 0; i < job->children.count; i++) {
+        const struct du_row *row = job->children.rows[i];
+
+        found_write_totals_json(begin_result_line(job->call, row->path),
+                                &row->size);
+        call_write_line(job->call);
     }
-    buf_clear(&search->child);
-    search->child_sums = (struct found_sums){0};
-}
-
-/* Returns the path of the child of root whose subtree contains path. path must
- * be below root. */
-static struct slice containing_child_path(const char *root, const char *path)
-{
-    size_t name = strcmp(root, "/") == 0 ? 1 : strlen(root) + 1;
-
-    return slice_make(path, name + strcspn(path + name, "/"));
+    du_table_deinit(&job->children);
+    du_table_init(&job->children);
 }
 
 /* Writes one search result, or for du, adds it to the totals of the child that
  * contains it. */
-static void handle_search_result(struct search *search,
-                                 const struct corral_result *part)
+static void handle_search_result(struct search_call *job,
+                                 const struct found *found)
 {
-    struct found_sums sums =
-        found_size_of_reply_entry(&search->request.find, part);
-
-    found_sums_add(&search->totals.found, sums);
-    if (!search->request.sums) {
-        found_write_znode_json(begin_result_line(search->call, part->path),
-                               found_node(part).kind, part->stat);
-        call_write_line(search->call);
-    } else if (strlen(part->path) > strlen(search->call->path)) {
-        struct slice child =
-            containing_child_path(search->call->path, part->path);
-
-        if (!slice_equal(buf_bytes(&search->child), child)) {
-            flush_child_totals(search);
-            buf_append(&search->child, child);
+    if (!job->is_du) {
+        found_write_znode_json(begin_result_line(job->call, found->path),
+                               found->kind, found->stat);
+        call_write_line(job->call);
+    } else if (strlen(found->path) > strlen(job->call->path)) {
+        /* A server reports each child's subtree without interruption. */
+        if (!job->search.walking && job->children.count > 0 &&
+            !path_is_within(slice_from_text(found->path),
+                            slice_from_text(job->children.rows[0]->path))) {
+            flush_child_totals(job);
         }
-        found_sums_add(&search->child_sums, sums);
+        du_table_add(&job->children, job->call->path, 1, 1, found);
     }
 }
 
-static bool is_limit_reached(const struct search *search)
+static void write_summary(struct search_call *job)
 {
-    return search->totals.found.nodes >= search->request.limit;
-}
+    const struct search *search = &job->search;
+    struct json *json;
 
-static void finish_search(struct search *search)
-{
-    struct call *call = search->call;
-
-    call_set_resume_callback(call, NULL, NULL);
-    flush_child_totals(search);
-    found_write_summary_json(
-        begin_result_line(call, search->request.sums ? call->path : NULL),
-        &search->request, &search->totals);
-    call_end_stream(call);
-    buf_deinit(&search->child);
-    mem_free(search);
-}
-
-/* Ends the call with an error, or falls back to a traversal if the server does
- * not support find. */
-static void handle_search_error(struct search *search, int code)
-{
-    struct call *call = search->call;
-
-    call_set_resume_callback(call, NULL, NULL);
-    if (code == CORRAL_UNIMPLEMENTED && !call->streams) {
-        subtree_find(call, &search->request);
+    flush_child_totals(job);
+    json = begin_result_line(job->call, job->is_du ? search->path : NULL);
+    if (job->is_du) {
+        found_write_totals_json(json, &search->total);
     } else {
-        call_fail_stream(call, code, call->path);
+        json_int(json, "nodes", search->total.nodes);
     }
-    buf_deinit(&search->child);
-    mem_free(search);
+    json_int(json, "visited", search->visited);
+    json_int(json, "unreadable", search->unreadable);
+    if (search->total.nodes >= search->limit) {
+        json_bool(json, "limited", true);
+    }
+    call_end_stream(job->call);
+}
+
+static void finish_search(struct search_call *job, int code)
+{
+    call_set_resume_callback(job->call, NULL, NULL);
+    if (code == CORRAL_OK) {
+        write_summary(job);
+    } else {
+        call_fail_stream(job->call, code, job->search.failed_path);
+    }
+    du_table_deinit(&job->children);
+    search_deinit(&job->search);
+    mem_free(job);
 }
 
 static void on_search_page(void *arg, const struct corral_result *result)
 {
-    struct search *search = arg;
-    struct found_page page;
+    struct search_call *job = arg;
 
-    search->in_flight = false;
-    if (find_fall_back_to_listing(&search->request.find, result->code)) {
-        continue_search(search);
+    for (size_t i = 0; i < job->search.page_count; i++) {
+        handle_search_result(job, &job->search.page[i]);
+    }
+    if (result->code != CORRAL_OK || job->search.finished) {
+        finish_search(job, result->code);
         return;
     }
-    if (result->code != CORRAL_OK) {
-        handle_search_error(search, result->code);
-        return;
-    }
-    page = found_page(result);
-    search->totals.visited += page.visited;
-    search->totals.unreadable += page.unreadable;
-    search->request.find.walk = page.walk;
-    search->done = page.walk == 0;
-    for (size_t i = 0; i < result->parts_count && !is_limit_reached(search);
-         i++) {
-        handle_search_result(search, &result->parts[i]);
-    }
-    continue_search(search);
+    http_set_handler_memory(job->call->request,
+                            job->search.walk.queue.capacity);
+    job->in_flight = false;
+    continue_search(job);
 }
 
-/* Requests the next page or completes the response. Called after each page, and
- * when the HTTP client has consumed the output or disconnected. */
+/* Requests the next page, unless the HTTP client is slow to read. Called after
+ * each page, and when the client has consumed the output or disconnected. */
 static void continue_search(void *arg)
 {
-    struct search *search = arg;
-    struct call *call = search->call;
-    int code;
+    struct search_call *job = arg;
+    struct http_request *request = job->call->request;
 
-    if (search->in_flight) {
-        return;
-    }
-    if (search->done || is_limit_reached(search) ||
-        http_is_disconnected(call->request)) {
-        finish_search(search);
-    } else if (http_unsent_bytes(call->request) < HTTP_UNSENT_MAX) {
-        search->in_flight = true;
-        code = client_find(call->client, call->path, &search->request.find,
-                           on_search_page, search);
-        if (code != CORRAL_OK) {
-            handle_search_error(search, code);
-        }
+    if (http_is_disconnected(request) && job->in_flight) {
+        search_cancel(&job->search);
+    } else if (http_is_disconnected(request)) {
+        finish_search(job, CORRAL_CLOSING);
+    } else if (!job->in_flight &&
+               http_unsent_bytes(request) < HTTP_UNSENT_MAX) {
+        job->in_flight = true;
+        search_next_page(&job->search, on_search_page, job);
     }
 }
 
-static void start_search(struct call *call, bool sums)
+static void start_search(struct call *call, bool is_du)
 {
-    struct search_request asked = {.sums = sums};
-    struct search *search;
+    struct search search = {
+        .client = call->client,
+        .path = call->path,
+        .walk = {.window = SUBTREE_WINDOW, .list_leaves = true},
+        .queue_max = SUBTREE_PATHS_MAX};
+    struct search_call *job;
 
-    if (!parse_search_parameters(call, &asked)) {
+    if (!parse_search_parameters(call, &search)) {
         return;
     }
-    asked.find.depth = sums ? 1 : -1;
-    asked.find.kinds |= sums ? ZK_FIND_NAME_BYTES : 0;
-    search = MEM_NEW(struct search);
-    search->call = call;
-    search->request = asked;
-    call_set_resume_callback(call, continue_search, search);
-    continue_search(search);
+    search.request.depth = is_du ? 1 : -1;
+    search.request.kinds |= is_du ? ZK_FIND_NAME_BYTES : 0;
+    job = MEM_NEW(struct search_call);
+    *job = (struct search_call){.call = call, .search = search, .is_du = is_du};
+    du_table_init(&job->children);
+    call_set_resume_callback(call, continue_search, job);
+    continue_search(job);
 }
 
 void api_find_get(struct call *call)

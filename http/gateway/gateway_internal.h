@@ -15,7 +15,6 @@
 
 #include "base/list.h"
 #include "client-lib/admin/fence_list.h"
-#include "client-lib/admin/find_results.h"
 #include "client-lib/admin/json.h"
 #include "client-lib/admin/redact.h"
 #include "client-lib/admin/reports.h"
@@ -274,9 +273,10 @@ call_fn historical_node_get, historical_acl_get, historical_children_get,
     historical_tree_get, historical_export_get;
 call_fn api_session_post, api_session_get, api_session_delete;
 
-/* Runs find or du by reading every znode of the subtree, for servers that do
- * not support searching. */
-void subtree_find(struct call *call, const struct search_request *asked);
+/* The number of znodes that a call reads or deletes concurrently. */
+enum { SUBTREE_WINDOW = 64 };
+/* Limits the bytes of the paths that a call stores for a subtree. */
+#define SUBTREE_PATHS_MAX ((size_t)256 << 20)
 /* Reads the subtree ACLs for an export into call->fences, and then calls next.
  * If they cannot be read, a response header reports the omission. */
 void api_fences_read_for_export(struct call *call, call_fn *next);

@@ -1,10 +1,9 @@
 /* Implements the calls that traverse a subtree and stream their results: tree
- * listing, export, recursive deletion, and find and du on servers that cannot
- * search. The traversal pauses while the HTTP client is slow to read. */
+ * listing, export and recursive deletion. The traversal pauses while the HTTP
+ * client is slow to read. */
 #include <string.h>
 
 #include "base/clock.h"
-#include "base/map.h"
 #include "base/mem.h"
 #include "client-lib/admin/export_json.h"
 #include "client-lib/caller.h"
@@ -17,21 +16,12 @@
 #include "proto/client.h"
 
 enum {
-    WINDOW = 64, /* znodes that are read or deleted concurrently */
     /* the window for an export, which is smaller because it holds znode data */
     WINDOW_EXPORT = 8,
     PROGRESS_MS = 200, /* the interval between progress lines of a deletion */
 };
-#define PATHS_MAX ((size_t)256 << 20) /* limits the bytes of stored paths */
 
-enum kind { LIST, EXPORT, DELETE, FIND };
-
-/* The total size of a child's subtree, for /v1/du. */
-struct sum {
-    struct map_link link; /* key: path */
-    struct found_sums size;
-    char path[];
-};
+enum kind { LIST, EXPORT, DELETE };
 
 struct subtree {
     struct call *call;
@@ -48,10 +38,6 @@ struct subtree {
     int64_t root_czxid; /* identifies the root from before the traversal */
     bool deleting;
     bool deleting_atomically; /* a removeRecursive request is outstanding */
-    /* The remaining fields are for FIND. */
-    struct search_request find;
-    struct found_totals totals;
-    struct map sums;
 };
 
 /* Reports the memory used by the job's stored paths to the HTTP listener, which
@@ -137,38 +123,14 @@ static void write_progress(struct subtree *job)
     }
 }
 
-/* Sends the total size of each child's subtree, unless an error occurred, and
- * frees the totals. */
-static void write_child_totals(struct subtree *job)
-{
-    struct map_link *link;
-
-    while ((link = map_first(&job->sums)) != NULL) {
-        struct sum *sum = MAP_ENTRY(link, struct sum, link);
-
-        if (job->code == CORRAL_OK) {
-            found_write_totals_json(call_begin_reply(job->call, sum->path),
-                                    &sum->size);
-            call_write_line(job->call);
-        }
-        map_remove(&job->sums, link);
-        mem_free(sum);
-    }
-    map_deinit(&job->sums);
-}
-
 static void write_summary(struct subtree *job)
 {
     struct call *call = job->call;
-    struct json *json =
-        call_begin_reply(call, job->find.sums ? call->path : NULL);
+    struct json *json = call_begin_reply(call, NULL);
 
     if (job->kind == DELETE) {
         add_progress_fields(json, job);
         json_bool(json, "done", true);
-    } else if (job->kind == FIND) {
-        job->totals.found.nodes = job->nodes;
-        found_write_summary_json(json, &job->find, &job->totals);
     } else {
         json_int(json, "nodes", job->nodes);
         if (job->nodes >= job->limit) {
@@ -180,7 +142,6 @@ static void write_summary(struct subtree *job)
 
 static void finish_job(struct subtree *job)
 {
-    write_child_totals(job);
     if (job->code != CORRAL_OK) {
         call_fail_stream(job->call, job->code, job->about);
     } else {
@@ -193,34 +154,8 @@ static void finish_job(struct subtree *job)
 
 /* ---- traversal ----------------------------------------------------------- */
 
-/* Adds a znode to the total, and to the sum of the child that contains it. */
-static void add_to_child_total(struct subtree *job, const char *path,
-                               int64_t bytes)
-{
-    const char *root = job->call->path;
-    size_t begin = strcmp(root, "/") == 0 ? 0 : strlen(root), len;
-    const struct found_sums size = found_size_of_znode(path, bytes);
-    struct map_link *link;
-    struct sum *sum;
-
-    found_sums_add(&job->totals.found, size);
-    if (path[begin] == '\0' || path[begin + 1] == '\0') {
-        return; /* The root of the subtree belongs to no child. */
-    }
-    len = begin + 1 + strcspn(path + begin + 1, "/");
-    link = map_find_bytes(&job->sums, slice_make(path, len));
-    if (link != NULL) {
-        sum = MAP_ENTRY(link, struct sum, link);
-    } else {
-        sum = mem_zalloc(sizeof(*sum) + len + 1);
-        memcpy(sum->path, path, len);
-        map_add_bytes(&job->sums, &sum->link, slice_make(sum->path, len));
-    }
-    found_sums_add(&sum->size, size);
-}
-
-/* Reports one znode of a tree listing. Like export_node() and
- * report_if_matching(), returns true if the znode was reported. */
+/* Reports one znode of a tree listing. Like export_node(), returns true if the
+ * znode was reported. */
 static bool list_node(struct subtree *job, const struct walk_node *node)
 {
     const char *match = http_query(job->call->request, "match");
@@ -252,32 +187,10 @@ static bool export_node(struct subtree *job, const struct walk_node *node)
     return true;
 }
 
-static bool report_if_matching(struct subtree *job,
-                               const struct walk_node *node)
-{
-    const struct corral_result *content = node->content;
-
-    if (!find_request_matches_znode(
-            &job->find.find, node->path, content->stat,
-            slice_make(content->data, content->data_len))) {
-        return false;
-    }
-    if (job->find.sums) {
-        add_to_child_total(job, node->path, content->stat->data_length);
-    } else {
-        found_write_znode_json(call_begin_reply(job->call, node->path),
-                               (int32_t)found_kind_from_stat(content->stat),
-                               content->stat);
-        call_write_line(job->call);
-    }
-    return true;
-}
-
 static void on_node_visited(void *arg, const struct walk_node *node)
 {
     struct subtree *job = arg;
 
-    job->totals.visited++;
     if (job->walk.stopped) {
         return;
     }
@@ -288,29 +201,20 @@ static void on_node_visited(void *arg, const struct walk_node *node)
         write_progress(job);
         return;
     }
-    job->nodes += job->kind == LIST     ? list_node(job, node)
-                  : job->kind == EXPORT ? export_node(job, node)
-                                        : report_if_matching(job, node);
+    job->nodes +=
+        job->kind == LIST ? list_node(job, node) : export_node(job, node);
     if (job->nodes >= job->limit) {
         stop_job(job);
     }
 }
 
-/* Listings and searches skip unreadable znodes. Any other error ends the call.
- */
+/* A listing skips unreadable znodes. Any other error ends the call. */
 static void on_walk_failure(void *arg, int code, const char *path, bool listing)
 {
     struct subtree *job = arg;
-    bool skips =
-        code == CORRAL_NO_AUTH && (job->kind == LIST || job->kind == FIND);
 
-    if (skips && listing) {
-        job->totals.unreadable++;
-    } else if (skips && job->walk.found) {
-        /* Count the znode only as visited. It is counted as unreadable later,
-         * when listing its children fails too. */
-        job->totals.visited++;
-    } else {
+    (void)listing;
+    if (code != CORRAL_NO_AUTH || job->kind != LIST) {
         fail_job(job, code, path);
     }
 }
@@ -320,7 +224,7 @@ static void on_path_queued(void *arg, const char *path)
     struct subtree *job = arg;
 
     report_job_memory_usage(job);
-    if (job->walk.queue.len + job->to_delete.len > PATHS_MAX) {
+    if (job->walk.queue.len + job->to_delete.len > SUBTREE_PATHS_MAX) {
         fail_job(job, CORRAL_MARSHALLING_ERROR, path);
     }
 }
@@ -354,7 +258,8 @@ static void delete_next_batch(struct subtree *job)
 {
     struct buf *paths = &job->to_delete;
 
-    while (paths->len > 0 && job->deletions < WINDOW && !is_paused(job)) {
+    while (paths->len > 0 && job->deletions < SUBTREE_WINDOW &&
+           !is_paused(job)) {
         const uint8_t *before = memrchr(paths->data, '\0', paths->len - 1);
         const char *path;
         int code;
@@ -449,7 +354,7 @@ static struct subtree *create_job(struct call *call, enum kind kind,
         .limit = limit,
         .walk = {.client = call->client,
                  .reads = kind == EXPORT ? WALK_DATA_AND_ACL : WALK_PATHS,
-                 .window = kind == EXPORT ? WINDOW_EXPORT : WINDOW,
+                 .window = kind == EXPORT ? WINDOW_EXPORT : SUBTREE_WINDOW,
                  .without_system = kind == EXPORT,
                  .list_leaves = true,
                  .visit = on_node_visited,
@@ -458,7 +363,6 @@ static struct subtree *create_job(struct call *call, enum kind kind,
                  .queued = on_path_queued,
                  .done = on_traversal_done,
                  .arg = job}};
-    map_init(&job->sums, 0);
     return job;
 }
 
@@ -467,16 +371,6 @@ static void start_job(struct subtree *job)
     walk_init(&job->walk, job->call->path);
     call_set_resume_callback(job->call, resume_job, job);
     resume_job(job);
-}
-
-/* The strings in asked must live as long as the request. */
-void subtree_find(struct call *call, const struct search_request *asked)
-{
-    struct subtree *job = create_job(call, FIND, asked->limit);
-
-    job->find = *asked;
-    job->walk.reads = asked->find.text.len > 0 ? WALK_DATA : WALK_STAT;
-    start_job(job);
 }
 
 void api_tree_get(struct call *call)

@@ -16,7 +16,8 @@ from harness.corral_cli import Cli, corral
 from harness.corral_web import Web
 from harness.kazoo_client import Kazoo
 
-PAIRS, PAIRS_APACHE = 1500, 100  # below /many
+# The pairs below /many. The gateway needs two pages to read those on Apache.
+PAIRS, PAIRS_APACHE = 1500, 300
 
 
 @contextlib.contextmanager
@@ -127,6 +128,19 @@ def test_on_corral() -> None:
         equal(cli.result('find', '/nowhere')[0], 3)
 
 
+def check_unreadable_znode_on_apache(cli: Cli, client: Kazoo,
+                                     hosts: str) -> None:
+    client.set_acls('/app/lock', [make_digest_acl('bob', 'secret', all=True)])
+    code, out, err = cli.result('find', '/app', '--name', 'small')
+    equal((code, out), (6, b'/app/small\n'))
+    assert b'/app/lock' in err, err
+    # The traversal stops at the limit, before it reaches the denied znode.
+    equal(cli('find', '/app', '-n', '1'), '/app\n')
+    with Web('--servers', hosts) as web:
+        equal(web('GET', '/v1/find/app?name=small').lines()[-1],
+              {'nodes': 1, 'visited': 5, 'unreadable': 1})
+
+
 def test_on_apache() -> None:
     if not available():
         raise named_tests.Skip('no Apache ZooKeeper here')
@@ -143,6 +157,7 @@ def test_on_apache() -> None:
             equal(err.count(b'does not support searching'), 1)
             code, _, err = cli.result('find', '--kind', 'ttl')
             assert code == 1 and b'does not distinguish' in err, err
+            check_unreadable_znode_on_apache(cli, client, hosts)
 
 
 def test_what_is_not_readable_is_counted() -> None:

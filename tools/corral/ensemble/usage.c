@@ -50,21 +50,20 @@ static struct slice child_name(const char *root, const char *path)
     return slice_make(path, strcspn(path, "/"));
 }
 
-static void on_subtree_found(struct cli_search *search,
-                             const struct cli_found *found)
+static void on_subtree_found(struct cli_search *run, const struct found *found)
 {
     struct usage_row *row =
-        usage_add_nodes(search->arg, child_name(search->path, found->path),
+        usage_add_nodes(run->arg, child_name(run->search.path, found->path),
                         found->size.nodes, found->size.bytes);
 
     row->unreadable = found->stat == NULL;
 }
 
-static void on_ephemeral_found(struct cli_search *search,
-                               const struct cli_found *found)
+static void on_ephemeral_found(struct cli_search *run,
+                               const struct found *found)
 {
     if (found->stat != NULL) {
-        usage_add_ephemeral(search->arg, child_name(search->path, found->path),
+        usage_add_ephemeral(run->arg, child_name(run->search.path, found->path),
                             found->stat);
     }
 }
@@ -74,19 +73,19 @@ static void on_ephemeral_found(struct cli_search *search,
  * znodes. */
 static int collect_node_totals(struct usage *usage, struct cli_search *subtrees)
 {
-    struct cli_search ephemerals = {.cli = usage->cli,
-                                    .what = "usage",
-                                    .path = usage->path,
-                                    .take = on_ephemeral_found,
-                                    .arg = &usage->sums,
-                                    .limit = -1};
+    struct cli_search ephemerals = {
+        .cli = usage->cli,
+        .what = "usage",
+        .search = {.path = usage->path, .limit = INT64_MAX},
+        .take = on_ephemeral_found,
+        .arg = &usage->sums};
     int status;
 
-    find_request_init(&ephemerals.request, (struct slice){0});
+    find_request_init(&ephemerals.search.request, (struct slice){0});
     *subtrees = ephemerals;
     subtrees->take = on_subtree_found;
-    subtrees->request.depth = 1;
-    ephemerals.request.kinds = ZK_FIND_EPHEMERAL;
+    subtrees->search.request.depth = 1;
+    ephemerals.search.request.kinds = ZK_FIND_EPHEMERAL;
     if (cli_get_client(usage->cli, &status) == NULL) {
         return status;
     }

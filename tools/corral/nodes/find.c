@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/map.h"
 #include "base/mem.h"
 #include "client-lib/admin/find_conditions.h"
 #include "client-lib/admin/find_results.h"
@@ -69,17 +68,17 @@ static const struct cli_option du_options[] = {
     {0}};
 
 /* Builds the request from the conditions on the command line, and connects. */
-static int prepare_search(struct cli_search *search,
-                          const struct cli_args *args)
+static int prepare_search(struct cli_search *run, const struct cli_args *args)
 {
     int status;
 
-    find_request_init(&search->request, (struct slice){0});
+    run->search.path = args->count > 0 ? args->words[0] : "/";
+    find_request_init(&run->search.request, (struct slice){0});
     for (size_t i = 0; i < FIND_CONDITIONS; i++) {
         int id = OPTION_CONDITION + (int)i;
         const char *value = cli_opt_value(args, id);
         const char *problem =
-            find_condition_set(&find_conditions[i], &search->request, value,
+            find_condition_set(&find_conditions[i], &run->search.request, value,
                                cli_opt_number(args, id, 0));
 
         if (problem != NULL) {
@@ -87,13 +86,13 @@ static int prepare_search(struct cli_search *search,
                 text_printf("--%s %s", find_conditions[i].name, problem);
 
             status = value[0] == '\0'
-                         ? cli_error(search->cli, CLI_USAGE, "%s", text)
-                         : cli_error_about(search->cli, CLI_USAGE, text, value);
+                         ? cli_error(run->cli, CLI_USAGE, "%s", text)
+                         : cli_error_about(run->cli, CLI_USAGE, text, value);
             mem_free(text);
             return status;
         }
     }
-    (void)cli_get_client(search->cli, &status);
+    (void)cli_get_client(run->cli, &status);
     return status;
 }
 
@@ -101,7 +100,7 @@ static int prepare_search(struct cli_search *search,
 
 enum style { STYLE_PATHS, STYLE_LONG, STYLE_NULL };
 
-static void print_long_columns(const struct cli_found *found)
+static void print_long_columns(const struct found *found)
 {
     const struct corral_stat *stat = found->stat;
     char size[16], changed[40], owner[24] = "-";
@@ -123,11 +122,10 @@ static void print_long_columns(const struct cli_found *found)
                  owner);
 }
 
-static void print_match(struct cli_search *search,
-                        const struct cli_found *found)
+static void print_match(struct cli_search *run, const struct found *found)
 {
-    const struct cli *cli = search->cli;
-    const enum style *style = search->arg;
+    const struct cli *cli = run->cli;
+    const enum style *style = run->arg;
 
     if (cli->json) {
         struct json json = cli_json_begin("path", found->path);
@@ -151,13 +149,13 @@ static int run_find(struct cli *cli, const struct cli_args *args)
     enum style style = cli_has_opt(args, '0')   ? STYLE_NULL
                        : cli_has_opt(args, 'l') ? STYLE_LONG
                                                 : STYLE_PATHS;
-    struct cli_search search = {.cli = cli,
-                                .what = "find",
-                                .path = args->count > 0 ? args->words[0] : "/",
-                                .take = print_match,
-                                .arg = &style,
-                                .limit = cli_opt_number(args, 'n', -1)};
-    int status = prepare_search(&search, args);
+    struct cli_search run = {.cli = cli,
+                             .what = "find",
+                             .search.limit =
+                                 cli_opt_number(args, 'n', INT64_MAX),
+                             .take = print_match,
+                             .arg = &style};
+    int status = prepare_search(&run, args);
 
     if (status != CLI_OK) {
         return status;
@@ -166,12 +164,12 @@ static int run_find(struct cli *cli, const struct cli_args *args)
         (void)printf("%7s %8s %-10s %-20s %-18s %s\n", "SIZE", "CHILDREN",
                      "KIND", "CHANGED", "OWNER", "PATH");
     }
-    status = cli_search_run(&search);
+    status = cli_search_run(&run);
     if (status == CLI_OK) {
-        cli_search_warn_unreadable(&search);
-        if (search.taken == 0) {
+        cli_search_warn_unreadable(&run);
+        if (run.search.total.nodes == 0) {
             cli_notice(cli, "find: no matches among %" PRId64 " znodes",
-                       search.visited);
+                       run.search.visited);
         }
     }
     return status;
@@ -179,18 +177,8 @@ static int run_find(struct cli *cli, const struct cli_args *args)
 
 /* ---- du ------------------------------------------------------------------ */
 
-/* The space usage of a subtree, or of a single znode with --nodes. */
-struct du_row {
-    struct map_link link;
-    struct found_sums size;
-    int32_t children;
-    char path[];
-};
-
 struct du {
-    struct map by_path;
-    struct du_row **items; /* All rows; sorted by size before printing. */
-    size_t count, capacity;
+    struct du_table table; /* Sorted by size before printing. */
     int64_t depth;
     int64_t shown; /* Number of rows to print, or 0 for all. */
 };
@@ -211,67 +199,37 @@ static int compare_rows_by_memory(const void *a, const void *b)
     return path_text_compare(x->path, y->path);
 }
 
-static struct du_row *add_du_row(struct du *du, struct slice path)
+static void add_to_subtree_totals(struct cli_search *run,
+                                  const struct found *found)
 {
-    struct du_row *sum = mem_zalloc(sizeof(*sum) + path.len + 1);
+    struct du *du = run->arg;
 
-    memcpy(sum->path, path.ptr, path.len);
-    du->items = mem_grow(du->items, &du->capacity, du->count + 1,
-                         sizeof(struct du_row *));
-    du->items[du->count++] = sum;
-    return sum;
-}
-
-/* Adds the size of a search result to each subtree that contains it, down to
- * the requested depth. */
-static void add_to_subtree_totals(struct cli_search *search,
-                                  const struct cli_found *found)
-{
-    struct du *du = search->arg;
-    size_t end = strcmp(search->path, "/") == 0 ? 0 : strlen(search->path);
-
-    for (int64_t depth = 0; depth <= du->depth; depth++) {
-        struct slice path =
-            end == 0 ? SLICE_LITERAL("/") : slice_make(found->path, end);
-        struct map_link *link = map_find_bytes(&du->by_path, path);
-        struct du_row *sum;
-
-        if (link != NULL) {
-            sum = MAP_ENTRY(link, struct du_row, link);
-        } else {
-            sum = add_du_row(du, path);
-            map_add_bytes(&du->by_path, &sum->link,
-                          slice_make(sum->path, path.len));
-        }
-        found_sums_add(&sum->size, found->size);
-        if (found->path[end] == '\0' || found->path[end + 1] == '\0') {
-            break;
-        }
-        end += 1 + strcspn(found->path + end + 1, "/");
-    }
+    du_table_add(&du->table, run->search.path, 0, du->depth, found);
 }
 
 /* Keeps the largest znodes. When twice the requested number has accumulated,
  * discards the smaller half and asks the server only for znodes at least as
  * large as those kept. */
-static void keep_largest_nodes(struct cli_search *search,
-                               const struct cli_found *found)
+static void keep_largest_nodes(struct cli_search *run,
+                               const struct found *found)
 {
-    struct du *du = search->arg;
-    struct du_row *sum = add_du_row(du, slice_from_text(found->path));
+    struct du *du = run->arg;
+    struct du_row *sum =
+        du_table_append(&du->table, slice_from_text(found->path));
 
     sum->size.nodes = 1;
     sum->size.bytes = found->size.bytes;
     sum->children = found->stat == NULL ? 0 : found->stat->children_count;
-    if (du->shown == 0 || du->count < 2 * (size_t)du->shown) {
+    if (du->shown == 0 || du->table.count < 2 * (size_t)du->shown) {
         return;
     }
-    qsort(du->items, du->count, sizeof(struct du_row *),
+    qsort(du->table.rows, du->table.count, sizeof(struct du_row *),
           compare_rows_by_memory);
-    while (du->count > (size_t)du->shown) {
-        mem_free(du->items[--du->count]);
+    while (du->table.count > (size_t)du->shown) {
+        mem_free(du->table.rows[--du->table.count]);
     }
-    search->request.size_min = du->items[du->count - 1]->size.bytes;
+    run->search.request.size_min =
+        du->table.rows[du->table.count - 1]->size.bytes;
 }
 
 static void print_du_row(const struct cli *cli, const struct du_row *sum,
@@ -301,12 +259,13 @@ static void print_du_row(const struct cli *cli, const struct du_row *sum,
     cli_println(cli, CLI_PLAIN, sum->path);
 }
 
-static void print_du_table(const struct cli *cli,
-                           const struct cli_search *search, bool nodes)
+static void print_du_table(const struct cli *cli, const struct cli_search *run,
+                           bool nodes)
 {
-    const struct du *du = search->arg;
-    size_t count =
-        du->shown == 0 ? du->count : min_size(du->count, (size_t)du->shown);
+    const struct du *du = run->arg;
+    size_t count = du->shown == 0
+                       ? du->table.count
+                       : min_size(du->table.count, (size_t)du->shown);
     struct buf word = {0};
 
     if (!cli->json) {
@@ -316,20 +275,20 @@ static void print_du_table(const struct cli *cli,
                      nodes ? "PATH" : "DATA", "PATH");
     }
     for (size_t i = 0; i < count; i++) {
-        print_du_row(cli, du->items[i], nodes);
+        print_du_row(cli, du->table.rows[i], nodes);
     }
     if (cli->json || nodes) {
         return;
     }
-    if (count < du->count) {
+    if (count < du->table.count) {
         cli_notice(
             cli,
             "du: %zu smaller subtrees are not shown (use -n 0 to show all)",
-            du->count - count);
+            du->table.count - count);
     }
     /* Skip the first row, which is the searched path itself. */
-    if (du->count > 1 && du->items[1]->size.nodes > 1) {
-        cli_word_quote(&word, du->items[1]->path);
+    if (du->table.count > 1 && du->table.rows[1]->size.nodes > 1) {
+        cli_word_quote(&word, du->table.rows[1]->path);
         cli_notice(cli, "du: to examine the largest subtree, run: %sdu %s",
                    cli->shell ? "" : "corral ", buf_text(&word));
         buf_deinit(&word);
@@ -342,37 +301,32 @@ static int run_du(struct cli *cli, const struct cli_args *args)
     struct du du = {
         .depth = cli_opt_number(args, 'd', 1),
         .shown = cli_opt_number(args, 'n', cli->json ? 0 : DEFAULT_ROWS)};
-    struct cli_search search = {.cli = cli,
-                                .what = "du",
-                                .path = args->count > 0 ? args->words[0] : "/",
-                                .take = nodes ? keep_largest_nodes
-                                              : add_to_subtree_totals,
-                                .arg = &du,
-                                .limit = -1};
-    int status = prepare_search(&search, args);
+    struct cli_search run = {.cli = cli,
+                             .what = "du",
+                             .search.limit = INT64_MAX,
+                             .take = nodes ? keep_largest_nodes
+                                           : add_to_subtree_totals,
+                             .arg = &du};
+    int status = prepare_search(&run, args);
 
     if (status != CLI_OK) {
         return status;
     }
-    search.request.depth = nodes ? -1 : (int32_t)du.depth;
-    search.request.kinds |= nodes ? 0 : ZK_FIND_NAME_BYTES;
-    map_init(&du.by_path, 0);
-    status = cli_search_run(&search);
+    run.search.request.depth = nodes ? -1 : (int32_t)du.depth;
+    run.search.request.kinds |= nodes ? 0 : ZK_FIND_NAME_BYTES;
+    du_table_init(&du.table);
+    status = cli_search_run(&run);
     /* Print the totals even if some znodes were unreadable, but not after any
      * other error, which leaves them incomplete. */
-    if (du.count > 0 && (status == CLI_OK || status == CLI_NO_AUTH)) {
-        qsort(du.items, du.count, sizeof(struct du_row *),
+    if (du.table.count > 0 && (status == CLI_OK || status == CLI_NO_AUTH)) {
+        qsort(du.table.rows, du.table.count, sizeof(struct du_row *),
               compare_rows_by_memory);
-        print_du_table(cli, &search, nodes);
+        print_du_table(cli, &run, nodes);
     }
     if (status == CLI_OK) {
-        cli_search_warn_unreadable(&search);
+        cli_search_warn_unreadable(&run);
     }
-    for (size_t i = 0; i < du.count; i++) {
-        mem_free(du.items[i]);
-    }
-    mem_free(du.items);
-    map_deinit(&du.by_path);
+    du_table_deinit(&du.table);
     return status;
 }
 

@@ -1,135 +1,87 @@
-/* Searches a subtree on the server, or by walking it if the server does not
- * support searches. */
+/* Fetches the pages of a search on the main thread, so that a blocked standard
+ * output cannot stall the session. */
 #include "tools/corral/nodes/search.h"
 
 #include <inttypes.h>
 
-#include "client-lib/admin/find_results.h"
-#include "client-lib/find_nodes.h"
 #include "tools/corral/pipeline.h"
 
-static bool limit_reached(const struct cli_search *search)
+/* Announces that the client will read every znode, unless that cannot answer
+ * the search. Returns the exit status. */
+static int announce_walk(const struct cli_search *run)
 {
-    return search->limit >= 0 && search->taken >= search->limit;
-}
-
-static void emit_match(struct cli_search *search, const struct cli_found *found)
-{
-    if (!limit_reached(search)) {
-        search->taken++;
-        search->take(search, found);
-    }
-}
-
-/* Tests a visited znode against the search conditions. Used when the server
- * cannot search. */
-static void match_walked_node(void *arg, const struct walk_node *node)
-{
-    struct cli_search *search = arg;
-    const struct corral_stat *stat = node->content->stat;
-
-    search->visited++;
-    if (find_request_matches_znode(
-            &search->request, node->path, stat,
-            slice_make(node->content->data, node->content->data_len))) {
-        emit_match(search, &(struct cli_found){
-                               .path = node->path,
-                               .kind = (int32_t)found_kind_from_stat(stat),
-                               .stat = stat,
-                               .size = found_size_of_znode(node->path,
-                                                           stat->data_length)});
-    }
-}
-
-static int search_by_walking(struct cli_search *search)
-{
-    const struct cli_walk walk = {
-        .path = search->path,
-        .what = search->what,
-        .reads = search->request.text.len > 0 ? WALK_DATA : WALK_STAT,
-        .visit = match_walked_node,
-        .arg = search};
-
-    if ((search->request.kinds & (ZK_FIND_CONTAINER | ZK_FIND_TTL)) != 0) {
+    if ((run->search.request.kinds & (ZK_FIND_CONTAINER | ZK_FIND_TTL)) != 0) {
         return cli_error(
-            search->cli, CLI_FAILED,
+            run->cli, CLI_FAILED,
             "%s: cannot search for container or TTL znodes: the server does "
             "not distinguish them from persistent znodes",
-            search->what);
+            run->what);
     }
-    cli_notice(search->cli,
+    cli_notice(run->cli,
                "%s: the server does not support searching (Apache ZooKeeper or "
                "an older Corral); reading every znode instead, which is slower",
-               search->what);
-    return cli_walk(search->cli, search->cli->client, &walk);
+               run->what);
+    return CLI_OK;
 }
 
-static void process_result_page(struct cli_search *search,
-                                const struct corral_result *page)
+static int report_outcome(const struct cli_search *run, int code)
 {
-    struct found_page state = found_page(page);
+    const struct search *search = &run->search;
 
-    search->visited += state.visited;
-    search->unreadable += state.unreadable;
-    search->request.walk = state.walk;
-    for (size_t i = 0; i < page->parts_count; i++) {
-        const struct corral_result *part = &page->parts[i];
-
-        emit_match(search,
-                   &(struct cli_found){
-                       part->path, found_node(part).kind, part->stat,
-                       found_size_of_reply_entry(&search->request, part)});
+    if (code == CORRAL_OPERATION_TIMEOUT && !search->walking &&
+        search->visited > 0) {
+        return cli_error(run->cli, CLI_FAILED,
+                         "%s: the server aborted the search before it was "
+                         "complete; run the command again",
+                         run->what);
     }
+    if (code == CORRAL_OK && search->denied_path != NULL) {
+        reason_set("");
+        return cli_fail(run->cli, CORRAL_NO_AUTH, run->what,
+                        search->denied_path);
+    }
+    return cli_fail(run->cli, code, run->what, search->failed_path);
 }
 
-int cli_search_run(struct cli_search *search)
+int cli_search_run(struct cli_search *run)
 {
-    struct cli *cli = search->cli;
-    struct corral_result *page = NULL;
+    struct cli *cli = run->cli;
+    struct search *search = &run->search;
     struct cli_progress progress;
     int status = CLI_OK, code;
 
+    search->client = cli->client;
+    search->walk.window = CLI_PIPELINE_WINDOW;
     cli_progress_begin(cli, &progress);
     do {
-        code = client_find_wait(cli->client, search->path, &search->request,
-                                &page);
-        if (find_fall_back_to_listing(&search->request, code)) {
-            corral_result_free(page);
-            code = client_find_wait(cli->client, search->path, &search->request,
-                                    &page);
+        bool was_walking = search->walking;
+
+        code = search_next_page_wait(search);
+        for (size_t i = 0; i < search->page_count; i++) {
+            run->take(run, &search->page[i]);
         }
-        if (code == CORRAL_OK) {
-            process_result_page(search, page);
-        }
-        corral_result_free(page);
-        page = NULL;
         if (cli_is_interrupted(cli)) {
             status = cli_signal_exit_status(cli, cli->signal);
+        } else if (search->walking && !was_walking) {
+            status = announce_walk(run);
         }
         cli_progress_set(&progress, "znodes", (uint64_t)search->visited, 0);
-    } while (code == CORRAL_OK && status == CLI_OK &&
-             search->request.walk != 0 && !limit_reached(search));
+    } while (code == CORRAL_OK && status == CLI_OK && !search->finished);
     cli_progress_end(&progress);
-    if (code == CORRAL_UNIMPLEMENTED) {
-        return search_by_walking(search);
+    if (status == CLI_OK) {
+        status = report_outcome(run, code);
     }
-    if (code == CORRAL_OPERATION_TIMEOUT && search->visited > 0) {
-        return cli_error(cli, CLI_FAILED,
-                         "%s: the server aborted the search before it was "
-                         "complete; run the command again",
-                         search->what);
-    }
-    return code == CORRAL_OK ? status
-                             : cli_fail(cli, code, search->what, search->path);
+    search_deinit(search);
+    return status;
 }
 
-void cli_search_warn_unreadable(const struct cli_search *search)
+void cli_search_warn_unreadable(const struct cli_search *run)
 {
-    if (search->unreadable > 0) {
-        cli_notice(search->cli,
+    if (run->search.unreadable > 0) {
+        cli_notice(run->cli,
                    "%s: skipped %" PRId64
                    " subtree%s that you are not authorized to read",
-                   search->what, search->unreadable,
-                   search->unreadable == 1 ? "" : "s");
+                   run->what, run->search.unreadable,
+                   run->search.unreadable == 1 ? "" : "s");
     }
 }
