@@ -43,6 +43,7 @@ http_libgateway_a_SOURCES = \
 	http/gateway/session.c \
 	http/gateway/sessions.c \
 	http/gateway/subtree.c \
+	http/gateway/tree_delete.c \
 	http/gateway/watch.c \
 	http/gateway/whoami.c
 http_libgateway_a_CFLAGS = $(AM_CFLAGS) $(EVENT_CFLAGS) $(CJSON_CFLAGS)

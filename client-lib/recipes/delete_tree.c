@@ -25,7 +25,7 @@
 #include "proto/client.h"
 
 enum {
-    WINDOW = 2000, /* the maximum number of outstanding requests */
+    WINDOW = 2000, /* the default limit of outstanding requests */
     /* Limits the passes in case other clients keep creating znodes. */
     PASSES_MAX = 100,
     /* Limits the consecutive pauses between which no request succeeded, because
@@ -36,9 +36,7 @@ enum {
 struct deletion {
     struct corral *client;
     char *path;
-    delete_tree_progress_fn *progress;
-    corral_done_fn *done;
-    void *arg;
+    struct delete_tree_options options;
 
     struct walk walk;
     bool listing; /* the walk has not finished */
@@ -83,6 +81,7 @@ static void stop_deletion(struct deletion *job)
 {
     job->stopped = true;
     walk_stop(&job->walk);
+    buf_deinit(&job->paths);
 }
 
 static void stop_with_error(struct deletion *job, int code, const char *path)
@@ -91,21 +90,36 @@ static void stop_with_error(struct deletion *job, int code, const char *path)
     stop_deletion(job);
 }
 
+void delete_tree_cancel(struct deletion *job)
+{
+    stop_with_error(job, CORRAL_CLOSING, job->path);
+}
+
 static void report_progress(struct deletion *job)
 {
-    if (job->progress != NULL &&
-        !job->progress(job->arg, job->deleted, job->total)) {
-        stop_with_error(job, CORRAL_CLOSING, job->path);
+    const struct delete_tree_progress progress = {
+        .deleted = job->deleted,
+        .found = job->listing ? job->deleted + job->listed : job->total,
+        .total = job->total,
+        .memory = job->walk.queue.capacity + job->paths.capacity};
+
+    if (job->options.progress != NULL &&
+        !job->options.progress(job->options.arg, &progress)) {
+        delete_tree_cancel(job);
     }
 }
 
-/* Stops with success because the root no longer exists. If the reply to an
- * atomic delete was lost, assumes that this request deleted the subtree. */
-static void stop_after_root_deleted(struct deletion *job)
+/* Stops because the root no longer exists, which is normally a success. If the
+ * reply to an atomic delete was lost, assumes that this request deleted the
+ * subtree. replaced is true if another znode now has the root's path. */
+static void stop_after_root_deleted(struct deletion *job, bool replaced)
 {
     if (job->atomic && job->atomic_reply_lost) {
         job->deleted = job->listed;
         report_progress(job);
+    } else if (replaced && job->options.fails_if_replaced) {
+        reason_set("another client has deleted and re-created the subtree");
+        record_error(job, CORRAL_NOT_EMPTY, job->path);
     }
     stop_deletion(job);
 }
@@ -114,7 +128,8 @@ static int send_sync(void *arg, corral_done_fn *done, void *done_arg)
 {
     const struct deletion *job = arg;
 
-    return corral_sync(job->client, job->path, done, done_arg);
+    return job->stopped ? CORRAL_CLOSING
+                        : corral_sync(job->client, job->path, done, done_arg);
 }
 
 static int send_exists(void *arg, corral_done_fn *done, void *done_arg)
@@ -140,7 +155,7 @@ static void resume_deletion(struct deletion *job)
     }
 }
 
-/* Records the identity of the root, or stops with success if the root that was
+/* Records the identity of the root, or stops if the root that was
  * recorded has been deleted. */
 static void on_root_checked(void *arg, const struct corral_result *result)
 {
@@ -149,7 +164,7 @@ static void on_root_checked(void *arg, const struct corral_result *result)
         result->code == CORRAL_OK && result->stat->czxid != job->root_czxid;
 
     if (job->root_found && (replaced || result->code == CORRAL_NO_NODE)) {
-        stop_after_root_deleted(job);
+        stop_after_root_deleted(job, replaced);
     } else if (result->code != CORRAL_OK) {
         stop_with_error(job, result->code, job->path);
     } else {
@@ -205,10 +220,15 @@ static void add_path(void *arg, const struct walk_node *node)
 static void on_children_listed(void *arg, const char *path)
 {
     struct deletion *job = arg;
+    size_t paths_max = job->options.paths_max;
 
-    (void)path;
     job->pauses = 0;
-    report_progress(job);
+    if (paths_max > 0 && job->walk.queue.len + job->paths.len > paths_max) {
+        reason_set("the subtree is too large; delete its parts separately");
+        stop_with_error(job, CORRAL_MARSHALLING_ERROR, path);
+    } else {
+        report_progress(job);
+    }
 }
 
 static void on_listing_failed(void *arg, int code, const char *path,
@@ -258,7 +278,7 @@ static void start_pass(void *arg)
 
     job->walk = (struct walk){.client = job->client,
                               .reads = WALK_PATHS,
-                              .window = WINDOW,
+                              .window = job->options.window,
                               .visit = add_path,
                               .failed = on_listing_failed,
                               .paused = is_paused,
@@ -284,8 +304,8 @@ static void complete_deletion(struct deletion *job)
         .number = (int32_t)min_size(job->deleted, INT32_MAX)};
 
     reason_set(job->reason);
-    if (job->done != NULL) {
-        job->done(job->arg, &result);
+    if (job->options.done != NULL) {
+        job->options.done(job->options.arg, &result);
     }
     buf_deinit(&job->paths);
     mem_free(job->failed_path);
@@ -330,7 +350,7 @@ static void handle_delete_reply(struct deletion *job, int code)
     if (code == CORRAL_NOT_EMPTY) {
         /* If a descendant remains, the root cannot be deleted either. */
         job->root_not_empty = job->unanswered == 0;
-    } else if (code == CORRAL_NO_AUTH) {
+    } else if (code == CORRAL_NO_AUTH && !job->options.stops_when_denied) {
         record_error(job, code, path);
     } else if (code != CORRAL_OK && code != CORRAL_NO_NODE) {
         stop_with_error(job, code, path);
@@ -343,7 +363,7 @@ static void on_deleted(void *arg, const struct corral_result *result)
 
     job->outstanding--;
     job->deleted += result->code == CORRAL_OK;
-    if (!job->must_resend) {
+    if (!job->must_resend && !job->stopped) {
         handle_delete_reply(job, result->code);
     }
     report_progress(job);
@@ -359,7 +379,7 @@ static void handle_atomic_delete_reply(struct deletion *job, int code)
         job->atomic_reply_lost |= code == CORRAL_CONNECTION_LOSS;
         pause_deletion(job, code, job->path);
     } else if (code == CORRAL_NO_NODE || code == CORRAL_BAD_VERSION) {
-        stop_after_root_deleted(job);
+        stop_after_root_deleted(job, code == CORRAL_BAD_VERSION);
     } else if (keeper_op_needs_fallback(code)) {
         job->atomic = false;
     } else {
@@ -395,8 +415,8 @@ static void send_deletes(struct deletion *job)
         }
         handle_atomic_delete_reply(job, code);
     }
-    while (job->unsent > 0 && job->outstanding < WINDOW && !job->syncing &&
-           !job->stopped) {
+    while (job->unsent > 0 && job->outstanding < job->options.window &&
+           !job->syncing && !job->stopped) {
         const char *path = last_path(job, job->unsent);
         int code = corral_delete(job->client, path, -1, on_deleted, job);
 
@@ -431,8 +451,8 @@ int delete_tree_check_path(const struct corral *client, const char *path)
 }
 
 int delete_tree_start(struct corral *client, const char *path,
-                      delete_tree_progress_fn *progress, corral_done_fn *done,
-                      void *arg)
+                      const struct delete_tree_options *options,
+                      struct deletion **handle)
 {
     struct deletion *job;
     int code = recipe_check_client_path(client, path);
@@ -446,9 +466,11 @@ int delete_tree_start(struct corral *client, const char *path,
     job = MEM_NEW(struct deletion);
     job->client = client;
     job->path = mem_copy_text(path);
-    job->progress = progress;
-    job->done = done;
-    job->arg = arg;
+    job->options = *options;
+    job->options.window = options->window > 0 ? options->window : WINDOW;
+    if (handle != NULL) {
+        *handle = job;
+    }
     corral_post(client, 0, start_pass, job);
     return CORRAL_OK;
 }
@@ -456,7 +478,9 @@ int delete_tree_start(struct corral *client, const char *path,
 int corral_delete_tree(struct corral *client, const char *path,
                        corral_done_fn *done, void *arg)
 {
-    return delete_tree_start(client, path, NULL, done, arg);
+    const struct delete_tree_options options = {.done = done, .arg = arg};
+
+    return delete_tree_start(client, path, &options, NULL);
 }
 
 int corral_delete_tree_wait(struct corral *client, const char *path,

@@ -1,27 +1,22 @@
 /* Implements the calls that traverse a subtree and stream their results: tree
- * listing, export and recursive deletion. The traversal pauses while the HTTP
+ * listing and export. The traversal pauses while the HTTP
  * client is slow to read. */
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/mem.h"
 #include "client-lib/admin/export_json.h"
 #include "client-lib/caller.h"
 #include "client-lib/keeper_ops.h"
-#include "client-lib/reason.h"
-#include "client-lib/recipes/delete_tree.h"
 #include "client-lib/server_kind.h"
 #include "client-lib/walk.h"
 #include "http/gateway/gateway_internal.h"
-#include "proto/client.h"
 
 enum {
     /* the window for an export, which is smaller because it holds znode data */
     WINDOW_EXPORT = 8,
-    PROGRESS_MS = 200, /* the interval between progress lines of a deletion */
 };
 
-enum kind { LIST, EXPORT, DELETE };
+enum kind { LIST, EXPORT };
 
 struct subtree {
     struct call *call;
@@ -30,30 +25,20 @@ struct subtree {
     int64_t nodes, limit; /* reported znodes, and their maximum */
     int code;             /* the first error */
     char *about;          /* the path that caused the first error */
-    /* DELETE collects all paths first, and then deletes them atomically or in
-     * reverse order. */
-    struct buf to_delete; /* NUL-terminated paths */
-    size_t deletions;     /* outstanding delete requests */
-    int64_t deleted, progress_ms;
-    int64_t root_czxid; /* identifies the root from before the traversal */
-    bool deleting;
-    bool deleting_atomically; /* a removeRecursive request is outstanding */
 };
 
 /* Reports the memory used by the job's stored paths to the HTTP listener, which
  * counts it toward its memory limit. */
 static void report_job_memory_usage(const struct subtree *job)
 {
-    http_set_handler_memory(job->call->request,
-                            job->walk.queue.capacity + job->to_delete.capacity);
+    http_set_handler_memory(job->call->request, job->walk.queue.capacity);
 }
 
-/* Stops the traversal or deletion. The stored paths are freed immediately,
+/* Stops the traversal. The stored paths are freed immediately,
  * because outstanding replies may take a long time to arrive. */
 static void stop_job(struct subtree *job)
 {
     walk_stop(&job->walk);
-    buf_deinit(&job->to_delete);
     report_job_memory_usage(job);
 }
 
@@ -106,48 +91,27 @@ void subtree_write_export(struct call *call, const struct export_node *node)
     call_write_line(call);
 }
 
-static void add_progress_fields(struct json *json, const struct subtree *job)
-{
-    json_int(json, "found", job->nodes);
-    json_int(json, "deleted", job->deleted);
-}
-
-static void write_progress(struct subtree *job)
-{
-    int64_t now_ms = clock_monotonic_ms();
-
-    if (now_ms - job->progress_ms >= PROGRESS_MS) {
-        job->progress_ms = now_ms;
-        add_progress_fields(call_begin_reply(job->call, NULL), job);
-        call_write_line(job->call);
-    }
-}
-
 static void write_summary(struct subtree *job)
 {
     struct call *call = job->call;
     struct json *json = call_begin_reply(call, NULL);
 
-    if (job->kind == DELETE) {
-        add_progress_fields(json, job);
-        json_bool(json, "done", true);
-    } else {
-        json_int(json, "nodes", job->nodes);
-        if (job->nodes >= job->limit) {
-            json_bool(json, "limited", true);
-        }
+    json_int(json, "nodes", job->nodes);
+    if (job->nodes >= job->limit) {
+        json_bool(json, "limited", true);
     }
     call_end_stream(call);
 }
 
-static void finish_job(struct subtree *job)
+static void finish_job(void *arg)
 {
+    struct subtree *job = arg;
+
     if (job->code != CORRAL_OK) {
         call_fail_stream(job->call, job->code, job->about);
     } else {
         write_summary(job);
     }
-    buf_deinit(&job->to_delete);
     mem_free(job->about);
     mem_free(job);
 }
@@ -194,13 +158,6 @@ static void on_node_visited(void *arg, const struct walk_node *node)
     if (job->walk.stopped) {
         return;
     }
-    if (job->kind == DELETE) {
-        buf_append(&job->to_delete,
-                   slice_make(node->path, strlen(node->path) + 1));
-        job->nodes++;
-        write_progress(job);
-        return;
-    }
     job->nodes +=
         job->kind == LIST ? list_node(job, node) : export_node(job, node);
     if (job->nodes >= job->limit) {
@@ -224,110 +181,12 @@ static void on_path_queued(void *arg, const char *path)
     struct subtree *job = arg;
 
     report_job_memory_usage(job);
-    if (job->walk.queue.len + job->to_delete.len > SUBTREE_PATHS_MAX) {
+    if (job->walk.queue.len > SUBTREE_PATHS_MAX) {
         fail_job(job, CORRAL_MARSHALLING_ERROR, path);
     }
 }
 
-/* ---- deletion ------------------------------------------------------------ */
-
-static void delete_next_batch(struct subtree *job);
-
-static void on_deleted(void *arg, const struct corral_result *result)
-{
-    struct subtree *job = arg;
-
-    if (result->code == CORRAL_OK || result->code == CORRAL_NO_NODE) {
-        job->deleted++;
-        write_progress(job);
-    } else {
-        fail_job(job, result->code, job->call->path);
-    }
-    job->deletions--;
-    delete_next_batch(job);
-}
-
-/* Deletes the collected paths from last to first, and finishes the call when
- * none remain. The server executes requests in order, so children are deleted
- * before their parents.
- *
- * corral_delete_tree() is not used, because it can neither pause for a slow
- * HTTP client nor limit the memory of the paths, and because this call must
- * stop at the first error. */
-static void delete_next_batch(struct subtree *job)
-{
-    struct buf *paths = &job->to_delete;
-
-    while (paths->len > 0 && job->deletions < SUBTREE_WINDOW &&
-           !is_paused(job)) {
-        const uint8_t *before = memrchr(paths->data, '\0', paths->len - 1);
-        const char *path;
-        int code;
-
-        paths->len = before == NULL ? 0 : (size_t)(before - paths->data) + 1;
-        path = (const char *)paths->data + paths->len;
-        code = corral_delete(job->call->client, path, -1, on_deleted, job);
-        if (code == CORRAL_OK) {
-            job->deletions++;
-        } else {
-            fail_job(job, code, path);
-        }
-    }
-    if (paths->len == 0 && job->deletions == 0) {
-        finish_job(job);
-    }
-}
-
-static void on_deleted_atomically(void *arg, const struct corral_result *result)
-{
-    struct subtree *job = arg;
-
-    if (result->code == CORRAL_OK || result->code == CORRAL_NO_NODE) {
-        job->deleted = job->nodes;
-        stop_job(job);
-    } else if (result->code == CORRAL_BAD_VERSION) {
-        reason_set("another client has deleted and re-created the subtree");
-        fail_job(job, CORRAL_NOT_EMPTY, job->call->path);
-    } else if (!keeper_op_needs_fallback(result->code)) {
-        if (result->code == CORRAL_NO_AUTH) {
-            reason_set(DELETE_TREE_DENIED);
-        }
-        fail_job(job, result->code, job->call->path);
-    }
-    job->deleting_atomically = false;
-    delete_next_batch(job);
-}
-
-static void start_deletion(struct subtree *job)
-{
-    int code;
-
-    /* No paths remain if the traversal has failed or was canceled. */
-    if (job->to_delete.len == 0 || job->nodes > ZK_REMOVE_RECURSIVE_MAX) {
-        delete_next_batch(job);
-        return;
-    }
-    job->deleting_atomically = true;
-    code = client_remove_recursive(job->call->client, job->call->path,
-                                   job->root_czxid, on_deleted_atomically, job);
-    if (code != CORRAL_OK) {
-        on_deleted_atomically(job, &(struct corral_result){.code = code});
-    }
-}
-
 /* ---- calls --------------------------------------------------------------- */
-
-static void on_traversal_done(void *arg)
-{
-    struct subtree *job = arg;
-
-    job->deleting = job->kind == DELETE;
-    if (job->deleting) {
-        start_deletion(job);
-    } else {
-        finish_job(job);
-    }
-}
 
 static void resume_job(void *arg)
 {
@@ -336,11 +195,7 @@ static void resume_job(void *arg)
     if (http_is_disconnected(job->call->request)) {
         stop_job(job);
     }
-    if (!job->deleting) {
-        walk_resume(&job->walk);
-    } else if (!job->deleting_atomically) {
-        delete_next_batch(job);
-    }
+    walk_resume(&job->walk);
 }
 
 static struct subtree *create_job(struct call *call, enum kind kind,
@@ -361,7 +216,7 @@ static struct subtree *create_job(struct call *call, enum kind kind,
                  .failed = on_walk_failure,
                  .paused = is_paused,
                  .queued = on_path_queued,
-                 .done = on_traversal_done,
+                 .done = finish_job,
                  .arg = job}};
     return job;
 }
@@ -415,24 +270,4 @@ static void start_export(struct call *call)
 void api_export_get(struct call *call)
 {
     api_fences_read_for_export(call, start_export);
-}
-
-static void on_root_to_delete(void *arg, const struct corral_result *result)
-{
-    if (call_check_result(arg, result->code)) {
-        struct subtree *job = create_job(arg, DELETE, INT64_MAX);
-
-        job->root_czxid = result->stat->czxid;
-        start_job(job);
-    }
-}
-
-void api_tree_delete(struct call *call)
-{
-    if (delete_tree_check_path(call->client, call->path) != CORRAL_OK) {
-        call_refuse(call, 400, "BAD_ARGUMENTS", corral_reason());
-    } else {
-        call_fail_on_error(call, corral_exists(call->client, call->path, NULL,
-                                               on_root_to_delete, call));
-    }
 }

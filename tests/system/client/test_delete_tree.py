@@ -280,5 +280,45 @@ def test_atomic_delete_after_a_lost_request_or_reply() -> None:
         assert not s.zk.exists(top)
 
 
+def delete_over_http(hosts: str, top: str) -> Any:
+    """Returns the last line of the response."""
+    with Web('--servers', hosts) as web:
+        return web('DELETE', '/v1/tree' + top).lines()[-1]
+
+
+def test_http_survives_a_lost_reply() -> None:
+    s = servers('corral')
+    top = create_tree(s, branches(2))
+    proxy: Proxy = BeforeAtomicDelete(s, top,
+                                      lambda: proxy.cut_after(0, 'down'))
+    with contextlib.closing(proxy):
+        equal(delete_over_http(proxy.hosts, top),
+              {'found': 7, 'deleted': 7, 'done': True})
+        equal(proxy.cuts, 1)
+    assert not s.zk.exists(top)
+
+
+def test_http_deletes_new_znodes_in_another_pass() -> None:
+    s = servers('corral')
+    top = create_tree(s, branches(2))
+    changes = [lambda: s.zk.create(top + '/late')]
+    proxy = Interfering(s, top, lambda: changes and changes.pop()())
+    with contextlib.closing(proxy):
+        equal(delete_over_http(proxy.hosts, top),
+              {'found': 8, 'deleted': 8, 'done': True})
+    assert not s.zk.exists(top)
+
+
+def test_http_stops_at_a_denied_znode_and_names_it() -> None:
+    s = servers('corral')
+    top = create_tree(s, ['%d' % i for i in range(200)] + ['z', 'z/kept'])
+    s.zk.set_acls(top + '/z', [make_acl('world', 'anyone', read=True)])
+    with contextlib.closing(NonAtomic(s.address)) as proxy:
+        line = delete_over_http(proxy.hosts, top)
+    equal(line['code'], NO_AUTH)
+    assert line['message'].endswith(top + '/z/kept'), line
+    assert s.zk.exists(top + '/0')
+
+
 if __name__ == '__main__':
     named_tests.main(globals())

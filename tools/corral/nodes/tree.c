@@ -339,9 +339,10 @@ static int run_tree(struct cli *cli, const struct cli_args *args)
 static const struct cli_option deleteall_options[] = {{'b', .value = "SIZE"},
                                                       {0}};
 
-static bool on_deletion_progress(void *pipe, size_t deleted, size_t total)
+static bool on_deletion_progress(void *pipe,
+                                 const struct delete_tree_progress *progress)
 {
-    return cli_pipeline_set_progress(pipe, deleted, total);
+    return cli_pipeline_set_progress(pipe, progress->deleted, progress->total);
 }
 
 static void on_subtree_deleted(void *pipe, const struct corral_result *result)
@@ -357,13 +358,16 @@ static int delete_subtree(struct cli *cli, struct corral *client,
                           const char *path)
 {
     struct cli_pipeline pipe;
+    const struct delete_tree_options options = {.progress =
+                                                    on_deletion_progress,
+                                                .done = on_subtree_deleted,
+                                                .arg = &pipe};
     int code, status;
 
     cli_pipeline_init(&pipe, cli, "deleteall");
     pipe.ignores_lost = true;
     (void)cli_pipeline_reserve(&pipe, 0);
-    code = delete_tree_start(client, path, on_deletion_progress,
-                             on_subtree_deleted, &pipe);
+    code = delete_tree_start(client, path, &options, NULL);
     if (code != CORRAL_OK) {
         cli_pipeline_complete_request(&pipe, code, path, 0);
     }
