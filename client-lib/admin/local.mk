@@ -14,6 +14,7 @@ client_lib_admin_libadmin_a_SOURCES = \
 	client-lib/admin/members.c client-lib/admin/members.h \
 	client-lib/admin/password.c client-lib/admin/password.h \
 	client-lib/admin/plan_json.c client-lib/admin/plan_json.h \
+	client-lib/admin/quota.c client-lib/admin/quota.h \
 	client-lib/admin/reports.c client-lib/admin/reports.h \
 	client-lib/admin/search.c client-lib/admin/search.h \
 	client-lib/admin/server_client.c client-lib/admin/server_client.h \

@@ -564,6 +564,13 @@ def test_apache_before_and_after() -> None:
                  'quota', 'set', '/up', '-n', '5')
             with Web('--servers', theirs.hosts) as web:
                 equal(web('PUT', '/v1/quota/shop/cart', '{}').status, 409)
+                # Only a limits znode makes a descendant a nested quota.
+                theirs.root('create', '-p', '/side/zookeeper_like')
+                theirs.root('create', '-p', '/zookeeper/quota/side/empty')
+                equal(web('PUT', '/v1/quota/side', '{}').status, 204)
+                theirs.root('deleteall', '/zookeeper/quota/side')
+                theirs.root('quota', 'set', '/side/zookeeper_like', '-n', '5')
+                equal(web('PUT', '/v1/quota/side', '{}').status, 409)
 
             theirs.anybody('create', '-p', '/zookeeper/fences/%2Fshop', '',
                            'read')

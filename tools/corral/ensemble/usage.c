@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "client-lib/admin/quota.h"
 #include "tools/corral/ensemble/reports.h"
 #include "tools/corral/ensemble/usage_sums.h"
 #include "tools/corral/nodes/search.h"
@@ -31,12 +32,6 @@ struct usage {
     enum usage_column sort;
     size_t shown; /* Maximum number of rows in each table. */
     struct usage_sums sums;
-};
-
-/* A subtree's quota limits and the usage that counts against them. */
-struct limits {
-    bool exist;
-    struct quota limit, used;
 };
 
 /* ---- collecting data ----------------------------------------------------- */
@@ -132,39 +127,22 @@ static char *join_child_path(const char *path, const char *name)
     return text_printf("%s%s%s", path, slash ? "/" : "", name);
 }
 
-static int get_quota(struct cli *cli, const char *path, const char *node,
-                     struct quota *quota)
-{
-    char *full = text_printf(QUOTA_ROOT "%s%s", path, node);
-    int status, code = CORRAL_CONNECTION_LOSS;
-    struct corral *client = cli_get_root_client(cli, &status);
-
-    if (client != NULL) {
-        code = corral_get_wait(client, full, NULL, cli_reset_result_slot(cli));
-    }
-    if (code == CORRAL_OK) {
-        quota_parse(slice_make(cli->answer->data, cli->answer->data_len),
-                    quota);
-    }
-    mem_free(full);
-    return code;
-}
-
 /* Reads the quota of a row's subtree. A quota that this client cannot read is
  * treated as absent. */
 static int read_limits(const struct usage *usage, const struct usage_row *row,
-                       struct limits *limits)
+                       struct quota_state *quota)
 {
     char *path = join_child_path(usage->full_path, row->name);
-    int code = strcmp(path, "/") == 0
-                   ? CORRAL_NO_NODE
-                   : get_quota(usage->cli, path, QUOTA_LIMITS, &limits->limit);
+    int status, code = CORRAL_NO_NODE;
 
-    limits->exist = code == CORRAL_OK;
-    limits->used = (struct quota){.count = (int64_t)row->values[USAGE_NODES],
-                                  .bytes = (int64_t)row->values[USAGE_DATA]};
-    if (code == CORRAL_OK) {
-        code = get_quota(usage->cli, path, QUOTA_STATS, &limits->used);
+    *quota = (struct quota_state){
+        .used = {.count = (int64_t)row->values[USAGE_NODES],
+                 .bytes = (int64_t)row->values[USAGE_DATA]}};
+    if (strcmp(path, "/") != 0) {
+        struct corral *client = cli_get_root_client(usage->cli, &status);
+
+        code = client == NULL ? CORRAL_CONNECTION_LOSS
+                              : quota_get_wait(client, path, quota);
     }
     mem_free(path);
     return code == CORRAL_NO_NODE || code == CORRAL_NO_AUTH
@@ -237,18 +215,18 @@ static double highest_usage_percent(const struct quota *used, int64_t count,
 /* Formats the usage of the hard limit that is closest to being reached, as in
  * "93%". Without a hard limit, the result is "93% soft" for a soft limit or "-"
  * for none. */
-static void format_quota_usage(const struct limits *limits, char text[32])
+static void format_quota_usage(const struct quota_state *quota, char text[32])
 {
-    const struct quota *limit = &limits->limit;
+    const struct quota *limit = &quota->limits;
     double hard, soft;
 
     (void)snprintf(text, 32, "-");
-    if (!limits->exist) {
+    if (!quota->exists) {
         return;
     }
-    hard = highest_usage_percent(&limits->used, limit->hard_count,
+    hard = highest_usage_percent(&quota->used, limit->hard_count,
                                  limit->hard_bytes);
-    soft = highest_usage_percent(&limits->used, limit->count, limit->bytes);
+    soft = highest_usage_percent(&quota->used, limit->count, limit->bytes);
     if (hard >= 0 || soft >= 0) {
         (void)snprintf(text, 32, "%lld%%%s",
                        (long long)(hard >= 0 ? hard : soft),
@@ -257,18 +235,18 @@ static void format_quota_usage(const struct limits *limits, char text[32])
 }
 
 static void print_subtree_json(const char *path, const struct usage_row *row,
-                               const struct limits *limits)
+                               const struct quota_state *quota)
 {
     struct json json = cli_json_begin("path", path);
 
     add_row_values_json(&json, row);
     json_bool(&json, "fenced", row->fenced);
     json_bool(&json, "trial", row->trial);
-    if (limits->exist) {
+    if (quota->exists) {
         json_open(&json, "quota", '{');
-        json_int(&json, "used_count", limits->used.count);
-        json_int(&json, "used_bytes", limits->used.bytes);
-        json_quota(&json, &limits->limit);
+        json_int(&json, "used_count", quota->used.count);
+        json_int(&json, "used_bytes", quota->used.bytes);
+        json_quota(&json, &quota->limits);
         json_close(&json, '}');
     } else {
         json_null(&json, "quota");
@@ -279,16 +257,16 @@ static void print_subtree_json(const char *path, const struct usage_row *row,
 static int print_subtree_row(const struct usage *usage,
                              const struct usage_row *row)
 {
-    struct limits limits;
-    int status = read_limits(usage, row, &limits);
-    char *path = join_child_path(usage->path, row->name), quota[32];
+    struct quota_state quota;
+    int status = read_limits(usage, row, &quota);
+    char *path = join_child_path(usage->path, row->name), percent[32];
 
     if (status == CLI_OK && usage->cli->json) {
-        print_subtree_json(path, row, &limits);
+        print_subtree_json(path, row, &quota);
     } else if (status == CLI_OK) {
         print_row_values(row);
-        format_quota_usage(&limits, quota);
-        (void)printf("%9s %-5s  ", quota,
+        format_quota_usage(&quota, percent);
+        (void)printf("%9s %-5s  ", percent,
                      row->fenced  ? "yes"
                      : row->trial ? "trial"
                                   : "-");
