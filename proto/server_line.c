@@ -57,8 +57,8 @@ static bool consume_host(struct slice *s, struct slice *host)
 
 /* Parses [CLIENT_HOST:]CLIENT_PORT. Returns NULL on success, or an error
  * message. */
-static const char *parse_client_address(struct slice part,
-                                        struct server_line *line)
+static const char *parse_client_address(struct slice part, char **host,
+                                        uint16_t *port)
 {
     struct slice name;
     bool has_host = part.len > 0 && memchr(part.ptr, ':', part.len) != NULL;
@@ -66,11 +66,11 @@ static const char *parse_client_address(struct slice part,
     if (has_host && !consume_host(&part, &name)) {
         return "invalid client address";
     }
-    if (!parse_port(part, &line->client_port)) {
+    if (!parse_port(part, port)) {
         return "client port must be a number from 1 to 65535";
     }
     if (has_host) {
-        line->client_host = text_copy(name);
+        *host = text_copy(name);
     }
     return NULL;
 }
@@ -104,7 +104,7 @@ static const char *parse_peer_address(struct slice part,
 {
     struct slice host, role;
 
-    if (memchr(part.ptr, '|', part.len) != NULL) {
+    if (part.len > 0 && memchr(part.ptr, '|', part.len) != NULL) {
         return "multiple addresses (multiAddress) are not supported";
     }
     if (!consume_host(&part, &host)) {
@@ -125,27 +125,60 @@ static const char *parse_peer_address(struct slice part,
     return NULL;
 }
 
-const char *server_line_parse(struct slice text, struct server_line *line)
+/* Parses a list of peer addresses, any of which may state the role. */
+static const char *parse_peer_addresses(struct slice part,
+                                        struct server_line *line)
+{
+    const char *error = parse_peer_address(parse_field(&part, '|'), line);
+
+    while (error == NULL && part.len > 0) {
+        struct server_line other = {0};
+
+        error = parse_peer_address(parse_field(&part, '|'), &other);
+        line->observer |= other.observer;
+        server_line_deinit(&other);
+    }
+    return error;
+}
+
+const char *server_line_parse_with(struct slice text, unsigned flags,
+                                   struct server_line *line)
 {
     struct slice part = parse_field(&text, ';');
+    bool tls = (flags & SERVER_LINE_TLS) != 0;
     const char *error = part.len == 0 ? "server address is empty"
-                                      : parse_peer_address(part, line);
+                        : (flags & SERVER_LINE_MULTI_ADDRESS) != 0
+                            ? parse_peer_addresses(part, line)
+                            : parse_peer_address(part, line);
 
     if (error != NULL || text.len == 0) {
         return error;
     }
     part = parse_field(&text, ';');
-    return text.len > 0
-               ? "the TLS client port must be set with secureClientPort"
-               : parse_client_address(part, line);
+    if (text.len > 0 && !tls) {
+        return "the TLS client port must be set with secureClientPort";
+    }
+    if (text.len > 0 &&
+        parse_client_address(text, &line->tls_host, &line->tls_port) != NULL) {
+        return "the TLS client address must be [HOST:]PORT, with a port from 1 "
+               "to 65535";
+    }
+    return part.len == 0 && tls ? NULL
+                                : parse_client_address(part, &line->client_host,
+                                                       &line->client_port);
+}
+
+const char *server_line_parse(struct slice text, struct server_line *line)
+{
+    return server_line_parse_with(text, 0, line);
 }
 
 void server_line_deinit(struct server_line *line)
 {
     mem_free(line->host);
     mem_free(line->client_host);
-    line->host = NULL;
-    line->client_host = NULL;
+    mem_free(line->tls_host);
+    line->host = line->client_host = line->tls_host = NULL;
 }
 
 void server_lines_free(struct server_line *lines, size_t count)
@@ -163,6 +196,8 @@ struct server_line server_line_copy(const struct server_line *line)
     copy.host = mem_copy_text(line->host);
     copy.client_host =
         line->client_host != NULL ? mem_copy_text(line->client_host) : NULL;
+    copy.tls_host =
+        line->tls_host != NULL ? mem_copy_text(line->tls_host) : NULL;
     return copy;
 }
 

@@ -21,12 +21,28 @@ struct server_line {
     uint16_t quorum_port, election_port, client_port;
     char *client_host; /* NULL if not specified */
     bool observer;
+    /* The TLS client address, which is neither compared nor printed, because
+     * the membership does not store it. Only SERVER_LINE_TLS sets it. */
+    uint16_t tls_port;
+    char *tls_host; /* NULL if not specified */
+};
+
+/* Flags that accept the forms that only ZooKeeper can apply. */
+enum {
+    /* ";[TLS_HOST:]TLS_PORT" after the client address, which may then be empty.
+     * ZooKeeper 3.10 introduced this form. */
+    SERVER_LINE_TLS = 1,
+    /* Several peer addresses, separated by "|". The first address is stored. */
+    SERVER_LINE_MULTI_ADDRESS = 2
 };
 
 /* Parses the text after "server.N=" into line, leaving line->id unchanged.
  * Returns NULL on success, or a static error message. The caller must call
  * server_line_deinit() in either case. */
 const char *server_line_parse(struct slice text, struct server_line *line);
+/* Like server_line_parse(), with a mask of the flags above. */
+const char *server_line_parse_with(struct slice text, unsigned flags,
+                                   struct server_line *line);
 void server_line_deinit(struct server_line *line);
 void server_lines_free(struct server_line *lines, size_t count);
 /* Returns a deep copy, which the caller must free with server_line_deinit(). */

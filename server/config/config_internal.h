@@ -83,9 +83,6 @@ const struct config_key *config_keys(size_t *count);
 struct config_location {
     const char *file; /* not owned by this structure */
     size_t line;      /* 0 refers to the whole file */
-    /* The TLS client address in a server.N line, or empty. It points into the
-     * entry's value. */
-    struct slice tls_address;
 };
 
 struct config_entry {

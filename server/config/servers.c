@@ -4,7 +4,6 @@
 #include <strings.h>
 
 #include "base/mem.h"
-#include "base/parse.h"
 #include "proto/server_id.h"
 #include "server/config/config_internal.h"
 
@@ -82,12 +81,11 @@ static size_t insert_server_line(struct server_line **lines, size_t *count,
     return at;
 }
 
-/* Parses value, which is all or part of the entry's value, into line. The
- * caller must release line on success. Returns false after reporting an
- * error. */
+/* Parses the entry into line. The caller must release line on success. Returns
+ * false after reporting an error. */
 static bool parse_server_entry(struct config_parser *parser,
                                const struct config_entry *entry,
-                               struct slice value, struct server_line *line)
+                               struct server_line *line)
 {
     const char *wrong;
     int64_t id;
@@ -100,7 +98,8 @@ static bool parse_server_entry(struct config_parser *parser,
         return false;
     }
     line->id = server_id_from_number((uint64_t)id);
-    wrong = server_line_parse(value, line);
+    wrong = server_line_parse_with(slice_from_text(entry->value),
+                                   SERVER_LINE_TLS, line);
     if (wrong != NULL) {
         config_error(
             parser, entry->line,
@@ -124,27 +123,14 @@ static bool report_if_too_many_servers(struct config_parser *parser,
     return count == CONFIG_SERVERS_MAX;
 }
 
-/* Returns the value without the TLS client address, which ZooKeeper 3.10 and
- * later put after a second semicolon. */
-static struct slice strip_tls_address(const char *value)
-{
-    const char *first = strchr(value, ';');
-    const char *second = first == NULL ? NULL : strchr(first + 1, ';');
-
-    return second == NULL ? slice_from_text(value)
-                          : slice_make(value, (size_t)(second - value));
-}
-
 void config_add_server(struct config_parser *parser,
                        const struct config_entry *entry)
 {
     struct config *config = parser->config;
     struct server_line line = {0};
-    struct slice value = strip_tls_address(entry->value);
-    const char *rest = entry->value + value.len;
 
     if (report_if_too_many_servers(parser, entry, config->servers_count) ||
-        !parse_server_entry(parser, entry, value, &line)) {
+        !parse_server_entry(parser, entry, &line)) {
         return;
     }
     if (report_if_duplicate_id(parser, entry, line.id)) {
@@ -156,9 +142,7 @@ void config_add_server(struct config_parser *parser,
 
         memmove(location + 1, location,
                 (config->servers_count - 1 - at) * sizeof(*location));
-        *location = (struct config_location){
-            entry->file, entry->line,
-            slice_from_text(*rest == ';' ? rest + 1 : rest)};
+        *location = (struct config_location){entry->file, entry->line};
     }
 }
 
@@ -182,8 +166,7 @@ void config_add_migration_source(struct config_parser *parser,
     struct server_line line = {0};
 
     if (!report_if_too_many_servers(parser, entry, config->sources_count) &&
-        parse_server_entry(parser, entry, strip_tls_address(entry->value),
-                           &line)) {
+        parse_server_entry(parser, entry, &line)) {
         (void)insert_server_line(&config->sources, &config->sources_count,
                                  &line);
     }
@@ -203,42 +186,29 @@ void config_server_report(struct config_parser *parser, bool error,
 }
 
 /* Returns true if the TLS port listens on the host that a server line names. */
-static bool is_secure_host(const struct config *config, struct slice name)
+static bool is_secure_host(const struct config *config, const char *host)
 {
-    char *text = text_copy(name), *host = config_parse_host(text);
-    bool same =
-        host != NULL && (config_is_wildcard_address(host) ||
-                         (config->secure_address != NULL &&
-                          strcasecmp(host, config->secure_address) == 0));
-
-    mem_free(host);
-    mem_free(text);
-    return same;
+    return config_is_wildcard_address(host) ||
+           (config->secure_address != NULL &&
+            strcasecmp(host, config->secure_address) == 0);
 }
 
 void config_server_check_tls_address(struct config_parser *parser, size_t index)
 {
-    struct slice address = parser->servers[index].tls_address;
-    size_t port_at = address.len;
-    uint16_t port;
+    const struct server_line *line = &parser->config->servers[index];
 
-    if (address.len == 0) {
+    if (line->tls_port == 0) {
         return;
-    }
-    while (port_at > 0 && address.ptr[port_at - 1] != ':') {
-        port_at--;
     }
     /* Require the keys instead of applying the address, because the membership
      * has no TLS addresses. The next membership change rewrites the line
      * without the address. */
-    if (!parse_port(slice_after(address, port_at), &port) ||
-        port != parser->config->secure_port) {
+    if (line->tls_port != parser->config->secure_port) {
         config_server_report(
             parser, true, index,
             "set secureClientPort to the TLS client port in this line");
-    } else if (port_at > 0 &&
-               !is_secure_host(parser->config,
-                               slice_make(address.ptr, port_at - 1))) {
+    } else if (line->tls_host != NULL &&
+               !is_secure_host(parser->config, line->tls_host)) {
         config_server_report(
             parser, true, index,
             "set secureClientPortAddress to the TLS client host in this line");

@@ -1,6 +1,7 @@
 /* The zoo.cfg that people have already: each of these forms is taken, with no
  * more said of it than what has no effect yet. */
 #include <criterion/criterion.h>
+#include <stdio.h>
 
 #include "base/array_size.h"
 #include "base/mem.h"
@@ -242,4 +243,23 @@ Test(server_config_found, tls_address_in_a_server_line_must_match_the_keys)
                                   "secureClientPort=2281\n",
                       "E z:3: server.1: set secureClientPortAddress to the TLS "
                       "client host in this line\n");
+}
+
+Test(server_config_found, tls_address_of_another_server_is_validated)
+{
+    static const char *const invalid[] = {"x",  "0",         "65536",
+                                          "h:", "[::1:2281", "2281;2282"};
+
+    for (size_t i = 0; i < sizeof(invalid) / sizeof(invalid[0]); i++) {
+        char text[256];
+
+        (void)snprintf(text, sizeof(text),
+                       CONFIG_BASE "server.2=b:1:2;2181;%s\nserver.1=a:1:2\n",
+                       invalid[i]);
+        config_rig_expect(
+            text,
+            "E z:3: server.2: the TLS client address must be [HOST:]PORT, with "
+            "a port from 1 to 65535 (expected "
+            "HOST:QUORUM_PORT:ELECTION_PORT[:ROLE][;[HOST:]CLIENT_PORT])\n");
+    }
 }
