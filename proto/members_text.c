@@ -57,22 +57,28 @@ static bool begins_with(struct slice text, const char *start)
     return text.len > len && memcmp(text.ptr, start, len) == 0;
 }
 
+bool members_text_consume_number(struct slice *line, uint64_t max,
+                                 uint64_t *number)
+{
+    struct slice key = next_field(line, "=");
+
+    *line = trim(*line);
+    return parse_uint(slice_after(key, begins_with(key, "server.") ? 7 : 0), 10,
+                      max, number);
+}
+
 const char *members_text_parse_server(struct slice line, struct arena *arena,
                                       struct member *member)
 {
-    struct slice key = next_field(&line, "=");
     struct server_line server = {0};
     struct buf text = {0};
     const char *error;
     uint64_t number;
 
-    if (begins_with(key, "server.")) {
-        key = slice_after(key, 7);
-    }
-    if (!parse_uint(key, 10, SERVER_NUMBER_MAX, &number)) {
+    if (!members_text_consume_number(&line, SERVER_NUMBER_MAX, &number)) {
         return "server ID must be between 0 and 255";
     }
-    error = server_line_parse(trim(line), &server);
+    error = server_line_parse(line, &server);
     if (error == NULL) {
         server_line_print(&server, "0.0.0.0:", &text);
         *member =
@@ -256,12 +262,10 @@ bool members_text_replace_local_host(struct slice text, uint64_t id,
 
     while (text.len > 0) {
         struct slice line = next_field(&text, "\n"), rest = line;
-        struct slice key = next_field(&rest, "=");
         struct server_line server = {0};
         uint64_t number;
 
-        if (begins_with(key, "server.") &&
-            parse_uint(slice_after(key, 7), 10, SERVER_NUMBER_MAX, &number) &&
+        if (members_text_consume_number(&rest, SERVER_NUMBER_MAX, &number) &&
             server_id_from_number(number) == id &&
             server_line_parse(rest, &server) == NULL &&
             address_host_is_local(server.host) &&

@@ -17,6 +17,10 @@
  * static error message. */
 const char *members_text_parse(struct slice text, struct arena *arena,
                                struct member_list *list);
+/* Consumes "server.N=" or "N=" from the start of a line, and stores N. Returns
+ * false if N is not a number from 0 to max. */
+bool members_text_consume_number(struct slice *line, uint64_t max,
+                                 uint64_t *number);
 /* Parses a single line of the form "server.N=..." or "N=...". Returns NULL on
  * success, or a static error message. */
 const char *members_text_parse_server(struct slice line, struct arena *arena,

@@ -1,16 +1,17 @@
-/* Parses the "server.N=..." lines that describe an ensemble's membership. */
+/* Derives client addresses and other facts from an ensemble's membership. */
 #include "client-lib/admin/members.h"
 
 #include <ctype.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
 #include "base/array_size.h"
 #include "base/check.h"
+#include "base/parse.h"
 #include "base/text_file.h"
 #include "client-lib/hosts.h"
+#include "proto/members_text.h"
 
 /* Returns the length of the line's prefix "server.", "group." or "weight.", or
  * 0 if the line has none of these prefixes. */
@@ -71,110 +72,97 @@ const char *members_text_to_list(char *text)
     return NULL;
 }
 
-/* Returns the host at the start of text. The host ends at the first colon that
- * is not inside IPv6 brackets, or at the end of the line. Returns an empty host
- * if the closing bracket is missing. */
-static struct slice parse_host(const char *text)
+static bool is_wildcard_address(const char *host)
 {
-    size_t len = strcspn(text, text[0] == '[' ? "]\r\n" : ":\r\n");
-
-    if (text[0] == '[') {
-        len = text[len] == ']' ? len + 1 : 0;
-    }
-    return slice_make(text, len);
+    return strcmp(host, "0.0.0.0") == 0 || strcmp(host, "[::]") == 0 ||
+           strcmp(host, "[0:0:0:0:0:0:0:0]") == 0;
 }
 
-static bool is_wildcard_address(struct slice host)
-{
-    return slice_equal_text(host, "0.0.0.0") ||
-           slice_equal_text(host, "[::]") ||
-           slice_equal_text(host, "[0:0:0:0:0:0:0:0]");
-}
+/* An address at which a member accepts clients. An IPv6 host has brackets. port
+ * is empty if the member's line has no client port. */
+struct client_endpoint {
+    char host[260], port[8];
+};
 
 /* Appends host:port to the comma-separated list in out, unless the list already
  * contains it. */
-static void append_address(struct buf *out, struct slice host,
-                           struct slice port)
+static void append_address(struct buf *out, const struct client_endpoint *end)
 {
     struct buf one = {0};
     struct slice rest = buf_bytes(out);
+    bool listed = false;
 
-    buf_append(&one, host);
-    buf_append_text(&one, ":");
-    buf_append(&one, port);
-    while (rest.len > 0) {
-        const uint8_t *comma = memchr(rest.ptr, ',', rest.len);
-        size_t len = comma == NULL ? rest.len : (size_t)(comma - rest.ptr);
-
-        if (slice_equal(slice_make(rest.ptr, len), buf_bytes(&one))) {
-            buf_deinit(&one);
-            return;
-        }
-        len += comma != NULL;
-        rest = slice_make(rest.ptr + len, rest.len - len);
+    buf_printf(&one, "%s:%s", end->host, end->port);
+    while (rest.len > 0 && !listed) {
+        listed = slice_equal(parse_field(&rest, ','), buf_bytes(&one));
     }
-    buf_append_text(out, out->len == 0 ? "" : ",");
-    buf_append(out, buf_bytes(&one));
+    if (!listed) {
+        buf_printf(out, "%s%s", out->len == 0 ? "" : ",", buf_text(&one));
+    }
     buf_deinit(&one);
 }
 
-/* The address at which a member accepts clients. port is empty if the member's
- * line has no client port. */
-struct client_endpoint {
-    struct slice host, port;
+struct member_line {
     uint64_t number;
     bool observer;
+    /* Index 1 is for TLS clients, and equals index 0 if the line has no TLS
+     * address. */
+    struct client_endpoint endpoints[2];
 };
 
-/* Parses a line such as "server.1=host:2888:3888:participant;2181". The part
- * after the semicolon may also be "address:2181". */
-static struct client_endpoint parse_server_line(const char *line, size_t len)
+static void format_host(const char *name, struct client_endpoint *end)
 {
-    const char *host = memchr(line, '=', len);
-    const char *client = memchr(line, ';', len);
-    const char *port, *end = line + len;
-    struct client_endpoint found = {0};
-
-    if (host == NULL) {
-        return found;
-    }
-    found.number = strtoull(line + strlen("server."), NULL, 10);
-    /* The role is the last field before the client address. */
-    found.observer = slice_ends_with(
-        slice_make(line, client == NULL ? len : (size_t)(client - line)),
-        SLICE_LITERAL(":observer"));
-    found.host = parse_host(host + 1);
-    if (client == NULL || client < host) {
-        return found;
-    }
-    client++;
-    port = memrchr(client, ':', (size_t)(end - client));
-    if (port != NULL && !is_wildcard_address(parse_host(client))) {
-        found.host = parse_host(client);
-    }
-    port = port == NULL ? client : port + 1;
-    found.port = slice_make(port, (size_t)(end - port));
-    return found;
+    (void)snprintf(end->host, sizeof(end->host),
+                   strchr(name, ':') != NULL ? "[%s]" : "%s", name);
 }
 
-/* Parses the next "server." line and advances *text past it. Returns false if
- * there are no more such lines. */
-static bool parse_next_server(const char **text, struct client_endpoint *end)
+/* Uses the peer host if the client host is NULL or a wildcard address. */
+static struct client_endpoint make_endpoint(const char *peer_host,
+                                            const char *host, uint16_t port)
 {
-    while (**text != '\0') {
-        const char *line = *text;
-        size_t len = strcspn(line, "\r\n");
+    struct client_endpoint end = {0};
 
-        *text += len;
-        *text += strspn(*text, "\r\n");
-        if (strncmp(line, "server.", 7) == 0) {
-            *end = parse_server_line(line, len);
-            if (end->host.len > 0) {
-                return true;
-            }
-        }
+    format_host(host != NULL ? host : peer_host, &end);
+    if (is_wildcard_address(end.host)) {
+        format_host(peer_host, &end);
     }
-    return false;
+    if (port != 0) {
+        (void)snprintf(end.port, sizeof(end.port), "%u", (unsigned)port);
+    }
+    return end;
+}
+
+/* Parses the next valid "server." line and advances *text past it. Returns
+ * false if there are no more such lines. The text may come from ZooKeeper,
+ * which allows larger IDs and more forms of addresses than Corral. */
+static bool parse_next_server(const char **text, struct member_line *member)
+{
+    bool valid = false;
+
+    while (!valid && **text != '\0') {
+        struct slice rest = slice_make(*text, strcspn(*text, "\r\n"));
+        struct server_line line = {0};
+
+        *text += rest.len;
+        *text += strspn(*text, "\r\n");
+        valid =
+            slice_starts_with(rest, SLICE_LITERAL("server.")) &&
+            members_text_consume_number(&rest, INT64_MAX, &member->number) &&
+            server_line_parse_with(rest,
+                                   SERVER_LINE_TLS | SERVER_LINE_MULTI_ADDRESS,
+                                   &line) == NULL;
+        if (valid) {
+            member->observer = line.observer;
+            member->endpoints[0] =
+                make_endpoint(line.host, line.client_host, line.client_port);
+            member->endpoints[1] =
+                line.tls_port == 0
+                    ? member->endpoints[0]
+                    : make_endpoint(line.host, line.tls_host, line.tls_port);
+        }
+        server_line_deinit(&line);
+    }
+    return valid;
 }
 
 /* Guesses a member's client port from the parsed connect string in names.
@@ -194,18 +182,18 @@ static uint16_t find_port(const struct host_name *names, size_t count,
     return names[0].port;
 }
 
-/* Returns true if the client port of any member is one of the ports in
+/* Returns true if the port for TLS clients of any member is one of the ports in
  * names. */
 static bool any_member_uses_port(const char *text,
                                  const struct host_name *names, size_t count)
 {
-    struct client_endpoint end;
+    struct member_line member;
     char port[8];
 
-    while (parse_next_server(&text, &end)) {
+    while (parse_next_server(&text, &member)) {
         for (size_t i = 0; i < count; i++) {
             (void)snprintf(port, sizeof(port), "%u", (unsigned)names[i].port);
-            if (slice_equal_text(end.port, port)) {
+            if (strcmp(member.endpoints[1].port, port) == 0) {
                 return true;
             }
         }
@@ -227,10 +215,9 @@ size_t members_client_addresses(const char *text, const char *given, bool tls,
                                 struct buf *out)
 {
     const struct host_name *names;
-    struct client_endpoint end;
+    struct member_line member;
     struct hosts *hosts;
     const char *reason;
-    char here[300];
     size_t count, members = 0;
     bool all_ports_known = true, own_ports;
 
@@ -240,25 +227,22 @@ size_t members_client_addresses(const char *text, const char *given, bool tls,
     }
     names = hosts_names(hosts, &count);
     own_ports = !tls || any_member_uses_port(text, names, count);
-    (void)snprintf(here, sizeof(here),
-                   strchr(names[0].name, ':') != NULL ? "[%s]" : "%s",
-                   names[0].name);
-    for (; parse_next_server(&text, &end); members++) {
-        char port[8];
+    for (; parse_next_server(&text, &member); members++) {
+        struct client_endpoint *end = &member.endpoints[tls];
 
-        if (end.port.len == 0 || !own_ports) {
-            (void)snprintf(port, sizeof(port), "%u",
-                           (unsigned)find_port(names, count, end.host));
-            end.port = slice_from_text(port);
+        if (end->port[0] == '\0' || !own_ports) {
+            (void)snprintf(
+                end->port, sizeof(end->port), "%u",
+                (unsigned)find_port(names, count, slice_from_text(end->host)));
             all_ports_known = false;
         }
         /* A wildcard address such as 0.0.0.0 is not reachable from other
          * machines. Assume that it belongs to the server that replied, because
          * no better address is known. */
-        append_address(out,
-                       is_wildcard_address(end.host) ? slice_from_text(here)
-                                                     : end.host,
-                       end.port);
+        if (is_wildcard_address(end->host)) {
+            format_host(names[0].name, end);
+        }
+        append_address(out, end);
     }
     /* Fall back to the servers in the connect string if the member list yielded
      * no additional addresses. This happens with a standalone server, which has
@@ -272,23 +256,33 @@ size_t members_client_addresses(const char *text, const char *given, bool tls,
     return members;
 }
 
+static bool has_host(const struct client_endpoint *end, const char *address,
+                     const char *colon)
+{
+    return slice_equal_text(slice_make(address, (size_t)(colon - address)),
+                            end->host);
+}
+
 uint64_t members_find_server_id(const char *text, const char *address)
 {
     const char *colon = strrchr(address, ':');
     size_t same_host = 0;
     uint64_t number = 0;
-    struct client_endpoint end;
+    struct member_line member;
 
-    while (colon != NULL && parse_next_server(&text, &end)) {
-        if (!slice_equal(end.host,
-                         slice_make(address, (size_t)(colon - address)))) {
-            continue;
+    while (colon != NULL && parse_next_server(&text, &member)) {
+        bool host_matches = false;
+
+        for (size_t i = 0; i < ARRAY_SIZE(member.endpoints); i++) {
+            if (has_host(&member.endpoints[i], address, colon)) {
+                if (strcmp(member.endpoints[i].port, colon + 1) == 0) {
+                    return member.number;
+                }
+                host_matches = true;
+                number = member.number;
+            }
         }
-        if (slice_equal_text(end.port, colon + 1)) {
-            return end.number;
-        }
-        number = end.number;
-        same_host++;
+        same_host += host_matches;
     }
     return same_host == 1 ? number : 0;
 }
@@ -296,14 +290,17 @@ uint64_t members_find_server_id(const char *text, const char *address)
 bool members_contain_address(const char *text, const char *address)
 {
     const char *colon = strrchr(address, ':');
-    struct client_endpoint end;
+    struct member_line member;
 
-    while (colon != NULL && parse_next_server(&text, &end)) {
-        if (slice_equal_text(end.port, colon + 1) &&
-            (is_wildcard_address(end.host) ||
-             slice_equal(end.host,
-                         slice_make(address, (size_t)(colon - address))))) {
-            return true;
+    while (colon != NULL && parse_next_server(&text, &member)) {
+        for (size_t i = 0; i < ARRAY_SIZE(member.endpoints); i++) {
+            const struct client_endpoint *end = &member.endpoints[i];
+
+            if (strcmp(end->port, colon + 1) == 0 &&
+                (is_wildcard_address(end->host) ||
+                 has_host(end, address, colon))) {
+                return true;
+            }
         }
     }
     return false;
@@ -324,14 +321,14 @@ static bool has_line_with_prefix(struct slice text, const char *prefix)
 size_t members_count_voters(const char *text)
 {
     size_t voters = 0;
-    struct client_endpoint end;
+    struct member_line member;
 
     if (has_line_with_prefix(slice_from_text(text), "group.") ||
         has_line_with_prefix(slice_from_text(text), "weight.")) {
         return 0;
     }
-    while (parse_next_server(&text, &end)) {
-        voters += !end.observer;
+    while (parse_next_server(&text, &member)) {
+        voters += !member.observer;
     }
     return voters;
 }

@@ -17,9 +17,9 @@ const char *members_text_to_list(char *text);
  * If a member's line has no client port, as is usual in zoo.cfg, the port is
  * taken from the server in `given` with the same host name, or else from its
  * first server. If tls is true, all ports are taken from `given` in this way,
- * because the members list their plaintext ports; the exception is when a
- * listed port also appears in `given`. If no additional servers are found,
- * `given` itself is appended. */
+ * because the members usually list only their plaintext ports; the exception
+ * is when a listed port also appears in `given`. If no additional servers are
+ * found, `given` itself is appended. */
 size_t members_client_addresses(const char *text, const char *given, bool tls,
                                 struct buf *out);
 /* Returns the server ID of the member whose client address is "host:port", or 0

@@ -18,6 +18,7 @@
 #include "client-lib/hosts.h"
 #include "io/thread.h"
 #include "proto/frame.h"
+#include "proto/members_text.h"
 
 /* The arguments of the thread that queries one server. Each server has its own
  * thread, so that unreachable servers do not delay the other queries. */
@@ -195,9 +196,7 @@ static int query_hosts(const char *hosts, const struct secure *secure,
  * the membership comes from zoo.cfg. */
 static uint64_t members_version(const char *members)
 {
-    const char *version = strstr(members, "version=");
-
-    return version == NULL ? 0 : strtoull(version + 8, NULL, 16);
+    return (uint64_t)members_text_version(slice_from_text(members));
 }
 
 /* Returns the newest membership that any server reported, or NULL if no server

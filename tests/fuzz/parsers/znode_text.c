@@ -45,7 +45,6 @@ static void check_members(const struct member_list *list, zxid_t version,
     CHECK(members_text_parse(buf_bytes(&text), arena, &again.now) == NULL);
     check_same_members(list, &again.now);
     CHECK(members_text_version(buf_bytes(&text)) == version);
-    /* The tools have their own parser for this text. */
     CHECK(members_count_voters(buf_text(&text)) ==
           (members_have_groups(list) ? 0 : voters));
     if (voters > 0 && list->count <= MEMBERS_RECORD_MAX) {

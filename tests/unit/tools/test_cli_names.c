@@ -115,6 +115,19 @@ Test(cli_members, host_without_closing_bracket_is_skipped)
                    "x:1", false, "[::2]:2182");
 }
 
+Test(cli_members, tls_addresses_are_used_only_by_tls_clients)
+{
+    const char *lines = "server.1=a:1:2;0.0.0.0:2181;0.0.0.0:2281\n"
+                        "server.300=b:1:2;2182;c:2282\n";
+
+    expect_clients(lines, "a:2181", false, "a:2181,b:2182");
+    expect_clients(lines, "a:2281", true, "a:2281,c:2282");
+    cr_expect_eq(members_find_server_id(lines, "b:2182"), 300);
+    cr_expect_eq(members_find_server_id(lines, "c:2282"), 300);
+    cr_expect(members_contain_address(lines, "a:2181"));
+    cr_expect(members_contain_address(lines, "a:2281"));
+}
+
 Test(cli_members, only_the_role_field_makes_a_server_an_observer)
 {
     static const struct {
@@ -126,6 +139,7 @@ Test(cli_members, only_the_role_field_makes_a_server_an_observer)
         {"server.1=a:1:2:observer\r\nversion=1", 0},
         {"server.1=[::1]:1:2:observer;[::1]:2181", 0},
         {"server.1=a:1:2|b:1:2:observer;2181", 0},
+        {"server.1=a:1:2:Observer|b:1:2", 0},
         {"server.1=observer:1:2:participant;observer:2181", 1},
         {"server.1=[::observer]:1:2:participant", 1},
         {"server.1=a:1:2:participant;[::observer]:2181", 1},

@@ -173,17 +173,10 @@ bool cli_reconfig_has_duplicate_id(const char *joining)
 
     while (joining != NULL && *joining != '\0') {
         struct slice part = next_list_item(&joining);
-        const uint8_t *equals = memchr(part.ptr, '=', part.len);
-        struct slice number = part;
-        char *end;
-        unsigned long id;
+        uint64_t id;
 
-        if (slice_starts_with(part, SLICE_LITERAL("server."))) {
-            number = slice_after(part, 7);
-        }
-        id = strtoul((const char *)number.ptr, &end, 10);
-        if (equals == NULL || end == (const char *)number.ptr ||
-            id > SERVER_NUMBER_MAX) {
+        if (!members_text_consume_number(&part, SERVER_NUMBER_MAX, &id) ||
+            part.len == 0) {
             /* Skip a malformed entry, which the servers will reject. */
             continue;
         }
