@@ -12,6 +12,7 @@ client_lib_admin_libadmin_a_SOURCES = \
 	client-lib/admin/load_merge.c client-lib/admin/load_merge.h \
 	client-lib/admin/lock_queue.c client-lib/admin/lock_queue.h \
 	client-lib/admin/members.c client-lib/admin/members.h \
+	client-lib/admin/pagers.c client-lib/admin/pagers.h \
 	client-lib/admin/password.c client-lib/admin/password.h \
 	client-lib/admin/plan_json.c client-lib/admin/plan_json.h \
 	client-lib/admin/quota.c client-lib/admin/quota.h \

@@ -177,25 +177,6 @@ static void reply_with_range(struct call *call, const struct child_range *part)
     send_children_reply(call, shown.remaining, shown.stat);
 }
 
-static void on_children_page(void *arg, const struct corral_result *result)
-{
-    struct call *call = arg;
-
-    if (result->code != CORRAL_OK) {
-        call_fail(call,
-                  result->code == CORRAL_UNIMPLEMENTED
-                      ? CORRAL_MARSHALLING_ERROR
-                      : result->code,
-                  call->path);
-        return;
-    }
-    reply_with_range(call,
-                     &(struct child_range){.items = result->names,
-                                           .count = result->names_count,
-                                           .remaining = (size_t)result->number,
-                                           .stat = result->stat});
-}
-
 /* Replies with the names that follow the "after" parameter. */
 static void reply_from_child_list(struct call *call,
                                   const struct child_list *names)
@@ -222,20 +203,17 @@ static void on_children(void *arg, const struct corral_result *result)
 {
     struct call *call = arg;
     struct child_list *names;
-    int code = result->code;
     bool kept;
 
-    if (code == CORRAL_MARSHALLING_ERROR) {
-        /* The list is too long for one reply, so use server-side paging, which
-         * only Corral supports. */
-        code = corral_children_page(call->client, call->path,
-                                    http_query(call->request, "after"),
-                                    on_children_page, call);
-        if (code == CORRAL_OK) {
-            return;
-        }
+    if (!call_check_result(call, result->code)) {
+        return;
     }
-    if (!call_check_result(call, code)) {
+    if (call->children.paged) {
+        reply_with_range(
+            call, &(struct child_range){.items = result->names,
+                                        .count = result->names_count,
+                                        .remaining = (size_t)result->number,
+                                        .stat = result->stat});
         return;
     }
     names = MEM_NEW(struct child_list);
@@ -251,8 +229,12 @@ static void on_children(void *arg, const struct corral_result *result)
 
 static void list_children(struct call *call)
 {
-    call_fail_on_error(call, corral_children(call->client, call->path, NULL,
-                                             on_children, call));
+    call->children =
+        (struct children_pager){.client = call->client,
+                                .path = call->path,
+                                .after = http_query(call->request, "after")};
+    call_fail_on_error(call,
+                       children_pager_next(&call->children, on_children, call));
 }
 
 static void on_parent_stat(void *arg, const struct corral_result *result)

@@ -16,6 +16,7 @@
 #include "base/list.h"
 #include "client-lib/admin/fence_list.h"
 #include "client-lib/admin/json.h"
+#include "client-lib/admin/pagers.h"
 #include "client-lib/admin/redact.h"
 #include "client-lib/admin/reports.h"
 #include "http/csrf.h"
@@ -163,6 +164,7 @@ struct call {
     /* the subtree ACLs, saved while the servers' counts of denied requests are
      * collected, or until an export writes its first line */
     struct fence_list *fences;
+    struct children_pager children; /* used by /v1/children */
     struct buf out; /* the response body, started by call_begin_reply() */
     struct json json;
     bool streams; /* call_write_line() has begun the response */

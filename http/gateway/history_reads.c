@@ -21,9 +21,8 @@ typedef void page_handler_fn(struct historical_read *reader,
 
 struct historical_read {
     struct call *call;
-    struct corral_history_options options;
+    struct history_pager pager;
     page_handler_fn *handle_page;
-    char *next; /* the cursor for the next page, or NULL after the last page */
     int64_t zxid;   /* the zxid that the requested point in time resolved to */
     int notes;      /* the corral_page_note flags of the first page */
     bool known;     /* True once zxid and notes are set. */
@@ -37,7 +36,7 @@ struct historical_read {
 
 static void free_reader(struct historical_read *reader)
 {
-    mem_free(reader->next);
+    history_pager_deinit(&reader->pager);
     mem_free(reader);
 }
 
@@ -99,8 +98,6 @@ static void on_history_page(void *arg, const struct corral_page *page)
         reader->notes = page->notes;
         add_zxid_headers(reader);
     }
-    mem_free(reader->next);
-    reader->next = page->next == NULL ? NULL : mem_copy_text(page->next);
     reader->handle_page(reader, page);
 }
 
@@ -121,9 +118,7 @@ static void request_next_page(void *arg)
             http_unsent_bytes(call->request) >= HTTP_UNSENT_MAX) {
             return;
         }
-        reader->options.next = reader->next;
-        code = corral_history(call->client, call->path, &reader->options,
-                              on_history_page, reader);
+        code = history_pager_next(&reader->pager, on_history_page, reader);
     }
     reader->in_flight = code == CORRAL_OK;
     if (!reader->in_flight) {
@@ -155,7 +150,9 @@ static void start_historical_read(struct call *call,
     reader->call = call;
     reader->handle_page = handle_page;
     reader->limit = limit;
-    reader->options =
+    reader->pager.client = call->client;
+    reader->pager.path = call->path;
+    reader->pager.options =
         (struct corral_history_options){.question = CORRAL_HISTORY_STATE,
                                         .moment = at.kind,
                                         .at = at.at,
@@ -213,7 +210,7 @@ get_single_entry(struct historical_read *reader, const struct corral_page *page)
     if (page->entries_count > 0) {
         return &page->entries[0];
     }
-    if (reader->next != NULL) {
+    if (reader->pager.next != NULL) {
         request_next_page(reader);
     } else {
         fail_read(reader,
@@ -227,7 +224,7 @@ static void handle_node_page(struct historical_read *reader,
 {
     const struct corral_entry *node = get_single_entry(reader, page);
     struct call *call = reader->call;
-    bool with_data = (reader->options.flags & CORRAL_HISTORY_VALUES) != 0;
+    bool with_data = (reader->pager.options.flags & CORRAL_HISTORY_VALUES) != 0;
     struct json *json;
 
     if (node == NULL) {
@@ -299,7 +296,7 @@ static void handle_children_page(struct historical_read *reader,
             write_child(reader, &page->entries[i]);
         }
     }
-    if (reader->next != NULL && reader->shown < reader->limit) {
+    if (reader->pager.next != NULL && reader->shown < reader->limit) {
         http_set_handler_memory(call->request, call->out.capacity);
         request_next_page(reader);
     } else if (call->out.len == 0) {
@@ -331,7 +328,7 @@ void historical_children_get(struct call *call)
  * has been reached. */
 static bool request_page_if_more(struct historical_read *reader)
 {
-    if (reader->next == NULL || reader->shown >= reader->limit) {
+    if (reader->pager.next == NULL || reader->shown >= reader->limit) {
         return false;
     }
     request_next_page(reader);

@@ -17,7 +17,7 @@ enum {
 
 struct log_query {
     struct call *call;
-    struct corral_history_options options;
+    struct history_pager pager;
     int64_t until_ms;
     int notes; /* the corral_page_note flags of all pages so far */
 };
@@ -78,11 +78,9 @@ static void on_log_page(void *arg, const struct corral_page *page);
 
 static void request_log_page(struct log_query *log)
 {
-    struct call *call = log->call;
-
-    if (!call_check_result(call,
-                           corral_history(call->client, call->path,
-                                          &log->options, on_log_page, log))) {
+    if (!call_check_result(log->call,
+                           history_pager_next(&log->pager, on_log_page, log))) {
+        history_pager_deinit(&log->pager);
         mem_free(log);
     }
 }
@@ -96,13 +94,13 @@ static void on_log_page(void *arg, const struct corral_page *page)
     if (page->code == CORRAL_OK && page->entries_count == 0 &&
         page->next != NULL && clock_monotonic_ms() < log->until_ms &&
         !http_is_disconnected(call->request)) {
-        log->options.next = page->next;
         request_log_page(log);
         return;
     }
     if (call_check_page(call, page)) {
         reply_with_log_page(log, page);
     }
+    history_pager_deinit(&log->pager);
     mem_free(log);
 }
 
@@ -160,8 +158,11 @@ void api_log_get(struct call *call)
         options.flags |= CORRAL_HISTORY_ONLY_DELETED;
     }
     log = MEM_NEW(struct log_query);
-    *log =
-        (struct log_query){call, options, clock_monotonic_ms() + SEARCH_MS, 0};
+    *log = (struct log_query){.call = call,
+                              .pager = {.client = call->client,
+                                        .path = call->path,
+                                        .options = options},
+                              .until_ms = clock_monotonic_ms() + SEARCH_MS};
     request_log_page(log);
 }
 

@@ -6,6 +6,7 @@ tests_unit_http_SOURCES = \
 	tests/unit/http/fixture.c tests/unit/http/fixture.h \
 	tests/unit/http/test_listener.c \
 	tests/unit/http/test_load_merge.c \
+	tests/unit/http/test_pagers.c \
 	tests/unit/http/test_parse.c \
 	tests/unit/http/test_diagnose.c
 tests_unit_http_CFLAGS = $(test_cflags)

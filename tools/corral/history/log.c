@@ -97,26 +97,28 @@ static void print_redaction_reports(const struct cli *cli,
 static void warn_if_path_unknown(struct cli *cli, const char *path,
                                  bool recursive)
 {
-    struct corral_history_options options = {
-        .question = CORRAL_HISTORY_LOG,
-        .depth = recursive ? CORRAL_ALL_DEPTHS : 0,
-        .limit = 1,
-        .wait_ms = PATH_CHECK_TIMEOUT_MS};
     struct corral_page *kept = NULL, page;
     bool changed;
     int status;
     struct corral *client = cli_get_client(cli, &status);
+    struct history_pager pager = {
+        .client = client,
+        .path = path,
+        .options = {.question = CORRAL_HISTORY_LOG,
+                    .depth = recursive ? CORRAL_ALL_DEPTHS : 0,
+                    .limit = 1,
+                    .wait_ms = PATH_CHECK_TIMEOUT_MS}};
 
     if (client == NULL ||
         corral_exists_wait(client, path, NULL, NULL) != CORRAL_NO_NODE) {
         return;
     }
     do {
-        page = cli_fetch_history_page(client, path, &options, &kept);
+        page = history_pager_next_wait(&pager, &kept);
         changed =
             page.entries_count > 0 && page.entries[0].kind != CORRAL_ENTRY_GAP;
-        options.next = page.next;
     } while (!changed && page.next != NULL);
+    history_pager_deinit(&pager);
     if (!changed && page.code == CORRAL_OK) {
         (void)fflush(stdout);
         cli_notice(cli, "warning: the znode does not exist and has no history "
@@ -204,7 +206,7 @@ static int run_log_forget(struct cli *cli, const struct cli_args *args)
 struct log_listing {
     struct cli *cli;
     struct cli_history history;
-    struct corral_history_options options;
+    struct history_pager pager;
     struct corral_page *page;
     /* Maximum number of changes to print, or 0 for no limit. */
     int64_t lines_max;
@@ -216,7 +218,7 @@ struct log_listing {
 static int read_log_options(struct cli *cli, const struct cli_args *args,
                             struct log_listing *log)
 {
-    struct corral_history_options *options = &log->options;
+    struct corral_history_options *options = &log->pager.options;
     struct moment since, at;
 
     if (cli_parse_time_option(cli, args, OPTION_SINCE, &since) != CLI_OK ||
@@ -250,10 +252,12 @@ static int read_log_options(struct cli *cli, const struct cli_args *args,
 static struct corral_page fetch_log_page(struct corral *client, void *arg)
 {
     struct log_listing *log = arg;
-    struct corral_page page = cli_fetch_history_page(client, log->history.path,
-                                                     &log->options, &log->page);
+    struct corral_page page;
 
-    if (page.code == CORRAL_NO_AUTH && log->options.user != NULL) {
+    log->pager.client = client;
+    log->pager.path = log->history.path;
+    page = history_pager_next_wait(&log->pager, &log->page);
+    if (page.code == CORRAL_NO_AUTH && log->pager.options.user != NULL) {
         page.reason =
             "permission denied (--user requires an administrator whom "
             "the znode's ACL and any subtree ACL allow to read "
@@ -303,7 +307,7 @@ static void print_entry_patch(const struct cli *cli,
 static void print_log_entry(struct log_listing *log,
                             const struct corral_entry *entry)
 {
-    bool patch = (log->options.flags & CORRAL_HISTORY_VALUES) != 0;
+    bool patch = (log->pager.options.flags & CORRAL_HISTORY_VALUES) != 0;
     const struct corral_entry *before = NULL;
     struct corral_page *state = NULL;
 
@@ -371,7 +375,6 @@ static int print_log_pages(struct log_listing *log)
         /* The next page may have to wait for indexing. Errors are detected by
          * ferror() after that page. */
         (void)fflush(stdout);
-        log->options.next = page.next;
         page = fetch_log_page(log->history.client, log);
     }
     return cli_history_report_error(log->cli, &log->history, &page);
@@ -410,8 +413,9 @@ static void print_log_notices(const struct log_listing *log,
     (void)fflush(stdout);
     if (log->lines == 0) {
         cli_notice(cli, "no matching changes in the history%s",
-                   log->options.depth == 0 ? " (use -R to include descendants)"
-                                           : "");
+                   log->pager.options.depth == 0
+                       ? " (use -R to include descendants)"
+                       : "");
     } else if (log->cut && !cli_has_opt(args, 'n')) {
         cli_notice(cli, "older changes were omitted (use -n 0 to show all)");
     }
@@ -453,7 +457,8 @@ static int run_log(struct cli *cli, const struct cli_args *args)
     }
     if (status == CLI_OK) {
         cli_report_resolved_zxid(
-            cli, &(struct moment){log.options.moment, log.options.at},
+            cli,
+            &(struct moment){log.pager.options.moment, log.pager.options.at},
             log.page->zxid, log.page->notes);
         status = print_log_pages(&log);
     }
@@ -461,6 +466,7 @@ static int run_log(struct cli *cli, const struct cli_args *args)
         print_log_notices(&log, args);
     }
     corral_page_free(log.page);
+    history_pager_deinit(&log.pager);
     cli_history_deinit(&log.history);
     return status;
 }

@@ -62,14 +62,12 @@ cli_fetch_history_page(struct corral *client, const char *path,
                        const struct corral_history_options *options,
                        struct corral_page **page)
 {
-    /* Free the previous page only after the call, because options may point
-     * into it. */
-    struct corral_page *last = *page;
-    int code = corral_history_wait(client, path, options, page);
+    struct history_pager pager = {
+        .client = client, .path = path, .options = *options};
+    struct corral_page first = history_pager_next_wait(&pager, page);
 
-    corral_page_free(last);
-    return *page != NULL ? **page
-                         : (struct corral_page){.code = code, .reason = ""};
+    history_pager_deinit(&pager);
+    return first;
 }
 
 static void print_progress(void *cli, const char *reason)
@@ -267,13 +265,14 @@ void cli_history_deinit(struct cli_history *history)
 
 /* ---- --at ---------------------------------------------------------------- */
 
-static struct corral_history_options
-make_state_query_options(const struct cli_read_at *past)
+static struct history_pager make_state_pager(const struct cli_read_at *past)
 {
-    return (struct corral_history_options){.question = CORRAL_HISTORY_STATE,
-                                           .moment = CORRAL_AT_ZXID,
-                                           .at = past->zxid,
-                                           .flags = CORRAL_HISTORY_VALUES};
+    return (struct history_pager){.client = past->history.client,
+                                  .path = past->history.path,
+                                  .options = {.question = CORRAL_HISTORY_STATE,
+                                              .moment = CORRAL_AT_ZXID,
+                                              .at = past->zxid,
+                                              .flags = CORRAL_HISTORY_VALUES}};
 }
 
 /* Resolves the point in time to a zxid and reads the znode at that zxid. A
@@ -288,14 +287,15 @@ static struct corral_page read_node(struct corral *client, void *arg)
                                                      &options, &past->page);
 
     if (page.code == CORRAL_OK) {
+        struct history_pager pager;
+
         past->zxid = entries_zxid_from_page(past->moment.kind, &page);
         past->notes = page.notes;
-        options = make_state_query_options(past);
+        pager = make_state_pager(past);
         do {
-            page = cli_fetch_history_page(client, past->history.path, &options,
-                                          &past->page);
-            options.next = page.next;
+            page = history_pager_next_wait(&pager, &past->page);
         } while (page.entries_count == 0 && page.next != NULL);
+        history_pager_deinit(&pager);
         past->node = page.entries_count > 0 ? page.entries : NULL;
         page.code = page.code == CORRAL_NO_NODE ? CORRAL_OK : page.code;
     }
@@ -336,31 +336,23 @@ int cli_read_at_open(struct cli *cli, const struct cli_args *args,
 int cli_read_at_walk(struct cli *cli, const struct cli_read_at *past,
                      const struct cli_read_at_walk *walk)
 {
-    struct corral_history_options options = make_state_query_options(past);
+    struct history_pager pager = make_state_pager(past);
     struct corral_page *kept = NULL, page;
     int status;
 
-    options.depth = walk->depth;
-    options.flags = walk->flags;
-    options.cluster = past->page->cluster;
+    pager.options.depth = walk->depth;
+    pager.options.flags = walk->flags;
+    pager.options.cluster = past->page->cluster;
     do {
-        page = cli_fetch_history_page(past->history.client, past->history.path,
-                                      &options, &kept);
+        page = history_pager_next_wait(&pager, &kept);
         for (size_t i = 0; i < page.entries_count; i++) {
-            if (!cli_path_is_within(page.entries[i].path, past->history.path)) {
-                page = (struct corral_page){
-                    .code = CORRAL_DATA_INCONSISTENCY,
-                    .reason = "invalid reply: the server returned a znode "
-                              "outside the requested subtree"};
-                break;
-            }
             walk->visit(walk->arg, &page.entries[i]);
         }
-        options.next = page.next;
     } while (page.next != NULL && !cli_is_interrupted(cli));
     status = page.next != NULL
                  ? cli_signal_exit_status(cli, cli->signal)
                  : cli_history_report_error(cli, &past->history, &page);
+    history_pager_deinit(&pager);
     corral_page_free(kept);
     return status;
 }

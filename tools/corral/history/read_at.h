@@ -6,6 +6,7 @@
 
 #include <corral/history.h>
 
+#include "client-lib/admin/pagers.h"
 #include "client-lib/admin/server_client.h"
 #include "client-lib/history/moment_text.h"
 #include "tools/corral/cli.h"
@@ -51,9 +52,7 @@ int cli_history_report_error(const struct cli *cli,
 void cli_history_deinit(struct cli_history *history);
 /* Makes the client print notices while a history query waits for the server. */
 void cli_history_show_progress(struct cli *cli, struct corral *client);
-/* Fetches a page with corral_history_wait(), stores it in *page and frees the
- * previous *page. Returns a shallow copy that is valid as long as *page, or an
- * empty page with the error code if the call produced none. */
+/* Like history_pager_next_wait(), for a query that needs only one page. */
 struct corral_page
 cli_fetch_history_page(struct corral *client, const char *path,
                        const struct corral_history_options *options,

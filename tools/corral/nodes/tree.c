@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "client-lib/admin/pagers.h"
 #include "client-lib/recipes/delete_tree.h"
 #include "proto/path.h"
 #include "tools/corral/history/read_at.h"
@@ -39,19 +40,16 @@ static int compare_paths(const void *a, const void *b)
     return path_text_compare(*(const char *const *)a, *(const char *const *)b);
 }
 
-/* Prints the names in a result in sorted order, or adds them to json as an
- * array. */
+/* Prints the names in a result in sorted order, or adds them to json. */
 static void output_sorted_names(const struct cli *cli,
                                 const struct corral_result *result,
-                                struct json *json, const char *key)
+                                struct json *json)
 {
     const char **names = walk_sorted_names(result);
 
-    json_open(json, key, '[');
     for (size_t i = 0; i < result->names_count; i++) {
         output_name(cli, json, names[i]);
     }
-    json_close(json, ']');
     mem_free(names);
 }
 
@@ -138,42 +136,30 @@ static int list_recursively(struct cli *cli, const struct cli_args *args,
     return status;
 }
 
-/* Lists children that do not fit in one reply by requesting them page by page.
- * The server returns the pages in sorted order. */
-static int list_children_paged(struct cli *cli, struct corral *client,
-                               const char *path, bool with_stat)
+static int list_children(struct cli *cli, const char *path,
+                         const struct corral_watch *watch, bool with_stat)
 {
+    struct children_pager pager = {
+        .client = cli->client, .path = path, .watch = watch};
     struct json json = cli_json_begin("path", path);
     char *after = NULL;
-    int left, code;
 
     json_open(&json, "children", '[');
     do {
-        const struct corral_result *page;
+        int code = children_pager_next_wait(&pager, cli_reset_result_slot(cli));
+        const struct corral_result *page = cli->answer;
 
-        code = corral_children_page_wait(client, path, after,
-                                         cli_reset_result_slot(cli));
-        if (code != CORRAL_OK) {
-            break;
-        }
-        page = cli->answer;
-        for (size_t i = 0; i < page->names_count; i++) {
-            output_name(cli, &json, page->names[i]);
-        }
-        left = page->names_count == 0 ? 0 : page->number;
         mem_free(after);
-        after = left == 0 ? NULL
-                          : mem_copy_text(page->names[page->names_count - 1]);
-    } while (left > 0);
-    mem_free(after);
-    if (code != CORRAL_OK) {
-        cli_json_discard(&json);
-        /* If the server does not support paging, report the original error that
-         * the list is too long. */
-        return cli_fail(
-            cli, code == CORRAL_UNIMPLEMENTED ? CORRAL_MARSHALLING_ERROR : code,
-            "ls", path);
-    }
+        if (code != CORRAL_OK) {
+            cli_json_discard(&json);
+            return cli_fail(cli, code, "ls", path);
+        }
+        output_sorted_names(cli, page, &json);
+        pager.after = after =
+            page->number > 0 && page->names_count > 0
+                ? mem_copy_text(page->names[page->names_count - 1])
+                : NULL;
+    } while (after != NULL);
     json_close(&json, ']');
     finish_listing(cli, &json, cli->answer->stat, with_stat);
     return CLI_OK;
@@ -214,8 +200,7 @@ static int run_ls(struct cli *cli, const struct cli_args *args)
     const char *path = args->count > 0 ? args->words[0] : "/";
     struct corral_watch watch = cli_make_watch(cli);
     bool watches = cli_has_opt(args, 'w');
-    struct json json;
-    int code;
+    int status;
 
     if (cli_has_opt(args, 'R')) {
         return list_recursively(cli, args, path);
@@ -223,19 +208,9 @@ static int run_ls(struct cli *cli, const struct cli_args *args)
     if (cli_has_opt(args, CLI_OPTION_AT)) {
         return list_from_history(cli, args, path);
     }
-    code = corral_children_wait(cli->client, path, watches ? &watch : NULL,
-                                cli_reset_result_slot(cli));
-    if (code == CORRAL_MARSHALLING_ERROR && !watches) {
-        return list_children_paged(cli, cli->client, path,
-                                   cli_has_opt(args, 's'));
-    }
-    if (code != CORRAL_OK) {
-        return cli_fail(cli, code, "ls", path);
-    }
-    json = cli_json_begin("path", path);
-    output_sorted_names(cli, cli->answer, &json, "children");
-    finish_listing(cli, &json, cli->answer->stat, cli_has_opt(args, 's'));
-    return watches ? cli_wait_for_watch_event(cli) : CLI_OK;
+    status = list_children(cli, path, watches ? &watch : NULL,
+                           cli_has_opt(args, 's'));
+    return watches && status == CLI_OK ? cli_wait_for_watch_event(cli) : status;
 }
 
 static size_t count_path_depth(const char *path)
@@ -436,7 +411,9 @@ static int run_ephemerals(struct cli *cli, const struct cli_args *args)
     }
     if (status == CLI_OK) {
         json = cli_json_begin(NULL, NULL);
-        output_sorted_names(cli, cli->answer, &json, "ephemerals");
+        json_open(&json, "ephemerals", '[');
+        output_sorted_names(cli, cli->answer, &json);
+        json_close(&json, ']');
         finish_listing(cli, &json, NULL, false);
     }
     return status;
