@@ -94,8 +94,8 @@ static void send_reads(struct children_reader *reader)
         buf_clear(&path);
         buf_printf(&path, "%s/%s", reader->prefix,
                    reader->list->names[reader->sent]);
-        code = corral_get(reader->client, buf_text(&path), NULL, on_child_read,
-                          reader);
+        code = (reader->limits.stat_only ? corral_exists : corral_get)(
+            reader->client, buf_text(&path), NULL, on_child_read, reader);
         if (code == CORRAL_OK) {
             reader->sent++;
         } else if (code == CORRAL_BUSY && reader->sent > reader->received) {
@@ -185,9 +185,10 @@ static void on_names(void *arg, const struct corral_result *result)
     struct listing *job = arg;
 
     if (result->code == CORRAL_OK) {
-        children_read_each(job->client, job->path, result,
-                           (struct children_read_limits){WINDOW, SIZE_MAX},
-                           on_children_read, job);
+        children_read_each(
+            job->client, job->path, result,
+            (struct children_read_limits){.window = WINDOW, .bytes = SIZE_MAX},
+            on_children_read, job);
     } else {
         complete_listing(job, result);
     }

@@ -5,8 +5,9 @@
 #include <corral/corral.h>
 
 struct children_read_limits {
-    size_t window; /* the maximum number of outstanding requests */
-    size_t bytes;  /* no more requests are sent after this much data */
+    size_t window;  /* the maximum number of outstanding requests */
+    size_t bytes;   /* no more requests are sent after this much data */
+    bool stat_only; /* reads the stats without the data */
 };
 
 /* Reads each child of path that is in list->names with a separate request.

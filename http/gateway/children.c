@@ -5,31 +5,14 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "client-lib/recipes/children_data.h"
 #include "http/gateway/child_cache.h"
 #include "http/gateway/gateway_internal.h"
 
 enum {
     PAGE = 1000,
     PAGE_MAX = 10000,
-    /* the approximate bytes that the client library uses per outstanding
-     * request */
-    REQUEST_BYTES = 256,
-};
-
-/* A page of children for which the stats are being read. */
-struct stat_page {
-    struct call *call;
-    struct corral_stat stat; /* the parent's stat */
-    size_t remaining;        /* the number of children after this page */
-    /* count is the number of items, and missing is the number of stat requests
-     * that have no reply yet. */
-    size_t count, missing;
-    struct item {
-        struct stat_page *page;
-        char *name;
-        bool found;
-        struct corral_stat stat;
-    } items[];
+    CHILD_BYTES = 512, /* the approximate memory for the stat of one child */
 };
 
 /* A contiguous range of the sorted list of children. */
@@ -76,70 +59,22 @@ static void send_children_reply(struct call *call, size_t left,
     call_reply(call, 200);
 }
 
-static void finish_page(struct stat_page *page)
+static void on_child_stats(void *arg, const struct corral_result *result)
 {
-    struct json *json = begin_children_reply(page->call);
+    struct call *call = arg;
+    struct json *json;
 
-    for (size_t i = 0; i < page->count; i++) {
-        struct item *item = &page->items[i];
-
+    if (!call_check_result(call, result->code)) {
+        return;
+    }
+    json = begin_children_reply(call);
+    for (size_t i = 0; i < result->parts_count; i++) {
         json_open(json, NULL, '{');
-        json_text(json, "name", item->name);
-        json_stat(json, item->found ? &item->stat : NULL);
+        json_text(json, "name", result->names[i]);
+        json_stat(json, result->parts[i].stat);
         json_close(json, '}');
-        mem_free(item->name);
     }
-    send_children_reply(page->call, page->remaining, &page->stat);
-    mem_free(page);
-}
-
-static void on_child_stat(void *arg, const struct corral_result *result)
-{
-    struct item *item = arg;
-
-    /* An error means that the child was deleted after the listing. */
-    if (result->code == CORRAL_OK) {
-        item->found = true;
-        item->stat = *result->stat;
-    }
-    if (--item->page->missing == 0) {
-        finish_page(item->page);
-    }
-}
-
-static void request_child_stats(struct call *call,
-                                const struct child_range *part)
-{
-    struct stat_page *page =
-        mem_zalloc(sizeof(*page) + part->count * sizeof(struct item));
-    struct buf path = {0};
-
-    page->call = call;
-    page->stat = *part->stat;
-    page->remaining = part->remaining;
-    page->count = part->count;
-    /* Count one extra outstanding request, so that the page is not completed
-     * and freed before all requests have been sent. */
-    page->missing = part->count + 1;
-    http_set_handler_memory(
-        call->request, part->count * (sizeof(struct item) + REQUEST_BYTES));
-    for (size_t i = 0; i < part->count; i++) {
-        struct item *item = &page->items[i];
-
-        item->page = page;
-        item->name = mem_copy_text(part->items[i]);
-        buf_clear(&path);
-        buf_printf(&path, "%s/%s",
-                   strcmp(call->path, "/") == 0 ? "" : call->path, item->name);
-        if (corral_exists(call->client, buf_text(&path), NULL, on_child_stat,
-                          item) != CORRAL_OK) {
-            page->missing--;
-        }
-    }
-    buf_deinit(&path);
-    if (--page->missing == 0) {
-        finish_page(page);
-    }
+    send_children_reply(call, (size_t)result->number, result->stat);
 }
 
 /* Replies with the first page of the range, and reads the children's stats
@@ -147,6 +82,7 @@ static void request_child_stats(struct call *call,
 static void reply_with_range(struct call *call, const struct child_range *part)
 {
     struct child_range shown = *part;
+    struct corral_result list;
     struct json *json;
     int64_t limit = PAGE;
 
@@ -157,17 +93,21 @@ static void reply_with_range(struct call *call, const struct child_range *part)
         shown.remaining += shown.count - (size_t)limit;
         shown.count = (size_t)limit;
     }
+    list = (struct corral_result){.names = shown.items,
+                                  .names_count = shown.count,
+                                  .number = (int32_t)shown.remaining,
+                                  .stat = shown.stat};
     if (http_query(call->request, "values") != NULL && shown.count > 0) {
-        const struct corral_result list = {.names = shown.items,
-                                           .names_count = shown.count,
-                                           .number = (int32_t)shown.remaining,
-                                           .stat = shown.stat};
-
         children_reply_with_values(call, &list, (size_t)limit);
         return;
     }
     if (http_query(call->request, "stat") != NULL && shown.count > 0) {
-        request_child_stats(call, &shown);
+        const struct children_read_limits limits = {
+            .window = PAGE, .bytes = SIZE_MAX, .stat_only = true};
+
+        http_set_handler_memory(call->request, shown.count * CHILD_BYTES);
+        children_read_each(call->client, call->path, &list, limits,
+                           on_child_stats, call);
         return;
     }
     json = begin_children_reply(call);

@@ -266,6 +266,21 @@ def test_changes_between_individual_reads() -> None:
         assert children_data(client, '/large') == (OK, False, kept)
 
 
+def test_lost_stats_are_not_reported_as_deleted_children() -> None:
+    request = zkwire.request(0, 'exists', path='/list/text', watch=False)[8:]
+
+    class Cutting(Proxy):
+        def _pass(self, data: bytes, sink: Any, way: str) -> bool:
+            return request not in data and super()._pass(data, sink, way)
+
+    with CorralServer() as server, Kazoo(server.hosts) as zk, \
+            contextlib.closing(Cutting(server.address)) as proxy, \
+            Web('--servers', proxy.hosts) as web:
+        create_children(zk, '/list', VALUES)
+        reply = web('GET', '/v1/children/list?stat')
+        equal((reply.status, reply.json['error']), (503, 'CONNECTION_LOSS'))
+
+
 def test_denied_deletion_changes_nothing() -> None:
     with server_and_web() as (server, web), Kazoo(server.hosts) as zk:
         create_children(zk, '/tree/closed', VALUES)
