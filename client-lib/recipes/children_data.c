@@ -5,10 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/buf.h"
 #include "base/mem.h"
 #include "client-lib/keeper_ops.h"
-#include "client-lib/recipes/common.h"
+#include "client-lib/recipes/retry.h"
 #include "client-lib/result.h"
 #include "client-lib/wait.h"
 
@@ -16,15 +15,21 @@ enum { WINDOW = 1000 };
 
 /* ---- reading children individually --------------------------------------- */
 
+struct child_read {
+    struct path_call call;
+    char *path; /* owns call.path */
+    struct children_reader *reader;
+    struct corral_result *reply;
+};
+
 struct children_reader {
-    struct corral *client;
-    char *prefix; /* the path of the parent, or "" for the root */
-    struct corral_result *list;
-    struct children_read_limits limits;
+    struct corral_result list; /* the result, without names and parts */
+    struct corral_stat stat;
+    struct children_read_options options;
     corral_done_fn *done;
     void *arg;
-    struct corral_result **replies; /* in the order of list->names */
-    size_t sent, received, bytes;
+    struct child_read *children;
+    size_t count, sent, received, bytes;
     /* These fields describe the first error that fails the whole call. */
     int code;
     char reason[REASON_SIZE];
@@ -42,39 +47,55 @@ static void record_error(struct children_reader *reader, int code)
 
 static void complete_reader(struct children_reader *reader)
 {
+    const char **names = MEM_ARRAY(const char *, reader->count + 1);
     struct corral_result *parts =
         MEM_ARRAY(struct corral_result, reader->received + 1);
-    struct corral_result result = {.code = reader->code};
+    struct corral_result result = reader->list;
 
-    if (reader->code == CORRAL_OK) {
-        for (size_t i = 0; i < reader->received; i++) {
-            parts[i] = *reader->replies[i];
+    result.names = names;
+    result.parts = parts;
+    for (size_t i = 0; i < reader->count; i++) {
+        const struct child_read *child = &reader->children[i];
+
+        if (child->reply != NULL) {
+            if (child->reply->code == CORRAL_NO_NODE &&
+                reader->options.omits_deleted) {
+                continue;
+            }
+            parts[result.parts_count] = *child->reply;
+            parts[result.parts_count++].path = child->path;
         }
-        result = *reader->list;
-        result.parts = parts;
-        result.parts_count = reader->received;
+        names[result.names_count++] = recipe_basename(child->path);
+    }
+    if (reader->code != CORRAL_OK) {
+        result = (struct corral_result){.code = reader->code};
     }
     reason_set(reader->reason);
     reader->done(reader->arg, &result);
-    for (size_t i = 0; i < reader->received; i++) {
-        corral_result_free(reader->replies[i]);
+    for (size_t i = 0; i < reader->count; i++) {
+        corral_result_free(reader->children[i].reply);
+        mem_free(reader->children[i].path);
     }
-    corral_result_free(reader->list);
+    mem_free(names);
     mem_free(parts);
-    mem_free(reader->replies);
-    mem_free(reader->prefix);
+    mem_free(reader->children);
     mem_free(reader);
 }
 
 static void on_child_read(void *arg, const struct corral_result *result)
 {
-    struct children_reader *reader = arg;
+    struct child_read *child = arg;
+    struct children_reader *reader = child->reader;
+    int code = result->code;
 
-    reader->replies[reader->received++] = result_copy(result);
+    child->reply = result_copy(result);
+    reader->received++;
     reader->bytes += result->data_len;
-    if (result->code != CORRAL_OK && result->code != CORRAL_NO_NODE &&
-        result->code != CORRAL_NO_AUTH) {
-        record_error(reader, result->code);
+    if (reader->options.retries
+            ? recipe_may_retry(code) || recipe_session_ended(code)
+            : code != CORRAL_OK && code != CORRAL_NO_NODE &&
+                  code != CORRAL_NO_AUTH) {
+        record_error(reader, code);
     }
     send_reads(reader);
 }
@@ -83,19 +104,20 @@ static void on_child_read(void *arg, const struct corral_result *result)
  * request is outstanding. */
 static void send_reads(struct children_reader *reader)
 {
-    struct buf path = {0};
+    const struct children_read_options *options = &reader->options;
 
-    while (reader->code == CORRAL_OK &&
-           reader->sent < reader->list->names_count &&
-           reader->sent - reader->received < reader->limits.window &&
-           reader->bytes < reader->limits.bytes) {
-        int code;
+    while (reader->code == CORRAL_OK && reader->sent < reader->count &&
+           reader->sent - reader->received < options->window &&
+           (options->bytes == 0 || reader->bytes < options->bytes)) {
+        struct child_read *child = &reader->children[reader->sent];
+        int code = CORRAL_OK;
 
-        buf_clear(&path);
-        buf_printf(&path, "%s/%s", reader->prefix,
-                   reader->list->names[reader->sent]);
-        code = (reader->limits.stat_only ? corral_exists : corral_get)(
-            reader->client, buf_text(&path), NULL, on_child_read, reader);
+        if (options->retries) {
+            retry_until_session_lost(child->call.client, path_call_send_read,
+                                     on_child_read, child);
+        } else {
+            code = path_call_send_read(child, on_child_read, child);
+        }
         if (code == CORRAL_OK) {
             reader->sent++;
         } else if (code == CORRAL_BUSY && reader->sent > reader->received) {
@@ -104,7 +126,6 @@ static void send_reads(struct children_reader *reader)
             record_error(reader, code);
         }
     }
-    buf_deinit(&path);
     if (reader->sent == reader->received) {
         complete_reader(reader);
     }
@@ -112,18 +133,33 @@ static void send_reads(struct children_reader *reader)
 
 void children_read_each(struct corral *client, const char *path,
                         const struct corral_result *list,
-                        struct children_read_limits limits,
+                        struct children_read_options options,
                         corral_done_fn *done, void *arg)
 {
     struct children_reader *reader = MEM_NEW(struct children_reader);
 
-    reader->client = client;
-    reader->prefix = mem_copy_text(strcmp(path, "/") == 0 ? "" : path);
-    reader->list = result_copy(list);
-    reader->limits = limits;
+    reader->list =
+        (struct corral_result){.zxid = list->zxid, .number = list->number};
+    if (list->stat != NULL) {
+        reader->stat = *list->stat;
+        reader->list.stat = &reader->stat;
+    }
+    reader->options = options;
+    reader->options.window = options.window > 0 ? options.window : WINDOW;
     reader->done = done;
     reader->arg = arg;
-    reader->replies = MEM_ARRAY(struct corral_result *, list->names_count + 1);
+    reader->count = list->names_count;
+    reader->children = MEM_ARRAY(struct child_read, reader->count + 1);
+    for (size_t i = 0; i < reader->count; i++) {
+        char *full = path == NULL ? mem_copy_text(list->names[i])
+                                  : recipe_join_path(path, list->names[i]);
+
+        reader->children[i] = (struct child_read){
+            .call = {client, full,
+                     options.stat_only ? RECIPE_EXISTS : RECIPE_GET},
+            .path = full,
+            .reader = reader};
+    }
     send_reads(reader);
 }
 
@@ -153,31 +189,16 @@ static void fail_on_error(struct listing *job, int code)
     }
 }
 
-/* Applies the rules of listWithData: a deleted child is omitted, and an
- * unreadable child fails the call. */
+/* Applies the rule of listWithData that an unreadable child fails the call. */
 static void on_children_read(void *arg, const struct corral_result *read)
 {
-    const char **names = MEM_ARRAY(const char *, read->parts_count + 1);
-    struct corral_result *parts =
-        MEM_ARRAY(struct corral_result, read->parts_count + 1);
-    struct corral_result result = {
-        .zxid = read->zxid, .stat = read->stat, .names = names, .parts = parts};
-    int code = read->code;
-
     for (size_t i = 0; i < read->parts_count; i++) {
-        if (read->parts[i].code == CORRAL_OK) {
-            names[result.names_count++] = read->names[i];
-            parts[result.parts_count++] = read->parts[i];
-        } else if (read->parts[i].code != CORRAL_NO_NODE) {
-            code = read->parts[i].code;
+        if (read->parts[i].code != CORRAL_OK) {
+            fail_on_error(arg, read->parts[i].code);
+            return;
         }
     }
-    if (code != CORRAL_OK) {
-        result = (struct corral_result){.code = code};
-    }
-    complete_listing(arg, &result);
-    mem_free(names);
-    mem_free(parts);
+    complete_listing(arg, read);
 }
 
 static void on_names(void *arg, const struct corral_result *result)
@@ -187,7 +208,7 @@ static void on_names(void *arg, const struct corral_result *result)
     if (result->code == CORRAL_OK) {
         children_read_each(
             job->client, job->path, result,
-            (struct children_read_limits){.window = WINDOW, .bytes = SIZE_MAX},
+            (struct children_read_options){.omits_deleted = true},
             on_children_read, job);
     } else {
         complete_listing(job, result);

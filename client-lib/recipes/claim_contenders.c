@@ -6,9 +6,9 @@
 
 #include "base/array_size.h"
 #include "base/mem.h"
+#include "client-lib/recipes/children_data.h"
 #include "client-lib/recipes/claim.h"
 #include "client-lib/recipes/claim_queue.h"
-#include "client-lib/recipes/gather.h"
 #include "client-lib/recipes/retry.h"
 #include "client-lib/wait.h"
 
@@ -193,6 +193,7 @@ static void on_contender_data(void *arg, const struct corral_result *result)
     complete.parts = parts;
     listing->line_done(listing->arg, &complete);
     mem_free(parts);
+    clear_paths(listing);
     mem_free(listing);
 }
 
@@ -248,8 +249,13 @@ static void on_children_listed(void *arg, const struct corral_result *result)
         drop_companions(listing);
     }
     if (!listing->revokes) {
-        gather_node_data(client, listing->paths, listing->count,
-                         on_contender_data, listing);
+        children_read_each(client, NULL,
+                           &(struct corral_result){
+                               .names = (const char *const *)listing->paths,
+                               .names_count = listing->count},
+                           (struct children_read_options){.omits_deleted = true,
+                                                          .retries = true},
+                           on_contender_data, listing);
     } else if (listing->count == 0) {
         finish_listing(listing, CORRAL_NO_NODE);
     } else {

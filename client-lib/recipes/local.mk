@@ -28,8 +28,6 @@ recipes_sources = \
 	client-lib/recipes/delete_tree.h \
 	client-lib/recipes/double_barrier.c \
 	client-lib/recipes/subscription.c \
-	client-lib/recipes/gather.c \
-	client-lib/recipes/gather.h \
 	client-lib/recipes/group.c \
 	client-lib/recipes/guarded_multi.c \
 	client-lib/recipes/identity.c \

@@ -1,12 +1,10 @@
 /* Implements corral_members(), which lists a group's members once without
  * watching them. */
-#include <stdlib.h>
-#include <string.h>
-
 #include "base/mem.h"
-#include "client-lib/recipes/gather.h"
+#include "client-lib/recipes/children_data.h"
 #include "client-lib/recipes/retry.h"
 #include "client-lib/wait.h"
+#include "client-lib/walk.h"
 
 struct member_listing {
     struct path_call call;
@@ -14,24 +12,21 @@ struct member_listing {
     void *arg;
 };
 
-static int compare_paths(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 static void on_children_listed(void *arg, const struct corral_result *result)
 {
     struct member_listing *listing = arg;
 
     if (result->code == CORRAL_OK || result->code == CORRAL_NO_NODE) {
-        char **paths = MEM_ARRAY(char *, result->names_count + 1);
+        const char **names = walk_sorted_names(result);
 
-        for (size_t i = 0; i < result->names_count; i++) {
-            paths[i] = recipe_join_path(listing->call.path, result->names[i]);
-        }
-        qsort(paths, result->names_count, sizeof(char *), compare_paths);
-        gather_node_data(listing->call.client, paths, result->names_count,
-                         listing->done, listing->arg);
+        children_read_each(
+            listing->call.client, listing->call.path,
+            &(struct corral_result){.names = names,
+                                    .names_count = result->names_count},
+            (struct children_read_options){.omits_deleted = true,
+                                           .retries = true},
+            listing->done, listing->arg);
+        mem_free(names);
     } else {
         listing->done(listing->arg, result);
     }

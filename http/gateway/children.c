@@ -102,11 +102,9 @@ static void reply_with_range(struct call *call, const struct child_range *part)
         return;
     }
     if (http_query(call->request, "stat") != NULL && shown.count > 0) {
-        const struct children_read_limits limits = {
-            .window = PAGE, .bytes = SIZE_MAX, .stat_only = true};
-
         http_set_handler_memory(call->request, shown.count * CHILD_BYTES);
-        children_read_each(call->client, call->path, &list, limits,
+        children_read_each(call->client, call->path, &list,
+                           (struct children_read_options){.stat_only = true},
                            on_child_stats, call);
         return;
     }

@@ -14,8 +14,8 @@
 #include "http/gateway/gateway_internal.h"
 
 /* Limits the memory usage of a page, because each child can hold 1 MB. */
-static const struct children_read_limits read_limits = {.window = 8,
-                                                        .bytes = 1 << 20};
+static const struct children_read_options read_limits = {.window = 8,
+                                                         .bytes = 1 << 20};
 /* The approximate memory for one child, excluding its data. */
 enum { CHILD_BYTES = 512 };
 /* The maximum number of pages that are read from an ensemble at a time. The
