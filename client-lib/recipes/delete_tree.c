@@ -340,6 +340,11 @@ static void handle_delete_reply(struct deletion *job, int code)
 {
     const char *path = last_path(job, job->unanswered);
 
+    if (job->options.stops_at_first_error && code != CORRAL_OK &&
+        code != CORRAL_NO_NODE) {
+        stop_with_error(job, code, path);
+        return;
+    }
     if (recipe_may_retry(code)) {
         job->must_resend = true;
         pause_deletion(job, code, path);
@@ -350,7 +355,7 @@ static void handle_delete_reply(struct deletion *job, int code)
     if (code == CORRAL_NOT_EMPTY) {
         /* If a descendant remains, the root cannot be deleted either. */
         job->root_not_empty = job->unanswered == 0;
-    } else if (code == CORRAL_NO_AUTH && !job->options.stops_when_denied) {
+    } else if (code == CORRAL_NO_AUTH) {
         record_error(job, code, path);
     } else if (code != CORRAL_OK && code != CORRAL_NO_NODE) {
         stop_with_error(job, code, path);
@@ -423,7 +428,8 @@ static void send_deletes(struct deletion *job)
         if (code == CORRAL_OK) {
             job->unsent -= strlen(path) + 1;
             job->outstanding++;
-        } else if (!recipe_may_retry(code)) {
+        } else if (!recipe_may_retry(code) ||
+                   job->options.stops_at_first_error) {
             stop_with_error(job, code, path);
         } else if (job->outstanding == 0) {
             pause_deletion(job, code, path);

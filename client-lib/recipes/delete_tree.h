@@ -21,8 +21,9 @@ struct delete_tree_progress {
 struct delete_tree_options {
     size_t window; /* limits the outstanding requests; 0 selects the default */
     size_t paths_max; /* limits the bytes of the stored paths, unless it is 0 */
-    /* Stops after NO_AUTH, instead of deleting the other znodes. */
-    bool stops_when_denied;
+    /* Stops when an individual delete fails, instead of retrying the request,
+     * deleting the other znodes or starting another pass. */
+    bool stops_at_first_error;
     /* Fails with NOT_EMPTY, instead of succeeding, if another client has
      * deleted the subtree and created it again. */
     bool fails_if_replaced;

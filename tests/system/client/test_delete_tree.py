@@ -298,15 +298,14 @@ def test_http_survives_a_lost_reply() -> None:
     assert not s.zk.exists(top)
 
 
-def test_http_deletes_new_znodes_in_another_pass() -> None:
+def test_http_keeps_a_znode_created_during_the_deletion() -> None:
     s = servers('corral')
     top = create_tree(s, branches(2))
     changes = [lambda: s.zk.create(top + '/late')]
     proxy = Interfering(s, top, lambda: changes and changes.pop()())
     with contextlib.closing(proxy):
-        equal(delete_over_http(proxy.hosts, top),
-              {'found': 8, 'deleted': 8, 'done': True})
-    assert not s.zk.exists(top)
+        equal(delete_over_http(proxy.hosts, top).get('code'), NOT_EMPTY)
+    equal(s.children(top), ['late'])
 
 
 def test_http_stops_at_a_denied_znode_and_names_it() -> None:
