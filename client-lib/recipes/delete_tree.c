@@ -56,7 +56,7 @@ struct deletion {
     bool must_resend;   /* a delete request failed with a transient error */
     bool root_not_empty;
     bool root_found;
-    int64_t root_czxid; /* identifies the root once root_found is true */
+    int64_t root_czxid; /* identifies the root; 0 until the root is known */
 
     /* These fields describe the first permanent error. */
     int code;
@@ -160,10 +160,11 @@ static void resume_deletion(struct deletion *job)
 static void on_root_checked(void *arg, const struct corral_result *result)
 {
     struct deletion *job = arg;
-    bool replaced =
-        result->code == CORRAL_OK && result->stat->czxid != job->root_czxid;
+    bool replaced = result->code == CORRAL_OK &&
+                    (job->root_found || job->root_czxid != 0) &&
+                    result->stat->czxid != job->root_czxid;
 
-    if (job->root_found && (replaced || result->code == CORRAL_NO_NODE)) {
+    if (replaced || (job->root_found && result->code == CORRAL_NO_NODE)) {
         stop_after_root_deleted(job, replaced);
     } else if (result->code != CORRAL_OK) {
         stop_with_error(job, result->code, job->path);
@@ -473,6 +474,7 @@ int delete_tree_start(struct corral *client, const char *path,
     job->client = client;
     job->path = mem_copy_text(path);
     job->options = *options;
+    job->root_czxid = options->root_czxid;
     job->options.window = options->window > 0 ? options->window : WINDOW;
     if (handle != NULL) {
         *handle = job;

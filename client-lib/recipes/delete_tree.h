@@ -24,6 +24,9 @@ struct delete_tree_options {
     /* Stops when an individual delete fails, instead of retrying the request,
      * deleting the other znodes or starting another pass. */
     bool stops_at_first_error;
+    /* Unless it is 0, identifies the root that the caller has seen. Any other
+     * znode at the same path is treated as a replacement. */
+    int64_t root_czxid;
     /* Fails with NOT_EMPTY, instead of succeeding, if another client has
      * deleted the subtree and created it again. */
     bool fails_if_replaced;

@@ -65,13 +65,13 @@ static void on_root_found(void *arg, const struct corral_result *result)
 {
     struct call *call = arg;
     struct delete_call *job = MEM_NEW(struct delete_call);
-    const struct delete_tree_options options = {.window = SUBTREE_WINDOW,
-                                                .paths_max = SUBTREE_PATHS_MAX,
-                                                .stops_at_first_error = true,
-                                                .fails_if_replaced = true,
-                                                .progress = on_progress,
-                                                .done = on_deleted,
-                                                .arg = job};
+    struct delete_tree_options options = {.window = SUBTREE_WINDOW,
+                                          .paths_max = SUBTREE_PATHS_MAX,
+                                          .stops_at_first_error = true,
+                                          .fails_if_replaced = true,
+                                          .progress = on_progress,
+                                          .done = on_deleted,
+                                          .arg = job};
     struct deletion *deletion = NULL;
     int code =
         http_is_disconnected(call->request) ? CORRAL_CLOSING : result->code;
@@ -83,6 +83,7 @@ static void on_root_found(void *arg, const struct corral_result *result)
         code = CORRAL_NOT_READ_ONLY;
     }
     if (code == CORRAL_OK) {
+        options.root_czxid = result->stat->czxid;
         code = delete_tree_start(call->client, call->path, &options, &deletion);
     }
     if (call_check_result(call, code)) {

@@ -308,6 +308,23 @@ def test_http_keeps_a_znode_created_during_the_deletion() -> None:
     equal(s.children(top), ['late'])
 
 
+def test_http_keeps_a_tree_replaced_before_the_listing() -> None:
+    s = servers('corral')
+    top = create_tree(s, branches(2))
+    sync = zkwire.request(0, 'sync', path=top)[8:]
+    changes = [lambda: replace_tree(s, top, ['new'])]
+
+    class BeforeSync(Proxy):
+        def _pass(self, data: bytes, sink: Any, way: str) -> bool:
+            if way == 'up' and sync in data and changes:
+                changes.pop()()
+            return super()._pass(data, sink, way)
+
+    with contextlib.closing(BeforeSync(s.address)) as proxy:
+        equal(delete_over_http(proxy.hosts, top).get('code'), NOT_EMPTY)
+    equal(s.children(top), ['new'])
+
+
 def test_http_stops_at_a_denied_znode_and_names_it() -> None:
     s = servers('corral')
     top = create_tree(s, ['%d' % i for i in range(200)] + ['z', 'z/kept'])
