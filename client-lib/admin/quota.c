@@ -8,7 +8,6 @@
 #include "client-lib/report.h"
 #include "client-lib/wait.h"
 #include "client-lib/walk.h"
-#include "proto/path.h"
 
 enum { WALK_WINDOW = 64 };
 
@@ -19,9 +18,11 @@ struct quota_job {
     struct quota_state *state;
     struct quota limits; /* the limits to write */
     struct walk walk;    /* looks for nested quotas */
-    int probe_code;      /* why the server may not support nested quotas */
-    int code;            /* the result of the walk */
-    char *nested;        /* the path of a nested quota, or NULL */
+    size_t
+        ancestor_len; /* the prefix of node that was last checked for limits */
+    int probe_code;   /* why the server may not support nested quotas */
+    int code;         /* the result of the walk */
+    char *nested;     /* the path of a nested quota, or NULL */
     corral_done_fn *done;
     void *arg;
 };
@@ -213,12 +214,6 @@ static int start_writing(struct quota_job *job)
 
 /* ---- looking for nested quotas ------------------------------------------- */
 
-/* Returns true if either path is within the other. */
-static bool paths_overlap(struct slice a, struct slice b)
-{
-    return path_is_within(a, b) || path_is_within(b, a);
-}
-
 static void on_quota_znode(void *arg, const struct walk_node *node)
 {
     struct quota_job *job = arg;
@@ -226,9 +221,7 @@ static void on_quota_znode(void *arg, const struct walk_node *node)
     struct slice parent = slice_make(node->path, (size_t)(name - node->path));
 
     if (job->code == CORRAL_OK && strcmp(name, QUOTA_LIMITS) == 0 &&
-        parent.len > strlen(QUOTA_ROOT) &&
-        !slice_equal_text(parent, job->node) &&
-        paths_overlap(parent, slice_from_text(job->node))) {
+        !slice_equal_text(parent, job->node)) {
         job->code = job->probe_code;
         job->nested = text_copy(slice_after(parent, strlen(QUOTA_ROOT)));
         walk_stop(&job->walk);
@@ -239,10 +232,9 @@ static void on_walk_failure(void *arg, int code, const char *path, bool listing)
 {
     struct quota_job *job = arg;
 
+    (void)path;
     (void)listing;
-    if (job->code == CORRAL_OK && code != CORRAL_NO_NODE &&
-        (code != CORRAL_NO_AUTH ||
-         paths_overlap(slice_from_text(path), slice_from_text(job->node)))) {
+    if (job->code == CORRAL_OK && code != CORRAL_NO_NODE) {
         job->code = code;
         walk_stop(&job->walk);
     }
@@ -253,6 +245,55 @@ static void on_walk_done(void *arg)
     struct quota_job *job = arg;
 
     fail_on_error(job, job->code == CORRAL_OK ? start_writing(job) : job->code);
+}
+
+static void check_descendants(struct quota_job *job)
+{
+    job->walk = (struct walk){.client = job->client,
+                              .window = WALK_WINDOW,
+                              .visit = on_quota_znode,
+                              .failed = on_walk_failure,
+                              .done = on_walk_done,
+                              .arg = job};
+    walk_init(&job->walk, job->node);
+    walk_resume(&job->walk);
+}
+
+static void check_next_ancestor(struct quota_job *job);
+
+static void on_ancestor_limits(void *arg, const struct corral_result *result)
+{
+    struct quota_job *job = arg;
+
+    if (result->code == CORRAL_NO_NODE) {
+        check_next_ancestor(job);
+    } else if (result->code == CORRAL_OK) {
+        job->nested = text_copy(slice_after(
+            slice_make(job->node, job->ancestor_len), strlen(QUOTA_ROOT)));
+        finish_job(job, job->probe_code);
+    } else {
+        finish_job(job, result->code);
+    }
+}
+
+/* Tests whether the next ancestor has a limits znode, which requires no
+ * permission on the ancestor. Checks the descendants after the last ancestor.
+ */
+static void check_next_ancestor(struct quota_job *job)
+{
+    const char *slash = memrchr(job->node, '/', job->ancestor_len);
+    char *limits_path;
+
+    job->ancestor_len = (size_t)(slash - job->node);
+    if (job->ancestor_len <= strlen(QUOTA_ROOT)) {
+        check_descendants(job);
+        return;
+    }
+    limits_path =
+        text_printf("%.*s" QUOTA_LIMITS, (int)job->ancestor_len, job->node);
+    fail_on_error(job, corral_exists(job->client, limits_path, NULL,
+                                     on_ancestor_limits, job));
+    mem_free(limits_path);
 }
 
 /* Servers enforce nested quotas if they support subtree ACLs (fences). Unless
@@ -268,14 +309,8 @@ static void on_fence_support(void *arg, const struct corral_result *result)
     }
     job->probe_code =
         code == CORRAL_BAD_ARGUMENTS ? CORRAL_UNIMPLEMENTED : code;
-    job->walk = (struct walk){.client = job->client,
-                              .window = WALK_WINDOW,
-                              .visit = on_quota_znode,
-                              .failed = on_walk_failure,
-                              .done = on_walk_done,
-                              .arg = job};
-    walk_init(&job->walk, QUOTA_ROOT);
-    walk_resume(&job->walk);
+    job->ancestor_len = strlen(job->node);
+    check_next_ancestor(job);
 }
 
 static void on_target(void *arg, const struct corral_result *result)

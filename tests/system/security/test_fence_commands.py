@@ -562,6 +562,11 @@ def test_apache_before_and_after() -> None:
                  'quota', 'set', '/shop/cart', '-n', '5')
             says(theirs.root, 1, 'not support nested quotas',
                  'quota', 'set', '/up', '-n', '5')
+            # The check needs no READ permission on the quota's ancestors.
+            theirs.root('create', '-p', '/blind/a/b')
+            theirs.root('create', '-p', '/zookeeper/quota/blind/a/b')
+            theirs.root('setacl', '/zookeeper/quota/blind', 'world:anyone:c')
+            theirs.anybody('quota', 'set', '/blind/a/b', '-n', '5')
             with Web('--servers', theirs.hosts) as web:
                 equal(web('PUT', '/v1/quota/shop/cart', '{}').status, 409)
                 # Only a limits znode makes a descendant a nested quota.
