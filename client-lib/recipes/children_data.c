@@ -16,13 +16,15 @@ enum { WINDOW = 1000 };
 /* ---- reading children individually --------------------------------------- */
 
 struct child_read {
-    struct path_call call;
-    char *path; /* owns call.path */
+    char *name; /* a full path if the reader has no parent */
+    char *path; /* set for the result if options.with_paths is true */
     struct children_reader *reader;
     struct corral_result *reply;
 };
 
 struct children_reader {
+    struct corral *client;
+    char *parent;              /* may be NULL */
     struct corral_result list; /* the result, without names and parts */
     struct corral_stat stat;
     struct children_read_options options;
@@ -45,6 +47,16 @@ static void record_error(struct children_reader *reader, int code)
     }
 }
 
+/* Returns the full path of a child. The caller must free the result. Paths are
+ * built on demand, because each one repeats the parent's path. */
+static char *child_path(const struct child_read *child)
+{
+    const char *parent = child->reader->parent;
+
+    return parent == NULL ? mem_copy_text(child->name)
+                          : recipe_join_path(parent, child->name);
+}
+
 static void complete_reader(struct children_reader *reader)
 {
     const char **names = MEM_ARRAY(const char *, reader->count + 1);
@@ -55,17 +67,19 @@ static void complete_reader(struct children_reader *reader)
     result.names = names;
     result.parts = parts;
     for (size_t i = 0; i < reader->count; i++) {
-        const struct child_read *child = &reader->children[i];
+        struct child_read *child = &reader->children[i];
 
         if (child->reply != NULL) {
             if (child->reply->code == CORRAL_NO_NODE &&
                 reader->options.omits_deleted) {
                 continue;
             }
+            child->path = reader->options.with_paths ? child_path(child) : NULL;
             parts[result.parts_count] = *child->reply;
             parts[result.parts_count++].path = child->path;
         }
-        names[result.names_count++] = recipe_basename(child->path);
+        names[result.names_count++] =
+            reader->parent == NULL ? recipe_basename(child->name) : child->name;
     }
     if (reader->code != CORRAL_OK) {
         result = (struct corral_result){.code = reader->code};
@@ -74,11 +88,13 @@ static void complete_reader(struct children_reader *reader)
     reader->done(reader->arg, &result);
     for (size_t i = 0; i < reader->count; i++) {
         corral_result_free(reader->children[i].reply);
+        mem_free(reader->children[i].name);
         mem_free(reader->children[i].path);
     }
     mem_free(names);
     mem_free(parts);
     mem_free(reader->children);
+    mem_free(reader->parent);
     mem_free(reader);
 }
 
@@ -100,6 +116,19 @@ static void on_child_read(void *arg, const struct corral_result *result)
     send_reads(reader);
 }
 
+static int send_child_read(void *arg, corral_done_fn *done, void *done_arg)
+{
+    const struct child_read *child = arg;
+    const struct children_reader *reader = child->reader;
+    char *path = child_path(child);
+    int code = recipe_send_read(
+        reader->client, reader->options.stat_only ? RECIPE_EXISTS : RECIPE_GET,
+        path, NULL, done, done_arg);
+
+    mem_free(path);
+    return code;
+}
+
 /* Sends as many requests as the limits allow, and completes the call if no
  * request is outstanding. */
 static void send_reads(struct children_reader *reader)
@@ -113,10 +142,10 @@ static void send_reads(struct children_reader *reader)
         int code = CORRAL_OK;
 
         if (options->retries) {
-            retry_until_session_lost(child->call.client, path_call_send_read,
+            retry_until_session_lost(reader->client, send_child_read,
                                      on_child_read, child);
         } else {
-            code = path_call_send_read(child, on_child_read, child);
+            code = send_child_read(child, on_child_read, child);
         }
         if (code == CORRAL_OK) {
             reader->sent++;
@@ -144,6 +173,8 @@ void children_read_each(struct corral *client, const char *path,
         reader->stat = *list->stat;
         reader->list.stat = &reader->stat;
     }
+    reader->client = client;
+    reader->parent = path == NULL ? NULL : mem_copy_text(path);
     reader->options = options;
     reader->options.window = options.window > 0 ? options.window : WINDOW;
     reader->done = done;
@@ -151,14 +182,8 @@ void children_read_each(struct corral *client, const char *path,
     reader->count = list->names_count;
     reader->children = MEM_ARRAY(struct child_read, reader->count + 1);
     for (size_t i = 0; i < reader->count; i++) {
-        char *full = path == NULL ? mem_copy_text(list->names[i])
-                                  : recipe_join_path(path, list->names[i]);
-
         reader->children[i] = (struct child_read){
-            .call = {client, full,
-                     options.stat_only ? RECIPE_EXISTS : RECIPE_GET},
-            .path = full,
-            .reader = reader};
+            .name = mem_copy_text(list->names[i]), .reader = reader};
     }
     send_reads(reader);
 }

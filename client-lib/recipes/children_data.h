@@ -10,6 +10,7 @@ struct children_read_options {
     size_t bytes; /* unless 0, no more requests are sent after this much data */
     bool stat_only;     /* reads the stats without the data */
     bool omits_deleted; /* leaves deleted children out of names and parts */
+    bool with_paths;    /* sets the `path` of each part */
     /* Retries each request until the session is lost. Only the errors that end
      * the retries or the session then fail the whole call. */
     bool retries;

@@ -254,6 +254,7 @@ static void on_children_listed(void *arg, const struct corral_result *result)
                                .names = (const char *const *)listing->paths,
                                .names_count = listing->count},
                            (struct children_read_options){.omits_deleted = true,
+                                                          .with_paths = true,
                                                           .retries = true},
                            on_contender_data, listing);
     } else if (listing->count == 0) {

@@ -23,8 +23,8 @@ static void on_children_listed(void *arg, const struct corral_result *result)
             listing->call.client, listing->call.path,
             &(struct corral_result){.names = names,
                                     .names_count = result->names_count},
-            (struct children_read_options){.omits_deleted = true,
-                                           .retries = true},
+            (struct children_read_options){
+                .omits_deleted = true, .with_paths = true, .retries = true},
             listing->done, listing->arg);
         mem_free(names);
     } else {

@@ -281,6 +281,22 @@ def test_lost_stats_are_not_reported_as_deleted_children() -> None:
         equal((reply.status, reply.json['error']), (503, 'CONNECTION_LOSS'))
 
 
+def test_stats_do_not_store_the_path_of_every_child() -> None:
+    parent, count = '/' + 'p' * 15000, 6000
+    with server_and_web() as (server, web), Kazoo(server.hosts) as zk:
+        zk.create(parent)
+        for first in range(0, count, 50):
+            multi = zk.transaction()
+            for i in range(first, first + 50):
+                multi.create('%s/%d' % (parent, i))
+            multi.commit()
+        reply = web('GET', '/v1/children%s?stat&limit=%d' % (parent, count))
+        equal(len(reply.json['children']), count)
+        with open('/proc/%d/status' % web.process.pid) as status:
+            peak_kb = int(status.read().split('VmHWM:')[1].split()[0])
+        assert peak_kb * 1024 < count * len(parent), peak_kb
+
+
 def test_denied_deletion_changes_nothing() -> None:
     with server_and_web() as (server, web), Kazoo(server.hosts) as zk:
         create_children(zk, '/tree/closed', VALUES)
