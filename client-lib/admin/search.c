@@ -116,6 +116,9 @@ static void on_children_queued(void *arg, const char *path)
 {
     struct search *search = arg;
 
+    if (search->queue_grew != NULL) {
+        search->queue_grew(search->arg);
+    }
     if (search->queue_max > 0 && search->walk.queue.len > search->queue_max) {
         fail_search(search, CORRAL_MARSHALLING_ERROR, path);
     }

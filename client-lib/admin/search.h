@@ -18,6 +18,9 @@ struct search {
     /* The caller sets walk.window and may set walk.list_leaves. */
     struct walk walk;
     size_t queue_max; /* limits the bytes in walk.queue, unless it is 0 */
+    /* Optional. Reports that walk.queue has grown while a page is in progress.
+     * arg is the argument of search_next_page(). */
+    void (*queue_grew)(void *arg);
 
     /* The current page, which may be empty even if it is not the last page. */
     struct found *page;

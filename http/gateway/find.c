@@ -126,6 +126,14 @@ static void finish_search(struct search_call *job, int code)
     mem_free(job);
 }
 
+static void report_queue_memory(void *arg)
+{
+    const struct search_call *job = arg;
+
+    http_set_handler_memory(job->call->request,
+                            job->search.walk.queue.capacity);
+}
+
 static void on_search_page(void *arg, const struct corral_result *result)
 {
     struct search_call *job = arg;
@@ -137,8 +145,6 @@ static void on_search_page(void *arg, const struct corral_result *result)
         finish_search(job, result->code);
         return;
     }
-    http_set_handler_memory(job->call->request,
-                            job->search.walk.queue.capacity);
     job->in_flight = false;
     continue_search(job);
 }
@@ -167,7 +173,8 @@ static void start_search(struct call *call, bool is_du)
         .client = call->client,
         .path = call->path,
         .walk = {.window = SUBTREE_WINDOW, .list_leaves = true},
-        .queue_max = SUBTREE_PATHS_MAX};
+        .queue_max = SUBTREE_PATHS_MAX,
+        .queue_grew = report_queue_memory};
     struct search_call *job;
 
     if (!parse_search_parameters(call, &search)) {
