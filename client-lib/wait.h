@@ -2,7 +2,8 @@
  *
  * The wait is a cancellation point. After a cancellation, the call continues in
  * the background and its result is discarded. The waiter is therefore allocated
- * on the heap, and callbacks never write to the caller's memory. */
+ * on the heap, and callbacks never write to the caller's memory. An internal
+ * function that breaks this rule must say so in its header. */
 #ifndef CORRAL_CLIENT_WAIT_H
 #define CORRAL_CLIENT_WAIT_H
 

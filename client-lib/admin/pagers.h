@@ -24,6 +24,7 @@ struct children_pager {
  * and the server cannot list in pages. */
 int children_pager_next(struct children_pager *pager, corral_done_fn *done,
                         void *arg);
+/* Unsafe under thread cancellation, because the call continues to use pager. */
 int children_pager_next_wait(struct children_pager *pager,
                              struct corral_result **result);
 

@@ -22,6 +22,7 @@ struct quota_state {
  * done is called. Fails with NO_NODE if path has no quota. */
 int quota_get(struct corral *client, const char *path,
               struct quota_state *state, corral_done_fn *done, void *arg);
+/* Unsafe under thread cancellation, because the call continues to use state. */
 int quota_get_wait(struct corral *client, const char *path,
                    struct quota_state *state);
 

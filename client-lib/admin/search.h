@@ -26,9 +26,9 @@ struct search {
     struct found *page;
     size_t page_count;
     bool finished;
-    /* True if the client reads every znode. The first such page is empty and
-     * precedes any read. Results are then in breadth-first order instead of
-     * depth-first order. */
+    /* True if the client reads every znode. The search delivers an empty page
+     * when it switches to this mode, before it reads any znode. Results are
+     * then in breadth-first order instead of depth-first order. */
     bool walking;
     struct found_sums total; /* the size of all results so far */
     int64_t visited, unreadable;
@@ -46,6 +46,8 @@ struct search {
 /* Replaces the page with the next page and calls done, whose result contains
  * only a code. Must not be called after an error or after the last page. */
 void search_next_page(struct search *search, corral_done_fn *done, void *arg);
+/* Unsafe under thread cancellation, because the call continues to use search.
+ */
 int search_next_page_wait(struct search *search);
 /* Makes the page that is in progress fail with CLOSING, and frees the queued
  * paths immediately. Must be called on the client's thread. */

@@ -21,8 +21,9 @@ struct children_read_options {
  *
  * The result has the stat of list, the names of the children, and one part for
  * each child that was read. There are fewer parts than names if options.bytes
- * was reached. The code of a part is OK, NO_NODE or NO_AUTH, and any other
- * error fails the whole call.
+ * was reached. Without options.retries, the code of a part is OK, NO_NODE or
+ * NO_AUTH, and any other error fails the whole call. With options.retries, a
+ * part can have any code that neither is transient nor ends the session.
  *
  * Must be called on the client's thread, and may call done before it returns.
  * The arguments are copied. */
