@@ -40,6 +40,8 @@ corral_SOURCES = \
 	tools/corral/events.c tools/corral/events.h \
 	tools/corral/main.c \
 	tools/corral/ensemble/members.c tools/corral/ensemble/members.h \
+	tools/corral/ensemble/reconfig_errors.c \
+	tools/corral/ensemble/reconfig_errors.h \
 	tools/corral/migrate/stop.c \
 	tools/corral/migrate/migrate.c tools/corral/migrate/migrate.h \
 	tools/corral/migrate/attempt.c \
