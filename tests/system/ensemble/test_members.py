@@ -374,6 +374,33 @@ def test_damaged_beside_a_fixed_zoo_cfg() -> None:
         damaged_beside_a_fixed_zoo_cfg(e)
 
 
+def test_moving_a_running_voter_requires_force() -> None:
+    with Growing(servers=3) as e:
+        one, two, three = e.servers
+        for member in e.servers:
+            member.start()
+        one.wait_serving()
+        one.corral('server', 'add', *map(e.line, e.servers))
+        before = one.corral('server', 'list')
+        for port in 'quorum_port', 'election_port':
+            with mock.patch.object(three, port, e.ports.take()):
+                assert '--force' in one.corral(
+                    'server', 'add', e.line(three), status=1)
+        equal(one.corral('server', 'list'), before)
+
+        def change_port(port: str, *options: str) -> None:
+            number = e.ports.take()
+            with mock.patch.object(three, port, number):
+                one.corral('server', 'add', '--wait', '20s', *options,
+                           e.line(three))
+            assert str(number) in one.corral('server', 'list')
+
+        change_port('port')
+        change_port('quorum_port', '--force')
+        three.stop()
+        change_port('election_port')
+
+
 def test_a_server_joins_a_single_server() -> None:
     add_joiner(1)
 

@@ -15,6 +15,8 @@
 #include "base/mem.h"
 #include "client-lib/admin/servers.h"
 #include "client-lib/auth/secure.h"
+#include "io/blocking.h"
+#include "io/resolver.h"
 #include "proto/members_text.h"
 #include "proto/server_id.h"
 #include "tools/corral/output.h"
@@ -24,6 +26,9 @@
 #define RETRY_INTERVAL_MS 300
 #define NO_SERVER UINT64_MAX /* The change concerns no single server. */
 #define NOTICE_INTERVAL_MS 10000
+#define PROBE_TIMEOUT_MS 2000
+
+enum { OPTION_FORCE = CLI_OPTION_LAST };
 
 struct membership_change {
     struct cli *cli;
@@ -337,6 +342,64 @@ static int parse_member(const struct membership_change *change,
                            change->what, word, wrong);
 }
 
+/* Returns true if any address of the host accepts a connection on the port. */
+static bool accepts_connections(const char *host, uint16_t port)
+{
+    struct addrinfo *found;
+    bool accepted = false;
+
+    if (resolve(host, port, PROBE_TIMEOUT_MS, -1, &found) != 0) {
+        return false;
+    }
+    for (const struct addrinfo *at = found; at != NULL && !accepted;
+         at = at->ai_next) {
+        accepted =
+            blocking_probe(at->ai_addr, at->ai_addrlen, PROBE_TIMEOUT_MS) == 0;
+    }
+    freeaddrinfo(found);
+    return accepted;
+}
+
+/* Returns true if a peer port moves from an address that accepts connections to
+ * an address that does not. */
+static bool moves_to_dead_port(const char *old_host, uint16_t old_port,
+                               const char *new_host, uint16_t new_port)
+{
+    return (old_port != new_port || strcmp(old_host, new_host) != 0) &&
+           accepts_connections(old_host, old_port) &&
+           !accepts_connections(new_host, new_port);
+}
+
+/* Refuses to move a running voter to an address where no server answers, which
+ * usually results from a mistyped ID. Returns the exit status. */
+static int check_voter_move(const struct membership_change *change,
+                            const struct member *member)
+{
+    const struct member *before = members_find(&change->list, member->id);
+    struct server_line from = {0}, to = {0};
+    int status = CLI_OK;
+
+    if (before != NULL && before->weight > 0 &&
+        server_line_parse(before->address, &from) == NULL &&
+        server_line_parse(member->address, &to) == NULL &&
+        (moves_to_dead_port(from.host, from.election_port, to.host,
+                            to.election_port) ||
+         moves_to_dead_port(from.host, from.quorum_port, to.host,
+                            to.quorum_port))) {
+        status = cli_error(
+            change->cli, CLI_FAILED,
+            "%s: server %" PRIu64
+            " is a voter that is running at %.*s, and no server answers at the "
+            "new address (to add a server, use an unused ID; to change the "
+            "address anyway, use --force)",
+            change->what, server_number(member->id), (int)before->address.len,
+            (const char *)before->address.ptr);
+    }
+    server_line_deinit(&from);
+    server_line_deinit(&to);
+    return status;
+}
+
 static int run_add(struct cli *cli, const struct cli_args *args)
 {
     struct membership_change change;
@@ -350,6 +413,11 @@ static int run_add(struct cli *cli, const struct cli_args *args)
     }
     if (status == CLI_OK) {
         status = read_members(&change);
+    }
+    if (!cli_has_opt(args, OPTION_FORCE)) {
+        for (int i = 0; i < args->count && status == CLI_OK; i++) {
+            status = check_voter_move(&change, &members[i]);
+        }
     }
     if (status == CLI_OK && change.list.count == 0 && args->count > 1) {
         status =
@@ -618,17 +686,26 @@ static int run_upgrade_finish(struct cli *cli, const struct cli_args *args)
     return end_membership_change(&change, status);
 }
 
-static const struct cli_option wait_options[] = {
-    CLI_WAIT_OPTION(" and exit with status 121 (default: no limit)"), {0}};
+#define WAIT_OPTION \
+    CLI_WAIT_OPTION(" and exit with status 121 (default: no limit)")
 
-#define ADD_USAGE "[--wait DURATION] ID=HOST:2888:3888[:observer][;PORT]..."
+static const struct cli_option wait_options[] = {WAIT_OPTION, {0}};
+static const struct cli_option add_options[] = {
+    WAIT_OPTION,
+    CLI_ROW(OPTION_FORCE, "force",
+            .help = "move a running voter even if no server answers at its new "
+                    "address"),
+    {0}};
+
+#define ADD_USAGE \
+    "[--wait DURATION] [--force] ID=HOST:2888:3888[:observer][;PORT]..."
 #define REPLACE_USAGE "[--wait DURATION] ID[=HOST:2888:3888[;PORT]]"
 
 const struct cli_command cli_member_commands[] = {
     {"server list", "", "List the servers of the ensemble and their addresses.",
      NULL, 0, 0, cli_members_list, .example = "server list"},
-    {"server add", ADD_USAGE, "Add servers to a running ensemble.",
-     wait_options, 1, -1, run_add,
+    {"server add", ADD_USAGE, "Add servers to a running ensemble.", add_options,
+     1, -1, run_add,
      .example = CLI_OPERATOR_AUTH "server add '4=delta:2888:3888;2181'"},
     {"server remove", "[--wait DURATION] ID...",
      "Remove servers from the ensemble.", wait_options, 1, -1, run_remove,
@@ -642,7 +719,7 @@ const struct cli_command cli_member_commands[] = {
     {"server replace", REPLACE_USAGE,
      "Replace a failed server with a new, empty one.", wait_options, 1, 1,
      run_replace, .example = CLI_OPERATOR_AUTH "server replace 3"},
-    {"member add", ADD_USAGE, "Alias of 'server add'.", wait_options, 1, -1,
+    {"member add", ADD_USAGE, "Alias of 'server add'.", add_options, 1, -1,
      run_add, .flags = CLI_HIDDEN},
     {"member remove", "[--wait DURATION] ID...", "Alias of 'server remove'.",
      wait_options, 1, -1, run_remove, .flags = CLI_HIDDEN},
