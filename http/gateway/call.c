@@ -78,6 +78,11 @@ void call_set_resume_callback(struct call *call, void (*resume)(void *arg),
     http_on_disconnect(call->request, resume, arg);
 }
 
+bool call_is_cancelled(const struct call *call)
+{
+    return call->session->closing || http_is_disconnected(call->request);
+}
+
 void call_write_line(struct call *call)
 {
     if (!call->streams) {

@@ -127,7 +127,7 @@ static void start_page(struct values_page *page)
     bool has_all =
         page->list->number == 0 && http_query(call->request, "after") == NULL;
 
-    if (call->session->closing || http_is_disconnected(call->request)) {
+    if (call_is_cancelled(call)) {
         call_fail(call, CORRAL_CLOSING, call->path);
         free_page(page);
         return;

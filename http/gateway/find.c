@@ -156,9 +156,9 @@ static void continue_search(void *arg)
     struct search_call *job = arg;
     struct http_request *request = job->call->request;
 
-    if (http_is_disconnected(request) && job->in_flight) {
+    if (call_is_cancelled(job->call) && job->in_flight) {
         search_cancel(&job->search);
-    } else if (http_is_disconnected(request)) {
+    } else if (call_is_cancelled(job->call)) {
         finish_search(job, CORRAL_CLOSING);
     } else if (!job->in_flight &&
                http_unsent_bytes(request) < HTTP_UNSENT_MAX) {

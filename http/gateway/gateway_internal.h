@@ -192,6 +192,10 @@ void call_fail_stream(struct call *call, int code, const char *about);
  * disconnected. NULL removes the registration. */
 void call_set_resume_callback(struct call *call, void (*resume)(void *arg),
                               void *arg);
+/* Returns true if the HTTP client has disconnected or the session is closing. A
+ * paused call must check this before it resumes, because a shutdown frees
+ * call->client without waiting for the call. */
+bool call_is_cancelled(const struct call *call);
 /* Sends the object from call_begin_reply() with the HTTP status that
  * corresponds to a client error code. */
 void call_reply_error(struct call *call, int code);

@@ -113,7 +113,7 @@ static void request_next_page(void *arg)
     if (reader->in_flight) {
         return;
     }
-    if (!http_is_disconnected(call->request)) {
+    if (!call_is_cancelled(call)) {
         if (call->streams &&
             http_unsent_bytes(call->request) >= HTTP_UNSENT_MAX) {
             return;

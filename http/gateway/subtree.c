@@ -192,8 +192,8 @@ static void resume_job(void *arg)
 {
     struct subtree *job = arg;
 
-    if (http_is_disconnected(job->call->request)) {
-        stop_job(job);
+    if (call_is_cancelled(job->call)) {
+        fail_job(job, CORRAL_CLOSING, job->call->path);
     }
     walk_resume(&job->walk);
 }

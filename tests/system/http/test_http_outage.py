@@ -1,9 +1,13 @@
 #!/usr/bin/python3
-"""Tests what HTTP clients see while their server has no leader."""
+"""Tests what HTTP clients see while their server has no leader or stops."""
+
+import json
+import os
+from unittest import mock
 
 from harness import named_tests
 from harness.checks import equal, wait_for
-from harness.corral_web import Api, Web
+from harness.corral_web import Api, Web, server_and_web
 from harness.ensemble import Ensemble
 
 
@@ -43,6 +47,24 @@ def test_reads_continue_in_read_only_mode() -> None:
         e.servers[0].wait_log('read_only_begins')
         wait_for(lambda: api('GET', '/v1/node/a?raw').body == b'one',
                  'a read-only session')
+
+
+def test_a_paused_stream_fails_after_a_shutdown() -> None:
+    # Make glibc overwrite freed memory, so that a use of the client crashes.
+    with mock.patch.dict(os.environ, MALLOC_PERTURB_='165'), \
+            server_and_web() as (_, web):
+        equal(web('POST', '/v1/node/big').status, 201)
+        for i in range(60):
+            equal(web('POST', '/v1/node/big/%d' % i, 'x' * 400000).status, 201)
+        with web.open('GET', '/v1/export/big') as paused:
+            # The unread stream fills its buffers while another one completes.
+            equal(web('GET', '/v1/export/big').lines()[-1], {'nodes': 61})
+            web.process.terminate()
+            wait_for(lambda: web('GET', '/v1/node/big').status == 503,
+                     'the shutdown')
+            last = json.loads(paused.read().splitlines()[-1])
+        equal(last.get('error'), 'CLOSING')
+        equal(web.process.wait(30), 0)
 
 
 if __name__ == '__main__':
