@@ -308,6 +308,16 @@ def test_http_keeps_a_znode_created_during_the_deletion() -> None:
     equal(s.children(top), ['late'])
 
 
+def test_http_does_not_resend_an_individual_delete() -> None:
+    s = servers('corral')
+    top = create_tree(s, ['a'])
+    changes = [lambda: proxy.cut_after(0, 'up')]
+    proxy: Proxy = Interfering(s, top, lambda: changes and changes.pop()())
+    with contextlib.closing(proxy):
+        equal(delete_over_http(proxy.hosts, top).get('code'), CONNECTION_LOSS)
+    assert s.zk.exists(top)
+
+
 def test_http_keeps_a_tree_replaced_before_the_listing() -> None:
     s = servers('corral')
     top = create_tree(s, branches(2))
