@@ -18,11 +18,10 @@ struct quota_job {
     struct quota_state *state;
     struct quota limits; /* the limits to write */
     struct walk walk;    /* looks for nested quotas */
-    size_t
-        ancestor_len; /* the prefix of node that was last checked for limits */
-    int probe_code;   /* why the server may not support nested quotas */
-    int code;         /* the result of the walk */
-    char *nested;     /* the path of a nested quota, or NULL */
+    size_t ancestor_len; /* the prefix of node that was checked last */
+    int probe_code;      /* why the server may not support nested quotas */
+    int code;            /* the result of the walk */
+    char *nested;        /* the path of a nested quota, or NULL */
     corral_done_fn *done;
     void *arg;
 };
@@ -277,8 +276,7 @@ static void on_ancestor_limits(void *arg, const struct corral_result *result)
 }
 
 /* Tests whether the next ancestor has a limits znode, which requires no
- * permission on the ancestor. Checks the descendants after the last ancestor.
- */
+ * permission on the ancestor. Finally checks the descendants. */
 static void check_next_ancestor(struct quota_job *job)
 {
     const char *slash = memrchr(job->node, '/', job->ancestor_len);

@@ -46,8 +46,7 @@ struct search {
 /* Replaces the page with the next page and calls done, whose result contains
  * only a code. Must not be called after an error or after the last page. */
 void search_next_page(struct search *search, corral_done_fn *done, void *arg);
-/* Unsafe under thread cancellation, because the call continues to use search.
- */
+/* Unsafe under thread cancellation, because the call keeps using search. */
 int search_next_page_wait(struct search *search);
 /* Makes the page that is in progress fail with CLOSING, and frees the queued
  * paths immediately. Must be called on the client's thread. */
