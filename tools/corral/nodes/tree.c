@@ -213,33 +213,23 @@ static int run_ls(struct cli *cli, const struct cli_args *args)
     return watches && status == CLI_OK ? cli_wait_for_watch_event(cli) : status;
 }
 
-static size_t count_path_depth(const char *path)
-{
-    size_t depth = 0;
-
-    for (; *path != '\0'; path++) {
-        depth += *path == '/' && path[1] != '\0';
-    }
-    return depth;
-}
-
 /* Draws the tree with box-drawing characters. A backward pass over the sorted
  * paths determines which znodes are the last among their siblings. */
 static void print_tree(const struct cli *cli, const struct cli_paths *paths)
 {
-    size_t base = count_path_depth(paths->items[0]);
+    size_t base = path_depth(slice_from_text(paths->items[0]));
     size_t deepest = 0;
     bool *later, *last;
 
     for (size_t i = 0; i < paths->count; i++) {
-        size_t depth = count_path_depth(paths->items[i]) - base;
+        size_t depth = path_depth(slice_from_text(paths->items[i])) - base;
 
         deepest = max_size(depth, deepest);
     }
     later = MEM_ARRAY(bool, deepest + 1);
     last = MEM_ARRAY(bool, paths->count);
     for (size_t i = paths->count; i-- > 0;) {
-        size_t depth = count_path_depth(paths->items[i]) - base;
+        size_t depth = path_depth(slice_from_text(paths->items[i])) - base;
 
         last[i] = !later[depth];
         later[depth] = true;
@@ -247,7 +237,7 @@ static void print_tree(const struct cli *cli, const struct cli_paths *paths)
     }
     memset(later, 0, (deepest + 1) * sizeof(bool));
     for (size_t i = 0; i < paths->count; i++) {
-        size_t depth = count_path_depth(paths->items[i]) - base;
+        size_t depth = path_depth(slice_from_text(paths->items[i])) - base;
         const char *name = strrchr(paths->items[i], '/') + 1;
 
         for (size_t level = 1; level < depth; level++) {
@@ -267,13 +257,15 @@ static void print_tree(const struct cli *cli, const struct cli_paths *paths)
 /* Prints the sorted paths as nested {"name":..., "children":[...]} objects. */
 static void print_tree_json(const struct cli_paths *paths)
 {
-    size_t base = count_path_depth(paths->items[0]), open = 0;
+    size_t base = path_depth(slice_from_text(paths->items[0])), open = 0;
     struct json json = cli_json_begin("name", paths->items[0]);
 
     json_open(&json, "children", '[');
     for (size_t i = 1; i <= paths->count; i++) {
         size_t depth =
-            i == paths->count ? 1 : count_path_depth(paths->items[i]) - base;
+            i == paths->count
+                ? 1
+                : path_depth(slice_from_text(paths->items[i])) - base;
 
         for (; open >= depth; open--) {
             json_close(&json, ']');
