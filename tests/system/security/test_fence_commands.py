@@ -449,8 +449,9 @@ def test_an_import_sets_the_fences() -> None:
 
         # Only --overwrite adds a subtree ACL to existing znodes.
         root('fence', 'remove', '/copy')
-        says(root, 0, 'not setting the exported subtree ACL at /copy',
-             '-q', 'import', '--skip-existing', '--to', '/copy', file)
+        says(root, 4, 'exists without the exported subtree ACL',
+             'import', '--skip-existing', '--to', '/copy', file)
+        root('import', '--skip-existing', '--no-fences', '--to', '/copy', file)
         says(root, 4, 'already exists', 'import', '--to', '/', file)
         people.stranger('get', '/copy/cart')
         root('import', '--overwrite', '--to', '/copy', file)

@@ -143,19 +143,20 @@ static int check_target(const struct fence_plan *plan,
         fence->needed = true;
         return CLI_OK;
     }
-    /* Do not lock the users out of znodes that the import leaves unchanged. */
-    if (!import->skip) {
+    /* The subtree ACL could lock the users out of the existing znodes, and
+     * omitting it could expose the imported znodes. The user must decide. */
+    if (!import->skip || !fence->line->trial) {
         return refuse(plan, CORRAL_NODE_EXISTS, fence->target,
-                      "the znode already exists (use --overwrite to apply the "
-                      "subtree ACL to all of its descendants, or "
-                      "--skip-existing to import without this subtree ACL)");
+                      "the znode already exists without the exported subtree "
+                      "ACL (use --overwrite to apply the subtree ACL to all of "
+                      "its descendants; or use --skip-existing, either after "
+                      "'corral fence set' or with --no-fences)");
     }
     import_warn(import,
-                text_printf("not setting the exported %ssubtree ACL at %.512s, "
-                            "because the znode already exists (to set it, use "
-                            "'corral fence %s')",
-                            fence->line->trial ? "dry-run " : "", fence->target,
-                            fence->line->trial ? "try" : "set"));
+                text_printf("not setting the exported dry-run subtree "
+                            "ACL at %.512s, because the znode already "
+                            "exists (to set it, use 'corral fence try')",
+                            fence->target));
     return CLI_OK;
 }
 
