@@ -48,7 +48,10 @@ struct plan_row {
     bool has_numbered_child; /* a restored child's name ends in ten digits */
     /* The indexes in plan.work of this row and of its last created child. */
     size_t position, last_child;
-    bool held; /* a deletion's batch has marked the znode as unfinished */
+    /* The last batch whose deletion of a child marks the znode as unfinished,
+     * and whether such a batch has been applied. */
+    size_t held_in;
+    bool held;
     size_t checked_in; /* the number of the last batch that checks the znode */
     int64_t
         created_zxid; /* the zxid at which the plan created the znode, or 0 */

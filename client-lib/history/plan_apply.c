@@ -450,6 +450,9 @@ static void record_batch_applied(struct plan *plan, int64_t zxid)
     for (size_t i = plan->batch.start; i < plan->batch.end; i++) {
         struct plan_row *row = plan->work[i];
 
+        if (row->parent != NULL && row->parent->held_in == plan->batch.number) {
+            row->parent->held = true;
+        }
         row->created_zxid =
             plan_row_has_action(row, CORRAL_STEP_CREATE) ? zxid : 0;
         for (size_t j = 0; j < row->steps_count; j++) {

@@ -3,8 +3,8 @@
  *
  * The rows that change something form the plan's work list: first the
  * deletions, children before parents, and then all other rows, parents before
- * children. A batch is a range of that list. Building a batch changes no row,
- * so a rejected batch can be built again with a lower size limit. */
+ * children. A batch is a range of that list. A batch that is not applied
+ * affects no later batch, so it can be built again with a lower size limit. */
 #include <string.h>
 
 #include "base/mem.h"
@@ -155,7 +155,8 @@ static void check_unchanged(struct plan *plan, struct plan_row *row)
         ARENA_NEW(plan->batch.arena, struct corral_stat, 1);
 
     *stat = row->states[PLAN_NOW]->stat;
-    if (row->held && !row->was_unfinished) {
+    if ((row->held || row->held_in == plan->batch.number) &&
+        !row->was_unfinished) {
         /* Allow for the temporary entry that add_deletion() has added. */
         stat->aversion = (int32_t)((uint32_t)stat->aversion + 1);
     }
@@ -192,7 +193,7 @@ static void add_deletion(struct plan *plan, struct plan_row *row)
     /* Keep the parent from expiring until its old children are back. */
     if (parent != NULL && can_expire(parent->states[PLAN_NOW]) &&
         awaits_children(plan, parent) && check_parent(plan, parent)) {
-        parent->held = true;
+        parent->held_in = plan->batch.number;
         append_op(&plan->batch)->znode = (struct restore_znode){
             .path = parent->path, .flags = ZK_ZNODE_UNFINISHED};
     }
