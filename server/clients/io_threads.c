@@ -409,14 +409,26 @@ void io_threads_stop(struct net_client *net)
     }
 }
 
+/* Releases the frames of the messages that will never be handled. */
+static void discard_messages(struct batch *batch)
+{
+    for (; batch != NULL && batch->taken < batch->count; batch->taken++) {
+        if (batch->messages[batch->taken].type == CONN_LARGE_FRAME) {
+            blob_unref(batch->messages[batch->taken].blob);
+        }
+    }
+}
+
 static void close_io_thread(struct io_thread *io_thread)
 {
     struct net_thread *thread = io_thread->thread;
 
     enqueue_batches(io_thread, channel_receive(&io_thread->up));
     while (io_thread->arrived != NULL) {
+        discard_messages(io_thread->arrived);
         return_oldest_batch(io_thread);
     }
+    discard_messages(io_thread->up.filling);
     client_sockets_deinit(&io_thread->sockets);
     channel_deinit(&io_thread->up);
     channel_deinit(&io_thread->down);
