@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -77,15 +76,18 @@ static int write_and_sync(int fd, const struct buf *bytes)
  * value. */
 static int sync_parent_dir(const char *path)
 {
-    char *copy = mem_copy_text(path);
-    int fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const char *slash = strrchr(path, '/');
+    char *dir = slash == NULL
+                    ? mem_copy_text(".")
+                    : text_copy(slice_make(path, (size_t)(slash - path) + 1));
+    int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     /* Some file systems cannot sync a directory, and report EINVAL. */
     int err = fd < 0 || (fsync(fd) != 0 && errno != EINVAL) ? errno : 0;
 
     if (fd >= 0) {
         (void)close(fd); /* nothing was written */
     }
-    mem_free(copy);
+    mem_free(dir);
     return err;
 }
 
