@@ -30,11 +30,12 @@ static int verify_checkpoint(struct store *store)
 }
 
 /* Returns true if the caller accepts a log whose end is missing. A log without
- * any segment is never accepted, because its volume may just not be mounted. */
+ * any valid batch is never accepted, because its volume may not be mounted or
+ * may belong to another server. */
 static bool accept_outdated_log(struct store *store)
 {
     store->log_outdated =
-        store->options.accept_outdated_log && store->log.count > 0;
+        store->options.accept_outdated_log && store->log.number > 0;
     return store->log_outdated;
 }
 

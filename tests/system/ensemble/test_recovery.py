@@ -240,6 +240,18 @@ def test_a_log_that_was_copied_earlier_than_the_checkpoint() -> None:
             server.stop()
 
 
+def test_the_log_of_another_server_is_not_taken_for_an_older_copy() -> None:
+    with CorralServer() as one, CorralServer() as two:
+        for server in one, two:
+            server.corral('create', '/kept')
+            server.stop()
+        one.config = 'dataLogDir=%s\n' % two.data_dir
+        one.command()
+        recover(one, status=1)
+        two.start()
+        two.corral('exists', '/kept')
+
+
 def start_error(config: str) -> str:
     done = capture([CORRALD, config], status=1)
     return done.stdout + done.stderr
