@@ -52,6 +52,7 @@ struct plan_row {
      * and whether such a batch has been applied. */
     size_t held_in;
     bool held;
+    bool appeared; /* another client created the znode between two batches */
     size_t checked_in; /* the number of the last batch that checks the znode */
     int64_t
         created_zxid; /* the zxid at which the plan created the znode, or 0 */
@@ -82,6 +83,7 @@ struct plan {
     struct corral_step *steps;
     struct plan_row **work; /* the rows to apply, in order */
     size_t work_count;
+    bool keeps_existing; /* the plan overwrites no re-created znode */
     bool exact;          /* every server supports restoreZnode */
     size_t transactions; /* the number of batches */
     size_t batch_bytes_max;

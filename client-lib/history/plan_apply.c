@@ -273,15 +273,37 @@ static void send_batch(struct plan *plan, size_t start)
     }
 }
 
+/* Skips the creation of a znode that a running application has re-created since
+ * an earlier batch, as a new plan would. Returns false for other failures. */
+static bool skip_appeared_znode(struct plan *plan, const struct restore_op *op,
+                                int code)
+{
+    struct plan_row *row = plan_find_row(plan, slice_from_text(op_path(op)));
+
+    if (code != CORRAL_NODE_EXISTS || !op_creates(op) ||
+        !plan->keeps_existing || plan->batches_applied == 0) {
+        return false;
+    }
+    row->appeared = true;
+    plan->steps[row->first_step].action = CORRAL_STEP_STAYS;
+    plan->steps[row->first_step].why = CORRAL_WHY_CHANGED;
+    plan->out.changes--;
+    return true;
+}
+
 static void handle_rejection(struct plan *plan,
                              const struct corral_result *result)
 {
     size_t i = first_failed_op_index(result);
+    const struct restore_op *op =
+        i < result->parts_count && i < plan->batch.count ? &plan->batch.ops[i]
+                                                         : NULL;
 
-    if (i < result->parts_count && i < plan->batch.count) {
-        report_op_failure(plan, &plan->batch.ops[i], result->code);
-    } else if (shrink_batches(plan, result->code)) {
+    if (op != NULL ? skip_appeared_znode(plan, op, result->code)
+                   : shrink_batches(plan, result->code)) {
         send_batch(plan, plan->batch.start);
+    } else if (op != NULL) {
+        report_op_failure(plan, op, result->code);
     } else {
         report_multi_failure(plan, result->code);
     }
@@ -454,7 +476,9 @@ static void record_batch_applied(struct plan *plan, int64_t zxid)
             row->parent->held = true;
         }
         row->created_zxid =
-            plan_row_has_action(row, CORRAL_STEP_CREATE) ? zxid : 0;
+            plan_row_has_action(row, CORRAL_STEP_CREATE) && !row->appeared
+                ? zxid
+                : 0;
         for (size_t j = 0; j < row->steps_count; j++) {
             struct corral_step *step = &plan->steps[row->first_step + j];
 

@@ -220,7 +220,10 @@ static int64_t initial_sequence(const struct plan *plan,
         (row->children_created == 0 || sequence <= entry_sequence(now))) {
         return 0;
     }
-    return sequence > 0 ? sequence : 0;
+    /* A counter can grow beyond the highest value that a request may set. */
+    return sequence <= 0                      ? 0
+           : sequence < ZK_SEQUENCE_RAISE_MAX ? sequence
+                                              : ZK_SEQUENCE_RAISE_MAX;
 }
 
 /* Adds the restoreZnode that creates the znode, sets its ACL, or prepares it
@@ -232,7 +235,11 @@ static void add_restore_op(struct plan *plan, struct plan_row *row)
                                   .sequence = initial_sequence(plan, row)};
     bool awaits = awaits_children(plan, row);
 
-    if (plan_row_has_action(row, CORRAL_STEP_CREATE)) {
+    if (row->appeared) {
+        if (row->children_created == 0) {
+            return;
+        }
+    } else if (plan_row_has_action(row, CORRAL_STEP_CREATE)) {
         znode.flags = ZK_ZNODE_CREATE;
         znode.data = then->data;
         znode.len = then->data_len;

@@ -307,6 +307,27 @@ static void begin_undo(struct plan_reader *job)
 
 /* ---- revert -------------------------------------------------------------- */
 
+/* Adds rows for the deleted znodes whose names now belong to other znodes, so
+ * that the plan lists the data that it does not restore. */
+static void add_replaced_rows(struct plan *plan, const struct corral_diff *diff)
+{
+    const int lost = CORRAL_DIFFERS_REPLACED | CORRAL_DIFFERS_DATA;
+
+    for (size_t i = 0; i < diff->count; i++) {
+        const struct corral_difference *item = &diff->items[i];
+        struct slice path = slice_from_text(item->path);
+
+        if ((item->differs & lost) == lost && item->from->data_len > 0 &&
+            path_is_valid(path) && plan_find_row(plan, path) == NULL) {
+            struct plan_row *row = plan_add_row(plan, path);
+
+            row->states[PLAN_THEN] = item->from;
+            row->states[PLAN_NOW] = item->to;
+            memset(row->known, true, sizeof(row->known));
+        }
+    }
+}
+
 static void on_compared(void *arg, struct corral_diff *diff)
 {
     struct plan_reader *job = arg;
@@ -367,6 +388,7 @@ static void on_compared(void *arg, struct corral_diff *diff)
         fetch_missing_states(job);
         return;
     }
+    add_replaced_rows(plan, diff);
     search_counters(
         job, job->path, job->options.depth == 0 ? 0 : CORRAL_ALL_DEPTHS,
         job->last_deletion != 0 ? job->last_deletion : plan->out.base);
@@ -579,6 +601,7 @@ int corral_plan_make_sized(struct corral *client, const char *path,
     }
     plan = plan_create();
     plan->has_system = client->chroot_len == 0;
+    plan->keeps_existing = options.kind != CORRAL_PLAN_REVERT;
     plan->client = client;
     plan->done = done;
     plan->arg = arg;

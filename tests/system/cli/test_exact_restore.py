@@ -14,7 +14,7 @@ from typing import Any, Dict, Iterator, List, Tuple
 
 from harness import named_tests, seeds, zkwire
 from harness.checks import equal, wait_for
-from harness.corral_cli import CONFIG, Cli
+from harness.corral_cli import CONFIG, Cli, Terminal
 from harness.corral_server import CorralServer
 from harness.ensemble import Ensemble, Member
 from harness.zkwire import Conn
@@ -242,6 +242,37 @@ def test_a_znode_that_cannot_fit_prevents_all_changes() -> None:
         error = cli.result('revert', '--deleted', '/a', '-y')[2]
         assert b'nothing was changed: /a/full does not fit' in error, error
         assert not exists(conn, '/a')
+
+
+def test_a_znode_that_appears_between_transactions_is_kept() -> None:
+    with served(SMALL) as (conn, cli):
+        create(conn, '/q')
+        for name in 'abc':
+            create(conn, '/q/' + name, data=b'x' * 12000)
+        raise_counter(conn, '/q/c', 7)
+        create(conn, '/q/c/child')
+        before = snapshot(conn, '/q')
+        for child in children(conn, '/q'):
+            cli('deleteall', child)
+        terminal = Terminal(cli, 'revert', '--deleted', '/q')
+        terminal.expect('Type yes')
+        create(conn, '/q/c', data=b'new')
+        terminal.type('yes\n')
+        terminal.expect('skipped 1 ')
+        equal(snapshot(conn, '/q'),
+              {**before, '/q/c': (b'new', *before['/q/c'][1:])})
+        equal(counter(conn, '/q/c'), 8)
+
+
+def test_deleted_data_whose_name_was_reused_is_listed() -> None:
+    with served('') as (conn, cli):
+        for data, count in (b'old', 2), (b'new', 1):
+            cli.result('deleteall', '/q')
+            create(conn, '/q')
+            for _ in range(count):
+                create(conn, '/q/', SEQUENTIAL, data=data)
+        plan, = cli.json('revert', '--deleted', '/q', '-y')
+        equal([step['action'] for step in plan['steps']], ['stays', 'create'])
 
 
 def test_a_container_survives_the_replacement_of_its_children() -> None:

@@ -411,6 +411,7 @@ static int report_no_changes(const struct plan_job *job)
 static int apply_plan(struct plan_job *job)
 {
     struct cli *cli = job->cli;
+    size_t planned = job->plan->changes;
     int code = corral_plan_apply_wait(job->history.client, job->plan);
 
     if (job->plan->code != code) { /* The plan was not sent to the server. */
@@ -422,6 +423,12 @@ static int apply_plan(struct plan_job *job)
                (code == CORRAL_OK || !plan_is_exact(job->plan))) {
         (void)printf("Applied at zxid 0x%" PRIx64 ".\n",
                      (uint64_t)job->plan->applied);
+    }
+    if (!cli->json && job->plan->changes < planned) {
+        cli_notice(
+            cli,
+            "skipped %zu znodes that other clients created in the meantime",
+            planned - job->plan->changes);
     }
     return code == CORRAL_OK ? CLI_OK : report_plan_failure(job);
 }
