@@ -282,12 +282,21 @@ def test_a_deleted_subtree_comes_back_with_its_acls() -> None:
     get('node/tree/c?at=' + plan['zxid'], 403)
 
 
-def test_a_plan_that_is_too_large_is_shown_and_refused() -> None:
+def test_a_large_plan_is_applied_in_several_transactions() -> None:
     for name in 'ab':
-        create('/heavy/' + name, 'x' * 600000)
+        create('/large/' + name, 'x' * 600000)
+    call('DELETE', 'tree/large')
+    plan = get('undelete/large?nodata')
+    equal((plan['refused'], plan['transactions']), (None, 3))
+    call('POST', 'undelete/large?nodata&at=%(zxid)s&base=%(base)s' % plan)
+    equal(len(get('node/large/b')['data']), 600000)
+
+
+def test_a_znode_that_is_too_large_is_shown_and_refused() -> None:
+    create('/heavy/a', 'x' * 1048500)
     call('DELETE', 'tree/heavy')
     plan = get('undelete/heavy?nodata')
-    assert plan['refused'] and plan['changes'] == 3, plan
+    assert plan['refused'] and plan['changes'] == 2, plan
     call('POST', 'undelete/heavy?nodata&at=%(zxid)s&base=%(base)s' % plan,
          status=413)
     get('node/heavy', 404)
