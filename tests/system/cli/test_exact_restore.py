@@ -10,6 +10,7 @@ run the current release with peer protocol version 6."""
 import contextlib
 import os
 import random
+import tempfile
 from typing import Any, Dict, Iterator, List, Tuple
 
 from harness import named_tests, seeds, zkwire
@@ -245,7 +246,7 @@ def test_a_znode_that_cannot_fit_prevents_all_changes() -> None:
 
 
 def test_a_znode_that_appears_between_transactions_is_kept() -> None:
-    with served(SMALL) as (conn, cli):
+    with served(SMALL) as (conn, cli), tempfile.TemporaryDirectory() as home:
         create(conn, '/q')
         for name in 'abc':
             create(conn, '/q/' + name, data=b'x' * 12000)
@@ -254,11 +255,12 @@ def test_a_znode_that_appears_between_transactions_is_kept() -> None:
         before = snapshot(conn, '/q')
         for child in children(conn, '/q'):
             cli('deleteall', child)
-        terminal = Terminal(cli, 'revert', '--deleted', '/q')
-        terminal.expect('Type yes')
+        terminal = Terminal(cli, 'revert', '--deleted', '/q', home=home)
+        terminal.see('Type yes')
         create(conn, '/q/c', data=b'new')
         terminal.type('yes\n')
-        terminal.expect('skipped 1 ')
+        terminal.see('skipped 1 ')
+        equal(terminal.end(), 0)
         equal(snapshot(conn, '/q'),
               {**before, '/q/c': (b'new', *before['/q/c'][1:])})
         equal(counter(conn, '/q/c'), 8)
@@ -273,6 +275,23 @@ def test_deleted_data_whose_name_was_reused_is_listed() -> None:
                 create(conn, '/q/', SEQUENTIAL, data=data)
         plan, = cli.json('revert', '--deleted', '/q', '-y')
         equal([step['action'] for step in plan['steps']], ['stays', 'create'])
+
+
+def test_an_import_into_a_live_queue_reserves_the_numbers_first() -> None:
+    with served('') as (conn, cli):
+        create(conn, '/q')
+        for _ in range(3):
+            create(conn, '/q/', SEQUENTIAL)
+        exported = cli('export', '/q').encode()
+        for exists_before in False, True:
+            cli('deleteall', '/q')
+            if exists_before:
+                create(conn, '/q')
+            cli('import', '--skip-existing', stdin=exported)
+            first = conn.must('exists', path=children(conn, '/q')[0])
+            stat, = cli.json('stat', '/q', '--at',
+                             hex(first.body['stat']['czxid'] - 1))
+            equal(stat['stat']['cversion'], 2 * 3)
 
 
 def test_a_container_survives_the_replacement_of_its_children() -> None:

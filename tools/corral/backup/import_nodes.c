@@ -384,6 +384,20 @@ static int send_create(struct import_node *node)
         node->flags = ZK_ZNODE_UNFINISHED;
     }
     znode.flags = ZK_ZNODE_CREATE | node->flags;
+    if (import->skip && parent != NULL && parent->next >= 0 &&
+        parent->highest >= 0) {
+        /* Reserve the children's numbers first, because a child would be
+         * skipped if a running application got its name. The parent may already
+         * exist. Errors are ignored, because the final request repeats this
+         * one. */
+        znode.sequence = import_parent_target_counter(parent);
+        (void)client_restore_znode(
+            import->client,
+            &(struct restore_znode){.path = node->path,
+                                    .flags = ZK_ZNODE_UNFINISHED,
+                                    .sequence = znode.sequence},
+            NULL, NULL);
+    }
     return client_restore_znode(import->client, &znode, on_create_reply, node);
 }
 

@@ -13,6 +13,8 @@
 #include "tools/corral/backup/import.h"
 #include "tools/corral/text.h"
 
+#define TEN_DIGITS_MAX INT64_C(9999999999)
+
 /* Request size in bytes that every server accepts. */
 #define REQUEST_SIZE 32768
 /* The size in bytes that is reserved in the pipeline for each request. It is
@@ -348,6 +350,15 @@ int import_check_parents(struct import *import)
         }
         if (exceeds_create_limit(import, parent) && import->renumber) {
             import_parent_renumber(parent);
+        }
+        if (import_parent_target_counter(parent) > TEN_DIGITS_MAX &&
+            import_parent_target_counter(parent) <= ZK_SEQUENCE_RAISE_MAX) {
+            import_warn(
+                import,
+                text_printf("the sequence counter of %.512s has more than "
+                            "ten digits, which breaks the locks and queues "
+                            "of some clients, such as kazoo",
+                            parent->path));
         }
         if (import_parent_target_counter(parent) > ZK_SEQUENCE_RAISE_MAX) {
             return cli_error_about(import->cli, CLI_USAGE,
