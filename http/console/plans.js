@@ -198,8 +198,9 @@ class ShownPlan {
                 throw error;
             }
             await this.load(query);
-            throw new Error("No changes were applied because another client modified these "
-                + "znodes. Review the updated preview and try again.");
+            throw new Error(`${plan.transactions > 1 ? "Not all" : "No"} changes were applied `
+                + "because another client modified these znodes. Review the updated preview "
+                + "and try again.");
         }
         showToast(`Applied ${pluralize(plan.changes, "change")}.`);
         return true;
