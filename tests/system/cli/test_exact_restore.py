@@ -259,7 +259,7 @@ def test_a_znode_that_appears_between_transactions_is_kept() -> None:
         terminal.see('Type yes')
         create(conn, '/q/c', data=b'new')
         terminal.type('yes\n')
-        terminal.see('skipped 1 ')
+        terminal.see('in the meantime: 1')
         equal(terminal.end(), 0)
         equal(snapshot(conn, '/q'),
               {**before, '/q/c': (b'new', *before['/q/c'][1:])})

@@ -359,6 +359,28 @@ static void on_create_reply(void *arg, const struct corral_result *result)
     handle_create_result(node, result->code);
 }
 
+/* Creates a parent and reserves its children's numbers, because a child would
+ * be skipped if a running application got its name. The second request handles
+ * a parent that already exists. Its errors are ignored, because finishing the
+ * parent repeats the request and reports them. */
+static int create_and_reserve(struct import_node *node,
+                              const struct restore_znode *znode)
+{
+    struct corral *client = node->import->client;
+    /* The reply to the first request may free the node at any time. */
+    char *path = mem_copy_text(znode->path);
+    const struct restore_znode existing = {.path = path,
+                                           .flags = ZK_ZNODE_UNFINISHED,
+                                           .sequence = znode->sequence};
+    int code = client_restore_znode(client, znode, on_create_reply, node);
+
+    if (code == CORRAL_OK) {
+        (void)client_restore_znode(client, &existing, NULL, NULL);
+    }
+    mem_free(path);
+    return code;
+}
+
 static int send_create(struct import_node *node)
 {
     const struct import *import = node->import;
@@ -386,17 +408,8 @@ static int send_create(struct import_node *node)
     znode.flags = ZK_ZNODE_CREATE | node->flags;
     if (import->skip && parent != NULL && parent->next >= 0 &&
         parent->highest >= 0) {
-        /* Reserve the children's numbers first, because a child would be
-         * skipped if a running application got its name. The parent may already
-         * exist. Errors are ignored, because the final request repeats this
-         * one. */
         znode.sequence = import_parent_target_counter(parent);
-        (void)client_restore_znode(
-            import->client,
-            &(struct restore_znode){.path = node->path,
-                                    .flags = ZK_ZNODE_UNFINISHED,
-                                    .sequence = znode.sequence},
-            NULL, NULL);
+        return create_and_reserve(node, &znode);
     }
     return client_restore_znode(import->client, &znode, on_create_reply, node);
 }

@@ -533,7 +533,8 @@ static int finish_unless_stopped(struct import *import, int status)
         import->pipe.stop || (status != CLI_OK && import->pipe.failed == 0);
     int finished = stopped ? status : finish_parents(import);
 
-    if (finished != CLI_OK && import->created + import->overwritten > 0) {
+    if (finished != CLI_OK &&
+        import->created + import->overwritten + import->skipped > 0) {
         import_warn(
             import,
             text_printf(

@@ -425,10 +425,10 @@ static int apply_plan(struct plan_job *job)
                      (uint64_t)job->plan->applied);
     }
     if (!cli->json && job->plan->changes < planned) {
-        cli_notice(
-            cli,
-            "skipped %zu znodes that other clients created in the meantime",
-            planned - job->plan->changes);
+        cli_notice(cli,
+                   "znodes skipped because other clients created them in the "
+                   "meantime: %zu",
+                   planned - job->plan->changes);
     }
     return code == CORRAL_OK ? CLI_OK : report_plan_failure(job);
 }
