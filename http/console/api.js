@@ -27,10 +27,12 @@ export class ApiError extends Error {
      * @param {number} status the HTTP status, or 0 if there was no response
      * @param {string} name the error code, such as "NO_NODE"
      * @param {string} message
+     * @param {boolean} [partial] true if a part of the request was applied
      */
-    constructor(status, name, message) {
+    constructor(status, name, message, partial = false) {
         super(message);
         this.status = status;
+        this.partial = partial;
         this.name = name;
     }
 }
@@ -215,9 +217,9 @@ export const api = new Api();
  */
 async function parseApiError(response) {
     try {
-        const { error, message } = await response.json();
+        const { error, message, applied } = await response.json();
 
-        return new ApiError(response.status, error, message);
+        return new ApiError(response.status, error, message, Boolean(applied));
     } catch {
         return new ApiError(response.status, "HTTP",
             `the request failed with HTTP status ${response.status}`);

@@ -190,17 +190,23 @@ class ShownPlan {
         if (plan === null || plan.changes === 0 || plan.refused !== null) {
             throw new Error("There are no changes that can be applied.");
         }
+        /* Keep the previewed point in time, because a relative age or "the latest
+         * deletion" can select a different one in the next request. */
+        const pinned = { ...query, at: "at" in query && plan.zxid };
+
         try {
-            await api.call(this.call, { method: "POST", query: { ...query,
-                at: "at" in query && plan.zxid, base: plan.base, nodata: true } });
+            await api.call(this.call, { method: "POST",
+                query: { ...pinned, base: plan.base, nodata: true } });
         } catch (error) {
-            if (!(error instanceof ApiError) || error.status !== 412) {
+            if (!(error instanceof ApiError) || (error.status !== 412 && !error.partial)) {
                 throw error;
             }
-            await this.load(query);
-            throw new Error(`${plan.transactions > 1 ? "Not all" : "No"} changes were applied `
-                + "because another client modified these znodes. Review the updated preview "
-                + "and try again.");
+            await this.load(pinned);
+            const outcome = error.partial
+                ? `Only some of the changes were applied: ${error.message}.`
+                : "No changes were applied because another client modified these znodes.";
+
+            throw new Error(`${outcome} Review the updated preview and try again.`);
         }
         showToast(`Applied ${pluralize(plan.changes, "change")}.`);
         return true;

@@ -96,6 +96,20 @@ def test_newer_changes_are_announced_and_a_transaction_is_undone() -> None:
           (b'host=a\nport=1\n', 404))
 
 
+def test_a_partly_applied_plan_is_reported() -> None:
+    for path in ('/pair/a', '/pair/b'):
+        web('POST', '/v1/node%s?parents' % path, 'x' * 600000)
+    anna('multi', stdin=b'set /pair/a typo\nset /pair/b typo\n')
+    show_history('/pair/a')
+    page.click('.timeline li:first-child button', 'Undo')
+    page.see('update 2 znodes', 'dialog')
+    anna('set', '/pair/b', 'newer')
+    page.click('dialog button.primary')
+    page.see('Only some of the changes were applied.*1 of 2 transactions',
+             'dialog .error')
+    equal((len(data('/pair/a')), data('/pair/b')), (600000, b'newer'))
+
+
 def test_older_pages_and_nodes_below() -> None:
     web('POST', '/v1/node/long/child?parents', 'v0')
     for i in range(1, 25):
