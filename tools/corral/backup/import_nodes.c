@@ -360,9 +360,10 @@ static void on_create_reply(void *arg, const struct corral_result *result)
 }
 
 /* Creates a parent and reserves its children's numbers, because a child would
- * be skipped if a running application got its name. The second request handles
- * a parent that already exists. Its errors are ignored, because finishing the
- * parent repeats the request and reports them. */
+ * be skipped if a running application got its name. The reservation before the
+ * create keeps an existing parent from expiring, and the one after it covers a
+ * parent that an application has just created. Their errors are ignored,
+ * because finishing the parent repeats the request and reports them. */
 static int create_and_reserve(struct import_node *node,
                               const struct restore_znode *znode)
 {
@@ -372,8 +373,10 @@ static int create_and_reserve(struct import_node *node,
     const struct restore_znode existing = {.path = path,
                                            .flags = ZK_ZNODE_UNFINISHED,
                                            .sequence = znode->sequence};
-    int code = client_restore_znode(client, znode, on_create_reply, node);
+    int code;
 
+    (void)client_restore_znode(client, &existing, NULL, NULL);
+    code = client_restore_znode(client, znode, on_create_reply, node);
     if (code == CORRAL_OK) {
         (void)client_restore_znode(client, &existing, NULL, NULL);
     }

@@ -532,9 +532,11 @@ static int finish_unless_stopped(struct import *import, int status)
     bool stopped =
         import->pipe.stop || (status != CLI_OK && import->pipe.failed == 0);
     int finished = stopped ? status : finish_parents(import);
+    /* With --skip-existing, skipped parents are also marked as unfinished. */
+    bool changed = import->created + import->overwritten > 0 ||
+                   (import->skip && import->skipped > 0);
 
-    if (finished != CLI_OK &&
-        import->created + import->overwritten + import->skipped > 0) {
+    if (finished != CLI_OK && changed) {
         import_warn(
             import,
             text_printf(
