@@ -635,7 +635,7 @@ static int set_up_ephemeral_mode(struct options *options,
     if (ephemeral_create_dir(&service->ephemeral) != 0) {
         return -1;
     }
-    options->data_dir = service->ephemeral.dir;
+    options->data_dir = service->ephemeral.data_dir;
     options->port = options->port < 0 ? 0 : options->port;
     options->log_level = options->log_level < 0 ? LOG_WARN : options->log_level;
     return 0;

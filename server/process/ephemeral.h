@@ -9,9 +9,10 @@ struct config;
 /* The state of an ephemeral server. For an ordinary server the structure is
  * zeroed, and the cleanup functions do nothing. */
 struct ephemeral {
-    char *dir;     /* the temporary data directory */
-    int fd;        /* holds a lock on dir while the server runs */
-    int parent_fd; /* pidfd of the parent that reads stdout, or -1 */
+    char *dir;      /* the temporary directory */
+    char *data_dir; /* the data directory, which is inside dir */
+    int fd;         /* holds a lock on dir while the server runs */
+    int parent_fd;  /* pidfd of the parent that reads stdout, or -1 */
 };
 
 /* Creates the data directory and deletes those left by killed servers. Returns
