@@ -17,7 +17,9 @@ more=$(pkg-config --cflags libcjson libedit 2>/dev/null)
     more="$more -Xclang -analyzer-config -Xclang max-nodes=10000"
 export build more
 : >"$build/tidy.out" || exit 99
-echo "$files" | xargs -P "$(nproc)" -n 4 sh -c 'clang-tidy --quiet "$@" -- \
+# Each file gets its own process, because the analyzer keeps state between
+# files and then mistakes ordinary calls for va_start().
+echo "$files" | xargs -P "$(nproc)" -n 1 sh -c 'clang-tidy --quiet "$@" -- \
     -std=c11 -D_GNU_SOURCE -I. -Iclient-lib -I"$build" $more 2>&1 || echo "error: clang-tidy: $*"' \
     tidy | grep -v 'warnings generated' >"$build/tidy.out"
 if grep -qE 'error:|warning:|Error' "$build/tidy.out"; then
