@@ -74,7 +74,7 @@ CALLS = {
     ('DELETE', 'tree'): Row('/t'),
     ('GET', 'find'): Row('/n', dict(CONDITIONS, limit='5')),
     ('GET', 'du'): Row('/n', CONDITIONS),
-    ('GET', 'export'): Row('/n', dict(AT, stat='', force='')),
+    ('GET', 'export'): Row('/n', dict(AT, stat='', force='', fenced='')),
     ('GET', 'acl'): Row('/n', AT),
     ('PUT', 'acl'): Row('/n', VERSION, ([EVERYBODY],)),
     ('GET', 'quota'): Row('/q'),
