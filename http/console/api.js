@@ -217,9 +217,10 @@ export const api = new Api();
  */
 async function parseApiError(response) {
     try {
-        const { error, message, applied } = await response.json();
+        const { error, message, steps = [] } = await response.json();
 
-        return new ApiError(response.status, error, message, Boolean(applied));
+        return new ApiError(response.status, error, message,
+            steps.some((/** @type {{done: boolean}} */ step) => step.done));
     } catch {
         return new ApiError(response.status, "HTTP",
             `the request failed with HTTP status ${response.status}`);

@@ -203,7 +203,7 @@ class ShownPlan {
             }
             await this.load(pinned);
             const outcome = error.partial
-                ? `Only some of the changes were applied: ${error.message}.`
+                ? `The plan stopped after applying changes: ${error.message}.`
                 : "No changes were applied because another client modified these znodes.";
 
             throw new Error(`${outcome} Review the updated preview and try again.`);

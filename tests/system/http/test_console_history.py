@@ -105,7 +105,7 @@ def test_a_partly_applied_plan_is_reported() -> None:
     page.see('update 2 znodes', 'dialog')
     anna('set', '/pair/b', 'newer')
     page.click('dialog button.primary')
-    page.see('Only some of the changes were applied.*1 of 2 transactions',
+    page.see('stopped after applying changes.*1 of 2 transactions',
              'dialog .error')
     equal((len(data('/pair/a')), data('/pair/b')), (600000, b'newer'))
 

@@ -532,7 +532,7 @@ static int finish_unless_stopped(struct import *import, int status)
     bool stopped =
         import->pipe.stop || (status != CLI_OK && import->pipe.failed == 0);
     int finished = stopped ? status : finish_parents(import);
-    /* With --skip-existing, skipped parents are also marked as unfinished. */
+    /* With --skip-existing, a skipped parent may have been changed too. */
     bool changed = import->created + import->overwritten > 0 ||
                    (import->skip && import->skipped > 0);
 
