@@ -38,7 +38,8 @@ int client_probe_restore(struct corral *client, corral_done_fn *done,
 
 /* Receives the result of client_get_znode(). entry is NULL unless code is OK,
  * and is valid only during the call. fence_levels is the distance from the
- * znode up to its innermost enforced subtree ACL, or -1 if there is none. */
+ * znode up to the innermost enforced subtree ACL that covers the znode, or -1
+ * if there is none. */
 typedef void client_znode_fn(void *arg, int code,
                              const struct corral_entry *entry,
                              int fence_levels);

@@ -30,8 +30,8 @@ static int verify_checkpoint(struct store *store)
 }
 
 /* Returns true if the caller accepts a log whose end is missing. A log without
- * any valid batch is never accepted, because its volume may not be mounted or
- * may belong to another server. */
+ * any valid batch is never accepted, because the log's volume may not be
+ * mounted or may belong to another server. */
 static bool accept_outdated_log(struct store *store)
 {
     store->log_outdated =

@@ -84,8 +84,8 @@ enum zk_code prep_single_op(struct prep_work *work,
 bool prep_has_permission(const struct prep_work *work,
                          const struct pending_view *view, enum zk_perm perm);
 /* Returns true if restoreZnode may create children of the znode. A znode that
- * this transaction creates permits that regardless of its ACL, because the
- * client could have chosen any ACL. */
+ * this transaction creates permits that regardless of that znode's ACL, because
+ * the client could have chosen any ACL. */
 bool prep_may_restore_below(const struct prep_work *work,
                             const struct pending_view *view);
 /* Returns the version that follows `current`. The counter skips -1, which means

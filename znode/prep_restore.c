@@ -167,9 +167,10 @@ static bool may_read(struct prep_work *work, struct slice path,
            prep_has_permission(work, node, ZK_PERM_READ);
 }
 
-/* Handles a request for an existing znode that keeps its ACL. Any client that
- * may create children can already raise the counter and prevent expiry, so the
- * request needs CREATE permission. READ suffices if nothing changes. */
+/* Handles a request that leaves the ACL of an existing znode unchanged. Any
+ * client that may create children can already raise the counter and prevent
+ * expiry, so the request needs CREATE permission. READ suffices if nothing
+ * changes. */
 static enum zk_code update_znode(struct prep_work *work,
                                  const struct zk_restore_znode_request *request)
 {

@@ -10,7 +10,7 @@
 
 #include "client-lib/quota_text.h"
 
-/* A limit with this value keeps its current value in quota_set(). */
+/* Pass this value as a limit to quota_set() to leave that limit unchanged. */
 #define QUOTA_KEEP INT64_MIN
 
 struct quota_state {

@@ -1,4 +1,4 @@
-/* Implements the search on the server and its fallback, a traversal. */
+/* Implements the server-side search, with a traversal as the fallback. */
 #include "client-lib/admin/search.h"
 
 #include <stdio.h>
@@ -91,7 +91,7 @@ static void on_node_visited(void *arg, const struct walk_node *node)
     }
 }
 
-/* Skips unreadable znodes. Any other error ends the search. */
+/* Skips unreadable znodes. Any other error stops the search. */
 static void on_walk_failure(void *arg, int code, const char *path, bool listing)
 {
     struct search *search = arg;

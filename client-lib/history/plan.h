@@ -46,7 +46,8 @@ struct plan_row {
      * 1. */
     int64_t last_number;
     bool has_numbered_child; /* a restored child's name ends in ten digits */
-    /* The indexes in plan.work of this row and of its last created child. */
+    /* The indexes in plan.work of this row and of the znode's last created
+     * child. */
     size_t position, last_child;
     /* The last batch whose deletion of a child marks the znode as unfinished,
      * and whether such a batch has been applied. */
@@ -104,8 +105,8 @@ bool plan_is_exact(const struct corral_plan *plan);
 struct plan_row *plan_find_row(const struct plan *plan, struct slice path);
 struct plan_row *plan_add_row(struct plan *plan, struct slice path);
 bool plan_row_has_action(const struct plan_row *row, enum corral_action action);
-/* Computes the plan's steps and work list from its rows, whose states must all
- * be known. Performs no I/O. */
+/* Computes the plan's steps and work list from the rows. All states of the rows
+ * must be known. Performs no I/O. */
 void plan_build_steps(struct plan *plan);
 
 /* Fills in plan->work from the rows, which are sorted by path. */

@@ -165,7 +165,8 @@ static void check_unchanged(struct plan *plan, struct plan_row *row)
 }
 
 /* Checks that a parent is the znode that the plan found or created, although
- * its data may have changed. Returns false if the batch already has a check. */
+ * the parent's data may have changed. Returns false if the batch already has a
+ * check. */
 static bool check_parent(struct plan *plan, struct plan_row *row)
 {
     const struct corral_entry *now = row->states[PLAN_NOW];
@@ -211,8 +212,8 @@ static int64_t initial_sequence(const struct plan *plan,
     int64_t sequence = row->sequence;
 
     /* Between two batches, an application must not be given the number of a
-     * child that is still missing. The counter then ends above its old
-     * value. */
+     * child that is still missing. The counter is then left higher than it
+     * originally was. */
     if (!row->has_numbered_child || !awaits_children(plan, row)) {
         sequence -= row->children_created;
     }

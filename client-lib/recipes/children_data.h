@@ -23,7 +23,8 @@ struct children_read_options {
  * each child that was read. There are fewer parts than names if options.bytes
  * was reached. Without options.retries, the code of a part is OK, NO_NODE or
  * NO_AUTH, and any other error fails the whole call. With options.retries, a
- * part can have any code that neither is transient nor ends the session.
+ * part can have any code except a transient error or one that means the session
+ * is no longer valid.
  *
  * Must be called on the client's thread, and may call done before it returns.
  * The arguments are copied. */

@@ -165,7 +165,7 @@ static void on_node_visited(void *arg, const struct walk_node *node)
     }
 }
 
-/* A listing skips unreadable znodes. Any other error ends the call. */
+/* A listing skips unreadable znodes. Any other error fails the call. */
 static void on_walk_failure(void *arg, int code, const char *path, bool listing)
 {
     struct subtree *job = arg;

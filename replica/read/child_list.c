@@ -208,8 +208,9 @@ bool continue_child_list(struct replica *r, struct job *job)
     if (child_list_reads_children(&job->list) || job->type == JOB_MULTI_READ) {
         job->list_units += budget_spent(&r->budget) - before;
     }
-    /* Measuring is cheaper than copying. Allow half of the work for it, so that
-     * the request does not fail after its memory has been prepared. */
+    /* Measuring is cheaper than copying. Allow half of the work for measuring,
+     * so that the request does not fail after the reply's memory has been
+     * prepared. */
     if (job->failed ||
         job->list_units <= LIST_UNITS_MAX / (job->size_omitted > 0 ? 2 : 1)) {
         return done;

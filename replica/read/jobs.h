@@ -297,16 +297,18 @@ bool multi_read_may_be_large(const struct replica *r, const struct conn *conn,
                              struct slice frame);
 
 /* ---- reply_memory.c */
-/* Returns true if the connection's next read must wait for the memory of its
- * measured reply. The scheduler then resumes the read. */
+/* Returns true if the connection's next read must wait for the memory of the
+ * reply that was measured. The scheduler then resumes the read. */
 bool reply_memory_wait(struct replica *r, struct conn *conn);
-/* Prepares more of the memory. Returns the holder if its memory is ready, and
- * otherwise NULL. */
+/* Prepares more of the memory. Returns the connection that holds the memory if
+ * the memory is ready, and otherwise NULL. */
 struct conn *reply_memory_continue(struct replica *r);
-/* Ends the connection's wait and returns its memory, which is empty unless the
- * connection is the holder. The caller must free the result. */
+/* Stops the connection from waiting and returns the reply memory. The result is
+ * empty unless the connection holds that memory. The caller must free the
+ * result. */
 struct buf reply_memory_take(struct replica *r, struct conn *conn);
-/* Ends the connection's wait and frees its memory, if any. */
+/* Stops the connection from waiting and frees any reply memory that the
+ * connection holds. */
 void reply_memory_release(struct replica *r, struct conn *conn);
 
 /* ---- list.c, page.c, watches.c
@@ -388,9 +390,9 @@ void read_job_begin(struct replica *r, struct conn *conn,
  * exceeds its work budget. Another job may be running at the same time. */
 bool job_try_in_one_step(struct replica *r, struct conn *conn,
                          const struct client_frame *frame);
-/* Runs the job for one step. Returns true if it has finished. A job that has
- * only measured its reply ends with the result false, and its read must run
- * again (see reply_memory.c). */
+/* Runs the job for one step. Returns true if it has finished. If the job has
+ * only measured the reply, the job stops but this function returns false, and
+ * the read must run again (see reply_memory.c). */
 bool job_continue(struct replica *r);
 /* Returns true if committed transactions may be applied, which is the case
  * unless the current job needs the tree to stay unchanged (job.exclusive). */

@@ -6,9 +6,9 @@
  * last so that a request that fails as a whole leaves none behind.
  *
  * Once the reply exceeds the memory that the job may use, the second phase only
- * measures the remaining results. If the reply fits within its limit, the
+ * measures the remaining results. If the reply fits within the size limit, the
  * request runs again with memory of the measured size (reply_memory.c). A reply
- * that is too large therefore takes no memory from other clients. */
+ * that is too large therefore consumes no memory that other clients need. */
 #include "base/mem.h"
 #include "proto/jute.h"
 #include "replica/replica_internal.h"

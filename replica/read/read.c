@@ -60,8 +60,8 @@ static enum zk_code handle_exists(struct replica *r, struct conn *conn,
     return code;
 }
 
-/* Returns the ACL of the znode at path, with its password hashes masked unless
- * the client has ADMIN permission. */
+/* Returns the ACL of the znode at path, with password hashes masked unless the
+ * client has ADMIN permission. */
 static const struct zk_acl *visible_acl(struct replica *r, struct conn *conn,
                                         const struct znode *node,
                                         struct slice path, size_t *count)

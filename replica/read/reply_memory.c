@@ -1,10 +1,10 @@
 /* Prepares the memory for a large multiRead reply while transactions continue
  * to be applied.
  *
- * A multiRead must see one state of the tree, so the job that builds its reply
+ * A multiRead must see one state of the tree, so the job that builds the reply
  * blocks transactions. Most of the time for writing to new memory is spent on
  * page faults, not on copying. If a reply exceeds reply_size_max, the job
- * therefore only measures the reply and ends. This file then allocates the
+ * therefore only measures the reply and stops. This file then allocates the
  * memory and touches every page, and a second job runs the whole request again.
  *
  * Only one connection at a time holds such memory, so that a burst of large

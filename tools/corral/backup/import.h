@@ -26,8 +26,8 @@ struct import_node {
     /* True if a failed request may have left the znode with a temporary ACL. */
     bool may_keep_temporary_acl;
     int flags; /* ZK_ZNODE_UNFINISHED for a parent, and otherwise 0. */
-    /* While a znode is overwritten, its previous ACL and the result of writing
-     * the data. */
+    /* The znode's previous ACL and the result of writing the data. Both are
+     * used while the znode is being overwritten. */
     struct corral_result *old_acl;
     int write_code;
 };
@@ -113,8 +113,9 @@ bool import_acls_equal(struct corral_acl_list a, struct corral_acl_list b);
  * the parents' sequence counters. Returns CLI_USAGE if a parent needs too
  * many. */
 int import_check_parents(struct import *import);
-/* Sets import->client_only, based on this client's credentials or on its
- * address as the server sees it. Returns false if neither is available. */
+/* Sets import->client_only, based on this client's credentials or on the
+ * client's address as the server sees it. Returns false if neither is
+ * available. */
 bool import_build_client_only_acl(struct import *import);
 /* Returns the ACL with which to create a znode. If restoreZnode is not used and
  * the znode's own ACL would prevent this client from creating its children,

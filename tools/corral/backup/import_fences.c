@@ -1,9 +1,9 @@
 /* Sets the subtree ACLs (fences) of an import, before any data is written.
  *
- * A subtree ACL at or below the exported root moves with its znodes. A subtree
- * ACL on an ancestor of that root is inherited, and is set only if nothing
- * equivalent protects the destination. http/console/copy_fences.js follows the
- * same rules. */
+ * A subtree ACL at or below the exported root moves with the znodes that it
+ * covers. A subtree ACL on an ancestor of that root is inherited, and is set
+ * only if nothing equivalent protects the destination.
+ * http/console/copy_fences.js follows the same rules. */
 #include <string.h>
 
 #include "base/mem.h"
@@ -109,8 +109,8 @@ static bool is_in_use(const struct fence_plan *plan, const char *path)
     return in_use;
 }
 
-/* Decides whether a subtree ACL must be set, given what exists at its target.
- * Returns the exit status. */
+/* Decides whether a subtree ACL must be set, given what exists at the target
+ * path. Returns the exit status. */
 static int check_target(const struct fence_plan *plan,
                         struct planned_fence *fence)
 {
@@ -165,7 +165,8 @@ static int check_target(const struct fence_plan *plan,
 static int plan_fence(const struct fence_plan *plan,
                       struct planned_fence *fence)
 {
-    /* An export records a subtree ACL above its chroot under the path "/". */
+    /* An export records a subtree ACL above the export's chroot under the path
+     * "/". */
     bool may_be_inherited =
         fence->inherited || strcmp(fence->line->fence, "/") == 0;
 
@@ -299,7 +300,7 @@ static int plan_and_set_fences(struct fence_plan *plan)
                                         fence_list_explain_error(code));
         }
     }
-    /* Enforcing a subtree ACL ends the dry run at its path. */
+    /* Enforcing a subtree ACL stops the dry run at the same path. */
     status = status == CLI_OK ? set_fences(plan, false) : status;
     return status == CLI_OK ? set_fences(plan, true) : status;
 }

@@ -102,7 +102,8 @@ static void handle_overwrite_result(struct import_node *node, int code)
     complete_node_import(node, code);
 }
 
-/* Ends the overwrite if its next request could not be sent. */
+/* Completes the overwrite with an error if the next request could not be
+ * sent. */
 static void check_sent(struct import_node *node, int code)
 {
     if (code != CORRAL_OK) {
@@ -360,10 +361,11 @@ static void on_create_reply(void *arg, const struct corral_result *result)
 }
 
 /* Creates a parent and reserves its children's numbers, because a child would
- * be skipped if a running application got its name. The reservation before the
- * create keeps an existing parent from expiring, and the one after it covers a
- * parent that an application has just created. Their errors are ignored,
- * because finishing the parent repeats the request and reports them. */
+ * be skipped if a running application got that child's name. The reservation
+ * before the create keeps an existing parent from expiring, and the one after
+ * it covers a parent that an application has just created. Their errors are
+ * ignored, because finishing the parent repeats the request and reports
+ * them. */
 static int create_and_reserve(struct import_node *node,
                               const struct restore_znode *znode)
 {

@@ -318,7 +318,7 @@ static bool exceeds_create_limit(const struct import *import,
     return !import->keep_numbers && import_parent_exceeds_limit(parent);
 }
 
-/* Returns true if the import raises the parent's counter to its target.
+/* Returns true if the import raises the parent's counter to the target value.
  * restoreZnode has no limit, but if the file records no counter, a high target
  * probably comes from an ID in the name of a child. */
 static bool restores_counter(const struct import *import,
@@ -489,9 +489,9 @@ static void on_parent_finished(void *arg, const struct corral_result *result)
     }
 }
 
-/* Raises the counter of each parent and removes its temporary ACL entries. This
- * includes the parents that were skipped, which an interrupted import may have
- * left unfinished. */
+/* Raises the counter of each parent and removes the parent's temporary ACL
+ * entries. This includes the parents that were skipped, which an interrupted
+ * import may have left unfinished. */
 static int finish_parents(struct import *import)
 {
     struct import_parent *parent = NULL;

@@ -2,9 +2,9 @@
  *
  * A server counts the creates below each znode and uses that counter to name
  * sequential znodes. Only restoreZnode can set the counter. On servers without
- * that operation, an import either advances a new parent's counter to its old
- * value by creating znodes, or gives the children lower numbers. This module
- * only computes the values and performs no I/O. */
+ * that operation, an import either advances a new parent's counter to the
+ * original value by creating znodes, or gives the children lower numbers. This
+ * module only computes the values and performs no I/O. */
 #ifndef CORRAL_TOOLS_CORRAL_BACKUP_PARENTS_H
 #define CORRAL_TOOLS_CORRAL_BACKUP_PARENTS_H
 
@@ -32,7 +32,7 @@ struct import_parent {
     /* True if each child's new number is its index in numbers. */
     bool renumbered;
     /* True if a child's number is at least 2^31 and far above the counter in
-     * the file, which may therefore lack its high bits. */
+     * the file. That counter may therefore have lost its high bits. */
     bool may_have_wrapped;
     bool unfinished; /* True if the znode was sent with ZK_ZNODE_UNFINISHED. */
     char path[];     /* Path as written in the file. */

@@ -1,5 +1,5 @@
-/* Runs a search for the find, du and usage commands, and reports its progress
- * and errors. */
+/* Runs a search for the find, du and usage commands, and reports progress and
+ * errors. */
 #ifndef CORRAL_TOOLS_CORRAL_NODES_SEARCH_H
 #define CORRAL_TOOLS_CORRAL_NODES_SEARCH_H
 
