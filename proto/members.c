@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/hash.h"
 #include "base/mem.h"
 #include "proto/pb.h"
 #include "proto/server_id.h"
@@ -27,6 +28,22 @@ size_t members_count(const struct members *members)
         count += members_find(&members->now, members->old.items[i].id) == NULL;
     }
     return count;
+}
+
+uint64_t members_hash_voters(const struct member_list *list)
+{
+    uint64_t hash = 0;
+
+    for (size_t i = 0; i < list->count; i++) {
+        const struct member *member = &list->items[i];
+
+        if (member->weight > 0) {
+            hash = hash_number(hash, member->id);
+            hash = hash_number(hash,
+                               (uint64_t)member->group << 32 | member->weight);
+        }
+    }
+    return hash | 1;
 }
 
 static bool member_list_is_valid(const struct member_list *list)
@@ -94,7 +111,8 @@ void members_encode(const struct members *members, struct buf *out)
     body.old = pointers;
     body.n_now = members->now.count;
     body.now = pointers + old;
-    message.members = &body;
+    message.members = members->is_static ? NULL : &body;
+    message.static_members = members->is_static ? &body : NULL;
     (void)pb_pack(&message.base, out);
     mem_free(storage);
     mem_free(pointers);
@@ -126,6 +144,7 @@ int members_decode(struct slice payload, struct arena *arena,
                    struct members *members)
 {
     const Disk__TxnMembers *message;
+    const Disk__Members *body;
 
     *members = (struct members){0};
     if (!members_payload_has_record(payload)) {
@@ -135,9 +154,9 @@ int members_decode(struct slice payload, struct arena *arena,
     if (message == NULL) {
         return ERR_MALFORMED;
     }
-    members->old = member_list_from_protobuf(message->members->old,
-                                             message->members->n_old, arena);
-    members->now = member_list_from_protobuf(message->members->now,
-                                             message->members->n_now, arena);
+    members->is_static = members_payload_is_static(payload);
+    body = members->is_static ? message->static_members : message->members;
+    members->old = member_list_from_protobuf(body->old, body->n_old, arena);
+    members->now = member_list_from_protobuf(body->now, body->n_now, arena);
     return members_are_valid(members) ? 0 : ERR_MALFORMED;
 }

@@ -5,7 +5,11 @@
  * That field is encoded first, so zab/ and store/ can recognize the record by
  * the first byte of its payload. Membership changes use joint consensus: a
  * JOINT record contains the old and the new configuration, and a FINAL record
- * contains only the new configuration. */
+ * contains only the new configuration.
+ *
+ * A record is static while the operator maintains the members in zoo.cfg, and
+ * dynamic from the first change by command. Releases up to 0.4.0 take a static
+ * record for an ordinary transaction. */
 #ifndef CORRAL_PROTO_MEMBERS_H
 #define CORRAL_PROTO_MEMBERS_H
 
@@ -42,6 +46,7 @@ struct member_list {
 struct members {
     struct member_list old; /* the old configuration; empty in a FINAL record */
     struct member_list now;
+    bool is_static;
 };
 
 /* Returns true if a data ID (the random ID of a data directory's contents) was
@@ -52,14 +57,23 @@ static inline bool members_data_id_is_new(uint64_t data)
     return (data & 1) != 0;
 }
 
-/* Returns true if the payload of a log record begins with a membership
- * record. */
+/* These functions return true if the payload of a log record begins with a
+ * dynamic membership record, with a static one, or with either kind. They test
+ * for the protobuf tags of the length-delimited fields 8 and 10. */
+static inline bool members_payload_is_dynamic(struct slice payload)
+{
+    return payload.len > 0 && payload.ptr[0] == (8 << 3 | 2);
+}
+
+static inline bool members_payload_is_static(struct slice payload)
+{
+    return payload.len > 0 && payload.ptr[0] == (10 << 3 | 2);
+}
+
 static inline bool members_payload_has_record(struct slice payload)
 {
-    /* the protobuf tag of length-delimited field 8 */
-    enum { TAG = 8 << 3 | 2 };
-
-    return payload.len > 0 && payload.ptr[0] == TAG;
+    return members_payload_is_dynamic(payload) ||
+           members_payload_is_static(payload);
 }
 
 static inline bool members_are_joint(const struct members *members)
@@ -79,6 +93,9 @@ int members_decode(struct slice payload, struct arena *arena,
                    struct members *members);
 /* Returns the number of distinct servers in the old and new lists. */
 size_t members_count(const struct members *members);
+/* Returns a hash of the IDs, weights and groups of the list's voters, which is
+ * never 0. Servers exchange this hash to compare their configuration files. */
+uint64_t members_hash_voters(const struct member_list *list);
 /* Returns the server with the given ID, or NULL if the list does not contain
  * it. */
 const struct member *members_find(const struct member_list *list, uint64_t id);

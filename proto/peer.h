@@ -71,6 +71,7 @@ enum peer_link {
 #define PEER_VERSION_KEEPER 6U
 #define PEER_VERSION_CONFIRM 7U
 #define PEER_VERSION_RESTORE_ZNODE 7U
+#define PEER_VERSION_STATIC_MEMBERS 7U
 #define PEER_VERSION_MAX 7U
 
 #define PEER_MSG_MAP(X)                                              \
@@ -182,6 +183,11 @@ struct peer_msg {
             /* True if the sender has no membership record yet and is waiting
              * for a record that adds it to the ensemble. */
             bool joining;
+            /* The zxid of the sender's last membership record, or 0. */
+            zxid_t members;
+            /* members_hash_voters() of the sender's zoo.cfg, or 0 if that file
+             * does not define the voters. */
+            uint64_t configured_voters;
         } follower_info;
         struct {
             uint8_t cluster_id[PEER_CLUSTER_ID_SIZE];

@@ -148,11 +148,22 @@ void record_put_session(struct buf *list, const struct session_record *record)
     finish_entry_with_message(list, SESSION_KEY_SIZE, &message.base);
 }
 
+static Disk__KeptMembers members_to_protobuf(const struct kept_members *record)
+{
+    Disk__KeptMembers message = DISK__KEPT_MEMBERS__INIT;
+
+    message.zxid = record->zxid;
+    message.payload = pb_bytes_from_slice(record->payload);
+    return message;
+}
+
 void record_put_marker(struct buf *list, const struct marker_record *record)
 {
+    Disk__KeptMembers members = members_to_protobuf(&record->static_members);
     Disk__Marker message;
 
     disk__marker__init(&message);
+    message.static_members = members.zxid != 0 ? &members : NULL;
     message.zxid = record->zxid;
     message.tree_digest = record->tree_digest;
     message.session_digest = record->session_digest;
@@ -164,11 +175,8 @@ void record_put_marker(struct buf *list, const struct marker_record *record)
 
 void record_put_members(struct buf *list, const struct kept_members *record)
 {
-    Disk__KeptMembers message;
+    Disk__KeptMembers message = members_to_protobuf(record);
 
-    disk__kept_members__init(&message);
-    message.zxid = record->zxid;
-    message.payload = pb_bytes_from_slice(record->payload);
     *put_entry_header(list, 1, 0) = KEY_MEMBERS;
     finish_entry_with_message(list, 1, &message.base);
 }
@@ -328,12 +336,20 @@ int record_get_marker(const struct record_entry *entry,
 int record_get_members(const struct record_entry *entry, struct arena *arena,
                        struct kept_members *record)
 {
-    const Disk__KeptMembers *message;
+    const Disk__KeptMembers *message = NULL;
 
-    if (!entry_has_type(entry, KEY_MEMBERS) || entry->key.len != 1) {
-        return ERR_CORRUPT;
+    if (entry->key.len == 1 && entry_has_type(entry, KEY_MEMBERS)) {
+        message =
+            pb_unpack(&disk__kept_members__descriptor, arena, entry->value);
+    } else if (entry->key.len == 1 && entry_has_type(entry, KEY_MARKER)) {
+        const Disk__Marker *marker =
+            pb_unpack(&disk__marker__descriptor, arena, entry->value);
+
+        if (marker != NULL && marker->static_members == NULL) {
+            return ERR_NOT_FOUND;
+        }
+        message = marker != NULL ? marker->static_members : NULL;
     }
-    message = pb_unpack(&disk__kept_members__descriptor, arena, entry->value);
     if (message == NULL || message->payload.len == 0) {
         return ERR_CORRUPT;
     }

@@ -34,17 +34,20 @@ struct session_record {
     zxid_t zxid; /* the zxid of the transaction that created the session */
 };
 
-struct marker_record {
-    zxid_t zxid;
-    uint64_t tree_digest, session_digest;
-    uint64_t znode_count, session_count;
-};
-
 /* The latest membership record (see proto/members.h) as of the checkpoint's
  * zxid. */
 struct kept_members {
     zxid_t zxid;
     struct slice payload; /* the complete payload of the log record */
+};
+
+struct marker_record {
+    zxid_t zxid;
+    uint64_t tree_digest, session_digest;
+    uint64_t znode_count, session_count;
+    /* The static membership record, if its zxid is not 0. record_get_marker()
+     * leaves this field empty; use record_get_members() to read it. */
+    struct kept_members static_members;
 };
 
 /* An entry of a checkpoint or of a snapshot chunk. It is encoded as a 32-bit
@@ -84,6 +87,8 @@ int record_get_session(const struct record_entry *entry,
                        struct session_record *record);
 int record_get_marker(const struct record_entry *entry,
                       struct marker_record *record);
+/* Also accepts a marker, and returns its static membership record or
+ * ERR_NOT_FOUND. */
 int record_get_members(const struct record_entry *entry, struct arena *arena,
                        struct kept_members *record);
 

@@ -20,6 +20,7 @@
 #define CORRAL_PROTO_STORE_OP_H
 
 #include "base/blob.h"
+#include "proto/members.h"
 #include "proto/zxid.h"
 
 enum store_op_type {
@@ -147,5 +148,14 @@ struct durable_state {
     const struct store_members *members;
     size_t members_count;
 };
+
+/* Returns true if the membership has been changed by a command. */
+static inline bool
+durable_has_dynamic_members(const struct durable_state *state)
+{
+    return state->members_count > 0 &&
+           members_payload_is_dynamic(
+               blob_bytes(state->members[state->members_count - 1].payload));
+}
 
 #endif

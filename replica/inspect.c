@@ -1,6 +1,8 @@
 /* Read-only views of a replica, for four-letter words, metrics and checkers. */
 #include "replica/inspect.h"
 
+#include <inttypes.h>
+
 #include "base/check.h"
 #include "replica/replica_internal.h"
 
@@ -218,10 +220,37 @@ size_t inspect_members(const struct replica *replica, struct arena *arena,
             .id = id,
             .named = zab_member_is_listed(replica->zab, i),
             .now = last.payload == NULL || now != NULL,
+            .is_static = members.is_static,
             .address = any != NULL ? any->address : (struct slice){NULL, 0},
         };
     }
     return count;
+}
+
+void inspect_differing_voters(const struct replica *replica, struct buf *out)
+{
+    struct blob *record = zab_members(replica->zab).payload;
+    const char *separator = "";
+    struct members members;
+    struct arena *arena;
+
+    if (record == NULL || !members_payload_is_static(blob_bytes(record)) ||
+        replica->config.zab.joins) {
+        return;
+    }
+    arena = arena_create(1024);
+    CHECK(members_decode(blob_bytes(record), arena, &members) == 0);
+    if (members_hash_voters(&members.now) !=
+        replica->members.configured_voters) {
+        for (size_t i = 0; i < members.now.count; i++) {
+            if (members.now.items[i].weight > 0) {
+                buf_printf(out, "%s%" PRIu64, separator,
+                           server_number(members.now.items[i].id));
+                separator = ", ";
+            }
+        }
+    }
+    arena_destroy(arena);
 }
 
 bool inspect_last_members_change(const struct replica *replica, zxid_t *zxid,

@@ -170,12 +170,18 @@ struct inspect_member {
     /* The text after "server.N=", or absent if the configured address
      * applies. */
     struct slice address;
+    /* True if the address comes from a static record, so that a server line in
+     * zoo.cfg takes precedence. */
+    bool is_static;
 };
 #define INSPECT_MEMBERS_MAX 64
 /* Fills items with the member table and returns the number of entries.
  * Addresses are allocated in the arena. */
 size_t inspect_members(const struct replica *replica, struct arena *arena,
                        struct inspect_member items[INSPECT_MEMBERS_MAX]);
+/* If zoo.cfg lists other voters than the last membership record, and that
+ * record is static, appends the numbers of the recorded voters to out. */
+void inspect_differing_voters(const struct replica *replica, struct buf *out);
 /* Gets the zxid of the last completed membership change and the current
  * contents of /zookeeper/config. Returns false if there has been no change or
  * one is in progress. *text is valid until the next step. */

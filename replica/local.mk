@@ -48,6 +48,7 @@ replica_libreplica_a_SOURCES = \
 	replica/clients/local_sessions.c \
 	replica/read/long_lists.c \
 	replica/ensemble/members.c \
+	replica/ensemble/members_auto.c \
 	replica/ensemble/members_change.c \
 	replica/write/multi.c \
 	replica/clients/operators.c \

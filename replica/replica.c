@@ -68,6 +68,8 @@ static struct replica *create_replica(const struct replica_config *config,
     config_copy(r, config);
     r->self_id = config->zab.self_id;
     r->standalone = members_are_standalone(r, config->zab.members_count);
+    r->members.configured_voters = members_hash_voters(
+        &(struct member_list){config->zab.members, config->zab.members_count});
     r->zab = zab;
     r->tree = tree;
     tree_set_budget(tree, &r->budget);
@@ -187,6 +189,7 @@ void replica_destroy(struct replica *r)
     arena_destroy(r->arena);
     arena_destroy(r->texts);
     blob_unref(r->members.record.payload);
+    blob_unref(r->members.static_record.payload);
     mem_free(r);
 }
 

@@ -21,8 +21,20 @@ struct member_addresses {
     bool changed;
 };
 
-/* Determines each member's address from the stored membership, falling back to
- * the configuration. */
+/* Parses the address that the last membership record contains for a member.
+ * Returns false if that address does not apply. A static record only completes
+ * zoo.cfg, and may contain the wildcard address under which a leader knew
+ * itself. */
+static bool parse_recorded_address(const struct inspect_member *member,
+                                   bool configured, struct server_line *line)
+{
+    return member->address.len > 0 && !(member->is_static && configured) &&
+           server_line_parse(member->address, line) == NULL &&
+           !(member->is_static && config_is_wildcard_address(line->host));
+}
+
+/* Determines each member's address from the stored membership or from the
+ * configuration. */
 static void resolve_server_lines(struct member_addresses *table,
                                  const struct config *config)
 {
@@ -31,9 +43,8 @@ static void resolve_server_lines(struct member_addresses *table,
         const struct server_line *known =
             config_server_find(config, member->id);
 
-        if (member->address.len > 0 &&
-            server_line_parse(member->address, &table->lines[i]) == NULL) {
-            table->changed = true;
+        if (parse_recorded_address(member, known != NULL, &table->lines[i])) {
+            table->changed |= !member->is_static;
         } else {
             server_line_deinit(&table->lines[i]);
             if (known != NULL) {
@@ -91,6 +102,24 @@ static void warn_about_ignored_edits(const struct member_addresses *table,
         log_end(&line);
     }
     buf_deinit(&names);
+}
+
+static void warn_about_differing_voters(const struct replica *replica)
+{
+    struct buf voters = {0};
+    struct log_line line;
+
+    inspect_differing_voters(replica, &voters);
+    if (voters.len > 0) {
+        log_begin(&line, LOG_WARN, "voters_differ");
+        log_text(&line, "voters", buf_text(&voters));
+        log_text(&line, "reason",
+                 "zoo.cfg lists other voters than the ensemble has; an edit "
+                 "takes effect once quorums of the old and the new voters have "
+                 "been restarted with the same server.N lines");
+        log_end(&line);
+    }
+    buf_deinit(&voters);
 }
 
 /* Replaces the server lines in config with the current members, sorted by id
@@ -171,6 +200,7 @@ struct members_file *members_open(const struct replica *replica,
     struct members_file *file = members_file_open(config);
 
     apply_membership(replica, config, NULL, true);
+    warn_about_differing_voters(replica);
     return file;
 }
 

@@ -158,6 +158,10 @@ int checkpoint_replace_runs(struct checkpoint_files *part, struct store_fs *fs,
 /* Verifies the checksums of all runs in dir. Sets *exists to true if the
  * directory contains any runs. */
 int checkpoint_verify(struct store_fs *fs, const char *dir, bool *exists);
+/* Appends the marker entry to list, including the fields that struct
+ * marker_record does not retain. */
+int checkpoint_copy_marker(const struct checkpoint_files *part,
+                           struct store_fs *fs, struct buf *list);
 /* Reads the ensemble's membership record from the checkpoint. Sets
  * members->payload to NULL if there is none. The caller must release the
  * payload. */

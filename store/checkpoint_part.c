@@ -44,6 +44,21 @@ static int read_metadata_entry(const struct checkpoint_files *part,
     return err;
 }
 
+int checkpoint_copy_marker(const struct checkpoint_files *part,
+                           struct store_fs *fs, struct buf *list)
+{
+    struct buf raw = {0};
+    int err = read_metadata_entry(part, fs, 'm', &raw);
+
+    if (raw.len > 0) {
+        buf_append(list, buf_bytes(&raw));
+    } else {
+        record_put_marker(list, &part->marker);
+    }
+    buf_deinit(&raw);
+    return err;
+}
+
 int checkpoint_read_marker(struct checkpoint_files *part, struct store_fs *fs)
 {
     struct record_entry entry;
@@ -190,15 +205,21 @@ int checkpoint_read_members(const struct checkpoint_files *part,
     struct slice list;
     int err = read_metadata_entry(part, fs, 'c', &raw);
 
+    if (err == 0 && raw.len == 0) {
+        err = read_metadata_entry(part, fs, 'm', &raw);
+    }
     *members = (struct store_members){0};
     list = buf_bytes(&raw);
     if (err == 0 && list.len > 0) {
-        if (record_next(&list, &entry) != 0 ||
-            record_get_members(&entry, arena, &kept) != 0) {
+        int found = record_next(&list, &entry) == 0
+                        ? record_get_members(&entry, arena, &kept)
+                        : ERR_CORRUPT;
+
+        if (found == ERR_CORRUPT) {
             err = store_fs_report_corruption(
                 fs, part->dir, 0,
                 "malformed membership record in the checkpoint");
-        } else {
+        } else if (found == 0) {
             members->zxid = kept.zxid;
             members->payload = blob_copy(kept.payload);
         }

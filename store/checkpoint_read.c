@@ -44,8 +44,8 @@ static int open_reader(struct checkpoint *checkpoint, const struct store_op *op,
     *made = (struct checkpoint_reader){
         .owner = op->owner, .id = op->reader_id, .marker = live->marker};
     *reader = made;
-    record_put_marker(list, &live->marker);
     err = run_merge_open(&made->merge, checkpoint->fs, live->runs, live->count);
+    err = err != 0 ? err : checkpoint_copy_marker(live, checkpoint->fs, list);
     return err != 0 ? err : skip_marker_record(made);
 }
 

@@ -329,12 +329,12 @@ static void fill_durable_state(struct store *store)
         .epoch_ends = log->epoch_ends,
         .epoch_ends_count = log->epoch_ends_count,
         .recovering = (store->state.flags & STATE_RECOVERING) != 0,
-        .alone = (store->state.flags & STATE_STANDALONE) != 0 &&
-                 log->members_count == 0,
         .data_id = store->state.data_id,
         .members = log->members,
         .members_count = log->members_count,
     };
+    store->durable.alone = (store->state.flags & STATE_STANDALONE) != 0 &&
+                           !durable_has_dynamic_members(&store->durable);
     if (!empty) {
         store->durable.zxid_first = log->first;
     }

@@ -316,6 +316,10 @@ void discovery_on_follower_info(struct zab *zab, size_t peer,
     learner->sync.stage = LEARNER_INFO_RECEIVED;
     learner->sync.fresh = msg->follower_info.epoch_current == 0;
     learner->sync.joining = msg->follower_info.joining;
+    learner->sync.configured_voters = msg->follower_info.configured_voters;
+    learner->sync.lacks_record =
+        msg->zxid >= members_record_zxid(zab) &&
+        msg->follower_info.members < members_record_zxid(zab);
     /* A membership record that the learner has not received yet may make it a
      * voter, so do not rely on its own voting flag alone. */
     learner->sync.voting =

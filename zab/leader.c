@@ -248,9 +248,13 @@ static void propose_membership_record(struct zab *zab, struct blob *proposal,
     for (size_t i = 0; i < zab->peers_count; i++) {
         struct zab_peer *learner = &zab->peers[i];
 
-        learner->sync.voting =
-            learner->voter && learner->sync.stage != LEARNER_NONE &&
-            (learner->sync.stage >= LEARNER_ACKED || !learner->sync.fresh);
+        /* A voter of the first election keeps its vote, although it has no
+         * data yet. */
+        learner->sync.voting = learner->voter &&
+                               learner->sync.stage != LEARNER_NONE &&
+                               (learner->sync.stage >= LEARNER_ACKED ||
+                                !learner->sync.fresh || learner->sync.voting);
+        learner->sync.lacks_record = false;
         if (i != zab->self) {
             zab->leader.acked[i] =
                 learner_counts_in_quorum(learner) ? learner->sync.acked : 0;

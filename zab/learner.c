@@ -75,6 +75,10 @@ static void send_follower_info(struct zab *zab, struct zab_effects *effects)
      * then know that we still need a record. */
     msg->follower_info.joining =
         zab->config.joins && zab->records.items[0].zxid == 0;
+    if (zab->config.members_change) {
+        msg->follower_info.members = members_record_zxid(zab);
+        msg->follower_info.configured_voters = zab->records.configured_voters;
+    }
 }
 
 void learner_on_link(struct zab *zab, bool up, struct zab_effects *effects)

@@ -9,6 +9,7 @@
 struct decoded_members {
     struct member *items;
     size_t old_count, count;
+    bool is_static;
 };
 
 /* The combined result of all active membership records. The bitmasks are
@@ -40,6 +41,7 @@ static void append_record(struct zab *zab, zxid_t zxid, struct blob *payload)
         mem_grow(zab->records.lists, &zab->records.lists_capacity,
                  zab->records.count + 1, sizeof(zab->records.lists[0]));
     lists = &zab->records.lists[zab->records.count];
+    lists->is_static = members.is_static;
     lists->old_count = members.old.count;
     lists->count = members.old.count + members.now.count;
     lists->items = MEM_ARRAY(struct member, lists->count);
@@ -88,7 +90,8 @@ static bool data_id_matches(const struct member *member, uint64_t data)
     return member->data == 0 || data == 0 || member->data == data;
 }
 
-bool members_voter_lacks_data_id(const struct zab *zab, uint64_t id)
+bool members_voter_lacks_data_id(const struct zab *zab, uint64_t id,
+                                 uint64_t data)
 {
     const struct decoded_members *last =
         &zab->records.lists[zab->records.count - 1];
@@ -96,7 +99,7 @@ bool members_voter_lacks_data_id(const struct zab *zab, uint64_t id)
     for (size_t i = 0; i < last->count; i++) {
         const struct member *member = &last->items[i];
 
-        if (member->id == id && member->weight > 0 && member->data == 0) {
+        if (member->id == id && member->weight > 0 && member->data != data) {
             return true;
         }
     }
@@ -179,6 +182,56 @@ static void add_list_to_summary(struct zab *zab, const struct member_list *list,
     }
 }
 
+static struct member_list configured_members(const struct zab *zab)
+{
+    return (struct member_list){zab->records.configured_items,
+                                zab->config.members_count};
+}
+
+/* Returns true if zoo.cfg still defines the observers and proposes the voters,
+ * which is the case until a dynamic record has been delivered. */
+static bool configuration_applies(const struct zab *zab)
+{
+    bool found = false;
+
+    for (size_t i = 0; i < zab->records.count; i++) {
+        found |= zab->records.lists[i].is_static;
+    }
+    return found && !zab->config.joins;
+}
+
+/* Lists the configured servers in the member table. Those that a static record
+ * does not make voters are observers. */
+static void add_configured_to_summary(struct zab *zab,
+                                      struct membership_summary *summary,
+                                      uint64_t *changed)
+{
+    const struct member_list list = configured_members(zab);
+
+    for (size_t i = 0; i < list.count; i++) {
+        size_t slot = find_or_allocate_slot(zab, list.items[i].id, changed);
+
+        summary->named |= slot != SIZE_MAX ? zab_bit(slot) : 0;
+    }
+}
+
+/* Returns true if the last record or an edited zoo.cfg lists this server as a
+ * voter, with any data ID. */
+static bool is_listed_as_voter(const struct zab *zab)
+{
+    const struct decoded_members *last =
+        &zab->records.lists[zab->records.count - 1];
+    const struct member_list now = {last->items + last->old_count,
+                                    last->count - last->old_count};
+    const struct member_list list = configured_members(zab);
+    const struct member *recorded = members_find(&now, zab->config.self_id);
+    const struct member *configured = members_find(&list, zab->config.self_id);
+
+    return (recorded != NULL && recorded->weight > 0) ||
+           (configuration_applies(zab) && configured != NULL &&
+            configured->weight > 0);
+}
+
 static void emit_member_table_changed(uint64_t changed,
                                       struct zab_effects *effects)
 {
@@ -207,6 +260,10 @@ static void rebuild_member_table(struct zab *zab, struct zab_effects *effects)
         add_list_to_summary(zab, &old, last ? &summary.quorum.old : NULL,
                             &summary, &changed);
     }
+    if (configuration_applies(zab)) {
+        add_configured_to_summary(zab, &summary, &changed);
+    }
+    zab->records.expects_vote = is_listed_as_voter(zab);
     voters = quorum_voters(&summary.quorum);
     zab->quorum = summary.quorum;
     /* A joining server must not be elected (rule Joining in
@@ -247,9 +304,21 @@ const char *members_init(struct zab *zab, const struct zab_config *config,
     zab->records.configured = blob_copy(buf_bytes(&bytes));
     buf_deinit(&bytes);
     append_record(zab, 0, blob_ref(zab->records.configured));
+    zab->records.configured_items =
+        MEM_ARRAY(struct member, config->members_count);
+    memcpy(zab->records.configured_items, zab->records.lists[0].items,
+           config->members_count * sizeof(struct member));
+    zab->records.configured_voters =
+        config->joins ? 0 : members_hash_voters(&founders.now);
     for (size_t i = 0; i < durable->members_count; i++) {
         const struct store_members *found = &durable->members[i];
 
+        /* A standalone server's data can contain static records of the ensemble
+         * that the server has left. */
+        if (config->standalone &&
+            members_payload_is_static(blob_bytes(found->payload))) {
+            continue;
+        }
         if (!members_payload_is_valid(zab, found->payload)) {
             refusal = "malformed membership record";
             continue;
@@ -279,6 +348,7 @@ void members_deinit(struct zab *zab)
         remove_record(zab, zab->records.count - 1);
     }
     blob_unref(zab->records.configured);
+    mem_free(zab->records.configured_items);
     mem_free(zab->records.items);
     mem_free(zab->records.lists);
 }
@@ -598,10 +668,19 @@ struct store_members zab_members(const struct zab *zab)
     return zab->records.items[zab->records.count - 1];
 }
 
+uint64_t zab_data_id(const struct zab *zab)
+{
+    return zab->peers[zab->self].data;
+}
+
+bool zab_members_are_settled(const struct zab *zab)
+{
+    return zab->records.count == 1 && zab->quorum.old.voters == 0;
+}
+
 bool zab_can_change_members(const struct zab *zab)
 {
-    return zab_can_propose(zab) && zab->records.count == 1 &&
-           zab->quorum.old.voters == 0;
+    return zab_can_propose(zab) && zab_members_are_settled(zab);
 }
 
 bool zab_must_finalize_members(const struct zab *zab)
@@ -610,9 +689,11 @@ bool zab_must_finalize_members(const struct zab *zab)
            zab->quorum.old.voters != 0;
 }
 
-bool zab_can_commit_with(const struct zab *zab, const struct member_list *list)
+/* Returns true if the servers, a bitmask by member index, are a quorum of the
+ * list. */
+static bool is_quorum_of_list(const struct zab *zab, uint64_t servers,
+                              const struct member_list *list)
 {
-    uint64_t synced = zab_synced_learners(zab) | zab_bit(zab->self);
     uint64_t ready = 0;
     struct quorum quorum = {0};
 
@@ -624,10 +705,33 @@ bool zab_can_commit_with(const struct zab *zab, const struct member_list *list)
 
         quorum_add(&quorum.now, i, list->items[i].weight,
                    member_group_number(list, i));
-        if (slot != SIZE_MAX && (synced & zab_bit(slot)) != 0 &&
+        if (slot != SIZE_MAX && (servers & zab_bit(slot)) != 0 &&
             data_id_matches(&list->items[i], zab->peers[slot].data)) {
             ready |= zab_bit(i);
         }
     }
     return quorum_reached(&quorum, ready);
+}
+
+bool zab_can_commit_with(const struct zab *zab, const struct member_list *list)
+{
+    return is_quorum_of_list(zab, zab_synced_learners(zab) | zab_bit(zab->self),
+                             list);
+}
+
+bool zab_can_adopt_voters(const struct zab *zab, const struct member_list *list)
+{
+    uint64_t agreeing = zab_synced_learners(zab) | zab_bit(zab->self);
+    /* The quorum oracle does not apply while the voters change. */
+    struct quorum recorded = {.now = zab->quorum.now};
+
+    for (size_t i = 0; i < zab->peers_count; i++) {
+        if (i != zab->self && zab->peers[i].sync.configured_voters !=
+                                  zab->records.configured_voters) {
+            agreeing &= ~zab_bit(i);
+        }
+    }
+    return zab->records.configured_voters != 0 &&
+           quorum_reached(&recorded, agreeing) &&
+           is_quorum_of_list(zab, agreeing, list);
 }

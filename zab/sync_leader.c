@@ -44,27 +44,15 @@ static bool ping_round_has_confirmed(const struct zab *zab,
            zab->rounds.done >= learner->sync.confirm_round;
 }
 
-/* Returns true if the servers are a quorum without the quorum oracle, whose
- * permission can be withdrawn before a record is committed. */
-static bool can_commit_record(const struct zab *zab, uint64_t servers)
-{
-    struct quorum quorum = zab->quorum;
-
-    quorum.one_of_two = false;
-    return quorum_reached(&quorum, servers);
-}
-
 /* Returns true if the learner must not be sent NEW_LEADER until its data ID is
  * recorded, because the data that it replaces could otherwise still vote (rule
  * RecordFirst in docs/internals/zab.md). A FINAL record ends the wait as soon
  * as it is proposed, because its JOINT record is committed by then. */
 static bool needs_record(const struct zab *zab, const struct zab_peer *learner)
 {
-    return learner->sync.fresh && !learner->sync.voting && learner->data != 0 &&
-           !learner->sync.record_waived &&
-           (members_record_zxid(zab) != 0 || learner->sync.joining) &&
-           members_voter_lacks_data_id(zab, learner->id) &&
-           can_commit_record(zab, ~zab_bit((size_t)(learner - zab->peers)));
+    return zab->config.members_change && learner->sync.fresh &&
+           !learner->sync.voting && learner->data != 0 &&
+           members_voter_lacks_data_id(zab, learner->id, learner->data);
 }
 
 bool sync_awaits_record(const struct zab *zab, size_t peer)
@@ -74,8 +62,7 @@ bool sync_awaits_record(const struct zab *zab, size_t peer)
     return learner->sync.stage == LEARNER_STREAM &&
            needs_record(zab, learner) &&
            ping_round_has_confirmed(zab, learner) &&
-           can_commit_record(zab,
-                             zab_synced_learners(zab) | zab_bit(zab->self));
+           zab_is_quorum(zab, zab_synced_learners(zab) | zab_bit(zab->self));
 }
 
 /* Returns true if the learner may be sent NEW_LEADER now. Observers receive
@@ -289,14 +276,6 @@ void sync_send_pending(struct zab *zab, size_t peer,
         zab->leader.held &= ~zab_bit(peer);
         send_commit(zab, peer, effects);
     }
-}
-
-void sync_waive_record(struct zab *zab, size_t peer,
-                       struct zab_effects *effects)
-{
-    CHECK(sync_awaits_record(zab, peer));
-    zab->peers[peer].sync.record_waived = true;
-    sync_send_pending(zab, peer, effects);
 }
 
 /* Returns the subset of `peers` that should be sent a COMMIT, and records the

@@ -43,8 +43,10 @@ bool zab_get_learner_status(const struct zab *zab, size_t index,
         .voter = peer->voter,
         .up = peer->up[PEER_LINK_LEARNER],
         .synced = (zab_synced_learners(zab) & zab_bit(index)) != 0,
-        .joining = peer->sync.joining && members_record_zxid(zab) == 0,
+        .joining = peer->sync.joining,
         .awaits_record = sync_awaits_record(zab, index),
+        .voting = peer->sync.voting,
+        .lacks_record = peer->sync.lacks_record,
         .fed = observes_through_follower(zab, peer),
         .stage = stages[peer->sync.stage],
         .data = peer->data,
@@ -153,6 +155,17 @@ static uint64_t dataless_voters_blocking_quorum(const struct zab *zab)
     return had_data && !quorum_reached(&zab->quorum, ~lost) ? lost : 0;
 }
 
+/* Returns true if this server has joinEnsemble set and has not been added yet.
+ * A static record that omits the server cannot be the result of a removal. */
+static bool awaits_admission(const struct zab *zab)
+{
+    struct blob *record = zab_members(zab).payload;
+
+    return members_is_joining(zab) ||
+           (record != NULL && members_payload_is_static(blob_bytes(record)) &&
+            !zab->peers[zab->self].named);
+}
+
 /* Explains why a joining server is waiting even though it has a copy of the
  * data. */
 static enum wait_code explain_joining(const struct zab *zab)
@@ -219,7 +232,7 @@ static enum wait_code explain_no_leader(const struct zab *zab,
 
     list_servers(zab, voters_with_property(zab, NO_LINK), WAIT_LIST_UNREACHABLE,
                  reason);
-    if (members_is_joining(zab) && zab->logged != 0) {
+    if (awaits_admission(zab) && zab->logged != 0) {
         return explain_joining(zab);
     }
     if (dataless != 0) {
@@ -244,12 +257,13 @@ void zab_get_wait_reason(const struct zab *zab, struct wait_reason *reason)
     }
     if (zab->phase == ZAB_PHASE_DAMAGED) {
         reason->code = WAIT_CODE_CORRUPT;
-    } else if (!zab->peers[zab->self].named && !zab_uses_observer_master(zab)) {
+    } else if (!zab->peers[zab->self].named && !awaits_admission(zab) &&
+               !zab_uses_observer_master(zab)) {
         reason->code = WAIT_CODE_REMOVED;
     } else if (zab->leader_id == zab->config.self_id) {
         reason->code = WAIT_CODE_ELECTED;
         line_printf(&phase, "%s", zab_phase_name(zab));
-    } else if (members_is_joining(zab) && zab->phase == ZAB_PHASE_FOLLOWING) {
+    } else if (awaits_admission(zab) && zab->phase == ZAB_PHASE_FOLLOWING) {
         reason->code = WAIT_CODE_JOIN_SYNCED;
         line_printf(&leader, "%" PRIu64, server_number(zab->leader_id));
     } else if (zab->leader_id != 0) {

@@ -491,10 +491,6 @@ static void dispatch_input(struct zab *zab, const struct zab_input *input,
             CHECK(zab_can_propose(zab));
             replace_tree_begin(zab, effects);
             break;
-        case ZAB_IN_WAIVE_RECORD:
-            sync_waive_record(zab, zab_member_index(zab, input->peer_id),
-                              effects);
-            break;
         case ZAB_IN_RAISE:
             CHECK(zab->role == ZAB_LEADING);
             leader_raise_epoch(zab, input->epoch, effects);

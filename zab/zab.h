@@ -81,7 +81,7 @@ struct zab_config {
     /* True if this server should connect to an observer master whenever a
      * membership record makes it an observer. */
     bool observers_fed;
-    /* True if the membership may change at runtime. If false, the server sends
+    /* True if the ensemble uses membership records. If false, the server sends
      * the same messages as a release without dynamic reconfiguration, so that
      * the two can be compared. */
     bool members_change;
@@ -130,10 +130,6 @@ enum zab_input_type {
     /* Leader only. Moves to an epoch higher than the given one without an
      * election. Ignored if that is not currently possible. */
     ZAB_IN_RAISE,
-    /* Leader only. Reports that no membership record can be written, so that
-     * the learner peer_id regains its vote without one. Allowed only while the
-     * learner's status has awaits_record set. */
-    ZAB_IN_WAIVE_RECORD,
     /* Reports whether the quorum oracle allows one of two voters to continue
      * without the other. */
     ZAB_IN_ORACLE,
@@ -355,6 +351,9 @@ bool zab_member_is_listed(const struct zab *zab, size_t index);
  * next step. The payload is NULL if there is no record, in which case the
  * configured members apply. */
 struct store_members zab_members(const struct zab *zab);
+/* Returns true if the last membership record is a FINAL record that has been
+ * delivered, or if there is no record. */
+bool zab_members_are_settled(const struct zab *zab);
 /* Returns true if the leader may start a membership change by proposing a JOINT
  * record. Only one change can be in progress at a time. */
 bool zab_can_change_members(const struct zab *zab);
@@ -365,6 +364,13 @@ bool zab_must_finalize_members(const struct zab *zab);
 /* Returns true if the leader and its synchronized learners would form a quorum
  * of the given member list. */
 bool zab_can_commit_with(const struct zab *zab, const struct member_list *list);
+/* Returns true if the leader may replace the recorded voters with the voters of
+ * its configuration file, which are in `list`. Quorums of both sets must be
+ * synchronized and have those voters in their own files. */
+bool zab_can_adopt_voters(const struct zab *zab,
+                          const struct member_list *list);
+/* Returns this server's data ID. */
+uint64_t zab_data_id(const struct zab *zab);
 /* Returns the highest zxid up to which the log may be purged. Later records are
  * still needed by learners that are synchronizing, or that are lagging but
  * still making progress. */
@@ -407,6 +413,10 @@ struct zab_learner_status {
      * vote once a membership change has recorded its new data ID. The other
      * synchronized voters can commit that change. */
     bool awaits_record;
+    bool voting; /* True if the learner counts towards quorums. */
+    /* True if the learner's history includes the last membership record, but
+     * the learner does not know the record. */
+    bool lacks_record;
     /* True if the learner is an observer that is connected to a follower. */
     bool fed;
     /* Name of the learner's synchronization stage, as a static string. */

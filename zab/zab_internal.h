@@ -107,8 +107,9 @@ bool members_has_single_voter(const struct zab *zab);
  * yet. */
 bool members_is_joining(const struct zab *zab);
 /* Returns true if either list of the last membership record contains the server
- * as a voter without a data ID. */
-bool members_voter_lacks_data_id(const struct zab *zab, uint64_t id);
+ * as a voter, but with no data ID or with a different one. */
+bool members_voter_lacks_data_id(const struct zab *zab, uint64_t id,
+                                 uint64_t data);
 /* Returns the zxid to use when comparing our history with that of other
  * servers. This is normally the last logged zxid. If we withdrew proposals as
  * leader and other servers may still have them, the result is higher than their
@@ -284,9 +285,6 @@ bool sync_needs_ping_round(const struct zab *zab,
 /* Returns true if the learner lacks only a record of its data ID to be sent
  * NEW_LEADER, and the synchronized voters can commit that record. */
 bool sync_awaits_record(const struct zab *zab, size_t peer);
-/* Lets a learner that awaits a record regain its vote without it. */
-void sync_waive_record(struct zab *zab, size_t peer,
-                       struct zab_effects *effects);
 /* Returns true if the learner's send window has space for this many more
  * bytes. */
 bool sync_send_window_has_space(const struct zab *zab, size_t peer,

@@ -97,8 +97,12 @@ struct learner_sync {
     bool fresh;
     /* True if the learner reported that it still needs a membership record. */
     bool joining;
-    /* True if the learner may vote although its data ID is not recorded. */
-    bool record_waived;
+    /* True if the learner's history includes our last membership record, but
+     * the learner does not know it. This happens when an older release writes a
+     * checkpoint, which omits a static record. */
+    bool lacks_record;
+    /* The hash of the voters in the learner's zoo.cfg, or 0 if unknown. */
+    uint64_t configured_voters;
     /* True if the learner was already synchronized when the leader began its
      * current epoch change without an election. */
     bool in_place;
@@ -213,6 +217,12 @@ struct zab_records {
     size_t count, capacity, lists_capacity;
     /* The configured members, encoded as a record with zxid 0. */
     struct blob *configured;
+    /* The configured members without their addresses, and the hash of the
+     * voters among them. The hash is 0 with joinEnsemble. */
+    struct member *configured_items;
+    uint64_t configured_voters;
+    /* True if this server is to become a voter, although it has no vote now. */
+    bool expects_vote;
 };
 
 /* The accepted epoch and the current epoch, as defined in
@@ -499,7 +509,8 @@ static inline bool zab_uses_observer_master(const struct zab *zab)
     const struct zab_peer *self = &zab->peers[zab->self];
 
     return !self->voter &&
-           (zab->config.fed || (zab->config.observers_fed && self->named));
+           (zab->config.fed || (zab->config.observers_fed && self->named &&
+                                !zab->records.expects_vote));
 }
 
 /* Returns the number of transactions in the range (from, to], counting only

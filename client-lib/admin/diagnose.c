@@ -129,6 +129,8 @@ static void parse_health_fields(struct server_state *state, const char *hlth)
     state->leader_changes = parse_number_field(hlth, "leader_changes\t");
     state->uptime_ms = parse_number_field(hlth, "uptime_ms\t");
     state->members_absent = parse_number_field(hlth, "members_absent\t");
+    copy_token(find_value(hlth, "voters_differ\t"), "\r\n",
+               state->voters_differ, sizeof(state->voters_differ));
     state->certificate_days = parse_number_field(hlth, "certificate_days\t");
     state->certificate_ended =
         parse_number_field(hlth, "certificate_ended\t") == 1;
@@ -426,6 +428,14 @@ static void diagnose_warning(struct server_state *state)
         warn_certificate_expiry(state);
         advice = "renew the certificate (the server reloads it automatically); "
                  "see docs/operate/security.md, \"Renewing a certificate\"";
+    } else if (state->voters_differ[0] != '\0') {
+        (void)snprintf(state->warning, sizeof(state->warning),
+                       "zoo.cfg does not match the ensemble, whose voters are "
+                       "%s",
+                       state->voters_differ);
+        advice = "give all servers the same server.N lines, and restart them "
+                 "one at a time; see docs/operate/membership.md, \"Editing "
+                 "zoo.cfg\"";
     } else if (state->damaged > 0) {
         (void)snprintf(
             state->warning, sizeof(state->warning),

@@ -71,6 +71,8 @@ struct server_state {
     int64_t rejoins, leader_changes;
     int64_t uptime_ms;
     int64_t members_absent; /* members not connected to this server */
+    /* the ensemble's voters, if this server's zoo.cfg lists other voters */
+    char voters_differ[80];
     int64_t certificate_days;
     bool certificate_ended;
     /* True if quotas exist and any client is allowed to change them. */

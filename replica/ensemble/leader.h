@@ -73,9 +73,13 @@ struct role {
     /* True on the leader. The remaining fields are used only by the leader. */
     bool leading;
     int64_t leading_since_ms;
-    /* The server to transfer leadership to when the membership change
-     * completes, or 0 for none in particular. */
+    /* The server to transfer leadership to once resign_zxid is applied, or
+     * 0. */
     uint64_t successor;
+    zxid_t resign_zxid;
+    /* Requests wait until this zxid is applied. It belongs to the last
+     * automatic change of the membership or of /zookeeper/config. */
+    zxid_t quiet_zxid;
     /* The zxid of the last proposed membership record or redaction. A restore
      * copies both from the applied state, so it must wait for this zxid. */
     zxid_t preserved_zxid;
@@ -102,13 +106,16 @@ struct service {
 /* The ensemble's membership and the protocol versions of its servers
  * (members.c, members_record.c, to_peers.c). */
 struct replica_members {
-    /* The last membership record that was applied. */
-    struct store_members record;
+    /* The last membership record that was applied is in `record` if it is
+     * dynamic, and otherwise in `static_record`. The other payload is NULL. */
+    struct store_members record, static_record;
+    /* members_hash_voters() of the static record and of zoo.cfg. */
+    uint64_t static_voters, configured_voters;
     /* True if the last record is a JOINT record, which means that a membership
      * change is in progress. */
     bool joint;
     /* True if requests are held back until the next tick, so that the leader
-     * can then propose the record that a voter is waiting for. */
+     * can then propose an automatic membership change. */
     bool record_due;
     /* True if this server has been removed, which means that the last record
      * completes a membership change (FINAL) and does not list this server. */
@@ -208,8 +215,10 @@ int members_record_load(struct replica *r, const struct record_entry *entry);
 /* Emits REPLICA_MEMBERS and refreshes the accepted operator digests after the
  * member table has changed. */
 void members_notify_changed(struct replica *r);
-/* Appends the last membership record, if there is one, to a checkpoint. */
-void members_record_encode(const struct replica *r, struct buf *list);
+/* Adds the last membership record, if there is one, to a checkpoint. A static
+ * record is added to the marker, which then borrows the payload. */
+void members_record_encode(const struct replica *r, struct buf *list,
+                           struct marker_record *marker);
 
 /* ---- propose.c */
 /* Returns true if this server is the leader and can propose a transaction
@@ -270,12 +279,20 @@ void large_multi_continue(struct replica *r);
 /* Updates /zookeeper/config from this server's configuration if necessary.
  * Called at the start of a leadership, once proposals are possible. */
 void members_publish_config(struct replica *r);
-/* Fills *list with the members from the last membership record, or from the
- * configuration if there is no record. The list is allocated in r->arena. */
+/* Fills *list with the current members. Unless a dynamic record exists, the
+ * addresses and the observers come from zoo.cfg. The list is allocated in
+ * r->arena, as in the next two functions. */
 void members_get_current(struct replica *r, struct member_list *list);
-/* Returns the version of the membership, provided that no change is in
- * progress. Clients see this version in /zookeeper/config. */
-zxid_t members_version(const struct replica *r);
+/* Fills *list with the members in this server's zoo.cfg. */
+void members_get_configured(const struct replica *r, struct member_list *list);
+/* Fills *list with the members of the last applied record and returns true, if
+ * that record is static. */
+bool members_get_static(const struct replica *r, struct member_list *list);
+/* Returns true if zoo.cfg lists other voters than the static record does. */
+bool members_differ_from_config(const struct replica *r);
+/* Returns true if a request that is conditional on config_id may proceed,
+ * provided that no change is in progress. */
+bool members_version_matches(const struct replica *r, int64_t config_id);
 /* Records the host name by which other servers know this server. */
 void members_set_own_host(struct replica *r, struct slice host);
 /* Records a learner's protocol version when its link comes up, or 0 when it
@@ -289,7 +306,7 @@ bool members_is_synced(const struct replica *r, uint64_t id);
  * records. */
 bool members_all_support_change(const struct replica *r,
                                 const struct members *change);
-/* Returns true if a membership record may be written. This is the case if one
+/* Returns true if a dynamic record may be written. This is the case if one
  * exists already, or if all members support such records and none has data from
  * an older release. */
 bool members_may_change(const struct replica *r, const struct members *change);
@@ -299,18 +316,28 @@ bool members_may_change(const struct replica *r, const struct members *change);
  * origin. */
 void members_begin_change(struct replica *r, const struct origin *origin,
                           const struct members *members);
-/* Performs any requested leadership transfer. Called after a membership record
- * has been applied and its request answered. */
-void members_on_record_applied(struct replica *r);
-/* Starts a membership change if a server is waiting to join, or if a voter that
- * lost its vote when its disk was wiped has resynchronized and can get the vote
- * back. */
-void members_tick(struct replica *r);
+/* Answers the request from origin without changing the membership, and then
+ * transfers leadership to the successor, which may be this server. */
+void members_move_leader(struct replica *r, const struct origin *origin,
+                         uint64_t successor);
+/* Performs any requested leadership transfer. Called after a transaction has
+ * been applied and its request answered. */
+void members_resign_if_due(struct replica *r);
 /* Returns true if the first (JOINT) record of a membership change is committed,
  * so that the leader must now propose the FINAL record to complete the
  * change. */
 bool members_change_needs_finalizing(const struct replica *r);
 void members_finalize_change(struct replica *r);
+
+/* ---- members_auto.c */
+/* Returns a copy of the list in which each voter has the data ID that the next
+ * membership record should contain. `recorded` lists the present members. */
+struct member_list members_assign_data_ids(struct replica *r,
+                                           const struct member_list *list,
+                                           const struct member_list *recorded);
+/* Starts a membership change if this server is the leader and the last
+ * membership record is missing or out of date. */
+void members_tick(struct replica *r);
 
 /* ---- members_change.c */
 /* Handles a reconfig request on the leader, and either starts the membership

@@ -10,17 +10,10 @@
 
 #define PATH SLICE_LITERAL("/zookeeper/config")
 
-void members_get_current(struct replica *r, struct member_list *list)
+void members_get_configured(const struct replica *r, struct member_list *list)
 {
-    struct members members;
-
-    if (r->members.record.payload != NULL) {
-        CHECK(members_decode(blob_bytes(r->members.record.payload), r->arena,
-                             &members) == 0);
-        *list = members.now;
-    } else if (members_text_parse(r->config.members_text, r->arena, list) !=
-                   NULL ||
-               list->count == 0) {
+    if (members_text_parse(r->config.members_text, r->arena, list) != NULL ||
+        list->count == 0) {
         struct member *self = ARENA_NEW(r->arena, struct member, 1);
 
         *self = (struct member){
@@ -29,16 +22,91 @@ void members_get_current(struct replica *r, struct member_list *list)
     }
 }
 
-zxid_t members_version(const struct replica *r)
+static bool decode_new_members(const struct replica *r, struct blob *record,
+                               struct member_list *list)
+{
+    struct members members;
+
+    if (record != NULL) {
+        CHECK(members_decode(blob_bytes(record), r->arena, &members) == 0);
+        *list = members.now;
+    }
+    return record != NULL;
+}
+
+bool members_get_static(const struct replica *r, struct member_list *list)
+{
+    return decode_new_members(r, r->members.static_record.payload, list);
+}
+
+bool members_differ_from_config(const struct replica *r)
+{
+    return r->members.static_record.payload != NULL && !r->config.zab.joins &&
+           r->members.static_voters != r->members.configured_voters;
+}
+
+/* Returns true if zoo.cfg lists all members, and agrees with the static record
+ * about the voters. With joinEnsemble, the file lists only some members. */
+static bool config_matches_record(const struct replica *r)
+{
+    return !r->config.zab.joins && !members_differ_from_config(r);
+}
+
+void members_get_current(struct replica *r, struct member_list *list)
+{
+    struct member_list recorded, configured;
+    const struct member_list *base = &recorded;
+    struct member *items;
+
+    if (decode_new_members(r, r->members.record.payload, list)) {
+        return;
+    }
+    members_get_configured(r, &configured);
+    if (!members_get_static(r, &recorded)) {
+        *list = configured;
+        return;
+    }
+    base = config_matches_record(r) ? &configured : base;
+    items = ARENA_NEW(r->arena, struct member, base->count);
+    for (size_t i = 0; i < base->count; i++) {
+        uint64_t id = base->items[i].id;
+        const struct member *line = members_find(&configured, id);
+        const struct member *stored = members_find(&recorded, id);
+
+        items[i] = base->items[i];
+        items[i].data = stored != NULL ? stored->data : 0;
+        if (line != NULL && (line->weight > 0) == (items[i].weight > 0)) {
+            items[i].address = line->address;
+        }
+    }
+    *list = (struct member_list){items, base->count};
+}
+
+static struct zk_stat config_znode_stat(const struct znode *node)
+{
+    struct zk_stat stat;
+
+    znode_stat(node, &stat);
+    return stat;
+}
+
+bool members_version_matches(const struct replica *r, int64_t config_id)
 {
     const struct znode *node = tree_find(r->tree, PATH);
     struct store_members record = zab_members(r->zab);
+    zxid_t version = node == NULL ? 0 : members_text_version(znode_data(node));
 
     /* The znode is outdated while a FINAL record waits to be applied. */
-    if (record.payload != NULL) {
-        return record.zxid;
+    if (record.payload != NULL &&
+        members_payload_is_dynamic(blob_bytes(record.payload)) &&
+        record.zxid != version) {
+        return config_id == -1 || (zxid_t)config_id == record.zxid;
     }
-    return node == NULL ? 0 : members_text_version(znode_data(node));
+    /* In ZooKeeper, the znode's mzxid equals the version, so clients use
+     * either. */
+    return config_id == -1 || (zxid_t)config_id == version ||
+           (node != NULL &&
+            (zxid_t)config_id == (zxid_t)config_znode_stat(node).mzxid);
 }
 
 /* Replaces the host in this server's own configuration line. The configured
@@ -218,20 +286,30 @@ static enum zk_code prepare_config_update(struct replica *r,
     return prep_request(r->prep, &request, &context, r->arena, txn, &failed);
 }
 
-/* If there is no membership record, a new leader publishes its own
- * configuration. It does so only once per leadership, because servers whose
- * files differ during an edit would otherwise keep overwriting each other. */
+/* Returns true if zoo.cfg defines the members, and /zookeeper/config does not
+ * show them yet. */
+static bool config_needs_publishing(const struct replica *r)
+{
+    return r->members.record.payload == NULL && !config_znode_is_current(r) &&
+           (r->members.static_record.payload == NULL ||
+            config_matches_record(r));
+}
+
+/* A leader publishes its own configuration only when it takes office or adopts
+ * edited voters, because servers whose files differ during an edit would
+ * otherwise keep overwriting each other. */
 void members_publish_config(struct replica *r)
 {
     struct origin origin = {.id = r->self_id};
     struct txn txn;
     enum zk_code code;
 
-    if (r->members.record.payload != NULL || config_znode_is_current(r)) {
+    if (!config_needs_publishing(r)) {
         return;
     }
     code = prepare_config_update(r, &origin, own_config_text(r), &txn);
     if (code == ZK_OK) {
+        r->role.quiet_zxid = zab_next_zxid(r->zab);
         propose_txn(r, &txn);
         return;
     }
@@ -253,21 +331,26 @@ static void reset_session_author(struct replica *r, uint64_t id)
     }
 }
 
+/* Returns an empty multi, which changes no znode. */
+static struct txn make_empty_txn(struct replica *r, const struct origin *origin)
+{
+    struct prep_context context;
+
+    propose_init_context(r, origin, &context);
+    return (struct txn){.session_id = context.session_id,
+                        .origin_id = context.origin_id,
+                        .origin_request = context.origin_request,
+                        .cxid = context.cxid,
+                        .time_ms = context.time_ms,
+                        .op = ZK_OP_MULTI,
+                        .request_op = ZK_OP_MULTI};
+}
+
 void members_begin_change(struct replica *r, const struct origin *origin,
                           const struct members *members)
 {
-    struct prep_context context;
-    struct txn txn;
+    struct txn txn = make_empty_txn(r, origin);
 
-    propose_init_context(r, origin, &context);
-    /* An empty multi, which changes no znode. */
-    txn = (struct txn){.session_id = context.session_id,
-                       .origin_id = context.origin_id,
-                       .origin_request = context.origin_request,
-                       .cxid = context.cxid,
-                       .time_ms = context.time_ms,
-                       .op = ZK_OP_MULTI,
-                       .request_op = ZK_OP_MULTI};
     if (origin->session_id != 0) {
         txn.who = propose_encode_author(r, origin);
         reset_session_author(r, origin->session_id);
@@ -277,106 +360,32 @@ void members_begin_change(struct replica *r, const struct origin *origin,
     propose_txn_with_members(r, members, &txn);
 }
 
-/* Returns true if a voter's vote should move to a new data ID, because its disk
- * was wiped or its machine replaced. The vote can be moved only if the other
- * members form a quorum (may_replace). Without such a quorum, the change could
- * not be committed, and an election would need both the old and the new
- * machine. */
-static bool has_replaced_data(const struct member *member,
-                              const struct zab_learner_status *learner)
+void members_move_leader(struct replica *r, const struct origin *origin,
+                         uint64_t successor)
 {
-    return member->weight > 0 && member->data != 0 && learner->data != 0 &&
-           learner->may_replace && learner->data != member->data;
+    const struct znode *node = tree_find(r->tree, PATH);
+    struct txn txn;
+
+    /* The reply to a members request is the result of writing this znode, so
+     * rewrite the znode unchanged. */
+    CHECK(node != NULL);
+    CHECK(prepare_config_update(r, origin, znode_data(node), &txn) == ZK_OK);
+    txn.request_op = ZK_OP_RECONFIG;
+    txn.set_data.version = config_znode_stat(node).version;
+    txn.who = propose_encode_author(r, origin);
+    reset_session_author(r, origin->session_id);
+    if (successor != r->self_id) {
+        r->role.successor = successor;
+        r->role.resign_zxid = zab_next_zxid(r->zab);
+    }
+    propose_txn(r, &txn);
 }
 
-/* Updates *member to the state that the next membership record should list, and
- * returns true if a new record is needed for this member. The ensemble's first
- * membership record also admits the servers that are waiting to join
- * (joinEnsemble). */
-static bool update_member_for_record(const struct replica *r,
-                                     struct member *member)
-{
-    size_t index = zab_member_index(r->zab, member->id);
-    struct zab_learner_status learner;
-
-    if (index == SIZE_MAX || !zab_get_learner_status(r->zab, index, &learner)) {
-        return false;
-    }
-    if (!learner.awaits_record &&
-        !(learner.synced &&
-          (learner.joining || has_replaced_data(member, &learner)))) {
-        return false;
-    }
-    if (member->weight > 0) {
-        member->data = learner.data;
-    }
-    return true;
-}
-
-/* Begins a membership change if a member needs a new record and one may be
- * written. Returns true if a change has begun. */
-static bool begin_automatic_change(struct replica *r)
-{
-    struct origin origin = {.id = r->self_id};
-    struct member_list now;
-
-    members_get_current(r, &now);
-    for (size_t i = 0; i < now.count; i++) {
-        struct member member = now.items[i];
-
-        if (update_member_for_record(r, &member)) {
-            struct members change = {
-                .old = now, .now = members_copy_with(&now, &member, r->arena)};
-
-            if (!members_may_change(r, &change)) {
-                return false;
-            }
-            members_begin_change(r, &origin, &change);
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Returns the ID of a voter that is waiting for its data ID to be recorded, or
- * 0. */
-static uint64_t find_voter_awaiting_record(const struct replica *r)
-{
-    struct zab_learner_status learner;
-
-    for (size_t i = 0; i < zab_slots_count(r->zab); i++) {
-        if (zab_get_learner_status(r->zab, i, &learner) &&
-            learner.awaits_record) {
-            return learner.id;
-        }
-    }
-    return 0;
-}
-
-void members_tick(struct replica *r)
-{
-    uint64_t waiting = find_voter_awaiting_record(r);
-
-    /* Under continuous writes, there might never be room for a proposal. */
-    r->members.record_due = waiting != 0 && !can_propose_txn(r);
-    if (!can_propose_txn(r) || !zab_can_change_members(r->zab) ||
-        begin_automatic_change(r)) {
-        return;
-    }
-    /* The first record cannot be written while a member is down or an upgrade
-     * is unfinished. That can last indefinitely, and the ensemble may need the
-     * vote in the meantime. */
-    if (waiting != 0) {
-        replica_step_zab(r, &(struct zab_input){.type = ZAB_IN_WAIVE_RECORD,
-                                                .peer_id = waiting});
-    }
-}
-
-void members_on_record_applied(struct replica *r)
+void members_resign_if_due(struct replica *r)
 {
     uint64_t successor = r->role.successor;
 
-    if (r->members.joint || successor == 0) {
+    if (successor == 0 || r->zxid_delivered < r->role.resign_zxid) {
         return;
     }
     r->role.successor = 0;
@@ -392,10 +401,26 @@ bool members_change_needs_finalizing(const struct replica *r)
            zab_must_finalize_members(r->zab);
 }
 
-/* Proposes the FINAL record, which also answers the client that requested the
- * change. If the leader changed in between, that client was disconnected and
- * does not learn the outcome. */
-void members_finalize_change(struct replica *r)
+/* Proposes a static FINAL record. Its transaction publishes zoo.cfg if the
+ * change has adopted the voters of that file. */
+static void finalize_static_change(struct replica *r)
+{
+    const struct origin origin = {.id = r->self_id};
+    struct members members = {.is_static = true};
+    struct txn txn;
+
+    CHECK(members_get_static(r, &members.now));
+    if (!config_needs_publishing(r) ||
+        prepare_config_update(r, &origin, own_config_text(r), &txn) != ZK_OK) {
+        txn = make_empty_txn(r, &origin);
+    }
+    propose_txn_with_members(r, &members, &txn);
+}
+
+/* Proposes a dynamic FINAL record, which also answers the client that requested
+ * the change. If the leader changed in between, that client was disconnected
+ * and does not learn the outcome. */
+static void finalize_dynamic_change(struct replica *r)
 {
     struct slice payload = blob_bytes(r->members.record.payload);
     struct members members;
@@ -422,4 +447,13 @@ void members_finalize_change(struct replica *r)
     /* ZooKeeper also sets the znode's version to -1 in a reconfig. */
     txn.set_data.version = -1;
     propose_txn_with_members(r, &members, &txn);
+}
+
+void members_finalize_change(struct replica *r)
+{
+    if (r->members.record.payload != NULL) {
+        finalize_dynamic_change(r);
+    } else {
+        finalize_static_change(r);
+    }
 }

@@ -180,45 +180,6 @@ static bool any_server_number_too_high(struct slice joining)
     return false;
 }
 
-/* Returns the ID of the data directory that a member must have in order to
- * vote, or 0 if it may vote with any data. The data of the currently
- * synchronized machine is preferred, so that a previous machine with the same
- * server number cannot vote if it is switched on again. */
-static uint64_t choose_voter_data_id(const struct replica *r, uint64_t id,
-                                     const struct member *before)
-{
-    size_t index = zab_member_index(r->zab, id);
-    struct zab_learner_status learner;
-
-    if (index != SIZE_MAX && zab_get_learner_status(r->zab, index, &learner) &&
-        (learner.synced || learner.fed) && learner.data != 0 &&
-        (learner.may_replace || before == NULL || before->data == 0)) {
-        return learner.data;
-    }
-    return before != NULL && before->weight > 0 ? before->data : 0;
-}
-
-/* Assigns each voter in the new member list the ID of the data directory that
- * it must have in order to vote, because a reconfig request does not specify
- * these IDs. Existing voters that have no data ID do not get one. */
-static void assign_voter_data_ids(const struct replica *r,
-                                  const struct member_list *now,
-                                  struct member_list *next)
-{
-    struct member *items = ARENA_NEW(r->arena, struct member, next->count + 1);
-
-    for (size_t i = 0; i < next->count; i++) {
-        const struct member *before = members_find(now, next->items[i].id);
-
-        items[i] = next->items[i];
-        if (items[i].weight > 0 &&
-            (before == NULL || before->weight == 0 || before->data != 0)) {
-            items[i].data = choose_voter_data_id(r, items[i].id, before);
-        }
-    }
-    next->items = items;
-}
-
 static size_t count_voters(const struct member_list *list)
 {
     size_t voters = 0;
@@ -253,13 +214,12 @@ void members_handle_reconfig(struct replica *r, const struct origin *origin,
         code = ZK_UNIMPLEMENTED;
     } else if (!zab_can_change_members(r->zab)) {
         code = ZK_RECONFIG_IN_PROGRESS;
-    } else if (request->config_id != -1 &&
-               (zxid_t)request->config_id != members_version(r)) {
+    } else if (!members_version_matches(r, request->config_id)) {
         code = ZK_BAD_VERSION;
     } else {
         code = parse_reconfig(r, request, &now, &next);
     }
-    assign_voter_data_ids(r, &now, &next);
+    next = members_assign_data_ids(r, &next, &now);
     change = (struct members){.old = now, .now = next};
     if (code == ZK_OK && !members_may_change(r, &change)) {
         code = ZK_RECONFIG_DISABLED;
@@ -326,18 +286,14 @@ static bool all_have_addresses(const struct member_list *list)
 }
 
 /* Fills in the attributes that a server line does not contain: the member's
- * group, and a voter's weight and data ID. */
-static void inherit_member_attributes(const struct replica *r,
-                                      const struct member_list *list,
+ * group, and a voter's weight. */
+static void inherit_member_attributes(const struct member_list *list,
                                       struct member *member)
 {
     const struct member *before = members_find(list, member->id);
 
     if (before != NULL) {
         member->group = before->group;
-    }
-    if (member->weight > 0) {
-        member->data = choose_voter_data_id(r, member->id, before);
     }
     if (before != NULL && before->weight > 0 && member->weight > 0) {
         member->weight = before->weight;
@@ -396,15 +352,14 @@ static enum zk_code apply_server_list(struct replica *r,
                 /* A standalone server always becomes a voter. */
                 members_text_set_role(&member, false, r->arena);
             }
-            inherit_member_attributes(r, next, &member);
+            inherit_member_attributes(next, &member);
             *next = members_copy_with(next, &member, r->arena);
         }
     }
     return ZK_OK;
 }
 
-/* Validates the target of a leadership transfer. The request is answered by a
- * no-op membership change, after which this leader resigns. */
+/* Validates the target of a leadership transfer. */
 static enum zk_code validate_successor(const struct replica *r,
                                        const struct zk_members_request *request,
                                        const struct member_list *now)
@@ -474,11 +429,13 @@ validate_members_request(struct replica *r, const struct origin *origin,
         (r->config.skip_acl || !may_write_config_znode(r, origin))) {
         return ZK_NO_AUTH;
     }
-    if (!zab_can_change_members(r->zab)) {
+    /* A leadership transfer copies /zookeeper/config, which is outdated until
+     * the FINAL record is applied. */
+    if (!zab_can_change_members(r->zab) ||
+        (request->action == ZK_MEMBERS_LEAD && r->members.joint)) {
         return ZK_RECONFIG_IN_PROGRESS;
     }
-    if (request->config_id != -1 &&
-        (zxid_t)request->config_id != members_version(r)) {
+    if (!members_version_matches(r, request->config_id)) {
         return ZK_BAD_VERSION;
     }
     *next = *now;
@@ -488,6 +445,7 @@ validate_members_request(struct replica *r, const struct origin *origin,
     if (code != ZK_OK) {
         return code;
     }
+    *next = members_assign_data_ids(r, next, now);
     if (request->action == ZK_MEMBERS_UPGRADE
             ? !members_all_support_change(r, change)
             : !members_may_change(r, change)) {
@@ -497,6 +455,9 @@ validate_members_request(struct replica *r, const struct origin *origin,
                        request_has_unsynced_member(r, request, change)
                    ? ZK_NEW_CONFIG_NO_QUORUM
                    : ZK_RECONFIG_DISABLED;
+    }
+    if (request->action == ZK_MEMBERS_LEAD) {
+        return ZK_OK;
     }
     if (request->action == ZK_MEMBERS_REPLACE &&
         request_has_unsynced_member(r, request, change)) {
@@ -520,11 +481,9 @@ void members_handle_request(struct replica *r, const struct origin *origin,
     code = validate_members_request(r, origin, request, &change);
     if (code != ZK_OK) {
         propose_rejection(r, origin, code);
-        return;
+    } else if (request->action == ZK_MEMBERS_LEAD) {
+        members_move_leader(r, origin, parse_server_id(request->servers));
+    } else {
+        members_begin_change(r, origin, &change);
     }
-    if (request->action == ZK_MEMBERS_LEAD &&
-        parse_server_id(request->servers) != r->self_id) {
-        r->role.successor = parse_server_id(request->servers);
-    }
-    members_begin_change(r, origin, &change);
 }

@@ -1,5 +1,6 @@
 /* Keeps the last membership record and stores it in every checkpoint, because
  * after a restart zab reads only the log that follows the checkpoint. */
+#include "base/err.h"
 #include "proto/members.h"
 #include "replica/replica_internal.h"
 
@@ -9,7 +10,10 @@ void members_update_standalone(struct replica *r)
     struct members members;
 
     if (payload == NULL) {
-        r->standalone = members_are_standalone(r, r->config.zab.members_count);
+        r->standalone =
+            members_are_standalone(r, r->config.zab.members_count) &&
+            (r->members.static_record.payload == NULL ||
+             r->members.static_voters == r->members.configured_voters);
     } else if (members_decode(blob_bytes(payload), r->arena, &members) == 0) {
         r->standalone = !members_are_joint(&members) &&
                         members_are_standalone(r, members.now.count);
@@ -18,18 +22,30 @@ void members_update_standalone(struct replica *r)
 
 void members_record_set(struct replica *r, zxid_t zxid, struct blob *payload)
 {
+    bool is_static =
+        payload != NULL && members_payload_is_static(blob_bytes(payload));
     struct members members;
 
+    /* A standalone server's data can contain static records of the ensemble
+     * that the server has left. */
+    if (is_static && r->config.zab.standalone) {
+        blob_unref(payload);
+        return;
+    }
     blob_unref(r->members.record.payload);
-    r->members.record = (struct store_members){zxid, payload};
+    blob_unref(r->members.static_record.payload);
+    r->members.record = r->members.static_record = (struct store_members){0};
+    *(is_static ? &r->members.static_record : &r->members.record) =
+        (struct store_members){zxid, payload};
     r->members.joint = false;
     r->members.removed = false;
     if (payload != NULL &&
         members_decode(blob_bytes(payload), r->arena, &members) == 0) {
         r->members.joint = members_are_joint(&members);
+        r->members.static_voters = members_hash_voters(&members.now);
         members_update_standalone(r);
-        r->members.removed =
-            !r->members.joint && members_find(&members.now, r->self_id) == NULL;
+        r->members.removed = !is_static && !r->members.joint &&
+                             members_find(&members.now, r->self_id) == NULL;
     }
 }
 
@@ -41,17 +57,23 @@ int members_record_load(struct replica *r, const struct record_entry *entry)
     if (err == 0) {
         members_record_set(r, kept.zxid, blob_copy(kept.payload));
     }
-    return err;
+    return err == ERR_NOT_FOUND ? 0 : err;
 }
 
-void members_record_encode(const struct replica *r, struct buf *list)
+static struct kept_members to_kept_members(const struct store_members *record)
+{
+    return (struct kept_members){record->zxid, blob_bytes(record->payload)};
+}
+
+void members_record_encode(const struct replica *r, struct buf *list,
+                           struct marker_record *marker)
 {
     if (r->members.record.payload != NULL) {
-        record_put_members(list,
-                           &(struct kept_members){
-                               .zxid = r->members.record.zxid,
-                               .payload = blob_bytes(r->members.record.payload),
-                           });
+        struct kept_members kept = to_kept_members(&r->members.record);
+
+        record_put_members(list, &kept);
+    } else if (r->members.static_record.payload != NULL) {
+        marker->static_members = to_kept_members(&r->members.static_record);
     }
 }
 

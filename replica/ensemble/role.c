@@ -81,6 +81,7 @@ static void start_leading(struct replica *r)
                 zab_epoch(r->zab), (unsigned long long)r->zxid_delivered,
                 session_count(r->sessions));
     members_publish_config(r);
+    members_tick(r);
 }
 
 static void append_reclaim_entry(struct buf *claims, const struct conn *conn)

@@ -100,7 +100,7 @@ static void encode_checkpoint_marker(struct replica *r, struct buf *list)
         .session_count = session_count(r->sessions),
     };
 
-    members_record_encode(r, list);
+    members_record_encode(r, list, &marker);
     record_put_marker(list, &marker);
 }
 

@@ -80,7 +80,7 @@ static int load_entry(struct replica *r, const struct record_entry *entry,
             if (err == 0) {
                 tree_load_reserve(r->tree, r->load.marker.znode_count);
             }
-            return err;
+            return err != 0 ? err : members_record_load(r, entry);
         /* The membership record, which zab reads from the disk separately. */
         case 'c':
             return members_record_load(r, entry);
@@ -175,7 +175,8 @@ void load_end(struct replica *r, zxid_t zxid)
     if (last_restore_zxid(r) != r->load.restored) {
         local_sessions_drop_all(r);
     }
-    if (r->members.record.payload != NULL) {
+    if (r->members.record.payload != NULL ||
+        r->members.static_record.payload != NULL) {
         members_notify_changed(r);
     }
 }

@@ -265,13 +265,13 @@ static enum frame_outcome commit_restore(struct replica *r, struct conn *conn,
     }
     add_config_znode(r, zxid, &list);
     redactions_copy_to_tree(r, restore->tree, &list);
-    members_record_encode(r, &list);
     marker = (struct marker_record){
         .zxid = zxid,
         .tree_digest = tree_digest(restore->tree),
         /* tree_count() counts the root twice. */
         .znode_count = tree_count(restore->tree) - 1,
     };
+    members_record_encode(r, &list, &marker);
     record_put_marker(&list, &marker);
     submit_staging_op(r, STORE_SNAP_CHUNK, buf_bytes(&list));
     buf_deinit(&list);

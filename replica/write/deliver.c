@@ -356,8 +356,8 @@ static void complete_delivery(struct replica *r)
     } else {
         reply_to_client(r, &d->txn);
     }
-    if (members_payload_has_record(blob_bytes(d->payload))) {
-        members_on_record_applied(r);
+    if (r->role.successor != 0) {
+        members_resign_if_due(r);
     }
     release_delivery(r);
 }

@@ -26,12 +26,13 @@ bool can_propose_txn(const struct replica *r)
 /* Returns true if the leader can accept a client request. Requests are not
  * accepted while a membership change is waiting to complete, because the change
  * needs every committed transaction to be applied, which might never happen
- * under continuous writes. */
+ * under continuous writes. Requests wait for the whole of an automatic change,
+ * so that a change that nobody requested never makes a request fail. */
 bool propose_accepts_requests(const struct replica *r)
 {
     return can_propose_txn(r) && prep_can_accept_request(r->prep) &&
            r->route.queued_bytes < UNAPPLIED_BYTES_MAX &&
-           !r->members.record_due &&
+           !r->members.record_due && r->zxid_delivered >= r->role.quiet_zxid &&
            !(r->members.joint && zab_must_finalize_members(r->zab));
 }
 
@@ -102,6 +103,9 @@ void propose_txn_with_members(struct replica *r, const struct members *members,
 
     if (members != NULL || records_redaction(txn)) {
         r->role.preserved_zxid = zab_next_zxid(r->zab);
+    }
+    if (members != NULL && txn->session_id == 0) {
+        r->role.quiet_zxid = zab_next_zxid(r->zab);
     }
     buf_clear(&r->proposals.txn_bytes);
     if (members != NULL) {

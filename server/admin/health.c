@@ -223,6 +223,15 @@ static void print_wait_reason(struct admin_job *job, struct buf *out)
                         reason->lists[WAIT_LIST_FOREIGN]);
 }
 
+static void print_differing_voters(struct admin_job *job, struct buf *out)
+{
+    struct buf voters = {0};
+
+    inspect_differing_voters(job->view.replica, &voters);
+    print_optional_text(job, out, "voters_differ", buf_text(&voters));
+    buf_deinit(&voters);
+}
+
 bool admin_health(struct admin_job *job, struct buf *out)
 {
     const struct config *config = job->view.config;
@@ -242,6 +251,7 @@ bool admin_health(struct admin_job *job, struct buf *out)
     print_number_field(job, out, "uptime_ms", (uint64_t)server.uptime_ms);
     print_number_field(job, out, "members_absent",
                        count_absent_members(job, &server));
+    print_differing_voters(job, out);
     print_number_field(job, out, "damaged", job->view.store.damaged);
     if (job->view.uses_tls) {
         int days = job->view.certificate_days;

@@ -44,15 +44,15 @@ static const char *add_self_to_members(struct new_ensemble_plan *plan)
     return NULL;
 }
 
-/* Reads the members from the last membership record, or from zoo.cfg if there
- * is no record. If a reconfiguration was in progress, both the old and the new
- * members are included. */
+/* Reads the members from the last dynamic record, or from zoo.cfg if there is
+ * no such record. If a reconfiguration was in progress, both the old and the
+ * new members are included. */
 static const char *find_members(struct new_ensemble_plan *plan)
 {
     const struct durable_state *durable = &plan->durable;
     struct members found;
 
-    if (durable->members_count == 0) {
+    if (!durable_has_dynamic_members(durable)) {
         return members_text_parse(plan->configured_members, plan->arena,
                                   &plan->members);
     }
@@ -84,7 +84,8 @@ const char *new_ensemble_plan_prepare(struct new_ensemble_plan *plan)
     }
     plan->last =
         durable->zxid_last != 0 ? durable->zxid_last : durable->zxid_checkpoint;
-    plan->writes_members = plan->ensemble || durable->members_count > 0;
+    plan->writes_members =
+        plan->ensemble || durable_has_dynamic_members(durable);
     plan->may_lose_writes =
         !plan->ensemble || !durable->alone || plan->min_zxid != 0;
     plan->closes_sessions = plan->may_lose_writes && !plan->keep_sessions;

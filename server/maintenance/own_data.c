@@ -56,7 +56,7 @@ bool own_data_has_other_identity(const struct config *config,
     uint64_t id = store_server_id(store);
 
     if (id == 0 || id == config->my_id ||
-        store_durable_state(store)->members_count == 0) {
+        !durable_has_dynamic_members(store_durable_state(store))) {
         return false;
     }
     (void)snprintf(error, error_size, MEMBER_DATA, server_number(id));
@@ -72,8 +72,8 @@ int own_data_check_standalone(const struct config *config, struct store *store,
     if (own_data_has_other_identity(config, store, error, error_size)) {
         return ERR_INVALID;
     }
-    /* A membership record takes precedence over zoo.cfg. */
-    if (id == 0 || durable->members_count > 0) {
+    /* A dynamic record takes precedence over zoo.cfg. */
+    if (id == 0 || durable_has_dynamic_members(durable)) {
         return 0;
     }
     /* The ID alone proves nothing, because older releases kept the ID when a

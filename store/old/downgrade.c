@@ -117,8 +117,9 @@ int store_downgrade(struct store *store, uint32_t *format)
         store->failed = true;
         return err;
     }
-    *format = store->log.members_count > 0 ? STATE_FORMAT_MEMBERS
-                                           : STATE_FORMAT_FIRST;
+    *format = durable_has_dynamic_members(&store->durable)
+                  ? STATE_FORMAT_MEMBERS
+                  : STATE_FORMAT_FIRST;
     store->state.format = *format;
     err = state_write(fs, &store->state);
     err = err != 0 ? err : checkpoint_remove_runs(fs, live->dir);

@@ -107,7 +107,7 @@ static void mix_peer(uint64_t *hash, const struct zab *zab,
     if (peer->sync.stage == LEARNER_NONE) {
         return;
     }
-    mix(hash, (uint64_t)peer->sync.record_waived << 7 |
+    mix(hash, (uint64_t)peer->sync.lacks_record << 7 |
                   (uint64_t)peer->snap.has_large_record << 6 |
                   (uint64_t)peer->sync.fresh << 5 |
                   (uint64_t)peer->sync.voting << 4 |

@@ -122,9 +122,6 @@ size_t zab_input_format(const struct zab_input *in, char *text, size_t size)
             line_printf(&line, "%s %" PRIu64, in->lazy ? "lazy" : "not lazy",
                         in->peer_id);
             break;
-        case ZAB_IN_WAIVE_RECORD:
-            line_printf(&line, "waive record %" PRIu64, in->peer_id);
-            break;
         case ZAB_IN_CONFIRM_LEADERSHIP:
             line_printf(&line, "confirm leadership");
             break;

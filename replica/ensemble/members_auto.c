@@ -1,0 +1,143 @@
+/* Starts the membership changes that no client requests. The leader records the
+ * data ID of every voter, moves a vote to a replacement disk, and follows edits
+ * of the server.N lines (docs/internals/zab.md#static-records). */
+#include "replica/replica_internal.h"
+
+static bool find_learner(const struct replica *r, uint64_t id,
+                         struct zab_learner_status *learner)
+{
+    return zab_get_learner_status(r->zab, zab_member_index(r->zab, id),
+                                  learner);
+}
+
+/* Returns the data ID that a voter should have in the next record. `recorded`
+ * is the voter's present data ID, or 0. */
+static uint64_t choose_data_id(const struct replica *r, uint64_t id,
+                               uint64_t recorded)
+{
+    struct zab_learner_status learner;
+
+    if (id == r->self_id) {
+        return zab_data_id(r->zab);
+    }
+    if (!find_learner(r, id, &learner) || learner.data == 0 ||
+        !(learner.voting || learner.synced || learner.fed ||
+          learner.awaits_record)) {
+        return recorded;
+    }
+    /* A vote can move only if the other voters form a quorum. Otherwise, the
+     * change could not be committed, and an election would need both the old
+     * and the new machine. */
+    return recorded == 0 || learner.may_replace ? learner.data : recorded;
+}
+
+struct member_list members_assign_data_ids(struct replica *r,
+                                           const struct member_list *list,
+                                           const struct member_list *recorded)
+{
+    struct member *items = ARENA_NEW(r->arena, struct member, list->count + 1);
+
+    for (size_t i = 0; i < list->count; i++) {
+        const struct member *before = members_find(recorded, list->items[i].id);
+        uint64_t data = before != NULL && before->weight > 0 ? before->data : 0;
+
+        items[i] = list->items[i];
+        items[i].data =
+            items[i].weight > 0 ? choose_data_id(r, items[i].id, data) : 0;
+    }
+    return (struct member_list){items, list->count};
+}
+
+static bool lists_are_equal(const struct member_list *a,
+                            const struct member_list *b)
+{
+    for (size_t i = 0; i < a->count && a->count == b->count; i++) {
+        const struct member *x = &a->items[i], *y = &b->items[i];
+
+        if (x->id != y->id || x->weight != y->weight || x->group != y->group ||
+            x->data != y->data || !slice_equal(x->address, y->address)) {
+            return false;
+        }
+    }
+    return a->count == b->count;
+}
+
+/* The reasons for which the listed learners need a new membership record. */
+struct learner_needs {
+    bool vote;    /* A voter without data waits for its vote. */
+    bool repeat;  /* A learner has lost the static record. */
+    bool dynamic; /* A joining server cannot read static records. */
+};
+
+static struct learner_needs find_learner_needs(const struct replica *r,
+                                               const struct member_list *list)
+{
+    struct learner_needs needs = {0};
+
+    for (size_t i = 0; i < list->count; i++) {
+        uint64_t id = list->items[i].id;
+        bool older = peer_version_is_older(r, id, PEER_VERSION_STATIC_MEMBERS);
+        struct zab_learner_status learner;
+
+        if (find_learner(r, id, &learner) &&
+            (learner.synced || learner.awaits_record)) {
+            needs.vote |= learner.awaits_record;
+            needs.repeat |= learner.lacks_record && !older;
+            needs.dynamic |= learner.joining && older;
+        }
+    }
+    return needs;
+}
+
+/* Completes a change of an ensemble that has no dynamic record, and returns
+ * true if the change is needed. */
+static bool plan_static_change(struct replica *r, struct members *change)
+{
+    const struct learner_needs needs = find_learner_needs(r, &change->old);
+    struct member_list recorded, configured;
+
+    if (needs.dynamic && members_may_change(r, change)) {
+        return true;
+    }
+    change->is_static = true;
+    if (!members_get_static(r, &recorded)) {
+        /* An older leader would not maintain the record, so the first record
+         * waits for the end of an upgrade if possible. */
+        return needs.vote ||
+               peers_support_version(r, PEER_VERSION_STATIC_MEMBERS);
+    }
+    if (members_differ_from_config(r)) {
+        members_get_configured(r, &configured);
+        if (zab_can_adopt_voters(r->zab, &configured)) {
+            change->now = members_assign_data_ids(r, &configured, &recorded);
+        }
+    }
+    return needs.repeat || !lists_are_equal(&change->now, &recorded);
+}
+
+/* Fills in *change and returns true if a membership change is needed. */
+static bool plan_change(struct replica *r, struct members *change)
+{
+    *change = (struct members){0};
+    members_get_current(r, &change->old);
+    change->now = members_assign_data_ids(r, &change->old, &change->old);
+    if (r->members.record.payload != NULL) {
+        return !lists_are_equal(&change->old, &change->now);
+    }
+    return plan_static_change(r, change) &&
+           members_count(change) <= MEMBERS_RECORD_MAX;
+}
+
+void members_tick(struct replica *r)
+{
+    struct members change;
+    bool needed = r->role.leading && !r->standalone &&
+                  r->config.zab.members_change &&
+                  zab_members_are_settled(r->zab) && plan_change(r, &change);
+
+    /* Under continuous writes, there might never be room for a proposal. */
+    r->members.record_due = needed && !can_propose_txn(r);
+    if (needed && can_propose_txn(r)) {
+        members_begin_change(r, &(struct origin){.id = r->self_id}, &change);
+    }
+}
