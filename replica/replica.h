@@ -71,6 +71,9 @@ struct replica_config {
     /* True if this server's data directory was created by a release that
      * supports membership records. */
     bool data_is_new;
+    /* True if zoo.cfg lists no other voter and cannot be rewritten, so that
+     * this server would start a second ensemble after losing its data. */
+    bool must_stay_alone;
     /* True to close every connection that has a request in flight when the
      * leader is lost. The simulator sets this to imitate release 0.3.0. */
     bool never_resends;

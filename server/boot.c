@@ -20,6 +20,7 @@
 #include "server/log/audit.h"
 #include "server/maintenance/own_data.h"
 #include "server/maintenance/zookeeper_data.h"
+#include "server/members.h"
 #include "server/migrate/cluster.h"
 #include "server/migrate/migrate.h"
 #include "server/process/crash_record.h"
@@ -350,6 +351,8 @@ int boot_open(struct config *config, struct restart_state *previous,
     fill_replica_config(config, &settings);
     settings.data_is_new =
         members_data_id_is_new(store_durable_state(*store)->data_id);
+    settings.must_stay_alone = !config->joins && !has_other_voters(config) &&
+                               !members_file_is_replaceable(config);
     settings.checkpoint_log_bytes = store_segment_size(*store);
     config_format_members(config, &members_text);
     settings.members_text = buf_bytes(&members_text);

@@ -25,6 +25,8 @@ void members_refresh(const struct replica *replica, struct config *config,
                      struct event_base *base, struct loop *loop,
                      struct net_peer **peers);
 
+/* Returns true if a membership change could be written to zoo.cfg. */
+bool members_file_is_replaceable(const struct config *config);
 /* Creates the writer of the dynamicConfigFile. config must still be as it was
  * read, so call this function before members_refresh(). */
 struct members_file *members_file_open(const struct config *config);

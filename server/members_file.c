@@ -23,6 +23,7 @@
 #include "store/owner.h"
 
 #define CONFIG_SIZE_MAX ((size_t)1024 * 1024)
+#define TEMPORARY_SUFFIX ".corral-tmp"
 
 struct members_write_job {
     char *config_file;
@@ -96,7 +97,7 @@ static int sync_parent_dir(const char *path)
 static int replace_file(const char *path, const struct buf *bytes,
                         const struct stat *like)
 {
-    char *temporary = text_printf("%s.corral-tmp", path);
+    char *temporary = text_printf("%s" TEMPORARY_SUFFIX, path);
     int fd, err;
 
     (void)unlink(temporary); /* a killed process may have left one */
@@ -315,6 +316,32 @@ static void format_dynamic_config(struct slice text,
         }
     }
     buf_deinit(&key);
+}
+
+bool members_file_is_replaceable(const struct config *config)
+{
+    char *path = config->file != NULL ? realpath(config->file, NULL) : NULL;
+    char *temporary;
+    bool replaceable;
+    int fd;
+
+    if (path == NULL) {
+        return false;
+    }
+    temporary = text_printf("%s" TEMPORARY_SUFFIX, path);
+    /* A file that is a mount point, as is common in containers, can be neither
+     * linked nor replaced. Other errors of link() prove nothing. */
+    (void)unlink(temporary);
+    replaceable = link(path, temporary) == 0 || errno != EXDEV;
+    (void)unlink(temporary);
+    fd = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (fd >= 0) {
+        (void)close(fd); /* nothing was written */
+        (void)unlink(temporary);
+    }
+    mem_free(temporary);
+    free(path); /* allocated by realpath() */
+    return replaceable && fd >= 0;
 }
 
 struct members_file *members_file_open(const struct config *config)

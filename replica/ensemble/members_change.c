@@ -190,6 +190,22 @@ static size_t count_voters(const struct member_list *list)
     return voters;
 }
 
+/* Returns true, and logs a warning, if the change would add a second voter
+ * although only dataDir could record that this server is no longer alone. */
+static bool growth_is_unsafe(struct replica *r, const struct members *change)
+{
+    if (!r->config.must_stay_alone || count_voters(&change->old) > 1 ||
+        count_voters(&change->now) <= 1) {
+        return false;
+    }
+    replica_log(r, REPLICA_WARN, "members_refused",
+                "reason=\"zoo.cfg cannot be rewritten, so this server would "
+                "start a second ensemble after losing its data; add "
+                "joinEnsemble=true and this server's server.N line to zoo.cfg, "
+                "and restart the server\"");
+    return true;
+}
+
 static bool may_write_config_znode(struct replica *r,
                                    const struct origin *origin)
 {
@@ -238,7 +254,8 @@ void members_handle_reconfig(struct replica *r, const struct origin *origin,
     if (code == ZK_OK && !may_write_config_znode(r, origin)) {
         code = ZK_NO_AUTH;
     }
-    if (code == ZK_OK && any_server_number_too_high(request->joining)) {
+    if (code == ZK_OK && (any_server_number_too_high(request->joining) ||
+                          growth_is_unsafe(r, &change))) {
         code = ZK_BAD_ARGUMENTS;
     }
     if (code == ZK_OK) {
@@ -467,6 +484,9 @@ validate_members_request(struct replica *r, const struct origin *origin,
         !all_have_addresses(next) || has_unreachable_address(r, next) ||
         !all_voters_have_group(next)) {
         return ZK_BAD_ARGUMENTS;
+    }
+    if (growth_is_unsafe(r, change)) {
+        return ZK_DATA_INCONSISTENCY;
     }
     return new_voters_are_ready(r, now, next) ? ZK_OK : ZK_NEW_CONFIG_NO_QUORUM;
 }

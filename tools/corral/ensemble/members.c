@@ -104,6 +104,28 @@ static int read_members(struct membership_change *change)
 
 /* ---- membership requests ---- */
 
+/* Explains which lines the only voter needs in its zoo.cfg before it can get
+ * other voters. */
+static int report_unsafe_growth(const struct membership_change *change)
+{
+    struct member voter = {.id = server_id_from_number(1),
+                           .address = SLICE_LITERAL("HOST:2888:3888")};
+
+    for (size_t i = 0; i < change->list.count; i++) {
+        if (change->list.items[i].weight > 0) {
+            voter = change->list.items[i];
+        }
+    }
+    return cli_error(
+        change->cli, CLI_FAILED,
+        "%s: the only voter cannot rewrite its zoo.cfg, so it would start a "
+        "second ensemble if it lost its data. Add the lines 'server.%" PRIu64
+        "=%.*s' and 'joinEnsemble=true' to that file, restart the server, and "
+        "run this command again",
+        change->what, server_number(voter.id), (int)voter.address.len,
+        (const char *)voter.address.ptr);
+}
+
 static int report_change_error(const struct membership_change *change,
                                enum corral_members_action action, int code)
 {
@@ -119,6 +141,8 @@ static int report_change_error(const struct membership_change *change,
                 "release 0.1.0, or the upgrade from 0.1.0 is not finished (see "
                 "corral upgrade status)",
                 change->what);
+        case CORRAL_DATA_INCONSISTENCY:
+            return report_unsafe_growth(change);
         case CORRAL_UNIMPLEMENTED:
             return cli_error(change->cli, CLI_FAILED,
                              "%s: the servers do not support this command (for "
