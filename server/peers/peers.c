@@ -187,9 +187,11 @@ int net_peer_open(struct event_base *base, const struct config *config,
 
     *net = NULL;
     /* An ensemble of one server still listens if reconfiguration lets others
-     * join it. A standalone server does not. */
+     * join it. A standalone server does not, unless joinEnsemble shows that it
+     * may belong to an ensemble that will connect to it. */
     if (!config_has_other_servers(config) &&
-        !(config->ensemble && config->reconfig)) {
+        !(config->ensemble && config->reconfig) &&
+        !(config->joins && config_own_server_line(config) != NULL)) {
         return 0;
     }
     err = create_net_peer(base, config, loop, net);
