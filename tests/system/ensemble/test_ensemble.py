@@ -581,7 +581,8 @@ def test_new_machines_that_know_few_members_are_no_quorum():
 
 def test_servers_that_all_wait_to_join_say_so():
     corral_only('joinEnsemble is ours')
-    with Ensemble(servers=2).running() as e:
+    # Servers of version 6 write no membership record by themselves.
+    with Ensemble(servers=2, config='peerProtocolVersion=6').running() as e:
         for member in e.servers:
             member.stop()
             member.config = 'joinEnsemble=true\n'
@@ -606,7 +607,7 @@ def test_a_joining_server_that_knows_nobody_says_so():
 def test_a_joining_server_votes_for_the_others():
     """As with 0.2.0, where the members never changed."""
     corral_only('joinEnsemble is ours')
-    with Ensemble(servers=3).running() as e:
+    with Ensemble(servers=3, config='peerProtocolVersion=6').running() as e:
         for member in e.servers:
             member.stop()
         for member in e.servers[:2]:

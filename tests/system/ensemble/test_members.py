@@ -274,6 +274,9 @@ def damaged_beside_a_fixed_zoo_cfg(e: Growing) -> None:
     for member in e.servers:
         member.start()
     one.wait_serving()
+    one.stop()
+    one.config += 'joinEnsemble=true\n'  # Growth requires this line.
+    one.start().wait_serving()
     one.corral('member', 'add', *map(e.line, e.servers))
     one.wait_log('event=members_not_written')
     one.stop()

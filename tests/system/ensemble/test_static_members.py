@@ -1,0 +1,239 @@
+#!/usr/bin/python3
+"""Ensembles whose members are maintained in zoo.cfg. The ensemble records its
+voters and their disks by itself, and follows edits of the server.N lines.
+
+    [CORRALD_RELEASED=PATH] test_static_members.py
+
+CORRALD_RELEASED is the corrald of release 0.4.0. Without it, the older servers
+run the current release with peer protocol version 6."""
+
+import os
+import shutil
+from typing import Dict, Iterable, List, Set
+
+from harness import named_tests
+from harness.checks import equal, wait_for
+from harness.ensemble import Growing, Member, NamedPorts
+from harness.fenced import SUPER, hashed
+from harness.kazoo_client import Kazoo
+
+RELEASED = os.environ.get('CORRALD_RELEASED')
+# These tests show what the record alone prevents.
+NO_WAIT = 'restartWaitMs=0\n'
+
+
+class Edited(NamedPorts):
+    """Each server's zoo.cfg lists the servers in listed[server ID]."""
+
+    def __init__(self, servers: int, first: Set[int]) -> None:
+        super().__init__(servers=servers, config=NO_WAIT)
+        self.listed: Dict[int, Set[int]] = {m.id: first for m in self.servers}
+
+    def config_text(self, member: Member) -> str:
+        omitted = tuple('server.%d=' % m.id for m in self.servers
+                        if m.id not in self.listed[member.id])
+        return ''.join(
+            line for line in super().config_text(member).splitlines(True)
+            if not line.startswith(omitted))
+
+    def edit(self, member: Member, listed: Set[int]) -> None:
+        if member.alive():
+            equal(member.stop(), 0)
+        self.listed[member.id] = listed
+        member.start().wait_serving()
+
+    def voter_count(self) -> int:
+        return int(self.leader().metrics().get('zk_quorum_size', 0))
+
+
+def start(members: List[Member]) -> None:
+    for member in members:
+        member.start()
+    for member in members:
+        member.wait_serving()
+
+
+def check_not_rewritten(members: Iterable[Member]) -> None:
+    for member in members:
+        assert 'event=members_written' not in member.log_text(), member
+        with open(member.config_path) as file:
+            equal(file.read(), member.ensemble.config_text(member))
+
+
+def start_without_leader(member: Member) -> None:
+    """Starts the server, and checks that it finds no leader before it logs the
+    reason for its wait."""
+    def waits() -> bool:
+        equal(member.mode(), None)
+        return 'event=waiting' in member.log_text()[logged:]
+
+    logged = len(member.log_text())
+    member.start().wait_until(waits, 'a failed election', 20)
+
+
+def check_old_disk_has_no_vote(replaced: Member, lagging: Member,
+                               intact: Member) -> None:
+    """Replaces a disk, and puts the old disk back after a write that only the
+    new disk and one other server have stored."""
+    intact.corral('set', '/balance', 'old')
+    old_disk = replaced.data_dir + '.old'
+    replaced.kill()
+    os.rename(replaced.data_dir, old_disk)
+    replaced.start().wait_serving()
+    equal(replaced.mode(), 'follower')
+    lagging.corral('sync')
+    lagging.kill()
+    for member in intact, replaced:
+        member.wait_serving()
+    intact.corral('set', '/balance', 'new')
+    intact.kill()
+    replaced.kill()
+    shutil.rmtree(replaced.data_dir)
+    os.rename(old_disk, replaced.data_dir)
+    start_without_leader(replaced)
+    start_without_leader(lagging)
+    start([intact])
+    for member in intact, lagging, replaced:
+        member.wait_serving()
+        member.corral('sync')
+        equal(member.corral('get', '/balance'), 'new')
+
+
+def test_the_first_leaders_old_disk_has_no_vote() -> None:
+    with NamedPorts(servers=3, config=NO_WAIT).running() as e:
+        leader = e.leader()
+        leader.corral('create', '/balance')
+        lagging, intact = [m for m in e.servers if m is not leader]
+        check_old_disk_has_no_vote(leader, lagging, intact)
+        check_not_rewritten(e.servers)
+
+
+def select_release(member: Member, old: bool) -> None:
+    member.config = 'peerProtocolVersion=6\n' if old else NO_WAIT
+    member.binary = os.path.abspath(RELEASED) if old and RELEASED else None
+
+
+def test_upgrade_and_rollback() -> None:
+    with NamedPorts(servers=3) as e:
+        one, two, three = e.servers
+        for member in e.servers:
+            select_release(member, True)
+        e.start().wait_serving()
+        one.corral('create', '/balance')
+        for old in False, True, False:
+            for member in e.servers:
+                equal(member.stop(), 0)
+                select_release(member, old)
+                member.start()
+                e.wait_serving()
+                member.corral('set', '/balance', 'upgrading')
+        check_old_disk_has_no_vote(one, two, three)
+        check_not_rewritten(e.servers)
+
+
+def test_editing_the_voters_with_a_rolling_restart() -> None:
+    small, large = {1, 2, 3}, {1, 2, 3, 4, 5}
+    with Edited(5, small) as e:
+        one, two, three, four, five = e.servers
+        start([one, two, three])
+        one.corral('create', '/a', 'kept')
+        e.listed[4] = e.listed[5] = large
+        four.start()
+        five.start()
+        e.edit(one, large)
+        equal(e.voter_count(), 3)
+        status = one.corral('status', status=1)
+        assert 'voters are 1, 2, 3' in status, status
+        for member in two, three:
+            e.edit(member, large)
+        wait_for(lambda: e.voter_count() == 5, 'five voters')
+        wait_for(lambda: len(e.followers()) == 4, 'the new votes')
+        e.wait_serving()
+        assert 'does not match' not in one.corral('status')
+        assert 'server.5=' in five.corral('config')
+
+        # An outdated file neither makes two servers a quorum nor hides the
+        # addresses of the other servers.
+        for member in e.servers:
+            member.stop()
+        e.listed[1] = e.listed[2] = small
+        start_without_leader(one)
+        start_without_leader(two)
+        assert 'event=voters_differ' in two.log_text()
+        start([four, five])
+        equal(e.voter_count(), 5)
+
+        e.edit(three, small)
+        for member in four, five:
+            member.stop()
+        wait_for(lambda: e.voter_count() == 3, 'three voters')
+        one.corral('sync')
+        three.stop()
+        one.wait_serving()
+        equal(one.corral('get', '/a'), 'kept')
+        check_not_rewritten(e.servers)
+
+
+def test_a_replacement_with_join_ensemble_needs_no_command() -> None:
+    with Edited(3, {1, 2, 3}).running() as e:
+        one, two, three = e.servers
+        three.kill()
+        three.wipe()
+        three.config += 'joinEnsemble=true\n'
+        e.edit(three, {1, 3})
+        one.corral('leader', 'move', '3')
+        wait_for(lambda: e.leader() is three, 'the replacement to lead')
+        e.wait_serving()
+        assert 'server.2=' in three.corral('config')
+        check_not_rewritten(e.servers)
+        three.corral('server', 'replace', '3')
+        two.wait_log('event=members_written')
+
+
+def test_moving_the_leader_changes_nothing_else() -> None:
+    config = 'reconfigEnabled=true\n' \
+        'DigestAuthenticationProvider.superDigest=%s\n' % hashed(SUPER)
+    with NamedPorts(servers=3, config=config).running() as e:
+        successor = e.followers()[0]
+        admin = Kazoo(successor.hosts, SUPER)
+        before = successor.corral('config')
+        successor.corral('leader', 'move', str(successor.id))
+        wait_for(lambda: e.leader() is successor, 'the successor to lead')
+        e.wait_serving()
+        equal(successor.corral('config'), before)
+        check_not_rewritten(e.servers)
+
+        # As in ZooKeeper, the mzxid can stand for the version.
+        data, stat = admin.get('/zookeeper/config')
+        admin.reconfig(joining=data.decode().splitlines()[0], leaving=None,
+                       new_members=None, from_config=stat.mzxid)
+        admin.disconnect()
+
+
+def test_growth_needs_a_trace_outside_the_data_directory() -> None:
+    with Growing(servers=3) as e:
+        one, two, three = e.servers
+        # No temporary file can have a longer name, even for root.
+        one.config_path = os.path.join(one.directory, 'z' * 250)
+        for member in e.servers:
+            member.start()
+        one.wait_serving()
+        one.corral('create', '/a', 'kept')
+        command = ('server', 'add', *map(e.line, e.servers))
+        lines = one.corral(*command, status=1).split("'")[1::2]
+        equal([line.partition('=')[0] for line in lines],
+              ['server.1', 'joinEnsemble'])
+        one.stop()
+        one.config += '\n'.join(lines) + '\n'
+        one.start().wait_serving()
+        one.corral(*command)
+
+        one.kill()
+        one.wipe()
+        one.start().wait_serving()
+        equal(one.mode(), 'follower')
+        equal(one.corral('get', '/a'), 'kept')
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())
