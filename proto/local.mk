@@ -1,5 +1,6 @@
 noinst_LIBRARIES += proto/libproto.a
 proto_libproto_a_SOURCES = \
+	proto/acl_expander.c proto/acl_expander.h \
 	proto/address.c proto/address.h \
 	proto/backup.c proto/backup.h \
 	proto/client.c proto/client.h \

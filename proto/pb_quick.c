@@ -389,6 +389,7 @@ bool pb_quick_get_znode(struct slice from, struct znode_record *record)
     record->mzxid = record->pzxid = record->czxid;
     record->sequence = 0;
     record->ephemeral_owner = 0;
+    record->acl_record = 0;
     mtime = ctime;
     if (!get_optional_bytes(&from, 3, &record->data) ||
         !get_optional_fixed64(&from, 4, &record->mzxid) ||

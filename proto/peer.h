@@ -72,6 +72,8 @@ enum peer_link {
 #define PEER_VERSION_CONFIRM 7U
 #define PEER_VERSION_RESTORE_ZNODE 7U
 #define PEER_VERSION_STATIC_MEMBERS 7U
+/* A snapshot may contain ACL records (see proto/record.h). */
+#define PEER_VERSION_ACL_RECORDS 7U
 #define PEER_VERSION_MAX 7U
 
 #define PEER_MSG_MAP(X)                                              \

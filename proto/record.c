@@ -17,6 +17,12 @@
 #define SESSION_KEY_SIZE 9
 #define LOG_HEADER 12
 #define PASSWORD_SIZE 16
+#define ACL_KEY_PREFIX SLICE_LITERAL("ma")
+#define ACL_KEY_SIZE 10
+/* A znode record that refers to an ACL record ends with the field acl_empty,
+ * the tag of the field acl_record, and the 8-byte ID. */
+#define ACL_REFERENCE_PREFIX SLICE_LITERAL("\x60\x01\xc1\x02")
+#define ACL_REFERENCE_SIZE 12
 
 /* The first byte of a key, which identifies the type of the record. */
 enum {
@@ -74,7 +80,8 @@ void record_put_znode(struct buf *list, const struct znode_record *record)
     Disk__Acl few[PB_ACLS_FEW];
     Disk__Acl *few_pointers[PB_ACLS_FEW];
     struct pb_acls acls = {few, few_pointers, 0, PB_ACLS_FEW};
-    size_t many = record->acl_count > PB_ACLS_FEW ? record->acl_count : 0;
+    size_t count = record->acl_record != 0 ? 0 : record->acl_count;
+    size_t many = count > PB_ACLS_FEW ? count : 0;
     size_t value_at;
 
     if (many > 0) {
@@ -100,11 +107,13 @@ void record_put_znode(struct buf *list, const struct znode_record *record)
     message.sequence = record->sequence;
     message.has_ephemeral_owner = record->ephemeral_owner != 0;
     message.ephemeral_owner = record->ephemeral_owner;
-    if (!pb_acl_is_open(record->acl, record->acl_count)) {
-        message.has_acl_empty = record->acl_count == 0;
-        message.acl_empty = record->acl_count == 0;
-        message.n_acl = record->acl_count;
-        pb_acl_to_protobuf(&acls, record->acl, record->acl_count, &message.acl);
+    message.has_acl_record = record->acl_record != 0;
+    message.acl_record = record->acl_record;
+    if (!pb_acl_is_open(record->acl, count)) {
+        message.has_acl_empty = count == 0;
+        message.acl_empty = count == 0;
+        message.n_acl = count;
+        pb_acl_to_protobuf(&acls, record->acl, count, &message.acl);
     }
     put_znode_key(list, record->path, 0);
     value_at = list->len;
@@ -179,6 +188,36 @@ void record_put_members(struct buf *list, const struct kept_members *record)
 
     *put_entry_header(list, 1, 0) = KEY_MEMBERS;
     finish_entry_with_message(list, 1, &message.base);
+}
+
+static void put_acl_key(struct buf *list, uint64_t id, uint32_t size)
+{
+    uint8_t *key = put_entry_header(list, ACL_KEY_SIZE, size);
+
+    CHECK(id != 0);
+    memcpy(key, ACL_KEY_PREFIX.ptr, ACL_KEY_PREFIX.len);
+    bytes_store64(key + ACL_KEY_PREFIX.len, id);
+}
+
+void record_put_acl(struct buf *list, const struct acl_record *record)
+{
+    Disk__AclRecord message;
+    struct pb_acls acls = {MEM_ARRAY(Disk__Acl, record->acl_count),
+                           MEM_ARRAY(Disk__Acl *, record->acl_count), 0,
+                           record->acl_count};
+
+    disk__acl_record__init(&message);
+    message.n_acl = record->acl_count;
+    pb_acl_to_protobuf(&acls, record->acl, record->acl_count, &message.acl);
+    put_acl_key(list, record->id, 0);
+    finish_entry_with_message(list, ACL_KEY_SIZE, &message.base);
+    mem_free(acls.items);
+    mem_free(acls.pointers);
+}
+
+void record_delete_acl(struct buf *list, uint64_t id)
+{
+    put_acl_key(list, id, DELETED);
 }
 
 void record_delete_znode(struct buf *list, struct slice path)
@@ -278,9 +317,67 @@ int record_get_znode(const struct record_entry *entry, struct arena *arena,
     record->aversion = message->aversion;
     record->sequence = message->sequence;
     record->ephemeral_owner = message->ephemeral_owner;
+    record->acl_record = message->acl_record;
     pb_acl_from_protobuf(message->acl, message->n_acl, message->acl_empty,
                          arena, &record->acl, &record->acl_count);
+    return record->acl_record != 0 && record->acl_count > 0 ? ERR_CORRUPT : 0;
+}
+
+uint64_t record_acl_id(struct slice key)
+{
+    return key.len == ACL_KEY_SIZE && slice_starts_with(key, ACL_KEY_PREFIX)
+               ? bytes_load64(key.ptr + ACL_KEY_PREFIX.len)
+               : 0;
+}
+
+int record_get_acl(const struct record_entry *entry, struct arena *arena,
+                   struct acl_record *record)
+{
+    const Disk__AclRecord *message;
+
+    record->id = record_acl_id(entry->key);
+    if (record->id == 0 || slice_is_absent(entry->value)) {
+        return ERR_CORRUPT;
+    }
+    message = pb_unpack(&disk__acl_record__descriptor, arena, entry->value);
+    if (message == NULL || message->n_acl == 0) {
+        return ERR_CORRUPT;
+    }
+    pb_acl_from_protobuf(message->acl, message->n_acl, false, arena,
+                         &record->acl, &record->acl_count);
     return 0;
+}
+
+uint64_t record_referenced_acl_id(const struct record_entry *entry,
+                                  struct arena *arena)
+{
+    struct slice value = entry->value;
+    struct znode_record znode;
+
+    /* Checking the last bytes rules out most records cheaply. The rest must be
+     * decoded, because a znode's data can end with the same bytes. */
+    return value.len >= ACL_REFERENCE_SIZE &&
+                   slice_starts_with(
+                       slice_after(value, value.len - ACL_REFERENCE_SIZE),
+                       ACL_REFERENCE_PREFIX) &&
+                   record_get_znode(entry, arena, &znode) == 0
+               ? znode.acl_record
+               : 0;
+}
+
+void record_put_expanded_znode(struct buf *list,
+                               const struct record_entry *znode,
+                               struct slice acl)
+{
+    size_t value_at;
+
+    CHECK(znode->value.len >= ACL_REFERENCE_SIZE);
+    put_znode_key(list, slice_after(znode->key, 1), 0);
+    value_at = list->len;
+    buf_append(list, slice_make(znode->value.ptr,
+                                znode->value.len - ACL_REFERENCE_SIZE));
+    buf_append(list, acl);
+    finish_entry(list, znode->key.len, value_at);
 }
 
 /* Unpacks each session into a temporary arena, because the caller does not

@@ -3,9 +3,10 @@
  *
  * A key is 'n' followed by a path for a znode, 's' followed by an 8-byte
  * big-endian ID for a session, 'm' for the marker record, which summarizes the
- * checkpoint, or 'c' for the latest membership record, if there is one. A value
- * is a protobuf message (see record.proto), followed by the 4-byte big-endian
- * CRC-32C of the key and the message. */
+ * checkpoint, 'c' for the latest membership record, if there is one, or "ma"
+ * followed by an 8-byte big-endian ID for an ACL record. A value is a protobuf
+ * message (see record.proto), followed by the 4-byte big-endian CRC-32C of the
+ * key and the message. */
 #ifndef CORRAL_PROTO_RECORD_H
 #define CORRAL_PROTO_RECORD_H
 
@@ -23,6 +24,17 @@ struct znode_record {
      * cversion. */
     uint64_t sequence;
     uint64_t ephemeral_owner;
+    const struct zk_acl *acl;
+    size_t acl_count;
+    /* The ID of the ACL record that contains the ACL, or 0. If the ID is not 0,
+     * acl is ignored in encoding and is empty after decoding. */
+    uint64_t acl_record;
+};
+
+/* A large ACL, which is stored once for all the znodes that use it. In key
+ * order, the ACL records follow the marker record and precede the znodes. */
+struct acl_record {
+    uint64_t id; /* never 0 */
     const struct zk_acl *acl;
     size_t acl_count;
 };
@@ -62,6 +74,8 @@ void record_put_znode(struct buf *list, const struct znode_record *record);
 void record_put_session(struct buf *list, const struct session_record *record);
 void record_put_marker(struct buf *list, const struct marker_record *record);
 void record_put_members(struct buf *list, const struct kept_members *record);
+void record_put_acl(struct buf *list, const struct acl_record *record);
+void record_delete_acl(struct buf *list, uint64_t id);
 void record_delete_znode(struct buf *list, struct slice path);
 void record_delete_session(struct buf *list, uint64_t id);
 
@@ -91,6 +105,21 @@ int record_get_marker(const struct record_entry *entry,
  * ERR_NOT_FOUND. */
 int record_get_members(const struct record_entry *entry, struct arena *arena,
                        struct kept_members *record);
+int record_get_acl(const struct record_entry *entry, struct arena *arena,
+                   struct acl_record *record);
+
+/* Returns the ID in the key of an ACL record, or 0 for any other key. */
+uint64_t record_acl_id(struct slice key);
+/* Returns the ID of the ACL record to which a znode record refers, or 0 for any
+ * other entry. */
+uint64_t record_referenced_acl_id(const struct record_entry *entry,
+                                  struct arena *arena);
+/* Appends a copy of a znode record in which `acl`, the value of an ACL record,
+ * replaces the reference. The record must have a reference. All other bytes are
+ * preserved, including a redacted value. */
+void record_put_expanded_znode(struct buf *list,
+                               const struct record_entry *znode,
+                               struct slice acl);
 
 /* Append to and read from a list of log records, in the format that
  * STORE_READ_LOG returns: a 64-bit zxid, a 32-bit length and the payload.

@@ -97,6 +97,9 @@ struct store_op {
      * take effect when the last part is written. SNAP_END discards the parts of
      * an incomplete checkpoint. */
     bool more;
+    /* READ_SNAP: the reader supports ACL records. Otherwise, each znode record
+     * contains its whole ACL. Only the first operation of a read decides. */
+    bool acl_records;
 };
 
 struct store_result {

@@ -114,6 +114,9 @@ struct replica *replica_create(const struct replica_config *config,
         tree_create(seed_from_entropy(config, 0)),
         session_table_create(seed_from_entropy(config, 1), config->tick_ms));
 
+    if (config->inline_acls) {
+        tree_keep_acls_inline(r->tree);
+    }
     r->checkpoint.zxid = durable->zxid_checkpoint;
     return r;
 }

@@ -74,6 +74,9 @@ struct replica_config {
     /* True if zoo.cfg lists no other voter and cannot be rewritten, so that
      * this server would start a second ensemble after losing its data. */
     bool must_stay_alone;
+    /* True if checkpoints must stay readable for releases before 0.5.0, which
+     * do not support ACL records. */
+    bool inline_acls;
     /* True to close every connection that has a request in flight when the
      * leader is lost. The simulator sets this to imitate release 0.3.0. */
     bool never_resends;

@@ -134,8 +134,9 @@ int stored_sessions_close(const struct store_runner *store,
     int err;
 
     map_init(&sessions, (uint64_t)time_ms);
-    err = scan_for_sessions(store, (struct store_op){.type = STORE_READ_SNAP},
-                            &sessions);
+    err = scan_for_sessions(
+        store, (struct store_op){.type = STORE_READ_SNAP, .acl_records = true},
+        &sessions);
     if (err == 0 && durable->zxid_last > checkpoint) {
         err = scan_for_sessions(
             store,

@@ -16,6 +16,7 @@
 #ifndef CORRAL_STORE_CHECKPOINT_H
 #define CORRAL_STORE_CHECKPOINT_H
 
+#include "proto/acl_expander.h"
 #include "proto/store_op.h"
 #include "store/changes.h"
 
@@ -25,6 +26,8 @@ struct checkpoint_reader {
     uint64_t id;
     struct marker_record marker;
     struct run_merge merge;
+    /* NULL if the reader supports ACL records. */
+    struct acl_expander *expander;
     /* True if a snapshot has replaced the checkpoint that was being read. */
     bool lost;
 };
@@ -108,6 +111,10 @@ struct checkpoint {
     size_t readers_count, readers_capacity;
     /* True if directories of old generations may still need to be deleted. */
     bool garbage;
+    /* True if the state files name a format that has ACL records. */
+    bool acl_records_allowed;
+    /* True if the current operation must wait for the change to that format. */
+    bool awaits_format_change;
 };
 
 /* ---- checkpoint.c. These functions return ERR_BUSY if the disk is full. */

@@ -43,6 +43,7 @@ static int open_reader(struct checkpoint *checkpoint, const struct store_op *op,
     made = &checkpoint->readers[checkpoint->readers_count++];
     *made = (struct checkpoint_reader){
         .owner = op->owner, .id = op->reader_id, .marker = live->marker};
+    made->expander = op->acl_records ? NULL : acl_expander_create();
     *reader = made;
     err = run_merge_open(&made->merge, checkpoint->fs, live->runs, live->count);
     err = err != 0 ? err : checkpoint_copy_marker(live, checkpoint->fs, list);
@@ -53,8 +54,22 @@ static void close_reader(struct checkpoint *checkpoint,
                          struct checkpoint_reader *reader)
 {
     run_merge_close(&reader->merge);
+    acl_expander_destroy(reader->expander);
     checkpoint->readers_count--;
     *reader = checkpoint->readers[checkpoint->readers_count];
+}
+
+static int append_entry(const struct checkpoint *checkpoint,
+                        const struct checkpoint_reader *reader,
+                        struct slice raw, struct buf *list)
+{
+    if (reader->expander == NULL) {
+        buf_append(list, raw);
+    } else if (acl_expander_convert(reader->expander, raw, list) != 0) {
+        return store_fs_report_corruption(checkpoint->fs, checkpoint->live.dir,
+                                          0, "an ACL record is missing");
+    }
+    return 0;
 }
 
 int checkpoint_read(struct checkpoint *checkpoint, const struct store_op *op,
@@ -80,8 +95,8 @@ int checkpoint_read(struct checkpoint *checkpoint, const struct store_op *op,
     *zxid = reader->marker.zxid;
     while (err == 0 && (entry = run_merge_entry(&reader->merge)) != NULL &&
            list->len < op->size_max) {
-        buf_append(list, entry->raw);
-        err = run_merge_next(&reader->merge);
+        err = append_entry(checkpoint, reader, entry->raw, list);
+        err = err != 0 ? err : run_merge_next(&reader->merge);
         err = err != 0 ? err : skip_marker_record(reader);
     }
     *last = err != 0 || entry == NULL;

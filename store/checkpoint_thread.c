@@ -5,6 +5,7 @@
  * thread. */
 #include "base/check.h"
 #include "base/err.h"
+#include "base/log.h"
 #include "store/store_internal.h"
 
 /* Flush the checkpoint if more than this many log segments contain newer
@@ -51,8 +52,26 @@ static int stage_chunk(struct checkpoint *checkpoint, struct slice records)
     return err;
 }
 
-/* Executes a checkpoint operation. If the disk is full (ERR_BUSY),
- * store_finish_checkpoint() handles the error later. */
+static bool writes_acl_record(const struct store_op *op)
+{
+    struct record_entry entry;
+    struct slice list;
+
+    if (op->type != STORE_CHECKPOINT && op->type != STORE_SNAP_CHUNK) {
+        return false;
+    }
+    list = blob_bytes(op->payload);
+    while (record_next(&list, &entry) == 0) {
+        if (record_acl_id(entry.key) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Executes a checkpoint operation. If the disk is full (ERR_BUSY) or the disk
+ * format must change first, store_finish_checkpoint() completes the operation
+ * later. */
 void store_run_checkpoint(struct store *store, const struct store_op *op,
                           struct store_result *result)
 {
@@ -65,6 +84,11 @@ void store_run_checkpoint(struct store *store, const struct store_op *op,
         .reader_id = op->reader_id,
         .zxid = op->zxid,
     };
+    checkpoint->awaits_format_change =
+        !checkpoint->acl_records_allowed && writes_acl_record(op);
+    if (checkpoint->awaits_format_change) {
+        return;
+    }
     switch (op->type) {
         case STORE_CHECKPOINT:
             checkpoint->tree_bytes = op->tree_bytes;
@@ -100,6 +124,25 @@ int store_check_snapshot_space(struct store *store, int err)
                ? store_report_disk_full(store, "write a snapshot in",
                                         store->fs.data_dir)
                : err;
+}
+
+/* Changes the disk format, and then runs the operation that contains the first
+ * ACL record. In this order, an older release never finds such a record in data
+ * that it accepts. */
+static void run_after_format_change(struct store *store,
+                                    const struct store_op *op,
+                                    struct store_result *result)
+{
+    store->state.format = STATE_FORMAT_ACLS;
+    result->err = state_write(&store->fs, &store->state);
+    if (result->err == 0) {
+        log_event(LOG_INFO, "disk_format_changed",
+                  "format=%d reason=\"the data has a large ACL; run corrald "
+                  "--downgrade before a rollback to 0.4.0 or older\"",
+                  STATE_FORMAT_ACLS);
+        store->checkpoint.acl_records_allowed = true;
+        store_run_checkpoint(store, op, result);
+    }
 }
 
 /* Handles an operation that failed because the disk was full. Releases the
@@ -165,6 +208,9 @@ void store_finish_checkpoint(struct store *store, const struct store_op *op,
 {
     struct checkpoint *checkpoint = &store->checkpoint;
 
+    if (checkpoint->awaits_format_change) {
+        run_after_format_change(store, op, result);
+    }
     if (result->err == ERR_BUSY) {
         retry_after_disk_full(store, op, result);
     }

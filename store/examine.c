@@ -97,10 +97,10 @@ static int check_server_id(struct store *store)
         return 0;
     }
     if (found == 0 || state_is_unused(&store->state)) {
-        /* Data without a server ID comes from a standalone server, but only in
-         * the current format. Older releases did not record the ID even in an
+        /* Data without a server ID comes from a standalone server, but only
+         * since format 3. Older releases did not record the ID even in an
          * ensemble. */
-        if (store->state.format == STATE_FORMAT &&
+        if (store->state.format >= STATE_FORMAT &&
             !state_is_unused(&store->state)) {
             store->state.flags |= STATE_STANDALONE;
         }

@@ -14,6 +14,7 @@ store_libstore_a_SOURCES = \
 	store/checkpoint_stage.c \
 	store/checkpoint_thread.c \
 	store/old/downgrade.c store/old/downgrade.h \
+	store/old/downgrade_history.c \
 	store/examine.c \
 	store/old/leveldb_log.c \
 	store/old/leveldb_manifest.c \

@@ -237,6 +237,8 @@ static int begin_empty_generation(struct store *store)
     if (err != 0) {
         return err;
     }
+    /* Keep a newer format, because the history may still depend on it. */
+    next.format = state->format > next.format ? state->format : next.format;
     next.sequence = state->sequence;
     next.epoch_accepted = state->epoch_accepted;
     next.server_id = store->options.server_id;

@@ -72,7 +72,7 @@ static int read_state_file(struct store_fs *fs, int slot, enum state_slot *kind,
         *kind = STATE_BAD;
         return 0;
     }
-    if (bytes_load32(bytes + 8) > STATE_FORMAT) {
+    if (bytes_load32(bytes + 8) > STATE_FORMAT_MAX) {
         (void)store_fs_report_error(fs, path,
                                     "written by a newer version of Corral");
         fs->err = ERR_INVALID;

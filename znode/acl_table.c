@@ -2,6 +2,7 @@
 #include "znode/acl_table.h"
 
 #include "base/check.h"
+#include "base/err.h"
 #include "base/hash.h"
 #include "base/mem.h"
 #include "znode/acl.h"
@@ -9,12 +10,17 @@
 #include "znode/digest.h"
 
 #define DIGEST_SEED UINT64_C(0x452821e638d01377)
+/* An ACL of at most this size gets no ACL record. Repeating such an ACL costs
+ * little compared with the rest of a znode, and keeps typical data in a disk
+ * format that older releases can read. */
+#define INLINE_BYTES_MAX 256
 
 struct acl_entry {
     /* Keyed by the encoded ACL, which is stored after list[]. */
     struct map_link link;
     uint64_t refs;
     uint64_t digest;
+    uint64_t record_id; /* the ID of the ACL record, or 0 if there is none */
     struct acl_index *index; /* NULL if the list has at most one entry */
     size_t stored_bytes;     /* the result of acl_stored_bytes() for the list */
     uint32_t id;
@@ -45,6 +51,8 @@ void acl_table_deinit(struct acl_table *table)
     mem_free(table->entries);
     mem_free(table->free_ids);
     mem_free(table->dropped);
+    mem_free(table->obsolete);
+    mem_free(table->loaded);
     buf_deinit(&table->key);
     *table = (struct acl_table){0};
 }
@@ -129,6 +137,19 @@ static struct acl_entry *entry_create(struct acl_table *table,
     return entry;
 }
 
+size_t acl_table_unwritten_bytes(const struct acl_table *table, uint32_t id)
+{
+    const struct acl_entry *entry = table->entries[id];
+
+    return entry->record_id != 0 ? 0 : entry->stored_bytes;
+}
+
+void acl_table_ref_id(struct acl_table *table, uint32_t id)
+{
+    table->entries[id]->refs++;
+    table->stored_bytes += acl_table_unwritten_bytes(table, id);
+}
+
 uint32_t acl_table_ref(struct acl_table *table, const struct zk_acl *acl,
                        size_t count)
 {
@@ -144,8 +165,7 @@ uint32_t acl_table_ref(struct acl_table *table, const struct zk_acl *acl,
                              : MAP_ENTRY(link, struct acl_entry, link);
         table->recent = entry;
     }
-    entry->refs++;
-    table->stored_bytes += entry->stored_bytes;
+    acl_table_ref_id(table, entry->id);
     return entry->id;
 }
 
@@ -167,9 +187,15 @@ static void release_reference(struct acl_table *table, uint32_t id)
     struct acl_entry *entry = table->entries[id];
 
     CHECK(entry->refs > 0);
-    table->stored_bytes -= entry->stored_bytes;
+    table->stored_bytes -= acl_table_unwritten_bytes(table, id);
     if (--entry->refs > 0) {
         return;
+    }
+    if (entry->record_id != 0) {
+        table->stored_bytes -= entry->stored_bytes;
+        table->obsolete = mem_grow(table->obsolete, &table->obsolete_capacity,
+                                   table->obsolete_count + 1, sizeof(uint64_t));
+        table->obsolete[table->obsolete_count++] = entry->record_id;
     }
     if (table->recent == entry) {
         table->recent = NULL;
@@ -239,4 +265,91 @@ bool acl_table_all_allow(const struct acl_table *table, enum zk_perm perm,
         }
     }
     return true;
+}
+
+/* ---- ACL records ---- */
+
+uint64_t acl_table_record_id(const struct acl_table *table, uint32_t id)
+{
+    return table->entries[id]->record_id;
+}
+
+static void set_record_id(struct acl_table *table, struct acl_entry *entry,
+                          uint64_t record_id)
+{
+    entry->record_id = record_id;
+    table->last_record = record_id;
+    table->stored_bytes -= (entry->refs - 1) * entry->stored_bytes;
+}
+
+void acl_table_encode_record(struct acl_table *table, uint32_t id,
+                             struct buf *list)
+{
+    struct acl_entry *entry = table->entries[id];
+
+    if (acl_table_unwritten_bytes(table, id) > INLINE_BYTES_MAX) {
+        set_record_id(table, entry, table->last_record + 1);
+        record_put_acl(list, &(struct acl_record){entry->record_id, entry->list,
+                                                  entry->count});
+    }
+}
+
+bool acl_table_encode_obsolete(struct acl_table *table, size_t max,
+                               struct buf *list)
+{
+    for (size_t i = 0; i < max && table->obsolete_count > 0; i++) {
+        record_delete_acl(list, table->obsolete[--table->obsolete_count]);
+    }
+    return table->obsolete_count == 0;
+}
+
+int acl_table_load(struct acl_table *table, const struct acl_record *record)
+{
+    uint32_t id;
+
+    /* The upper bound ensures that new IDs cannot overflow. */
+    if (record->id <= table->last_record || record->id > INT64_MAX) {
+        return ERR_CORRUPT;
+    }
+    id = acl_table_ref(table, record->acl, record->acl_count);
+    if (table->entries[id]->record_id != 0) {
+        acl_table_unref_deferred(table, id);
+        return ERR_CORRUPT;
+    }
+    set_record_id(table, table->entries[id], record->id);
+    append_id(&table->loaded, &table->loaded_count, &table->loaded_capacity,
+              id);
+    return 0;
+}
+
+bool acl_table_find_loaded(const struct acl_table *table, uint64_t record_id,
+                           uint32_t *id)
+{
+    size_t low = 0, high = table->loaded_count;
+
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        uint64_t found = acl_table_record_id(table, table->loaded[middle]);
+
+        if (found == record_id) {
+            *id = table->loaded[middle];
+            return true;
+        }
+        if (found < record_id) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return false;
+}
+
+void acl_table_load_end(struct acl_table *table)
+{
+    for (size_t i = 0; i < table->loaded_count; i++) {
+        release_reference(table, table->loaded[i]);
+    }
+    mem_free(table->loaded);
+    table->loaded = NULL;
+    table->loaded_count = table->loaded_capacity = 0;
 }

@@ -55,8 +55,9 @@ void dirty_mark(struct tree *tree, struct znode *node, size_t path_len)
         entry = &dirty->entries[node->dirty - 1];
     }
     dirty->bytes -= entry->bytes;
-    entry->bytes = (uint32_t)(RECORD_FIXED + path_len + node->data_len +
-                              tree_acl_bytes(tree, node->acl_id));
+    entry->bytes =
+        (uint32_t)(RECORD_FIXED + path_len + node->data_len +
+                   acl_table_unwritten_bytes(&tree->acls, node->acl_id));
     dirty->bytes += entry->bytes;
 }
 
@@ -99,12 +100,17 @@ void dirty_record_deletion(struct dirty *dirty, struct znode *node,
 static size_t encode_znode_record(struct tree *tree, struct znode *node,
                                   struct buf *list)
 {
+    size_t acl_bytes = acl_table_unwritten_bytes(&tree->acls, node->acl_id);
     struct znode_record record;
 
+    if (!tree->inline_acls) {
+        acl_table_encode_record(&tree->acls, node->acl_id, list);
+    }
     tree_fill_znode_record(tree, node, &tree->scratch, &record);
+    record.acl_record = acl_table_record_id(&tree->acls, node->acl_id);
     record_put_znode(list, &record);
     return record.data.len + record.path.len * PATH_BYTE_COST +
-           tree_acl_bytes(tree, node->acl_id) * ACL_BYTE_COST;
+           acl_bytes * ACL_BYTE_COST;
 }
 
 /* Appends the entry's checkpoint record to list and marks the entry as clean.
@@ -151,6 +157,9 @@ bool tree_encode_dirty(struct tree *tree, size_t max, struct buf *list)
     struct dirty *dirty = &tree->dirty;
     size_t cost = 0;
 
+    if (!acl_table_encode_obsolete(&tree->acls, max, list)) {
+        return false;
+    }
     for (size_t i = 0;
          i < max && dirty->taken < dirty->count && cost < TAKE_BYTES_MAX; i++) {
         cost += encode_dirty_entry(tree, &dirty->entries[dirty->taken++], list);
@@ -163,6 +172,11 @@ bool tree_encode_dirty(struct tree *tree, size_t max, struct buf *list)
     CHECK(dirty->paths_taken == dirty->paths.len);
     reset_dirty_list(dirty);
     return true;
+}
+
+void tree_keep_acls_inline(struct tree *tree)
+{
+    tree->inline_acls = true;
 }
 
 size_t tree_dirty_count(const struct tree *tree)

@@ -30,8 +30,8 @@ struct dirty {
 
 /* Frees the list and leaves it empty. The list may be zero-initialized. */
 void dirty_deinit(struct dirty *dirty);
-/* Records that the znode has changed. Its path and its ACL count toward the
- * size of the next checkpoint, because every record contains both. */
+/* Records that the znode has changed. Its path counts toward the size of the
+ * next checkpoint, and so does its ACL unless the ACL has its own record. */
 void dirty_mark(struct tree *tree, struct znode *node, size_t path_len);
 /* Removes the znode from the list because its record on disk is up to date. */
 void dirty_unmark(struct dirty *dirty, struct znode *node);

@@ -47,8 +47,16 @@ void tree_load_reserve(struct tree *tree, uint64_t count)
                        count < EXPECTED_MAX ? (size_t)count : EXPECTED_MAX);
 }
 
+int tree_load_acl(struct tree *tree, const struct acl_record *record)
+{
+    return acl_table_load(&tree->acls, record);
+}
+
+/* Sets the znode's fields. If the record refers to an ACL record, loaded_acl is
+ * the ID of that ACL in the table. */
 static void copy_record_fields(struct tree *tree, struct znode *node,
-                               const struct znode_record *record)
+                               const struct znode_record *record,
+                               uint32_t loaded_acl)
 {
     node->czxid = record->czxid;
     node->mzxid = record->mzxid;
@@ -58,14 +66,21 @@ static void copy_record_fields(struct tree *tree, struct znode *node,
     node->version = record->version;
     node->aversion = record->aversion;
     node->sequence = record->sequence;
-    node->acl_id = acl_table_ref(&tree->acls, record->acl, record->acl_count);
+    if (record->acl_record != 0) {
+        node->acl_id = loaded_acl;
+        acl_table_ref_id(&tree->acls, loaded_acl);
+    } else {
+        node->acl_id =
+            acl_table_ref(&tree->acls, record->acl, record->acl_count);
+    }
 }
 
 /* Loads a record for a znode that already exists. This is valid only for the
  * first record of a built-in znode, which sets that znode's fields. Any other
  * duplicate returns ERR_CORRUPT. */
 static int load_builtin_znode(struct tree *tree, struct znode *node,
-                              const struct znode_record *record)
+                              const struct znode_record *record,
+                              uint32_t loaded_acl)
 {
     uint64_t path_digest = digest_path(record->path);
     uint32_t acl_id = node->acl_id;
@@ -77,7 +92,7 @@ static int load_builtin_znode(struct tree *tree, struct znode *node,
     tree->digest -= digest_of_data(path_digest, node) +
                     tree_stat_digest(tree, node, path_digest);
     tree->data_size -= node->data_len;
-    copy_record_fields(tree, node, record);
+    copy_record_fields(tree, node, record, loaded_acl);
     acl_table_unref_deferred(&tree->acls, acl_id);
     node_set_data(node, record->data);
     tree->digest += digest_of_data(path_digest, node) +
@@ -150,7 +165,12 @@ int tree_load(struct tree *tree, const struct znode_record *record)
     struct znode *parent;
     struct znode *node;
     size_t slash = path.len;
+    uint32_t loaded_acl = 0;
 
+    if (record->acl_record != 0 &&
+        !acl_table_find_loaded(&tree->acls, record->acl_record, &loaded_acl)) {
+        return ERR_CORRUPT;
+    }
     tree->loading = true;
     /* Free a few znodes of the replaced tree. Later calls free the rest. */
     (void)tree_free_replaced_znodes(tree, FREED_PER_RECORD);
@@ -160,11 +180,12 @@ int tree_load(struct tree *tree, const struct znode_record *record)
     if (slash == path.len) {
         bool root = slice_equal(path, SLICE_LITERAL("/"));
 
-        return root ? load_builtin_znode(tree, tree->root, record)
+        return root ? load_builtin_znode(tree, tree->root, record, loaded_acl)
                     : ERR_CORRUPT;
     }
     if (path_already_loaded(tree, path)) {
-        return load_builtin_znode(tree, tree_find_mutable(tree, path), record);
+        return load_builtin_znode(tree, tree_find_mutable(tree, path), record,
+                                  loaded_acl);
     }
     parent =
         slash == 0 ? NULL : find_parent(tree, (struct slice){path.ptr, slash});
@@ -177,7 +198,7 @@ int tree_load(struct tree *tree, const struct znode_record *record)
         node_destroy(tree->pool, node);
         return ERR_CORRUPT;
     }
-    copy_record_fields(tree, node, record);
+    copy_record_fields(tree, node, record, loaded_acl);
     node->flags |= quota_flags_for_path(path);
     tree_insert(tree, parent, node, path);
     index_loaded_znode(tree, node, path);
@@ -190,6 +211,7 @@ void tree_load_end(struct tree *tree)
     tree->load_parent = NULL;
     buf_deinit(&tree->load_last);
     buf_deinit(&tree->load_parent_path);
+    acl_table_load_end(&tree->acls);
     ephemerals_sort(&tree->ephemerals);
     quota_count_all(tree);
 }

@@ -205,8 +205,8 @@ static void save_entry_for_undo(struct pending *pending,
 }
 
 /* Adds the ACL size of a changed znode to rewritten_acl_bytes, because the next
- * checkpoint must write the ACL again. Each znode is counted at most once per
- * transaction. */
+ * checkpoint of a server without ACL records must write the ACL again. Each
+ * znode is counted at most once per transaction. */
 static void count_rewritten_acl(struct pending *pending,
                                 struct pending_entry *entry)
 {

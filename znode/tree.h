@@ -49,7 +49,7 @@ size_t tree_ephemerals_count(const struct tree *tree);
 uint64_t tree_data_size(const struct tree *tree);
 /* Returns a checksum that is equal for trees with equal contents. */
 uint64_t tree_digest(const struct tree *tree);
-/* Returns the approximate size of the ACLs in the records of all znodes. */
+/* Returns the approximate size of the ACLs in a checkpoint. */
 uint64_t tree_acls_size(const struct tree *tree);
 
 /* Returns the znode's data. The slice's ptr is NULL if the data is null. */
@@ -232,6 +232,9 @@ void tree_replay(struct tree *tree, zxid_t zxid, const struct txn *txn,
  * records or about 1 MB. Returns false if changes remain, in which case the
  * caller must call it again before the next tree_apply(). */
 bool tree_encode_dirty(struct tree *tree, size_t max, struct buf *list);
+/* Prevents tree_encode_dirty() from creating ACL records, which older releases
+ * cannot read. */
+void tree_keep_acls_inline(struct tree *tree);
 size_t tree_dirty_count(const struct tree *tree);
 /* Returns the approximate size of the records that the next checkpoint will
  * write. */
@@ -246,9 +249,12 @@ void tree_load_begin(struct tree *tree);
 void tree_load_reserve(struct tree *tree, uint64_t count);
 /* Adds the znode of one checkpoint record. The records include the built-in
  * znodes. Parents must precede their children, and key order is fastest.
- * Returns ERR_CORRUPT if the znode is a duplicate, or if its parent is missing
- * or ephemeral. */
+ * Returns ERR_CORRUPT if the znode is a duplicate, if its parent is missing or
+ * ephemeral, or if its ACL record has not been loaded. */
 int tree_load(struct tree *tree, const struct znode_record *record);
+/* Adds an ACL record. The records must be in key order. Returns ERR_CORRUPT if
+ * the record is a duplicate. */
+int tree_load_acl(struct tree *tree, const struct acl_record *record);
 /* Frees a batch of the znodes that tree_load_begin() discarded. Returns false
  * if more remain. */
 bool tree_free_old_znodes(struct tree *tree);

@@ -44,6 +44,7 @@ struct tree {
     struct znode *root, *quota_root;
     uint64_t data_size, digest;
     struct acl_table acls;
+    bool inline_acls; /* see tree_keep_acls_inline() */
     struct ephemerals ephemerals;
     struct container_gc collect;
     struct child_lists child_lists;

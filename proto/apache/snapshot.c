@@ -300,6 +300,7 @@ static void resolve_acl_id(const struct apache_snapshot *s, int64_t id,
 {
     struct map_link *link = map_find_number(&s->acls, (uint64_t)id);
 
+    node->acl_record = 0;
     node->acl_count = 1;
     if (link != NULL) {
         const struct acl_by_id *entry = MAP_ENTRY(link, struct acl_by_id, link);

@@ -65,6 +65,9 @@ void peer_record_version(struct replica *r, uint64_t server_id,
                          uint32_t version);
 bool peer_version_is_older(const struct replica *r, uint64_t server_id,
                            uint32_t version);
+/* Submits a store operation that zab has requested. A read of the checkpoint
+ * includes ACL records only if the server that receives them supports them. */
+void submit_zab_store_op(struct replica *r, struct store_op *op);
 /* Returns true if no member is known to use a protocol older than version. */
 bool peers_support_version(const struct replica *r, uint32_t version);
 /* Returns the versions that a leader reports to its learners. */

@@ -87,7 +87,7 @@ static void route_effect(struct replica *r, struct zab_effect *effect)
             break;
         case ZAB_STORE: /* The observer master only reads the store. */
             effect->store.owner = STORE_FOR_OBSERVER_MASTER;
-            effect_push(r, REPLICA_STORE)->store = effect->store;
+            submit_zab_store_op(r, &effect->store);
             break;
         case ZAB_DROP_PEER:
             drop_observers(r, effect);

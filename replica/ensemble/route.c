@@ -94,7 +94,7 @@ static void route_effect(struct replica *r, struct zab_effect *effect)
 {
     switch (effect->type) {
         case ZAB_STORE:
-            effect_push(r, REPLICA_STORE)->store = effect->store;
+            submit_zab_store_op(r, &effect->store);
             if (effect->store.type == STORE_APPEND) {
                 write_timing_appended(r, &effect->store);
             }

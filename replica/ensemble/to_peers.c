@@ -22,6 +22,15 @@ bool peer_version_is_older(const struct replica *r, uint64_t server_id,
            r->members.last_versions[server_id] < version;
 }
 
+void submit_zab_store_op(struct replica *r, struct store_op *op)
+{
+    /* zab identifies a read by the ID of the server that loads the records. */
+    op->acl_records =
+        op->type == STORE_READ_SNAP &&
+        !peer_version_is_older(r, op->reader_id, PEER_VERSION_ACL_RECORDS);
+    effect_push(r, REPLICA_STORE)->store = *op;
+}
+
 /* Returns the lowest version that any member has used on its last link to this
  * server. */
 static uint8_t oldest_peer_version(const struct replica *r)

@@ -60,10 +60,15 @@ static int load_entry(struct replica *r, const struct record_entry *entry,
 {
     struct znode_record znode;
     struct session_record session;
+    struct acl_record acl;
     int err;
 
     if (entry->key.len == 0 || slice_is_absent(entry->value)) {
         return ERR_CORRUPT;
+    }
+    if (record_acl_id(entry->key) != 0) {
+        err = record_get_acl(entry, scratch, &acl);
+        return err != 0 ? err : tree_load_acl(r->tree, &acl);
     }
     switch (entry->key.ptr[0]) {
         case 'n':

@@ -4,6 +4,7 @@
 
 #include "base/crc32c.h"
 #include "base/err.h"
+#include "base/map.h"
 #include "base/mem.h"
 #include "proto/fence.h"
 #include "proto/path.h"
@@ -22,6 +23,19 @@
  * cache. */
 #define ACL_BYTES_PER_UNIT 512
 #define ARENA_SIZE ((size_t)16 << 10)
+#define CRC_SIZE 4
+
+/* An ACL record of the base checkpoint. The ACL is read again and added to the
+ * index when a znode first refers to it, because a path index needs only a few
+ * of the ACLs. */
+struct base_acl {
+    struct map_link link; /* Keyed by the ID of the record. */
+    const struct run *run;
+    uint64_t offset; /* The location of the encoded entry in the run. */
+    size_t size;
+    bool indexed;
+    uint64_t number; /* The ACL's number in the index, once it is indexed. */
+};
 
 struct base_loader {
     struct store_fs fs;
@@ -31,6 +45,8 @@ struct base_loader {
     struct change_position
         position;     /* The position to assign to the next znode. */
     size_t acl_bytes; /* The size of the last record's ACL. */
+    struct map acls;
+    struct arena *acls_arena; /* Owns the elements of acls. */
 };
 
 /* The state of indexing one transaction. */
@@ -107,7 +123,7 @@ static void add_change(struct index *index, struct slice path,
 /* Adds a znode of the base checkpoint to the index. The record of a built-in
  * znode, such as the root, replaces that znode's initial state. */
 static int add_znode(struct base_loader *loader, struct index *index,
-                     const struct znode_record *record,
+                     const struct znode_record *record, uint64_t acl,
                      struct data_location data)
 {
     struct change_position end = position_after(loader->position.zxid);
@@ -118,7 +134,7 @@ static int add_znode(struct base_loader *loader, struct index *index,
                  .ctime_ms = record->ctime_ms,
                  .mtime_ms = record->mtime_ms,
                  .owner = record->ephemeral_owner,
-                 .acl = index_add_acl(index, record->acl, record->acl_count),
+                 .acl = acl,
                  .acl_zxid = end.zxid,
                  .version = record->version,
                  .aversion = record->aversion,
@@ -159,10 +175,80 @@ static void add_builtin_nodes(struct base_loader *loader, struct index *index)
         /* This cannot fail, because parents are visited first. Built-in znodes
          * have empty data, so no file location is needed. */
         (void)add_znode(loader, index, &record,
+                        index_add_acl(index, record.acl, record.acl_count),
                         (struct data_location){.kind = LOCATION_RUN});
     }
     buf_deinit(&path);
     tree_destroy(tree);
+}
+
+/* Remembers the location of the current entry, which is an ACL record. */
+static void remember_acl_record(struct base_loader *loader, uint64_t id)
+{
+    const struct run_cursor *cursor =
+        &loader->merge.cursors[loader->merge.heap[0]];
+    struct base_acl *acl;
+
+    if (map_find_number(&loader->acls, id) != NULL) {
+        return; /* Only a corrupt file repeats a key. */
+    }
+    acl = ARENA_NEW(loader->acls_arena, struct base_acl, 1);
+    *acl = (struct base_acl){.run = cursor->run,
+                             .offset = cursor->next - cursor->rest.len -
+                                       cursor->entry.raw.len,
+                             .size = cursor->entry.raw.len};
+    map_add_number(&loader->acls, &acl->link, id);
+}
+
+static int index_acl_record(struct base_loader *loader, struct index *index,
+                            struct base_acl *acl)
+{
+    uint8_t *bytes = ARENA_NEW(loader->arena, uint8_t, acl->size);
+    struct slice raw = {.ptr = bytes}, value;
+    struct record_entry entry;
+    struct acl_record record;
+    int err = file_read(&loader->fs, acl->run->fd, acl->run->path, bytes,
+                        acl->size, acl->offset, &raw.len);
+
+    if (err != 0) {
+        return err;
+    }
+    if (record_next(&raw, &entry) != 0 ||
+        record_get_acl(&entry, loader->arena, &record) != 0 ||
+        record_verify_value(
+            entry.key, slice_make(entry.value.ptr, entry.value.len + CRC_SIZE),
+            &value) != 0) {
+        return store_fs_report_corruption(&loader->fs, acl->run->path,
+                                          acl->offset, "malformed ACL record");
+    }
+    loader->acl_bytes = acl->size;
+    acl->number = index_add_acl(index, record.acl, record.acl_count);
+    acl->indexed = true;
+    return 0;
+}
+
+/* Adds the znode's ACL to the index, and sets *number to the ACL's number. */
+static int add_znode_acl(struct base_loader *loader, struct index *index,
+                         const struct znode_record *record, uint64_t *number)
+{
+    struct map_link *link;
+    struct base_acl *acl;
+    int err;
+
+    if (record->acl_record == 0) {
+        loader->acl_bytes = acl_stored_bytes(record->acl, record->acl_count);
+        *number = index_add_acl(index, record->acl, record->acl_count);
+        return 0;
+    }
+    link = map_find_number(&loader->acls, record->acl_record);
+    if (link == NULL) {
+        return store_fs_report_corruption(&loader->fs, loader->part.dir, 0,
+                                          "an ACL record is missing");
+    }
+    acl = MAP_ENTRY(link, struct base_acl, link);
+    err = acl->indexed ? 0 : index_acl_record(loader, index, acl);
+    *number = acl->number;
+    return err;
 }
 
 static int add_checkpoint_entry(struct base_loader *loader, struct index *index)
@@ -176,6 +262,8 @@ static int add_checkpoint_entry(struct base_loader *loader, struct index *index)
                                   .run_kind = cursor->run->kind};
     struct znode_record record;
     struct record_entry entry;
+    uint64_t acl = 0;
+    int err;
 
     if (cursor->entry.key.ptr[0] != 'n') {
         /* Index only znodes. Session records contain passwords, and are not
@@ -189,10 +277,11 @@ static int add_checkpoint_entry(struct base_loader *loader, struct index *index)
                                           block.offset,
                                           "malformed znode record");
     }
-    loader->acl_bytes = acl_stored_bytes(record.acl, record.acl_count);
-    return add_znode(loader, index, &record,
-                     locate_value(stored_value_of_znode(entry.value),
-                                  cursor->block.data, block));
+    err = add_znode_acl(loader, index, &record, &acl);
+    return err != 0 ? err
+                    : add_znode(loader, index, &record, acl,
+                                locate_value(stored_value_of_znode(entry.value),
+                                             cursor->block.data, block));
 }
 
 static int open_base(struct base_loader *loader)
@@ -215,6 +304,8 @@ struct base_loader *base_loader_create(const char *dir, zxid_t base)
 
     memcpy(loader->part.dir, dir, strlen(dir) + 1);
     loader->arena = arena_create(ARENA_SIZE);
+    loader->acls_arena = arena_create(ARENA_SIZE);
+    map_init(&loader->acls, 0); /* Clients cannot choose the keys. */
     loader->position.zxid = base;
     return loader;
 }
@@ -225,6 +316,8 @@ void base_loader_destroy(struct base_loader *loader)
         run_merge_close(&loader->merge);
         checkpoint_files_close(&loader->part);
         arena_destroy(loader->arena);
+        map_deinit(&loader->acls);
+        arena_destroy(loader->acls_arena);
         mem_free(loader);
     }
 }
@@ -247,7 +340,10 @@ int base_loader_run(struct base_loader *loader, struct index *index,
             break;
         }
         done += 1 + INDEXER_CHANGE_WORK * (entry->raw.len / BYTES_PER_UNIT);
-        if (scope_has_path(index_scope(index), slice_after(entry->key, 1))) {
+        if (record_acl_id(entry->key) != 0) {
+            remember_acl_record(loader, record_acl_id(entry->key));
+        } else if (scope_has_path(index_scope(index),
+                                  slice_after(entry->key, 1))) {
             loader->acl_bytes = 0;
             err = add_checkpoint_entry(loader, index);
             done += INDEXER_CHANGE_WORK *

@@ -39,8 +39,13 @@ static int load_entry(struct store_reader *reader,
 {
     struct session_record session;
     struct znode_record znode;
+    struct acl_record acl;
     int err = 0;
 
+    if (record_acl_id(entry->key) != 0) {
+        err = record_get_acl(entry, reader->arena, &acl);
+        return err != 0 ? err : tree_load_acl(reader->loaded->tree, &acl);
+    }
     if (entry->key.len > 0 && entry->key.ptr[0] == 'n') {
         err = record_get_znode(entry, reader->arena, &znode);
         return err != 0 ? err : tree_load(reader->loaded->tree, &znode);
@@ -79,8 +84,8 @@ static int load_records(struct store_reader *reader, struct slice list)
 static int read_checkpoint(struct store_reader *reader)
 {
     struct loaded_data *loaded = reader->loaded;
-    const struct store_op read = {.type = STORE_READ_SNAP,
-                                  .size_max = READ_SIZE};
+    const struct store_op read = {
+        .type = STORE_READ_SNAP, .acl_records = true, .size_max = READ_SIZE};
     struct store_result result = {0};
     int err = 0;
 

@@ -35,7 +35,7 @@ int downgrade_run(const struct config *config)
         import_warn_stored_subtree_acls(
             &(struct import_location){config->data_dir, config->log_dir,
                                       options.server_id},
-            "the older release");
+            "a release before 0.3.0");
         err = store_open(&options, &store, error, sizeof(error));
     }
     if (err == 0) {

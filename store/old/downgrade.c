@@ -59,13 +59,20 @@ static int write_records(struct store *store, leveldb_t *db)
     leveldb_writebatch_t *batch = leveldb_writebatch_create();
     const struct run_entry *entry = NULL;
     struct run_merge merge;
-    struct buf key = {0};
+    struct acl_expander *expander = acl_expander_create();
+    struct buf key = {0}, raw = {0};
     size_t size = 0;
     int err = run_merge_open(&merge, &store->fs, live->runs, live->count);
 
     while (err == 0 && (entry = run_merge_entry(&merge)) != NULL) {
-        add_entry_to_batch(batch, entry->raw, live->generation, &key);
-        size += entry->raw.len;
+        buf_clear(&raw);
+        if (acl_expander_convert(expander, entry->raw, &raw) != 0) {
+            err = store_fs_report_corruption(&store->fs, live->dir, 0,
+                                             "an ACL record is missing");
+        } else if (raw.len > 0) {
+            add_entry_to_batch(batch, buf_bytes(&raw), live->generation, &key);
+            size += raw.len;
+        }
         if (size >= BATCH_BYTES) {
             err = write_batch(store, db, batch);
             size = 0;
@@ -74,7 +81,9 @@ static int write_records(struct store *store, leveldb_t *db)
     }
     err = err != 0 ? err : write_batch(store, db, batch);
     run_merge_close(&merge);
+    acl_expander_destroy(expander);
     buf_deinit(&key);
+    buf_deinit(&raw);
     leveldb_writebatch_destroy(batch);
     return err;
 }
@@ -105,8 +114,11 @@ int store_downgrade(struct store *store, uint32_t *format)
 {
     struct store_fs *fs = &store->fs;
     const struct checkpoint_files *live = &store->checkpoint.live;
-    int err = write_database(store);
+    int err = store->state.format >= STATE_FORMAT_ACLS
+                  ? store_downgrade_history(store)
+                  : 0;
 
+    err = err != 0 ? err : write_database(store);
     if (err == ERR_BUSY) {
         err = store_report_disk_full(store, "write the older format in",
                                      live->dir);

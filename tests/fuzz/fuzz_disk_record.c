@@ -3,6 +3,7 @@
  * the same after being written again. */
 #include "base/arena.h"
 #include "base/check.h"
+#include "proto/acl_expander.h"
 #include "proto/record.h"
 #include "proto/txn.h"
 #include "tests/fuzz/fuzz.h"
@@ -31,10 +32,17 @@ static void check_entry(const struct record_entry *entry, struct arena *arena)
     struct znode_record znode, znode_again;
     struct session_record session, session_again;
     struct marker_record marker, marker_again;
+    struct acl_record acl, acl_again;
     struct record_entry again;
     struct slice left;
 
-    if (record_get_znode(entry, arena, &znode) == 0) {
+    if (record_get_acl(entry, arena, &acl) == 0) {
+        record_put_acl(&out, &acl);
+        left = buf_bytes(&out);
+        CHECK(record_next(&left, &again) == 0);
+        CHECK(record_get_acl(&again, arena, &acl_again) == 0);
+        CHECK(acl.id == acl_again.id && acl.acl_count == acl_again.acl_count);
+    } else if (record_get_znode(entry, arena, &znode) == 0) {
         record_put_znode(&out, &znode);
         left = buf_bytes(&out);
         CHECK(record_next(&left, &again) == 0);
@@ -62,11 +70,19 @@ static void check_entry(const struct record_entry *entry, struct arena *arena)
 
 static void check_records(struct slice left, struct arena *arena)
 {
+    struct acl_expander *expander = acl_expander_create();
+    struct slice raw = left, value;
     struct record_entry entry;
-    struct slice value;
+    struct buf expanded = {0};
 
     while (record_next(&left, &entry) == 0) {
         check_entry(&entry, arena);
+        raw.len -= left.len;
+        buf_clear(&expanded);
+        if (acl_expander_convert(expander, raw, &expanded) == 0) {
+            CHECK((expanded.len == 0) == (record_acl_id(entry.key) != 0));
+        }
+        raw = left;
         if (entry.value.ptr != NULL) {
             struct slice sealed =
                 slice_make(entry.value.ptr, entry.value.len + 4);
@@ -77,6 +93,8 @@ static void check_records(struct slice left, struct arena *arena)
             }
         }
     }
+    buf_deinit(&expanded);
+    acl_expander_destroy(expander);
 }
 
 static void check_log(struct slice left, struct arena *arena)
@@ -149,6 +167,13 @@ void fuzz_seeds(fuzz_seed_fn *give, void *arg)
         record_put_session(&input, &session);
         record_put_marker(&input, &marker);
         record_delete_znode(&input, znodes[i].path);
+        if (znodes[i].acl_count > 0) {
+            record_put_acl(&input, &(struct acl_record){1, znodes[i].acl,
+                                                        znodes[i].acl_count});
+            record_put_znode(&input,
+                             &(struct znode_record){.path = znodes[i].path,
+                                                    .acl_record = 1});
+        }
         give(arg, buf_bytes(&input));
     }
     buf_deinit(&bytes);

@@ -105,7 +105,8 @@ static struct reader *open_reader(struct store_oracle *oracle,
                                   const struct store_op *op)
 {
     const struct store_op all = {.type = STORE_READ_SNAP,
-                                 .size_max = UINT32_MAX};
+                                 .size_max = UINT32_MAX,
+                                 .acl_records = op->acl_records};
     struct store_result result = {0};
     struct reader *reader;
 

@@ -12,6 +12,7 @@
 #include "base/err.h"
 #include "base/map.h"
 #include "base/mem.h"
+#include "proto/acl_expander.h"
 #include "proto/members.h"
 #include "proto/record.h"
 
@@ -507,6 +508,24 @@ static int by_key(const void *a, const void *b)
     return slice_compare((*left)->key, (*right)->key);
 }
 
+/* Gives each znode record in the list its own copy of the ACL. */
+static void expand_acls(struct buf *list)
+{
+    struct acl_expander *expander = acl_expander_create();
+    struct slice rest = buf_bytes(list), before = rest;
+    struct record_entry entry;
+    struct buf expanded = {0};
+
+    while (record_next(&rest, &entry) == 0) {
+        before.len -= rest.len;
+        CHECK(acl_expander_convert(expander, before, &expanded) == 0);
+        before = rest;
+    }
+    acl_expander_destroy(expander);
+    buf_deinit(list);
+    *list = expanded;
+}
+
 /* What the checkpoint is now, whatever comes later. */
 static struct reader *open_reader(struct disk_model *model,
                                   const struct store_op *op)
@@ -542,6 +561,9 @@ static struct reader *open_reader(struct disk_model *model,
         record_put_raw(&reader->list, sorted[i]->key, sorted[i]->sealed);
     }
     mem_free(sorted);
+    if (!op->acl_records) {
+        expand_acls(&reader->list);
+    }
     return reader;
 }
 

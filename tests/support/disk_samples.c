@@ -237,5 +237,6 @@ bool znode_record_is_equal(const struct znode_record *a,
            a->mtime_ms == b->mtime_ms && a->version == b->version &&
            a->aversion == b->aversion && a->sequence == b->sequence &&
            a->ephemeral_owner == b->ephemeral_owner &&
+           a->acl_record == b->acl_record &&
            acls_are_equal(a->acl, a->acl_count, b->acl, b->acl_count);
 }

@@ -96,7 +96,7 @@ static void run_state(struct slice input)
         buf_deinit(&files[i]);
     }
     if (err == 0) {
-        CHECK(state.format <= STATE_FORMAT);
+        CHECK(state.format <= STATE_FORMAT_MAX);
         check_state_round_trip(&fs, &state);
     }
 }

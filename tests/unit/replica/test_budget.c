@@ -249,11 +249,13 @@ Test(replica_budget, a_multi_may_not_count_a_large_tree_many_times)
 }
 
 /* The parents of a session's ephemeral znodes all change when the session ends,
- * and that transaction cannot be rejected. */
+ * and that transaction cannot be rejected. Inline ACLs make their records
+ * large. */
 Test(replica_budget, a_large_checkpoint_is_streamed_with_backpressure)
 {
     char path[32];
 
+    rig->config.inline_acls = true;
     lead();
     authenticate_often();
     for (int i = 0; i < 200; i++) {

@@ -236,7 +236,7 @@ Test(store_open, a_newer_format_is_refused)
     (void)snprintf(path, sizeof(path), "%s/state.1", bench.dir);
     fd = open(path, O_RDWR);
     cr_assert_eq(pread(fd, bytes, sizeof(bytes), 0), 128);
-    bytes_store32(bytes + 8, 4);
+    bytes_store32(bytes + 8, 5);
     bytes_store32(bytes + 124, crc32c(0, slice_make(bytes, 124)));
     cr_assert_eq(pwrite(fd, bytes, sizeof(bytes), 0), 128);
     (void)close(fd);

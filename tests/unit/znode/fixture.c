@@ -251,7 +251,7 @@ void disk_take(struct disk *disk, struct world *world, size_t max)
     left = buf_bytes(&list);
     while (record_next(&left, &entry) == 0) {
         disk_put(disk, &entry);
-        count--;
+        count -= record_acl_id(entry.key) == 0;
     }
     cr_assert_eq(left.len, 0);
     cr_assert_eq(count, 0, "as many records as were counted");
@@ -284,8 +284,13 @@ void disk_load(struct disk *disk, struct world *world)
     for (i = 0; i < count; i++) {
         struct record_entry entry = {sorted[i]->key, sorted[i]->value};
         struct znode_record record;
+        struct acl_record acl;
 
         arena_reset(world->arena);
+        if (record_get_acl(&entry, world->arena, &acl) == 0) {
+            cr_assert_eq(tree_load_acl(world->tree, &acl), 0);
+            continue;
+        }
         cr_assert_eq(record_get_znode(&entry, world->arena, &record), 0);
         cr_assert_eq(tree_load(world->tree, &record), 0);
     }

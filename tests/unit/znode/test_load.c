@@ -184,3 +184,85 @@ Test(znode_load, the_digest_sees_every_field_and_no_order)
     cr_assert_neq(tree_digest(world.tree), digest, "null is not empty");
     world_finish(&other);
 }
+
+enum { LARGE_ID_BYTES = 1000 };
+
+/* Returns a large ACL whose ID repeats one letter. */
+static const struct zk_acl *large_acl(char letter)
+{
+    static char id[LARGE_ID_BYTES];
+    static struct zk_acl acl;
+
+    memset(id, letter, sizeof(id));
+    acl = (struct zk_acl){ZK_PERM_ALL,
+                          {text("sasl"), slice_make(id, sizeof(id))}};
+    return &acl;
+}
+
+/* Takes a checkpoint, and checks its record count and that it loads. */
+static void expect_checkpoint(struct disk *disk, size_t records)
+{
+    struct world loaded;
+
+    disk_take(disk, &world, 1);
+    cr_assert_eq(disk_count(disk), records);
+    world_init(&loaded, 7);
+    disk_load(disk, &loaded);
+    assert_same_tree(&world, &loaded);
+    world_finish(&loaded);
+}
+
+Test(znode_load, a_large_acl_has_one_record_while_it_is_in_use)
+{
+    struct disk *disk = disk_create();
+
+    apply_create(&world, "/a", "", 0);
+    apply_create(&world, "/b", "", 0);
+    apply_set_acl(&world, "/", large_acl('x'), 1);
+    apply_set_acl(&world, "/a", large_acl('x'), 1);
+    apply_set_acl(&world, "/b", large_acl('y'), 1);
+    expect_checkpoint(disk, 6 + 2);
+    cr_assert_lt(tree_acls_size(world.tree), 3 * LARGE_ID_BYTES);
+    apply_set(&world, "/a", "new");
+    cr_assert_lt(tree_dirty_bytes(world.tree), LARGE_ID_BYTES);
+
+    /* The next transaction frees the unused ACL. */
+    apply_delete(&world, "/b");
+    apply_set(&world, "/a", "newer");
+    expect_checkpoint(disk, 5 + 1);
+
+    /* A checkpoint can contain an unused record, which a load then frees. */
+    apply_set_acl(&world, "/", large_acl('z'), 1);
+    apply_delete(&world, "/a");
+    expect_checkpoint(disk, 4 + 2);
+    disk_load(disk, &world);
+    apply_create(&world, "/c", "", 0);
+    apply_set_acl(&world, "/c", large_acl('x'), 1);
+    expect_checkpoint(disk, 5 + 2);
+    apply_delete(&world, "/c");
+    apply_set(&world, "/", "");
+    expect_checkpoint(disk, 4 + 1);
+    cr_assert_lt(tree_acls_size(world.tree), 2 * LARGE_ID_BYTES);
+    disk_destroy(disk);
+}
+
+static int load_acl(uint64_t id, char letter)
+{
+    return tree_load_acl(world.tree,
+                         &(struct acl_record){id, large_acl(letter), 1});
+}
+
+Test(znode_load, rejects_inconsistent_acl_records)
+{
+    struct znode_record record = {.path = text("/a"), .acl_record = 4};
+
+    tree_load_begin(world.tree);
+    cr_assert_eq(load_acl(5, 'x'), 0);
+    cr_assert_eq(load_acl(5, 'y'), ERR_CORRUPT);
+    cr_assert_eq(load_acl(6, 'x'), ERR_CORRUPT);
+    cr_assert_eq(load_acl(UINT64_MAX, 'y'), ERR_CORRUPT);
+    cr_assert_eq(tree_load(world.tree, &record), ERR_CORRUPT);
+    record.acl_record = 5;
+    cr_assert_eq(tree_load(world.tree, &record), 0);
+    tree_load_end(world.tree);
+}

@@ -1,0 +1,148 @@
+#!/usr/bin/python3
+"""A checkpoint stores each large ACL once, and the ACL still reaches backups,
+the history, other servers and older releases.
+
+CORRALD_RELEASED may name the corrald of release 0.4.0. Otherwise, a server of
+this release with peerProtocolVersion=6 stands in for that release."""
+
+import os
+from pathlib import Path
+
+from harness import history_wire as h, named_tests
+from harness.checks import equal, wait_for
+from harness.corral_server import CorralServer
+from harness.ensemble import Ensemble, Member
+from harness.fenced import SUPER, SUPER_CONFIG
+from harness.processes import capture
+from harness.programs import CORRALD, CORRAL_DUMP
+from harness.server_process import ServerProcess
+
+RELEASED = os.environ.get('CORRALD_RELEASED')
+CONFIG = SUPER_CONFIG + 'forceSync=no\ncheckpointMs=20\n'
+ACL = [(31, b'digest', b'user%04d:%s=' % (n, b'A' * 27))
+       for n in range(400)] + [(31, b'world', b'anyone')]
+ACL_BYTES = 20000
+PARENTS = [b'/p%02d' % n for n in range(50)]
+
+
+def create_parents(server: ServerProcess) -> None:
+    """Creates znodes that share ACL, and changes them all by closing a
+    session. Then takes a backup, which waits for a checkpoint."""
+    with h.Wire(server.address) as wire:
+        for path in PARENTS:
+            wire.must('create', path=path, data=path, acl=ACL)
+            wire.must('create', path=path + b'/e', flags=1)
+    server.corral('backup', os.path.join(server.data_dir, '..', 'backup'))
+
+
+def checkpoint_bytes(data_dir: str) -> int:
+    return sum(path.stat().st_size
+               for path in Path(data_dir).glob('checkpoint*/*'))
+
+
+def disk_format(data_dir: str) -> int:
+    return int.from_bytes(Path(data_dir, 'state.0').read_bytes()[8:12], 'big')
+
+
+def expect_acls(server: ServerProcess) -> None:
+    with h.Wire(server.address, SUPER) as wire:
+        wire.must('sync', path='/')
+        for path in PARENTS:
+            equal(wire.must('getACL', path=path).body['acl'], ACL)
+
+
+def expect_history(server: ServerProcess, zxid: int) -> None:
+    """Checks a path index, and then the full index."""
+    with h.Wire(server.address, SUPER) as wire:
+        for path, depth, count in (PARENTS[1], 0, 1), (b'/', h.ALL, 50):
+            page = wire.query(h.STATE, path.decode(), zxid=zxid, depth=depth,
+                              options=h.VALUES | h.EXACT_ACLS)
+            entries = [e for e in page['entries'] if e['path'] in PARENTS]
+            equal(len(entries), count)
+            for entry in entries:
+                redacted = entry['path'] == PARENTS[0]
+                equal(entry['acl'], ACL)
+                equal(entry['data'], None if redacted else entry['path'])
+                equal(bool(entry['flags'] & h.FORGOTTEN), redacted)
+
+
+def use_older_release(member: Member) -> None:
+    member.binary = RELEASED
+    member.config = CONFIG + 'peerProtocolVersion=6\n'
+
+
+def test_a_checkpoint_stores_the_acl_once() -> None:
+    with CorralServer(CONFIG) as server:
+        create_parents(server)
+        equal(server.stop(), 0)
+        assert checkpoint_bytes(server.data_dir) < 2 * ACL_BYTES
+        equal(disk_format(server.data_dir), 4)
+        capture([CORRAL_DUMP, '--verify', server.data_dir], 0)
+        dump = capture([CORRAL_DUMP, '--only', 'checkpoint',
+                        server.data_dir], 0)
+        equal(dump.stdout.count(':*:'), 400 * len(PARENTS))
+        expect_acls(server.start())
+        server.corral('restore', '--yes', server.directory + '/backup')
+        expect_acls(server)
+
+
+def test_an_older_peer_version_keeps_the_older_format() -> None:
+    with CorralServer(CONFIG + 'peerProtocolVersion=6\n') as server:
+        create_parents(server)
+        equal(server.stop(), 0)
+        equal(disk_format(server.data_dir), 3)
+
+
+def resynchronize(member: Member) -> None:
+    logged = len(member.log_text())
+    member.wipe()
+    member.start().wait_serving()
+    assert 'event=copy_taken' in member.log_text()[logged:]
+    expect_acls(member)
+
+
+def test_snapshots_history_and_downgrade() -> None:
+    with Ensemble(3, config=CONFIG).running() as ensemble:
+        leader, (new, old) = ensemble.leader(), ensemble.followers()
+        # Write so much that an emptied server receives a snapshot.
+        with h.Wire(leader.address) as wire:
+            for _ in range(80):
+                wire.each([('setData', {'path': '/', 'data': b''})] * 500)
+        create_parents(leader)
+
+        equal(old.stop(), 0)
+        use_older_release(old)
+        resynchronize(old)
+        equal(disk_format(old.data_dir), 3)
+
+        equal(new.stop(), 0)
+        resynchronize(new)
+        equal(disk_format(new.data_dir), 4)
+        assert checkpoint_bytes(new.data_dir) < 2 * ACL_BYTES
+
+        with h.Wire(leader.address, SUPER) as wire:
+            stat = wire.must('setData', path=PARENTS[0], data=b'').body['stat']
+            zxid = stat['mzxid'] - 1
+            page = wire.page(h.FORGET, PARENTS[0].decode(), zxid=zxid)
+            equal(page['error'], 0)
+        value = b'\x1a\x04' + PARENTS[0]
+        base, = Path(new.data_dir).glob('history/*/base.*')
+        wait_for(lambda: value not in base.read_bytes(), 'the redaction')
+        expect_history(new, zxid)
+
+        equal(new.stop(), 0)
+        capture([CORRALD, '--downgrade', new.config_path], 0)
+        assert base.stat().st_size > len(PARENTS) * ACL_BYTES
+        use_older_release(new)
+        new.start().wait_serving()
+        expect_acls(new)
+        expect_history(new, zxid)
+
+        # The new release accepts a snapshot from the older release.
+        equal(leader.stop(), 0)
+        ensemble.leader()
+        resynchronize(leader)
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())
