@@ -173,6 +173,14 @@ struct peer_msg {
             /* The random ID of the sender's data directory contents, or 0 if it
              * is not included. */
             uint64_t data;
+            /* The sender started with data, and has not synchronized since. */
+            bool restarted;
+            /* The sender kept running, and knows that its candidate lacks no
+             * committed transaction. */
+            bool ends_wait;
+            /* The voters that the sender can reach or that hold its commits, or
+             * 0. Bit N stands for the voter with N voters of a lower ID. */
+            uint64_t witnesses;
         } vote;
         /* FOLLOWER_INFO. epoch and zxid are the sender's accepted epoch and
          * last zxid. */

@@ -110,6 +110,11 @@ static const struct {
     [WAIT_CODE_REMOVED] = {"removed",
                            "this server was removed from the ensemble",
                            "no member: it was removed", ""},
+    [WAIT_CODE_RESTART_WAIT] =
+        {"restart_wait",
+         "waiting for the absent voters, because a restarted voter may have "
+         "outdated data (restartWaitMs)",
+         "waiting for the absent voters after a restart", ""},
 };
 
 /* A list is printed as its label, the server numbers and the hint. */
@@ -124,6 +129,7 @@ static const struct {
     [WAIT_LIST_WITHOUT_DATA] = {"; servers without data: ", "; without data: ",
                                 ""},
     [WAIT_LIST_UNREACHABLE] = {"; unreachable servers: ", "; no link to: ", ""},
+    [WAIT_LIST_ABSENT] = {"; absent voters: ", "; absent voters: ", ""},
     [WAIT_LIST_FOREIGN] = {"; servers with data from a different ensemble: ",
                            "; with data of another ensemble: ",
                            " (see corrald --set-aside)"},
@@ -178,6 +184,11 @@ void wait_reason_format(const struct wait_reason *reason,
     }
     if (reason->phase[0] != '\0') {
         line_printf(&line, "; phase: %s", reason->phase);
+    }
+    if (reason->seconds_left == WAIT_SECONDS_UNLIMITED) {
+        line_printf(&line, "; time left: unlimited");
+    } else if (reason->seconds_left != 0) {
+        line_printf(&line, "; time left: %" PRIu32 " s", reason->seconds_left);
     }
     append_lists(reason, false, &line);
 }

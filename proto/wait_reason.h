@@ -10,6 +10,7 @@
 
 /* The buffer size for a message or a legacy sentence. */
 #define WAIT_TEXT_SIZE 512
+#define WAIT_SECONDS_UNLIMITED UINT32_MAX
 
 /* Only the names from wait_code_name() are sent, never these values. */
 enum wait_code {
@@ -35,6 +36,7 @@ enum wait_code {
     WAIT_CODE_JOIN_PEERS_WAITING,
     WAIT_CODE_JOIN_SYNCED,
     WAIT_CODE_REMOVED,
+    WAIT_CODE_RESTART_WAIT,
     WAIT_CODES_COUNT
 };
 
@@ -45,6 +47,7 @@ enum wait_list {
     WAIT_LIST_WITH_DATA,
     WAIT_LIST_WITHOUT_DATA,
     WAIT_LIST_UNREACHABLE,
+    WAIT_LIST_ABSENT,
     WAIT_LIST_FOREIGN, /* servers whose data belongs to another ensemble */
     WAIT_LISTS_COUNT
 };
@@ -54,6 +57,8 @@ struct wait_reason {
     enum wait_code code;
     char leader[24]; /* the leader's server number */
     char phase[16];  /* the name of the protocol phase */
+    /* The remaining time, WAIT_SECONDS_UNLIMITED, or 0 to omit the time. */
+    uint32_t seconds_left;
     /* Server numbers, such as "1, 3". Each list holds 64 three-digit ones. */
     char lists[WAIT_LISTS_COUNT][320];
 };

@@ -234,12 +234,14 @@ static void report_missed_events(struct replica *r)
     }
 }
 
-static void handle_tick(struct replica *r, uint32_t ticks_late)
+static void handle_tick(struct replica *r, const struct replica_input *input)
 {
+    uint32_t missed = input->ticks_late + input->ticks_suspended;
+
     replica_step_zab(
-        r, &(struct zab_input){.type = ZAB_IN_TICK, .ticks_late = ticks_late});
-    expire_extend_after_stall(r, ticks_late);
-    local_sessions_tick(r, ticks_late);
+        r, &(struct zab_input){.type = ZAB_IN_TICK, .ticks_late = missed});
+    expire_extend_after_stall(r, input->ticks_late);
+    local_sessions_tick(r, input->ticks_late);
     scheduler_tick(r);
     role_tick(r);
     status_tick(r);
@@ -311,6 +313,7 @@ static void handle_peer_input(struct replica *r,
     } else {
         in.type =
             input->type == REPLICA_PEER_UP ? ZAB_IN_PEER_UP : ZAB_IN_PEER_DOWN;
+        in.closed_by_peer = input->closed_by_peer;
         /* Stop merging outgoing messages into earlier ones, because a link has
          * gone up or down and later messages will use a different link. */
         r->out->merge_at = 0;
@@ -448,7 +451,7 @@ static void dispatch_input(struct replica *r, const struct replica_input *input)
                     r, &(struct zab_input){.type = ZAB_IN_ORACLE,
                                            .oracle = r->server.oracle});
             }
-            handle_tick(r, input->ticks_late);
+            handle_tick(r, input);
             break;
         case REPLICA_CONTINUE:
             admit_queued_reads(r);

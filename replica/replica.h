@@ -170,6 +170,11 @@ struct replica_input {
     /* For REPLICA_PEER_UP, true if the learner connected to
      * observerMasterPort. */
     bool to_feeder;
+    /* For REPLICA_PEER_DOWN, true if the peer closed a working connection. */
+    bool closed_by_peer;
+    /* For REPLICA_TICK, the time in ticks for which the machine was suspended,
+     * which ticks_late does not include. */
+    uint32_t ticks_suspended;
     /* For REPLICA_PEER_UP of a learner, the host name by which it knows this
      * server, or absent. Borrowed. */
     struct slice called;

@@ -177,6 +177,12 @@ static void fill_zab_config(const struct config *config, struct zab_config *zab)
     zab->ticks_sync_max = ms_to_zab_ticks(learner_timeout_ms(config));
     zab->ticks_heartbeat = ms_to_zab_ticks(config->leader_heartbeat_ms);
     zab->ticks_leader_timeout = ms_to_zab_ticks(config->leader_timeout_ms);
+    if (config->restart_wait_ms != 0) {
+        zab->ticks_restart_wait =
+            config->restart_wait_ms < 0
+                ? ZAB_WAIT_UNLIMITED
+                : ms_to_zab_ticks(config->restart_wait_ms);
+    }
     zab->bootstrap = config->bootstrap;
     zab->members_change = true;
     /* A nonzero membership version means that the members were copied from an

@@ -205,6 +205,17 @@ static void report_disk_space(struct loop *loop)
     loop_input(loop, &input);
 }
 
+/* Returns the ticks for which the machine has been suspended since the last
+ * call. */
+static uint32_t take_suspended_ticks(struct loop *loop)
+{
+    struct suspend_state *state = &loop->suspend;
+    int64_t ticks = (state->suspended_ms - state->reported_ms) / TICK_MS;
+
+    state->reported_ms += ticks * TICK_MS;
+    return ticks > 0 ? (uint32_t)ticks : 0;
+}
+
 /* Passes a tick to the replica and runs the periodic checks. Ticks that were
  * missed while the process was stopped are reported in ticks_late. */
 static void on_tick(evutil_socket_t fd, short what, void *arg)
@@ -216,6 +227,7 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
     (void)fd;
     (void)what;
     detect_suspend(loop, now_ms);
+    input.ticks_suspended = take_suspended_ticks(loop);
     if (now_ms >= loop->suspend.tick_due_ms + TICK_MS) {
         input.ticks_late =
             (uint32_t)((now_ms - loop->suspend.tick_due_ms) / TICK_MS);
@@ -437,6 +449,7 @@ int loop_run(struct loop *loop, loop_ready_fn *ready, void *arg)
     CHECK(event_add(&loop->tick, &every) == 0);
     loop->suspend.tick_due_ms = clock_monotonic_ms() + TICK_MS;
     loop->suspend.suspended_ms = clock_boot_ms() - clock_monotonic_ms();
+    loop->suspend.reported_ms = loop->suspend.suspended_ms;
     net_peer_serve(loop->peers);
     /* Accept clients now, because forming a quorum or joining an ensemble may
      * take a long time, and health checks must be answered meanwhile. */

@@ -27,6 +27,7 @@ struct wakeup {
 struct suspend_state {
     int64_t tick_due_ms;
     int64_t suspended_ms; /* total time the machine has been suspended */
+    int64_t reported_ms;  /* the part of that time that the replica knows of */
     /* clients are not read until this time; see RESUME_GRACE_MS */
     int64_t grace_until_ms;
 };

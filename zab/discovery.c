@@ -338,11 +338,12 @@ void discovery_on_follower_info(struct zab *zab, size_t peer,
 /* Returns true if a quorum that includes this server has promised the new
  * epoch. None of those servers has a longer history, or we would have stepped
  * down. */
-static bool quorum_has_promised(const struct zab *zab)
+static bool quorum_has_promised(struct zab *zab)
 {
     return zab->phase == ZAB_PHASE_DISCOVERY && zab->discovery.chosen &&
            (zab->discovery.promises & zab_bit(zab->self)) != 0 &&
-           quorum_reached(&zab->quorum, zab->discovery.promises);
+           quorum_reached(&zab->quorum, zab->discovery.promises) &&
+           !restart_wait_delays_discovery(zab);
 }
 
 /* Starts a PING round to confirm that the promises are still valid.

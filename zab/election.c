@@ -366,6 +366,13 @@ static void try_finish_election(struct zab *zab, struct zab_effects *effects)
         zab->election.has_quorum = false;
         return;
     }
+    if (restart_wait_delays_election(zab)) {
+        /* Keep the round open, because a timeout would make us avoid the best
+         * candidate. */
+        reset_round_deadline(zab);
+        zab->election.has_quorum = false;
+        return;
+    }
     if (!zab->election.has_quorum) {
         zab->election.has_quorum = true;
         zab->election.since = zab->ticks;
@@ -421,7 +428,8 @@ static void evaluate_votes(struct zab *zab, struct zab_effects *effects)
     }
     leader = zab_uses_observer_master(zab) ? pick_observer_master(zab)
                                            : find_leader(zab);
-    if (leader != SIZE_MAX) {
+    if (leader != SIZE_MAX &&
+        !restart_wait_delays_join(zab, zab->peers[leader].id)) {
         ZAB_MARK(zab, ELECTION_JOIN);
         on_leader_elected(zab, zab->peers[leader].id, effects);
         return;
@@ -542,7 +550,10 @@ void election_on_vote(struct zab *zab, size_t peer, const struct peer_msg *msg,
                                    .state = msg->vote.state,
                                    .recovering = msg->vote.recovering,
                                    .no_log = msg->vote.no_log,
-                                   .members = msg->vote.members};
+                                   .members = msg->vote.members,
+                                   .restarted = msg->vote.restarted,
+                                   .ends_wait = msg->vote.ends_wait,
+                                   .witnesses = msg->vote.witnesses};
     /* Treat a vote for an unknown server or an observer as a vote for nobody
      * (ZOOKEEPER-764). */
     if (candidate != SIZE_MAX && (zab->peers[candidate].electable ||
@@ -579,6 +590,7 @@ static struct zab_vote current_vote(const struct zab *zab)
         vote.candidate = zab->config.self_id;
         vote.epoch = leads ? zab->epochs.current : zab->epochs.accepted;
     }
+    restart_wait_fill_vote(zab, &vote);
     return vote;
 }
 
@@ -587,7 +599,8 @@ static bool votes_equal(const struct zab_vote *a, const struct zab_vote *b)
     return a->candidate == b->candidate && a->epoch == b->epoch &&
            a->zxid == b->zxid && a->round == b->round && a->state == b->state &&
            a->recovering == b->recovering && a->no_log == b->no_log &&
-           a->members == b->members;
+           a->members == b->members && a->restarted == b->restarted &&
+           a->ends_wait == b->ends_wait && a->witnesses == b->witnesses;
 }
 
 void election_send_vote(struct zab *zab, struct zab_effects *effects)
@@ -620,4 +633,7 @@ void election_send_vote(struct zab *zab, struct zab_effects *effects)
     msg->vote.no_log = now.no_log;
     msg->vote.members = now.members;
     msg->vote.data = now.members == 0 ? 0 : zab->peers[zab->self].data;
+    msg->vote.restarted = now.restarted;
+    msg->vote.ends_wait = now.ends_wait;
+    msg->vote.witnesses = now.witnesses;
 }

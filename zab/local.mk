@@ -18,6 +18,7 @@ zab_libzab_a_SOURCES = \
 	zab/marks.h \
 	zab/members.c \
 	zab/quorum.c zab/quorum.h \
+	zab/restart_wait.c \
 	zab/state.c \
 	zab/migrated.c \
 	zab/sync_leader.c \

@@ -12,6 +12,8 @@
     X(ELECTION_ROUND_BEHIND, "election: adopted a newer round")                \
     X(ELECTION_FIRST, "election: first election of a new ensemble")            \
     X(ELECTION_NO_VOTE, "election: abstained while recovering")                \
+    X(RESTART_WAIT_ENDED, "restart wait: ended by a voter that kept running")  \
+    X(RESTART_WAIT_EXPIRED, "restart wait: expired")                           \
     X(EPOCH_RACE, "discovery: epoch was already accepted")                     \
     X(LEADER_BEHIND, "discovery: follower is ahead, stepped down")             \
     X(SYNC_DIFF_EMPTY, "sync: learner was already up to date")                 \

@@ -24,6 +24,7 @@ struct zab *zab_create_migrated(const struct zab_config *config,
     zab_copy_log_metadata(zab, before, before->delivered);
     zab->delivered = before->delivered;
     zab->tree = ZAB_TREE_LOADED;
+    zab->restart.restarted = false;
     zab_check_invariants(zab);
     return zab;
 }

@@ -7,6 +7,8 @@
 #include "proto/wait_reason.h"
 #include "zab/zab_internal.h"
 
+#define TICKS_PER_SECOND 50U
+
 /* Returns true if the peer is an observer connected to one of our followers.
  * This is inferred from its VOTE, because it has no quorum link to us. If the
  * peer is synchronized with us directly, the VOTE is outdated, and may even
@@ -245,6 +247,19 @@ static enum wait_code explain_no_leader(const struct zab *zab,
     return explain_no_quorum(zab, reason);
 }
 
+static enum wait_code explain_restart_wait(const struct zab *zab,
+                                           struct wait_reason *reason)
+{
+    uint64_t ends = zab->restart.wait_ends;
+
+    list_servers(zab, zab->restart.absent, WAIT_LIST_ABSENT, reason);
+    reason->seconds_left =
+        ends == UINT64_MAX
+            ? WAIT_SECONDS_UNLIMITED
+            : (uint32_t)((ends - zab->ticks - 1) / TICKS_PER_SECOND + 1);
+    return WAIT_CODE_RESTART_WAIT;
+}
+
 void zab_get_wait_reason(const struct zab *zab, struct wait_reason *reason)
 {
     struct line leader = {.text = reason->leader,
@@ -260,6 +275,9 @@ void zab_get_wait_reason(const struct zab *zab, struct wait_reason *reason)
     } else if (!zab->peers[zab->self].named && !awaits_admission(zab) &&
                !zab_uses_observer_master(zab)) {
         reason->code = WAIT_CODE_REMOVED;
+    } else if (zab->restart.absent != 0 &&
+               zab->ticks < zab->restart.wait_ends) {
+        reason->code = explain_restart_wait(zab, reason);
     } else if (zab->leader_id == zab->config.self_id) {
         reason->code = WAIT_CODE_ELECTED;
         line_printf(&phase, "%s", zab_phase_name(zab));

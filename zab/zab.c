@@ -113,6 +113,7 @@ struct zab *zab_create(const struct zab_config *config,
     zab->arena = arena_create(4096);
     zab->refusal = members_init(zab, config, durable);
     restore_durable_state(zab, config, durable);
+    restart_wait_init(zab);
     proposal_cache_init(&zab->proposal_cache, zab->logged);
     proposal_cache_init(&zab->snap.held, 0);
     ring_init(&zab->disk.log_ops, sizeof(struct zab_log_op));
@@ -184,6 +185,18 @@ static void on_link_down(struct zab *zab, enum peer_link link, size_t peer,
             }
             break;
     }
+}
+
+static void on_peer_down(struct zab *zab, const struct zab_input *input,
+                         struct zab_effects *effects)
+{
+    size_t peer = zab_member_index(zab, input->peer_id);
+
+    if (peer != SIZE_MAX && input->link == PEER_LINK_ELECTION &&
+        input->closed_by_peer) {
+        restart_wait_on_closed(zab, peer);
+    }
+    on_link_down(zab, input->link, peer, effects);
 }
 
 /* Handles a new connection. If the link was already up, first discards all
@@ -425,6 +438,7 @@ static void dispatch_input(struct zab *zab, const struct zab_input *input,
 {
     switch (input->type) {
         case ZAB_IN_TICK:
+            restart_wait_on_late_tick(zab, input->ticks_late);
             on_tick(zab, effects);
             break;
         case ZAB_IN_MESSAGE:
@@ -436,8 +450,7 @@ static void dispatch_input(struct zab *zab, const struct zab_input *input,
                        effects);
             break;
         case ZAB_IN_PEER_DOWN:
-            on_link_down(zab, input->link,
-                         zab_member_index(zab, input->peer_id), effects);
+            on_peer_down(zab, input, effects);
             break;
         case ZAB_IN_PROPOSE:
             CHECK(zab_can_propose(zab));
@@ -524,10 +537,21 @@ static void reelect_if_left_alone(struct zab *zab, bool was_alone,
     }
 }
 
+/* Returns true for ticks, link changes and VOTEs, which are much less frequent
+ * than the inputs that replicate transactions. */
+static bool affects_elections(const struct zab_input *input)
+{
+    return input->type == ZAB_IN_TICK || input->type == ZAB_IN_PEER_UP ||
+           input->type == ZAB_IN_PEER_DOWN ||
+           (input->type == ZAB_IN_MESSAGE && input->link == PEER_LINK_ELECTION);
+}
+
 void zab_step(struct zab *zab, const struct zab_input *input,
               struct zab_effects *effects)
 {
     bool was_alone = zab->quorum.one_of_two;
+    enum zab_role role = zab->role;
+    zxid_t record = members_record_zxid(zab);
 
     if (zab->phase == ZAB_PHASE_DAMAGED) {
         return;
@@ -541,6 +565,10 @@ void zab_step(struct zab *zab, const struct zab_input *input,
     dispatch_input(zab, input, effects);
     if (zab->oracle) {
         reelect_if_left_alone(zab, was_alone, effects);
+    }
+    if (affects_elections(input) || zab->role != role ||
+        members_record_zxid(zab) != record) {
+        restart_wait_update(zab);
     }
     election_send_vote(zab, effects);
     /* Update the quorum now, because the caller queries it between steps. */

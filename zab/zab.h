@@ -29,6 +29,8 @@
  * to the zxid in UP_TO_DATE. */
 enum zab_role { ZAB_LOOKING, ZAB_FOLLOWING, ZAB_LEADING, ZAB_OBSERVING };
 
+#define ZAB_WAIT_UNLIMITED UINT32_MAX
+
 struct zab_config {
     uint64_t self_id;
     /* The members of the ensemble, used as long as the log contains no
@@ -54,6 +56,10 @@ struct zab_config {
     /* The heartbeat interval, and the silence after which a leader is
      * considered lost, in ticks. See docs/internals/zab.md#heartbeats. */
     uint32_t ticks_heartbeat, ticks_leader_timeout;
+    /* The time for which an election that depends on a restarted voter waits
+     * for the absent voters, or ZAB_WAIT_UNLIMITED. 0 disables the wait. See
+     * docs/internals/zab.md#the-restart-wait. */
+    uint32_t ticks_restart_wait;
     /* Allows this server to vote even though it has no data. See
      * docs/internals/zab.md#election. */
     bool bootstrap;
@@ -164,6 +170,9 @@ struct zab_input {
         uint32_t epoch; /* ZAB_IN_RAISE: the epoch to exceed. */
         bool oracle;    /* ZAB_IN_ORACLE: the oracle's answer. */
         bool lazy;
+        /* ZAB_IN_PEER_DOWN: true if the peer closed a working connection, as
+         * happens when its process exits. */
+        bool closed_by_peer;
         const char
             *why; /* ZAB_IN_PROTOCOL_ERROR: the reason, as a static string. */
         /* ZAB_IN_TICK: the number of ticks by which this tick is late. The

@@ -222,6 +222,24 @@ void election_on_vote(struct zab *zab, size_t peer, const struct peer_msg *msg,
  * version. */
 void election_send_vote(struct zab *zab, struct zab_effects *effects);
 
+/* ---- restart_wait.c */
+
+void restart_wait_init(struct zab *zab);
+/* Brings the timer and the evidence up to date. Called after each step that may
+ * have changed the time, a link, a peer's VOTE, our role or the membership. */
+void restart_wait_update(struct zab *zab);
+void restart_wait_on_late_tick(struct zab *zab, uint32_t ticks_late);
+/* Records that a peer has closed its election link. Must be called before the
+ * peer's VOTE is discarded. */
+void restart_wait_on_closed(struct zab *zab, size_t peer);
+/* Adds the fields of the restart wait to an otherwise complete VOTE. */
+void restart_wait_fill_vote(const struct zab *zab, struct zab_vote *vote);
+/* These functions return true if this server must wait for absent voters before
+ * it decides for its candidate, ends discovery, or joins an existing leader. */
+bool restart_wait_delays_election(struct zab *zab);
+bool restart_wait_delays_discovery(struct zab *zab);
+bool restart_wait_delays_join(struct zab *zab, uint64_t leader);
+
 /* ---- discovery.c (leader) */
 
 void discovery_begin(struct zab *zab, struct zab_effects *effects);

@@ -77,6 +77,18 @@ struct zab_vote {
     enum peer_state state;
     bool recovering, no_log;
     zxid_t members; /* The zxid of the sender's last membership record. */
+    /* The fields of the restart wait, as described in proto/peer.h. */
+    bool restarted, ends_wait;
+    uint64_t witnesses;
+};
+
+/* The evidence that remains after a peer has closed its election link. */
+struct peer_exit {
+    uint64_t witnesses; /* Bitmask of the witnesses in the peer's last VOTE. */
+    uint64_t until;     /* Expiry time in ticks, including missed ticks. */
+    /* The epoch and the membership record to which the evidence applies. */
+    uint32_t epoch;
+    zxid_t members;
 };
 
 /* Heartbeat state for one learner. Times are values of zab->ticks. */
@@ -169,6 +181,7 @@ struct zab_peer {
     uint64_t backoff_until;
     /* Number of consecutive times that the server failed as our leader. */
     uint32_t failures;
+    struct peer_exit exit;
 
     /* The remaining fields are the leader's state for the learner on
      * PEER_LINK_LEARNER. sync_reset_learner() clears ping, sync and snap when
@@ -280,6 +293,21 @@ struct zab_election {
      * retry connecting to that server. */
     uint64_t successor, successor_until;
     struct zab_vote sent; /* The last VOTE sent on the election links. */
+};
+
+/* The state of the restart wait (restart_wait.c). */
+struct zab_restart {
+    /* True if this process started with data and has not served clients yet. */
+    bool restarted;
+    /* Tick at which the wait ends, or 0 if it has not begun. The value is
+     * UINT64_MAX if the wait is unlimited. */
+    uint64_t wait_ends;
+    uint64_t absent; /* Bitmask of the voters that we are waiting for. */
+    /* Our witnesses, by member index and by rank. */
+    uint64_t witnesses, witness_ranks;
+    uint64_t ticks_missed; /* The total delay of all late ticks. */
+    /* Tick until which inputs may date from before a pause of this process. */
+    uint64_t distrust_until;
 };
 
 /* The leader's state until a quorum has promised the new epoch. Bitmasks are
@@ -450,6 +478,7 @@ struct zab {
     enum zab_tree tree;
 
     struct zab_election election;
+    struct zab_restart restart;
 
     /* True after ZAB_IN_RESIGN without a successor. The server never leads
      * again. */

@@ -262,6 +262,10 @@ static const char *advice_for_wait(const struct server_state *state)
                    "them; if their disks are lost, see "
                    "docs/operate/membership.md, \"Recovering from the loss of "
                    "a majority\"";
+        case WAIT_CODE_RESTART_WAIT:
+            return "start the absent voters, or wait until the time has "
+                   "passed; see docs/operate/ensembles.md, \"Starting without "
+                   "all voters\"";
         case WAIT_CODE_ONLY_COPY:
             return "on this server, run: systemctl stop corral; corrald "
                    "--new-ensemble /etc/corral/zoo.cfg; systemctl start corral";
@@ -559,6 +563,7 @@ static bool is_ensemble_member(const struct server_state *state)
         case WAIT_CODE_EMPTY_BOOTSTRAP:
         case WAIT_CODE_EMPTY_EXISTING_ENSEMBLE:
         case WAIT_CODE_EMPTY_PEERS_JOINING:
+        case WAIT_CODE_RESTART_WAIT:
             return true;
         default:
             return is_leader(state) || strcmp(state->role, "follower") == 0;

@@ -269,6 +269,12 @@ static void check_timeouts(struct config_parser *parser)
     int64_t min = config->session_timeout_ms_min;
     int64_t max = config->session_timeout_ms_max;
 
+    if (config_key_line_number(parser, "restartWaitMs") == 0) {
+        int64_t init_ms = (int64_t)config->init_limit * config->tick_ms;
+
+        config->restart_wait_ms =
+            init_ms < INT32_MAX ? (int32_t)init_ms : INT32_MAX;
+    }
     min = min < 0 ? (int64_t)config->tick_ms * 2 : min;
     max = max < 0 ? (int64_t)config->tick_ms * 20 : max;
     if (min > max) {

@@ -35,6 +35,7 @@ static const struct rule {
 } rules[] = {
     {"skipACL", OFF, NULL},
     {"forceSync", ON, NULL},
+    {"restartWaitMs", "-1", NULL},
     {"oraclePath", "", NULL},
     {"DigestAuthenticationProvider.superDigest", "", NULL},
     {"X509AuthenticationProvider.superUser", "", NULL},

@@ -18,6 +18,9 @@
 /* Size of the prefix that a frame's length field counts but PEER_FRAME_SIZE_MAX
  * does not. */
 #define PREFIX_SIZE 8U
+/* A connection that has received nothing for this long has missed a keepalive,
+ * so its last messages may have been lost. */
+#define WORKING_MS (PEER_KEEPALIVE_MS + 3 * PEER_SWEEP_MS)
 #define READ_SPACE_MIN ((size_t)16 * 1024)
 /* Initial size of the input buffer, which doubles as needed. */
 #define INPUT_SIZE ((size_t)64 * 1024)
@@ -287,6 +290,9 @@ void peer_link_read(struct peer_conn *conn)
             return;
         }
         if (n <= 0) {
+            conn->closed_by_peer =
+                (n == 0 || errno == ECONNRESET) &&
+                clock_monotonic_ms() - conn->received_ms < WORKING_MS;
             peer_link_fail(conn, n == 0 ? "connection closed by the peer"
                                         : peer_secure_error_text(conn));
             return;

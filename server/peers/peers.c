@@ -547,6 +547,10 @@ static void report_link_down(struct peer_conn *conn)
     size_t member = conn->member;
     enum peer_link link = conn->link;
     bool lasted = clock_monotonic_ms() - conn->up_ms >= PEER_STABLE_MS;
+    struct replica_input input = {.type = REPLICA_PEER_DOWN,
+                                  .link = link,
+                                  .peer_id = net->members[member].id,
+                                  .closed_by_peer = conn->closed_by_peer};
 
     net->members[member].links[link] = NULL;
     peer_link_free(conn);
@@ -554,7 +558,7 @@ static void report_link_down(struct peer_conn *conn)
     if (link == PEER_LINK_ELECTION && peer_should_dial(net, member)) {
         schedule_redial(net, member, lasted);
     }
-    report_link_change(net, REPLICA_PEER_DOWN, link, member, 0);
+    loop_input(net->loop, &input);
 }
 
 /* Reports links as up or down to the replica, and then processes postponed

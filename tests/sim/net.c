@@ -61,15 +61,18 @@ void sim_peer_up(struct sim *sim, struct wire *wire, unsigned part)
     server_input(sim, server, &input);
 }
 
-void sim_peer_down(struct sim *sim, struct wire *wire, unsigned part)
+void sim_peer_down(struct sim *sim, struct wire *wire, unsigned part,
+                   bool closed_by_peer)
 {
     struct server *server = server_of(sim, wire->parts[part]);
     unsigned other = wire->parts[1 - part];
     unsigned peer = wire->numbers[1 - part];
     enum peer_link link = link_of(wire, part);
     struct slot *slot = &server->slots[link][peer];
-    struct replica_input input = {
-        .type = REPLICA_PEER_DOWN, .link = link, .peer_id = peer};
+    struct replica_input input = {.type = REPLICA_PEER_DOWN,
+                                  .link = link,
+                                  .peer_id = peer,
+                                  .closed_by_peer = closed_by_peer};
 
     if (slot->stamp != wire->stamp && server->dial_stamp != wire->stamp) {
         return;
@@ -131,6 +134,12 @@ void sim_peer_frame(struct sim *sim, struct wire *wire, unsigned part,
     if (wire->version < PEER_VERSION_KEEPER) {
         /* An older release neither sends nor reads this field. */
         msg.versions = (struct peer_versions){0};
+    }
+    if (msg.type == PEER_VOTE && wire->version < PEER_VERSION_CONFIRM) {
+        /* An older release knows nothing of the restart wait. */
+        msg.vote.restarted = false;
+        msg.vote.ends_wait = false;
+        msg.vote.witnesses = 0;
     }
     if (msg.type == PEER_PROPOSE && sim->breaks_due > 0) {
         faults_break_links(sim, other);

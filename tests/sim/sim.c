@@ -77,6 +77,8 @@ static void config_draw(struct sim *sim)
         config->lazy_after_ms = (uint32_t)draw(sim, PRNG_SERVERS, 1, 500);
         config->commit_wait_ms = (uint32_t)draw(sim, PRNG_SERVERS, 1, 40);
     }
+    /* Use the seed, because a draw would change all later draws. */
+    config->zab.ticks_restart_wait = (uint32_t)(sim->options.seed % 4) * 50;
 }
 
 static void config_make(struct sim *sim)

@@ -369,7 +369,8 @@ static inline bool wire_end_is_server(const struct wire *wire, unsigned part)
 
 /* ---- peer.c: links between servers */
 void sim_peer_up(struct sim *sim, struct wire *wire, unsigned part);
-void sim_peer_down(struct sim *sim, struct wire *wire, unsigned part);
+void sim_peer_down(struct sim *sim, struct wire *wire, unsigned part,
+                   bool closed_by_peer);
 void sim_peer_frame(struct sim *sim, struct wire *wire, unsigned part,
                     struct slice frame);
 void sim_peer_send_effect(struct sim *sim, struct server *server,

@@ -303,12 +303,13 @@ void wire_close(struct sim *sim, struct wire *wire, unsigned part,
     release(sim, wire);
 }
 
-static void end_of_stream(struct sim *sim, struct wire *wire, unsigned part)
+static void end_of_stream(struct sim *sim, struct wire *wire, unsigned part,
+                          bool closed_by_peer)
 {
     if (wire->kind == WIRE_CLIENT) {
         sim_conn_down(sim, wire, part);
     } else {
-        sim_peer_down(sim, wire, part);
+        sim_peer_down(sim, wire, part, closed_by_peer);
     }
     wire_close(sim, wire, part, CLOSE_RESET);
 }
@@ -349,7 +350,7 @@ static void broke(struct sim *sim, struct wire *wire, const struct event *event)
                (event->part > 1 || wire->black_hole ||
                 wire_path_is_cut(sim, wire, 0) ||
                 wire_path_is_cut(sim, wire, 1))) {
-        end_of_stream(sim, wire, part);
+        end_of_stream(sim, wire, part, false);
     }
 }
 
@@ -406,7 +407,7 @@ static bool take_frames(struct sim *sim, struct wire *wire, unsigned from,
                          "limit",
                          wire->parts[from]);
             }
-            end_of_stream(sim, wire, part);
+            end_of_stream(sim, wire, part, false);
             return false;
         }
         *bytes = slice_after(*bytes, used);
@@ -475,7 +476,7 @@ static void arrive(struct sim *sim, struct wire *wire, unsigned from)
     if (packet == NULL) {
         pipe_empty(sim, pipe); /* bytes after it do not count */
         if (wire->ends[1 - from] == END_UP) {
-            end_of_stream(sim, wire, 1 - from);
+            end_of_stream(sim, wire, 1 - from, true);
         }
         return;
     }

@@ -50,15 +50,16 @@ static const struct sample samples[] = {
     {.msg = {.type = PEER_VOTE,
              .epoch = 3,
              .zxid = ZXID(3, 17),
-             .vote = {2, 4, PEER_FOLLOWING, false, false, 0, 0}}},
+             .vote = {2, 4, PEER_FOLLOWING, false, false, 0, 0, false, false,
+                      0}}},
     {.msg = {.type = PEER_VOTE,
              .epoch = 4,
-             .vote = {2, 4, PEER_LEADING, false, true, 0, 0}}},
+             .vote = {2, 4, PEER_LEADING, false, true, 0, 0, false, false, 0}}},
     {.msg = {.type = PEER_VOTE,
              .epoch = MAX32,
              .zxid = MAX64,
-             .vote = {MAX64, MAX64, PEER_ESTABLISHED, true, true, MAX64,
-                      MAX64}}},
+             .vote = {MAX64, MAX64, PEER_ESTABLISHED, true, true, MAX64, MAX64,
+                      true, true, MAX64}}},
     {.msg = {.type = PEER_FOLLOWER_INFO}},
     {.msg = {.type = PEER_FOLLOWER_INFO,
              .epoch = MAX32,
@@ -229,7 +230,10 @@ static bool zabs_are_equal(const struct peer_msg *a, const struct peer_msg *b)
                    a->vote.recovering == b->vote.recovering &&
                    a->vote.no_log == b->vote.no_log &&
                    a->vote.members == b->vote.members &&
-                   a->vote.data == b->vote.data;
+                   a->vote.data == b->vote.data &&
+                   a->vote.restarted == b->vote.restarted &&
+                   a->vote.ends_wait == b->vote.ends_wait &&
+                   a->vote.witnesses == b->vote.witnesses;
         case PEER_FOLLOWER_INFO:
             return a->follower_info.voting == b->follower_info.voting &&
                    a->follower_info.epoch_current ==

@@ -13,7 +13,7 @@ from typing import Any, Dict, List
 
 from harness import named_tests, zkwire
 from harness.checks import wait_for
-from harness.ensemble import Ensemble, Member
+from harness.ensemble import NO_RESTART_WAIT, Ensemble, Member
 from harness.programs import SHIM
 from harness.shim_disk import ShimDisk
 from harness.zkwire import NODE_EXISTS
@@ -112,6 +112,8 @@ def check_mixed(older_leads: bool) -> None:
         for members, older in (first, older_leads), (rest, not older_leads):
             for member in members:
                 set_release(member, older)
+                if not member.binary:
+                    member.config += NO_RESTART_WAIT
                 member.start()
             for member in members:
                 member.wait_serving()

@@ -19,14 +19,15 @@ from kazoo.security import make_digest_acl
 
 from harness import named_tests, sessions, zkwire
 from harness.checks import wait_for
-from harness.ensemble import Ensemble
+from harness.ensemble import NO_RESTART_WAIT, Ensemble
 from harness.kazoo_client import Kazoo
 from harness.zkwire import SESSION_MOVED
 
 KIND = os.environ.get('ENSEMBLE_KIND', 'corral')
 DEADLINE = 30
 # Apache's read-only servers serve local sessions only.
-READ_ONLY = {'config': 'readonlymode.enabled=true\n'} if KIND == 'corral' \
+READ_ONLY = {'config': 'readonlymode.enabled=true\n' + NO_RESTART_WAIT} \
+    if KIND == 'corral' \
     else {'config': 'localSessionsEnabled=true\n',
           'args': ['-Dreadonlymode.enabled=true']}
 
@@ -460,7 +461,8 @@ def test_losing_the_quorum():
 
 
 def test_quorum_lost_by_kills_and_back_by_starts():
-    with Ensemble(kind=KIND, first_id=0).running() as e:
+    with Ensemble(kind=KIND, first_id=0,
+                  config=NO_RESTART_WAIT).running() as e:
         leader = e.leader()
         followers = e.followers()
         kz = client(e.hosts, timeout=20)

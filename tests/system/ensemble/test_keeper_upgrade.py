@@ -12,7 +12,7 @@ from typing import Any, List, Tuple
 
 from harness import named_tests, zkwire
 from harness.checks import equal, wait_for
-from harness.ensemble import Ensemble, Member
+from harness.ensemble import NO_RESTART_WAIT, Ensemble, Member
 
 RELEASED = os.environ.get('CORRALD_RELEASED')
 OLD_CONFIG = 'peerProtocolVersion=5\n'
@@ -131,7 +131,8 @@ def test_a_restarted_server_learns_of_a_stopped_older_server() -> None:
 
 def test_all_features_immediately_after_a_start_or_an_election() -> None:
     # A local session is opened without any message from the leader.
-    with Ensemble(config='localSessionsEnabled=true').running() as e:
+    config = NO_RESTART_WAIT + 'localSessionsEnabled=true'
+    with Ensemble(config=config).running() as e:
         check_flags(e)
         for member in e.servers:
             member.kill()

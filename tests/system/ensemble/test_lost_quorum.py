@@ -13,7 +13,7 @@ from typing import List, Union
 
 from harness import named_tests
 from harness.checks import wait_for
-from harness.ensemble import Ensemble, Member
+from harness.ensemble import NO_RESTART_WAIT, Ensemble, Member
 from harness.kazoo_client import Kazoo
 from harness.processes import capture
 from harness.programs import CORRALD
@@ -123,7 +123,7 @@ def restore_lost(e: Ensemble, zxid: int) -> None:
 
 
 def test_recovery_from_a_lost_quorum() -> None:
-    with Ensemble(servers=3) as e:
+    with Ensemble(servers=3, config=NO_RESTART_WAIT) as e:
         secret = os.path.join(e.directory, 'secret')
         with open(secret, 'w') as out:
             out.write('the secret of this ensemble\n')

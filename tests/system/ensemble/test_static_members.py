@@ -13,20 +13,18 @@ from typing import Dict, Iterable, List, Set
 
 from harness import named_tests
 from harness.checks import equal, wait_for
-from harness.ensemble import Growing, Member, NamedPorts
+from harness.ensemble import NO_RESTART_WAIT, Growing, Member, NamedPorts
 from harness.fenced import SUPER, hashed
 from harness.kazoo_client import Kazoo
 
 RELEASED = os.environ.get('CORRALD_RELEASED')
-# These tests show what the record alone prevents.
-NO_WAIT = 'restartWaitMs=0\n'
 
 
 class Edited(NamedPorts):
     """Each server's zoo.cfg lists the servers in listed[server ID]."""
 
     def __init__(self, servers: int, first: Set[int]) -> None:
-        super().__init__(servers=servers, config=NO_WAIT)
+        super().__init__(servers=servers, config=NO_RESTART_WAIT)
         self.listed: Dict[int, Set[int]] = {m.id: first for m in self.servers}
 
     def config_text(self, member: Member) -> str:
@@ -100,7 +98,7 @@ def check_old_disk_has_no_vote(replaced: Member, lagging: Member,
 
 
 def test_the_first_leaders_old_disk_has_no_vote() -> None:
-    with NamedPorts(servers=3, config=NO_WAIT).running() as e:
+    with NamedPorts(servers=3, config=NO_RESTART_WAIT).running() as e:
         leader = e.leader()
         leader.corral('create', '/balance')
         lagging, intact = [m for m in e.servers if m is not leader]
@@ -109,7 +107,7 @@ def test_the_first_leaders_old_disk_has_no_vote() -> None:
 
 
 def select_release(member: Member, old: bool) -> None:
-    member.config = 'peerProtocolVersion=6\n' if old else NO_WAIT
+    member.config = 'peerProtocolVersion=6\n' if old else NO_RESTART_WAIT
     member.binary = os.path.abspath(RELEASED) if old and RELEASED else None
 
 

@@ -16,7 +16,7 @@ from harness import named_tests, zkwire
 from harness.checks import equal, wait_for
 from harness.claim_servers import KINDS, each_server
 from harness.corral_server import CorralServer
-from harness.ensemble import Ensemble
+from harness.ensemble import NO_RESTART_WAIT, Ensemble
 from harness.guard_support import Guard, saved, state_file
 from harness.kazoo_client import Kazoo
 from harness.seeds import SEED
@@ -118,7 +118,7 @@ def test_large_frames(s: Any) -> None:
 def test_read_only_servers() -> None:
     """A client that allows it reads there, and writes again with a quorum."""
     for kind in KINDS if LONG else ['corral']:
-        how: Any = {'config': 'readonlymode.enabled=true'} \
+        how: Any = {'config': NO_RESTART_WAIT + 'readonlymode.enabled=true'} \
             if kind == 'corral' else {
                 'config': 'localSessionsEnabled=true\n'
                           'localSessionsUpgradingEnabled=true',

@@ -16,7 +16,7 @@ from harness.certificates import jaas_file
 from harness.checks import equal
 from harness.corral_server import CorralServer
 from harness.corral_web import Web
-from harness.ensemble import Ensemble
+from harness.ensemble import NO_RESTART_WAIT, Ensemble
 from harness.fenced import hashed
 from harness.programs import SHIM
 from harness.shim_disk import ShimDisk
@@ -292,7 +292,8 @@ def test_with_apache() -> None:
 def test_without_a_quorum() -> None:
     """The page opens, says what is wrong and what helps, and begins when it
     can; what somebody types meanwhile stays."""
-    with Ensemble(3, config='4lw.commands.whitelist=*').running() as ensemble:
+    config = NO_RESTART_WAIT + '4lw.commands.whitelist=*'
+    with Ensemble(3, config=config).running() as ensemble:
         for member in ensemble.servers[1:]:
             member.kill()
         with Web('--servers', ensemble.hosts) as web:

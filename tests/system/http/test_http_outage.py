@@ -8,11 +8,12 @@ from unittest import mock
 from harness import named_tests
 from harness.checks import equal, wait_for
 from harness.corral_web import Api, Web, server_and_web
-from harness.ensemble import Ensemble
+from harness.ensemble import NO_RESTART_WAIT, Ensemble
 
 
 def test_the_keepalive_reports_a_lost_lock() -> None:
-    with Ensemble(config='minSessionTimeout=2000').running() as e, \
+    config = NO_RESTART_WAIT + 'minSessionTimeout=2000'
+    with Ensemble(config=config).running() as e, \
             Web('--servers', e.servers[0].hosts) as web:
         def keepalive(token: str) -> int:
             return web('GET', '/v1/session', Corral_Session=token).status

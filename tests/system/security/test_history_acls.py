@@ -11,7 +11,7 @@ from typing import Any, Iterator, List, Sequence
 
 from harness import history_wire as h, named_tests, zkwire
 from harness.checks import equal, wait_for
-from harness.ensemble import Ensemble, Member
+from harness.ensemble import NO_RESTART_WAIT, Ensemble, Member
 from harness.fenced import SHOP, SUPER, SUPER_CONFIG, basic, hashed
 from harness.zkwire import OPEN_ACL
 
@@ -279,9 +279,10 @@ def test_an_older_release_skips_who_and_writes_none() -> None:
     released = os.environ.get('CORRALD_RELEASED')
     if not released:
         raise named_tests.Skip('CORRALD_RELEASED is not set')
-    with Ensemble(config=SUPER_CONFIG) as mixed:
+    with Ensemble(config=NO_RESTART_WAIT + SUPER_CONFIG) as mixed:
         old = mixed.servers[2]
         old.binary = os.path.abspath(released)
+        old.config = SUPER_CONFIG
         mixed.start().wait_serving()
         expected: List[Any] = []
         for round_, old_leads in enumerate((False, True, False)):

@@ -5,7 +5,8 @@
 #include "base/array_size.h"
 #include "proto/wait_reason.h"
 
-/* The sentences are those that a server of release 0.3.0 sends. */
+/* The sentences are those that a server of release 0.3.0 sends, followed by
+ * those of later codes. */
 static const struct {
     const char *name, *sentence;
 } released[] = {
@@ -46,6 +47,8 @@ static const struct {
     {"join_synced", "no member yet: it has its copy of server 2, which waits "
                     "to name it: corral member replace says why"},
     {"removed", "no member: it was removed"},
+    {"restart_wait",
+     "waiting for the absent voters after a restart; absent voters: 1, 4"},
 };
 
 Test(wait_reason, released_sentences_round_trip)

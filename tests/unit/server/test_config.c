@@ -122,6 +122,7 @@ Test(server_config, working_keys_reach_their_fields)
     cr_expect(config.client_port_given && config.tcp_keep_alive);
     cr_expect_eq(config.session_timeout_ms_min, 100);
     cr_expect_eq(config.session_timeout_ms_max, 40000);
+    cr_expect_eq(config.restart_wait_ms, 20000);
     cr_expect_eq(config.conns_per_address_max, 0);
     cr_expect_eq(config.conns_max, 7);
     cr_expect_eq(config.reply_size_max, 1048576);
@@ -138,6 +139,18 @@ Test(server_config, working_keys_reach_their_fields)
                   config.digest_enabled || config.skip_acl);
     cr_expect_str_eq(config.ensemble_name, "blue");
     cr_expect(config_four_letter_allowed(&config, "wchp"));
+    config_deinit(&config);
+}
+
+Test(server_config, restart_wait_can_be_zero_or_unlimited)
+{
+    struct config config = {0};
+
+    config_rig_accept(&config, CONFIG_BASE "initLimit=10\nrestartWaitMs=0\n");
+    cr_expect_eq(config.restart_wait_ms, 0);
+    config_deinit(&config);
+    config_rig_accept(&config, CONFIG_BASE "initLimit=10\nrestartWaitMs=-1\n");
+    cr_expect_eq(config.restart_wait_ms, -1);
     config_deinit(&config);
 }
 

@@ -28,6 +28,7 @@ tests_unit_zab_SOURCES = \
 	tests/unit/zab/test_paper.c \
 	tests/unit/zab/test_paper_order.c \
 	tests/unit/zab/test_quorum.c \
+	tests/unit/zab/test_restart_wait.c \
 	tests/unit/zab/test_sync_leader.c \
 	tests/unit/zab/test_sync_learner.c \
 	tests/unit/zab/test_sync_observer.c \

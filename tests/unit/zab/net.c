@@ -37,6 +37,7 @@ void net_init(struct net *net, const struct net_options *options)
             .ticks_sync_max = 50,
             .ticks_heartbeat = 3,
             .ticks_leader_timeout = 15,
+            .ticks_restart_wait = options->ticks_restart_wait,
             .entropy = {(uint8_t)id, 0xcd},
             .proposals_inflight_max = 64,
             .history_bytes_max = options->history_bytes_max,

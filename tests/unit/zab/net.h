@@ -26,10 +26,14 @@
 struct net_options {
     uint64_t seed;
     unsigned voters, observers;
-    uint32_t counter_max;       /* as zab_config */
-    uint32_t history_bytes_max; /* as zab_config */
-    unsigned checkpoint_every;  /* deliveries; 0: never */
-    size_t payload_max;         /* bytes; 0: 16 */
+    uint32_t counter_max;        /* as zab_config */
+    uint32_t history_bytes_max;  /* as zab_config */
+    unsigned checkpoint_every;   /* deliveries; 0: never */
+    size_t payload_max;          /* bytes; 0: 16 */
+    uint32_t ticks_restart_wait; /* as zab_config */
+    /* True if a cut resets the connections, so that each side sees them closed
+     * by the other. */
+    bool cuts_reset;
 };
 
 struct net_value {

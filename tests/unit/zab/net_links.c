@@ -6,7 +6,8 @@
 #include "base/mem.h"
 #include "tests/unit/zab/net_internal.h"
 
-enum item_type { ITEM_UP, ITEM_MESSAGE, ITEM_DOWN };
+/* ITEM_CLOSED is a link that the peer closed, and ITEM_DOWN any other loss. */
+enum item_type { ITEM_UP, ITEM_MESSAGE, ITEM_DOWN, ITEM_CLOSED };
 
 struct item {
     struct list queue;
@@ -104,11 +105,11 @@ static void lose_end(struct net *net, struct list *queue)
 }
 
 static void tell_down(struct net *net, unsigned id, enum peer_link link,
-                      unsigned peer)
+                      unsigned peer, enum item_type type)
 {
     lose_end(net, &net->links[link][peer][id]);
     if (net->servers[id].zab != NULL) {
-        push(net, link, peer, id, ITEM_DOWN);
+        push(net, link, peer, id, type);
     }
 }
 
@@ -121,7 +122,7 @@ void links_drop(struct net *net, unsigned id, enum peer_link link,
     if (*up) {
         *up = false;
         net_note(net, NET_CLOSED, id, peer)->link = link;
-        tell_down(net, peer, other_end(link), id);
+        tell_down(net, peer, other_end(link), id, ITEM_CLOSED);
     }
 }
 
@@ -183,8 +184,10 @@ void links_break(struct net *net, unsigned a, unsigned b)
 
         if (*up) {
             *up = false;
-            tell_down(net, a, link, b);
-            tell_down(net, b, other_end(link), a);
+            tell_down(net, a, link, b,
+                      net->options.cuts_reset ? ITEM_CLOSED : ITEM_DOWN);
+            tell_down(net, b, other_end(link), a,
+                      net->options.cuts_reset ? ITEM_CLOSED : ITEM_DOWN);
         }
     }
 }
@@ -276,6 +279,7 @@ void links_deliver(struct net *net, size_t which)
         [ITEM_UP] = ZAB_IN_PEER_UP,
         [ITEM_MESSAGE] = ZAB_IN_MESSAGE,
         [ITEM_DOWN] = ZAB_IN_PEER_DOWN,
+        [ITEM_CLOSED] = ZAB_IN_PEER_DOWN,
     };
     enum peer_link link;
     unsigned from, to;
@@ -292,7 +296,8 @@ void links_deliver(struct net *net, size_t which)
     if (item->type == ITEM_MESSAGE) {
         input.message = &item->msg;
         net_note_message(net_note(net, NET_HEARD, to, from), link, &item->msg);
-    } else if (item->type == ITEM_DOWN) {
+    } else if (item->type != ITEM_UP) {
+        input.closed_by_peer = item->type == ITEM_CLOSED;
         net_note(net, NET_CLOSED, to, from)->link = link;
     }
     net_input(net, to, &input);

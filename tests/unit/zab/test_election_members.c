@@ -12,6 +12,7 @@
 static struct zab *zab;
 static struct peer_msg vote; /* our latest */
 static zxid_t checkpoint;    /* The zxid that the fake store reports. */
+static uint32_t restart_wait;
 
 static void step(const struct zab_input *input)
 {
@@ -47,6 +48,7 @@ static void begin_with(const struct members *members, bool of_record)
                                 .ticks_sync_max = 500,
                                 .ticks_heartbeat = 5,
                                 .ticks_leader_timeout = 35,
+                                .ticks_restart_wait = restart_wait,
                                 .proposals_inflight_max = 16,
                                 .members_change = true};
     struct durable_state durable = {.epoch_accepted = 2,
@@ -115,6 +117,31 @@ Test(zab_election_members, who_is_asked_votes_in_the_round_of_who_asks)
     cr_assert_eq(vote.vote.candidate, 1);
     cr_assert_eq(vote.vote.round, 2);
     zab_destroy(zab);
+}
+
+/* Servers 1 and 3 are a quorum of both lists. In each case, only one list has
+ * another quorum that includes the restarted server 3. */
+Test(zab_election_members, the_restart_wait_applies_to_both_lists)
+{
+    struct member all[] = {{.id = 1, .weight = 1, .data = 1},
+                           {.id = 2, .weight = 1, .data = 2},
+                           {.id = SELF, .weight = 1, .data = SELF}};
+    struct member two[] = {all[0], all[2]};
+    struct members changes[] = {{.old = {all, 3}, .now = {two, 2}},
+                                {.old = {two, 2}, .now = {all, 3}}};
+
+    restart_wait = 100;
+    for (size_t i = 0; i < 2; i++) {
+        begin_with(&changes[i], true);
+        link_to(1, true);
+        says(1, SELF, 1, 1);
+        for (unsigned ticks = 0; ticks < restart_wait; ticks++) {
+            cr_assert_str_eq(zab_phase_name(zab), "election");
+            step(&(struct zab_input){.type = ZAB_IN_TICK});
+        }
+        cr_assert_str_eq(zab_phase_name(zab), "discovery");
+        zab_destroy(zab);
+    }
 }
 
 /* It could not follow: its promises do not count. */

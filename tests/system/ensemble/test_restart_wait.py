@@ -1,0 +1,76 @@
+#!/usr/bin/python3
+"""An election that depends on a restarted voter waits for absent voters."""
+
+import os
+import shutil
+import signal
+
+from harness import named_tests
+from harness.checks import equal, wait_for
+from harness.ensemble import Ensemble, Member
+from harness.processes import capture
+from harness.programs import CORRAL
+
+CONFIG = 'diskReserve=0\npreAllocSize=1024\n'
+UNLIMITED = CONFIG + 'restartWaitMs=-1\n'
+WAITING = 'waiting for the absent voters'
+
+
+def status(member: Member) -> str:
+    """Returns the output of corral status, without its line breaks."""
+    output = capture([CORRAL, '-s', member.hosts, 'status']).stdout
+    return ' '.join(output.split())
+
+
+def test_an_old_disk_does_not_outvote_a_late_voter() -> None:
+    with Ensemble(config=UNLIMITED).running() as ensemble:
+        intact, reverted, lagging = ensemble.servers
+        copy = reverted.data_dir + '.copy'
+        reverted.stop()
+        shutil.copytree(reverted.data_dir, copy)
+        reverted.start().wait_serving()
+        ensemble.wait_serving()
+        lagging.stop()
+        intact.corral('create', '/a', 'acknowledged')
+        intact.kill()
+        reverted.kill()
+        shutil.rmtree(reverted.data_dir)
+        os.rename(copy, reverted.data_dir)
+        reverted.start()
+        lagging.start()
+        reason = '(restartWaitMs); time left: unlimited; absent voters: 1'
+        lagging.wait_log(reason)
+        assert reason in status(reverted), status(reverted)
+        intact.start()
+        ensemble.wait_serving()
+        equal(lagging.corral('get', '/a').strip(), 'acknowledged')
+
+
+def test_the_wait_expires_after_init_limit() -> None:
+    config = CONFIG + 'tickTime=1000\ninitLimit=2\n'
+    with Ensemble(config=config).running() as ensemble:
+        for member in ensemble.servers:
+            member.kill()
+        one, two, _ = ensemble.servers
+        one.start()
+        two.start()
+        one.wait_serving()
+        assert WAITING in one.log_text() + two.log_text()
+
+
+def test_a_restart_with_one_voter_down_does_not_wait() -> None:
+    """The wait is unlimited, so an election that waited would never end."""
+    with Ensemble(config=UNLIMITED).running() as ensemble:
+        ensemble.followers()[0].kill()
+        for number in signal.SIGTERM, signal.SIGKILL:
+            for leads in True, False:
+                leader = ensemble.leader()
+                follower, = wait_for(ensemble.followers, 'a follower', 20)
+                leader.corral('set', '/', 'written by both voters')
+                member = leader if leads else follower
+                member.signal(number)
+                member.start().wait_serving()
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())

@@ -1,0 +1,529 @@
+/* Checks when an election that depends on a restarted voter waits for the
+ * absent voters. The network in net.h fails a test if a committed transaction
+ * is lost. */
+#include <criterion/criterion.h>
+
+#include "base/array_size.h"
+#include "tests/unit/zab/net_internal.h"
+
+#define WAIT 500U
+/* More ticks than an election needs, and far fewer than WAIT. */
+#define ELECTION 100U
+
+static struct net net;
+static unsigned leader, follower, third; /* The roles after begin(). */
+
+static void start_ensemble(struct net *on, const struct net_options *options,
+                           const uint32_t *weights, const uint32_t *groups)
+{
+    net_init(on, options);
+    for (unsigned i = 0; i < options->voters; i++) {
+        on->members[i].weight = weights != NULL ? weights[i] : 1;
+        on->members[i].group = groups != NULL ? groups[i] : 0;
+    }
+    net_start_all(on);
+    net_run_until(on, net_all_serve, ELECTION);
+    cr_assert_neq(net_propose(on, net_leader(on)), 0);
+    net_run(on, 2);
+}
+
+static void begin_with(struct net_options options)
+{
+    start_ensemble(&net, &options, NULL, NULL);
+    leader = net_leader(&net);
+    follower = leader % options.voters + 1;
+    third = follower % options.voters + 1;
+}
+
+static void begin(unsigned voters)
+{
+    begin_with(
+        (struct net_options){.voters = voters, .ticks_restart_wait = WAIT});
+}
+
+/* Returns a stopped server's disk to its state after begin(). The old disk
+ * comes from a second ensemble that repeats the same steps. */
+static void revert_disk(unsigned id)
+{
+    static struct net twin;
+    struct fake_disk *newer = net.servers[id].disk;
+
+    start_ensemble(&twin, &net.options, NULL, NULL);
+    net_crash(&twin, id);
+    net.servers[id].disk = twin.servers[id].disk;
+    net.servers[id].promised = twin.servers[id].promised;
+    twin.servers[id].disk = newer;
+    net_finish(&twin);
+}
+
+static void stop(unsigned id)
+{
+    net_crash(&net, id);
+    net_settle(&net);
+}
+
+static void stop_all(void)
+{
+    for (unsigned id = 1; id <= net.count; id++) {
+        if (net.servers[id].zab != NULL) {
+            net_crash(&net, id);
+        }
+    }
+}
+
+static void write_value(void)
+{
+    size_t before = net.order_count;
+
+    net_run_until(&net, net_all_equal, ELECTION);
+    cr_assert_neq(net_propose(&net, net_leader(&net)), 0);
+    net_settle(&net);
+    cr_assert_eq(net.order_count, before + 1);
+}
+
+static struct wait_reason reason_of(unsigned id)
+{
+    struct wait_reason reason;
+
+    zab_get_wait_reason(net.servers[id].zab, &reason);
+    return reason;
+}
+
+/* Checks that a server still waits shortly before the wait would expire. */
+static void expect_wait(unsigned id)
+{
+    for (unsigned i = 0; i < WAIT - ELECTION; i++) {
+        net_run(&net, 1);
+        cr_assert_not(net_serving(&net, id));
+    }
+    cr_assert_eq(reason_of(id).code, WAIT_CODE_RESTART_WAIT);
+}
+
+/* Checks that the ensemble recovers with all data once all servers are back. */
+static void finish(void)
+{
+    net_join_all(&net);
+    net_start_all(&net);
+    write_value();
+    net_finish(&net);
+}
+
+/* Leaves the third voter running without a write that the other two have, and
+ * then stops those two. */
+static void commit_without_third(void)
+{
+    net_isolate(&net, third);
+    net_run(&net, 2);
+    cr_assert_neq(net_propose(&net, leader), 0);
+    net_settle(&net);
+    stop(leader);
+    stop(follower);
+}
+
+Test(zab_restart_wait, an_old_disk_does_not_outvote_a_late_voter)
+{
+    begin(3);
+    stop(third);
+    write_value();
+    stop_all();
+    revert_disk(follower);
+    net_start(&net, follower);
+    net_start(&net, third);
+    expect_wait(follower);
+    finish();
+}
+
+Test(zab_restart_wait, the_wait_begins_with_the_quorum_and_expires)
+{
+    struct wait_reason reason;
+    char text[WAIT_TEXT_SIZE];
+
+    begin(3);
+    stop_all();
+    net_start(&net, 1);
+    net_run(&net, 2 * WAIT);
+    cr_assert_eq(reason_of(1).code, WAIT_CODE_NO_QUORUM);
+    net_start(&net, 2);
+    expect_wait(1);
+    /* The wait starts over after the quorum has been lost. */
+    stop(2);
+    net_start(&net, 2);
+    net_run(&net, 10);
+    reason = reason_of(1);
+    wait_reason_format(&reason, text);
+    cr_assert_str_eq(text, "waiting for the absent voters, because a restarted "
+                           "voter may have outdated data (restartWaitMs); time "
+                           "left: 10 s; absent voters: 3");
+    expect_wait(1);
+    write_value();
+    finish();
+}
+
+Test(zab_restart_wait, an_unlimited_wait_does_not_expire)
+{
+    begin_with((struct net_options){.voters = 3,
+                                    .ticks_restart_wait = ZAB_WAIT_UNLIMITED});
+    stop_all();
+    net_start(&net, 1);
+    net_start(&net, 2);
+    expect_wait(1);
+    cr_assert_eq(reason_of(2).seconds_left, WAIT_SECONDS_UNLIMITED);
+    finish();
+}
+
+Test(zab_restart_wait, a_restart_with_one_voter_down_does_not_wait)
+{
+    for (unsigned voters = 3; voters <= 5; voters += 2) {
+        for (unsigned variant = 0; variant < 8; variant++) {
+            bool of_leader = (variant & 1) != 0, clean = (variant & 2) != 0;
+            unsigned id;
+
+            begin(voters);
+            for (unsigned i = 0; i < voters / 2; i++) {
+                id = (third - 1 + i) % voters + 1;
+                if ((variant & 4) != 0) {
+                    net_isolate(&net, id); /* The machine fails silently. */
+                }
+                stop(id);
+            }
+            id = of_leader ? leader : follower;
+            if (clean) {
+                net_resign(&net, id);
+                net_settle(&net);
+            }
+            stop(id);
+            net_run(&net, variant % 3 * ELECTION);
+            net_start(&net, id);
+            write_value();
+            finish();
+        }
+    }
+}
+
+Test(zab_restart_wait, a_voter_that_kept_running_repairs_an_old_disk)
+{
+    begin(3);
+    stop(third);
+    write_value();
+    stop(leader);
+    revert_disk(leader);
+    net_start(&net, leader);
+    write_value();
+    finish();
+}
+
+Test(zab_restart_wait, one_absent_voter_can_replace_another_without_waiting)
+{
+    begin(3);
+    stop(third);
+    write_value();
+    stop(leader);
+    net_start(&net, third);
+    write_value();
+    finish();
+}
+
+Test(zab_restart_wait, a_partitioned_voter_does_not_end_the_wait)
+{
+    for (unsigned resets = 0; resets < 2; resets++) {
+        begin_with((struct net_options){
+            .voters = 3, .ticks_restart_wait = WAIT, .cuts_reset = resets});
+        commit_without_third();
+        revert_disk(follower);
+        net_join_all(&net);
+        net_start(&net, follower);
+        expect_wait(third);
+        finish();
+    }
+}
+
+Test(zab_restart_wait, a_silent_voter_leaves_no_evidence)
+{
+    begin(3);
+    stop(third);
+    net_isolate(&net, follower);
+    stop(follower);
+    net_join_all(&net);
+    net_start(&net, follower);
+    expect_wait(follower);
+    finish();
+}
+
+Test(zab_restart_wait, a_voter_that_gave_up_on_its_peer_leaves_no_evidence)
+{
+    begin(3);
+    stop(third);
+    net_hold(&net, leader, follower, true);
+    net_run(&net, ELECTION);
+    stop(follower);
+    net_join_all(&net);
+    net_start(&net, follower);
+    expect_wait(follower);
+    finish();
+}
+
+Test(zab_restart_wait, a_lagging_follower_does_not_end_the_wait)
+{
+    begin(3);
+    net_hold(&net, third, leader, true);
+    net.servers[third].disk_held = true;
+    cr_assert_neq(net_propose(&net, leader), 0);
+    net_settle(&net);
+    stop(follower);
+    stop(leader);
+    net.servers[third].disk_held = false;
+    net_join_all(&net);
+    net_start(&net, leader);
+    expect_wait(third);
+    finish();
+}
+
+/* The leader has good evidence at first. It is then partitioned or paused for
+ * so long that the other voters stop waiting for it. */
+Test(zab_restart_wait, evidence_expires_before_the_other_voters_stop_waiting)
+{
+    for (unsigned variant = 0; variant < 3; variant++) {
+        struct zab_input late = {.type = ZAB_IN_TICK,
+                                 .ticks_late = WAIT + ELECTION};
+
+        begin(3);
+        stop(third);
+        /* In variant 2, the leader reads of the exit only after its pause. */
+        net.servers[leader].paused = variant == 2;
+        stop(follower);
+        net.servers[leader].paused = variant != 0;
+        net_isolate(&net, leader);
+        net_start_all(&net);
+        net_run(&net, WAIT + ELECTION / 2);
+        cr_assert(net_serving(&net, follower));
+        cr_assert_neq(net_propose(&net, follower) | net_propose(&net, third),
+                      0);
+        net_settle(&net);
+        stop(third);
+        stop(follower);
+        revert_disk(follower);
+        net_join_all(&net);
+        net_start(&net, follower);
+        net_run(&net, variant != 0 ? 5 : 0);
+        if (variant != 0) {
+            /* The server still believes that it is the leader. */
+            cr_assert_eq(net_role(&net, leader), ZAB_LEADING);
+            net.servers[leader].paused = false;
+            net_input(&net, leader, &late);
+        }
+        expect_wait(follower);
+        finish();
+    }
+}
+
+/* Server 5 has evidence about server 1, with server 2 as the other witness. */
+Test(zab_restart_wait, evidence_does_not_apply_to_a_later_epoch)
+{
+    begin(5);
+    cr_assert_eq(leader, 5);
+    net_isolate(&net, 3);
+    net_isolate(&net, 4);
+    net_run(&net, 2);
+    stop(1);
+    net_join_all(&net);
+    net_isolate(&net, 5);
+    net_start(&net, 1);
+    net_run(&net, ELECTION);
+    net_isolate(&net, 2);
+    cr_assert_neq(net_propose(&net, 4), 0);
+    net_settle(&net);
+    stop(1);
+    stop(3);
+    stop(4);
+    revert_disk(1);
+    net_join_all(&net);
+    net_start(&net, 1);
+    expect_wait(5);
+    finish();
+}
+
+Test(zab_restart_wait, evidence_lasts_while_the_restarted_voter_loads_its_data)
+{
+    begin(3);
+    stop(third);
+    stop(follower);
+    net_start(&net, follower);
+    net.servers[follower].disk_held = true;
+    net_run(&net, 2 * WAIT);
+    net.servers[follower].disk_held = false;
+    write_value();
+    finish();
+}
+
+Test(zab_restart_wait, a_voter_that_is_loading_its_data_is_absent)
+{
+    begin(3);
+    stop_all();
+    net_start_all(&net);
+    net.servers[3].disk_held = true;
+    expect_wait(1);
+    net.servers[3].disk_held = false;
+    finish();
+}
+
+/* A vote does not bind a voter, and does not report the epochs that the voter
+ * has promised. */
+Test(zab_restart_wait, a_voter_that_votes_but_does_not_promise_is_absent)
+{
+    begin(3);
+    stop_all();
+    net_start_all(&net);
+    net_hold(&net, 3, 1, true);
+    net_run(&net, 2);
+    net.servers[1].disk_held = true;
+    net_hold(&net, 3, 1, false);
+    net_run(&net, 2);
+    cr_assert_str_eq(zab_phase_name(net.servers[3].zab), "discovery");
+    stop(1);
+    expect_wait(3);
+    net_run_until(&net, net_all_serve, 3 * ELECTION);
+    net.servers[1].disk_held = false;
+    finish();
+}
+
+Test(zab_restart_wait, nobody_waits_for_a_voter_without_data)
+{
+    begin(3);
+    stop_all();
+    net_wipe(&net, 3);
+    finish();
+}
+
+Test(zab_restart_wait, a_voter_joins_a_leader_that_does_not_need_it)
+{
+    begin(3);
+    stop(follower);
+    net_cut(&net, follower, third);
+    net_start(&net, follower);
+    write_value();
+    finish();
+}
+
+/* A server that does not wait behaves like an older release. */
+Test(zab_restart_wait, a_peer_that_does_not_wait_cannot_shorten_the_wait)
+{
+    for (unsigned old = 1; old <= 2; old++) {
+        begin(3);
+        stop_all();
+        net.servers[old].config.ticks_restart_wait = 0;
+        net_start(&net, 1);
+        net_start(&net, 2);
+        for (unsigned i = 0; i < WAIT; i++) {
+            net_run(&net, 1);
+            cr_assert_eq(net_leader(&net), 0);
+        }
+        net_run_until(&net, net_all_serve, 3 * ELECTION);
+        finish();
+    }
+}
+
+Test(zab_restart_wait, bootstrap_does_not_wait)
+{
+    begin(3);
+    stop_all();
+    for (unsigned id = 1; id <= 2; id++) {
+        net.servers[id].config.bootstrap = true;
+        net_start(&net, id);
+    }
+    write_value();
+    finish();
+}
+
+Test(zab_restart_wait, the_oracle_lets_one_of_two_voters_start)
+{
+    begin(2);
+    stop_all();
+    net_start(&net, 1);
+    net_input(&net, 1,
+              &(struct zab_input){.type = ZAB_IN_ORACLE, .oracle = true});
+    write_value();
+    finish();
+}
+
+Test(zab_restart_wait, the_quorum_rules_decide_whether_to_wait)
+{
+    static const struct {
+        unsigned voters;
+        uint32_t weights[6], groups[6];
+        const char *started;
+        bool waits;
+    } cases[] = {
+        {1, {1}, {0}, "1", false},
+        {2, {1, 1}, {0}, "12", false},
+        {4, {1, 1, 1, 1}, {0}, "123", false},
+        {5, {1, 1, 1, 1, 1}, {0}, "1234", false},
+        {5, {1, 1, 1, 1, 1}, {0}, "123", true},
+        {3, {3, 1, 1}, {0}, "1", false},
+        {4, {2, 1, 1, 1}, {0}, "123", true},
+        {5, {3, 3, 3, 1, 1}, {0}, "123", false},
+        {6, {1, 1, 1, 1, 1, 1}, {1, 1, 2, 2, 3, 3}, "1234", false},
+        {5, {1, 1, 1, 1, 1}, {1, 1, 1, 2, 3}, "124", true},
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        start_ensemble(&net,
+                       &(struct net_options){.voters = cases[i].voters,
+                                             .ticks_restart_wait = WAIT},
+                       cases[i].weights, cases[i].groups);
+        stop_all();
+        for (const char *id = cases[i].started; *id != '\0'; id++) {
+            net_start(&net, (unsigned)(*id - '0'));
+        }
+        net_run(&net, ELECTION);
+        cr_assert_eq(net_leader(&net) == 0, cases[i].waits, "case %zu", i);
+        finish();
+    }
+}
+
+static void apply_random_fault(unsigned victim)
+{
+    unsigned id = 1 + (unsigned)prng_below(&net.prng, net.count);
+    bool up = net.servers[id].zab != NULL;
+    uint64_t choice = prng_below(&net.prng, 10);
+
+    if (!up) {
+        if (id == victim && choice < 5) {
+            revert_disk(id);
+        }
+        net_start(&net, id);
+    } else if (choice < 4) {
+        if (choice == 0) {
+            net_resign(&net, id);
+            net_settle(&net);
+        }
+        net_crash(&net, id);
+    } else if (choice < 6) {
+        net_isolate(&net, id);
+    } else if (choice < 7) {
+        net_cut(&net, id, id % net.count + 1);
+    } else {
+        net_join_all(&net);
+    }
+}
+
+Test(zab_restart_wait, an_unlimited_wait_loses_nothing_under_random_faults)
+{
+    for (uint64_t seed = 1; seed <= 40; seed++) {
+        begin_with(
+            (struct net_options){.seed = seed,
+                                 .voters = seed % 2 == 0 ? 3 : 5,
+                                 .ticks_restart_wait = ZAB_WAIT_UNLIMITED});
+        for (unsigned step = 0; step < 60; step++) {
+            apply_random_fault(1 + (unsigned)(seed / 2 % net.count));
+            net_run(&net, (unsigned)prng_below(&net.prng, 30));
+            for (unsigned id = 1; id <= net.count; id++) {
+                (void)net_propose(&net, id);
+            }
+            net_settle(&net);
+        }
+        net_join_all(&net);
+        net_start_all(&net);
+        net_run_until(&net, net_all_equal, 5 * ELECTION);
+        finish();
+    }
+}
