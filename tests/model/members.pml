@@ -1,6 +1,7 @@
 /* A model of the rules for membership changes and for servers that join an
- * ensemble or have lost their disk (docs/internals/zab.md#members). The README
- * explains why each step can be atomic. check.py sets the parameters. */
+ * ensemble, have lost their disk or start from an older copy of it
+ * (docs/internals/zab.md#members and #the-restart-wait). The README explains why
+ * each step can be atomic. check.py sets the parameters. */
 
 /* ---- Parameters. A list is a bitmask of server IDs, which start at 0.
  *
@@ -24,6 +25,8 @@
  * WRITES          1 if a leader can propose one ordinary write.
  * EPOCHS          The highest epoch.
  * WIPES           1 if the disk of any one machine can be emptied.
+ * REVERTS         1 if the disk of any one machine can revert to an older copy.
+ *                 This requires that WIPES is 0 and no server ID is shared.
  * CHECK_EPOCHS    0 to skip epoch_has_one_leader, which would otherwise end a
  *                 search before it has shown the loss of a transaction.
  * WITHOUT         The rule to remove, or 0. */
@@ -44,6 +47,9 @@
 #define Founders 14
 #define KeepCommitted 15
 #define RecordFirst 16
+#define RestartWaits 20
+#define JoinWaits 21
+#define Witnesses 22
 #define RULE(name) (WITHOUT != name)
 
 /* ---- State */
@@ -97,6 +103,16 @@ Entry entry[ENTRIES];
 Machine machine[5];
 byte entries = 1, changes, writes;
 byte emptied = NOBODY;
+#if REVERTS
+/* The machine whose disk was copied, and the copy. */
+byte copied = NOBODY, copy_accepted, copy_current, copy_last;
+/* The machine that has restarted from the copy and has not synchronized since,
+ * and the witnesses in the last VOTE before its restart. */
+byte restarted = NOBODY, witnesses;
+#define IS_RESTARTED(m) ((m) == restarted)
+#else
+#define IS_RESTARTED(m) false
+#endif
 /* These variables record the past for the properties. No server reads them. */
 byte top_epoch = 1, commit_epoch = 1, commit_point;
 
@@ -132,7 +148,7 @@ hidden byte id_count[1024];
 #define IS_JOINING(m) (!IS_FOUNDER(m) && !HAS_RECORD(machine[m].last))
 #define FOLLOWS(m, l) \
     (machine[m].current == machine[l].accepted && \
-     machine[m].accepted == machine[l].accepted)
+     machine[m].accepted == machine[l].accepted && !IS_RESTARTED(m))
 /* The field `voter`, as rebuild_member_table() sets it on leader l. */
 #define IS_VOTER(m, l) \
     (((entry[machine[l].record].old_list | NEW_LIST(l, machine[l].record)) & \
@@ -155,6 +171,57 @@ inline load_lists(m, e)
 #define QUORUM(m, s) \
     (MAJORITY(m, new_set, (s) | DISK(m)) && \
      (old_set == 0 || MAJORITY(m, old_set, (s) | DISK(m))))
+
+/* ---- The restart wait, which never expires in the model. Other servers may
+ * restart too, but that only prevents steps. */
+
+#if REVERTS
+#define DISKS_IF(condition, l) \
+    (condition(0, l) | condition(1, l) << 1 | condition(2, l) << 2 | \
+     condition(3, l) << 3 | condition(4, l) << 4)
+#define HAS_NO_DATA(m, unused) IS_BLANK(m)
+#define IS_MAJORITY(list, ids) \
+    (2 * id_count[(list) & DISKS_OF(ids)] > id_count[list])
+#define ABSENT(s) (31 & ~(s) & ~DISKS_IF(HAS_NO_DATA, 0))
+/* list_depends_on(), for the supporters s. */
+#define DEPENDS(list, s) \
+    (((list) & (s) & BIT(restarted)) && !IS_MAJORITY(list, BIT(restarted)) && \
+     IS_MAJORITY(list, ABSENT(s) | BIT(restarted)))
+/* accounted_voters() */
+#define IS_WITNESSED(s) (witnesses != 0 && (witnesses & ~(s)) == 0)
+/* must_wait() */
+#define WAITS(old, new, s) \
+    (restarted < MACHINES && (DEPENDS(old, s) || DEPENDS(new, s)) && \
+     !IS_WITNESSED(s))
+/* RestartWaits: restart_wait_delays_discovery(), for the loaded lists. */
+#define ELECTS(l, s) \
+    (QUORUM(l, s) && \
+     !(RULE(RestartWaits) && WAITS(old_set, new_set, (s) | DISK(l))))
+
+#define MAY_FOLLOW(m, l) (machine[m].accepted <= machine[l].accepted)
+#define UNTRUSTED(l) (ABSENT(DISKS_IF(MAY_FOLLOW, l)) | BIT(restarted))
+/* JoinWaits: restart_wait_delays_join() uses the lists of machine m, and
+ * can_end_wait() uses those of leader l. */
+#define JOIN_WAITS(m, l) \
+    (RULE(JoinWaits) && IS_RESTARTED(m) && \
+     WAITS(entry[machine[m].last].old_list, NEW_LIST(m, machine[m].last), \
+           DISKS_IF(MAY_FOLLOW, l)) && \
+     (IS_MAJORITY(entry[machine[l].record].old_list, UNTRUSTED(l)) || \
+      IS_MAJORITY(NEW_LIST(l, machine[l].record), UNTRUSTED(l))))
+
+/* restart_wait_update(). Machine m has the history of a leader. */
+inline end_restart(m)
+{
+    if
+    :: IS_RESTARTED(m) -> restarted = FORGOTTEN; witnesses = 0
+    :: else
+    fi
+}
+#else
+#define ELECTS(l, s) QUORUM(l, s)
+#define JOIN_WAITS(m, l) false
+#define end_restart(m) skip
+#endif
 
 /* ---- Properties */
 
@@ -244,7 +311,7 @@ inline find_supporters(l, new_epoch)
 /* Requires a condition if the disks in `set` can elect candidate l. */
 #define IF_ELECTED(l, property, condition) \
     if \
-    :: QUORUM(l, set) && !(condition) -> \
+    :: ELECTS(l, set) && !(condition) -> \
         printf("%d can be elected by the disks %x\n", l, set); \
         REQUIRE(property, false) \
     :: else \
@@ -307,9 +374,9 @@ inline next_minimal_quorum(l)
     :: else ->
         promisers =
             (promisers < 0 -> 0 : (promisers - supporters) & supporters);
-        j = QUORUM(l, promisers);
+        j = ELECTS(l, promisers);
         for (k : 0 .. MACHINES - 1) {
-            j = j && !((promisers & DISK(k)) && QUORUM(l, promisers & ~DISK(k)))
+            j = j && !((promisers & DISK(k)) && ELECTS(l, promisers & ~DISK(k)))
         }
         if
         :: j -> break
@@ -334,6 +401,12 @@ inline discover(l)
         :: else
         fi
     }
+#if REVERTS
+    GOAL(reverted_server_promises, promisers & BIT(restarted));
+    GOAL(witnesses_end_wait,
+         restarted < MACHINES && DEPENDS(new_set, promisers | DISK(l)));
+#endif
+    end_restart(l);
     machine[l].phase = SYNC;
     machine[l].record = basis;
     machine[l].withdrew = 0
@@ -367,7 +440,7 @@ inline try_to_establish(l)
 #define MAY_CONNECT(m, l) \
     (ID(m) != ID(l) && machine[l].phase >= SYNC && \
      machine[m].accepted <= machine[l].accepted && \
-     (machine[l].phase == LEADING || IS_VOTER(m, l)))
+     (machine[l].phase == LEADING || IS_VOTER(m, l)) && !JOIN_WAITS(m, l))
 
 /* BlankWaits: sync_needs_ping_round() and may_send_new_leader(). */
 #define MUST_WAIT(m, l) \
@@ -443,6 +516,8 @@ inline synchronize(m, l)
     machine[m].last = (machine[m].last > limit -> machine[m].last : limit);
     machine[m].current = machine[l].accepted;
     printf("%d synchronizes with %d up to entry %d\n", m, l, machine[m].last);
+    GOAL(reverted_server_synchronizes, IS_RESTARTED(m));
+    end_restart(m);
     acknowledge(m, l);
     if
     :: emptied < MACHINES && IS_BLANK(emptied) ->
@@ -654,6 +729,52 @@ inline empty_disk_after_promise(m, l)
 #define MAY_PROMISE_EARLY(m, l) \
     (l < MACHINES && MAY_LEAD(l) && MAY_PROMISE(m, l))
 
+/* ---- Reverting to an older copy of a disk */
+
+#if REVERTS
+inline copy_disk(m)
+{
+    printf("%d has its disk copied\n", m);
+    copied = m;
+    copy_accepted = machine[m].accepted;
+    copy_current = machine[m].current;
+    copy_last = machine[m].last
+}
+
+#define HOLDS_COMMITS(m, l) \
+    (FOLLOWS(m, l) && CONTAINS(machine[m].last, machine[l].committed))
+#define IS_LEADER_OF(l, m) (machine[l].phase == LEADING && FOLLOWS(m, l))
+
+/* Restarts machine m from the copy, with the same data ID. The servers in
+ * `target` are those that it could reach. Witnesses: update_witnesses() names
+ * only them if connected_voters_hold_commits(). */
+inline revert_disk(m)
+{
+    load_lists(m, machine[m].record);
+    if
+    :: machine[m].phase == LEADING ->
+        j = QUORUM(m, target &
+                      (RULE(Witnesses) -> DISKS_IF(HOLDS_COMMITS, m) : 31))
+    :: else -> j = (target & DISKS_IF(IS_LEADER_OF, m)) != 0
+    fi;
+    witnesses = (j -> target & ~DISK(m) : 0);
+    printf("%d reverts to the copy, with the witnesses %x\n", m, witnesses);
+    GOAL(committed_entry_is_reverted,
+         CONTAINS(machine[m].last, commit_point) &&
+         !CONTAINS(copy_last, commit_point));
+    stop_leading(m);
+    machine[m].accepted = copy_accepted;
+    machine[m].current = copy_current;
+    machine[m].last = copy_last;
+    machine[m].withdrew = 0;
+    restarted = m;
+    copied = FORGOTTEN;
+    copy_accepted = 0;
+    copy_current = 0;
+    copy_last = 0
+}
+#endif
+
 /* ---- The steps of a machine */
 
 #define CHOOSE_PEER(condition) \
@@ -754,6 +875,18 @@ end:
         d_step { step_down_and_truncate(me); target = 0 }
     }
     :: d_step { MAY_BE_EMPTIED(me) -> empty_disk(me) }
+#if REVERTS
+    :: d_step { copied == NOBODY && !IS_BLANK(me) -> copy_disk(me) }
+    :: atomic {
+        copied == me ->
+        do
+        :: target < ALL_IDS -> target++
+        :: break
+        od;
+        skip;
+        d_step { revert_disk(me); target = 0 }
+    }
+#endif
 #if EARLY_PROMISE
     :: atomic {
         MAY_BE_EMPTIED(me) ->

@@ -32,6 +32,7 @@ class Configuration:
     writes: int = 0
     epochs: int = 2
     wipes: int = 1
+    reverts: bool = False
 
     def macros(self) -> Dict[str, int]:
         """Returns the values of the model's macros."""
@@ -73,11 +74,18 @@ BARE_RECORD = dataclasses.replace(WITHOUT_DATA_ID, bare_record=True)
 SINGLE_FOUNDER = Configuration(machines=3, founders='0', join_list='012',
                                first='012', second='12', interrupts=True,
                                writes=1, epochs=3, wipes=0)
+OLD_COPY = Configuration(machines=3, join_list='012', changes=0, writes=1,
+                         epochs=3, interrupts=True, wipes=0, reverts=True)
+OLD_COPY_OF_FIVE = Configuration(founders='01234', changes=0, writes=1,
+                                 wipes=0, reverts=True)
+OLD_COPY_WITH_CHANGE = Configuration(changes=1, wipes=0, reverts=True)
 
 CHANGES_COMMIT = ['all_changes_commit', 'next_leader_completes_change',
                   'joined_server_leads', 'stored_change_is_withdrawn']
 EMPTIED_LEADS = ['emptied_server_leads', 'emptied_server_completes_changes']
 REPLACED = ['waiting_voter_is_recorded', 'replacement_leads']
+REVERTED = ['committed_entry_is_reverted', 'reverted_server_promises',
+            'reverted_server_synchronizes', 'witnesses_end_wait']
 STALE_ACKS = ['commit_needs_ack_of_emptied_disk', 'deposed_leader_commits']
 
 
@@ -106,6 +114,10 @@ SEARCHES: List[Search] = [
     Search('replacement-with-bare-record', BARE_RECORD,
            CHANGES_COMMIT + EMPTIED_LEADS + REPLACED),
     Search('single-founder', SINGLE_FOUNDER, CHANGES_COMMIT),
+    Search('old-copy', OLD_COPY, REVERTED),
+    Search('old-copy-of-five', OLD_COPY_OF_FIVE, REVERTED),
+    Search('old-copy-with-change', OLD_COPY_WITH_CHANGE,
+           REVERTED + ['all_changes_commit']),
 
     removal('OwnLog', BASIC),
     removal('JointQuorum', BASIC),
@@ -123,6 +135,9 @@ SEARCHES: List[Search] = [
     removal('Joining', BASIC, TWO_LEADERS),
     removal('Founders', EVERY_LIST, SECOND_ENSEMBLE),
     removal('KeepCommitted', BASIC),
+    removal('RestartWaits', OLD_COPY),
+    removal('JoinWaits', OLD_COPY),
+    removal('Witnesses', OLD_COPY),
 
     # This search breaks an assumption that the README states.
     Search('single-founder-emptied',
