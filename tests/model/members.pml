@@ -459,11 +459,10 @@ inline try_to_establish(l)
      (!MUST_WAIT(m, l) || \
       (machine[l].phase == LEADING && (m != emptied || ROUND_IS_COMPLETE(l)))))
 
-#define LACKS_DATA_ID(m, s) (((s) & SAME_ID(m)) == SAME_ID(m))
-/* RecordFirst: needs_record(). The model never waives the first record. */
+#define LACKS_DATA_ID(m, s) (((s) & SAME_ID(m) & ~DISK(m)) != 0)
+/* RecordFirst: needs_record() */
 #define NEEDS_RECORD(m, l) \
     (RULE(RecordFirst) && RULE(OwnData) && DATA_IDS && IS_BLANK(m) && \
-     (HAS_RECORD(machine[l].record) || !IS_FOUNDER(m)) && \
      (LACKS_DATA_ID(m, entry[machine[l].record].old_list) || \
       LACKS_DATA_ID(m, NEW_LIST(l, machine[l].record))))
 #define MAY_SYNCHRONIZE(m, l) (IS_CONFIRMED(m, l) && !NEEDS_RECORD(m, l))
@@ -628,12 +627,12 @@ inline begin_change(l)
     for (j : 0 .. MACHINES - 1) {
         if
         :: target & BIT(j) ->
-            /* OwnData: choose_voter_data_id() and update_member_for_record()
-             * choose the disk, and data_id_matches() excludes all others. */
+            /* OwnData: choose_data_id() chooses the disk, and
+             * data_id_matches() excludes all others. */
             set = old_set & SAME_ID(j);
             pick = (set != 0 -> set : SAME_ID(j));
             for (k : 0 .. MACHINES - 1) {
-                pick = (RULE(OwnData) && DATA_IDS && ID(k) == j && k != l &&
+                pick = (RULE(OwnData) && DATA_IDS && ID(k) == j &&
                         FOLLOWS(k, l) && DISK(k) != set -> DISK(k) : pick)
             }
             list = list | pick
@@ -650,7 +649,7 @@ inline begin_change(l)
 #define MAY_BE_RECORDED(m, l) \
     (NEEDS_RECORD(m, l) && IS_CONFIRMED(m, l) && MAY_BEGIN_CHANGE(l))
 
-/* begin_automatic_change(), for the waiting machine m. */
+/* plan_change(), for the waiting machine m. */
 inline record_data_id(m, l)
 {
     old_set = NEW_LIST(l, machine[l].last);
