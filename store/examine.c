@@ -39,8 +39,8 @@ static bool accept_outdated_log(struct store *store)
     return store->log_outdated;
 }
 
-/* Reports corruption if the log ends before the batch that the state files
- * record as durable. What looked like a torn write is then a loss of synced
+/* Reports corruption if the log ends before the batch or the record that is
+ * known to be durable. What looked like a torn write is then a loss of synced
  * data. */
 static int check_log_end(struct store *store)
 {
@@ -49,14 +49,24 @@ static int check_log_end(struct store *store)
     char path[STORE_PATH_SIZE];
     char what[160];
 
-    if (log->number >= store->state.batch || accept_outdated_log(store)) {
+    if (log->number < store->state.batch) {
+        (void)snprintf(what, sizeof(what),
+                       "the end of the log is missing: the log ends at write "
+                       "number %" PRIu64 ", but write number %" PRIu64
+                       " had been synced to disk",
+                       log->number, store->state.batch);
+    } else if (log->last < store->state.log_end) {
+        (void)snprintf(what, sizeof(what),
+                       "the end of the log is missing: the log ends at zxid "
+                       "0x%" PRIx64 ", but zxid 0x%" PRIx64
+                       " had been synced to disk",
+                       log->last, store->state.log_end);
+    } else {
         return 0;
     }
-    (void)snprintf(
-        what, sizeof(what),
-        "the end of the log is missing: the log ends at write number %" PRIu64
-        ", but write number %" PRIu64 " had been synced to disk",
-        log->number, store->state.batch);
+    if (accept_outdated_log(store)) {
+        return 0;
+    }
     if (log->count == 0) {
         store_fs_join_path(path, store->fs.log_dir, "log.*");
         return store_fs_report_corruption(&store->fs, path, 0, what);
@@ -240,6 +250,9 @@ int store_verify_files(struct store *store)
     if (!checkpoint_dir_path(&store->fs, store->state.generation,
                              store->checkpoint_dir)) {
         return store_fs_report_errno(&store->fs, "open", store->checkpoint_dir);
+    }
+    if (err == 0 && !store->fresh) {
+        err = end_record_load(&store->fs, &store->state);
     }
     next = log_scan(&store->log, &store->fs, &store->state);
     err = more_serious_error(err, next);

@@ -15,6 +15,7 @@ store_libstore_a_SOURCES = \
 	store/checkpoint_thread.c \
 	store/old/downgrade.c store/old/downgrade.h \
 	store/old/downgrade_history.c \
+	store/end_record.c store/end_record.h \
 	store/examine.c \
 	store/old/leveldb_log.c \
 	store/old/leveldb_manifest.c \

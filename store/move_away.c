@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/array_size.h"
 #include "base/err.h"
 #include "store/store_internal.h"
 
@@ -35,9 +36,9 @@ static int choose_target_dirs(struct store_fs *fs, char *data, char *log,
 
 static int move_state_files(struct store_fs *fs, const char *kept)
 {
-    static const char *const names[STATE_SLOTS] = {"state.0", "state.1"};
+    static const char *const names[] = {"state.0", "state.1", END_RECORD_NAME};
 
-    for (int i = 0; i < STATE_SLOTS; i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
         char from[STORE_PATH_SIZE];
         char to[STORE_PATH_SIZE];
 

@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "base/text_file.h"
 #include "store/checkpoint.h"
+#include "store/end_record.h"
 #include "store/log.h"
 #include "store/store.h"
 
@@ -87,6 +88,7 @@ static bool is_reserved_name(const char *name)
 {
     return strcmp(name, "lock") == 0 || strcmp(name, "reserve") == 0 ||
            strcmp(name, "log.next") == 0 ||
+           strcmp(name, END_RECORD_NAME) == 0 ||
            strcmp(name, "checkpoint.copy") == 0 || checkpoint_is_dir_name(name);
 }
 

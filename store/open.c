@@ -20,6 +20,7 @@
 void store_destroy(struct store *store)
 {
     log_close(&store->log);
+    end_record_close(&store->end_record);
     checkpoint_close(&store->checkpoint);
     if (store->fs.read_only && store->dirs_count > 0) {
         file_remove_dir(store->copy_dir);
@@ -79,6 +80,7 @@ struct store *store_create(const struct store_options *options)
     }
     store->locks[0].fd = store->locks[1].fd = -1;
     store->log.fd = store->log.next_fd = -1;
+    store->end_record.fd = -1;
     return store;
 }
 
@@ -133,6 +135,29 @@ static int install_converted_checkpoint(struct store *store)
                ? err
                : checkpoint_open(checkpoint, &store->fs, store->checkpoint_dir,
                                  store->state.generation);
+}
+
+int store_record_log_end(struct store *store)
+{
+    if (store->fs.read_only || store->log_outdated) {
+        return 0;
+    }
+    /* Without syncs, the record could reach the disk before the log does. */
+    store->state.log_end = store->fs.sync ? store->log.last : 0;
+    return end_record_write(&store->end_record, &store->fs, &store->state);
+}
+
+/* Opens the log, and records its end. The server may acknowledge records that
+ * the previous process wrote just before it crashed. */
+static int open_log(struct store *store)
+{
+    int err = log_open(&store->log, store->log.segment_size);
+
+    if (err == 0) {
+        err = store_record_log_end(store);
+    }
+    /* The end record may be a new file. */
+    return err != 0 ? err : file_sync_dir(&store->fs, store->fs.data_dir);
 }
 
 /* Prepares a verified store for writing: opens the reserve files, updates the
@@ -195,7 +220,7 @@ static int prepare_for_writing(struct store *store)
     }
     /* Leave an outdated log unmodified until the operator has decided. */
     if (err == 0 && !store->log_outdated) {
-        err = log_open(&store->log, store->log.segment_size);
+        err = open_log(store);
     }
     if (err == 0) {
         store->log.checkpoint = store->checkpoint.marker.zxid;

@@ -34,6 +34,7 @@ static void decode_state(const uint8_t *from, struct state *state)
         .batch = bytes_load64(from + 80),
         .server_id = bytes_load64(from + 88),
         .data_id = bytes_load64(from + 96),
+        .log_end = bytes_load64(from + 104),
     };
     memcpy(state->cluster_id, from + 32, sizeof(state->cluster_id));
 }
@@ -133,6 +134,7 @@ static void encode_state(const struct state *state, uint8_t *to)
     bytes_store64(to + 80, state->batch);
     bytes_store64(to + 88, state->server_id);
     bytes_store64(to + 96, state->data_id);
+    bytes_store64(to + 104, state->log_end);
     bytes_store32(to + CRC_AT, crc32c(0, slice_make(to, CRC_AT)));
 }
 

@@ -44,6 +44,9 @@ struct state {
     /* The number of a log batch that was durable when the state was written, or
      * 0 if unknown. */
     uint64_t batch;
+    /* The zxid up to which the log is durable, or 0 if unknown. Between writes
+     * of the state files, it is saved in the end record (end_record.h). */
+    zxid_t log_end;
     /* The ID of the server that accepted the epochs, or 0 if not yet
      * recorded. */
     uint64_t server_id;

@@ -125,7 +125,7 @@ static int commit_log_batch(struct store *store)
 
     __atomic_store_n(&store->log_bytes, log_bytes(&store->log),
                      __ATOMIC_RELAXED);
-    return err;
+    return err != 0 ? err : store_record_log_end(store);
 }
 
 /* Records in the state files that the log is no longer empty. Otherwise a start
@@ -148,6 +148,7 @@ static int open_outdated_log(struct store *store)
     int err = log_open(&store->log, store->log.segment_size);
 
     store->log_outdated = false;
+    store->state.log_end = 0;
     if (err != 0 || store->log.last >= marker) {
         return err;
     }
@@ -195,15 +196,15 @@ static int truncate_log(struct store *store, const struct store_op *op)
     if (op->zxid >= store->log.last || op->zxid < store->log.floor) {
         return err != 0 ? err : log_truncate(&store->log, op->zxid);
     }
-    /* Update the state files first, so that they never refer to a log batch
-     * that has been removed. If the log becomes empty, only the state files
-     * record the zxid at which the log continues. */
+    /* Update the state files first, so that neither they nor the end record
+     * refer to records that have been removed. If the log becomes empty, only
+     * the state files record the zxid at which the log continues. */
     next.batch = 0;
+    next.log_end = store->fs.sync ? op->zxid : 0;
     if (op->zxid == store->log.floor) {
         next.base = op->zxid;
     }
-    if (err == 0 &&
-        (next.batch != store->state.batch || next.base != store->state.base)) {
+    if (err == 0) {
         err = state_write(&store->fs, &next);
         store->state = next;
     }
@@ -254,6 +255,7 @@ static int finish_snapshot(struct store *store, const struct store_op *op,
     next.base = op->zxid;
     next.checkpoint = op->zxid;
     next.batch = 0;
+    next.log_end = 0;
     err = state_write(&store->fs, &next);
     if (err != 0) {
         return err;
@@ -387,7 +389,10 @@ int store_do_maintenance(struct store *store)
     }
     store_update_merge_space(store, free_bytes);
     store_begin_chapter_if_due(store);
-    err = log_preallocate_segment(&store->log);
+    err = end_record_start_writeback(&store->end_record, &store->fs);
+    if (err == 0) {
+        err = log_preallocate_segment(&store->log);
+    }
     if (err == 0) {
         err = log_collect_garbage(&store->log);
     }
@@ -422,6 +427,11 @@ int store_run_idle_tasks(struct store *store)
         return store->failed ? ERR_IO : 0;
     }
     err = log_append_empty_batch(&store->log);
+    /* The first round has synced the empty batch. Leave the end record to the
+     * second round, so that a new write never waits for both syncs. */
+    if (err == 0 && store->idle_rounds > 0) {
+        err = end_record_sync(&store->end_record, &store->fs);
+    }
     for (size_t i = 0; i < store->dirs_count && err == 0; i++) {
         err = reserve_replenish(&store->reserves[i]);
     }

@@ -122,12 +122,14 @@ void store_finish_checkpoint(struct store *store, const struct store_op *op,
  * or ERR_IO. */
 int store_mark_corrupt(struct store *store);
 /* Performs idle-time maintenance: appends an empty batch after the log's last
- * records, recreates the reserve files, and calls store_do_maintenance(). Call
- * it every 100 ms while there are no operations. Returns 0 or ERR_IO. */
+ * records, syncs the end record, recreates the reserve files, and calls
+ * store_do_maintenance(). Call it every 100 ms while there are no operations.
+ * Returns 0 or ERR_IO. */
 int store_run_idle_tasks(struct store *store);
-/* Preallocates the next log segment and deletes a few obsolete files, which
- * takes a few milliseconds. Call it periodically if the store is never idle,
- * but not while a checkpoint operation is running. Returns 0 or ERR_IO. */
+/* Starts the writeback of the end record, preallocates the next log segment and
+ * deletes a few obsolete files, which takes a few milliseconds. Call it
+ * periodically if the store is never idle, but not while a checkpoint operation
+ * is running. Returns 0 or ERR_IO. */
 int store_do_maintenance(struct store *store);
 /* Returns the error message after an operation has failed with ERR_IO. */
 const char *store_failure(const struct store *store);

@@ -5,6 +5,7 @@
 
 #include "store/chapters.h"
 #include "store/checkpoint.h"
+#include "store/end_record.h"
 #include "store/lock.h"
 #include "store/log.h"
 #include "store/old/leveldb_scan.h"
@@ -22,6 +23,7 @@ struct store {
     struct lock locks[2];
     struct state state;
     struct log log;
+    struct end_record end_record;
     struct checkpoint checkpoint;
     struct chapters chapters;
     struct reserve reserves[2];
@@ -113,6 +115,9 @@ int store_lock_dirs(struct store *store);
  * err. */
 int store_abort_open(struct store *store, int err, char *error,
                      size_t error_size);
+/* Records that the log is durable up to its last record. Call it before that
+ * record is acknowledged. Returns 0 or ERR_IO. */
+int store_record_log_end(struct store *store);
 /* Updates the disk usage that store_stats() reports. */
 void store_update_disk_usage(struct store *store);
 

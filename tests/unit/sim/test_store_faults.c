@@ -22,6 +22,7 @@
 #define E2 (UINT64_C(2) << 32)
 #define FIRST_SEGMENT DATA_DIR "/log.1.100000001"
 #define SECOND_SEGMENT DATA_DIR "/log.1.100000004"
+#define END_RECORD DATA_DIR "/" END_RECORD_NAME
 #define READ_CALLS (SIMFS_READ | SIMFS_LIST | SIMFS_LOOKUP)
 /* A segment has space for three records of this size. Each is written as a
  * batch of its own, which occupies two sectors. */
@@ -187,7 +188,10 @@ Test(store_faults, directories_that_were_never_synced_become_durable)
 static void create_segment_without_records(zxid_t lost)
 {
     create_log(1, 3);
-    append(lost, lost);
+    /* Stop at the sync of the batch, which follows the sync of log.next. */
+    set_trap(SIMFS_STOP, SIMFS_SYNC, 1);
+    cr_assert_eq(append_sized(lost, PAYLOAD), ERR_IO);
+    simfs_write_back(fs);
     simfs_corrupt(fs, store->log.path, SIMFS_SECTOR, SIMFS_SECTOR);
 }
 
@@ -555,4 +559,172 @@ Test(store_faults, a_restart_makes_both_state_files_durable)
         cr_assert_eq(state_load(&files, &state, &found), 0);
         cr_assert_not(found.repair, "seed %u", seed);
     }
+}
+
+/* ---- The end of the log */
+
+enum damage { ZEROED_SECTOR, TRUNCATED, DELETED, DAMAGE_KINDS };
+
+/* Removes the last record from a log of five records. */
+static void damage_log_end(enum damage damage)
+{
+    int fd;
+
+    kill_process();
+    if (damage == ZEROED_SECTOR) {
+        simfs_write_back(fs);
+        simfs_corrupt(fs, SECOND_SEGMENT, BATCH + SIMFS_SECTOR,
+                      (size_t)size_of(SECOND_SEGMENT) - BATCH - SIMFS_SECTOR);
+    } else if (damage == TRUNCATED) {
+        fd = open(SECOND_SEGMENT, O_WRONLY);
+        cr_assert_eq(ftruncate(fd, BATCH + LOG_HEADER_SIZE), 0);
+        cr_assert_eq(close(fd), 0);
+    } else {
+        cr_assert_eq(unlink(SECOND_SEGMENT), 0);
+    }
+}
+
+static void expect_missing_end(void)
+{
+    cr_assert_eq(try_restart(), ERR_CORRUPT);
+    cr_assert_not_null(strstr(error, "zxid 0x100000005 had been synced"), "%s",
+                       error);
+}
+
+Test(store_faults, the_last_write_before_a_crash_cannot_vanish)
+{
+    for (enum damage damage = 0; damage < DAMAGE_KINDS; damage++) {
+        create_log(1, 5);
+        damage_log_end(damage);
+        expect_missing_end();
+        options.quarantine = true;
+        cr_assert_eq(restart(), 0);
+        cr_assert(store_durable_state(store)->recovering);
+    }
+}
+
+Test(store_faults, the_end_record_of_an_idle_log_survives_a_power_failure)
+{
+    for (uint64_t seed = 0; seed < SEEDS; seed++) {
+        create_log(seed, 5);
+        cr_assert_eq(store_run_idle_tasks(store), 0);
+        cr_assert_eq(store_run_idle_tasks(store), 0);
+        kill_process();
+        simfs_power_failure(fs);
+        damage_log_end(seed % DAMAGE_KINDS);
+        expect_missing_end();
+    }
+}
+
+Test(store_faults, a_write_needs_only_one_sync)
+{
+    struct store_stats before, after;
+
+    create_log(1, 1);
+    store_stats(store, &before);
+    append(E1 + 2, E1 + 3);
+    store_stats(store, &after);
+    cr_assert_eq(after.syncs - before.syncs, 2);
+}
+
+Test(store_faults, a_start_records_the_end_of_the_log)
+{
+    create_log(1, 5);
+    kill_process();
+    cr_assert_eq(unlink(END_RECORD), 0);
+    cr_assert_eq(restart(), E1 + 5);
+    damage_log_end(ZEROED_SECTOR);
+    expect_missing_end();
+}
+
+/* Stops at each system call of an operation that writes the state files. The
+ * end must be known throughout, and must never lie beyond the actual end. */
+Test(store_faults, the_end_is_known_while_the_state_files_change)
+{
+    static const struct store_op ops[] = {
+        {.type = STORE_EPOCHS, .epoch_accepted = 2},
+        {.type = STORE_TRUNCATE, .zxid = E1 + 5},
+    };
+
+    for (unsigned variant = 0; variant < 4; variant++) {
+        bool fired = true;
+
+        for (unsigned call = 0; fired; call++) {
+            create_log(call, 5 + variant % 2);
+            set_trap(SIMFS_STOP, SIMFS_ANY_CALL, call);
+            (void)run(ops[variant % 2]);
+            fired = !simfs_has_trap(fs);
+            if (variant < 2) {
+                damage_log_end(ZEROED_SECTOR);
+                cr_assert_eq(try_restart(), ERR_CORRUPT, "call %u", call);
+            } else {
+                cr_assert_geq(restart_after_power_failure(), E1 + 5);
+            }
+        }
+    }
+}
+
+/* Release 0.4.0 clears log_end when it writes the state files, and leaves the
+ * end record alone when it truncates the log. */
+Test(store_faults, an_older_release_invalidates_the_end_record)
+{
+    struct store_fs files = {.data_dir = DATA_DIR};
+    struct state state;
+
+    create_log(1, 5);
+    state = store->state;
+    damage_log_end(DELETED);
+    state.log_end = 0;
+    cr_assert_eq(state_write(&files, &state), 0);
+    cr_assert_eq(restart(), E1 + 3);
+}
+
+Test(store_faults, a_corrupt_end_record_is_ignored)
+{
+    for (unsigned offset = 0; offset < END_RECORD_SIZE; offset++) {
+        create_log(offset, 5);
+        simfs_write_back(fs);
+        simfs_corrupt(fs, END_RECORD, offset, 0);
+        cr_assert_eq(restart(), E1 + 5);
+    }
+}
+
+Test(store_faults, the_end_record_is_created_once_a_full_disk_has_space)
+{
+    create_log(1, 4);
+    kill_process();
+    cr_assert_eq(unlink(END_RECORD), 0);
+    simfs_fill(fs, 0);
+    cr_assert_eq(restart(), E1 + 4);
+    simfs_fill(fs, UINT64_MAX);
+    append(E1 + 5, E1 + 5);
+    damage_log_end(ZEROED_SECTOR);
+    expect_missing_end();
+}
+
+Test(store_faults, the_operator_can_accept_a_missing_end)
+{
+    create_log(1, 5);
+    damage_log_end(ZEROED_SECTOR);
+    options.accept_outdated_log = true;
+    cr_assert_eq(restart(), E1 + 4);
+    cr_assert(store_log_is_outdated(store));
+    cr_assert_eq(run((struct store_op){.type = STORE_READ_CLOSE}), 0);
+    options.accept_outdated_log = false;
+    expect_missing_end();
+    options.accept_outdated_log = true;
+    (void)restart();
+    cr_assert_eq(run((struct store_op){.type = STORE_EPOCHS}), 0);
+    options.accept_outdated_log = false;
+    cr_assert_eq(restart_after_power_failure(), E1 + 4);
+}
+
+Test(store_faults, the_end_is_not_recorded_without_syncs)
+{
+    create_disk(1);
+    options.sync = false;
+    (void)restart();
+    append(E1 + 1, E1 + 5);
+    damage_log_end(ZEROED_SECTOR);
+    cr_assert_eq(restart(), E1 + 4);
 }
