@@ -41,7 +41,8 @@ static bool accept_outdated_log(struct store *store)
 
 /* Reports corruption if the log ends before the batch or the record that is
  * known to be durable. What looked like a torn write is then a loss of synced
- * data. */
+ * data. A garbled end is also corruption, because each append rewrites a sector
+ * that contains acknowledged records, and the end record may lag behind. */
 static int check_log_end(struct store *store)
 {
     const struct log *log = &store->log;
@@ -61,6 +62,10 @@ static int check_log_end(struct store *store)
                        "0x%" PRIx64 ", but zxid 0x%" PRIx64
                        " had been synced to disk",
                        log->last, store->state.log_end);
+    } else if (log->tail_garbled) {
+        (void)snprintf(what, sizeof(what),
+                       "the log ends with invalid data that may have replaced "
+                       "synced records");
     } else {
         return 0;
     }

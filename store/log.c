@@ -262,6 +262,11 @@ static int reuse_empty_segment(struct log *log, struct segment *last,
     if (last->end + size > last->size) {
         int err = file_allocate(log->fs, log->fd, log->path, last->end + size);
 
+        /* Sync the new size first, because the scan does not accept a record
+         * that extends beyond the end of the file as a torn write. */
+        if (err == 0) {
+            err = file_sync_all(log->fs, log->fd, log->path);
+        }
         if (err != 0) {
             log->disk_full = log->disk_full || err == ERR_BUSY;
             return err;

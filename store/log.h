@@ -93,6 +93,9 @@ struct log {
     bool garbage;
     /* True if the last segment contains no complete record or batch header. */
     bool drop_last;
+    /* True if the last segment ends with invalid data that an interrupted write
+     * cannot have left. */
+    bool tail_garbled;
     /* During the scan, true if the unused part of the preceding segment
      * contains nonzero bytes. */
     bool previous_tail_dirty;

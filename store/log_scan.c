@@ -138,6 +138,7 @@ static int classify_segment_end(struct log *log, size_t index,
     uint64_t at = walk->item;
     const char *reason = item == LOG_BAD ? walk->reason : LOG_RECORDS_MISSING;
     bool dirty;
+    bool torn = true;
     int err = log_walk_skip_to_next_batch(walk, &dirty);
 
     if (err != 0 && err != ERR_NOT_FOUND) {
@@ -159,6 +160,10 @@ static int classify_segment_end(struct log *log, size_t index,
         }
         return err;
     }
+    if (item == LOG_BAD && log_walk_is_torn(walk, &torn) != 0) {
+        return ERR_IO;
+    }
+    log->tail_garbled = !torn;
     if (!is_last) {
         log->previous_tail_dirty = dirty;
     } else if (end == 0 && log->previous_tail_dirty) {

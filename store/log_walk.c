@@ -11,7 +11,10 @@
 #include "base/crc32c.h"
 #include "base/err.h"
 
-enum { WINDOW = 256 * 1024 };
+enum {
+    WINDOW = 256 * 1024,
+    SECTOR = 512, /* The smallest unit that a disk writes. */
+};
 
 int log_walk_open(struct log_walk *walk, struct store_fs *fs, const char *path,
                   uint64_t end)
@@ -110,6 +113,7 @@ static enum log_item parse_batch_header(struct log_walk *walk)
         return reject_item(walk,
                            "the header of a group of log records is truncated");
     }
+    walk->item_size = LOG_HEADER_SIZE;
     if (buffer_file_range(walk, walk->offset, LOG_HEADER_SIZE, &bytes) != 0) {
         return LOG_FAILED;
     }
@@ -150,6 +154,7 @@ static enum log_item parse_record(struct log_walk *walk, uint32_t len)
     const uint8_t *bytes;
     uint32_t crc;
 
+    walk->item_size = size;
     if (buffer_file_range(walk, walk->offset, size, &bytes) != 0) {
         return LOG_FAILED;
     }
@@ -181,6 +186,7 @@ enum log_item log_walk_next(struct log_walk *walk)
     uint32_t len;
 
     walk->item = walk->offset;
+    walk->item_size = LOG_RECORD_HEADER_SIZE;
     walk->misplaced = false;
     if (walk->end - walk->offset < LOG_RECORD_HEADER_SIZE) {
         return LOG_END;
@@ -271,6 +277,30 @@ int log_walk_skip_to_next_batch(struct log_walk *walk, bool *dirty)
         }
     }
     return ERR_NOT_FOUND;
+}
+
+int log_walk_is_torn(struct log_walk *walk, bool *torn)
+{
+    uint64_t end = walk->item + walk->item_size + SECTOR - 1;
+    size_t last = walk->item_size - 1;
+    const uint8_t *bytes;
+    size_t len;
+
+    /* Read from the item to the end of its last sector. */
+    end -= end % SECTOR;
+    len = (size_t)((end < walk->end ? end : walk->end) - walk->item);
+    if (buffer_file_range(walk, walk->item, len, &bytes) != 0) {
+        return ERR_IO;
+    }
+    /* The write may lack its beginning, its end, or any whole sector. */
+    *torn =
+        bytes[0] == 0 || slice_is_zero(slice_make(bytes + last, len - last));
+    for (size_t at = SECTOR - walk->item % SECTOR; at < len && !*torn;
+         at += SECTOR) {
+        *torn =
+            slice_is_zero(slice_make(bytes + at, min_size(len - at, SECTOR)));
+    }
+    return 0;
 }
 
 void log_header_encode(const struct log_header *header, uint64_t salt,

@@ -47,7 +47,9 @@ struct log_walk {
     uint64_t number; /* The sequence number of the last batch. */
     zxid_t last;     /* The zxid of the last record. */
     /* The following fields describe the item that log_walk_next() found. */
-    uint64_t item;      /* The item's file offset. */
+    uint64_t item; /* The item's file offset. */
+    /* The item's size, or the size of its header if the length is invalid. */
+    size_t item_size;
     const char *reason; /* Why the item is invalid, after LOG_BAD. */
     /* True, after LOG_BAD, if the item is intact but out of sequence, and
      * therefore is not a torn write. */
@@ -78,6 +80,10 @@ enum log_item log_walk_next_until(struct log_walk *walk, uint64_t end);
  * such a header, ERR_NOT_FOUND if there is none, or ERR_IO. Sets *dirty to true
  * if any skipped byte is nonzero. */
 int log_walk_skip_to_next_batch(struct log_walk *walk, bool *dirty);
+/* Determines whether the item that was rejected with LOG_BAD can be part of an
+ * interrupted write, which leaves zeros in place of the unwritten bytes.
+ * Returns 0 or ERR_IO. */
+int log_walk_is_torn(struct log_walk *walk, bool *torn);
 
 void log_header_encode(const struct log_header *header, uint64_t salt,
                        uint8_t *to);

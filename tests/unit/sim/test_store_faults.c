@@ -728,3 +728,29 @@ Test(store_faults, the_end_is_not_recorded_without_syncs)
     damage_log_end(ZEROED_SECTOR);
     cr_assert_eq(restart(), E1 + 4);
 }
+
+/* The power fails while an append rewrites the sector that contains the last
+ * acknowledged records, and the end record has not reached the disk. */
+Test(store_faults, a_garbled_last_sector_is_detected_without_the_end_record)
+{
+    for (unsigned count = 1; count <= 30; count++) {
+        uint8_t garbage[SIMFS_SECTOR];
+        uint64_t last;
+        int fd;
+
+        create_log(1, 0);
+        for (unsigned i = 1; i <= count; i++) {
+            cr_assert_eq(append_sized(E1 + i, 40), 0);
+        }
+        last = store->log.segments[0].end - 1;
+        kill_process();
+        cr_assert_eq(unlink(END_RECORD), 0);
+        memset(garbage, 0xa5, sizeof(garbage));
+        fd = open(FIRST_SEGMENT, O_WRONLY);
+        cr_assert_eq(pwrite(fd, garbage, sizeof(garbage),
+                            (off_t)(last - last % SIMFS_SECTOR)),
+                     SIMFS_SECTOR);
+        cr_assert_eq(close(fd), 0);
+        cr_assert_eq(try_restart(), ERR_CORRUPT, "%u records", count);
+    }
+}

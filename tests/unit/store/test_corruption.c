@@ -368,7 +368,7 @@ Test(store_damage, a_planted_header_is_no_later_batch)
     bench_save(&bench);
     bench_close(&bench);
     bench_restore(&bench);
-    file_flip(&bench, SEGMENT, 70);
+    file_zero(&bench, SEGMENT, 512, 1024);
     bench_open(&bench);
     cr_assert_eq(store_durable_state(bench.store)->zxid_last, 0);
 }
