@@ -535,22 +535,23 @@ bool real_store_maintain(struct real_store *real, bool idle)
 
 /* ---- Faults */
 
-/* Chooses a file of the store. Returns the length of the region in which the
- * store must detect any corruption. This excludes the last batch of the log,
- * where corruption cannot be distinguished from a torn write. */
+/* Chooses a file of the store, and returns the length of its contents. */
 static uint64_t choose_file(const struct store *store, struct prng *prng,
                             char *path)
 {
     const struct checkpoint_files *live = &store->checkpoint.live;
     const struct log *log = &store->log;
-    uint64_t kind = prng_below(prng, 8);
+    uint64_t kind = prng_below(prng, 9);
 
-    if (kind < 4 && log->count > (log->batch_open ? 1 : 0)) {
-        size_t at = prng_below(prng, log->count - (log->batch_open ? 1 : 0));
+    if (kind == 8 && store->end_record.zxid != 0) {
+        memcpy(path, store->end_record.path, STORE_PATH_SIZE);
+        return END_RECORD_SIZE;
+    }
+    if (kind < 4 && log->count > 0) {
+        size_t at = kind < 2 ? log->count - 1 : prng_below(prng, log->count);
 
         log_segment_path(log, &log->segments[at], path);
-        return log->segments[at].end -
-               (at + 1 == log->count ? LOG_HEADER_SIZE : 0);
+        return log->segments[at].end;
     }
     if (kind < 7 && live->count > 0) {
         const struct run *run = live->runs[prng_below(prng, live->count)];
@@ -563,23 +564,33 @@ static uint64_t choose_file(const struct store *store, struct prng *prng,
     return STATE_SIZE;
 }
 
-/* Flips a bit or zeroes a sector. */
+/* Flips a bit, zeroes a sector, or zeroes the rest of a file, which turns a log
+ * segment into an older version. */
 static void corrupt_file(struct real_store *real, struct prng *prng)
 {
     char path[STORE_PATH_SIZE];
     uint64_t size = choose_file(real->store, prng, path);
+    uint64_t kind = prng_below(prng, 4);
     uint64_t offset, zeros = 0;
 
     if (size == 0) {
         return;
     }
-    offset = prng_below(prng, size);
-    if (prng_below(prng, 3) == 0) {
+    /* Prefer the end, where corruption resembles a torn write. */
+    offset = size - 1 -
+             prng_below(prng, prng_below(prng, 2) == 0
+                                  ? size
+                                  : min_size((size_t)size, SIMFS_SECTOR));
+    if (kind == 0) {
         offset -= offset % SIMFS_SECTOR;
         zeros = size - offset < SIMFS_SECTOR ? size - offset : SIMFS_SECTOR;
+    } else if (kind == 1) {
+        zeros = size - offset;
     }
     sim_trace(real->sim, real->id, "! corrupts %s at %llu (%llu zeros)", path,
               (unsigned long long)offset, (unsigned long long)zeros);
+    /* This also makes the end record durable. The guarantees exclude a loss of
+     * the log's end together with a power failure that loses the end record. */
     simfs_write_back(real->fs);
     simfs_corrupt(real->fs, path, offset, (size_t)zeros);
 }
