@@ -389,10 +389,7 @@ int store_do_maintenance(struct store *store)
     }
     store_update_merge_space(store, free_bytes);
     store_begin_chapter_if_due(store);
-    err = end_record_start_writeback(&store->end_record, &store->fs);
-    if (err == 0) {
-        err = log_preallocate_segment(&store->log);
-    }
+    err = log_preallocate_segment(&store->log);
     if (err == 0) {
         err = log_collect_garbage(&store->log);
     }
@@ -502,6 +499,12 @@ static void shrink_history(struct store *store)
 
 void store_space(struct store *store, struct store_space *space)
 {
+    /* Do this here because store_do_maintenance() is not called during a long
+     * checkpoint operation. The next operation reports a failure. */
+    if (store->space_checked && !store->failed &&
+        end_record_start_writeback(&store->end_record, &store->fs) != 0) {
+        store->failed = true;
+    }
     shrink_history(store);
     *space = (struct store_space){.free_bytes = UINT64_MAX};
     for (size_t i = 0; i < store->dirs_count; i++) {

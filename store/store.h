@@ -126,10 +126,9 @@ int store_mark_corrupt(struct store *store);
  * store_do_maintenance(). Call it every 100 ms while there are no operations.
  * Returns 0 or ERR_IO. */
 int store_run_idle_tasks(struct store *store);
-/* Starts the writeback of the end record, preallocates the next log segment and
- * deletes a few obsolete files, which takes a few milliseconds. Call it
- * periodically if the store is never idle, but not while a checkpoint operation
- * is running. Returns 0 or ERR_IO. */
+/* Preallocates the next log segment and deletes a few obsolete files, which
+ * takes a few milliseconds. Call it periodically if the store is never idle,
+ * but not while a checkpoint operation is running. Returns 0 or ERR_IO. */
 int store_do_maintenance(struct store *store);
 /* Returns the error message after an operation has failed with ERR_IO. */
 const char *store_failure(const struct store *store);
@@ -145,7 +144,8 @@ struct store_space {
     bool low;
 };
 /* Measures the free disk space. Except on the first call, also recreates a
- * missing reserve file if there is enough space. */
+ * missing reserve file if there is enough space, and starts the writeback of
+ * the end record. Call it every 100 ms. */
 void store_space(struct store *store, struct store_space *space);
 /* Returns true if the last result of store_space() is stale, because the disk
  * has since been found full or a significant fraction of the reserve's size has
