@@ -9,6 +9,7 @@ proto_libproto_a_SOURCES = \
 	proto/cluster_id.h \
 	proto/config_keys.def \
 	proto/digest_md5.c proto/digest_md5.h \
+	proto/epoch_table.c proto/epoch_table.h \
 	proto/fence.c proto/fence.h \
 	proto/find.c proto/find.h \
 	proto/frame.c proto/frame.h \

@@ -178,6 +178,8 @@ void record_put_marker(struct buf *list, const struct marker_record *record)
     message.session_digest = record->session_digest;
     message.znode_count = record->znode_count;
     message.session_count = record->session_count;
+    message.has_epochs = record->epochs.size > 0;
+    message.epochs = pb_bytes_from_slice(epoch_table_bytes(&record->epochs));
     *put_entry_header(list, 1, 0) = KEY_MARKER;
     finish_entry_with_message(list, 1, &message.base);
 }
@@ -425,6 +427,8 @@ int record_get_marker(const struct record_entry *entry,
             .znode_count = message->znode_count,
             .session_count = message->session_count,
         };
+        epoch_table_load(&record->epochs, pb_bytes_to_slice(&message->epochs),
+                         message->zxid);
     }
     arena_destroy(arena);
     return message != NULL ? 0 : ERR_CORRUPT;

@@ -13,6 +13,7 @@
 #include "base/arena.h"
 #include "base/buf.h"
 #include "proto/client.h"
+#include "proto/epoch_table.h"
 #include "proto/zxid.h"
 
 struct znode_record {
@@ -57,6 +58,7 @@ struct marker_record {
     zxid_t zxid;
     uint64_t tree_digest, session_digest;
     uint64_t znode_count, session_count;
+    struct epoch_table epochs; /* as of zxid; may be empty */
     /* The static membership record, if its zxid is not 0. record_get_marker()
      * leaves this field empty; use record_get_members() to read it. */
     struct kept_members static_members;

@@ -182,6 +182,7 @@ int txn_decode(struct slice bytes, struct arena *arena, struct txn *txn)
         .cxid = message->cxid,
         .time_ms = (int64_t)message->time_ms,
         .who = pb_get_optional_bytes(message->has_who, &message->who),
+        .epoch_tag = message->epoch_tag,
     };
     if (message->change == NULL) {
         return decode_multi(message, arena, txn);
@@ -356,12 +357,24 @@ static size_t encode_or_measure(const struct txn *txn, struct buf *out)
     return size + pack_or_measure(&end.base, out);
 }
 
+/* Encodes the epoch tag as a separate message, so that the fast encoder does
+ * not have to handle this rare field. */
+static size_t encode_epoch_tag(const struct txn *txn, struct buf *out)
+{
+    Disk__TxnPart message = DISK__TXN_PART__INIT;
+
+    message.has_epoch_tag = true;
+    message.epoch_tag = txn->epoch_tag;
+    return txn->epoch_tag == 0 ? 0 : pack_or_measure(&message.base, out);
+}
+
 void txn_encode(const struct txn *txn, struct buf *out)
 {
     (void)encode_or_measure(txn, out);
+    (void)encode_epoch_tag(txn, out);
 }
 
 size_t txn_encoded_size(const struct txn *txn)
 {
-    return encode_or_measure(txn, NULL);
+    return encode_or_measure(txn, NULL) + encode_epoch_tag(txn, NULL);
 }

@@ -44,6 +44,10 @@ struct txn {
      * TXN_WHO_WINDOW_BITS), if any, and a session close has no author. Releases
      * up to 0.2.0 neither read nor write this field. */
     struct slice who;
+    /* In the first transaction of an epoch, the epoch's random tag (see
+     * proto/epoch_table.h). 0 in all other transactions, and in those that a
+     * leader of release 0.4.0 or older, a migration or a recovery wrote. */
+    uint64_t epoch_tag;
     enum zk_op op;
     /* The operation that the client requested. CREATE, CREATE2,
      * CREATE_CONTAINER and CREATE_TTL all produce a CREATE transaction, but

@@ -102,6 +102,7 @@ struct replica {
     struct slice reading;
 
     zxid_t zxid_delivered;
+    struct epoch_table epochs; /* The recent epochs up to zxid_delivered. */
     /* No ACL or subtree ACL has changed after zxid_permissions (see
      * ZK_HISTORY_PROBE). fence_changes is the value that fences.table->changes
      * had at that zxid. */

@@ -90,6 +90,20 @@ static bool client_is_ahead(const struct replica *r, zxid_t seen)
     return (int64_t)seen > (int64_t)r->zxid_delivered;
 }
 
+/* Returns true if the client has seen a transaction that the ensemble has lost.
+ * This server must have applied everything that was committed before the client
+ * connected. `session` is the session that the client resumes, or NULL. */
+static bool client_saw_lost_txn(const struct replica *r,
+                                const struct session *session, zxid_t seen)
+{
+    /* Some clients still report the last zxid of their previous session. */
+    if (session != NULL && seen < session_created_at_zxid(session)) {
+        return false;
+    }
+    return client_is_ahead(r, seen) ||
+           epoch_table_excludes(epoch_table_bytes(&r->epochs), seen, 0);
+}
+
 static void
 request_session_from_leader(struct replica *r, const struct conn *conn,
                             const struct zk_connect_request *request)
@@ -257,9 +271,9 @@ enum frame_outcome handshake_handle_connect(struct replica *r,
     return FRAME_HANDLED;
 }
 
-/* Logs that a client has seen a later zxid than the ensemble has. The message
- * is rate-limited and includes a count, because many such clients arrive at
- * once after data loss. */
+/* Logs that a client has seen a transaction that the ensemble has lost. The
+ * message is rate-limited and includes a count, because many such clients
+ * arrive at once after data loss. */
 static void log_client_ahead(struct replica *r, const struct conn *conn,
                              zxid_t zxid_seen)
 {
@@ -271,8 +285,8 @@ static void log_client_ahead(struct replica *r, const struct conn *conn,
     r->conns.handshakes.ahead_logged_ms = r->now_ms;
     replica_log(r, REPLICA_INFO, "session_outlived_data",
                 "session=0x%llx zxid_seen=0x%llx zxid=0x%llx sessions=%llu "
-                "why=\"the client has seen a later zxid than the ensemble's "
-                "last zxid: data was lost or restored from an older backup\"",
+                "why=\"the client has seen a zxid that the ensemble does not "
+                "have: data was lost or restored from an older backup\"",
                 (unsigned long long)conn->session_id,
                 (unsigned long long)zxid_seen,
                 (unsigned long long)r->zxid_delivered,
@@ -280,9 +294,8 @@ static void log_client_ahead(struct replica *r, const struct conn *conn,
     r->conns.handshakes.ahead_count = 0;
 }
 
-/* Closes the session of a client that has seen a later zxid than the ensemble
- * has, even though the leader is confirmed and all its transactions are
- * applied. This happens when the data was restored from an older copy. The
+/* Closes the session of a client that has seen a transaction that the ensemble
+ * has lost. This happens when the data was restored from an older copy. The
  * session is closed before the client is told that it has expired, because the
  * client then assumes that its ephemeral znodes are gone. */
 static void
@@ -341,13 +354,13 @@ void handshake_complete(struct replica *r, const struct forwarded_request *wait,
     /* If the resume was accepted, the session is attached to this connection,
      * unless the session has been closed in the meantime. */
     if (session == NULL || session_conn(session) != conn_id(conn)) {
-        if (client_is_ahead(r, wait->zxid_seen)) {
+        if (client_saw_lost_txn(r, session, wait->zxid_seen)) {
             log_client_ahead(r, conn, wait->zxid_seen);
         }
         reject_as_expired(r, conn);
         return;
     }
-    if (client_is_ahead(r, wait->zxid_seen)) {
+    if (client_saw_lost_txn(r, session, wait->zxid_seen)) {
         close_session_of_ahead_client(r, conn, wait);
         return;
     }

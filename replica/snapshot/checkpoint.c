@@ -98,6 +98,7 @@ static void encode_checkpoint_marker(struct replica *r, struct buf *list)
         /* tree_count() counts the root twice. */
         .znode_count = tree_count(r->tree) - 1,
         .session_count = session_count(r->sessions),
+        .epochs = r->epochs,
     };
 
     members_record_encode(r, list, &marker);

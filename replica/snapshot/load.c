@@ -47,6 +47,7 @@ void load_begin(struct replica *r)
     r->load.marker_seen = false;
     members_record_set(r, 0, NULL);
     r->zxid_delivered = 0;
+    r->epochs.size = 0;
     r->checkpoint.dirty_since_ms = 0;
     r->checkpoint.txns = 0;
     r->checkpoint.txn_bytes = 0;
@@ -84,6 +85,7 @@ static int load_entry(struct replica *r, const struct record_entry *entry,
              * marker record, which precedes the znodes. */
             if (err == 0) {
                 tree_load_reserve(r->tree, r->load.marker.znode_count);
+                r->epochs = r->load.marker.epochs;
             }
             return err != 0 ? err : members_record_load(r, entry);
         /* The membership record, which zab reads from the disk separately. */

@@ -324,6 +324,7 @@ static void complete_delivery(struct replica *r)
     struct delivery *d = &r->delivery;
 
     r->zxid_delivered = d->zxid;
+    epoch_table_append(&r->epochs, d->zxid, d->txn.epoch_tag);
     if (sets_acl(&d->txn) || r->fence_changes != r->fences.table->changes) {
         r->zxid_permissions = d->zxid;
         r->fence_changes = r->fences.table->changes;

@@ -1,6 +1,7 @@
 /* Runs on the leader, and either converts each request into a transaction for
  * zab or rejects it. */
 #include "base/check.h"
+#include "base/hash.h"
 #include "proto/path.h"
 #include "proto/redaction.h"
 #include "replica/replica_internal.h"
@@ -95,6 +96,21 @@ static bool records_redaction(const struct txn *txn)
            path_is_within(last->create.path, SLICE_LITERAL(REDACTIONS_PATH));
 }
 
+/* Encodes the next proposal. The first proposal of an epoch also records the
+ * epoch's tag, which is derived from the random seed of this process. */
+static void encode_proposal(struct replica *r, const struct txn *txn)
+{
+    zxid_t zxid = zab_next_zxid(r->zab);
+    struct txn tagged;
+
+    if (zxid_counter(zxid) == 1) {
+        tagged = *txn;
+        tagged.epoch_tag = hash_number(r->config.zab.seed, zxid) | 1;
+        txn = &tagged;
+    }
+    txn_encode(txn, &r->proposals.txn_bytes);
+}
+
 void propose_txn_with_members(struct replica *r, const struct members *members,
                               const struct txn *txn)
 {
@@ -111,7 +127,7 @@ void propose_txn_with_members(struct replica *r, const struct members *members,
     if (members != NULL) {
         members_encode(members, &r->proposals.txn_bytes);
     }
-    txn_encode(txn, &r->proposals.txn_bytes);
+    encode_proposal(r, txn);
     proposal = blob_copy(buf_bytes(&r->proposals.txn_bytes));
     budget_charge_bytes(&r->budget, r->proposals.txn_bytes.len);
     if (r->proposals.txn_bytes.capacity > TXN_BUFFER_RETAINED_MAX) {

@@ -38,12 +38,12 @@ def session(server: ServerProcess) -> zkwire.Conn:
     return zkwire.open_session(server.address, timeout=40000)
 
 
-def resume(server: ServerProcess, old: zkwire.Conn) -> Any:
+def resume(server: ServerProcess, old: zkwire.Conn, seen: int = 0) -> Any:
     """Returns the new connection, or None if the session has expired. The
-    client reports no zxid, so the server cannot tell what it has seen."""
+    client reports seen as its last zxid."""
     conn = zkwire.Conn(server.address)
     resumed = conn.handshake(timeout=40000, session=old.session,
-                             password=old.password)
+                             password=old.password, last_zxid=seen)
     return conn if resumed else None
 
 
@@ -212,6 +212,31 @@ def wait_for_a_checkpoint(server: CorralServer) -> None:
 
     before = count()
     wait_for(lambda: count() >= before + 2, 'two checkpoints')
+
+
+def test_a_client_that_saw_a_lost_write_loses_its_session() -> None:
+    with CorralServer(start=False) as server:
+        server.config = 'checkpointMs=50\n4lw.commands.whitelist=*\n'
+        server.start()
+        holder, bystander, exempt = (session(server) for _ in range(3))
+        kept = bystander.must('create', path='/kept').zxid
+        copy = copy_data(server)
+        lost = resume(server, holder).must('create', path='/lock',
+                                           flags=1).zxid
+        put_back(server, copy)
+        server.start()
+        server.restart()  # The epoch of the lost write stays empty.
+        session(server).must('create', path='/lock', flags=1)
+        wait_for_a_checkpoint(server)
+        server.restart()
+        assert resume(server, holder, lost) is None
+        assert resume(server, bystander, kept) is not None
+
+        server.stop()
+        recover(server, '--keep-sessions')
+        server.start()
+        server.corral('create', '/later')
+        assert resume(server, exempt, lost) is not None
 
 
 def test_a_log_that_was_copied_earlier_than_the_checkpoint() -> None:

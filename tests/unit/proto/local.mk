@@ -14,6 +14,7 @@ tests_unit_proto_SOURCES = \
 	tests/unit/proto/test_client_round_trip.c \
 	tests/unit/proto/test_client_vectors.c \
 	tests/unit/proto/test_digest_md5.c \
+	tests/unit/proto/test_epoch_table.c \
 	tests/unit/proto/test_find.c \
 	tests/unit/proto/test_frame.c \
 	tests/unit/proto/test_hello.c \

@@ -50,12 +50,13 @@ Test(proto_record, sessions_and_the_marker_come_back)
 {
     struct session_record session = {
         UINT64_C(0xfe00000100000002), 30000, {1, 2, 3, 0, 255}, 7};
-    struct marker_record marker = {UINT64_MAX, 1, 2, 1000000, 3};
+    struct marker_record marker = {UINT64_MAX, 1, 2, 1000000, 3, {0}};
     struct session_record session_again;
     struct marker_record marker_again;
     struct record_entry entry;
     struct slice left;
 
+    epoch_table_append(&marker.epochs, marker.zxid, 77);
     record_put_session(&list, &session);
     record_put_marker(&list, &marker);
     left = buf_bytes(&list);

@@ -72,6 +72,57 @@ Test(replica_ahead, a_session_of_lost_data_ends_before_its_client_is_told)
     rig_expect(other, "1 exists z4 -101\n");
 }
 
+/* Starts a new epoch with one transaction. Returns the zxid after the last
+ * transaction of the previous epoch. */
+static zxid_t change_epoch(void)
+{
+    zxid_t unused = rig_view(rig).zxid + 1;
+
+    peers_lose_leader(&peers);
+    peers_be_led(&peers);
+    (void)rig_connect(rig);
+    return unused;
+}
+
+static void resume_with_zxid(struct test_client *client, zxid_t zxid)
+{
+    if (!client->closed) {
+        rig_hang_up(rig, client);
+    }
+    client->zxid = zxid;
+    rig_resume(rig, client);
+    rig_settle(rig);
+}
+
+Test(replica_ahead, a_lost_zxid_is_detected_after_later_transactions)
+{
+    struct test_client *client;
+    zxid_t lost;
+
+    peers_lead(&peers);
+    client = rig_connect(rig);
+    lost = change_epoch();
+    resume_with_zxid(client, lost - 1);
+    rig_expect(client, "session 10000\n");
+    resume_with_zxid(client, lost);
+    rig_expect(client, "refused\n");
+    rig_expect_log(rig, "session_outlived_data");
+    cr_assert_eq(rig_view(rig).sessions, 1);
+}
+
+Test(replica_ahead, a_lost_zxid_of_an_earlier_session_is_ignored)
+{
+    struct test_client *client;
+    zxid_t lost;
+
+    peers_lead(&peers);
+    (void)rig_connect(rig);
+    lost = change_epoch();
+    client = rig_connect(rig);
+    resume_with_zxid(client, lost);
+    rig_expect(client, "session 10000\n");
+}
+
 Test(replica_ahead, an_unknown_session_is_expired_and_the_log_says_why)
 {
     struct test_client *client;
