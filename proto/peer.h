@@ -204,6 +204,9 @@ struct peer_msg {
             /* The zxid of the last membership record in the leader's log, or 0
              * if there is none. */
             zxid_t members;
+            /* The sender's epoch table (proto/epoch_table.h), which replica/
+             * adds. Releases up to 0.4.0 send none. The bytes are borrowed. */
+            struct slice epochs;
         } new_epoch;
         struct { /* ACK_EPOCH. zxid is the sender's last zxid. */
             /* True if this acknowledgment counts toward the quorum, because it

@@ -104,6 +104,8 @@ static int check_refused(const struct peer_msg *msg)
 #define BYTES(name) \
     body->name =    \
         pb_bytes_from_slice(slice_make(from->name, sizeof(from->name)));
+#define SLICE(name) \
+    pb_set_optional_bytes(&body->has_##name, &body->name, from->name);
 #define ZXIDS(name)                                   \
     CHECK(from->name##_count <= PEER_EPOCH_ENDS_MAX); \
     body->n_##name = from->name##_count;              \
@@ -129,6 +131,8 @@ static int check_refused(const struct peer_msg *msg)
         return ERR_MALFORMED;                 \
     }                                         \
     memcpy(to->name, body->name.data, sizeof(to->name));
+#define SLICE(name) \
+    to->name = pb_get_optional_bytes(body->has_##name, &body->name);
 #define ZXIDS(name)                             \
     if (body->n_##name > PEER_EPOCH_ENDS_MAX) { \
         return ERR_TOO_BIG;                     \

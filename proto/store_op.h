@@ -100,6 +100,10 @@ struct store_op {
     /* READ_SNAP: the reader supports ACL records. Otherwise, each znode record
      * contains its whole ACL. Only the first operation of a read decides. */
     bool acl_records;
+    /* The snapshot replaces committed transactions that the ensemble has lost.
+     * SNAP_BEGIN then quarantines a copy of the current data, and SNAP_END
+     * deletes the history, which contains those transactions. */
+    bool lost_txns;
 };
 
 struct store_result {

@@ -309,6 +309,9 @@ static void handle_peer_input(struct replica *r,
         in.message = input->message;
         if (input->link == PEER_LINK_LEADER) {
             peer_versions_on_message(r, input->message);
+            if (input->message->type == PEER_NEW_EPOCH) {
+                lost_txns_on_new_epoch(r, input->peer_id, input->message);
+            }
         }
     } else {
         in.type =

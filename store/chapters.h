@@ -158,6 +158,8 @@ bool chapter_is_head_file(const char *path);
 
 /* Deletes the whole history, and logs the reason for each chapter. */
 void chapters_remove_all(const struct chapters *chapters, const char *reason);
+/* Deletes all chapters while the history thread may be running. */
+void chapters_drop_all(struct chapters *chapters, const char *reason);
 /* Deletes the oldest chapter and the segments that only it needs. Returns false
  * if there was nothing to delete, or if the chapters cannot all be listed. */
 bool chapters_drop_oldest(struct chapters *chapters);

@@ -281,7 +281,8 @@ void chapters_remove_all(const struct chapters *chapters, const char *reason)
  * listed chapter may not be the oldest, and the segments of an unlisted chapter
  * may be deleted. That is acceptable only if the store cannot write
  * otherwise. */
-static bool drop_first_listed(struct chapters *chapters, bool disk_is_full)
+static bool drop_first_listed(struct chapters *chapters, bool disk_is_full,
+                              const char *reason)
 {
     struct chapter_head *heads;
     bool removed = false;
@@ -297,7 +298,7 @@ static bool drop_first_listed(struct chapters *chapters, bool disk_is_full)
          * that are reading the files, and the second tells the history thread
          * that the files have been deleted. */
         atomic_fetch_add(&chapters->removals, 1);
-        delete_first_chapter(chapters, heads, count, CHAPTERS_NO_SPACE);
+        delete_first_chapter(chapters, heads, count, reason);
         chapter_path(chapters->data_dir, heads[0].number, path);
         removed = !chapter_has_head(path);
         (void)remove_segments(chapters, count > 1 ? &heads[1] : NULL);
@@ -309,7 +310,13 @@ static bool drop_first_listed(struct chapters *chapters, bool disk_is_full)
 
 bool chapters_drop_oldest(struct chapters *chapters)
 {
-    return drop_first_listed(chapters, false);
+    return drop_first_listed(chapters, false, CHAPTERS_NO_SPACE);
+}
+
+void chapters_drop_all(struct chapters *chapters, const char *reason)
+{
+    while (drop_first_listed(chapters, false, reason)) {
+    }
 }
 
 /* Frees disk space by deleting a chapter, or by waiting for the history thread
@@ -321,7 +328,7 @@ bool chapters_reclaim_space(void *arg)
     uint64_t removals = atomic_load(&chapters->removals);
 
     if (atomic_exchange(&chapters->removals_awaited, removals) == removals) {
-        return drop_first_listed(chapters, true);
+        return drop_first_listed(chapters, true, CHAPTERS_NO_SPACE);
     }
     for (int ms = 0; ms < CLOSE_WAIT_MS && atomic_load(&chapters->files_open) &&
                      atomic_load(&chapters->removals_seen) < removals;

@@ -377,6 +377,8 @@ void store_update_disk_usage(struct store *store)
                      __ATOMIC_RELAXED);
     __atomic_store_n(&store->damaged, store_last_quarantine_number(store),
                      __ATOMIC_RELAXED);
+    __atomic_store_n(&store->lost, store_last_lost_number(store),
+                     __ATOMIC_RELAXED);
 }
 
 int store_open(const struct store_options *options, struct store **store,

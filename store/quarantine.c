@@ -3,7 +3,11 @@
  *
  * A flag is set in the state files first, so that the next start completes a
  * quarantine that a crash has interrupted. Otherwise the remaining files could
- * be mistaken for a valid but shorter log. */
+ * be mistaken for a valid but shorter log.
+ *
+ * Intact data that contains transactions which the ensemble has lost is
+ * hard-linked into DIR/lost.N instead. Only an operator deletes such a
+ * directory. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -19,7 +23,8 @@
 #include "store/owner.h"
 #include "store/store_internal.h"
 
-#define PREFIX "damaged."
+#define DAMAGED "damaged."
+#define LOST "lost."
 enum { QUARANTINE_DIRS_MAX = 3 };
 
 /* Returns true if name is a checkpoint directory or a log segment. Other files
@@ -33,23 +38,25 @@ static bool should_quarantine(const char *name)
            log_parse_name(name, &generation, &first);
 }
 
-static void quarantine_dir_path(const char *dir, uint64_t number, char *path)
+static void quarantine_dir_path(const char *dir, const char *prefix,
+                                uint64_t number, char *path)
 {
     char name[32];
 
-    (void)snprintf(name, sizeof(name), PREFIX "%" PRIu64, number);
+    (void)snprintf(name, sizeof(name), "%s%" PRIu64, prefix, number);
     store_fs_join_path(path, dir, name);
 }
 
 /* Sets *found to true if a quarantine directory contains data. On failure,
  * returns false and sets errno. */
-static bool find_quarantined_data(const char *dir, uint64_t number, bool *found)
+static bool find_quarantined_data(const char *dir, const char *prefix,
+                                  uint64_t number, bool *found)
 {
     char path[STORE_PATH_SIZE];
     const char *name;
     DIR *listing;
 
-    quarantine_dir_path(dir, number, path);
+    quarantine_dir_path(dir, prefix, number, path);
     listing = opendir(path);
     while ((name = file_next_dir_entry(&listing)) != NULL) {
         *found = *found || should_quarantine(name);
@@ -57,15 +64,15 @@ static bool find_quarantined_data(const char *dir, uint64_t number, bool *found)
     return file_listing_is_complete();
 }
 
-/* Returns the N in a name of the form "damaged.N", or 0 if the name has another
- * form. */
-static uint64_t parse_quarantine_number(const char *name)
+/* Returns the N in a name that consists of the prefix and N, or 0 if the name
+ * has another form. */
+static uint64_t parse_quarantine_number(const char *name, const char *prefix)
 {
-    size_t len = strlen(PREFIX);
+    size_t len = strlen(prefix);
     char *end;
     uint64_t number;
 
-    if (strncmp(name, PREFIX, len) != 0 || name[len] < '1' || name[len] > '9') {
+    if (strncmp(name, prefix, len) != 0 || name[len] < '1' || name[len] > '9') {
         return 0;
     }
     number = strtoull(name + len, &end, 10);
@@ -74,53 +81,66 @@ static uint64_t parse_quarantine_number(const char *name)
 
 /* Raises *max to the highest quarantine number in dir. On failure, returns
  * false and sets errno. */
-static bool find_highest_quarantine_number(const char *dir, uint64_t *max)
+static bool find_highest_quarantine_number(const char *dir, const char *prefix,
+                                           uint64_t *max)
 {
     const char *name;
     DIR *listing = opendir(dir);
 
     while ((name = file_next_dir_entry(&listing)) != NULL) {
-        uint64_t number = parse_quarantine_number(name);
+        uint64_t number = parse_quarantine_number(name, prefix);
 
         *max = number > *max ? number : *max;
     }
     return file_listing_is_complete();
 }
 
-/* Finds the N of the newest damaged.N directory, or 0, and whether it contains
- * data. On failure, returns false and sets errno. */
-static bool find_last_quarantine(const struct store_fs *fs, uint64_t *number,
-                                 bool *has_data)
+/* Finds the N of the newest directory with the prefix, or 0, and whether it
+ * contains data. On failure, returns false and sets errno. */
+static bool find_last_quarantine(const struct store_fs *fs, const char *prefix,
+                                 uint64_t *number, bool *has_data)
 {
     *number = 0;
     *has_data = false;
-    return find_highest_quarantine_number(fs->data_dir, number) &&
-           find_highest_quarantine_number(fs->log_dir, number) &&
+    return find_highest_quarantine_number(fs->data_dir, prefix, number) &&
+           find_highest_quarantine_number(fs->log_dir, prefix, number) &&
            (*number == 0 ||
-            (find_quarantined_data(fs->data_dir, *number, has_data) &&
-             find_quarantined_data(fs->log_dir, *number, has_data)));
+            (find_quarantined_data(fs->data_dir, prefix, *number, has_data) &&
+             find_quarantined_data(fs->log_dir, prefix, *number, has_data)));
 }
 
-uint64_t store_last_quarantine_number(const struct store *store)
+static uint64_t last_quarantine_number(const struct store_fs *fs,
+                                       const char *prefix)
 {
     uint64_t number;
     bool has_data;
 
     /* Ignore errors, because the result is only reported to operators. */
-    (void)find_last_quarantine(&store->fs, &number, &has_data);
+    (void)find_last_quarantine(fs, prefix, &number, &has_data);
     return has_data ? number : 0;
 }
 
-/* Returns the N of the damaged.N directory to use next. Reuses the newest
+uint64_t store_last_quarantine_number(const struct store *store)
+{
+    return last_quarantine_number(&store->fs, DAMAGED);
+}
+
+uint64_t store_last_lost_number(const struct store *store)
+{
+    return last_quarantine_number(&store->fs, LOST);
+}
+
+/* Returns the N of the quarantine directory to use next. Reuses the newest
  * directory if it contains no data, so that repeated failed starts do not cause
  * older quarantined data to be deleted. On failure, returns 0 and sets errno,
  * because a guess could overwrite quarantined data. */
-static uint64_t next_quarantine_number(const struct store_fs *fs)
+static uint64_t next_quarantine_number(const struct store_fs *fs,
+                                       const char *prefix)
 {
     uint64_t number;
     bool has_data;
 
-    if (!find_last_quarantine(fs, &number, &has_data)) {
+    if (!find_last_quarantine(fs, prefix, &number, &has_data)) {
         return 0;
     }
     return number == 0 || has_data ? number + 1 : number;
@@ -279,7 +299,7 @@ static void remove_old_quarantine_dirs(const char *dir, uint64_t newest)
     DIR *listing = opendir(dir);
 
     while ((name = file_next_dir_entry(&listing)) != NULL) {
-        uint64_t number = parse_quarantine_number(name);
+        uint64_t number = parse_quarantine_number(name, DAMAGED);
         char path[STORE_PATH_SIZE];
 
         if (number != 0 && number + QUARANTINE_DIRS_MAX <= newest) {
@@ -292,7 +312,7 @@ static void remove_old_quarantine_dirs(const char *dir, uint64_t newest)
 int store_quarantine(struct store *store)
 {
     struct store_fs *fs = &store->fs;
-    uint64_t number = next_quarantine_number(fs);
+    uint64_t number = next_quarantine_number(fs, DAMAGED);
     char path[STORE_PATH_SIZE];
     struct log_line line;
     int err;
@@ -302,7 +322,7 @@ int store_quarantine(struct store *store)
         return store_fs_report_errno(fs, "find the quarantine directories in",
                                      fs->data_dir);
     }
-    quarantine_dir_path(fs->data_dir, number, path);
+    quarantine_dir_path(fs->data_dir, DAMAGED, number, path);
     log_begin(&line, LOG_WARN, "damage_set_aside");
     /* The flag does not record a cause, so do not report corruption. */
     log_text(&line, "reason",
@@ -321,7 +341,7 @@ int store_quarantine(struct store *store)
     for (size_t i = 0; i < store->dirs_count && err == 0; i++) {
         const char *dir = i == 0 ? fs->data_dir : fs->log_dir;
 
-        quarantine_dir_path(dir, number, path);
+        quarantine_dir_path(dir, DAMAGED, number, path);
         err = store_move_files(store, dir, path);
     }
     if (err == 0) {
@@ -347,12 +367,96 @@ int store_mark_corrupt(struct store *store)
     }
     /* Set the flag even if the copy fails, because the corrupt data must not be
      * used again. The next start then copies the state files. */
-    number = next_quarantine_number(fs);
-    quarantine_dir_path(fs->data_dir, number, path);
+    number = next_quarantine_number(fs, DAMAGED);
+    quarantine_dir_path(fs->data_dir, DAMAGED, number, path);
     if (number != 0 && (store->state.flags & STATE_QUARANTINING) == 0 &&
         (mkdir(path, 0700) == 0 || errno == EEXIST)) {
         owner_inherit_from_parent(path);
         (void)copy_state_files(store, path);
     }
     return set_quarantine_flag(store);
+}
+
+/* Creates a hard link to the file in dir, under the same name. */
+static int link_into_dir(struct store_fs *fs, const char *file, const char *dir)
+{
+    char to[STORE_PATH_SIZE];
+
+    store_fs_join_path(to, dir, strrchr(file, '/') + 1);
+    return link(file, to) == 0
+               ? 0
+               : store_fs_report_errno(fs, "create hard link", to);
+}
+
+static int link_log(struct store *store, const char *kept)
+{
+    int err = file_make_dir(&store->fs, kept);
+
+    for (size_t i = 0; i < store->log.count && err == 0; i++) {
+        char path[STORE_PATH_SIZE];
+
+        log_segment_path(&store->log, &store->log.segments[i], path);
+        err = link_into_dir(&store->fs, path, kept);
+    }
+    return err != 0 ? err : file_sync_dir(&store->fs, kept);
+}
+
+static int link_checkpoint(struct store *store, const char *kept)
+{
+    const struct checkpoint_files *live = &store->checkpoint.live;
+    char dir[STORE_PATH_SIZE];
+    int err;
+
+    store_fs_join_path(dir, kept, strrchr(live->dir, '/') + 1);
+    err = file_make_dir(&store->fs, dir);
+    for (size_t i = 0; i < live->count && err == 0; i++) {
+        err = link_into_dir(&store->fs, live->runs[i]->path, dir);
+    }
+    return err != 0 ? err : file_sync_dir(&store->fs, dir);
+}
+
+/* Writes durable state files into `kept`. They cannot be hard links, because
+ * the server overwrites its state files in place. */
+static int write_state_files(struct store *store, const char *kept)
+{
+    struct store_fs fs = {.sync = store->fs.sync};
+    struct state state = store->state;
+
+    memcpy(fs.data_dir, kept, strlen(kept) + 1);
+    if (state_write(&fs, &state) != 0) {
+        return store_fs_report_error(&store->fs, kept, fs.failure);
+    }
+    return file_sync_dir(&store->fs, kept);
+}
+
+int store_quarantine_lost_txns(struct store *store)
+{
+    struct store_fs *fs = &store->fs;
+    uint64_t number = next_quarantine_number(fs, LOST);
+    char data[STORE_PATH_SIZE], log[STORE_PATH_SIZE];
+    struct log_line line;
+    int err;
+
+    if (number == 0) {
+        return store_fs_report_errno(fs, "find the quarantine directories in",
+                                     fs->data_dir);
+    }
+    quarantine_dir_path(fs->data_dir, LOST, number, data);
+    quarantine_dir_path(fs->log_dir, LOST, number, log);
+    err = link_log(store, log);
+    err = err != 0 ? err : link_checkpoint(store, data);
+    err = err != 0 ? err : write_state_files(store, data);
+    err = err != 0 ? err : file_sync_dir(fs, fs->log_dir);
+    err = err != 0 ? err : file_sync_dir(fs, fs->data_dir);
+    if (err != 0) {
+        return err;
+    }
+    __atomic_store_n(&store->lost, number, __ATOMIC_RELAXED);
+    log_begin(&line, LOG_ERROR, "lost_writes_quarantined");
+    log_text(
+        &line, "reason",
+        "this server has committed transactions that the ensemble has lost");
+    log_text(&line, "kept", data);
+    log_end(&line);
+    return 0;
 }

@@ -229,8 +229,11 @@ static int purge_log(struct store *store, const struct store_op *op)
     return log_purge(&store->log, op->zxid < durable ? op->zxid : durable);
 }
 
-static int begin_snapshot(struct store *store)
+static int begin_snapshot(struct store *store, const struct store_op *op)
 {
+    if (op->lost_txns && store_quarantine_lost_txns(store) != 0) {
+        return ERR_IO;
+    }
     return store_check_snapshot_space(
         store, checkpoint_stage_begin(&store->checkpoint));
 }
@@ -251,6 +254,10 @@ static int finish_snapshot(struct store *store, const struct store_op *op,
     if (err != 0) {
         return err;
     }
+    if (op->lost_txns && store->options.history) {
+        chapters_drop_all(&store->chapters,
+                          "the ensemble has lost transactions of this history");
+    }
     next.generation = store->checkpoint.next.generation;
     next.base = op->zxid;
     next.checkpoint = op->zxid;
@@ -261,7 +268,9 @@ static int finish_snapshot(struct store *store, const struct store_op *op,
         return err;
     }
     store->state = next;
-    log_retain_all_for_history(&store->log);
+    if (!op->lost_txns) {
+        log_retain_all_for_history(&store->log);
+    }
     if (op->zxid_committed != 0 && store->log.archive_ms > 0) {
         /* A restore is replacing the leader's fully committed log. Archive that
          * log, so that the operator can undo the restore. */
@@ -305,7 +314,7 @@ static void run_background_op(struct store *store, const struct store_op *op,
                 store_handle_corruption(store, read_log(store, op, result));
             break;
         case STORE_SNAP_BEGIN:
-            result->err = begin_snapshot(store);
+            result->err = begin_snapshot(store, op);
             break;
         case STORE_SNAP_END:
             result->err = finish_snapshot(store, op, &result->members);
@@ -558,6 +567,7 @@ void store_stats(const struct store *store, struct store_stats *stats)
         .data_bytes = __atomic_load_n(&store->data_bytes, __ATOMIC_RELAXED),
         .log_bytes = __atomic_load_n(&store->log_bytes, __ATOMIC_RELAXED),
         .damaged = __atomic_load_n(&store->damaged, __ATOMIC_RELAXED),
+        .lost = __atomic_load_n(&store->lost, __ATOMIC_RELAXED),
     };
     add_io_counters(&store->fs, stats);
     add_io_counters(&store->checkpoint_fs, stats);

@@ -159,6 +159,7 @@ struct store_stats {
     /* The N of the newest quarantine directory damaged.N if it contains data,
      * and otherwise 0. */
     uint64_t damaged;
+    uint64_t lost; /* The same for the directories lost.N. */
     uint64_t syncs, bytes_written;
     uint64_t sync_us_max;
     struct histogram sync_us;

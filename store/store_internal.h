@@ -49,7 +49,7 @@ struct store {
     /* The number of store_run_idle_tasks() calls since the last operation. */
     unsigned idle_rounds;
     /* Values for store_stats(). Access them atomically. */
-    uint64_t data_bytes, log_bytes, damaged;
+    uint64_t data_bytes, log_bytes, damaged, lost;
 };
 
 /* ---- examine.c */
@@ -78,6 +78,12 @@ void store_remove_moved_files(const char *path);
 /* Returns the N of the newest quarantine directory damaged.N if it contains
  * data, and otherwise 0. */
 uint64_t store_last_quarantine_number(const struct store *store);
+/* Keeps a copy of the open store in a new directory lost.N. No checkpoint
+ * operation may be running. Returns 0 or ERR_IO. */
+int store_quarantine_lost_txns(struct store *store);
+/* Returns the N of the newest directory lost.N if it contains data, and
+ * otherwise 0. */
+uint64_t store_last_lost_number(const struct store *store);
 
 /* ---- checkpoint_thread.c */
 /* Converts ERR_BUSY to the fatal error ERR_IO, because a server cannot continue

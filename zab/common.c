@@ -30,6 +30,9 @@ void zab_set_role(struct zab *zab, enum zab_role role, const char *why,
                   struct zab_effects *effects)
 {
     zab->role = role;
+    if (role != ZAB_LOOKING) {
+        zab->lost = (struct zab_lost){0};
+    }
     if (zab->role_reported.role == role &&
         zab->role_reported.leader_id == zab->leader_id &&
         zab->role_reported.epoch == zab->epochs.current) {

@@ -200,8 +200,10 @@ void learner_ack_epoch(struct zab *zab, struct zab_effects *effects)
     msg->zxid = zab->logged;
     msg->ack_epoch.counted = zab->link.ack_counted;
     /* A recovering server's history cannot be trusted, so it needs a snapshot
-     * unless the history is empty. */
-    msg->ack_epoch.whole = !zab_is_recovering(zab) || zab->logged == 0;
+     * unless the history is empty. So does a server whose committed
+     * transactions the leader lacks. */
+    msg->ack_epoch.whole = (!zab_is_recovering(zab) || zab->logged == 0) &&
+                           !zab_leader_lacks_txns(zab);
     msg->ack_epoch.epoch_current = current_epoch(zab);
     msg->ack_epoch.checkpoint = zab->log.checkpoint;
     /* The array may be NULL if the history is empty. */

@@ -38,15 +38,27 @@ static const char *on_diff(struct zab *zab, zxid_t zxid,
     return NULL;
 }
 
+/* Handles a TRUNC or a snapshot that ends before the last committed zxid. Every
+ * leader has all committed transactions unless the ensemble has lost some. An
+ * observer master proves nothing, because it may be lagging. */
+static void note_lost_txns(struct zab *zab)
+{
+    if (!zab->link.via_observer_master) {
+        zab->lost.leader_id = zab->leader_id;
+    }
+}
+
 static const char *on_trunc(struct zab *zab, zxid_t zxid,
                             struct zab_effects *effects)
 {
-    /* Never truncate committed records, because every valid leader has all of
-     * them. */
-    if (zxid >= zab->logged || zxid < zab->committed ||
-        !zab_history_contains(zab, zxid)) {
+    if (zxid >= zab->logged || !zab_history_contains(zab, zxid)) {
         return "the zxid in TRUNC is not a valid truncation point in the local "
                "log";
+    }
+    /* Never truncate committed records. Reconnect and ask for a snapshot. */
+    if (zxid < zab->committed) {
+        note_lost_txns(zab);
+        return "the leader lacks transactions that this server has committed";
     }
     zab_truncate(zab, zxid, effects);
     enter_syncing_phase(zab, zxid, effects);
@@ -68,10 +80,14 @@ static const char *on_snap(struct zab *zab, zxid_t zxid,
 {
     struct store_op *op;
 
-    /* Reject a snapshot that would roll back committed data. */
+    /* Roll back committed data only after it has been quarantined. */
     if (!zab_is_recovering(zab) && zxid < zab->committed &&
         !may_be_uncommitted_restore(zab)) {
-        return "the leader's snapshot is older than the local committed data";
+        note_lost_txns(zab);
+        if (!zab_leader_lacks_txns(zab)) {
+            return "the leader's snapshot is older than the local committed "
+                   "data";
+        }
     }
     if (zxid_epoch(zxid) > zab->link.epoch) {
         return "the leader sent a snapshot from an epoch later than the "
@@ -80,6 +96,11 @@ static const char *on_snap(struct zab *zab, zxid_t zxid,
     enter_syncing_phase(zab, zxid, effects);
     op = zab_emit_store_op(zab, STORE_SNAP_BEGIN, effects);
     op->zxid = zxid;
+    /* Do not quarantine the same data again after an interrupted snapshot. */
+    if (zab_leader_lacks_txns(zab) && zab->lost.quarantined != zab->logged) {
+        op->lost_txns = true;
+        zab->lost.quarantined = zab->logged;
+    }
     zab->snap.state = SNAP_RECEIVING;
     zab->snap.zxid = zxid;
     zab->snap.begin_seq = op->seq;
@@ -93,11 +114,11 @@ static const char *on_snap(struct zab *zab, zxid_t zxid,
     return NULL;
 }
 
-/* Makes this server recovering if the snapshot rolls back a restore. The server
- * may have acknowledged the transactions between the snapshot and the restore,
- * so it must not vote until NEW_LEADER confirms that it has received them
- * again. The store makes the epochs durable before it executes a later
- * STORE_SNAP_END.
+/* Makes this server recovering if the snapshot rolls back a restore or lost
+ * transactions. The server may have acknowledged the leader's transactions that
+ * follow the snapshot, so it must not vote until NEW_LEADER confirms that it
+ * has received them again. The store makes the epochs durable before it
+ * executes a later STORE_SNAP_END.
  *
  * Any other snapshot discards only records that the leader does not have. Such
  * records were never committed, so the server keeps its vote. */
@@ -134,6 +155,7 @@ static const char *on_snap_chunk(struct zab *zab, const struct peer_msg *msg,
         suspend_vote_for_older_snapshot(zab, effects);
         op = zab_emit_store_op(zab, STORE_SNAP_END, effects);
         op->zxid = zab->snap.zxid;
+        op->lost_txns = zab_leader_lacks_txns(zab);
         zab->snap.state = SNAP_ENDING;
         proposal_cache_reset(&zab->snap.held, zab->snap.zxid);
     }
@@ -225,6 +247,7 @@ static void reset_log_to_snapshot(struct zab *zab)
     zab->committed = zxid;
     zab->delivered = zxid;
     zab->log.epoch_ends_count = 0;
+    zab->lost = (struct zab_lost){0};
     /* Forget a later checkpoint of the replaced history. As leader, this server
      * would otherwise choose a snapshot for a learner that is ahead of the
      * actual checkpoint, and the learner would reject that snapshot. */

@@ -517,6 +517,9 @@ static void dispatch_input(struct zab *zab, const struct zab_input *input,
                 learner_on_diverged(zab, effects);
             }
             break;
+        case ZAB_IN_LOST_TXNS:
+            zab->lost.leader_id = input->peer_id;
+            break;
         case ZAB_IN_PROTOCOL_ERROR:
             on_protocol_error(zab, input, effects);
             break;

@@ -142,6 +142,10 @@ enum zab_input_type {
     /* Reports that the local data tree differs from the leader's, so that the
      * server must resynchronize from a snapshot. */
     ZAB_IN_DIVERGED,
+    /* Reports that this server has committed transactions which the leader
+     * peer_id lacks. If this server synchronizes with that leader, it
+     * quarantines its data and takes a snapshot. */
+    ZAB_IN_LOST_TXNS,
     /* Reports that replica/ received a message that violates the protocol. The
      * link is then closed. */
     ZAB_IN_PROTOCOL_ERROR,

@@ -409,6 +409,14 @@ struct zab_snap {
     bool new_leader;
 };
 
+/* What a learner knows about committed transactions that it has and its leader
+ * lacks. Reset when the server installs a snapshot or begins to serve. */
+struct zab_lost {
+    uint64_t leader_id; /* The leader that lacks the transactions, or 0. */
+    /* The value of `logged` when the data was quarantined, or 0. */
+    zxid_t quarantined;
+};
+
 /* The values reported by the last ZAB_ROLE effect. */
 struct zab_reported {
     enum zab_role role;
@@ -499,6 +507,7 @@ struct zab {
 
     struct zab_link link;
     struct zab_snap snap;
+    struct zab_lost lost;
 };
 
 #define ZAB_MARK(zab, name) ((zab)->marks[ZAB_MARK_##name]++)
@@ -540,6 +549,13 @@ static inline bool zab_uses_observer_master(const struct zab *zab)
     return !self->voter &&
            (zab->config.fed || (zab->config.observers_fed && self->named &&
                                 !zab->records.expects_vote));
+}
+
+/* Returns true if a learner is known to have committed transactions that its
+ * leader lacks. */
+static inline bool zab_leader_lacks_txns(const struct zab *zab)
+{
+    return zab->lost.leader_id == zab->leader_id;
 }
 
 /* Returns the number of transactions in the range (from, to], counting only

@@ -122,6 +122,7 @@ static void parse_health_fields(struct server_state *state, const char *hlth)
         state->number = (uint64_t)parse_number_field(hlth, "server\t");
     }
     state->damaged = parse_number_field(hlth, "damaged\t");
+    state->lost = parse_number_field(hlth, "lost\t");
     state->limits_open = parse_number_field(hlth, "limits_open\t") == 1;
     state->sync_ms = parse_number_field(hlth, "sync_ms\t");
     state->looks = parse_number_field(hlth, "looks\t");
@@ -340,6 +341,15 @@ static void diagnose_problem(struct server_state *state,
             state,
             refuses_writes ? "disk full: writes are rejected" : "disk full",
             "free up disk space; see docs/operate/server.md, \"Full disk\"");
+    } else if (state->lost > 0) {
+        (void)snprintf(state->problem, sizeof(state->problem),
+                       "the ensemble has lost committed writes; this server "
+                       "has kept them in lost.%lld",
+                       (long long)state->lost);
+        state->advice =
+            "recover the writes that you need, and then delete that directory "
+            "from dataDir and dataLogDir; see docs/operate/troubleshooting.md, "
+            "\"Lost writes\"";
     } else if (state->lag > LAG_MAX) {
         set_problem(state, "lagging behind the leader: reads return stale data",
                     "if the lag persists, check the server's disk and network "

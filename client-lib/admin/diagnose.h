@@ -62,6 +62,8 @@ struct server_state {
      * which the server has quarantined corrupt data. 0 if there is no such
      * directory. */
     int64_t damaged;
+    /* The same for "lost.1", which holds writes that the ensemble has lost. */
+    int64_t lost;
     int64_t sync_ms; /* the recent latency of a disk write */
     int64_t looks;   /* leader elections in the last ten minutes */
     /* rejoins counts the leader elections after which the epoch was unchanged,

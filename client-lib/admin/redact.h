@@ -31,7 +31,8 @@ bool redaction_is_replicated(const struct reports *reports);
 void redaction_write_json(const struct reports *reports, struct json *json);
 
 #define FORGET_BACKUPS                                                   \
-    "backups, exports and quarantined data (damaged.N, left.N) are not " \
+    "backups, exports and quarantined data (damaged.N, left.N, lost.N) " \
+    "are not "                                                           \
     "redacted; delete them manually"
 
 #endif

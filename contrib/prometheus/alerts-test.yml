@@ -119,6 +119,16 @@ tests:
           - {labels: '{alertname="CorralDiskFull", severity="critical"}', value: 1}
           - {labels: '{alertname="CorralHistoryPaused", severity="info"}', value: 1}
 
+  - name: a server has quarantined lost writes
+    input_series:
+      - {series: 'up{job="corral", instance="1"}', values: 1x20}
+      - {series: 'corral_lost_writes{job="corral", instance="1"}', values: 1x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 2m
+        exp_samples:
+          - {labels: '{alertname="CorralLostWrites", severity="critical"}', value: 1}
+
   - name: the disk becomes slow
     interval: 1m
     input_series:

@@ -80,6 +80,13 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} is rejecting writes because its disk is full
+      - alert: CorralLostWrites
+        expr: corral_lost_writes == 1
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} has quarantined writes that the ensemble has
+            lost
       - alert: CorralDiskFillsUp
         expr: predict_linear(corral_disk_free_bytes[6h], 86400) < 0
         for: 1h

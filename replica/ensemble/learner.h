@@ -186,4 +186,10 @@ void from_leader_process_reply(struct replica *r);
  * the last reply. */
 bool from_leader_complete_barriers(struct replica *r, uint64_t number);
 
+/* ---- lost_txns.c */
+/* Tells zab if the epoch table in a NEW_EPOCH excludes this server's last
+ * committed transaction. Must be called before zab receives the message. */
+void lost_txns_on_new_epoch(struct replica *r, uint64_t leader_id,
+                            const struct peer_msg *msg);
+
 #endif

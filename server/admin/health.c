@@ -253,6 +253,7 @@ bool admin_health(struct admin_job *job, struct buf *out)
                        count_absent_members(job, &server));
     print_differing_voters(job, out);
     print_number_field(job, out, "damaged", job->view.store.damaged);
+    print_number_field(job, out, "lost", job->view.store.lost);
     if (job->view.uses_tls) {
         int days = job->view.certificate_days;
 

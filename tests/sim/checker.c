@@ -305,6 +305,12 @@ static void look_at_store(struct checker *c, unsigned server,
             break;
         case STORE_SNAP_BEGIN:
             s->snap_asked = op->zxid;
+            if (op->lost_txns) {
+                sim_fail(c->sim,
+                         "FalseAlarm: server %u quarantines transactions, but "
+                         "the ensemble has lost none",
+                         server);
+            }
             break;
         case STORE_SNAP_END:
             s->cuts++;

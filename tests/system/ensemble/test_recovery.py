@@ -12,7 +12,7 @@ from harness.checks import wait_for
 from harness.corral_server import CorralServer
 from harness.ensemble import Ensemble, Member
 from harness.processes import capture
-from harness.programs import CORRALD
+from harness.programs import CORRAL, CORRALD
 from harness.server_process import ServerProcess
 
 TOO_OLD = 11  # the exit status of corral follow
@@ -237,6 +237,90 @@ def test_a_client_that_saw_a_lost_write_loses_its_session() -> None:
         server.start()
         server.corral('create', '/later')
         assert resume(server, exempt, lost) is not None
+
+
+def lose_a_write(e: Ensemble, reuse_epoch: bool) -> Member:
+    """Makes two servers continue from copies that lack /lost. Returns the
+    third server, which has that znode and is stopped."""
+    witness, *others = e.servers
+    e.leader().corral('create', '/kept')
+    for server in e.servers:
+        server.corral('sync', '/')
+    for server in others:
+        server.pause()
+    for server in others:
+        shutil.copytree(server.data_dir, server.data_dir + '.copy')
+    for server in others:
+        server.resume()
+    if reuse_epoch:
+        for server in e.servers:
+            server.kill()
+        e.start()
+    witness.corral('create', '/lost', 'value')
+    witness.corral('sync', '/')  # A later record marks the write as committed.
+    for server in e.servers:
+        server.kill()
+    for server in others:
+        shutil.rmtree(server.data_dir)
+        os.rename(server.data_dir + '.copy', server.data_dir)
+        server.start()
+    for server in others:
+        server.wait_serving()
+    return witness
+
+
+def status(e: Ensemble, expected: int) -> str:
+    return capture([CORRAL, '-s', e.hosts, 'status'], status=expected).stdout
+
+
+def check_quarantine(e: Ensemble, witness: Member) -> None:
+    """Starts the witness and follows the documented procedure."""
+    witness.start().wait_serving()
+    assert 'event=lost_writes_quarantined' in witness.log_text()
+    witness.corral('exists', '/kept')
+    assert 'lost' not in witness.corral('ls', '/')
+    assert '/lost' not in witness.corral('log', '/')
+    assert 'lost.1' in status(e, 1)
+    assert witness.metrics()['zk_lost_writes'] == '1'
+    kept = os.path.join(witness.data_dir, 'lost.1')
+    with CorralServer(start=False) as temporary:
+        shutil.copytree(kept, temporary.data_dir, dirs_exist_ok=True)
+        temporary.command()
+        recover(temporary)
+        temporary.start()
+        assert temporary.corral('get', '/lost') == 'value'
+    shutil.rmtree(kept)
+    wait_for(lambda: witness.metrics()['zk_lost_writes'] == '0', 'no alarm')
+    status(e, 0)
+
+
+def test_lost_writes_are_quarantined_instead_of_truncated() -> None:
+    with Ensemble().running() as e:
+        check_quarantine(e, lose_a_write(e, reuse_epoch=False))
+
+
+def test_lost_writes_are_quarantined_if_their_zxids_were_reused() -> None:
+    with Ensemble(config='checkpointMs=50\n').running() as e:
+        witness = lose_a_write(e, reuse_epoch=True)
+        conn = session(e.leader())
+        for _ in range(20):
+            conn.must('create', path='/new', flags=2)
+        check_quarantine(e, witness)
+
+
+def test_a_server_that_missed_a_restore_raises_no_alarm() -> None:
+    with Ensemble().running() as e:
+        leader, late = e.leader(), e.followers()[0]
+        backup = os.path.join(e.directory, 'backup')
+        leader.corral('backup', backup)
+        late.corral('create', '/replaced')
+        late.stop()
+        leader.corral('restore', '--yes', backup)
+        leader.corral('create', '/new')
+        late.start().wait_serving()
+        late.corral('exists', '/new')
+        for server in e.servers:
+            assert server.metrics()['zk_lost_writes'] == '0'
 
 
 def test_a_log_that_was_copied_earlier_than_the_checkpoint() -> None:

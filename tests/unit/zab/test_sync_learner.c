@@ -116,14 +116,43 @@ Test(zab_sync_learner, what_was_cut_is_not_acknowledged_when_it_is_stored)
     fixture_finish(f);
 }
 
-Test(zab_sync_learner, trunc_below_what_is_committed_breaks_the_link)
+/* Reconnects to the leader. Returns true if the learner asks for a snapshot. */
+static bool asks_for_snapshot(uint32_t epoch)
+{
+    fixture_link(f, PEER_LINK_LEADER, FIXTURE_LEADER_ID, false);
+    fixture_clear(f);
+    run_to_ack_epoch(f, epoch);
+    return !fixture_message(f, PEER_ACK_EPOCH)->ack_epoch.whole;
+}
+
+Test(zab_sync_learner, trunc_of_committed_records_leads_to_a_quarantine)
 {
     begin_with_log();
     leader_sends_type(f, PEER_SYNC_TRUNC, 5, Z(2, 5));
     fixture_expect_dropped(
-        f,
-        "the zxid in TRUNC is not a valid truncation point in the local log");
+        f, "the leader lacks transactions that this server has committed");
     cr_assert_eq(fixture_op_count(f, STORE_TRUNCATE), 0);
+    cr_assert(asks_for_snapshot(6));
+    leader_sends_type(f, PEER_SYNC_SNAP, 6, Z(4, 7));
+    cr_assert(fixture_op(f, STORE_SNAP_BEGIN)->lost_txns);
+    fixture_finish(f);
+}
+
+Test(zab_sync_learner, lost_transactions_are_quarantined_once)
+{
+    begin_with_log();
+    fixture_input(f, &(struct zab_input){.type = ZAB_IN_LOST_TXNS,
+                                         .peer_id = FIXTURE_LEADER_ID});
+    cr_assert(asks_for_snapshot(5));
+    leader_sends_type(f, PEER_SYNC_SNAP, 5, Z(4, 7));
+    cr_assert(fixture_op(f, STORE_SNAP_BEGIN)->lost_txns);
+    fixture_settle(f);
+    cr_assert(asks_for_snapshot(5));
+    receive_snapshot(Z(4, 7), 1);
+    cr_assert_not(fixture_op(f, STORE_SNAP_BEGIN)->lost_txns);
+    cr_assert(fixture_op(f, STORE_SNAP_END)->lost_txns);
+    fixture_settle(f);
+    cr_assert_not(asks_for_snapshot(5));
     fixture_finish(f);
 }
 
@@ -328,12 +357,11 @@ Test(zab_sync_learner, proposals_before_the_last_chunk_break_the_link)
     fixture_finish(f);
 }
 
-Test(zab_sync_learner, a_snapshot_older_than_its_tree_breaks_the_link)
+Test(zab_sync_learner, a_snapshot_older_than_the_tree_leads_to_a_quarantine)
 {
     begin_with_log();
     leader_sends_type(f, PEER_SYNC_SNAP, 5, Z(2, 5));
-    fixture_expect_dropped(
-        f, "the leader's snapshot is older than the local committed data");
+    cr_assert(fixture_op(f, STORE_SNAP_BEGIN)->lost_txns);
     fixture_finish(f);
 }
 
@@ -402,6 +430,7 @@ Test(zab_sync_learner, a_checkpoint_of_the_leaders_epoch_is_not_rolled_back)
     fixture_settle(f);
     fixture_link(f, PEER_LINK_LEADER, FIXTURE_LEADER_ID, false);
     run_to_ack_epoch(f, 5);
+    f->zab->link.via_observer_master = true;
     leader_sends_type(f, PEER_SYNC_SNAP, 5, Z(5, 2));
     fixture_expect_dropped(
         f, "the leader's snapshot is older than the local committed data");

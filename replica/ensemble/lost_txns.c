@@ -1,0 +1,51 @@
+/* Detects that this server has committed transactions which its leader lacks,
+ * by means of the epoch table in NEW_EPOCH. See
+ * docs/internals/zab.md#lost-transactions. */
+#include "replica/replica_internal.h"
+
+static void append_txn(struct replica *r, struct epoch_table *epochs,
+                       const struct queued_effect *queued)
+{
+    struct txn txn;
+    /* Only the first transaction of an epoch can have a tag. */
+    bool decoded = zxid_counter(queued->value) == 1 &&
+                   txn_decode(blob_bytes(queued->payload), r->arena, &txn) == 0;
+
+    epoch_table_append(epochs, queued->value, decoded ? txn.epoch_tag : 0);
+}
+
+/* Returns the epoch table including the committed transactions that are still
+ * waiting to be applied, of which there can be many after a restart. */
+static struct epoch_table committed_epochs(struct replica *r)
+{
+    struct epoch_table epochs = r->epochs;
+
+    if (r->delivery.active) {
+        epoch_table_append(&epochs, r->delivery.zxid,
+                           r->delivery.txn.epoch_tag);
+    }
+    for (size_t i = 0; i < r->route.queue.count; i++) {
+        const struct queued_effect *queued = ring_at(&r->route.queue, i);
+
+        if (queued->type == ZAB_TREE_BEGIN) {
+            epochs.size = 0;
+        } else if (queued->type == ZAB_DELIVER) {
+            append_txn(r, &epochs, queued);
+        }
+    }
+    return epochs;
+}
+
+void lost_txns_on_new_epoch(struct replica *r, uint64_t leader_id,
+                            const struct peer_msg *msg)
+{
+    struct epoch_table epochs = committed_epochs(r);
+    struct slice ours = epoch_table_bytes(&epochs);
+    zxid_t last = epoch_table_last_zxid(ours);
+
+    if (epoch_table_excludes(msg->new_epoch.epochs, last,
+                             epoch_table_find_tag(ours, last))) {
+        replica_step_zab(r, &(struct zab_input){.type = ZAB_IN_LOST_TXNS,
+                                                .peer_id = leader_id});
+    }
+}
