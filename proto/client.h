@@ -23,6 +23,7 @@
 #define LONG(name) int64_t name;
 #define ULONG(name) uint64_t name;
 #define BYTES(name) struct slice name;
+#define TRAILER(name) struct slice name;
 #define NESTED(type, name) struct zk_##type name;
 #define VECTOR(type, name)        \
     const struct zk_##type *name; \

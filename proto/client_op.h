@@ -54,6 +54,7 @@ enum zk_record {
 #define LONG(name)
 #define ULONG(name)
 #define BYTES(name)
+#define TRAILER(name)
 #define NESTED(type, name)
 #define VECTOR(type, name)
 #define STRINGS(name)

@@ -69,6 +69,8 @@ static inline void write_strings(struct jute_writer *writer,
 #define LONG(name) size += 8;
 #define ULONG(name) size += 8;
 #define BYTES(name) size += jute_size_bytes(record->name);
+#define TRAILER(name) \
+    size += record->name.len > 0 ? jute_size_bytes(record->name) : 0;
 #define NESTED(type, name) size += size_##type(&record->name);
 #define VECTOR(type, name) \
     size += size_vector_##type(record->name, record->name##_count);
@@ -101,6 +103,9 @@ static inline void write_strings(struct jute_writer *writer,
 #define LONG(name) record->name = jute_read_long(reader);
 #define ULONG(name) record->name = (uint64_t)jute_read_long(reader);
 #define BYTES(name) record->name = jute_read_bytes(reader);
+#define TRAILER(name) \
+    record->name =    \
+        reader->left.len > 0 ? jute_read_bytes(reader) : (struct slice){0};
 #define NESTED(type, name) read_##type(reader, arena, &record->name);
 #define VECTOR(type, name) \
     record->name##_count = read_vector_##type(reader, arena, &record->name);
@@ -141,6 +146,10 @@ static inline void write_strings(struct jute_writer *writer,
 #define LONG(name) jute_write_long(writer, record->name);
 #define ULONG(name) jute_write_long(writer, (int64_t)record->name);
 #define BYTES(name) jute_write_bytes(writer, record->name);
+#define TRAILER(name)                           \
+    if (record->name.len > 0) {                 \
+        jute_write_bytes(writer, record->name); \
+    }
 #define NESTED(type, name) write_##type(writer, &record->name);
 #define VECTOR(type, name) \
     write_vector_##type(writer, record->name, record->name##_count);

@@ -86,12 +86,23 @@ void epoch_table_append(struct epoch_table *table, zxid_t zxid, uint64_t tag)
     }
 }
 
+struct slice epoch_table_since(struct slice entries, zxid_t zxid)
+{
+    size_t count = count_entries_up_to(entries, zxid);
+
+    return count == 0
+               ? entries
+               : slice_after(entries, (count - 1) * EPOCH_TABLE_ENTRY_SIZE);
+}
+
 uint64_t epoch_table_find_tag(struct slice entries, zxid_t zxid)
 {
     size_t count = count_entries_up_to(entries, zxid);
 
     return count > 0 && zxid_counter(zxid) != 0 &&
-                   zxid <= entry_end(entries, count - 1)
+                   zxid_epoch(zxid) ==
+                       zxid_epoch(entry_end(entries, count - 1)) &&
+                   !epoch_table_excludes(entries, zxid, 0)
                ? entry_tag(entries, count - 1)
                : 0;
 }

@@ -42,8 +42,10 @@ void epoch_table_append(struct epoch_table *table, zxid_t zxid, uint64_t tag);
 
 /* Returns the last zxid of the history, or 0 if there are no entries. */
 zxid_t epoch_table_last_zxid(struct slice entries);
-/* Returns the tag of the zxid's epoch, or 0 if the entries do not show that the
- * history contains the zxid. */
+/* Omits the leading entries that say nothing about the zxid or later ones. */
+struct slice epoch_table_since(struct slice entries, zxid_t zxid);
+/* Returns the tag of the zxid's epoch. Returns 0 if the epoch has no entry or
+ * has ended before the zxid. */
 uint64_t epoch_table_find_tag(struct slice entries, zxid_t zxid);
 /* Returns true if the entries prove that the history does not contain the
  * transaction and never will. `tag` is the tag of the transaction's epoch, or 0

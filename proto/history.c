@@ -32,5 +32,6 @@ history_client_query_copy(const struct history_client_query *query,
     }
     copy.auth = auth;
     copy.frame = arena_copy(arena, copy.frame);
+    copy.epochs = arena_copy(arena, copy.epochs);
     return copy;
 }

@@ -166,6 +166,7 @@ struct history_client_query {
     size_t auth_count;
     zxid_t now; /* the last transaction that the server has applied */
     uint8_t cluster_id[16];
+    struct slice epochs; /* the epoch table as of `now` (proto/epoch_table.h) */
     bool administers;
 };
 

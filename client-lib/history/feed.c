@@ -3,9 +3,12 @@
  * When a znode with children becomes readable, the feed suspends the current
  * page of changes and reads the state of that subtree.
  *
- * A cursor has the form CLUSTER[TAG]-ZXID, with all fields in hexadecimal. The
- * length of CLUSTER is a multiple of eight digits. TAG is the four-digit sum of
- * the tags of the subscriber's credentials, and is omitted if the sum is 0. */
+ * A cursor has the form CLUSTER[EPOCH][TAG]-ZXID, with all fields in
+ * hexadecimal. The length of CLUSTER is a multiple of eight digits. EPOCH is
+ * the 16-digit tag of the zxid's epoch (proto/epoch_table.h), and is omitted if
+ * the tag is unknown. Releases up to 0.4.0 read EPOCH as part of CLUSTER, and
+ * therefore report the cursor as unknown. TAG is the four-digit sum of the tags
+ * of the subscriber's credentials, and is omitted if the sum is 0. */
 #include "client-lib/history/feed.h"
 
 #include <inttypes.h>
@@ -15,10 +18,14 @@
 
 #include "base/mem.h"
 #include "client-lib/history/moment_text.h"
+#include "client-lib/history/page.h"
+#include "proto/cluster_id.h"
+#include "proto/epoch_table.h"
 #include "proto/history.h"
 
 #define HEX "0123456789abcdef"
 enum { CLUSTER_DIGITS_MIN = 16, CLUSTER_DIGITS_MAX = 64, TAG_DIGITS = 4 };
+enum { CLUSTER_DIGITS = 2 * CLUSTER_ID_SIZE, EPOCH_DIGITS = 16 };
 /* The maximum number of credentials to consider when checking whether a cursor
  * was issued for a subset of the client's credentials. The check compares the
  * cursor's 16-bit tag with the sum of the tags of every subset, so more
@@ -43,6 +50,7 @@ struct feed {
     /* the cluster ID; "" until it is known */
     char cluster[CLUSTER_DIGITS_MAX + 1];
     int64_t zxid; /* all events up to this transaction have been delivered */
+    uint64_t epoch_tag;   /* the tag of that transaction's epoch, or 0 */
     int64_t partial_zxid; /* zxid of a partially delivered transaction, or 0 */
     /* A hash of the credentials that the events so far were read with. The
      * server omits changes that these credentials may not read. */
@@ -122,6 +130,11 @@ struct feed *feed_create(const char *path,
         size_t tag_at = len % 8 == TAG_DIGITS ? len - TAG_DIGITS : len;
 
         memcpy(feed->cluster, options->id, tag_at);
+        if (tag_at == CLUSTER_DIGITS + EPOCH_DIGITS) {
+            feed->epoch_tag =
+                strtoull(feed->cluster + CLUSTER_DIGITS, NULL, 16);
+            feed->cluster[CLUSTER_DIGITS] = '\0';
+        }
         if (tag_at < len) {
             feed->tag = (uint16_t)strtoul(options->id + tag_at, NULL, 16);
         }
@@ -159,22 +172,37 @@ make_event(struct feed *feed, enum corral_feed_type type,
     return &feed->event;
 }
 
+/* Advances the feed's position to a zxid that the current page of changes
+ * covers. */
+static void advance_position(struct feed *feed, int64_t zxid)
+{
+    if (zxid != feed->zxid) {
+        feed->zxid = zxid;
+        feed->epoch_tag = epoch_table_find_tag(
+            history_page_epochs(feed->changes.page), (zxid_t)zxid);
+    }
+}
+
 /* Advances the feed's position to zxid, and returns an event that carries the
  * corresponding cursor. */
 static const struct corral_feed_event *
 make_event_with_cursor(struct feed *feed, enum corral_feed_type type,
                        const struct corral_entry *entry, int64_t zxid)
 {
-    char tag[TAG_DIGITS + 1] = "";
+    char tag[TAG_DIGITS + 1] = "", epoch[EPOCH_DIGITS + 1] = "";
 
+    advance_position(feed, zxid);
+    if (feed->epoch_tag != 0) {
+        (void)snprintf(epoch, sizeof(epoch), "%016" PRIx64, feed->epoch_tag);
+    }
     if (feed->tag != 0) {
         (void)snprintf(tag, sizeof(tag), "%04x", (unsigned)feed->tag);
     }
-    feed->zxid = zxid;
     feed->partial_zxid = 0;
     feed->begun = true;
-    (void)snprintf(feed->id, sizeof(feed->id), "%s%s-%016" PRIx64,
-                   feed->cluster, tag, (uint64_t)zxid);
+    (void)snprintf(feed->id, sizeof(feed->id), "%.*s%s%s-%016" PRIx64,
+                   (int)CLUSTER_DIGITS, feed->cluster, epoch, tag,
+                   (uint64_t)zxid);
     (void)make_event(feed, type, entry);
     feed->event.id = feed->id;
     return &feed->event;
@@ -236,15 +264,15 @@ release_consumed_changes_page(struct feed *feed)
     int64_t zxid = feed->changes.page->zxid;
     bool was_open = feed->partial_zxid != 0;
 
+    if (zxid >= feed->partial_zxid && zxid > feed->zxid) {
+        advance_position(feed, zxid);
+    }
     corral_page_free(feed->changes.page);
     feed->changes.page = NULL;
     if (zxid < feed->partial_zxid) {
         return NULL;
     }
     feed->at_end = feed->changes.next == NULL;
-    if (zxid > feed->zxid) {
-        feed->zxid = zxid;
-    }
     if (feed->at_end && !feed->current) {
         feed->current = true;
         feed->wants_mark = false;
@@ -354,6 +382,8 @@ const char *feed_next_query(const struct feed *feed,
     }
     options->moment = CORRAL_AT_ZXID;
     options->at = feed->zxid;
+    /* Ask for the epoch table. Releases up to 0.4.0 ignore this field. */
+    options->since_zxid = feed->zxid > 0 ? feed->zxid : 1;
     options->depth = CORRAL_ALL_DEPTHS;
     options->flags = CORRAL_HISTORY_VALUES;
     if (feed->subtree == NULL) {
@@ -438,6 +468,20 @@ bool feed_try_set_credentials(struct feed *feed, const uint16_t *tags,
     return included;
 }
 
+/* Returns false if the server's history lacks the transaction at the feed's
+ * position. Otherwise, learns the tag of that transaction's epoch if the feed
+ * did not start from a cursor with a tag. */
+static bool check_epoch_tag(struct feed *feed, const struct corral_page *page)
+{
+    struct slice epochs = history_page_epochs(page);
+
+    if (feed->epoch_tag == 0) {
+        feed->epoch_tag = epoch_table_find_tag(epochs, (zxid_t)feed->zxid);
+        return true;
+    }
+    return !epoch_table_excludes(epochs, (zxid_t)feed->zxid, feed->epoch_tag);
+}
+
 enum feed_outcome feed_handle_page(struct feed *feed,
                                    const struct corral_page *page)
 {
@@ -450,6 +494,9 @@ enum feed_outcome feed_handle_page(struct feed *feed,
     }
     if (!feed->found) {
         return resolve_start_zxid(feed, page);
+    }
+    if (!check_epoch_tag(feed, page)) {
+        return FEED_LOST;
     }
     feed->at_end = false;
     page_reader_reset(pages);

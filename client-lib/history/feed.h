@@ -50,6 +50,7 @@ bool feed_try_set_credentials(struct feed *feed, const uint16_t *tags,
 enum feed_outcome {
     FEED_ACCEPTED,
     FEED_AHEAD,  /* the server has not reached the starting zxid yet */
+    FEED_LOST,   /* the ensemble has lost the transaction at the cursor */
     FEED_REFUSED /* the query failed; see the page's error code */
 };
 /* Processes the result of the query from feed_next_query(). The feed retains

@@ -30,6 +30,7 @@ SAME(CORRAL_PAGE_HAS_ARCHIVE, ZK_HISTORY_HAS_ARCHIVE);
 struct owned_page {
     struct corral_page page;
     atomic_int refs;
+    struct slice epochs;
     struct arena *arena; /* holds the page's data and this struct */
 };
 
@@ -193,6 +194,7 @@ static struct owned_page *page_create(int code, struct slice reason)
                              .reason = result_copy_string(reason, arena),
                              .cluster = ""};
     atomic_init(&owned->refs, 1);
+    owned->epochs = (struct slice){0};
     owned->arena = arena;
     return owned;
 }
@@ -240,6 +242,7 @@ struct corral_page *history_page_create(const struct zk_history_response *from,
             .bytes = chapter->bytes,
         };
     }
+    owned->epochs = arena_copy(arena, from->epochs);
     page->notes = from->notes;
     page->zxid = (int64_t)from->zxid;
     page->cluster = encode_hex(from->cluster, arena);
@@ -256,6 +259,11 @@ struct corral_page *history_page_create(const struct zk_history_response *from,
 struct corral_page *history_page_create_error(int code, const char *reason)
 {
     return &page_create(code, slice_from_text(reason))->page;
+}
+
+struct slice history_page_epochs(const struct corral_page *page)
+{
+    return ((const struct owned_page *)page)->epochs;
 }
 
 struct corral_page *corral_page_keep(const struct corral_page *page)

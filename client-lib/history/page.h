@@ -28,4 +28,8 @@ bool history_parse_cluster(const char *text, struct arena *arena,
 bool history_parse_page_token(const char *text, struct arena *arena,
                               struct zk_history_request *request);
 
+/* Returns the server's epoch table (proto/epoch_table.h), which belongs to the
+ * page. The table is empty if the server runs release 0.4.0 or older. */
+struct slice history_page_epochs(const struct corral_page *page);
+
 #endif

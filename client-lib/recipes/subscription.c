@@ -204,6 +204,11 @@ static void handle_page(struct corral_follower *subscriber,
                                                on_synced, subscriber));
             }
             return;
+        case FEED_LOST:
+            end_subscription(subscriber, CORRAL_HISTORY_UNKNOWN,
+                             "the ensemble has lost the transaction that the "
+                             "cursor refers to");
+            return;
         case FEED_REFUSED:
             if (recipe_may_retry(page->code) &&
                 (page->code != CORRAL_OPERATION_TIMEOUT ||

@@ -87,6 +87,7 @@ enum frame_outcome history_query_start(struct replica *r, struct conn *conn,
     /* The query's cluster ID stays zero if this server does not have one
      * yet. */
     (void)zab_cluster_id(r->zab, question.cluster_id);
+    question.epochs = epoch_table_bytes(&r->epochs);
     copy = ARENA_NEW(r->out->bytes, struct history_client_query, 1);
     *copy = history_client_query_copy(&question, r->out->bytes);
     effect_push(r, REPLICA_QUERY_HISTORY)->question = copy;

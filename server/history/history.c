@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "proto/epoch_table.h"
 #include "server/history/subscribers.h"
 
 /* Above this many transactions per second, background indexing is postponed
@@ -228,6 +229,20 @@ static void add_chapter_list(struct query_context *query)
     query->response.chapters_count = count;
 }
 
+/* Adds the epochs that a subscriber needs in order to check its cursor and to
+ * make cursors for the changes in this page. Only a client that asks for the
+ * epochs gets them, because other clients may reject a longer reply. */
+static void add_epochs(struct query_context *query)
+{
+    const struct zk_history_request *request = &query->request;
+
+    if (request->since_zxid != 0 && (request->question == ZK_HISTORY_CHANGES ||
+                                     request->question == ZK_HISTORY_STATE)) {
+        query->response.epochs =
+            epoch_table_since(query->question->epochs, request->since_zxid);
+    }
+}
+
 static void dispatch_query(struct history *history, struct query_context *query)
 {
     const struct zk_history_request *request = &query->request;
@@ -358,6 +373,7 @@ bool history_answer_query(struct history *history,
         query.response.outcome == ZK_HISTORY_UNKNOWN) {
         add_chapter_list(&query);
     }
+    add_epochs(&query);
     encode_reply(&query, packet);
     query_check_indexes(&query);
     if (retention_list_is_stale(&history->sources.retention)) {

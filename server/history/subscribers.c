@@ -156,8 +156,9 @@ static void build_probe_query(struct subscriber *subscriber,
 
     client_request_encode(&request, &frame);
     question.frame = slice_after(buf_bytes(&frame), sizeof(int32_t));
-    /* The authors of changes are not needed here. */
+    /* The authors of changes and the epochs are not needed here. */
     question.administers = false;
+    question.epochs = (struct slice){0};
     subscriber->question =
         history_client_query_copy(&question, subscriber->arena);
     buf_deinit(&frame);

@@ -31,6 +31,7 @@ static bool strings_equal(const struct slice *a, size_t a_count,
 #define LONG(name) equal = equal && a->name == b->name;
 #define ULONG(name) equal = equal && a->name == b->name;
 #define BYTES(name) equal = equal && bytes_equal(a->name, b->name);
+#define TRAILER(name) equal = equal && slice_equal(a->name, b->name);
 #define NESTED(type, name) equal = equal && equal_##type(&a->name, &b->name);
 #define VECTOR(type, name)                                  \
     equal = equal && a->name##_count == b->name##_count &&  \

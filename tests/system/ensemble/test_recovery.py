@@ -182,6 +182,27 @@ def test_a_lost_cursor_is_rejected_even_without_the_command() -> None:
             'follow', '--once', '--from', hex(lost), '/', status=TOO_OLD)
 
 
+def test_a_cursor_is_rejected_if_its_zxid_was_reused() -> None:
+    with CorralServer() as server:
+        server.corral('create', '/kept')
+        kept = cursor(server)
+        copy = copy_data(server)
+        server.corral('create', '/lost')
+        lost = cursor(server)
+        put_back(server, copy)
+        server.start()
+        for _ in range(3):
+            server.corral('create', '--sequential', '/new')
+        for state in [], ['--state']:
+            assert 'has lost the transaction' in server.corral(
+                'follow', '--once', *state, '--from', lost, '/',
+                status=TOO_OLD)
+        # A cursor of release 0.4.0 has no epoch tag after the cluster ID.
+        for valid in kept, kept[:32] + kept[48:]:
+            assert server.corral('follow', '--once', '--from', valid,
+                                 '/').count('/new') == 3
+
+
 def test_a_restore_into_another_ensemble() -> None:
     with CorralServer() as old, CorralServer() as new, \
             CorralServer() as newer:

@@ -51,7 +51,20 @@ Test(proto_epoch_table, only_transactions_of_the_history_have_a_tag)
     cr_expect_eq(epoch_table_find_tag(entries, zxid_make(2, 1)), 0);
     cr_expect_eq(epoch_table_find_tag(entries, zxid_make(4, 1)), 0);
     cr_expect_eq(epoch_table_find_tag(entries, zxid_make(6, 0)), 0);
-    cr_expect_eq(epoch_table_find_tag(entries, zxid_make(6, 3)), 0);
+    cr_expect_eq(epoch_table_find_tag(entries, zxid_make(3, 6)), 0);
+    cr_expect_eq(epoch_table_find_tag(entries, zxid_make(7, 1)), 0);
+    cr_expect_eq(epoch_table_find_tag(entries, zxid_make(6, 3)), 66,
+                 "the last epoch may have grown");
+}
+
+Test(proto_epoch_table, a_reply_omits_the_epochs_before_the_cursor)
+{
+    struct slice entries = epoch_table_bytes(&table);
+
+    cr_expect_eq(epoch_table_since(entries, zxid_make(2, 1)).len, entries.len);
+    cr_expect_eq(epoch_table_since(entries, zxid_make(4, 1)).len, entries.len);
+    cr_expect(slice_equal(epoch_table_since(entries, zxid_make(6, 1)),
+                          slice_after(entries, EPOCH_TABLE_ENTRY_SIZE)));
 }
 
 Test(proto_epoch_table, an_epoch_of_an_older_release_is_not_reported_as_lost)
