@@ -190,12 +190,20 @@ static size_t count_voters(const struct member_list *list)
     return voters;
 }
 
-/* Returns true, and logs a warning, if the change would add a second voter
- * although only dataDir could record that this server is no longer alone. */
+static bool is_only_voter(const struct replica *r,
+                          const struct member_list *list)
+{
+    const struct member *self = members_find(list, r->self_id);
+
+    return self != NULL && self->weight > 0 && count_voters(list) == 1;
+}
+
+/* Returns true, and logs a warning, if the change would give another server a
+ * vote although only dataDir could record that this server is not alone. */
 static bool growth_is_unsafe(struct replica *r, const struct members *change)
 {
-    if (!r->config.must_stay_alone || count_voters(&change->old) > 1 ||
-        count_voters(&change->now) <= 1) {
+    if (!r->config.must_stay_alone || !is_only_voter(r, &change->old) ||
+        is_only_voter(r, &change->now)) {
         return false;
     }
     replica_log(r, REPLICA_WARN, "members_refused",
