@@ -108,8 +108,9 @@ static bool plan_static_change(struct replica *r, struct members *change)
     }
     if (members_differ_from_config(r)) {
         members_get_configured(r, &configured);
+        configured = members_assign_data_ids(r, &configured, &recorded);
         if (zab_can_adopt_voters(r->zab, &configured)) {
-            change->now = members_assign_data_ids(r, &configured, &recorded);
+            change->now = configured;
         }
     }
     return needs.repeat || !lists_are_equal(&change->now, &recorded);
