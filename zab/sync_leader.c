@@ -50,7 +50,11 @@ static bool ping_round_has_confirmed(const struct zab *zab,
  * as it is proposed, because its JOINT record is committed by then. */
 static bool needs_record(const struct zab *zab, const struct zab_peer *learner)
 {
-    return zab->config.members_change && learner->sync.fresh &&
+    /* A configuration can list more servers than a record can hold. */
+    bool recordable = members_record_zxid(zab) != 0 ||
+                      zab->config.members_count <= MEMBERS_RECORD_MAX;
+
+    return zab->config.members_change && recordable && learner->sync.fresh &&
            !learner->sync.voting && learner->data != 0 &&
            members_voter_lacks_data_id(zab, learner->id, learner->data);
 }

@@ -66,7 +66,9 @@ void members_get_current(struct replica *r, struct member_list *list)
         *list = configured;
         return;
     }
-    base = config_matches_record(r) ? &configured : base;
+    if (config_matches_record(r) && configured.count <= MEMBERS_RECORD_MAX) {
+        base = &configured;
+    }
     items = ARENA_NEW(r->arena, struct member, base->count);
     for (size_t i = 0; i < base->count; i++) {
         uint64_t id = base->items[i].id;
