@@ -13,7 +13,8 @@ void members_update_standalone(struct replica *r)
         r->standalone =
             members_are_standalone(r, r->config.zab.members_count) &&
             (r->members.static_record.payload == NULL ||
-             r->members.static_voters == r->members.configured_voters);
+             (!r->members.joint &&
+              r->members.static_voters == r->members.configured_voters));
     } else if (members_decode(blob_bytes(payload), r->arena, &members) == 0) {
         r->standalone = !members_are_joint(&members) &&
                         members_are_standalone(r, members.now.count);
