@@ -369,11 +369,10 @@ void members_move_leader(struct replica *r, const struct origin *origin,
     struct txn txn;
 
     /* The reply to a members request is the result of writing this znode, so
-     * rewrite the znode unchanged. */
+     * write the same text again. */
     CHECK(node != NULL);
     CHECK(prepare_config_update(r, origin, znode_data(node), &txn) == ZK_OK);
     txn.request_op = ZK_OP_RECONFIG;
-    txn.set_data.version = config_znode_stat(node).version;
     txn.who = propose_encode_author(r, origin);
     reset_session_author(r, origin->session_id);
     if (successor != r->self_id) {
