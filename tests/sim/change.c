@@ -10,6 +10,34 @@
 #define VOTERS_MAX 7
 #define TRIES 8
 
+/* Returns the rate of a fault that occurs every ms_min to 32 * ms_min
+ * milliseconds on average. */
+static uint32_t draw_rate(struct prng *prng, uint32_t ms_min)
+{
+    return 1000000 / (ms_min / 20) >> prng_below(prng, 6);
+}
+
+/* Uses a separate generator, so that the other options of a seed stay the
+ * same. */
+void change_draw_options(struct sim_options *options)
+{
+    struct prng prng;
+    uint64_t mode;
+
+    prng_init(&prng, ~options->seed);
+    mode = prng_below(&prng, 8);
+    options->records = mode != 0;
+    options->spares = mode < 3 ? 0 : 1 + (unsigned)prng_below(&prng, 4);
+    options->faults.arrive = draw_rate(&prng, 200);
+    if (mode < 5) {
+        /* The first command would end the effect of edits. */
+        options->faults.edit = draw_rate(&prng, 100);
+        options->faults.outdated = draw_rate(&prng, 1000);
+    } else {
+        options->faults.change = draw_rate(&prng, 100);
+    }
+}
+
 static void name_members(const struct sim *sim, struct server *server,
                          size_t count)
 {
@@ -32,10 +60,11 @@ void change_init(struct sim *sim)
         server->number = id;
         server->spare = id > count;
         name_members(sim, server, count);
-        if (sim->options.spares > 0) {
+        if (sim->options.records) {
             server->data_id = prng_next(&sim->changes) | 1;
         }
     }
+    edit_init(sim);
 }
 
 /* ---- machines and their numbers */
@@ -115,7 +144,6 @@ void sim_arrive(struct sim *sim, unsigned machine, unsigned number)
     server->number = number;
     server->spare = false;
     server->arrived_us = sim->now_us;
-    server->replaced_under = 0;
     sim_wipe(sim, machine);
     sim_trace(sim, machine, "! arrives as server.%u", number);
     sim_count(sim, "machines that arrived");
@@ -167,21 +195,17 @@ static void begin(struct sim *sim, struct server *server, struct prng *prng)
     const struct member *member =
         &members->now.items[prng_below(prng, members->now.count)];
     unsigned number = free_number(sim), replaced = 0;
-    zxid_t record = checker_members_zxid(sim->checker);
 
     if (number == 0 || prng_below(prng, 3) == 0) {
         number = (unsigned)member->id;
         replaced = machine_of(sim, member);
-        /* A membership record must distinguish the old machine from the new
-         * one, and the other members must be able to go on without it. */
-        if ((member->data == 0 && (record == 0 || member->weight == 0)) ||
-            replaced == 0 || !faults_may_lose(sim, replaced)) {
+        /* The other members must be able to go on without the old machine. */
+        if (replaced == 0 || !faults_may_lose(sim, replaced)) {
             return;
         }
-        if (member->data == 0) {
+        if (member->weight > 0 && member->data == 0) {
             sim_count(sim, "voters replaced without a data ID");
         }
-        server_of(sim, replaced)->replaced_under = record;
         switch_off(sim, server_of(sim, replaced));
     }
     sim_arrive(sim, server->id, number);
@@ -201,11 +225,22 @@ static bool is_requested(const struct sim *sim, unsigned number)
     return false;
 }
 
-static bool was_replaced_under_last_record(const struct sim *sim,
-                                           const struct server *server)
+/* Returns true if another machine has data under this server's number, and no
+ * record says which of the two machines may vote. RecordFirst prevents this for
+ * a voter, but not for a server that is made a voter while it is down. */
+static bool would_share_vote(const struct sim *sim, const struct server *server)
 {
-    return server->spare && server->replaced_under != 0 &&
-           server->replaced_under == checker_members_zxid(sim->checker);
+    const struct member *member =
+        members_find(&checker_members(sim->checker)->now, server->number);
+    unsigned other = change_machine(sim, server->number);
+
+    if (other == 0 || other == server->id ||
+        !disk_whole(sim->servers[other].disk)) {
+        return false;
+    }
+    return member != NULL && member->weight > 0
+               ? member->data == 0
+               : edit_lists(sim, server->number) && edit_is_pending(sim);
 }
 
 void change_arrive(struct sim *sim, struct prng *prng)
@@ -213,25 +248,18 @@ void change_arrive(struct sim *sim, struct prng *prng)
     unsigned id = 1 + (unsigned)prng_below(prng, sim->servers_count);
     struct server *server = server_of(sim, id);
     bool named = checker_names(sim->checker, server->number, server->data_id);
-    const struct member *member =
-        members_find(&checker_members(sim->checker)->now, server->number);
 
-    /* Without a data ID in the record, two machines could share one vote. The
-     * rule RecordFirst prevents that for a machine that was replaced under this
-     * record. */
-    if (is_requested(sim, server->number) ||
-        (member != NULL && member->weight > 0 && member->data == 0 &&
-         !was_replaced_under_last_record(sim, server))) {
+    if (is_requested(sim, server->number) || would_share_vote(sim, server)) {
         return;
     }
     if (server->spare && server->arrived_us > 0 &&
         prng_below(prng, named ? 8 : 2) == 0) {
         server->spare = false;
-        server->replaced_under = 0;
         sim_trace(sim, id, "! is switched on again");
         sim_count(sim, "machines switched on again");
         server_start(sim, server);
-    } else if (!named && (!server->up || prng_below(prng, 4) == 0)) {
+    } else if (!named && (server->spare || !edit_lists(sim, server->number)) &&
+               (!server->up || prng_below(prng, 4) == 0)) {
         begin(sim, server, prng);
     }
 }
@@ -308,14 +336,20 @@ void change_wiped(struct sim *sim, struct server *server)
     struct draft draft = {.count = 0};
     const struct member_list *now = &checker_members(sim->checker)->now;
     bool named = members_find(now, server->number) != NULL;
-    bool founded = checker_members_zxid(sim->checker) == 0;
+    const struct member_list files = {server->files, server->files_count};
+    /* True if the machine's files can still describe the ensemble. */
+    bool founded = checker_dynamic_zxid(sim->checker, UINT64_MAX) == 0 &&
+                   members_find(&files, server->number) != NULL &&
+                   members_model_same_voters(&files, now);
     uint64_t few = 0; /* members that the files omit */
     uint64_t weight = 0;
 
+    if (sim->options.records) {
+        server->data_id = prng_next(&sim->changes) | 1;
+    }
     if (sim->options.spares == 0) {
         return;
     }
-    server->data_id = prng_next(&sim->changes) | 1;
     if (named && founded && now->count > 2 &&
         prng_below(&sim->changes, 2) == 0) {
         few = prng_next(&sim->changes) | 1;
@@ -383,35 +417,27 @@ void change_heal(struct sim *sim)
     }
 }
 
-void change_restore_members(struct sim *sim)
+bool change_is_settled(const struct sim *sim, char *why, size_t why_size)
 {
-    struct server *server = server_of(sim, sim_leader(sim));
-    struct members members = {.old = {0}};
-    struct draft draft;
-    bool lost = false;
+    const struct members *members = checker_members(sim->checker);
 
-    if (sim->options.spares == 0 || !sim->options.clients_idle ||
-        !can_change(server)) {
-        return;
+    if (edit_is_pending(sim)) {
+        (void)snprintf(why, why_size, "the edited voters are not adopted");
+        return false;
     }
-    arena_reset(sim->arena);
-    members.old = change_list(server, sim->arena);
-    draft.count = members.old.count;
-    for (size_t i = 0; i < draft.count; i++) {
-        unsigned id = change_machine(sim, (unsigned)members.old.items[i].id);
+    for (size_t i = 0; i < members->now.count; i++) {
+        const struct member *member = &members->now.items[i];
 
-        draft.items[i] = members.old.items[i];
-        if (id != 0 && (of_machine(&(struct member_list){&draft.items[i], 1},
-                                   server_of(sim, id)) == NULL ||
-                        !change_may_lead(server_of(sim, id)))) {
-            draft.items[i].data = sim->servers[id].data_id;
-            lost = true;
+        /* Every voter is running, so its data ID must be in the record. */
+        if (checker_members_zxid(sim->checker) != 0 && member->weight > 0 &&
+            (member->data == 0 || machine_of(sim, member) == 0)) {
+            (void)snprintf(why, why_size,
+                           "the data ID of server.%u is not recorded",
+                           (unsigned)member->id);
+            return false;
         }
     }
-    members.now = (struct member_list){draft.items, draft.count};
-    if (lost && zab_can_commit_with(server_zab(server), &members.now)) {
-        propose(sim, server, &members);
-    }
+    return true;
 }
 
 /* ---- requests to the leader */

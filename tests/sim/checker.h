@@ -26,6 +26,9 @@ zxid_t checker_members_zxid(const struct checker *checker);
 /* The same as of a committed zxid. *record receives the record's zxid. */
 const struct members *checker_members_at(const struct checker *checker,
                                          zxid_t zxid, zxid_t *record);
+/* Returns the zxid of the last committed record up to `zxid` if that record is
+ * dynamic, and otherwise 0. */
+zxid_t checker_dynamic_zxid(const struct checker *checker, zxid_t zxid);
 /* True if a record that may still be valid lists the member. */
 bool checker_names(const struct checker *checker, uint64_t number,
                    uint64_t data_id);

@@ -82,6 +82,13 @@ const struct members *checker_members_at(const struct checker *c, zxid_t zxid,
     return &roll->members;
 }
 
+zxid_t checker_dynamic_zxid(const struct checker *c, zxid_t zxid)
+{
+    const struct roll *roll = last_roll(c, &c->committed, zxid);
+
+    return roll->members.is_static ? 0 : roll->zxid;
+}
+
 static bool is_of(const struct identity *identity, const struct member *member)
 {
     return member->id == identity->number &&

@@ -47,7 +47,7 @@ void checker_recovery_begin(struct checker *c, unsigned server,
     runs_finish(&before);
     c->recovery.epoch = checker_highest_epoch(c);
     c->recovery.members = *checker_members(c);
-    c->recovery.has_record = checker_members_zxid(c) != 0;
+    c->recovery.has_record = checker_dynamic_zxid(c, UINT64_MAX) != 0;
 }
 
 void checker_recovery_wrote(struct checker *c, unsigned server,

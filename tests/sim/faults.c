@@ -76,18 +76,6 @@ static void draw_faults(struct prng *prng, struct sim_faults *faults)
     };
 }
 
-/* Uses a generator of its own, so that other options of a seed stay the
- * same. */
-static void draw_changes(uint64_t seed, struct sim_options *options)
-{
-    struct prng prng;
-
-    prng_init(&prng, seed);
-    options->faults.arrive = MILLION / (spread(&prng, 300, 5000) / 20);
-    options->faults.change = MILLION / (spread(&prng, 100, 5000) / 20);
-    options->spares = prng_below(&prng, 2) == 0 ? 0 : range(&prng, 1, 4);
-}
-
 void sim_options_draw(uint64_t seed, struct sim_options *options)
 {
     static const unsigned voters[] = {1, 2, 3, 3, 3, 3, 3, 4, 5, 5, 5, 7};
@@ -132,7 +120,7 @@ void sim_options_draw(uint64_t seed, struct sim_options *options)
     options->fed = prng_below(&prng, 2) == 0;
     options->unnamed = options->fed && prng_below(&prng, 2) == 0;
     options->load = load_is_in_seed(seed);
-    draw_changes(~seed, options);
+    change_draw_options(options);
     disk_draw_options(options);
     operators_draw_options(options);
     features_draw(options);
@@ -367,6 +355,7 @@ bool faults_may_lose(const struct sim *sim, unsigned id)
     struct but but = {sim, id};
 
     return operators_tolerate_loss(sim->operators, id) &&
+           edit_tolerates_loss(sim, id) &&
            checker_each_has(sim->checker, is_whole, &but);
 }
 
@@ -521,6 +510,12 @@ static void fault_do(struct sim *sim, const struct fault *fault)
             break;
         case FAULT_STORAGE:
             disk_inject_fault(sim, &prng);
+            break;
+        case FAULT_EDIT:
+            edit_continue(sim, &prng);
+            break;
+        case FAULT_OUTDATED:
+            edit_restart_outdated(sim, &prng);
             break;
         case FAULT_KINDS_COUNT:
             UNREACHABLE();
@@ -694,6 +689,8 @@ static uint32_t rate_of(const struct sim_faults *faults, enum fault_kind kind)
         [FAULT_LAG] = faults->lag,
         [FAULT_NEW_ENSEMBLE] = faults->new_ensemble,
         [FAULT_STORAGE] = faults->storage,
+        [FAULT_EDIT] = faults->edit,
+        [FAULT_OUTDATED] = faults->outdated,
     };
 
     return rates[kind];

@@ -53,6 +53,28 @@ bool members_model_equal(const struct member_list *a,
     return a->count == b->count;
 }
 
+static struct member_list copy_voters(const struct member_list *list,
+                                      struct draft *voters)
+{
+    voters->count = 0;
+    for (size_t i = 0; i < list->count; i++) {
+        if (list->items[i].weight > 0) {
+            draft_put(voters, list->items[i]);
+        }
+    }
+    return draft_list(voters);
+}
+
+bool members_model_same_voters(const struct member_list *a,
+                               const struct member_list *b)
+{
+    struct draft first, second;
+    const struct member_list x = copy_voters(a, &first);
+    const struct member_list y = copy_voters(b, &second);
+
+    return members_model_equal(&x, &y);
+}
+
 bool members_model_is_standalone(const struct sim_options *options,
                                  const struct member_list *members)
 {

@@ -59,6 +59,9 @@ void draft_remove(struct draft *draft, uint64_t id);
 /* Returns true if both lists have the same numbers, weights and groups. */
 bool members_model_equal(const struct member_list *a,
                          const struct member_list *b);
+/* The same, but ignores observers. */
+bool members_model_same_voters(const struct member_list *a,
+                               const struct member_list *b);
 /* Returns true if the server must behave as a standalone server. */
 bool members_model_is_standalone(const struct sim_options *options,
                                  const struct member_list *members);

@@ -62,6 +62,9 @@ static int load_entry(const struct record_entry *entry, struct arena *arena,
             err = record_get_session(entry, &session);
             return err != 0 ? err : session_load(snapshot->sessions, &session);
         case 'm':
+            if (record_get_members(entry, arena, &members) == 0) {
+                snapshot->members_zxid = members.zxid;
+            }
             return record_get_marker(entry, &snapshot->marker);
         case 'c':
             err = record_get_members(entry, arena, &members);

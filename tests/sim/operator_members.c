@@ -12,18 +12,22 @@
 #define REQUEST_LIFETIME_US (30 * SIM_SECOND)
 #define TRANSFER_US (200 * SIM_MS)
 #define COMMAS_TOO_MANY 300U
+/* No epoch has this many transactions, so a wrong version is never an mzxid. */
+#define WRONG_VERSION_OFFSET 10000000
 
 struct change_request {
     struct change_spec spec;
     uint64_t session_id, sent_us;
     int32_t xid;
-    /* The hash and the version of /zookeeper/config as the operator read it. */
+    /* The state of /zookeeper/config as the operator read it. */
     uint64_t config_hash;
-    int64_t config_version;
+    int64_t config_version, config_mzxid;
     /* The members that result if no other change comes first. The list is empty
      * if the request must be rejected. */
     struct member_list planned;
-    zxid_t joint; /* the zxid of this request's committed JOINT record, or 0 */
+    /* The zxid of this request's committed JOINT record or leadership transfer,
+     * or 0. */
+    zxid_t joint;
     bool rejected;
 };
 
@@ -108,15 +112,23 @@ static bool stayed_ready(const struct task *task,
 }
 
 /* Returns the version of the membership as of a zxid, or -1 if it is unknown.
- * Before the first record, it is whatever a leader has published. */
+ * Before the first dynamic record, it is whatever a leader has published. If
+ * the request names the znode's mzxid, returns that zxid instead. */
 static int64_t version_at(struct sim *sim, const struct change_request *request,
                           zxid_t zxid)
 {
     const struct model_state *config =
         model_at(checker_model(sim->checker), CONFIG_PATH, zxid);
-    zxid_t record;
+    zxid_t record = checker_dynamic_zxid(sim->checker, zxid);
 
-    (void)checker_members_at(sim->checker, zxid, &record);
+    if (request->spec.version == request->config_mzxid &&
+        request->config_mzxid != request->config_version &&
+        (config == NULL || config->data == request->config_hash)) {
+        /* The leader may not have applied a transfer that changes the mzxid. */
+        return config != NULL && (int64_t)config->mzxid == request->config_mzxid
+                   ? request->config_mzxid
+                   : -1;
+    }
     if (record != 0) {
         return (int64_t)record;
     }
@@ -139,7 +151,8 @@ static struct change_request *find_request(const struct operators *all,
     return NULL;
 }
 
-/* Returns what is wrong with a JOINT record that a client has caused. */
+/* Returns what is wrong with a JOINT record that a client has caused. A record
+ * without old members stands for a leadership transfer. */
 static const char *check_requested_record(struct operators *all, zxid_t zxid,
                                           const struct txn *txn,
                                           const struct members *record)
@@ -152,10 +165,14 @@ static const char *check_requested_record(struct operators *all, zxid_t zxid,
     if (request == NULL || request->joint != 0 || request->rejected) {
         return "belongs to no pending request";
     }
+    if ((request->spec.form == FORM_LEAD) == members_are_joint(record)) {
+        return "is the wrong kind of transaction for its request";
+    }
     request->joint = zxid;
-    errors =
-        members_model_apply(&all->sim->options, &request->spec, &record->old,
-                            version_at(all->sim, request, zxid - 1), &next);
+    errors = members_model_apply(
+        &all->sim->options, &request->spec,
+        members_are_joint(record) ? &record->old : &record->now,
+        version_at(all->sim, request, zxid - 1), &next);
     if (errors.count > 0) {
         return errors.codes[0] == ZK_BAD_VERSION
                    ? "accepts a request for another version"
@@ -168,35 +185,61 @@ static const char *check_requested_record(struct operators *all, zxid_t zxid,
                : "does not list the requested members";
 }
 
+/* Returns what is wrong with a record that follows the record `before`. */
+static const char *check_record(struct operators *all, zxid_t zxid,
+                                const struct txn *txn,
+                                const struct members *record)
+{
+    const struct checker *checker = all->sim->checker;
+    bool joint = members_are_joint(record);
+    bool was_dynamic = checker_dynamic_zxid(checker, zxid - 1) != 0;
+    zxid_t previous;
+    const struct members *before =
+        checker_members_at(checker, zxid - 1, &previous);
+    /* Until the first dynamic record, each leader lists its own observers. */
+    bool (*equal)(const struct member_list *, const struct member_list *) =
+        joint && !was_dynamic ? members_model_same_voters : members_model_equal;
+
+    if (joint == members_are_joint(before) ||
+        (was_dynamic && record->is_static) ||
+        (!joint && record->is_static != before->is_static) ||
+        !equal(&before->now, joint ? &record->old : &record->now)) {
+        return "does not continue the previous record";
+    }
+    if (joint && txn->session_id != 0) {
+        return check_requested_record(all, zxid, txn, record);
+    }
+    if (equal(&before->now, &record->now)) {
+        return NULL;
+    }
+    if (!record->is_static || !edit_explains(all->sim, record)) {
+        return "changes the members without a request";
+    }
+    sim_count(all->sim, "edited voters adopted");
+    return NULL;
+}
+
 void members_task_committed(struct operators *all, zxid_t zxid,
                             const struct txn *txn)
 {
-    const struct checker *checker = all->sim->checker;
-    const struct members *record, *before;
+    const struct members *record;
     const char *problem = NULL;
     zxid_t record_zxid;
 
-    if (txn->request_op != ZK_OP_RECONFIG &&
+    if (txn->request_op != ZK_OP_RECONFIG && txn->session_id != 0 &&
         (txn->op != ZK_OP_MULTI || txn->multi.count > 0)) {
         return;
     }
-    record = checker_members_at(checker, zxid, &record_zxid);
-    if (record_zxid != zxid) {
-        return;
-    }
-    before = checker_members_at(checker, zxid - 1, &record_zxid);
-    if (members_are_joint(record) == members_are_joint(before) ||
-        !members_model_equal(&before->now, members_are_joint(record)
-                                               ? &record->old
-                                               : &record->now)) {
-        problem = "does not continue the previous record";
-    } else if (members_are_joint(record) && txn->session_id != 0) {
-        problem = check_requested_record(all, zxid, txn, record);
-    } else if (!members_model_equal(&before->now, &record->now)) {
-        problem = "changes the members without a request";
+    record = checker_members_at(all->sim->checker, zxid, &record_zxid);
+    if (record_zxid == zxid) {
+        problem = check_record(all, zxid, txn, record);
+    } else if (txn->request_op == ZK_OP_RECONFIG) {
+        problem = members_are_joint(record)
+                      ? "transfers the leadership during a change"
+                      : check_requested_record(all, zxid, txn, record);
     }
     if (problem != NULL) {
-        sim_fail(all->sim, "Operator: membership record 0x%llx %s",
+        sim_fail(all->sim, "Operator: membership transaction 0x%llx %s",
                  (unsigned long long)zxid, problem);
     }
 }
@@ -319,7 +362,8 @@ static bool rejection_is_valid(const struct task *task,
             return spec->version != -1 && version == -1;
         case ZK_RECONFIG_DISABLED:
             /* All members must show that their release supports records. */
-            return (record == 0 || spec->form == FORM_UPGRADE) &&
+            return (record == 0 || base->is_static ||
+                    spec->form == FORM_UPGRADE) &&
                    !stayed_ready(task, &base->now);
         case ZK_NEW_CONFIG_NO_QUORUM:
             return !stayed_ready(task, &result);
@@ -366,6 +410,18 @@ static bool change_took_effect(struct task *task,
            text_lists_members(task, reply->data.data, &members->now);
 }
 
+/* Returns true if the reply belongs to the request's leadership transfer, which
+ * must not change the text of /zookeeper/config. */
+static bool transfer_took_effect(const struct task *task,
+                                 const struct client_reply *reply)
+{
+    const struct model_state *config = model_at(
+        checker_model(task->sim->checker), CONFIG_PATH, reply->zxid - 1);
+
+    return reply->zxid == task->change->joint &&
+           (config == NULL || config->data == model_hash(reply->data.data));
+}
+
 /* A leader that has acknowledged a transfer must not continue as before. */
 static void check_transfer(struct task *task)
 {
@@ -394,9 +450,11 @@ static void on_change_reply(struct task *task, const struct client_reply *reply)
         (void)task_require(
             task, request->joint == 0 && rejection_is_valid(task, reply), reply,
             "the model does not allow this rejection");
-    } else if (task_require(task, change_took_effect(task, reply), reply,
-                            "the change has not taken effect") &&
-               request->spec.form == FORM_LEAD) {
+    } else if (request->spec.form != FORM_LEAD) {
+        (void)task_require(task, change_took_effect(task, reply), reply,
+                           "the change has not taken effect");
+    } else if (task_require(task, transfer_took_effect(task, reply), reply,
+                            "the transfer has not taken effect")) {
         sim_count(task->sim, "leadership transfers acknowledged");
         task_wait(task, TRANSFER_US, check_transfer);
         return;
@@ -558,11 +616,15 @@ static void on_config(struct task *task, const struct client_reply *reply)
         .session_id = task->session_id,
         .sent_us = task->sim->now_us,
         .xid = task->xid + 1,
+        .config_mzxid = (int64_t)reply->data.stat.mzxid,
         .config_hash = model_hash(reply->data.data),
         .config_version = (int64_t)members_text_version(reply->data.data)};
     if (task_draw(task, 2) == 0) {
-        request->spec.version =
-            request->config_version + (task_draw(task, 8) == 0);
+        request->spec.version = task_draw(task, 3) == 0
+                                    ? request->config_mzxid
+                                    : request->config_version;
+        request->spec.version +=
+            task_draw(task, 8) == 0 ? WRONG_VERSION_OFFSET : 0;
     }
     draw_spec(task, &change.old, &request->spec);
     /* A reconfig needs only the permission to write /zookeeper/config. */

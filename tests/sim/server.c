@@ -495,12 +495,13 @@ static struct slice members_text(struct sim *sim, struct server *server)
 {
     struct member_list files = {server->files, server->files_count};
 
-    if (sim->options.clients_idle) {
+    if (sim->options.clients_idle && !sim->options.records) {
         return (struct slice){NULL, 0};
     }
     buf_clear(&sim->scratch);
     members_model_print_servers(&files, "\n", &sim->scratch);
-    buf_append_text(&sim->scratch, prng_below(&server->prng, 4) != 0
+    buf_append_text(&sim->scratch, sim->options.clients_idle ||
+                                           prng_below(&server->prng, 4) != 0
                                        ? "version=0"
                                        : "version=9");
     return buf_bytes(&sim->scratch);
@@ -510,9 +511,8 @@ static struct slice members_text(struct sim *sim, struct server *server)
 static uint32_t draw_version(const struct sim *sim, struct server *server)
 {
     const struct sim_options *options = &sim->options;
-    /* The membership can change only if all servers support that. */
     uint32_t oldest =
-        options->spares > 0 ? PEER_VERSION_MEMBERS : PEER_VERSION_MIN;
+        options->records ? PEER_VERSION_MEMBERS : PEER_VERSION_MIN;
 
     if (options->clients_idle || options->features.same_release ||
         prng_below(&server->prng, 3) != 0) {
@@ -560,6 +560,7 @@ void server_start(struct sim *sim, struct server *server)
         bytes_store64(config.zab.entropy + i, prng_next(&server->prng));
     }
     config.members_text = members_text(sim, server);
+    edit_note_start(sim, server);
     disk_open(sim, server);
     durable = *disk_durable(server->disk);
     durable.data_id = server->data_id;

@@ -102,7 +102,7 @@ static void config_make(struct sim *sim)
                 .proposals_inflight_max = 1000,
                 .history_bytes_max = options->history_bytes_max,
                 .counter_max = options->counter_max,
-                .members_change = options->spares > 0,
+                .members_change = options->records,
             },
         .tick_ms = 20,
         .session_timeout_ms_min = 40,
@@ -129,7 +129,7 @@ static void config_make(struct sim *sim)
     };
     if (!options->clients_idle) {
         config->operator_password = SLICE_LITERAL(OPERATOR_PASSWORD);
-        config->data_is_new = options->spares > 0;
+        config->data_is_new = options->records;
         config->reconfig = options->reconfig && options->spares > 0;
         config->standalone_enabled = options->standalone_enabled;
     }
@@ -153,6 +153,7 @@ struct sim *sim_create_scripted(const struct sim_options *options,
           SIM_SERVERS_MAX);
     CHECK(options->clients <= CLIENTS_MAX);
     sim->options = *options;
+    sim->options.records |= options->spares > 0;
     sim->options.load = options->load && options->history_dir == NULL;
     if (sim->options.load) {
         load_adjust_options(&sim->options);
@@ -595,7 +596,7 @@ static bool settled(struct sim *sim, char *why, size_t why_size)
         struct server *server = server_of(sim, id);
 
         if (!sim_is_member(sim, id)) {
-            if (server->serving) {
+            if (server->serving && !edit_leaves_observer(sim, server)) {
                 (void)snprintf(why, why_size,
                                "server %u serves and is no member", id);
                 return false;
@@ -645,7 +646,7 @@ static bool settled(struct sim *sim, char *why, size_t why_size)
         (void)snprintf(why, why_size, "an operator waits");
         return false;
     }
-    return true;
+    return change_is_settled(sim, why, why_size);
 }
 
 static bool is_heard(const struct zab *leader, unsigned number)
@@ -737,7 +738,7 @@ bool sim_must_settle(struct sim *sim)
             return false;
         }
         (void)sim_run(sim, LOOK_US);
-        change_restore_members(sim);
+        edit_finish(sim);
         check_commits(sim);
     }
     if (!sim->failed) {

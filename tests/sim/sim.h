@@ -54,6 +54,10 @@ struct sim_faults {
      * have complete copies. */
     uint32_t lie;
     uint32_t arrive; /* a new machine starts with an empty disk */
+    /* The operator edits zoo.cfg, or restarts the next server with the edited
+     * file. This and the next fault require spares. */
+    uint32_t edit;
+    uint32_t outdated; /* a server restarts with an earlier zoo.cfg */
     /* An operator performs a task (operator.h). */
     uint32_t change, backup, restore, end_session, syncs;
     /* A majority is lost, and one survivor forms a new ensemble. This requires
@@ -73,6 +77,9 @@ struct sim_options {
     unsigned voters, observers, clients;
     /* Machines that are not members yet; 0: members never change. */
     unsigned spares;
+    /* The servers have data IDs and write membership records, which is always
+     * the case with spares. Otherwise, they imitate releases that lack both. */
+    bool records;
     /* The settings reconfigEnabled and standaloneEnabled, used with spares. */
     bool reconfig, standalone_enabled;
     /* With two voters and no spares, the quorum oracle favors one voter. */
@@ -122,7 +129,7 @@ struct sim_options {
 };
 
 /* Draws the options of a seed: ensemble, rates and sizes (swarm testing).
- * Members change in every other run. */
+ * Members can change in five of eight runs. */
 void sim_options_draw(uint64_t seed, struct sim_options *options);
 
 struct sim *sim_create(const struct sim_options *options);

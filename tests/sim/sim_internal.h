@@ -122,8 +122,6 @@ struct server {
     unsigned number;
     uint64_t data_id; /* data id of its disk */
     uint64_t arrived_us;
-    /* The membership record under which the machine was replaced, or 0. */
-    zxid_t replaced_under;
     /* The machine is not used yet, or was switched off. */
     bool spare;
     struct member files[MEMBERS_MAX]; /* members in its configuration files */
@@ -182,6 +180,8 @@ enum fault_kind {
     FAULT_NEW_ENSEMBLE,
     FAULT_LAG,
     FAULT_STORAGE,
+    FAULT_EDIT,
+    FAULT_OUTDATED,
     FAULT_KINDS_COUNT,
 };
 
@@ -216,6 +216,18 @@ struct counter {
     uint64_t count;
 };
 
+/* The revisions of the server.N lines in zoo.cfg, oldest first. */
+#define EDIT_REVISIONS_MAX 16
+struct edits {
+    struct {
+        struct member items[SIM_SERVERS_MAX];
+        size_t count;
+        /* One bit for each server number that has started with these voters. */
+        uint64_t users;
+    } revisions[EDIT_REVISIONS_MAX];
+    size_t count;
+};
+
 struct sim {
     struct sim_options options;
     unsigned servers_count;
@@ -229,6 +241,7 @@ struct sim {
 
     struct server servers[SIM_SERVERS_MAX + 1]; /* from 1 */
     struct member members[SIM_SERVERS_MAX];
+    struct edits edits;
     struct replica_config config; /* common to all servers */
     struct clients *clients;
     struct load *load; /* NULL without options.load */
@@ -487,6 +500,8 @@ void faults_message(struct sim *sim, struct wire *wire, unsigned part,
                     enum peer_msg_type type);
 
 /* ---- change.c: changes of members */
+/* Draws the spares and the rates of the faults that change the members. */
+void change_draw_options(struct sim_options *options);
 /* Gives machines their numbers and files; those outside of the ensemble
  * wait. */
 void change_init(struct sim *sim);
@@ -515,10 +530,31 @@ bool change_may_lead(const struct server *server);
 /* At the end of a run: a machine that has not got a member's place stops, and
  * the replaced one starts again. */
 void change_heal(struct sim *sim);
-/* Records the new data ID of a member that has lost its data. Scenarios do this
- * after change_heal(). In random runs, the leader must record the ID by
- * itself. */
-void change_restore_members(struct sim *sim);
+/* Returns false and writes the reason if an automatic change is still due. */
+bool change_is_settled(const struct sim *sim, char *why, size_t why_size);
+
+/* ---- edit.c: edits of zoo.cfg */
+void edit_init(struct sim *sim);
+/* Restarts one more server with the edited file, or begins another edit. */
+void edit_continue(struct sim *sim, struct prng *prng);
+void edit_restart_outdated(struct sim *sim, struct prng *prng);
+/* Continues the rolling restart after the faults have ended. */
+void edit_finish(struct sim *sim);
+/* Records the files with which a server is starting. */
+void edit_note_start(struct sim *sim, const struct server *server);
+/* Returns true if the ensemble has yet to adopt the latest revision. */
+bool edit_is_pending(const struct sim *sim);
+/* Returns true if an edited file lists this server number. */
+bool edit_lists(const struct sim *sim, unsigned number);
+/* Returns true if all voters that the leader might adopt keep a quorum without
+ * the disk of server `lost`. */
+bool edit_tolerates_loss(const struct sim *sim, unsigned lost);
+/* Returns true if quorums of the old and the new voters have started with files
+ * that list the new voters. */
+bool edit_explains(const struct sim *sim, const struct members *change);
+/* Returns true if the server's own files make it an observer, even if no record
+ * lists the server. */
+bool edit_leaves_observer(const struct sim *sim, const struct server *server);
 
 /* ---- trace.c */
 void trace_mix(struct sim *sim, uint64_t a, uint64_t b);

@@ -160,7 +160,12 @@ static struct store_members kept_members(const struct disk_model *model)
     struct record_entry entry;
     struct kept_members kept;
     struct arena *arena;
+    int err;
 
+    if (link == NULL) {
+        /* A static record is part of the marker. */
+        link = map_find_bytes(model->records, SLICE_LITERAL("m"));
+    }
     if (link == NULL) {
         return members;
     }
@@ -168,9 +173,12 @@ static struct store_members kept_members(const struct disk_model *model)
     entry.key = record->key;
     CHECK(record_verify_value(entry.key, record->sealed, &entry.value) == 0);
     arena = arena_create(1024);
-    CHECK(record_get_members(&entry, arena, &kept) == 0);
-    members.zxid = kept.zxid;
-    members.payload = blob_copy(kept.payload);
+    err = record_get_members(&entry, arena, &kept);
+    CHECK(err == 0 || err == ERR_NOT_FOUND);
+    if (err == 0) {
+        members.zxid = kept.zxid;
+        members.payload = blob_copy(kept.payload);
+    }
     arena_destroy(arena);
     return members;
 }
