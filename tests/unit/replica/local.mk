@@ -42,6 +42,7 @@ tests_unit_replica_SOURCES = \
 	tests/unit/replica/test_linearizable.c \
 	tests/unit/replica/test_local.c \
 	tests/unit/replica/test_members.c \
+	tests/unit/replica/test_members_auto.c \
 	tests/unit/replica/test_members_change.c \
 	tests/unit/replica/test_merge.c \
 	tests/unit/replica/test_ops.c \

@@ -40,6 +40,7 @@ static void say_vote(struct peers *peers, uint64_t from)
 
     msg.vote.recovering = false;
     msg.vote.no_log = false;
+    msg.vote.data = msg.vote.members == 0 ? 0 : peers->peer[from].data;
     if (peers->leaderless) {
         /* They look, and have not heard of one another. */
         msg.vote.state = PEER_LOOKING;
@@ -80,6 +81,8 @@ static void link_up(struct peers *peers, enum peer_link link, uint64_t id)
         mail->msg.follower_info.epoch_current = peer->current;
         mail->msg.follower_info.data = peer->data;
         mail->msg.follower_info.joining = peer->joining;
+        mail->msg.follower_info.members = peer->members;
+        mail->msg.follower_info.configured_voters = peer->configured_voters;
     }
 }
 
@@ -144,6 +147,11 @@ static void hear_leader(struct peers *peers, uint64_t id,
             break;
         case PEER_PROPOSE:
         case PEER_INFORM:
+            for (uint32_t i = 0; i < msg->payloads_count; i++) {
+                if (members_payload_has_record(blob_bytes(msg->payloads[i]))) {
+                    peer->members = msg->zxid + i;
+                }
+            }
             peer->logged = msg->zxid + msg->payloads_count - 1;
             reply(peers, id, PEER_ACK, peer->logged);
             break;
@@ -363,6 +371,22 @@ static void say_elections(struct peers *peers)
     }
 }
 
+void peers_restart(struct peers *peers)
+{
+    replica_destroy(peers->rig.replica);
+    rig_start(&peers->rig);
+    for (uint64_t id = 1; id <= peers->count; id++) {
+        peers->peer[id].up = peers->peer[id].synced = false;
+        if (id != peers->self) {
+            link_up(peers, PEER_LINK_ELECTION, id);
+        }
+    }
+    if (peers->leader != 0) {
+        say_elections(peers);
+    }
+    rig_settle(&peers->rig);
+}
+
 /* Up to the election: a disk that has taken part in an ensemble, and the mesh.
  */
 static void boot(struct peers *peers)
@@ -376,17 +400,7 @@ static void boot(struct peers *peers)
 
     fake_disk_submit(peers->rig.disk, &op);
     cr_assert(fake_disk_next(peers->rig.disk, &result));
-    peers->rig.serving = false;
-    rig_start(&peers->rig);
-    for (uint64_t id = 1; id <= peers->count; id++) {
-        if (id != peers->self) {
-            link_up(peers, PEER_LINK_ELECTION, id);
-        }
-    }
-    if (peers->leader != 0) {
-        say_elections(peers);
-    }
-    rig_settle(&peers->rig);
+    peers_restart(peers);
 }
 
 void peers_lead(struct peers *peers)

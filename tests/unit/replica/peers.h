@@ -19,10 +19,14 @@ struct peer {
     uint32_t accepted, current;
     zxid_t logged;
     uint64_t data; /* the id of its data; 0: it says none */
-    bool joining;  /* it needs a record of members to serve */
-    bool up;       /* its quorum link: the replica has not dropped it */
-    bool synced;   /* UP_TO_DATE was sent, by it or to it */
-    bool mute;     /* it hears and does not answer */
+    /* The zxid of the server's last membership record, and the hash of the
+     * voters in the server's zoo.cfg. */
+    zxid_t members;
+    uint64_t configured_voters;
+    bool joining; /* it needs a record of members to serve */
+    bool up;      /* its quorum link: the replica has not dropped it */
+    bool synced;  /* UP_TO_DATE was sent, by it or to it */
+    bool mute;    /* it hears and does not answer */
 };
 
 struct peers {
@@ -56,6 +60,8 @@ void peers_finish(struct peers *peers);
 
 /* Boots; the others elect the replica and follow it, synced. */
 void peers_lead(struct peers *peers);
+/* Restarts the replica with rig.config, without asserting that it serves. */
+void peers_restart(struct peers *peers);
 /* Boots; the replica follows this one, synced, and serves. */
 void peers_follow(struct peers *peers, uint64_t leader);
 /* The link to the leader, or those to all learners, break, and the replica

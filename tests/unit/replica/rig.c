@@ -187,8 +187,11 @@ void rig_tick(struct rig *rig, uint32_t ticks_late)
 
 void rig_start(struct rig *rig)
 {
+    struct durable_state durable = *fake_disk_durable(rig->disk);
+
+    durable.data_id = rig->data_id;
     rig->serving = false;
-    rig->replica = replica_create(&rig->config, fake_disk_durable(rig->disk));
+    rig->replica = replica_create(&rig->config, &durable);
     rig_tick(rig, 0);
 }
 

@@ -23,6 +23,7 @@ struct rig {
     bool (*on_settle)(struct rig *rig);
     bool hold; /* effects gather until rig_flush() */
     struct fake_disk *disk;
+    uint64_t data_id; /* the data ID of the disk, or 0 */
     struct replica *replica;
     struct replica_effects effects;
     struct buf frame, log;

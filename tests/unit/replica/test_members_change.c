@@ -1,5 +1,5 @@
-/* What a server that is alone says to requests to change the members, and what
- * a leader changes by itself. Other changes among several are tests/sim's. */
+/* Tests requests to change the members. test_members_auto.c covers the changes
+ * that a leader makes by itself, and tests/sim covers changes under faults. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <string.h>
@@ -21,6 +21,7 @@ static void configure(struct replica_config *config)
     config->super_digest = SLICE_LITERAL("super:D/InIHSb7yEEbrWz8b9l71RjZJU=");
     config->reconfig = true;
     config->data_is_new = true;
+    config->zab.members_change = true;
 }
 
 static void begin(void)
@@ -479,7 +480,7 @@ Test(replica_members_change, zookeepers_lists_leave_the_data_named)
                              ANY}});
     rig_expect(client, "2 reconfig z6\n");
     cr_expect_eq(named(&peers, 2).data, 21);
-    cr_expect_eq(named(&peers, 3).data, 0);
+    cr_expect_eq(named(&peers, 3).data, 31);
     peers_finish(&peers);
 }
 
@@ -604,7 +605,7 @@ Test(replica_members_change, an_emptied_voter_gets_its_vote_back)
     cr_assert_eq(named(&peers, 2).data, 21);
     peers_pass(&peers, 1000);
     cr_expect_eq(named(&peers, 2).data, 23);
-    cr_expect_eq(named(&peers, 3).data, 0); /* its record names none */
+    cr_expect_eq(named(&peers, 3).data, 31);
     peers_finish(&peers);
 }
 
@@ -621,157 +622,46 @@ Test(replica_members_change, a_new_machine_gets_a_record_of_members)
     peers_join(&peers, 2);
     peers_pass(&peers, 100);
     cr_expect_eq(named(&peers, 2).data, 23);
-    cr_expect_eq(named(&peers, 3).data, 0); /* it goes on with any */
+    cr_expect_eq(named(&peers, 3).data, 31);
     peers_finish(&peers);
 }
 
-/* ---- The rule RecordFirst */
-
-/* An empty server connects after one tick, and the next tick starts its PING
- * round. The record would be proposed in the third tick. */
-#define PING_ROUND_MS 40
-
-/* Reconnects server 2 with an empty disk and the data ID 23. */
-static void empty_second_server(struct peers *peers, bool joining)
+Test(replica_members_change, a_request_may_name_the_mzxid_as_the_version)
 {
-    peers_cut(peers, 2);
-    peers->peer[2] = (struct peer){.data = 23, .joining = joining};
-    peers_join(peers, 2);
+    /* The first transaction publishes the text, whose version is 1.0. */
+    const int64_t published = (int64_t)zxid_make(1, 1);
+
+    rig.config.members_text = given("server.1=" OWN "\n");
+    serve();
+    become_super();
+    cr_expect_eq(reconfig("2=b:1:2:observer;3", NULL, NULL, published + 1),
+                 ZK_BAD_VERSION);
+    cr_expect_eq(reconfig("2=b:1:2:observer;3", NULL, NULL, published), ZK_OK);
+    cr_expect_eq(reconfig(NULL, "2", NULL, published), ZK_BAD_VERSION);
 }
 
-/* Lets time pass until server 2 has left the recovering state, and returns the
- * last zxid that it had at that moment. */
-static zxid_t wait_for_second_vote(struct peers *peers)
+Test(replica_members_change, a_server_that_must_stay_alone_shares_no_vote)
 {
-    for (int i = 0; i < 10 && !peers->peer[2].synced; i++) {
-        peers_pass(peers, 20);
-    }
-    cr_assert(peers->peer[2].synced);
-    return peers->last[PEER_NEW_LEADER].zxid;
-}
-
-static zxid_t last_record(const struct peers *peers)
-{
-    return zab_members(peers->rig.replica->zab).zxid;
-}
-
-static void expect_record_before_vote(struct peers *peers)
-{
-    zxid_t zxid = wait_for_second_vote(peers);
-
-    cr_assert_neq(last_record(peers), 0);
-    cr_expect_geq(zxid, last_record(peers));
-    cr_expect_eq(named(peers, 2).data, 23);
-    peers_finish(peers);
-}
-
-static void expect_vote_without_record(struct peers *peers)
-{
-    (void)wait_for_second_vote(peers);
-    cr_expect_eq(last_record(peers), 0);
-}
-
-Test(replica_members_change, a_joining_voter_is_recorded_before_it_votes)
-{
+    static const char *const lists[] = {
+        "server.1=a:1:2;3,server.2=b:1:2;3",
+        "server.1=a:1:2:observer;3,server.2=b:1:2;3",
+    };
     struct peers peers;
 
-    lead(&peers);
-    empty_second_server(&peers, true);
-    expect_record_before_vote(&peers);
-}
-
-Test(replica_members_change, an_emptied_voter_is_recorded_before_it_votes)
-{
-    struct peers peers;
-
-    lead(&peers);
-    ask_leader(&peers, ZK_MEMBERS_UPGRADE, "");
-    rig_expect(client, "1 members z4\n");
-    empty_second_server(&peers, false);
-    expect_record_before_vote(&peers);
-}
-
-Test(replica_members_change, an_emptied_voter_leaves_a_static_membership_static)
-{
-    struct peers peers;
-
-    lead(&peers);
-    empty_second_server(&peers, false);
-    expect_vote_without_record(&peers);
-    peers_finish(&peers);
-}
-
-Test(replica_members_change, a_joining_voter_does_not_wait_for_an_upgrade)
-{
-    struct peers peers;
-
-    prepare(&peers, 3, 0, THREE_SERVERS);
-    peers.peer[3].data = 30; /* An older release has used this data. */
+    prepare(&peers, 2, 0, "server.1=a:1:2\nserver.2=b:1:2");
+    peers.rig.config.must_stay_alone = true;
     start_leading(&peers);
-    empty_second_server(&peers, true);
-    expect_vote_without_record(&peers);
-    peers_finish(&peers);
-}
-
-Test(replica_members_change, a_joining_voter_does_not_wait_for_a_failed_member)
-{
-    struct peers peers;
-
-    prepare(&peers, 3, 1, THREE_SERVERS "\nserver.4=d:1:2:observer");
-    start_leading(&peers);
-    peers_cut(&peers, 4);
-    empty_second_server(&peers, true);
-    expect_vote_without_record(&peers);
-    peers_join(&peers, 4);
-    peers_pass(&peers, 100);
-    cr_expect_eq(named(&peers, 2).data, 23);
-    peers_finish(&peers);
-}
-
-/* The voter that is resynchronizing could elect the old machine. */
-Test(replica_members_change, a_joining_voter_waits_if_a_quorum_is_missing)
-{
-    struct peers peers;
-
-    lead(&peers);
-    empty_second_server(&peers, true);
-    peers_pass(&peers, PING_ROUND_MS);
-    peers_cut(&peers, 3);
-    peers.peer[3].mute = true;
-    peers_join(&peers, 3);
-    peers_settle(&peers);
-    peers_pass(&peers, 100);
-    cr_assert_eq(peers.peer[2].current, 0);
-    peers_cut(&peers, 3);
-    peers.peer[3].mute = false;
-    peers_join(&peers, 3);
-    peers_settle(&peers);
-    expect_record_before_vote(&peers);
-}
-
-/* A queued write takes every proposal slot as soon as it becomes free. */
-Test(replica_members_change, continuous_writes_do_not_delay_the_record)
-{
-    struct peers peers;
-
-    prepare(&peers, 3, 0, THREE_SERVERS);
-    peers.rig.config.zab.proposals_inflight_max = 1;
-    start_leading(&peers);
-    empty_second_server(&peers, true);
-    peers_pass(&peers, PING_ROUND_MS);
-    peers.peer[3].mute = true;
-    for (int i = 0; i < 20; i++) {
-        rig_ask(&peers.rig, client, request_set("/", "x", -1));
+    add(&peers, "2=b:1:2:observer");
+    add(&peers, "2=b:1:2");
+    rig_expect(client, "1 members z4\n2 members z4 -3\n");
+    for (size_t i = 0; i < 2; i++) {
+        rig_ask(&peers.rig, client,
+                (struct client_request){.op = ZK_OP_RECONFIG,
+                                        .reconfig = {.members = given(lists[i]),
+                                                     .config_id = ANY}});
     }
-    for (int i = 0; i < 8; i++) {
-        struct peer_msg ack = {.type = PEER_ACK};
-
-        peers_pass(&peers, 20);
-        ack.zxid = zab_next_zxid(peers.rig.replica->zab) - 1;
-        peers_say(&peers, 3, &ack);
-        rig_settle(&peers.rig);
-    }
-    cr_expect(peers.peer[2].synced);
-    cr_expect_neq(last_record(&peers), 0);
+    rig_expect(client, "3 reconfig z4 -8\n4 reconfig z4 -8\n");
+    add(&peers, "3=c:1:2:observer");
+    rig_expect(client, "5 members z6\n");
     peers_finish(&peers);
 }

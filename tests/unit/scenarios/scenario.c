@@ -60,6 +60,9 @@ struct sim *scenario_start_with(const struct sim_options *options)
             scenario_wait_serving(sim, server);
         }
     }
+    if (sim->options.records) {
+        scenario_run_ms(sim, 100); /* The leader writes the first record. */
+    }
     sim_forget_lines(sim);
     return sim;
 }

@@ -245,50 +245,63 @@ Test(members, a_machine_that_was_replaced_has_no_vote)
     scenario_finish(sim);
 }
 
-/* Replaces a voter that has no recorded data ID, and commits writes with the
+/* Tests the rule RecordFirst. Replaces a voter, and commits writes with the
  * replacement. Then starts the old machine alongside the voter that lacks these
- * writes. */
-static struct sim *restart_replaced_voter(bool has_record)
+ * writes, which must not result in a leader. */
+static void restart_replaced_voter(struct sim *sim, unsigned gone)
 {
-    struct sim *sim = begin(3, 1, 1);
     unsigned leader = sim_leader(sim);
-    unsigned gone = scenario_other_server(sim, leader, 0);
     unsigned late = scenario_other_server(sim, leader, gone);
 
-    sim_crash(sim, gone);
-    scenario_run_ms(sim, 5000);
-    if (has_record) {
-        change(sim, 1, 2, 3);
-        scenario_run_ms(sim, 1000);
-    }
     arrive(sim, 4, gone);
     sim_isolate(sim, late);
     scenario_connect(sim, 0, leader);
     scenario_create_znodes(sim, 0, "/n", 3);
     sim_crash(sim, leader);
     sim_crash(sim, 4);
-    cr_assert_null(sim_finding(sim), "%s", sim_finding(sim));
     sim_restart(sim, gone);
     sim_join(sim, late, gone);
-    return sim;
-}
-
-/* Tests the rule RecordFirst. */
-Test(members, replaced_voter_without_a_data_id_loses_its_vote)
-{
-    struct sim *sim = restart_replaced_voter(true);
-
     scenario_run_ms(sim, 5000);
     cr_assert_eq(sim_leader(sim), 0);
     scenario_finish(sim);
 }
 
-/* Shows the limit of the rule RecordFirst, which tests/model states as an
- * assumption. If the leader writes no membership record, the replacement votes
- * at once, so the old machine must not return while another voter lags. */
-Test(members, replaced_voter_without_a_record_must_stay_off)
+/* Stops a follower. The leader then makes it an observer and a voter again, so
+ * the record has no data ID for that voter. Returns the voter's number. */
+static unsigned stop_voter_without_data_id(struct sim *sim)
 {
-    expect_finding(restart_replaced_voter(false), "CommittedLost");
+    unsigned leader = sim_leader(sim);
+    unsigned gone = scenario_other_server(sim, leader, 0);
+    struct member members[3];
+
+    sim_crash(sim, gone);
+    scenario_run_ms(sim, 5000);
+    for (unsigned i = 0; i < 3; i++) {
+        members[i] = (struct member){.id = i + 1, .weight = i + 1 != gone};
+    }
+    cr_assert(sim_change(sim, members, 3));
+    scenario_run_ms(sim, 100);
+    change(sim, 1, 2, 3);
+    scenario_run_ms(sim, 1000);
+    return gone;
+}
+
+Test(members, replaced_voter_without_a_data_id_loses_its_vote)
+{
+    struct sim *sim = begin(3, 1, 1);
+
+    restart_replaced_voter(sim, stop_voter_without_data_id(sim));
+}
+
+/* No command has ever changed the members. */
+Test(members, replaced_voter_of_a_static_ensemble_loses_its_vote)
+{
+    struct sim *sim = begin(3, 1, 1);
+    unsigned gone = scenario_other_server(sim, sim_leader(sim), 0);
+
+    sim_crash(sim, gone);
+    scenario_run_ms(sim, 100);
+    restart_replaced_voter(sim, gone);
 }
 
 /* The third voter fails while the replacement is waiting for its record. The
@@ -297,15 +310,10 @@ Test(members, old_machine_votes_until_its_replacement_is_recorded)
 {
     struct sim *sim = begin(3, 1, 1);
     unsigned leader = sim_leader(sim);
-    unsigned gone = scenario_other_server(sim, leader, 0);
+    unsigned gone = stop_voter_without_data_id(sim);
     unsigned lost = scenario_other_server(sim, leader, gone);
-    zxid_t record;
+    zxid_t record = zab_members(scenario_zab(sim, leader)).zxid;
 
-    sim_crash(sim, gone);
-    scenario_run_ms(sim, 5000);
-    change(sim, 1, 2, 3);
-    scenario_run_ms(sim, 1000);
-    record = zab_members(scenario_zab(sim, leader)).zxid;
     sim_disk_hold(sim, lost, true);
     sim_arrive(sim, 4, gone);
     scenario_run_ms(sim, 300);
@@ -333,8 +341,6 @@ Test(members, a_vote_moves_only_if_a_quorum_does_without_it)
     unsigned gone = scenario_other_server(sim, leader, 0);
     unsigned down = scenario_other_server(sim, leader, gone);
 
-    change(sim, 1, 2, 3); /* from here on their data count */
-    scenario_run_ms(sim, 1000);
     sim_crash(sim, gone);
     arrive(sim, 4, gone);
     scenario_run_ms(sim, 3000);
@@ -454,8 +460,6 @@ Test(members, two_that_are_emptied_in_a_row_leave_no_quorum)
     unsigned a = scenario_other_server(sim, leader, 0),
              b = scenario_other_server(sim, leader, a);
 
-    change(sim, 1, 2, 3); /* from here on their data count */
-    scenario_run_ms(sim, 1000);
     scenario_connect(sim, 0, leader);
     scenario_create_znodes(sim, 0, "/n", 3);
     sim_crash(sim, a);
