@@ -64,7 +64,7 @@ static const struct sample samples[] = {
     {.msg = {.type = PEER_FOLLOWER_INFO,
              .epoch = MAX32,
              .zxid = MAX64,
-             .follower_info = {true, MAX32, MAX64, true}}},
+             .follower_info = {true, MAX32, MAX64, true, MAX64, 1}}},
     {.msg = {.type = PEER_NEW_EPOCH}},
     {.msg = {.type = PEER_NEW_EPOCH,
              .epoch = MAX32,
@@ -239,7 +239,10 @@ static bool zabs_are_equal(const struct peer_msg *a, const struct peer_msg *b)
                    a->follower_info.epoch_current ==
                        b->follower_info.epoch_current &&
                    a->follower_info.data == b->follower_info.data &&
-                   a->follower_info.joining == b->follower_info.joining;
+                   a->follower_info.joining == b->follower_info.joining &&
+                   a->follower_info.members == b->follower_info.members &&
+                   a->follower_info.configured_voters ==
+                       b->follower_info.configured_voters;
         case PEER_NEW_EPOCH:
             return memcmp(a->new_epoch.cluster_id, b->new_epoch.cluster_id,
                           PEER_CLUSTER_ID_SIZE) == 0 &&

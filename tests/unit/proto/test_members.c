@@ -44,7 +44,7 @@ static void check_equal(const struct member_list *a,
 
 Test(proto_members, come_back_in_front_of_a_transaction)
 {
-    struct members joint = {{three, 3}, {one, 1}}, again;
+    struct members joint = {.old = {three, 3}, .now = {one, 1}}, again;
     struct txn txn = {.op = ZK_OP_MULTI, .request_op = ZK_OP_MULTI}, txn_again;
 
     txn_encode(&txn, &bytes);
@@ -120,6 +120,40 @@ Test(proto_members, are_kept_in_a_checkpoint)
     left = buf_bytes(&bytes);
     cr_assert_eq(record_next(&left, &entry), 0);
     cr_assert(slice_equal_text(entry.key, "c"));
+    cr_assert_eq(record_get_members(&entry, arena, &again), 0);
+    cr_assert_eq(again.zxid, kept.zxid);
+    cr_assert(slice_equal(again.payload, kept.payload));
+}
+
+/* Release 0.4.0 recognizes only the tag of a dynamic record. */
+Test(proto_members, static_record_is_an_ordinary_transaction_to_older_releases)
+{
+    struct members final = {.now = {three, 3}, .is_static = true}, again;
+    struct txn txn = {.op = ZK_OP_MULTI, .request_op = ZK_OP_MULTI};
+
+    members_encode(&final, &bytes);
+    txn_encode(&txn, &bytes);
+    cr_assert_not(members_payload_is_dynamic(buf_bytes(&bytes)));
+    cr_assert_eq(txn_decode(buf_bytes(&bytes), arena, &txn), 0);
+    cr_assert_eq(members_decode(buf_bytes(&bytes), arena, &again), 0);
+    cr_assert(again.is_static);
+    check_equal(&final.now, &again.now);
+}
+
+Test(proto_members, static_record_is_kept_in_the_marker)
+{
+    const struct kept_members kept = {7, SLICE_LITERAL("\x52x")};
+    struct kept_members again;
+    struct record_entry entry;
+    struct slice left;
+
+    record_put_marker(&bytes, &(struct marker_record){.zxid = 9});
+    record_put_marker(
+        &bytes, &(struct marker_record){.zxid = 9, .static_members = kept});
+    left = buf_bytes(&bytes);
+    cr_assert_eq(record_next(&left, &entry), 0);
+    cr_assert_eq(record_get_members(&entry, arena, &again), ERR_NOT_FOUND);
+    cr_assert_eq(record_next(&left, &entry), 0);
     cr_assert_eq(record_get_members(&entry, arena, &again), 0);
     cr_assert_eq(again.zxid, kept.zxid);
     cr_assert(slice_equal(again.payload, kept.payload));

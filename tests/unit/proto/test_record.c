@@ -50,7 +50,11 @@ Test(proto_record, sessions_and_the_marker_come_back)
 {
     struct session_record session = {
         UINT64_C(0xfe00000100000002), 30000, {1, 2, 3, 0, 255}, 7};
-    struct marker_record marker = {UINT64_MAX, 1, 2, 1000000, 3, {0}};
+    struct marker_record marker = {.zxid = UINT64_MAX,
+                                   .tree_digest = 1,
+                                   .session_digest = 2,
+                                   .znode_count = 1000000,
+                                   .session_count = 3};
     struct session_record session_again;
     struct marker_record marker_again;
     struct record_entry entry;
