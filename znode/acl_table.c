@@ -19,6 +19,7 @@ struct acl_entry {
     /* Keyed by the encoded ACL, which is stored after list[]. */
     struct map_link link;
     uint64_t refs;
+    uint64_t copies; /* see acl_table_add_copy() */
     uint64_t digest;
     uint64_t record_id; /* the ID of the ACL record, or 0 if there is none */
     struct acl_index *index; /* NULL if the list has at most one entry */
@@ -279,7 +280,25 @@ static void set_record_id(struct acl_table *table, struct acl_entry *entry,
 {
     entry->record_id = record_id;
     table->last_record = record_id;
-    table->stored_bytes -= (entry->refs - 1) * entry->stored_bytes;
+    table->stored_bytes += (1 + entry->copies) * entry->stored_bytes;
+    table->stored_bytes -= entry->refs * entry->stored_bytes;
+}
+
+void acl_table_add_copy(struct acl_table *table, uint32_t id)
+{
+    struct acl_entry *entry = table->entries[id];
+
+    entry->copies++;
+    table->stored_bytes += entry->record_id != 0 ? entry->stored_bytes : 0;
+}
+
+void acl_table_remove_copy(struct acl_table *table, uint32_t id)
+{
+    struct acl_entry *entry = table->entries[id];
+
+    CHECK(entry->copies > 0);
+    entry->copies--;
+    table->stored_bytes -= entry->record_id != 0 ? entry->stored_bytes : 0;
 }
 
 void acl_table_encode_record(struct acl_table *table, uint32_t id,

@@ -25,8 +25,9 @@ struct acl_table {
     uint32_t *dropped;
     size_t dropped_count, dropped_capacity;
     struct buf key;
-    /* The size of all ACLs in a checkpoint. An ACL counts once if it has an ACL
-     * record, and otherwise once for each reference. */
+    /* The size of all ACLs in a checkpoint. An ACL that has an ACL record
+     * counts once for that record and once for each copy. Any other ACL counts
+     * once for each reference. */
     uint64_t stored_bytes;
     uint64_t last_record; /* the highest ID of an ACL record so far */
     /* The IDs of the ACL records that the next checkpoint must delete. */
@@ -62,6 +63,10 @@ size_t acl_table_stored_bytes(const struct acl_table *table, uint32_t id);
 size_t acl_table_unwritten_bytes(const struct acl_table *table, uint32_t id);
 /* Returns the ID of the ACL's record, or 0 if it has none. */
 uint64_t acl_table_record_id(const struct acl_table *table, uint32_t id);
+/* Counts a loaded znode record that contains its own copy of the ACL. The copy
+ * occupies disk space until the znode changes, even if the ACL has a record. */
+void acl_table_add_copy(struct acl_table *table, uint32_t id);
+void acl_table_remove_copy(struct acl_table *table, uint32_t id);
 /* Appends an ACL record to list if the ACL is large and has no record yet. */
 void acl_table_encode_record(struct acl_table *table, uint32_t id,
                              struct buf *list);
@@ -76,6 +81,7 @@ int acl_table_load(struct acl_table *table, const struct acl_record *record);
  * such record. */
 bool acl_table_find_loaded(const struct acl_table *table, uint64_t record_id,
                            uint32_t *id);
+/* Releases the loaded ACLs. The next checkpoint deletes the unused records. */
 void acl_table_load_end(struct acl_table *table);
 bool acl_table_allows(const struct acl_table *table, uint32_t id,
                       enum zk_perm perm, const struct zk_auth *auth,

@@ -180,6 +180,7 @@ static void apply_delete(struct apply_context *context, struct znode *node,
         update_quota_usage(tree, path, -1, -bytes);
     }
     dirty_record_deletion(&tree->dirty, node, path);
+    dirty_drop_acl_copy(tree, node);
     acl_table_unref_deferred(&tree->acls, node->acl_id);
     budget_charge_bytes(tree->budget, (size_t)bytes);
     tree_remove(tree, node, path);
@@ -227,6 +228,7 @@ static void apply_set_acl(struct tree *tree, const struct txn *op,
 
     CHECK(node != NULL);
     tree->digest -= tree_stat_digest(tree, node, path_digest);
+    dirty_drop_acl_copy(tree, node);
     acl_table_unref_deferred(&tree->acls, node->acl_id);
     node->acl_id =
         acl_table_ref(&tree->acls, op->set_acl.acl, op->set_acl.acl_count);

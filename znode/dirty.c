@@ -97,12 +97,21 @@ void dirty_record_deletion(struct dirty *dirty, struct znode *node,
     dirty->bytes += entry->bytes;
 }
 
+void dirty_drop_acl_copy(struct tree *tree, struct znode *node)
+{
+    if ((node->flags & ZNODE_ACL_COPY) != 0) {
+        node->flags &= (uint16_t)~ZNODE_ACL_COPY;
+        acl_table_remove_copy(&tree->acls, node->acl_id);
+    }
+}
+
 static size_t encode_znode_record(struct tree *tree, struct znode *node,
                                   struct buf *list)
 {
     size_t acl_bytes = acl_table_unwritten_bytes(&tree->acls, node->acl_id);
     struct znode_record record;
 
+    dirty_drop_acl_copy(tree, node);
     if (!tree->inline_acls) {
         acl_table_encode_record(&tree->acls, node->acl_id, list);
     }

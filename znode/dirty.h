@@ -38,5 +38,8 @@ void dirty_unmark(struct dirty *dirty, struct znode *node);
 /* Records the deletion of a znode. Call this before the znode is destroyed. */
 void dirty_record_deletion(struct dirty *dirty, struct znode *node,
                            struct slice path);
+/* Stops counting the copy of the ACL in the znode's loaded record, if any. Call
+ * this before the record is replaced or the znode releases its ACL. */
+void dirty_drop_acl_copy(struct tree *tree, struct znode *node);
 
 #endif

@@ -72,6 +72,8 @@ static void copy_record_fields(struct tree *tree, struct znode *node,
     } else {
         node->acl_id =
             acl_table_ref(&tree->acls, record->acl, record->acl_count);
+        node->flags |= ZNODE_ACL_COPY;
+        acl_table_add_copy(&tree->acls, node->acl_id);
     }
 }
 

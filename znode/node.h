@@ -36,6 +36,9 @@ enum znode_flag {
     /* The children of this znode define subtree ACLs (see fence.h). */
     ZNODE_FENCES = 1024,
     ZNODE_FENCED = 2048, /* a subtree ACL is or was attached to this path */
+    /* The znode was loaded from a record that contains a copy of the ACL, and
+     * that record is still current (see acl_table_add_copy()). */
+    ZNODE_ACL_COPY = 4096,
 };
 
 struct znode {

@@ -246,6 +246,45 @@ Test(znode_load, a_large_acl_has_one_record_while_it_is_in_use)
     disk_destroy(disk);
 }
 
+/* Returns the number of large ACLs that the tree expects in its checkpoint. */
+static uint64_t large_acls_on_disk(void)
+{
+    return tree_acls_size(world.tree) / LARGE_ID_BYTES;
+}
+
+/* The store compares this size with its files to decide when to merge them. */
+Test(znode_load, the_size_includes_copies_of_an_acl_until_they_are_replaced)
+{
+    static const char *const paths[] = {"/a", "/b", "/c", "/d"};
+    struct disk *disk = disk_create();
+    struct world older;
+
+    world_init(&older, 7);
+    tree_keep_acls_inline(older.tree);
+    for (size_t i = 0; i < 4; i++) {
+        apply_create(&older, paths[i], "", 0);
+        apply_set_acl(&older, paths[i], large_acl('x'), 1);
+    }
+    disk_take(disk, &older, 1);
+    world_finish(&older);
+    disk_load(disk, &world);
+    cr_assert_eq(large_acls_on_disk(), 4);
+
+    apply_set(&world, "/a", "new");
+    expect_checkpoint(disk, 8 + 1);
+    cr_assert_eq(large_acls_on_disk(), 1 + 3);
+    disk_load(disk, &world);
+    cr_assert_eq(large_acls_on_disk(), 1 + 3);
+
+    apply_delete(&world, "/b");
+    cr_assert_eq(large_acls_on_disk(), 1 + 2);
+    apply_set_acl(&world, "/c", large_acl('y'), 1);
+    apply_set(&world, "/d", "new");
+    expect_checkpoint(disk, 7 + 2);
+    cr_assert_eq(large_acls_on_disk(), 2);
+    disk_destroy(disk);
+}
+
 static int load_acl(uint64_t id, char letter)
 {
     return tree_load_acl(world.tree,
