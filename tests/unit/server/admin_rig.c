@@ -60,6 +60,12 @@ bool inspect_cluster_id(const struct replica *replica,
     (void)id;
     return false;
 }
+
+void inspect_differing_voters(const struct replica *replica, struct buf *out)
+{
+    (void)replica;
+    (void)out;
+}
 struct admin_state *loop_admin_state(struct loop *loop)
 {
     (void)loop;
