@@ -204,6 +204,7 @@ void learner_ack_epoch(struct zab *zab, struct zab_effects *effects)
      * transactions the leader lacks. */
     msg->ack_epoch.whole = (!zab_is_recovering(zab) || zab->logged == 0) &&
                            !zab_leader_lacks_txns(zab);
+    zab->link.snapshot_requested = !msg->ack_epoch.whole;
     msg->ack_epoch.epoch_current = current_epoch(zab);
     msg->ack_epoch.checkpoint = zab->log.checkpoint;
     /* The array may be NULL if the history is empty. */

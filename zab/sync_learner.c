@@ -40,10 +40,12 @@ static const char *on_diff(struct zab *zab, zxid_t zxid,
 
 /* Handles a TRUNC or a snapshot that ends before the last committed zxid. Every
  * leader has all committed transactions unless the ensemble has lost some. An
- * observer master proves nothing, because it may be lagging. */
+ * observer master proves nothing, because it may be lagging. Neither does a
+ * snapshot that this server requested, because the leader then sends its
+ * checkpoint regardless of the checkpoint's age. */
 static void note_lost_txns(struct zab *zab)
 {
-    if (!zab->link.via_observer_master) {
+    if (!zab->link.via_observer_master && !zab->link.snapshot_requested) {
         zab->lost.leader_id = zab->leader_id;
     }
 }

@@ -381,6 +381,7 @@ struct zab_link {
     /* True if our ACK_EPOCH counts towards the quorum, which requires that we
      * have not promised this epoch before. */
     bool ack_counted;
+    bool snapshot_requested; /* True if our ACK_EPOCH asked for a snapshot. */
     /* True if ACK_NEW_LEADER must be sent once the current epoch is durable. */
     bool ack_leader_due;
     /* True if ACK_NEW_LEADER has been sent, so that regular ACKs may follow. */

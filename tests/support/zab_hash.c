@@ -168,7 +168,8 @@ static void mix_learner(uint64_t *hash, const struct zab *zab)
     mix_age(hash, zab, zab->link.received_tick, zab->link.timeout);
     mix_age(hash, zab, zab->link.progressed, zab->config.ticks_init_max);
     mix(hash, (uint64_t)zab->link.timeout << 32 | zab->link.epoch);
-    mix(hash, (uint64_t)zab->link.ack_epoch_due << 5 |
+    mix(hash, (uint64_t)zab->link.snapshot_requested << 6 |
+                  (uint64_t)zab->link.ack_epoch_due << 5 |
                   (uint64_t)zab->link.ack_leader_due << 4 |
                   (uint64_t)zab->link.new_leader_acked << 3 |
                   (uint64_t)zab->link.up_to_date << 2 |

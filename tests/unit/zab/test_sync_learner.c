@@ -365,6 +365,29 @@ Test(zab_sync_learner, a_snapshot_older_than_the_tree_leads_to_a_quarantine)
     fixture_finish(f);
 }
 
+Test(zab_sync_learner, a_requested_snapshot_does_not_prove_a_loss)
+{
+    fixture_init_recovering(f);
+    run_to_ack_epoch(f, 5);
+    receive_snapshot(Z(4, 7), 1);
+    fixture_settle(f);
+    leader_sends_records(f, PEER_PROPOSE, 5, Z(4, 8), 2);
+    leader_sends_type(f, PEER_NEW_LEADER, 5, Z(4, 9));
+    /* The leader changes before this server's current epoch is durable. */
+    fixture_link(f, PEER_LINK_LEADER, FIXTURE_LEADER_ID, false);
+    fixture_clear(f);
+    run_to_follower_info(f);
+    leader_sends_new_epoch(f, 6);
+    cr_assert_not(fixture_message(f, PEER_ACK_EPOCH)->ack_epoch.whole);
+    fixture_settle(f);
+    leader_sends_type(f, PEER_SYNC_SNAP, 6, Z(4, 2));
+    cr_assert_eq(fixture_op_count(f, STORE_SNAP_BEGIN), 0);
+    fixture_clear(f);
+    run_to_ack_epoch(f, 6);
+    cr_assert(fixture_message(f, PEER_ACK_EPOCH)->ack_epoch.whole);
+    fixture_finish(f);
+}
+
 /* Leaves the server with a checkpoint at Z(4, 7) and no later records, as after
  * a restore that was not committed. A new leader then sends an older
  * snapshot. */
