@@ -73,7 +73,7 @@ static const char *on_trunc(struct zab *zab, zxid_t zxid,
  * not qualify. */
 static bool may_be_uncommitted_restore(const struct zab *zab)
 {
-    return zab->logged == zab->log.checkpoint &&
+    return !zab_tree_is_committed(zab) &&
            zxid_epoch(zab->logged) != zab->link.epoch;
 }
 

@@ -2,15 +2,17 @@
 """Locks stay exclusive after a recovery from older data: fencing tokens do not
 go backward, sessions do not resume, and change feed cursors are rejected."""
 
+import json
 import os
 import re
 import shutil
+import urllib.request
 from typing import Any
 
 from harness import named_tests, zkwire
 from harness.checks import wait_for
 from harness.corral_server import CorralServer
-from harness.ensemble import Ensemble, Member
+from harness.ensemble import NO_RESTART_WAIT, Ensemble, Member
 from harness.processes import capture
 from harness.programs import CORRAL, CORRALD
 from harness.server_process import ServerProcess
@@ -260,9 +262,27 @@ def test_a_client_that_saw_a_lost_write_loses_its_session() -> None:
         assert resume(server, exempt, lost) is not None
 
 
-def lose_a_write(e: Ensemble, reuse_epoch: bool) -> Member:
+def stop_with_a_complete_checkpoint(server: Member) -> None:
+    """Stops the server once its checkpoint includes its last transaction."""
+    def complete() -> bool:
+        with urllib.request.urlopen(url, timeout=10) as reply:
+            checkpoint = int(json.load(reply)['zxid'], 16)
+        return checkpoint == int(server.info()['Zxid'], 16)
+
+    server.stop()
+    url = 'http://127.0.0.1:%d/commands/last_snapshot' % server.enable_http()
+    server.config += 'checkpointMs=50\n'
+    server.start().wait_serving()
+    server.corral('sync', '/')
+    wait_for(complete, 'a checkpoint')
+    server.stop()
+
+
+def lose_a_write(e: Ensemble, reuse_epoch: bool = False,
+                 checkpoint: bool = False) -> Member:
     """Makes two servers continue from copies that lack /lost. Returns the
-    third server, which has that znode and is stopped."""
+    third server, which has that znode and is stopped. If checkpoint is true,
+    that server's checkpoint includes its last transaction."""
     witness, *others = e.servers
     e.leader().corral('create', '/kept')
     for server in e.servers:
@@ -279,11 +299,14 @@ def lose_a_write(e: Ensemble, reuse_epoch: bool) -> Member:
         e.start()
     witness.corral('create', '/lost', 'value')
     witness.corral('sync', '/')  # A later record marks the write as committed.
+    if checkpoint:
+        stop_with_a_complete_checkpoint(witness)
     for server in e.servers:
         server.kill()
     for server in others:
         shutil.rmtree(server.data_dir)
         os.rename(server.data_dir + '.copy', server.data_dir)
+        server.config += NO_RESTART_WAIT
         server.start()
     for server in others:
         server.wait_serving()
@@ -317,7 +340,12 @@ def check_quarantine(e: Ensemble, witness: Member) -> None:
 
 def test_lost_writes_are_quarantined_instead_of_truncated() -> None:
     with Ensemble().running() as e:
-        check_quarantine(e, lose_a_write(e, reuse_epoch=False))
+        check_quarantine(e, lose_a_write(e))
+
+
+def test_lost_writes_are_quarantined_although_the_ensemble_is_idle() -> None:
+    with Ensemble().running() as e:
+        check_quarantine(e, lose_a_write(e, checkpoint=True))
 
 
 def test_lost_writes_are_quarantined_if_their_zxids_were_reused() -> None:
