@@ -392,6 +392,9 @@ static int link_log(struct store *store, const char *kept)
 {
     int err = file_make_dir(&store->fs, kept);
 
+    /* A later batch would also appear in the quarantined log, and could refer
+     * to a newer checkpoint than the quarantined checkpoint. */
+    log_finish_segment(&store->log);
     for (size_t i = 0; i < store->log.count && err == 0; i++) {
         char path[STORE_PATH_SIZE];
 

@@ -428,3 +428,28 @@ Test(store_quarantine, it_may_end_anywhere_without_state_files_too)
     file_flip(&bench, "state.1", 60);
     end_at_every_call(0);
 }
+
+Test(store_quarantine, a_later_checkpoint_does_not_damage_the_lost_writes)
+{
+    struct store_op op = {.type = STORE_SNAP_BEGIN, .lost_txns = true};
+    struct store_result result;
+    char kept[512];
+
+    fill(&bench);
+    store_run(bench.store, &op, 1, &result);
+    cr_assert_eq(result.err, 0);
+    /* The old tree is still checkpointed while the snapshot is in transit. */
+    cr_assert_eq(checkpoint(&bench, E5 + 40, 100), 0);
+    bench_close(&bench);
+    /* The server restarts without the snapshot, and continues its log. */
+    bench_open(&bench);
+    put_range(&bench, E5 + 41, E5 + 42);
+    expect_log(&bench, E5 + 10, E5 + 11, E5 + 42);
+    bench_close(&bench);
+
+    (void)snprintf(kept, sizeof(kept), "%s/lost.1", bench.dir);
+    bench.options.data_dir = bench.options.log_dir = kept;
+    bench.options.quarantine = false;
+    bench_open(&bench);
+    expect_log(&bench, E5 + 10, E5 + 11, E5 + 40);
+}
