@@ -32,7 +32,6 @@ void redaction_write_json(const struct reports *reports, struct json *json);
 
 #define FORGET_BACKUPS                                                   \
     "backups, exports and quarantined data (damaged.N, left.N, lost.N) " \
-    "are not "                                                           \
-    "redacted; delete them manually"
+    "are not redacted; delete them manually"
 
 #endif
