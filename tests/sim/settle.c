@@ -1,0 +1,202 @@
+/* Ends a run: repairs all faults, and checks that the ensemble recovers. */
+#include <stdio.h>
+
+#include "replica/inspect.h"
+#include "tests/sim/sim.h"
+#include "tests/sim/sim_internal.h"
+#include "zab/zab_internal.h"
+
+#define POWER_CUT_US (3 * SIM_SECOND)
+#define BREAKS_MAX 20
+#define SETTLE_US (30 * SIM_SECOND)
+#define LOOK_US (10 * SIM_MS)
+/* The leader must have received an ACK after this time, if the last message
+ * from the server is at most HEARD_TICKS old. */
+#define COMMIT_US (500 * SIM_MS)
+#define HEARD_TICKS 10
+
+static bool is_led(struct sim *sim)
+{
+    return sim_leader(sim) != 0;
+}
+
+static bool power_was_cut(struct sim *sim)
+{
+    return !sim->power_cut_due;
+}
+
+/* All servers lose power: the next leader can only use what a quorum has
+ * logged, without knowing that it is committed. */
+static void power_cut(struct sim *sim)
+{
+    if (!sim_run_until(sim, is_led, POWER_CUT_US)) {
+        return; /* sim_must_settle() reports why */
+    }
+    faults_power_cut(sim);
+    (void)sim_run_until(sim, power_was_cut, POWER_CUT_US);
+    sim->power_cut_due = false;
+    sim_heal_all(sim);
+}
+
+static bool settled(struct sim *sim, char *why, size_t why_size)
+{
+    struct inspect_server first = {0}, seen;
+    unsigned leaders = 0, compared = 0;
+
+    for (unsigned id = 1; id <= sim->servers_count; id++) {
+        struct server *server = server_of(sim, id);
+
+        if (!sim_is_member(sim, id)) {
+            if (server->serving && !edit_leaves_observer(sim, server)) {
+                (void)snprintf(why, why_size,
+                               "server %u serves and is no member", id);
+                return false;
+            }
+            continue;
+        }
+        if (!server->up || !server->serving) {
+            (void)snprintf(why, why_size, "server %u %s", id,
+                           server->up ? "does not serve" : "is down");
+            return false;
+        }
+        /* Committed transactions can wait for a later step even if no client
+         * waits for them. */
+        if (replica_has_work(server->replica)) {
+            (void)snprintf(why, why_size, "server %u has queued work", id);
+            return false;
+        }
+        inspect_server(server->replica, &seen);
+        leaders += seen.role == ZAB_LEADING ? 1 : 0;
+        if (compared++ == 0) {
+            first = seen;
+        }
+        if (seen.zxid != first.zxid || seen.outstanding != 0 ||
+            server->effects.count > 0 || !disk_idle(server->disk)) {
+            (void)snprintf(why, why_size,
+                           "server %u is at 0x%llx, the first at 0x%llx; %llu "
+                           "outstanding",
+                           id, (unsigned long long)seen.zxid,
+                           (unsigned long long)first.zxid,
+                           (unsigned long long)seen.outstanding);
+            return false;
+        }
+    }
+    if (leaders != 1) {
+        (void)snprintf(why, why_size, "there are %u leaders", leaders);
+        return false;
+    }
+    if (!slice_is_absent(inspections_find_expired(sim))) {
+        (void)snprintf(why, why_size, "an expired znode is not deleted");
+        return false;
+    }
+    if (!clients_settled(sim->clients)) {
+        (void)snprintf(why, why_size, "a client waits");
+        return false;
+    }
+    if (!operators_settle(sim->operators)) {
+        (void)snprintf(why, why_size, "an operator waits");
+        return false;
+    }
+    return change_is_settled(sim, why, why_size);
+}
+
+static bool is_heard(const struct zab *leader, unsigned number)
+{
+    size_t index = zab_member_index(leader, number);
+    const struct zab_peer *learner = &leader->peers[index];
+
+    return index != SIZE_MAX && learner->sync.stage == LEARNER_SYNCED &&
+           leader->ticks - learner->received_tick <= HEARD_TICKS;
+}
+
+static bool has_more(const void *context, unsigned id, bool wiped)
+{
+    const struct sim *sim = context;
+    unsigned leader = sim_leader(sim);
+    const struct zab *leads = server_zab(&sim->servers[leader]);
+    const struct zab *zab = server_zab(&sim->servers[id]);
+
+    /* Despite the oracle, a leader waits for the other of the two voters until
+     * that voter times out. */
+    if (id == leader && leads->oracle && !leads->quorum.one_of_two) {
+        return has_more(context, 3 - id, wiped);
+    }
+    return !wiped && zab != NULL && zab->stored > leads->committed &&
+           (id == leader || is_heard(leads, sim->servers[id].number));
+}
+
+/* What a quorum of synchronized servers has stored must be committed then,
+ * without waiting for another write. */
+static void check_commits(struct sim *sim)
+{
+    unsigned leader = sim_leader(sim);
+    const struct zab *leads = server_zab(&sim->servers[leader]);
+
+    /* A commit always waits for the leader's own disk. */
+    if (leader == 0 || leads->stored <= leads->committed ||
+        !checker_quorum_has(sim->checker, leader, has_more, sim)) {
+        sim->uncommitted.leader = 0;
+    } else if (sim->uncommitted.leader != leader ||
+               sim->uncommitted.committed != leads->committed) {
+        sim->uncommitted.leader = leader;
+        sim->uncommitted.committed = leads->committed;
+        sim->uncommitted.since_us = sim->now_us;
+    } else if (sim->now_us - sim->uncommitted.since_us > COMMIT_US) {
+        sim_fail(sim, "Progress: server %u has committed 0x%llx, a quorum more",
+                 leader, (unsigned long long)leads->committed);
+    }
+}
+
+static void compare_trees(struct sim *sim)
+{
+    struct inspect_server first = {0}, seen;
+    unsigned compared = 0;
+
+    for (unsigned id = 1; id <= sim->servers_count; id++) {
+        if (!sim_is_member(sim, id)) {
+            continue;
+        }
+        inspect_server(sim->servers[id].replica, &seen);
+        if (compared++ == 0) {
+            first = seen;
+        }
+        if (seen.tree_digest != first.tree_digest ||
+            seen.session_digest != first.session_digest) {
+            sim_fail(sim, "StateEqual: server %u differs at 0x%llx", id,
+                     (unsigned long long)seen.zxid);
+        }
+        checker_settled(sim->checker, id, sim->servers[id].replica);
+        clients_check_tree(sim->clients,
+                           inspect_tree(sim->servers[id].replica));
+    }
+}
+
+bool sim_must_settle(struct sim *sim)
+{
+    char why[256] = "";
+
+    sim_heal_all(sim);
+    if (sim->options.power_cut) {
+        power_cut(sim);
+    }
+    clients_wind_up(sim->clients);
+    if (sim->options.links_break) {
+        sim->breaks_due = draw(sim, PRNG_FAULTS, 1, BREAKS_MAX);
+    }
+    while (!sim->failed && !settled(sim, why, sizeof(why))) {
+        if (sim->now_us >= sim->calm_since_us + SETTLE_US) {
+            sim_fail(sim, "Liveness: after 30 s without faults %s", why);
+            return false;
+        }
+        (void)sim_run(sim, LOOK_US);
+        edit_finish(sim);
+        check_commits(sim);
+    }
+    if (!sim->failed) {
+        compare_trees(sim);
+    }
+    if (!sim->failed && sim->histories != NULL) {
+        histories_settled(sim->histories);
+    }
+    return !sim->failed;
+}
