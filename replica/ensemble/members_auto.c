@@ -129,12 +129,24 @@ static bool plan_change(struct replica *r, struct members *change)
            members_count(change) <= MEMBERS_RECORD_MAX;
 }
 
+/* Returns true if the synchronized voters could commit a change. A leader stays
+ * in office briefly after it has lost its quorum. If it then proposed to move a
+ * vote and crashed, an election would need both machines of that voter. */
+static bool has_synced_quorum(const struct replica *r)
+{
+    size_t self = zab_member_index(r->zab, r->self_id);
+
+    return zab_is_quorum(r->zab, zab_synced_learners(r->zab) | UINT64_C(1)
+                                                                   << self);
+}
+
 void members_tick(struct replica *r)
 {
     struct members change;
     bool needed = r->role.leading && !r->standalone &&
                   r->config.zab.members_change &&
-                  zab_members_are_settled(r->zab) && plan_change(r, &change);
+                  zab_members_are_settled(r->zab) && has_synced_quorum(r) &&
+                  plan_change(r, &change);
 
     /* Under continuous writes, there might never be room for a proposal. */
     r->members.record_due = needed && !can_propose_txn(r);

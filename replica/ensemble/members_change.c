@@ -470,6 +470,16 @@ validate_members_request(struct replica *r, const struct origin *origin,
     if (code != ZK_OK) {
         return code;
     }
+    if (request->action == ZK_MEMBERS_LEAD) {
+        /* Release 0.1.0 cannot apply the transaction that answers the request.
+         * Without any sign of that release, servers may be down. */
+        return members_may_change(r, change) ||
+                       (r->members.static_record.payload != NULL &&
+                        r->config.data_is_new &&
+                        peers_support_version(r, PEER_VERSION_MEMBERS))
+                   ? ZK_OK
+                   : ZK_RECONFIG_DISABLED;
+    }
     *next = members_assign_data_ids(r, next, now);
     if (request->action == ZK_MEMBERS_UPGRADE
             ? !members_all_support_change(r, change)
@@ -480,9 +490,6 @@ validate_members_request(struct replica *r, const struct origin *origin,
                        request_has_unsynced_member(r, request, change)
                    ? ZK_NEW_CONFIG_NO_QUORUM
                    : ZK_RECONFIG_DISABLED;
-    }
-    if (request->action == ZK_MEMBERS_LEAD) {
-        return ZK_OK;
     }
     if (request->action == ZK_MEMBERS_REPLACE &&
         request_has_unsynced_member(r, request, change)) {

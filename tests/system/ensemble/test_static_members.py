@@ -188,6 +188,19 @@ def test_a_replacement_with_join_ensemble_needs_no_command() -> None:
         two.wait_log('event=members_written')
 
 
+def test_join_ensemble_on_all_servers_still_elects_a_leader() -> None:
+    with NamedPorts(servers=3).running() as e:
+        e.servers[0].corral('create', '/a', 'kept')
+        for member in e.servers:
+            member.corral('sync')
+        for member in e.servers:
+            member.stop()
+            member.config = 'joinEnsemble=true\n'
+        start(e.servers)
+        equal(e.leader().corral('get', '/a'), 'kept')
+        check_not_rewritten(e.servers)
+
+
 def test_moving_the_leader_changes_nothing_else() -> None:
     config = 'reconfigEnabled=true\n' \
         'DigestAuthenticationProvider.superDigest=%s\n' % hashed(SUPER)

@@ -237,6 +237,32 @@ Test(replica_members_auto, leadership_transfer_writes_no_record)
     cr_expect_eq(record_zxid(), first);
 }
 
+Test(replica_members_auto, leadership_transfer_tolerates_a_failed_voter)
+{
+    lead(PEER_VERSION_MAX);
+    peers_cut(&peers, 2);
+    ask_leader(ZK_MEMBERS_LEAD, "3");
+    cr_expect_eq(peers.last[PEER_RESIGN].resign.successor, 3);
+}
+
+/* If the leader crashed with that JOINT record in its log, an election would
+ * need both machines of server 2. */
+Test(replica_members_auto, vote_does_not_move_without_a_quorum)
+{
+    zxid_t first;
+
+    lead(PEER_VERSION_MAX);
+    first = record_zxid();
+    peers_cut(&peers, 2);
+    peers_pass(&peers, 1000);
+    peers.peer[2].data = 23;
+    peers_join(&peers, 2);
+    peers_cut(&peers, 3);
+    cr_assert_eq(record_zxid(), first);
+    peers_pass(&peers, 40);
+    cr_expect_eq(record_zxid(), first);
+}
+
 /* ---- Edits of zoo.cfg */
 
 /* Restarts server 1 with an edited file. The servers in the bitmask report the
