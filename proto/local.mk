@@ -30,6 +30,7 @@ proto_libproto_a_SOURCES = \
 	proto/quota_limits.c proto/quota_limits.h \
 	proto/record.c proto/record.h \
 	proto/server_id.h \
+	proto/restore_part.c proto/restore_part.h \
 	proto/restore_znode.h \
 	proto/server_line.c proto/server_line.h \
 	proto/session_file.c proto/session_file.h \

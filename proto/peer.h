@@ -61,7 +61,8 @@ enum peer_link {
  * - Version 5 adds subtree ACLs and the checkStat operation.
  * - Version 6 adds the write operations of ClickHouse Keeper, multis with more
  *   than ZK_MULTI_PARTS_MAX operations, and struct peer_versions.
- * - Version 7 adds CONFIRM, CONFIRM_REPLY and the restoreZnode operation. */
+ * - Version 7 adds CONFIRM, CONFIRM_REPLY, the restoreZnode operation, and
+ *   restores through the log. */
 #define PEER_VERSION_MIN 1U
 #define PEER_VERSION_OWNED 2U
 #define PEER_VERSION_MEMBERS 3U
@@ -74,6 +75,7 @@ enum peer_link {
 #define PEER_VERSION_STATIC_MEMBERS 7U
 /* A snapshot may contain ACL records (see proto/record.h). */
 #define PEER_VERSION_ACL_RECORDS 7U
+#define PEER_VERSION_LOGGED_RESTORE 7U
 #define PEER_VERSION_MAX 7U
 
 #define PEER_MSG_MAP(X)                                              \

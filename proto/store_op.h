@@ -81,7 +81,7 @@ struct store_op {
      * needs no result. */
     uint64_t seq;
     /* For APPEND, the last committed zxid, which is stored in the batch header.
-     * For SNAP_END, the zxid up to which the entire log is committed, or 0. */
+     */
     zxid_t zxid_committed;
     uint8_t cluster_id[16]; /* used only by STORE_EPOCHS */
     zxid_t zxid;
@@ -104,6 +104,9 @@ struct store_op {
      * SNAP_BEGIN then quarantines a copy of the current data, and SNAP_END
      * deletes the history, which contains those transactions. */
     bool lost_txns;
+    /* CHECKPOINT: the checkpoint is the result of a restore, and is durable
+     * when its last part has been written. */
+    bool restored;
 };
 
 struct store_result {

@@ -55,7 +55,8 @@ static int decode_session_change(const Disk__Change *change, struct txn *txn)
 {
     uint8_t *password = txn->create_session.password;
 
-    if (txn->op == ZK_OP_CLOSE_SESSION || txn->op == ZK_OP_MOVE_SESSION) {
+    if (txn->op == ZK_OP_CLOSE_SESSION || txn->op == ZK_OP_MOVE_SESSION ||
+        txn->op == ZK_OP_RESTORE) {
         return 0;
     }
     if (txn->op != ZK_OP_CREATE_SESSION || !change->has_timeout_ms ||
@@ -88,6 +89,7 @@ static bool op_matches_request_op(int32_t op, int32_t request_op, bool nested)
         case ZK_OP_CREATE_SESSION:
         case ZK_OP_CLOSE_SESSION:
         case ZK_OP_MOVE_SESSION:
+        case ZK_OP_RESTORE:
             return request_op == op && !nested;
         default: /* The opcode was read from disk and may be invalid. */
             return false;

@@ -27,7 +27,9 @@
  * - CHECK, which occurs only in a multi and reserves a result in the reply.
  * - CREATE_SESSION or CLOSE_SESSION.
  * - MOVE_SESSION, a Corral extension, which attaches the session to the
- *   connection that the transaction originated from. */
+ *   connection that the transaction originated from.
+ * - RESTORE, which replaces the tree and closes all sessions (restore_part.h).
+ *   The functions of znode/ cannot apply it. */
 struct txn {
     uint64_t session_id;
     /* Identify the server and the request that are waiting for this

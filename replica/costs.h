@@ -14,6 +14,7 @@
 #define COST_MULTI_READ_OP 4 /* runs one operation of a multiRead */
 #define COST_AUDIT_LINE 8    /* formats a line of the audit log */
 #define COST_USAGE_LINE 4    /* formats a line of the usage report */
+#define COST_OLD_RECORD 4    /* deletes a record that a restore replaces */
 
 /* Fair queuing (tenants/fair_queue.h) counts the following costs toward each
  * client identity's share, in addition to the work done for its requests. */

@@ -91,6 +91,7 @@ static struct replica *create_replica(const struct replica_config *config,
     fence_stats_init(r, seed_from_entropy(config, 2));
     missed_events_init(r, seed_from_entropy(config, 2));
     restore_init(r);
+    restore_apply_init(r);
     deliver_init(r);
     job_init(r);
     multi_init(r);
@@ -168,6 +169,7 @@ void replica_destroy(struct replica *r)
     missed_events_deinit(r);
     fence_stats_deinit(r);
     restore_deinit(r);
+    restore_apply_deinit(r);
     containers_deinit(r);
     learner_queue_deinit(r);
     confirm_deinit(r);
@@ -234,6 +236,25 @@ static void report_missed_events(struct replica *r)
     }
 }
 
+/* Counts the checkpoint of a staged restore as used space, so that the leader
+ * aborts a restore that a quorum could not write. A large checkpoint is first
+ * sorted in temporary files, and therefore needs twice its size. */
+static void update_disk_state(struct replica *r)
+{
+    bool low = disk_lacks_space(r, restore_is_staged(r) && !r->load.active
+                                       ? 2 * (uint64_t)r->staged.bytes
+                                       : 0);
+
+    if (r->server.disk_low != low) {
+        r->server.disk_low = low;
+        replica_log(r, low ? REPLICA_WARN : REPLICA_INFO,
+                    low ? "disk_low" : "disk_has_room",
+                    "free_bytes=%llu diskReserve=%llu",
+                    (unsigned long long)r->server.disk.free_bytes,
+                    (unsigned long long)r->server.disk.reserve_bytes);
+    }
+}
+
 static void handle_tick(struct replica *r, const struct replica_input *input)
 {
     uint32_t missed = input->ticks_late + input->ticks_suspended;
@@ -244,6 +265,7 @@ static void handle_tick(struct replica *r, const struct replica_input *input)
     local_sessions_tick(r, input->ticks_late);
     scheduler_tick(r);
     role_tick(r);
+    update_disk_state(r);
     status_tick(r);
     backup_tick(r);
     find_tick(r);
@@ -347,17 +369,10 @@ static void handle_peer_input(struct replica *r,
 static void handle_own_store_result(struct replica *r,
                                     const struct store_result *result)
 {
-    switch (result->type) {
-        case STORE_READ_SNAP:
-            backup_on_store_result(r, result);
-            break;
-        case STORE_SNAP_BEGIN:
-        case STORE_SNAP_CHUNK:
-            restore_on_store_result(r, result);
-            break;
-        default:
-            checkpoint_on_store_result(r, result);
-            break;
+    if (result->type == STORE_READ_SNAP) {
+        backup_on_store_result(r, result);
+    } else {
+        checkpoint_on_store_result(r, result);
     }
 }
 
@@ -475,14 +490,10 @@ static void dispatch_input(struct replica *r, const struct replica_input *input)
             handle_peer_input(r, input);
             break;
         case REPLICA_DISK_SPACE:
-            if (r->server.disk_low != input->disk.low) {
-                r->server.disk_low = input->disk.low;
-                replica_log(r, r->server.disk_low ? REPLICA_WARN : REPLICA_INFO,
-                            r->server.disk_low ? "disk_low" : "disk_has_room",
-                            "free_bytes=%llu diskReserve=%llu",
-                            (unsigned long long)input->disk.free_bytes,
-                            (unsigned long long)input->disk.reserve_bytes);
-            }
+            r->server.disk.free_bytes = input->disk.free_bytes;
+            r->server.disk.reserve_bytes = input->disk.reserve_bytes;
+            r->server.disk.low = input->disk.low;
+            update_disk_state(r);
             break;
         case REPLICA_RESIGN:
             /* A standalone server has nobody to transfer leadership to. */

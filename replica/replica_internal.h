@@ -71,6 +71,12 @@ struct server_state {
      * none. */
     int64_t commits_due_ms;
     bool disk_low;
+    /* The last REPLICA_DISK_SPACE input. reserve_bytes is 0 before the first
+     * one, and if the server keeps no reserve. */
+    struct {
+        uint64_t free_bytes, reserve_bytes;
+        bool low;
+    } disk;
     /* True if the quorum oracle (oraclePath) last allowed this server to
      * continue without the other voter. */
     bool oracle;
@@ -146,6 +152,7 @@ struct replica {
     struct backup *backups;
     struct finds *finds;
     struct restore *restore;
+    struct staged_restore staged;
     struct containers *containers;
     struct counts counts;
     struct activity *activity;
@@ -185,6 +192,27 @@ static inline bool conn_awaits_events(const struct replica *r,
 static inline bool leader_rejects_clients(const struct replica *r)
 {
     return r->config.leads_only && !r->standalone;
+}
+
+/* Returns true if the last applied transaction was a part of a restore. */
+static inline bool restore_is_staged(const struct replica *r)
+{
+    return r->staged.parts.count > 0;
+}
+
+/* Returns the czxid of /zookeeper/config, which is the zxid at which the tree
+ * was last restored from a backup (see restore.c). */
+static inline zxid_t last_restore_zxid(const struct replica *r)
+{
+    return znode_czxid(tree_find(r->tree, SLICE_LITERAL("/zookeeper/config")));
+}
+
+/* Returns true if writing this many bytes would leave the disk low on space. */
+static inline bool disk_lacks_space(const struct replica *r, uint64_t bytes)
+{
+    return r->server.disk.low ||
+           (bytes > 0 && r->server.disk.reserve_bytes > 0 &&
+            r->server.disk.free_bytes < r->server.disk.reserve_bytes + bytes);
 }
 
 /* Returns true if any connection has frames waiting in its inbox. */

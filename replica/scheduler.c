@@ -11,7 +11,8 @@ bool scheduler_has_work(const struct replica *r)
             from_learners_queue_is_ready(r)) ||
            (r->resend.phase != RESEND_IDLE && resend_is_due(r)) ||
            role_can_begin(r) || members_change_needs_finalizing(r) ||
-           r->conns.unwatched.count > 0 || !list_empty(&r->conns.job_waiters) ||
+           r->role.restoring || r->conns.unwatched.count > 0 ||
+           !list_empty(&r->conns.job_waiters) ||
            !list_empty(&r->conns.read_waiters) || linear_round_due(r) ||
            reply_memory_has_work(&r->conns.reply_memory) ||
            admin_query_due(r) || r->scheduler.cleanup_due ||
@@ -35,6 +36,7 @@ static void process_queued_effect(struct replica *r)
             deliver_begin(r, queued.value, queued.payload);
             break;
         case ZAB_TREE_BEGIN:
+            restore_discard_staged(r);
             load_begin(r);
             blob_unref(queued.payload);
             break;
@@ -65,7 +67,7 @@ static void process_queued_effect(struct replica *r)
 
 /* Returns true if the oldest queued effect can be processed. Effects that
  * replace the tree or change the server's role must wait until no job is
- * running. */
+ * running, and so must a transaction that may complete a restore. */
 static bool can_process_queued_effect(const struct replica *r)
 {
     const struct queued_effect *next = ring_first(&r->route.queue);
@@ -73,7 +75,8 @@ static bool can_process_queued_effect(const struct replica *r)
     if (next == NULL || checkpoint_needs_backpressure(r)) {
         return false;
     }
-    return r->job.type == JOB_NONE || next->type == ZAB_DELIVER ||
+    return r->job.type == JOB_NONE ||
+           (next->type == ZAB_DELIVER && !restore_is_staged(r)) ||
            next->type == ZAB_BARRIER_DONE;
 }
 
@@ -133,6 +136,8 @@ static bool task_is_ready(const struct replica *r, enum task task)
             return r->resend.phase != RESEND_IDLE && resend_is_due(r);
         case TASK_MEMBERS:
             return members_change_needs_finalizing(r) && is_caught_up(r);
+        case TASK_PARTS:
+            return restore_proposal_due(r);
         case TASK_CLEANUP:
             return r->scheduler.cleanup_due;
         case TASK_LEARNERS:
@@ -199,6 +204,9 @@ static void run_task(struct replica *r, enum task task)
             break;
         case TASK_MEMBERS:
             members_finalize_change(r);
+            break;
+        case TASK_PARTS:
+            restore_propose(r);
             break;
         case TASK_CLEANUP:
             run_periodic_cleanup(r);
@@ -313,6 +321,9 @@ void scheduler_run(struct replica *r)
         /* Begin the round even if the budget is exhausted, because a new write
          * could take the capacity before the scheduler runs again. */
         begin_delayed_round(r);
+        if (r->delivery.active && checkpoint_waits_for_disk(r)) {
+            return; /* The next result from the disk resumes the restore. */
+        }
         if (budget_exhausted(&r->budget)) {
             r->server.work_left = true;
             return;

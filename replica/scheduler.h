@@ -26,6 +26,7 @@ enum task {
     TASK_ROLE,      /* begins to lead or to follow */
     TASK_RESEND,    /* resends the requests that survived a leader change */
     TASK_MEMBERS,   /* completes a membership change */
+    TASK_PARTS,     /* proposes the parts of a restore */
     TASK_CLEANUP,   /* expires sessions and deletes containers */
     TASK_LEARNERS,  /* handles requests that other servers have forwarded */
     TASK_READS,     /* resumes reads that had to wait */

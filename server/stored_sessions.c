@@ -22,6 +22,15 @@ static void set_session_open(struct map *sessions, uint64_t id, bool open)
     }
 }
 
+static void clear_sessions(struct map *sessions)
+{
+    struct map_link *link;
+
+    while ((link = map_first(sessions)) != NULL) {
+        set_session_open(sessions, link->key.number, false);
+    }
+}
+
 static int scan_checkpoint_records(struct slice list, struct map *sessions)
 {
     struct session_record session;
@@ -56,6 +65,8 @@ static int scan_transactions(struct slice list, struct map *sessions)
         if (txn.op == ZK_OP_CREATE_SESSION || txn.op == ZK_OP_CLOSE_SESSION) {
             set_session_open(sessions, txn.session_id,
                              txn.op == ZK_OP_CREATE_SESSION);
+        } else if (txn.op == ZK_OP_RESTORE) {
+            clear_sessions(sessions);
         }
     }
     arena_destroy(arena);
@@ -129,7 +140,6 @@ int stored_sessions_close(const struct store_runner *store,
                           zxid_t *last, size_t *count)
 {
     zxid_t checkpoint = durable->zxid_checkpoint;
-    struct map_link *link;
     struct map sessions;
     int err;
 
@@ -147,9 +157,7 @@ int stored_sessions_close(const struct store_runner *store,
     if (err == 0 && *count > 0) {
         err = append_close_session_txns(store, &sessions, time_ms, last);
     }
-    while ((link = map_first(&sessions)) != NULL) {
-        set_session_open(&sessions, link->key.number, false);
-    }
+    clear_sessions(&sessions);
     map_deinit(&sessions);
     return err;
 }

@@ -92,6 +92,7 @@ void store_run_checkpoint(struct store *store, const struct store_op *op,
     switch (op->type) {
         case STORE_CHECKPOINT:
             checkpoint->tree_bytes = op->tree_bytes;
+            checkpoint->flush_requested |= op->restored;
             result->err =
                 op->more
                     ? checkpoint_write_part(checkpoint, blob_bytes(op->payload))
@@ -222,6 +223,13 @@ void store_finish_checkpoint(struct store *store, const struct store_op *op,
                                  reserve_disk_free_bytes(&store->reserves[0]));
     }
     store->log.checkpoint = checkpoint_durable_zxid(checkpoint);
+    if (op->restored && result->err == 0) {
+        chapters_begin_new(&store->chapters, &store->state, &checkpoint->live,
+                           true);
+        /* Make the next write complete the log segment, so that the operator
+         * can undo the restore from the archive without delay. */
+        store->log.began_ms -= store->log.archive_ms;
+    }
     store_begin_chapter_if_due(store);
     checkpoint->flush_requested =
         log_count_segments_after(&store->log, store->log.checkpoint) >

@@ -271,11 +271,6 @@ static int finish_snapshot(struct store *store, const struct store_op *op,
     if (!op->lost_txns) {
         log_retain_all_for_history(&store->log);
     }
-    if (op->zxid_committed != 0 && store->log.archive_ms > 0) {
-        /* A restore is replacing the leader's fully committed log. Archive that
-         * log, so that the operator can undo the restore. */
-        err = log_retire_all(&store->log);
-    }
     checkpoint_install_snapshot(&store->checkpoint);
     memcpy(store->checkpoint_dir, store->checkpoint.live.dir, STORE_PATH_SIZE);
     store->log.checkpoint = op->zxid;
@@ -284,7 +279,7 @@ static int finish_snapshot(struct store *store, const struct store_op *op,
                        true);
     log_event(LOG_INFO, "copy_taken", "zxid=0x%llx",
               (unsigned long long)op->zxid);
-    return err;
+    return 0;
 }
 
 static int read_log(struct store *store, const struct store_op *op,

@@ -66,9 +66,6 @@ static void deliver_and_resume_phase(struct zab *zab,
             election_begin(zab, effects);
         }
     } else if (zab_is_leader(zab)) {
-        if (zab->phase == ZAB_PHASE_SYNC) {
-            leader_establish(zab, effects);
-        }
         leader_advance(zab, effects);
     } else if (zab_is_learner(zab)) {
         learner_ack_and_try_serving(zab, effects);
@@ -108,11 +105,6 @@ static void on_tree_chunk(struct zab *zab, const struct store_result *read,
     if (read->payload != NULL && blob_bytes(read->payload).len > 0) {
         effect = zab_emit(effects, ZAB_TREE_CHUNK);
         effect->deliver.payload = blob_ref(read->payload);
-    }
-    if (zab_is_leader(zab)) {
-        /* Restart the leader's timeout, because it cannot become established
-         * until the tree is loaded. */
-        zab->leader.began = zab->ticks;
     }
     if (!none && !read->last) {
         request_checkpoint_chunk(zab, effects);

@@ -321,6 +321,7 @@ void zab_copy_log_metadata(struct zab *zab, const struct zab *from, zxid_t last)
     zab->log.base = from->log.base < last ? from->log.base : last;
     zab->log.latest_checkpoint_zxid = from->log.latest_checkpoint_zxid;
     zab->log.latest_checkpoint_records = from->log.latest_checkpoint_records;
+    zab->log.latest_checkpoint_restore = from->log.latest_checkpoint_restore;
     zab->log.epoch_ends_count = 0;
     for (size_t i = 0; i < from->log.epoch_ends_count &&
                        zxid_epoch(from->log.epoch_ends[i]) < zxid_epoch(last);

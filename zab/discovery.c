@@ -1,8 +1,6 @@
 /* Implements the leader's discovery phase, in which a quorum promises a new
- * epoch. Discovery runs after an election, during an in-place epoch change
- * (docs/internals/zab.md#in-place-epoch-change), and after a restored backup
- * has replaced the data tree. */
-#include "base/check.h"
+ * epoch. Discovery runs after an election and during an in-place epoch change
+ * (docs/internals/zab.md#in-place-epoch-change). */
 #include "zab/zab_internal.h"
 
 static const uint8_t no_cluster[PEER_CLUSTER_ID_SIZE];
@@ -250,7 +248,7 @@ static void answer_follower_info(struct zab *zab, size_t peer,
     const struct zab_peer *learner = &zab->peers[peer];
     uint32_t accepted = learner->sync.epoch_accepted;
 
-    if (!zab_is_leader(zab) || zab->phase == ZAB_PHASE_REPLACING) {
+    if (!zab_is_leader(zab)) {
         return;
     }
     if (!learner->voter && discovery_must_exceed_promise(zab, learner) &&
@@ -519,97 +517,4 @@ void discovery_on_epochs_stored(struct zab *zab, const struct zab_log_op *op,
         zab->leader.epoch_acks |= zab_bit(zab->self);
         leader_establish(zab, effects);
     }
-}
-
-/* ---- Replacing the data tree with a restored backup that replica/ has staged
- * on disk.
- *
- * The restore acts as a single proposal with the next zxid, but is replicated
- * as a snapshot instead of a log record. After draining, the leader installs
- * the staged tree as its checkpoint. Its history is then the longest, and no
- * learner can catch up from a log. The leader sends RESIGN to make the learners
- * reconnect, and starts a new epoch in which they all synchronize by SNAP. The
- * restore is committed once a quorum has the snapshot.
- *
- * If the leader fails before that, the other servers may elect a leader that
- * has the old tree. This server then gets the old tree back by SNAP. */
-
-void replace_tree_begin(struct zab *zab, struct zab_effects *effects)
-{
-    zab->leader.replacing = true;
-    zab_set_phase(zab, ZAB_PHASE_DRAINING);
-    leader_advance(zab, effects);
-}
-
-/* Installs the restored tree as the checkpoint. The tree can take the next
- * zxid, because all proposals have been delivered and no server has a record
- * with that zxid. */
-void replace_tree_install(struct zab *zab, struct zab_effects *effects)
-{
-    struct store_op *op;
-
-    if (zab->snap.state != SNAP_NONE) {
-        return;
-    }
-    op = zab_emit_store_op(zab, STORE_SNAP_END, effects);
-    op->zxid = zab_next_zxid(zab);
-    op->zxid_committed = zab->delivered;
-    zab->snap.state = SNAP_ENDING;
-    zab->snap.zxid = op->zxid;
-    zab->snap.begin_seq = op->seq;
-}
-
-/* Makes the learners reconnect by sending RESIGN with this server as the
- * successor. */
-static void ask_learners_to_reconnect(struct zab *zab,
-                                      struct zab_effects *effects)
-{
-    uint64_t peers = 0;
-    struct peer_msg *msg;
-
-    for (size_t i = 0; i < zab->peers_count; i++) {
-        if (zab->peers[i].sync.stage > LEARNER_INFO_RECEIVED) {
-            peers |= zab_bit(i);
-        }
-    }
-    if (peers != 0) {
-        msg = zab_send(zab, PEER_LINK_LEARNER, peers, PEER_RESIGN, effects);
-        msg->epoch = zab->epoch;
-        msg->resign.successor = zab->config.self_id;
-    }
-    zab->leader.resigned_at = zab->ticks;
-}
-
-void replace_tree_on_installed(struct zab *zab, struct zab_effects *effects)
-{
-    ZAB_MARK(zab, TREE_REPLACED);
-    zab->leader.replacing = false;
-    ring_clear(&zab->barriers);
-    zab->rounds.done = zab->rounds.sent;
-    zab_set_role(zab, ZAB_LOOKING, "the data tree is being replaced", effects);
-    zab_set_phase(zab, ZAB_PHASE_REPLACING);
-    ask_learners_to_reconnect(zab, effects);
-}
-
-/* Starts discovery once the learners have closed their links in response to
- * RESIGN, or after a timeout. The leader does not close the links first,
- * because a TCP reset could discard the RESIGN. */
-void replace_tree_try_discovery(struct zab *zab, struct zab_effects *effects)
-{
-    bool waited = zab->ticks - zab->leader.resigned_at >= RESIGN_TICKS;
-
-    CHECK(zab->phase == ZAB_PHASE_REPLACING);
-    for (size_t i = 0; i < zab->peers_count; i++) {
-        if (zab->peers[i].sync.stage > LEARNER_INFO_RECEIVED && !waited) {
-            return;
-        }
-    }
-    for (size_t i = 0; i < zab->peers_count; i++) {
-        if (zab->peers[i].sync.stage > LEARNER_INFO_RECEIVED) {
-            zab_drop_peer(zab, PEER_LINK_LEARNER, i,
-                          "the learner did not reconnect for the new epoch",
-                          effects);
-        }
-    }
-    discovery_begin(zab, effects);
 }

@@ -20,7 +20,6 @@ static const unsigned allowed_roles[ZAB_PHASES_COUNT] = {
     [ZAB_PHASE_SYNC] = ROLE(LOOKING) | ROLE(LEADING),
     [ZAB_PHASE_LEADING] = ROLE(LEADING),
     [ZAB_PHASE_DRAINING] = ROLE(LEADING),
-    [ZAB_PHASE_REPLACING] = ROLE(LOOKING),
 };
 #undef ROLE
 

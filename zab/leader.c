@@ -166,9 +166,7 @@ void leader_advance(struct zab *zab, struct zab_effects *effects)
         /* Send the delayed COMMITs of this epoch before any RESIGN or NEW_EPOCH
          * (rule EndOfEpoch in docs/internals/zab.md). */
         sync_flush_delayed_commits(zab, UINT64_MAX, effects);
-        if (zab->leader.replacing) {
-            replace_tree_install(zab, effects);
-        } else if (!must_transfer_leadership(zab)) {
+        if (!must_transfer_leadership(zab)) {
             discovery_begin(zab, effects);
         } else if (zab->leader.resigned_to != 0) {
             finish_resign(zab, effects);
@@ -184,11 +182,8 @@ void leader_establish(struct zab *zab, struct zab_effects *effects)
 {
     uint64_t acked = 0;
 
-    /* If a restored tree is still loading, boot.c calls this function again
-     * afterwards. */
     if ((zab->leader.epoch_acks & zab_bit(zab->self)) == 0 ||
-        !quorum_reached(&zab->quorum, zab->leader.epoch_acks) ||
-        zab->tree != ZAB_TREE_LOADED) {
+        !quorum_reached(&zab->quorum, zab->leader.epoch_acks)) {
         return;
     }
     zab_set_phase(zab, ZAB_PHASE_LEADING);
@@ -473,10 +468,6 @@ void leader_on_tick(struct zab *zab, struct zab_effects *effects)
 {
     const char *why;
 
-    if (zab->phase == ZAB_PHASE_REPLACING) {
-        replace_tree_try_discovery(zab, effects);
-        return;
-    }
     drop_timed_out_learners(zab, effects);
     why = leader_step_down_reason(zab);
     if (why != NULL) {
@@ -513,9 +504,7 @@ void leader_raise_epoch(struct zab *zab, uint32_t epoch,
 
 void leader_on_link_down(struct zab *zab, struct zab_effects *effects)
 {
-    if (zab->phase == ZAB_PHASE_REPLACING) {
-        replace_tree_try_discovery(zab, effects);
-    } else if (zab->leader.resigned_to != 0) {
+    if (zab->leader.resigned_to != 0) {
         finish_resign(zab, effects);
     }
 }

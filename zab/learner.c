@@ -299,8 +299,8 @@ static void on_ping(struct zab *zab, const struct peer_msg *msg,
 }
 
 /* Returns true if the server is a voter other than this one. The resigning
- * leader itself qualifies, because it names itself as the successor after
- * restoring a backup. */
+ * leader itself qualifies, because releases up to 0.4.0 name themselves as the
+ * successor after restoring a backup. */
 static bool can_follow(const struct zab *zab, uint64_t id)
 {
     for (size_t i = 0; i < zab->peers_count; i++) {

@@ -48,7 +48,6 @@
     X(OBSERVER_INFORMED, "observer: informed")                                 \
     X(RESIGNED, "leader: transferred leadership")                              \
     X(SUCCESSOR, "follower: was named successor")                              \
-    X(TREE_REPLACED, "leader: data tree was replaced")                         \
     X(DIVERGED, "learner: tree diverged from the leader's")                    \
     X(COMMITTED_AHEAD, "learner: committed before the local write")            \
     X(UNCOMMITTED_TAIL_KEPT, "leader: committed the tail of its log")          \

@@ -17,8 +17,7 @@ static const unsigned allowed_next[ZAB_PHASES_COUNT] = {
     [ZAB_PHASE_DISCOVERY] = TO(DISCOVERY) | TO(SYNC) | TO_END,
     [ZAB_PHASE_SYNC] = TO(DISCOVERY) | TO(LEADING) | TO_END,
     [ZAB_PHASE_LEADING] = TO(DRAINING) | TO_END,
-    [ZAB_PHASE_DRAINING] = TO(DISCOVERY) | TO(REPLACING) | TO_END,
-    [ZAB_PHASE_REPLACING] = TO(DISCOVERY) | TO_END,
+    [ZAB_PHASE_DRAINING] = TO(DISCOVERY) | TO_END,
 };
 #undef TO
 #undef TO_END
@@ -126,7 +125,6 @@ const char *zab_phase_name(const struct zab *zab)
         [ZAB_PHASE_SYNC] = "sync",
         [ZAB_PHASE_LEADING] = "leading",
         [ZAB_PHASE_DRAINING] = "draining",
-        [ZAB_PHASE_REPLACING] = "replacing",
         [ZAB_PHASE_DAMAGED] = "damaged",
     };
 

@@ -459,8 +459,14 @@ static bool snapshot_is_cheaper(const struct zab *zab, zxid_t common)
 {
     uint64_t missing = zxid_counter(zab->log.latest_checkpoint_zxid);
 
-    if (zab->config.snap_missing_min == 0 ||
-        common >= zab->log.latest_checkpoint_zxid) {
+    if (common >= zab->log.latest_checkpoint_zxid) {
+        return false;
+    }
+    /* A restore discards the result of all earlier transactions. */
+    if (common < zab->log.latest_checkpoint_restore) {
+        return true;
+    }
+    if (zab->config.snap_missing_min == 0) {
         return false;
     }
     if (zxid_epoch(common) == zxid_epoch(zab->log.latest_checkpoint_zxid)) {

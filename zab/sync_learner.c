@@ -68,7 +68,8 @@ static const char *on_trunc(struct zab *zab, zxid_t zxid,
 }
 
 /* Returns true if the history may be a restored backup that was never
- * committed. Such a history is a checkpoint with no later records. A restore
+ * committed, which only a leader of release 0.4.0 or earlier can cause. Such a
+ * history is a checkpoint with no later records. That kind of restore
  * is followed by an epoch change, so a checkpoint from the leader's epoch does
  * not qualify. */
 static bool may_be_uncommitted_restore(const struct zab *zab)
@@ -227,10 +228,6 @@ static void on_snapshot_rejected(struct zab *zab, struct zab_effects *effects)
     discard_partial_tree(zab, effects);
     if (zab->phase == ZAB_PHASE_SYNCING) {
         zab_return_to_election(zab, "the snapshot is incomplete", effects);
-    } else if (zab->phase == ZAB_PHASE_DRAINING) {
-        /* The restore failed, so keep leading with the old tree. */
-        zab->leader.replacing = false;
-        leader_advance(zab, effects);
     } else {
         resume_after_snapshot(zab, effects);
     }
@@ -312,14 +309,6 @@ void sync_learner_on_result(struct zab *zab, const struct store_result *result,
         }
     } else if (result->type == STORE_SNAP_END) {
         reset_log_to_snapshot(zab);
-        /* The leader has installed a restored backup, which does not change the
-         * membership. */
-        if (zab->phase == ZAB_PHASE_DRAINING) {
-            replace_tree_on_installed(zab, effects);
-            boot_reload(zab, effects);
-            replace_tree_try_discovery(zab, effects);
-            return;
-        }
         members_replace(zab, &result->members, effects);
         if (zab->tree == ZAB_TREE_LOADING) {
             ZAB_MARK(zab, TREE_RECEIVED);

@@ -252,11 +252,6 @@ static const char *on_learner_message(struct zab *zab, size_t peer,
         return "received a message for the leader, but this server is not the "
                "leader";
     }
-    if (zab->phase == ZAB_PHASE_REPLACING) {
-        /* Ignore the message, because the learner is about to close this link
-         * and reconnect. */
-        return NULL;
-    }
     switch (msg->type) {
         case PEER_ACK_EPOCH:
             discovery_on_ack_epoch(zab, peer, msg, effects);
@@ -492,6 +487,7 @@ static void dispatch_input(struct zab *zab, const struct zab_input *input,
         case ZAB_IN_CHECKPOINT:
             zab->log.latest_checkpoint_zxid = input->checkpoint.zxid;
             zab->log.latest_checkpoint_records = input->checkpoint.records;
+            zab->log.latest_checkpoint_restore = input->checkpoint.restore;
             break;
         case ZAB_IN_RESIGN:
             if (input->peer_id != 0) {
@@ -499,10 +495,6 @@ static void dispatch_input(struct zab *zab, const struct zab_input *input,
             } else {
                 on_resign(zab, effects);
             }
-            break;
-        case ZAB_IN_REPLACE:
-            CHECK(zab_can_propose(zab));
-            replace_tree_begin(zab, effects);
             break;
         case ZAB_IN_RAISE:
             CHECK(zab->role == ZAB_LEADING);

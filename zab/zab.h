@@ -129,10 +129,6 @@ enum zab_input_type {
      * peer_id is 0, any voter may take over, and this server never leads
      * again. */
     ZAB_IN_RESIGN,
-    /* Replaces the data tree with one that has been staged on disk with the
-     * zxid zab_next_zxid(). Allowed only while zab_can_propose() returns
-     * true. */
-    ZAB_IN_REPLACE,
     /* Leader only. Moves to an epoch higher than the given one without an
      * election. Ignored if that is not currently possible. */
     ZAB_IN_RAISE,
@@ -166,6 +162,7 @@ struct zab_input {
         struct {
             zxid_t zxid;
             uint64_t records;
+            zxid_t restore; /* The checkpoint's last restore, or 0. */
         } checkpoint;
         /* The result and its payload are borrowed. */
         const struct store_result *result;
@@ -321,8 +318,9 @@ bool zab_cluster_id(const struct zab *zab, uint8_t id[PEER_CLUSTER_ID_SIZE]);
  * was known to be committed at startup. */
 bool zab_has_tree(const struct zab *zab);
 /* Returns true if the entire data tree is known to be committed. A tree
- * installed from a snapshot may be a restored backup that was never committed,
- * so the result is false until a transaction follows the snapshot. */
+ * installed from a snapshot may be a backup that release 0.4.0 or earlier
+ * restored but never committed, so the result is false until a transaction
+ * follows the snapshot. */
 bool zab_tree_is_committed(const struct zab *zab);
 /* Returns the name of the protocol phase for display. Unlike the role, the
  * phase is also informative while the server is LOOKING. */

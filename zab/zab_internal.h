@@ -264,18 +264,6 @@ void discovery_on_epochs_stored(struct zab *zab, const struct zab_log_op *op,
 bool discovery_must_exceed_promise(const struct zab *zab,
                                    const struct zab_peer *learner);
 
-/* Handles ZAB_IN_REPLACE by starting to drain outstanding proposals. */
-void replace_tree_begin(struct zab *zab, struct zab_effects *effects);
-/* Tells the store to install the staged tree as the checkpoint. Called once all
- * proposals have been delivered. */
-void replace_tree_install(struct zab *zab, struct zab_effects *effects);
-/* Stops serving and tells the learners to reconnect. Called once the store has
- * installed the staged tree. */
-void replace_tree_on_installed(struct zab *zab, struct zab_effects *effects);
-/* Starts discovery for a new epoch once all learners have disconnected or
- * RESIGN_TICKS have passed. Called only in ZAB_PHASE_REPLACING. */
-void replace_tree_try_discovery(struct zab *zab, struct zab_effects *effects);
-
 /* ---- sync_leader.c (leader) */
 
 /* Chooses DIFF, TRUNC or SNAP synchronization for a learner based on its

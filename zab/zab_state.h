@@ -46,8 +46,6 @@ enum zab_phase {
     ZAB_PHASE_LEADING, /* Leader: broadcasting proposals. */
     /* Leader: finishing outstanding proposals and accepting no new ones. */
     ZAB_PHASE_DRAINING,
-    /* Leader: waiting for learners to reconnect after a backup was restored. */
-    ZAB_PHASE_REPLACING,
     /* Stopped after a fatal error, such as corrupt data on disk. */
     ZAB_PHASE_DAMAGED,
     ZAB_PHASES_COUNT,
@@ -255,6 +253,7 @@ struct zab_log {
      * choose between DIFF and SNAP. */
     zxid_t latest_checkpoint_zxid;
     uint64_t latest_checkpoint_records;
+    zxid_t latest_checkpoint_restore; /* Its last restore, or 0. */
     /* The last zxid of each epoch in the local history, in ascending order. */
     zxid_t *epoch_ends;
     size_t epoch_ends_count, epoch_ends_capacity;
@@ -344,9 +343,6 @@ struct zab_leader {
     /* Learners for which the COMMIT or INFORM of `announced` is currently being
      * delayed. */
     uint64_t held;
-    /* True if the leader is draining in order to install a restored data
-     * tree. */
-    bool replacing;
     /* Learners that were sent RESIGN. If nonzero, the leader is only waiting
      * for them to disconnect. */
     uint64_t resigned_to;
@@ -530,7 +526,7 @@ static inline bool zab_is_established(const struct zab *zab)
 static inline bool zab_is_leader(const struct zab *zab)
 {
     return zab->phase >= ZAB_PHASE_DISCOVERY &&
-           zab->phase <= ZAB_PHASE_REPLACING;
+           zab->phase <= ZAB_PHASE_DRAINING;
 }
 
 /* Returns true in every learner phase, including those before the server serves

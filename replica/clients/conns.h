@@ -232,7 +232,7 @@ enum forwarded_kind {
     WAIT_UPGRADE, /* The upgrade of a local session to a global one. */
     WAIT_RESUME,
     WAIT_END,  /* The closing of a session that its client tried to resume. */
-    WAIT_DISK, /* A local disk operation for backup.c or restore.c. */
+    WAIT_DISK, /* A disk read for backup.c, or the commit of a restore. */
 };
 /* A request that is waiting for its result from the leader or the disk. */
 struct forwarded_request {

@@ -83,7 +83,8 @@ void local_session_close(struct replica *r, struct conn *conn,
 
 static void send_upgrade_request(struct replica *r, struct conn *conn)
 {
-    struct peer_msg msg = {.type = PEER_OPEN_SESSION};
+    struct peer_msg msg = {.type = PEER_OPEN_SESSION,
+                           .zxid = r->zxid_delivered};
 
     msg.open_session.origin_request =
         forwarded_add(r, &(struct forwarded_request){.conn_id = conn_id(conn),

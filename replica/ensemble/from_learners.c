@@ -187,6 +187,15 @@ static bool check_owner(struct replica *r, struct origin *origin)
     return true;
 }
 
+/* Returns true if a learner sent a message for a local session before it had
+ * applied a restore. The restore closes that session, but the leader cannot
+ * tell from its own session table. Older releases send the zxid 0. */
+static bool predates_restore(const struct replica *r,
+                             const struct peer_msg *msg)
+{
+    return msg->zxid != 0 && msg->zxid < r->role.restore_zxid;
+}
+
 static void handle_write_request(struct replica *r, uint64_t server_id,
                                  const struct peer_msg *msg)
 {
@@ -199,7 +208,9 @@ static void handle_write_request(struct replica *r, uint64_t server_id,
         return;
     }
     origin.cxid = request.xid;
-    if (check_owner(r, &origin)) {
+    if (predates_restore(r, msg)) {
+        propose_rejection(r, &origin, ZK_SESSION_EXPIRED);
+    } else if (check_owner(r, &origin)) {
         leader_handle_request(r, &origin, &request,
                               blob_bytes(msg->payloads[0]));
     }
@@ -234,6 +245,11 @@ static void dispatch_learner_request(struct replica *r, uint64_t server_id,
                 drop_learner_link(r, via,
                                   "the learner tried to create a session that "
                                   "already exists");
+            } else if (predates_restore(r, msg)) {
+                /* The protocol has no message that rejects an upgrade. */
+                drop_learner_link(r, via,
+                                  "the learner tried to upgrade a local "
+                                  "session that a restore has closed");
             } else {
                 owner_on_open_session(r, server_id, msg);
             }

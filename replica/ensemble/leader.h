@@ -80,9 +80,10 @@ struct role {
     /* Requests wait until this zxid is applied. It belongs to the last
      * automatic change of the membership or of /zookeeper/config. */
     zxid_t quiet_zxid;
-    /* The zxid of the last proposed membership record or redaction. A restore
-     * copies both from the applied state, so it must wait for this zxid. */
-    zxid_t preserved_zxid;
+    /* True from the client's last restore request until the restore is applied
+     * or aborted. Nothing else may be proposed during that time. */
+    bool restoring;
+    zxid_t restore_zxid; /* The last restore that this leader proposed, or 0. */
     /* The time of the last attempt to transfer leadership because the disk was
      * nearly full, or 0. */
     int64_t left_full_disk_ms;
@@ -245,6 +246,11 @@ void propose_prepared_request(struct replica *r, const struct origin *origin,
                               struct txn *txn,
                               const struct prep_result *result);
 void propose_txn(struct replica *r, const struct txn *txn);
+/* Proposes a part of a restore. op is ZK_OP_RESTORE for the last part, and
+ * otherwise ZK_OP_MULTI. */
+struct restore_part;
+void propose_restore_part(struct replica *r, const struct restore_part *part,
+                          enum zk_op op);
 /* Proposes a transaction together with a membership record. members may be
  * NULL. */
 void propose_txn_with_members(struct replica *r, const struct members *members,

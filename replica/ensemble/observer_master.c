@@ -40,7 +40,7 @@ static bool can_serve_observers(const struct replica *r)
 {
     return r->service.serving && !r->role.leading && r->role.leader_id != 0 &&
            r->route.ends_queued == 0 && zab_role(r->zab) == ZAB_FOLLOWING &&
-           r->status.version >= LEADER_VERSION_MIN &&
+           r->status.version >= LEADER_VERSION_MIN && !r->load.active &&
            zxid_epoch(r->zxid_delivered) <= zab_epoch(r->zab);
 }
 

@@ -59,6 +59,8 @@ void to_leader_send_write(struct replica *r, const struct origin *origin,
         return;
     }
     msg = peer_send(r, r->role.leader_id, PEER_REQUEST);
+    /* See predates_restore() in from_learners.c. */
+    msg->zxid = origin->attachment == 0 ? r->zxid_delivered : 0;
     msg->request.session_id = origin->session_id;
     msg->request.attachment = origin->attachment;
     msg->request.origin_request = origin->request;

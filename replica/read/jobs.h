@@ -421,6 +421,12 @@ bool deliver_continue(struct replica *r);
 void load_begin(struct replica *r);
 /* Loads one chunk of checkpoint records. Takes ownership of payload. */
 void load_chunk(struct replica *r, struct blob *payload);
+/* The following three functions are the steps of a load that a restore shares.
+ * load_verify() finishes the tree, and compares its counts and digests with the
+ * marker record. */
+void load_clear_tree(struct replica *r);
+void load_records(struct replica *r, struct slice list);
+void load_verify(struct replica *r, zxid_t zxid);
 void load_end(struct replica *r, zxid_t zxid);
 
 #endif

@@ -34,13 +34,18 @@ void backup_deinit(struct replica *r)
 uint64_t disk_add_pending_request(struct replica *r, struct conn *conn,
                                   const struct client_frame *frame)
 {
+    bool audited = frame->op->kind == ZK_OP_WRITE &&
+                   !slice_is_absent(r->config.audit_user);
     uint64_t request = forwarded_add(
-        r, &(struct forwarded_request){.conn_id = conn_id(conn),
-                                       .received_ms = r->now_ms,
-                                       .xid = frame->header.xid,
-                                       .bytes = (uint32_t)frame->bytes.len,
-                                       .op = frame->op->op,
-                                       .kind = WAIT_DISK});
+        r, &(struct forwarded_request){
+               .conn_id = conn_id(conn),
+               .received_ms = r->now_ms,
+               .xid = frame->header.xid,
+               .bytes = (uint32_t)frame->bytes.len,
+               .op = frame->op->op,
+               .kind = WAIT_DISK,
+               .audit =
+                   audited ? audit_save_request(r, conn, frame->bytes) : NULL});
 
     reply_queue_push_placeholder(conn_reply_queue(r, conn), request);
     conn_inc_outstanding(r, conn);

@@ -40,7 +40,8 @@ static size_t dirty_count(const struct replica *r)
 bool checkpoint_due(const struct replica *r)
 {
     if (r->checkpoint.dirty_since_ms == 0 || r->checkpoint.seq != 0 ||
-        r->load.active || r->load.tree_outdated || r->job.type != JOB_NONE) {
+        r->load.active || r->load.tree_outdated || r->job.type != JOB_NONE ||
+        restore_is_staged(r)) {
         return false;
     }
     return dirty_count(r) >= r->config.checkpoint_records ||
@@ -78,8 +79,12 @@ void checkpoint_start(struct replica *r)
 
 bool checkpoint_waits_for_disk(const struct replica *r)
 {
-    return r->job.type == JOB_CHECKPOINT &&
-           r->checkpoint.parts_unwritten >= PARTS_UNWRITTEN_MAX;
+    bool full = r->checkpoint.parts_unwritten >= PARTS_UNWRITTEN_MAX;
+
+    if (r->staged.phase != RESTORE_STAGING) {
+        return full || r->checkpoint.seq != 0;
+    }
+    return full && r->job.type == JOB_CHECKPOINT;
 }
 
 void disk_submit_op(struct replica *r, struct store_op *op)
@@ -105,23 +110,38 @@ static void encode_checkpoint_marker(struct replica *r, struct buf *list)
     record_put_marker(list, &marker);
 }
 
-static void send_part(struct replica *r, struct slice records, bool last)
+/* Completes and submits the operation for one part of a checkpoint. */
+static void send_part(struct replica *r, struct store_op op)
 {
-    struct store_op op = {
-        .type = STORE_CHECKPOINT,
-        .zxid = r->zxid_delivered,
-        .more = !last,
-        .payload = blob_copy(records),
-        .tree_bytes =
-            tree_data_size(r->tree) + tree_acls_size(r->tree) +
-            RECORD_BYTES * (tree_count(r->tree) + session_count(r->sessions)),
-    };
-
+    /* Do not send the part if a snapshot from the leader has been written in
+     * the meantime. This checkpoint describes the old tree, and the store has
+     * already discarded the earlier parts. */
+    if (r->load.tree_outdated) {
+        blob_unref(op.payload);
+        return;
+    }
+    op.type = STORE_CHECKPOINT;
+    op.zxid = r->zxid_delivered;
+    op.tree_bytes =
+        tree_data_size(r->tree) + tree_acls_size(r->tree) +
+        RECORD_BYTES * (tree_count(r->tree) + session_count(r->sessions));
     disk_submit_op(r, &op);
     r->checkpoint.parts_unwritten++;
-    if (last) {
+    if (!op.more) {
         r->checkpoint.seq = r->checkpoint.store_seq;
     }
+}
+
+void checkpoint_send_part(struct replica *r, struct blob *records)
+{
+    send_part(r, (struct store_op){.payload = records, .more = true});
+}
+
+void checkpoint_finish_restore(struct replica *r, struct blob *records)
+{
+    r->checkpoint.pending_zxid = r->zxid_delivered;
+    r->checkpoint.started_ms = r->now_ms;
+    send_part(r, (struct store_op){.payload = records, .restored = true});
 }
 
 bool checkpoint_continue(struct replica *r, struct job *job)
@@ -137,12 +157,8 @@ bool checkpoint_continue(struct replica *r, struct job *job)
                (size_t)r->config.slice_units * PART_BYTES_PER_UNIT) {
         return false;
     }
-    /* Do not send the part if a snapshot from the leader has been written in
-     * the meantime. This checkpoint describes the old tree, and the store has
-     * already discarded the earlier parts. */
-    if (!r->load.tree_outdated) {
-        send_part(r, buf_bytes(&job->bytes), last);
-    }
+    send_part(r, (struct store_op){.payload = blob_copy(buf_bytes(&job->bytes)),
+                                   .more = !last});
     buf_clear(&job->bytes);
     return last;
 }
@@ -181,12 +197,12 @@ void checkpoint_on_store_result(struct replica *r,
          * from the leader and not this checkpoint. */
         return;
     }
-    report_to_zab(r,
-                  &(struct zab_input){
-                      .type = ZAB_IN_CHECKPOINT,
-                      .checkpoint = {.zxid = r->checkpoint.zxid,
-                                     .records = tree_count(r->tree) +
-                                                session_count(r->sessions)}});
+    report_to_zab(r, &(struct zab_input){
+                         .type = ZAB_IN_CHECKPOINT,
+                         .checkpoint = {.zxid = r->checkpoint.zxid,
+                                        .records = tree_count(r->tree) +
+                                                   session_count(r->sessions),
+                                        .restore = last_restore_zxid(r)}});
     /* Keep the log entries that are still being sent to a learner. A later
      * purge removes them. */
     op.zxid = zab_max_purgeable_zxid(r->zab);

@@ -30,6 +30,23 @@ struct checkpoint {
     int64_t dirty_since_ms;
 };
 
+enum restore_phase {
+    RESTORE_STAGING,  /* The tree is not being replaced. */
+    RESTORE_DELETING, /* Adding deletions of the old tree to the checkpoint. */
+    RESTORE_LOADING,  /* Adding the parts to the tree and the checkpoint. */
+    RESTORE_WRITING,  /* Waiting for the checkpoint to become durable. */
+};
+
+/* The restore whose log records are being applied (restore_apply.c). */
+struct staged_restore {
+    enum restore_phase phase;
+    struct ring parts; /* The records of each part (struct blob *). */
+    size_t bytes;      /* The total size of the backup's parts so far. */
+    /* The next session and znode to delete from the checkpoint, or NULL. */
+    const struct session *old_session;
+    const struct znode *old_znode;
+};
+
 /* ---- checkpoint.c */
 bool checkpoint_due(const struct replica *r);
 /* Returns true if transactions must wait for the current checkpoint to be
@@ -39,9 +56,13 @@ void checkpoint_start(struct replica *r);
 /* Encodes the next batch of changed records. Returns true once the checkpoint
  * has been collected completely. */
 bool checkpoint_continue(struct replica *r, struct job *job);
-/* Returns true if the job is a checkpoint that must wait for the disk
+/* Returns true if a checkpoint job or a restore must wait for the disk
  * thread. */
 bool checkpoint_waits_for_disk(const struct replica *r);
+/* These functions write the checkpoint of a restore, and take ownership of
+ * records. The last part must contain the marker. */
+void checkpoint_send_part(struct replica *r, struct blob *records);
+void checkpoint_finish_restore(struct replica *r, struct blob *records);
 void checkpoint_on_store_result(struct replica *r,
                                 const struct store_result *result);
 /* Submits a store operation on behalf of the replica instead of zab. Its
@@ -51,8 +72,8 @@ void disk_submit_op(struct replica *r, struct store_op *op);
 /* ---- backup.c */
 void backup_init(struct replica *r);
 void backup_deinit(struct replica *r);
-/* Registers a client request that is waiting for the local disk, and returns
- * its request ID. */
+/* Registers a client request that is waiting for the local disk or for a
+ * restore, and returns its request ID. */
 uint64_t disk_add_pending_request(struct replica *r, struct conn *conn,
                                   const struct client_frame *frame);
 enum frame_outcome backup_handle_request(struct replica *r, struct conn *conn,
@@ -65,9 +86,25 @@ void backup_tick(struct replica *r);
 void restore_init(struct replica *r);
 enum frame_outcome restore_handle_request(struct replica *r, struct conn *conn,
                                           const struct client_frame *frame);
-void restore_on_store_result(struct replica *r,
-                             const struct store_result *result);
+/* Returns true if restore_propose() has work that it can do now. */
+bool restore_proposal_due(const struct replica *r);
+void restore_propose(struct replica *r);
+/* Replies to the client, if this server proposed the restore that is about to
+ * replace the tree. */
+void restore_on_committed(struct replica *r);
 void restore_tick(struct replica *r);
 void restore_deinit(struct replica *r);
+
+/* ---- restore_apply.c */
+void restore_apply_init(struct replica *r);
+void restore_apply_deinit(struct replica *r);
+/* Stages the part of a restore that a committed transaction carries. Discards
+ * the staged parts if the transaction does not continue them. */
+void restore_stage_txn(struct replica *r, struct slice payload);
+void restore_discard_staged(struct replica *r);
+/* Does the next piece of work for a ZK_OP_RESTORE transaction. Returns true
+ * once the tree has been replaced. Must not be called while
+ * checkpoint_waits_for_disk() is true. */
+bool restore_apply_continue(struct replica *r);
 
 #endif

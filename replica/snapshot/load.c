@@ -14,14 +14,14 @@
 
 #define SCRATCH_SIZE ((size_t)4 * 1024)
 
-/* Returns the czxid of /zookeeper/config, which is the zxid at which the tree
- * was last restored from a backup (see restore.c). */
-static zxid_t last_restore_zxid(const struct replica *r)
+void load_clear_tree(struct replica *r)
 {
-    struct zk_stat stat;
-
-    znode_stat(tree_find(r->tree, SLICE_LITERAL("/zookeeper/config")), &stat);
-    return (zxid_t)stat.czxid;
+    r->load.marker_seen = false;
+    r->checkpoint.dirty_since_ms = 0;
+    r->checkpoint.txns = 0;
+    r->checkpoint.txn_bytes = 0;
+    tree_load_begin(r->tree);
+    session_load_begin(r->sessions);
 }
 
 void load_begin(struct replica *r)
@@ -44,16 +44,11 @@ void load_begin(struct replica *r)
     r->load.tree_outdated = r->load.count <= r->load.last_outdated;
     r->checkpoint.seq = 0;
     r->digests.count = 0;
-    r->load.marker_seen = false;
     members_record_set(r, 0, NULL);
     r->zxid_delivered = 0;
     r->epochs.size = 0;
-    r->checkpoint.dirty_since_ms = 0;
-    r->checkpoint.txns = 0;
-    r->checkpoint.txn_bytes = 0;
     r->load.restored = last_restore_zxid(r);
-    tree_load_begin(r->tree);
-    session_load_begin(r->sessions);
+    load_clear_tree(r);
 }
 
 static int load_entry(struct replica *r, const struct record_entry *entry,
@@ -96,9 +91,8 @@ static int load_entry(struct replica *r, const struct record_entry *entry,
     }
 }
 
-void load_chunk(struct replica *r, struct blob *payload)
+void load_records(struct replica *r, struct slice list)
 {
-    struct slice list = blob_bytes(payload);
     struct slice ahead = list;
     /* Do not use the step's arena, which would accumulate the decoded ACL of
      * every znode in every chunk that the step loads. */
@@ -129,24 +123,23 @@ void load_chunk(struct replica *r, struct blob *payload)
             err_text(err))
             ->log.damage = true;
     }
+}
+
+void load_chunk(struct replica *r, struct blob *payload)
+{
+    load_records(r, blob_bytes(payload));
     blob_unref(payload);
     if (r->route.queue.count < CHUNKS_WAITING_MAX) {
         budget_yield(&r->budget); /* Load only one chunk per step. */
     }
 }
 
-/* Finishes loading, and verifies the counts and digests against the
- * checkpoint's marker record. */
-void load_end(struct replica *r, zxid_t zxid)
+void load_verify(struct replica *r, zxid_t zxid)
 {
     const struct marker_record *marker = &r->load.marker;
 
     CHECK(r->load.active);
     tree_load_end(r->tree);
-    r->load.active = false;
-    r->zxid_delivered = zxid;
-    r->zxid_permissions = zxid;
-    r->checkpoint.zxid = zxid;
     if (zxid == 0 && !r->load.marker_seen) {
         return; /* There was no checkpoint to load. */
     }
@@ -179,6 +172,15 @@ void load_end(struct replica *r, zxid_t zxid)
                     (unsigned long long)zxid, tree_count(r->tree),
                     session_count(r->sessions));
     }
+}
+
+void load_end(struct replica *r, zxid_t zxid)
+{
+    load_verify(r, zxid);
+    r->load.active = false;
+    r->zxid_delivered = zxid;
+    r->zxid_permissions = zxid;
+    r->checkpoint.zxid = zxid;
     if (last_restore_zxid(r) != r->load.restored) {
         local_sessions_drop_all(r);
     }

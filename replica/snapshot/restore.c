@@ -1,21 +1,33 @@
-/* Restores a backup. A client sends the leader a new tree, which atomically
- * replaces the current one (docs/internals/zab.md#restoring-a-backup).
+/* Receives a backup from a client and proposes it, on the leader
+ * (docs/internals/zab.md#restoring-a-backup). restore_apply.c applies the
+ * resulting log records on every server.
  *
- * The records are written to a staged checkpoint on disk and also loaded into a
- * separate tree. That tree detects invalid records before anything is changed,
- * and provides the digest for the checkpoint's marker. */
+ * Nothing is proposed until the whole backup has arrived. The records are kept
+ * in memory and are also loaded into a separate tree. That tree detects invalid
+ * records, and provides the digest for the checkpoint's marker. */
 #include "base/bytes.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "proto/path.h"
 #include "proto/recovery.h"
+#include "proto/restore_part.h"
 #include "replica/replica_internal.h"
 
 /* The highest epoch allowed in a restored znode. A higher one would leave too
  * few epochs for future elections. */
 #define EPOCH_MAX (UINT32_MAX / 2)
-/* The size limit of one record, which may span several requests. */
-#define RECORD_MAX ((size_t)80 * 1024 * 1024)
+/* The size limit of one record, which may span several requests. The record
+ * must fit into a message between servers. */
+#define RECORD_MAX \
+    ((size_t)PEER_FRAME_SIZE_MAX - 2 * (size_t)PEER_HEADER_RESERVE)
+/* Determines the size of a part, which is this value times config.slice_units
+ * (256 kB by default), unless the part is a single larger record. */
+#define PART_BYTES_PER_UNIT 64
+/* The maximum number of parts that are proposed but not applied yet. */
+#define PARTS_IN_FLIGHT_MAX 8
+/* A restore needs this multiple of the backup's size on disk: once for the log,
+ * and twice while the checkpoint is sorted. */
+#define DISK_FACTOR 3
 #define RECORD_HEADER ((size_t)8)
 #define CRC_SIZE ((size_t)4)
 /* The number of batches of znodes that each tick frees from the tree of a
@@ -25,71 +37,88 @@
 
 struct restore {
     uint64_t conn_id; /* 0 if no restore is in progress. */
-    uint64_t request; /* The ID of the pending request. */
-    uint64_t seq;     /* The sequence number of the pending disk write. */
+    uint64_t session_id;
+    /* The ID of the ZK_RESTORE_END request, or 0 if it has not arrived. */
+    uint64_t request;
     /* The tree being restored, a discarded tree that is being freed, or
      * NULL. */
     struct tree *tree;
-    struct buf rest; /* The received bytes of an incomplete record. */
-    zxid_t last;     /* The highest zxid in the received znodes. */
+    struct buf rest;     /* The received bytes of an incomplete record. */
+    zxid_t last;         /* The highest zxid in the received znodes. */
+    struct ring parts;   /* The parts that remain to propose (struct blob *). */
+    struct buf part;     /* The records that follow `parts`. */
+    uint64_t bytes;      /* The total size of the received records. */
+    bool begun;          /* True once the first part has been proposed. */
+    bool has_redactions; /* True once the redactions have been added. */
+    bool ended;          /* True once the last part has been proposed. */
 };
 
 void restore_init(struct replica *r)
 {
     r->restore = MEM_NEW(struct restore);
+    ring_init(&r->restore->parts, sizeof(struct blob *));
+}
+
+/* Discards the received records. restore_tick() frees the znodes of the
+ * temporary tree incrementally. */
+static void discard_records(struct restore *restore)
+{
+    for (; restore->parts.count > 0; ring_pop(&restore->parts)) {
+        blob_unref(*(struct blob **)ring_at(&restore->parts, 0));
+    }
+    buf_deinit(&restore->rest);
+    buf_deinit(&restore->part);
+    if (restore->tree != NULL) {
+        tree_load_begin(restore->tree);
+    }
 }
 
 void restore_deinit(struct replica *r)
 {
+    discard_records(r->restore);
     tree_destroy(r->restore->tree);
-    buf_deinit(&r->restore->rest);
+    ring_deinit(&r->restore->parts);
     mem_free(r->restore);
 }
 
-static void submit_staging_op(struct replica *r, enum store_op_type type,
-                              struct slice list)
+/* Ends the restore on the leader, whether or not it has succeeded. */
+static void end_restore(struct replica *r)
 {
-    struct store_op op = {.type = type};
+    struct restore *restore = r->restore;
 
-    if (type == STORE_SNAP_CHUNK) {
-        op.payload = blob_copy(list);
-    }
-    disk_submit_op(r, &op);
-    r->restore->seq = r->checkpoint.store_seq;
+    discard_records(restore);
+    *restore = (struct restore){.tree = restore->tree, .parts = restore->parts};
+    r->role.restoring = false;
+    r->conns.inboxes_wake |= any_inbox_has_frames(r);
 }
 
-/* Rejects the request that is waiting for the disk, if there is one, because
- * its result will be ignored. */
-static void reject_pending_request(struct replica *r)
+/* Returns the reason why the ensemble cannot complete a restore, or ZK_OK. */
+static enum zk_code check_ensemble(const struct replica *r)
 {
-    struct forwarded_request wait;
-
-    if (forwarded_take_request(r, r->restore->request, &wait)) {
-        replies_complete_rejection(r, r->restore->request, &wait,
-                                   &(struct barrier){.code = ZK_BAD_ARGUMENTS});
+    if (!peers_support_version(r, PEER_VERSION_LOGGED_RESTORE)) {
+        return ZK_UNIMPLEMENTED;
     }
+    return status_disk_low(r) ? ZK_QUOTA_EXCEEDED : ZK_OK;
 }
 
 static enum zk_code begin_restore(struct replica *r, const struct conn *conn)
 {
     struct restore *restore = r->restore;
+    enum zk_code code = check_ensemble(r);
 
     if (restore->conn_id != 0 && restore->conn_id != conn_id(conn) &&
         conn_find(r, restore->conn_id) != NULL) {
         return ZK_THROTTLED_OP; /* Another client is already restoring. */
     }
-    if (status_disk_low(r)) {
-        return ZK_QUOTA_EXCEEDED;
+    if (code != ZK_OK) {
+        return code;
     }
-    reject_pending_request(r);
     if (restore->tree == NULL) {
         restore->tree = tree_create(bytes_load64(r->config.entropy));
     }
-    tree_load_begin(restore->tree);
-    buf_clear(&restore->rest);
+    end_restore(r);
     restore->conn_id = conn_id(conn);
-    restore->last = 0;
-    submit_staging_op(r, STORE_SNAP_BEGIN, (struct slice){0});
+    restore->session_id = conn->session_id;
     replica_log(r, REPLICA_INFO, "restore_begins", "session=0x%llx",
                 (unsigned long long)conn->session_id);
     return ZK_OK;
@@ -111,12 +140,32 @@ static size_t complete_records_length(struct slice bytes)
     return at;
 }
 
+static void finish_part(struct restore *restore)
+{
+    *(struct blob **)ring_push(&restore->parts) =
+        blob_copy(buf_bytes(&restore->part));
+    buf_clear(&restore->part);
+}
+
+/* Appends an encoded record to the parts that will be proposed. */
+static void queue_record(struct replica *r, struct slice raw)
+{
+    struct restore *restore = r->restore;
+
+    if (restore->part.len > 0 &&
+        restore->part.len + raw.len >
+            (size_t)r->config.slice_units * PART_BYTES_PER_UNIT) {
+        finish_part(restore);
+    }
+    buf_append(&restore->part, raw);
+    restore->bytes += raw.len;
+}
+
 /* Validates a record. If the znode is to be restored, adds it to the tree and
- * appends the record's bytes (raw) to staged, so that the tree and the disk
- * agree. Ephemeral znodes are rejected, because a restore closes all sessions.
- */
+ * queues the record's bytes (raw), so that the tree and the parts agree.
+ * Ephemeral znodes are rejected, because a restore closes all sessions. */
 static int add_record(struct replica *r, const struct record_entry *entry,
-                      struct slice raw, struct buf *staged)
+                      struct slice raw)
 {
     struct restore *restore = r->restore;
     struct znode_record znode;
@@ -147,30 +196,24 @@ static int add_record(struct replica *r, const struct record_entry *entry,
         path_is_within(znode.path, SLICE_LITERAL(REDACTIONS_PATH))) {
         return 0;
     }
-    buf_append(staged, raw);
+    queue_record(r, raw);
     return tree_load(restore->tree, &znode);
 }
 
-/* Adds a list of complete records to the tree and to the staged checkpoint. */
+/* Adds a list of complete records to the restore. */
 static bool add_records(struct replica *r, struct slice list)
 {
     struct record_entry entry;
-    struct buf staged = {0};
     struct slice rest = list;
     int err;
 
     while ((err = record_next(&rest, &entry)) == 0) {
-        err = add_record(r, &entry, slice_make(list.ptr, list.len - rest.len),
-                         &staged);
+        err = add_record(r, &entry, slice_make(list.ptr, list.len - rest.len));
         if (err != 0) {
             break;
         }
         list = rest;
     }
-    if (err == ERR_NOT_FOUND) {
-        submit_staging_op(r, STORE_SNAP_CHUNK, buf_bytes(&staged));
-    }
-    buf_deinit(&staged);
     return err == ERR_NOT_FOUND;
 }
 
@@ -181,9 +224,6 @@ static enum zk_code append_restore_data(struct replica *r, struct slice bytes)
     struct restore *restore = r->restore;
     struct slice complete;
 
-    if (status_disk_low(r)) {
-        return ZK_QUOTA_EXCEEDED;
-    }
     if (bytes.len > RECORD_MAX - restore->rest.len) {
         return ZK_BAD_ARGUMENTS;
     }
@@ -192,6 +232,10 @@ static enum zk_code append_restore_data(struct replica *r, struct slice bytes)
     complete.len = complete_records_length(complete);
     if (!add_records(r, complete)) {
         return ZK_BAD_ARGUMENTS;
+    }
+    if (status_disk_low(r) ||
+        disk_lacks_space(r, DISK_FACTOR * restore->bytes)) {
+        return ZK_QUOTA_EXCEEDED;
     }
     restore->rest.len -= complete.len;
     memmove(restore->rest.data, restore->rest.data + complete.len,
@@ -222,40 +266,26 @@ static void add_config_znode(struct replica *r, zxid_t zxid, struct buf *list)
     (void)tree_load(r->restore->tree, &record);
 }
 
-static void audit_restore(struct replica *r, const struct conn *conn,
-                          const struct client_frame *frame,
-                          const struct client_reply *reply)
+static void audit_refusal(struct replica *r, const struct conn *conn,
+                          const struct client_frame *frame)
 {
-    struct blob *kept;
-
     if (!slice_is_absent(r->config.audit_user)) {
-        kept = audit_save_request(r, conn, frame->bytes);
-        audit_log_reply(r, kept, reply);
+        struct blob *kept = audit_save_request(r, conn, frame->bytes);
+
+        audit_log_reply(r, kept, &(struct client_reply){.code = ZK_NO_AUTH});
         blob_unref(kept);
     }
 }
 
-/* Completes the staged checkpoint, replies to the client, and tells zab to
- * replace the tree. */
-static enum frame_outcome commit_restore(struct replica *r, struct conn *conn,
-                                         const struct client_frame *frame)
+/* Handles the client's last request. From now on, the leader proposes only the
+ * parts of the restore, and completes the restore even if the client leaves. */
+static enum frame_outcome begin_proposing(struct replica *r, struct conn *conn,
+                                          const struct client_frame *frame)
 {
     struct restore *restore = r->restore;
-    struct client_reply reply = {.xid = frame->header.xid,
-                                 .op = ZK_OP_RESTORE,
-                                 .zxid = r->zxid_delivered};
-    struct marker_record marker;
     uint32_t skipped = recovery_epoch(zxid_epoch(restore->last));
-    struct buf list = {0};
-    zxid_t zxid;
 
-    if (r->zxid_delivered < r->role.preserved_zxid) {
-        /* Wait, because the new tree would otherwise undo a membership change
-         * or a redaction that commits before the restore. */
-        return FRAME_DEFERRED;
-    }
-    zxid = zab_next_zxid(r->zab);
-    if (zxid_epoch(zxid) <= skipped) {
+    if (zxid_epoch(zab_next_zxid(r->zab)) <= skipped) {
         /* Skip ahead to a later epoch, because the source ensemble may have
          * kept running for many epochs, and its zxids may have been used as
          * fencing tokens. */
@@ -263,49 +293,123 @@ static enum frame_outcome commit_restore(struct replica *r, struct conn *conn,
             r, &(struct zab_input){.type = ZAB_IN_RAISE, .epoch = skipped});
         return FRAME_DEFERRED;
     }
-    add_config_znode(r, zxid, &list);
-    redactions_copy_to_tree(r, restore->tree, &list);
-    marker = (struct marker_record){
-        .zxid = zxid,
-        .tree_digest = tree_digest(restore->tree),
-        /* tree_count() counts the root twice. */
-        .znode_count = tree_count(restore->tree) - 1,
-    };
-    members_record_encode(r, &list, &marker);
-    record_put_marker(&list, &marker);
-    submit_staging_op(r, STORE_SNAP_CHUNK, buf_bytes(&list));
-    buf_deinit(&list);
-    replica_log(r, REPLICA_WARN, "restore",
-                "session=0x%llx zxid=0x%llx znodes=%llu znodes_before=%zu",
-                (unsigned long long)conn->session_id, (unsigned long long)zxid,
-                (unsigned long long)marker.znode_count,
-                tree_count(r->tree) - 1);
-    reply.restore.leader = (int32_t)server_number(r->self_id);
-    reply.restore.done = true;
-    reply.restore.zxid = zxid;
-    audit_restore(r, conn, frame, &reply);
-    replies_send_in_order(r, conn, &reply, frame->received_ms);
-    restore->conn_id = 0;
-    /* Empty the temporary tree. restore_tick() frees its znodes
-     * incrementally. */
-    tree_load_begin(restore->tree);
-    replica_step_zab(r, &(struct zab_input){.type = ZAB_IN_REPLACE});
+    restore->request = disk_add_pending_request(r, conn, frame);
+    r->role.restoring = true;
     return FRAME_HANDLED;
 }
 
-/* Aborts the restore and discards the received records. Only a leader may
- * discard the staged checkpoint, because on a learner it holds the leader's
- * snapshot. */
-static void abort_restore(struct replica *r)
+/* Replies to the client's last request, and ends the restore. */
+static void complete_restore(struct replica *r, enum zk_code code)
 {
-    reject_pending_request(r);
-    r->restore->conn_id = 0;
-    tree_load_begin(r->restore->tree);
-    buf_deinit(&r->restore->rest);
-    if (r->role.leading && zab_role(r->zab) == ZAB_LEADING &&
-        !r->load.tree_outdated) {
-        submit_staging_op(r, STORE_SNAP_BEGIN, (struct slice){0});
+    uint64_t request = r->restore->request;
+    struct client_reply reply = {
+        .op = ZK_OP_RESTORE, .code = code, .zxid = r->zxid_delivered};
+    struct forwarded_request wait;
+
+    end_restore(r);
+    if (forwarded_take_request(r, request, &wait)) {
+        reply.xid = wait.xid;
+        reply.restore.leader = (int32_t)server_number(r->self_id);
+        reply.restore.done = true;
+        reply.restore.zxid = r->role.restore_zxid;
+        replies_complete_request(r, request, &wait, &reply);
     }
+}
+
+void restore_on_committed(struct replica *r)
+{
+    if (r->role.restoring) {
+        complete_restore(r, ZK_OK);
+    }
+}
+
+/* Adds the current redactions to the restore. */
+static void add_redactions(struct replica *r)
+{
+    struct record_entry entry;
+    struct buf records = {0};
+    struct slice list, rest;
+
+    redactions_copy_to_tree(r, r->restore->tree, &records);
+    for (list = rest = buf_bytes(&records); record_next(&rest, &entry) == 0;
+         list = rest) {
+        queue_record(r, slice_make(list.ptr, list.len - rest.len));
+    }
+    buf_deinit(&records);
+    finish_part(r->restore);
+    r->restore->has_redactions = true;
+}
+
+static void propose_next_part(struct replica *r)
+{
+    struct restore *restore = r->restore;
+    struct blob *records = *(struct blob **)ring_at(&restore->parts, 0);
+
+    ring_pop(&restore->parts);
+    propose_restore_part(r,
+                         &(struct restore_part){.first = !restore->begun,
+                                                .records = blob_bytes(records)},
+                         ZK_OP_MULTI);
+    blob_unref(records);
+    restore->begun = true;
+}
+
+/* Proposes the log record that commits the restore. */
+static void propose_last_part(struct replica *r)
+{
+    struct restore *restore = r->restore;
+    struct marker_record marker = {.zxid = zab_next_zxid(r->zab)};
+    struct buf list = {0};
+
+    add_config_znode(r, marker.zxid, &list);
+    marker.tree_digest = tree_digest(restore->tree);
+    /* tree_count() counts the root twice. */
+    marker.znode_count = tree_count(restore->tree) - 1;
+    members_record_encode(r, &list, &marker);
+    record_put_marker(&list, &marker);
+    replica_log(r, REPLICA_WARN, "restore",
+                "session=0x%llx zxid=0x%llx znodes=%llu znodes_before=%zu",
+                (unsigned long long)restore->session_id,
+                (unsigned long long)marker.zxid,
+                (unsigned long long)marker.znode_count,
+                tree_count(r->tree) - 1);
+    propose_restore_part(r, &(struct restore_part){.records = buf_bytes(&list)},
+                         ZK_OP_RESTORE);
+    buf_deinit(&list);
+    discard_records(restore);
+    restore->ended = true;
+    r->role.restore_zxid = marker.zxid;
+}
+
+bool restore_proposal_due(const struct replica *r)
+{
+    zxid_t in_flight;
+
+    if (!r->role.restoring || r->restore->ended || r->route.ends_queued > 0 ||
+        !zab_can_propose(r->zab)) {
+        return false;
+    }
+    /* The redactions and the membership are copied from the applied state, so
+     * all earlier transactions must be applied before the last parts. */
+    in_flight = zab_last_logged_zxid(r->zab) - r->zxid_delivered;
+    return in_flight == 0 ||
+           (r->restore->parts.count > 0 && in_flight < PARTS_IN_FLIGHT_MAX);
+}
+
+void restore_propose(struct replica *r)
+{
+    enum zk_code code = check_ensemble(r);
+
+    if (code != ZK_OK) {
+        complete_restore(r, code);
+    } else if (r->restore->parts.count > 0) {
+        propose_next_part(r);
+    } else if (!r->restore->has_redactions) {
+        add_redactions(r);
+    } else {
+        propose_last_part(r);
+    }
+    budget_yield(&r->budget);
 }
 
 enum frame_outcome restore_handle_request(struct replica *r, struct conn *conn,
@@ -313,6 +417,9 @@ enum frame_outcome restore_handle_request(struct replica *r, struct conn *conn,
 {
     struct restore *restore = r->restore;
     bool ours = restore->conn_id == conn_id(conn);
+    struct client_reply reply = {.xid = frame->header.xid,
+                                 .op = ZK_OP_RESTORE,
+                                 .zxid = r->zxid_delivered};
     struct client_request request;
     enum zk_code code = ZK_BAD_ARGUMENTS;
 
@@ -321,79 +428,62 @@ enum frame_outcome restore_handle_request(struct replica *r, struct conn *conn,
         return FRAME_HANDLED;
     }
     if (!access_may_restore(r, conn)) {
-        struct client_reply refused = {.code = ZK_NO_AUTH};
-
-        audit_restore(r, conn, frame, &refused);
+        audit_refusal(r, conn, frame);
         replies_send_error(r, conn, frame, ZK_NO_AUTH);
         return FRAME_HANDLED;
     }
+    reply.restore.leader = (int32_t)server_number(r->role.leader_id);
     if (!r->role.leading) {
-        struct client_reply reply = {.xid = frame->header.xid,
-                                     .op = ZK_OP_RESTORE,
-                                     .zxid = r->zxid_delivered};
-
-        reply.restore.leader = (int32_t)server_number(r->role.leader_id);
         replies_send_in_order(r, conn, &reply, frame->received_ms);
         return FRAME_HANDLED;
     }
     if (!can_propose_txn(r)) {
-        /* Wait, because a staged tree may be replacing the current one, or this
-         * server may have lost leadership and be staging its leader's
-         * snapshot. */
+        /* Wait, because another restore may be about to replace the tree, or
+         * this server may have lost leadership. */
         return FRAME_DEFERRED;
     }
-    if (ours && forwarded_find(r, restore->request) != NULL) {
-        /* Only one request may be pending at a time. */
-        code = ZK_BAD_ARGUMENTS;
-    } else if (request.restore.step == ZK_RESTORE_BEGIN) {
+    if (request.restore.step == ZK_RESTORE_BEGIN) {
         code = begin_restore(r, conn);
     } else if (ours && request.restore.step == ZK_RESTORE_RECORDS) {
         code = append_restore_data(r, request.restore.records);
     } else if (ours && request.restore.step == ZK_RESTORE_END &&
                restore->rest.len == 0) {
-        return commit_restore(r, conn, frame);
+        return begin_proposing(r, conn, frame);
     }
     if (code == ZK_OK) {
-        restore->request = disk_add_pending_request(r, conn, frame);
+        reply.restore.done = true;
+        replies_send_in_order(r, conn, &reply, frame->received_ms);
         return FRAME_HANDLED;
     }
     if (ours) {
-        abort_restore(r);
+        end_restore(r);
     }
     replies_send_error(r, conn, frame, code);
     return FRAME_HANDLED;
 }
 
-void restore_on_store_result(struct replica *r,
-                             const struct store_result *result)
+/* Proposes an empty transaction after an interrupted restore. Otherwise, the
+ * servers would keep the staged parts and take no checkpoint until the next
+ * write. */
+static void discard_abandoned_parts(struct replica *r)
 {
-    struct restore *restore = r->restore;
-    struct client_reply reply = {.op = ZK_OP_RESTORE,
-                                 .zxid = r->zxid_delivered};
-    struct forwarded_request wait;
-
-    if (result->seq != restore->seq || restore->conn_id == 0 ||
-        !forwarded_take_request(r, restore->request, &wait)) {
-        return;
+    if (restore_is_staged(r) && can_propose_txn(r) && !r->delivery.active &&
+        r->zxid_delivered == zab_last_logged_zxid(r->zab)) {
+        propose_txn(r, &(struct txn){.op = ZK_OP_MULTI,
+                                     .request_op = ZK_OP_MULTI,
+                                     .time_ms = r->wall_ms});
     }
-    reply.xid = wait.xid;
-    reply.restore.leader = (int32_t)server_number(r->self_id);
-    reply.restore.done = true;
-    if (result->err != 0) {
-        reply.code = ZK_SYSTEM_ERROR;
-        abort_restore(r);
-    }
-    replies_complete_request(r, restore->request, &wait, &reply);
 }
 
 void restore_tick(struct replica *r)
 {
     struct restore *restore = r->restore;
 
-    if (restore->conn_id != 0 &&
+    if (restore->conn_id != 0 && !r->role.restoring &&
         (!r->role.leading || conn_find(r, restore->conn_id) == NULL)) {
-        abort_restore(r);
+        end_restore(r);
     }
+    discard_abandoned_parts(r);
     if (restore->tree == NULL || restore->conn_id != 0) {
         return;
     }

@@ -62,6 +62,7 @@ void deliver_begin(struct replica *r, zxid_t zxid, struct blob *payload)
             r, "reason=\"log record is not a valid transaction\" zxid=0x%llx",
             (unsigned long long)zxid);
     }
+    restore_stage_txn(r, blob_bytes(payload));
     set_applying_zxid(r, 0);
 }
 
@@ -377,6 +378,11 @@ static bool advance_delivery(struct replica *r)
             create_session(r, &d->txn);
         } else if (d->txn.op == ZK_OP_MOVE_SESSION) {
             d->result = (struct apply_result){.op = ZK_OP_MOVE_SESSION};
+        } else if (d->txn.op == ZK_OP_RESTORE) {
+            d->result = (struct apply_result){.op = ZK_OP_RESTORE};
+            if (!restore_apply_continue(r)) {
+                return false;
+            }
         } else if (!tree_apply(r->tree, d->zxid, &d->txn, r->delivery.arena,
                                &d->result)) {
             budget_yield(&r->budget);

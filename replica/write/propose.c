@@ -2,8 +2,7 @@
  * zab or rejects it. */
 #include "base/check.h"
 #include "base/hash.h"
-#include "proto/path.h"
-#include "proto/redaction.h"
+#include "proto/restore_part.h"
 #include "replica/replica_internal.h"
 #include "znode/queue_lock.h"
 
@@ -21,7 +20,7 @@
 bool can_propose_txn(const struct replica *r)
 {
     return r->role.leading && r->route.ends_queued == 0 && !r->multi.active &&
-           zab_can_propose(r->zab);
+           !r->role.restoring && zab_can_propose(r->zab);
 }
 
 /* Returns true if the leader can accept a client request. Requests are not
@@ -83,19 +82,6 @@ void propose_init_context(const struct replica *r, const struct origin *origin,
     };
 }
 
-/* Returns true for the multi that replicates a redaction (redactions.c). */
-static bool records_redaction(const struct txn *txn)
-{
-    const struct txn *last;
-
-    if (txn->op != ZK_OP_MULTI || txn->multi.count == 0) {
-        return false;
-    }
-    last = &txn->multi.ops[txn->multi.count - 1];
-    return last->op == ZK_OP_CREATE &&
-           path_is_within(last->create.path, SLICE_LITERAL(REDACTIONS_PATH));
-}
-
 /* Encodes the next proposal. The first proposal of an epoch also records the
  * epoch's tag, which is derived from the random seed of this process. */
 static void encode_proposal(struct replica *r, const struct txn *txn)
@@ -111,22 +97,12 @@ static void encode_proposal(struct replica *r, const struct txn *txn)
     txn_encode(txn, &r->proposals.txn_bytes);
 }
 
-void propose_txn_with_members(struct replica *r, const struct members *members,
-                              const struct txn *txn)
+/* Proposes the transaction, preceded by the contents of txn_bytes. */
+static void propose_after_prefix(struct replica *r, const struct txn *txn)
 {
     struct blob *proposal;
     uint64_t waits = 0;
 
-    if (members != NULL || records_redaction(txn)) {
-        r->role.preserved_zxid = zab_next_zxid(r->zab);
-    }
-    if (members != NULL && txn->session_id == 0) {
-        r->role.quiet_zxid = zab_next_zxid(r->zab);
-    }
-    buf_clear(&r->proposals.txn_bytes);
-    if (members != NULL) {
-        members_encode(members, &r->proposals.txn_bytes);
-    }
     encode_proposal(r, txn);
     proposal = blob_copy(buf_bytes(&r->proposals.txn_bytes));
     budget_charge_bytes(&r->budget, r->proposals.txn_bytes.len);
@@ -143,6 +119,28 @@ void propose_txn_with_members(struct replica *r, const struct members *members,
     r->proposals.frequent =
         r->now_ms - r->proposals.last_ms <= r->config.commit_wait_ms;
     r->proposals.last_ms = r->now_ms;
+}
+
+void propose_txn_with_members(struct replica *r, const struct members *members,
+                              const struct txn *txn)
+{
+    if (members != NULL && txn->session_id == 0) {
+        r->role.quiet_zxid = zab_next_zxid(r->zab);
+    }
+    buf_clear(&r->proposals.txn_bytes);
+    if (members != NULL) {
+        members_encode(members, &r->proposals.txn_bytes);
+    }
+    propose_after_prefix(r, txn);
+}
+
+void propose_restore_part(struct replica *r, const struct restore_part *part,
+                          enum zk_op op)
+{
+    buf_clear(&r->proposals.txn_bytes);
+    restore_part_encode(part, &r->proposals.txn_bytes);
+    propose_after_prefix(
+        r, &(struct txn){.op = op, .request_op = op, .time_ms = r->wall_ms});
 }
 
 void propose_txn(struct replica *r, const struct txn *txn)

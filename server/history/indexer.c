@@ -530,6 +530,11 @@ static bool add_txn(struct txn_indexer *indexer)
     const struct index_scope *scope = index_scope(indexer->index);
     bool consistent = true;
 
+    /* A chapter reaches a restore only if the store could not begin a new
+     * chapter there. */
+    if (txn->op == ZK_OP_RESTORE) {
+        return false;
+    }
     if (txn->op == ZK_OP_CLOSE_SESSION &&
         (scope == NULL || scope->has_ephemerals)) {
         /* Flush, so that the session's newest ephemeral znodes are found. */

@@ -13,6 +13,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "proto/restore_part.h"
 #include "proto/stored_value.h"
 #include "proto/txn.h"
 #include "store/checkpoint.h"
@@ -22,7 +23,6 @@
 #define PIECE_BYTES ((size_t)1 << 20)
 #define ARENA_SIZE ((size_t)16 << 10)
 #define RETRY_MS 10000
-#define CRC_SIZE 4
 #define REDACTIONS_BYTES_MAX (UINT64_C(1) << 30)
 #define PRUNE_COUNT_MIN ((size_t)2 * REDACTIONS_KEPT)
 
@@ -270,13 +270,44 @@ static void erase_value(struct eraser *eraser, struct stored_value value,
     }
 }
 
+/* Calls erase_value() for the redacted values in a list of checkpoint records,
+ * and updates their CRCs in `copy`. The list lies within `original`. */
+static void erase_values_in_records(struct eraser *eraser, struct slice list,
+                                    const uint8_t *original, uint8_t *copy)
+{
+    struct znode_record znode;
+    struct record_entry entry;
+
+    while (record_next(&list, &entry) == 0) {
+        arena_reset(eraser->arena);
+        if (slice_is_absent(entry.value) ||
+            record_get_znode(&entry, eraser->arena, &znode) != 0 ||
+            !is_redacted(eraser, znode.path, znode.mzxid)) {
+            continue;
+        }
+        erase_value(eraser, stored_value_of_znode(entry.value), original, copy);
+        if (copy != NULL) {
+            uint8_t *value = copy + (entry.value.ptr - original);
+
+            bytes_store32(value + entry.value.len,
+                          crc32c(crc32c(0, entry.key),
+                                 slice_make(value, entry.value.len)));
+        }
+    }
+}
+
 static void erase_values_in_txn(struct eraser *eraser, uint8_t *copy)
 {
     const struct log_walk *walk = &eraser->reader.walk;
     struct slice rest = walk->payload;
+    struct restore_part part;
     struct txn txn;
     bool multi;
 
+    if (restore_part_decode(walk->payload, &part)) {
+        erase_values_in_records(eraser, part.records, walk->payload.ptr, copy);
+        return;
+    }
     arena_reset(eraser->arena);
     if (txn_decode(walk->payload, eraser->arena, &txn) != 0) {
         return;
@@ -375,31 +406,6 @@ static int rewrite_segment(struct eraser *eraser, zxid_t first)
                                   strrchr(reader->path, '/') + 1);
 }
 
-/* Copies a checkpoint entry to eraser->copy, and erases its value there if it
- * is redacted. */
-static void erase_value_in_entry(struct eraser *eraser, struct slice raw)
-{
-    struct slice rest = raw;
-    struct znode_record znode;
-    struct record_entry entry;
-    uint8_t *copy;
-
-    arena_reset(eraser->arena);
-    buf_clear(&eraser->copy);
-    buf_append(&eraser->copy, raw);
-    copy = eraser->copy.data;
-    if (record_next(&rest, &entry) == 0 && !slice_is_absent(entry.value) &&
-        record_get_znode(&entry, eraser->arena, &znode) == 0 &&
-        is_redacted(eraser, znode.path, znode.mzxid)) {
-        struct slice value =
-            slice_make(copy + (entry.value.ptr - raw.ptr), entry.value.len);
-
-        erase_value(eraser, stored_value_of_znode(entry.value), raw.ptr, copy);
-        bytes_store32(copy + raw.len - CRC_SIZE,
-                      crc32c(crc32c(0, entry.key), value));
-    }
-}
-
 /* Copies a checkpoint file (run) to `writer` with redacted values erased. If
  * writer is NULL, only searches for such values. */
 static int copy_checkpoint_file(struct eraser *eraser, struct run *run,
@@ -409,7 +415,10 @@ static int copy_checkpoint_file(struct eraser *eraser, struct run *run,
     int err = run_cursor_open(&cursor, &eraser->reader.fs, run);
 
     while (err == 0 && cursor.entry.key.len > 0) {
-        erase_value_in_entry(eraser, cursor.entry.raw);
+        buf_clear(&eraser->copy);
+        buf_append(&eraser->copy, cursor.entry.raw);
+        erase_values_in_records(eraser, cursor.entry.raw, cursor.entry.raw.ptr,
+                                eraser->copy.data);
         err = writer == NULL
                   ? 0
                   : run_write_entry(writer, buf_bytes(&eraser->copy));
@@ -529,8 +538,9 @@ static int erase_next_file(const struct redactor *redactor,
     for (size_t i = 0; i < retention->segments.count; i++) {
         struct known_segment *segment = &retention->segments.items[i];
 
-        if (segment->retained && segment->erased == 0 &&
-            segment->first <= redactor->set.zxid_max) {
+        /* Search the segments after the last redaction too, because the parts
+         * of a restore contain older values. */
+        if (segment->retained && segment->erased == 0) {
             return erase_values_in_segment(redactor, retention, segment) != 0
                        ? ERR_IO
                        : ERR_BUSY;

@@ -2,8 +2,8 @@
  * measures their disk usage, and deletes them when a limit is exceeded.
  *
  * A chapter consists of a base checkpoint, the log segments that follow it, and
- * an index. The store starts a new log generation whenever a snapshot or a
- * restore replaces the data tree. */
+ * an index. The store starts a new log generation whenever a snapshot
+ * replaces the data tree. */
 #include "server/history/retention.h"
 
 #include <errno.h>
@@ -132,6 +132,13 @@ static void append_chapter(struct retention *retention,
                        "a new chapter begins at the same or an earlier zxid");
     }
     chapter->older = retention->newest;
+    /* A restore does not start a new log generation. End the preceding chapter
+     * before the transaction that replaced the tree. */
+    if (head->replaces && chapter->older != NULL &&
+        chapter->older->head.generation == head->generation &&
+        chapter->older->log_end >= head->base) {
+        chapter->older->log_end = head->base - 1;
+    }
     *(retention->newest != NULL ? &retention->newest->newer
                                 : &retention->oldest) = chapter;
     retention->newest = chapter;

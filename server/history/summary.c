@@ -80,7 +80,8 @@ static int add_records(struct chapter_summary *summary,
 
         arena_reset(arena);
         if (segment_reader_next(reader) != 0 || reader->last > last ||
-            txn_decode(reader->walk.payload, arena, &txn) != 0) {
+            txn_decode(reader->walk.payload, arena, &txn) != 0 ||
+            txn.op == ZK_OP_RESTORE) {
             err = ERR_CORRUPT;
             break;
         }

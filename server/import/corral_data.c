@@ -125,6 +125,9 @@ static int apply_txn(struct store_reader *reader, zxid_t zxid,
     if (err != 0) {
         return err;
     }
+    if (txn.op == ZK_OP_RESTORE) {
+        return ERR_BUSY;
+    }
     while (!tree_apply(loaded->tree, zxid, &txn, reader->arena, &result)) {
     }
     session = session_find(loaded->sessions, txn.session_id);
@@ -152,6 +155,11 @@ static int apply_records(struct store_reader *reader, struct slice list)
         if (err != 0) {
             break;
         }
+    }
+    if (err == ERR_BUSY) {
+        return report_corruption(reader,
+                                 "the log contains an unfinished restore; run "
+                                 "the server until it is serving again");
     }
     return err == ERR_NOT_FOUND
                ? 0

@@ -16,7 +16,7 @@
 struct expected {
     struct map_link link;
     uint32_t crc;
-    bool missing; /* True if the record is required and has not been found. */
+    bool missing; /* True if the record has not been found. */
 };
 
 struct archive_check {
@@ -44,7 +44,7 @@ void archive_check_destroy(struct archive_check *check)
 }
 
 void archive_check_expect(struct archive_check *check, struct slice list,
-                          zxid_t zxid, bool required)
+                          zxid_t zxid)
 {
     struct slice payload;
     zxid_t next;
@@ -57,10 +57,9 @@ void archive_check_expect(struct archive_check *check, struct slice list,
             continue;
         }
         record = ARENA_NEW(check->arena, struct expected, 1);
-        *record =
-            (struct expected){.crc = crc32c(0, payload), .missing = required};
+        *record = (struct expected){.crc = crc32c(0, payload), .missing = true};
         map_add_number(&check->records, &record->link, next);
-        check->missing_count += required;
+        check->missing_count++;
     }
 }
 

@@ -9,11 +9,11 @@ struct archive_check;
 
 struct archive_check *archive_check_create(void);
 void archive_check_destroy(struct archive_check *check); /* Accepts NULL. */
-/* Notes that the log records in the list, up to zxid, may appear in the
- * archive. If required is true, they must appear there. */
+/* Notes that the log records in the list, up to zxid, must appear in the
+ * archive. */
 void archive_check_expect(struct archive_check *check, struct slice list,
-                          zxid_t zxid, bool required);
-/* Reads all archive files in dir. If complete is true, each required record
+                          zxid_t zxid);
+/* Reads all archive files in dir. If complete is true, each expected record
  * must have been found by this call or an earlier one. Returns NULL, or a
  * description of the error. */
 const char *archive_check_files(struct archive_check *check, const char *dir,

@@ -243,8 +243,7 @@ static void told_more(struct checker *c, unsigned server,
 {
     if (view->committed > runs_last(&c->committed) &&
         view->leader_id == c->servers[server].identity.number &&
-        view->role != ZAB_LEADING && !led && !is_alone(c, server) &&
-        !checker_log_is_tentative(c, view->committed)) {
+        view->role != ZAB_LEADING && !led && !is_alone(c, server)) {
         sim_fail(c->sim, "Leadership: server %u commits 0x%llx before it leads",
                  server, (unsigned long long)view->committed);
     }
@@ -314,12 +313,8 @@ static void look_at_store(struct checker *c, unsigned server,
             break;
         case STORE_SNAP_END:
             s->cuts++;
-            if (op->zxid_committed != 0) {
-                checker_log_replaced(c, server, view, op->zxid, now_ms);
-            }
             runs_reset(&s->asked, op->zxid != 0 ? op->zxid : s->snap_asked);
-            if (!runs_has(&c->committed, s->asked.base) &&
-                !checker_log_is_tentative(c, s->asked.base)) {
+            if (!runs_has(&c->committed, s->asked.base)) {
                 sim_fail(c->sim,
                          "Integrity: server %u takes a snapshot as of 0x%llx, "
                          "which was never committed",
@@ -386,8 +381,7 @@ void checker_look(struct checker *c, unsigned server,
             look_at_store(c, server, view, &effects[i].store, input->now_ms);
         }
     }
-    if (view->role == ZAB_LEADING ||
-        (led && !checker_log_is_tentative(c, view->committed))) {
+    if (view->role == ZAB_LEADING || led) {
         /* Clients receive events of a txn while it is half applied. */
         checker_log_committed(c, server, view->committed);
     }

@@ -80,7 +80,10 @@ typedef void checker_listener(void *context, zxid_t zxid,
                               const struct txn *txn);
 void checker_listen(struct checker *checker, checker_listener *listener,
                     void *context);
-/* Takes ownership of the tree that a leader installs at this zxid. */
+/* Returns true if a restore has been proposed at this zxid, and
+ * checker_restores() has not been called for it yet. */
+bool checker_lacks_restored_tree(struct checker *checker, zxid_t zxid);
+/* Takes ownership of the tree that a leader has proposed at this zxid. */
 void checker_restores(struct checker *checker, zxid_t zxid, struct tree *tree);
 
 /* Advances *zxid to the next committed transaction, which is valid until the

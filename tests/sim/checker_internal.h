@@ -167,13 +167,6 @@ void checker_log_committed(struct checker *c, unsigned server, zxid_t zxid);
 /* The server has delivered up to this zxid. */
 void checker_log_delivered(struct checker *c, unsigned server,
                            const struct checker_view *view);
-/* The leader replaces the tree at this zxid. */
-void checker_log_replaced(struct checker *c, unsigned server,
-                          const struct checker_view *view, zxid_t zxid,
-                          int64_t now_ms);
-/* True for a tree that is not committed yet: a server that has it must not
- * serve. */
-bool checker_log_is_tentative(struct checker *c, zxid_t zxid);
 /* The server has sent a message as the leader of an epoch. */
 void checker_log_leader(struct checker *c, unsigned server, uint32_t epoch);
 

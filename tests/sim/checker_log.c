@@ -118,6 +118,7 @@ static void proposed(struct checker *c, unsigned server,
                  server, (unsigned long long)op->zxid);
         return;
     }
+    entry->replaces = txn.op == ZK_OP_RESTORE;
     checker_members_proposed(c, op->zxid, blob_bytes(op->payload));
     checker_session_proposed(c, server, view, &txn, now_ms);
 }
@@ -295,46 +296,19 @@ void checker_log_committed(struct checker *c, unsigned server, zxid_t zxid)
     }
 }
 
-void checker_log_replaced(struct checker *c, unsigned server,
-                          const struct checker_view *view, zxid_t zxid,
-                          int64_t now_ms)
+bool checker_lacks_restored_tree(struct checker *c, zxid_t zxid)
 {
-    const struct txn txn = {.op = ZK_OP_MULTI, .request_op = ZK_OP_MULTI};
-    struct store_op op = {.type = STORE_APPEND, .zxid = zxid};
-    struct buf bytes = {0};
-    struct entry *entry;
+    const struct entry *entry = checker_log_entry(c, zxid);
 
-    /* The same step may have committed the last proposals of the old log. */
-    checker_log_committed(c, server, view->committed);
-    txn_encode(&txn, &bytes);
-    op.payload = blob_copy(buf_bytes(&bytes));
-    checker_log_append(c, server, view, &op, now_ms);
-    blob_unref(op.payload);
-    buf_deinit(&bytes);
-    entry = checker_log_entry(c, zxid);
-    if (entry != NULL) {
-        entry->replaces = true;
-    }
+    return entry != NULL && entry->replaces && entry->tree == NULL;
 }
 
 void checker_restores(struct checker *c, zxid_t zxid, struct tree *tree)
 {
     struct entry *entry = checker_log_entry(c, zxid);
 
-    if (entry != NULL && entry->replaces && entry->tree == NULL) {
-        entry->tree = tree;
-        return;
-    }
-    sim_fail(c->sim, "Integrity: no restore was proposed at 0x%llx",
-             (unsigned long long)zxid);
-    tree_destroy(tree);
-}
-
-bool checker_log_is_tentative(struct checker *c, zxid_t zxid)
-{
-    const struct entry *entry = checker_log_entry(c, zxid);
-
-    return entry != NULL && entry->replaces && !runs_has(&c->committed, zxid);
+    CHECK(entry != NULL && entry->tree == NULL);
+    entry->tree = tree;
 }
 
 void checker_log_delivered(struct checker *c, unsigned server,
@@ -361,9 +335,6 @@ void checker_log_delivered(struct checker *c, unsigned server,
         return;
     }
     s->delivered = point->zxid;
-    if (view->role == ZAB_LOOKING && checker_log_is_tentative(c, point->zxid)) {
-        return;
-    }
     checker_log_committed(c, server, point->zxid);
     entry = checker_log_entry(c, point->zxid);
     if (entry == NULL) {

@@ -31,8 +31,7 @@ void checker_recovery_begin(struct checker *c, unsigned server,
     c->committed = (struct runs){0};
     model_destroy(c->model);
     c->model = model_create();
-    /* The survivor's snapshot contains a prefix of the old history. It may end
-     * with a restore that was not committed. */
+    /* The survivor's snapshot contains a prefix of the old history. */
     for (zxid_t zxid = runs_next(&before, 0); zxid != 0 && zxid < log->base;
          zxid = runs_next(&before, zxid)) {
         recommit(c, zxid);

@@ -34,6 +34,9 @@ void clients_note_low_disk(struct clients *clients);
 /* Allows the servers, from now on, to withhold and reject the writes that a
  * server with this peer protocol version lacks. */
 void clients_note_peer_version(struct clients *clients, uint32_t version);
+/* Returns true if one of the two calls above allows the leader to reject a
+ * restore with this code. */
+bool clients_may_reject_restore(const struct clients *clients, int32_t code);
 /* Returns a counter's name and the number of replies that the clients have
  * received for a row of client_ops. Returns NULL after the last row. */
 const char *clients_reply_counter(const struct clients *clients, size_t row,

@@ -313,20 +313,6 @@ static void restart(struct sim *sim, struct prng *prng)
     }
 }
 
-/* Returns true if the server's checkpoint is a restore that is not committed.
- * Rolling back the restore can cost the server its vote, so the server cannot
- * compensate for the loss of another server's data. */
-static bool has_uncommitted_restore(const struct sim *sim,
-                                    const struct server *server)
-{
-    const struct zab *zab = server_zab(server);
-    zxid_t checkpoint = zab != NULL
-                            ? zab->log.checkpoint
-                            : disk_durable(server->disk)->zxid_checkpoint;
-
-    return checkpoint != 0 && !checker_is_committed(sim->checker, checkpoint);
-}
-
 static bool is_whole(const void *context, unsigned id, bool wiped)
 {
     const struct but *but = context;
@@ -337,8 +323,7 @@ static bool is_whole(const void *context, unsigned id, bool wiped)
     return !wiped && id != but->id &&
            change_machine(but->sim, server->number) == id &&
            disk_whole(server->disk) && change_may_lead(server) &&
-           (zab == NULL || !zab_is_recovering(zab)) &&
-           !has_uncommitted_restore(but->sim, server);
+           (zab == NULL || !zab_is_recovering(zab));
 }
 
 bool faults_quorum_remains(const struct sim *sim,
@@ -357,20 +342,6 @@ bool faults_may_lose(const struct sim *sim, unsigned id)
     return operators_tolerate_loss(sim->operators, id) &&
            edit_tolerates_loss(sim, id) &&
            checker_each_has(sim->checker, is_whole, &but);
-}
-
-bool faults_may_restore(const struct sim *sim, unsigned leader)
-{
-    for (unsigned id = 1; id <= sim->servers_count; id++) {
-        const struct server *server = &sim->servers[id];
-        const struct zab *zab = server_zab(server);
-
-        if (id != leader && zab != NULL && !zab_is_recovering(zab) &&
-            !disk_whole(server->disk)) {
-            return faults_may_lose(sim, leader);
-        }
-    }
-    return true;
 }
 
 static void wipe(struct sim *sim, struct prng *prng)

@@ -45,7 +45,7 @@ const struct member_list *operators_next_request(const struct operators *all,
  * members and against the planned result of every other request, but does not
  * check longer sequences of requests. */
 bool operators_tolerate_loss(const struct operators *all, unsigned lost);
-/* Observes a store operation, in order to follow the staging of a restore. */
+/* Observes a store operation, in order to collect the parts of a restore. */
 void operators_on_store_op(struct operators *all, unsigned server,
                            const struct store_op *op);
 

@@ -9,6 +9,7 @@
 #include "proto/record.h"
 #include "proto/recovery.h"
 #include "proto/redaction.h"
+#include "proto/restore_part.h"
 #include "replica/snapshot/builder.h"
 #include "session/session.h"
 #include "tests/sim/model.h"
@@ -361,6 +362,14 @@ static bool was_aborted(const struct task *task,
            count_elections(task) != task->elections;
 }
 
+/* Returns true if the leader rejects a step because of an older release or a
+ * full disk. */
+static bool is_unsupported(const struct task *task,
+                           const struct client_reply *reply)
+{
+    return clients_may_reject_restore(task->sim->clients, reply->code);
+}
+
 static void on_restore_end(struct task *task, const struct client_reply *reply)
 {
     uint32_t skipped = zxid_epoch(task->zxid_min) + RECOVERY_SKIPPED_EPOCHS;
@@ -369,13 +378,15 @@ static void on_restore_end(struct task *task, const struct client_reply *reply)
 
     if (!task_require(task,
                       redirected || was_aborted(task, reply) ||
+                          is_unsupported(task, reply) ||
                           reply->code == task->expect_code,
                       reply, "wrong result of the last step of a restore")) {
         return;
     }
     if (reply->code == ZK_OK && reply->restore.done) {
-        /* Compare with the server's own zxid, because a deposed leader can
-         * acknowledge a restore that is never committed. */
+        (void)task_require(
+            task, checker_is_committed(task->sim->checker, reply->restore.zxid),
+            reply, "the acknowledged restore is not committed");
         (void)task_require(task,
                            reply->restore.zxid > reply->zxid &&
                                zxid_epoch(reply->restore.zxid) > skipped,
@@ -389,11 +400,6 @@ static void end_restore(struct task *task)
     struct operators *all = task->all;
     struct snapshot sent;
 
-    if (task->expect_code == ZK_OK &&
-        !faults_may_restore(task->sim, task->server)) {
-        task_finish(task);
-        return;
-    }
     if (task->expect_code == ZK_OK) {
         (void)load_snapshot(buf_bytes(&task->bytes), all->arena, &sent);
         tree_destroy(sent.tree);
@@ -416,8 +422,8 @@ static void on_restore_step(struct task *task, const struct client_reply *reply)
     } else if (reply->code == ZK_THROTTLED_OP) {
         /* The leader may not have noticed that an earlier operator left. */
         valid = task->sent == 0 && task->all->restores_begun > 1;
-    } else if (reply->code == ZK_QUOTA_EXCEEDED) {
-        valid = task->sim->options.faults.disk_full != 0;
+    } else if (is_unsupported(task, reply)) {
+        valid = true;
     } else if (reply->code == ZK_BAD_ARGUMENTS) {
         valid = task->sent > 0 && (task->expect_code == ZK_BAD_ARGUMENTS ||
                                    was_aborted(task, reply));
@@ -467,7 +473,7 @@ void restore_task_begin(struct task *task)
     send_step(task, ZK_RESTORE_BEGIN, (struct slice){0}, on_restore_step);
 }
 
-/* Returns what is wrong with the tree that a leader is about to install. */
+/* Returns what is wrong with the tree that a leader has proposed. */
 static const char *check_staged(const struct operators *all,
                                 const struct snapshot *staged, zxid_t zxid)
 {
@@ -504,7 +510,7 @@ static void on_tree_replaced(struct operators *all, struct slice list,
         sim_fail(sim, "Operator: the restore at 0x%llx %s",
                  (unsigned long long)zxid, problem);
     }
-    sim_count(sim, "restores installed by a leader");
+    sim_count(sim, "restores proposed by a leader");
     session_table_destroy(staged.sessions);
     checker_restores(sim->checker, zxid, staged.tree);
     if (sim->histories != NULL) {
@@ -518,12 +524,19 @@ void operators_on_store_op(struct operators *all, unsigned server,
                            const struct store_op *op)
 {
     struct buf *staged = &all->staged[server];
+    struct restore_part part;
 
-    if (op->type == STORE_SNAP_BEGIN) {
+    if (op->type != STORE_APPEND ||
+        !restore_part_decode(blob_bytes(op->payload), &part)) {
+        return;
+    }
+    if (part.first) {
         buf_clear(staged);
-    } else if (op->type == STORE_SNAP_CHUNK && op->owner == STORE_FOR_REPLICA) {
-        buf_append(staged, blob_bytes(op->payload));
-    } else if (op->type == STORE_SNAP_END && op->zxid_committed != 0) {
+    }
+    buf_append(staged, part.records);
+    /* The leader is the first to log the last part, and has logged the others
+     * just before. */
+    if (checker_lacks_restored_tree(all->sim->checker, op->zxid)) {
         on_tree_replaced(all, buf_bytes(staged), op->zxid);
     }
 }

@@ -480,11 +480,6 @@ bool faults_quorum_remains(const struct sim *sim,
                            const struct member_list *members, unsigned lost);
 /* True if the ensemble can continue without this disk, and loses no data. */
 bool faults_may_lose(const struct sim *sim, unsigned id);
-/* Returns false if another server has undetected corruption and the ensemble
- * cannot also lose the vote of `leader`. The corrupt server can help to elect a
- * leader that lacks the restore, and the rollback can cost `leader` its vote.
- */
-bool faults_may_restore(const struct sim *sim, unsigned leader);
 /* All servers lose power at once, at one of the next messages of the broadcast
  * phase. */
 void faults_power_cut(struct sim *sim);

@@ -156,8 +156,7 @@ static const char *check_read_snap(struct store_oracle *oracle,
 /* ---- The store's choices */
 
 /* Reports the records up to zxid, which are about to leave the log. */
-static void expect_in_archive(struct store_oracle *oracle, zxid_t zxid,
-                              bool required)
+static void expect_in_archive(struct store_oracle *oracle, zxid_t zxid)
 {
     const struct store_op all = {.type = STORE_READ_LOG,
                                  .zxid = disk_model_floor(oracle->model),
@@ -166,8 +165,7 @@ static void expect_in_archive(struct store_oracle *oracle, zxid_t zxid,
 
     if (oracle->archive != NULL) {
         (void)disk_model_do(oracle->model, &all, &result);
-        archive_check_expect(oracle->archive, blob_bytes(result.payload), zxid,
-                             required);
+        archive_check_expect(oracle->archive, blob_bytes(result.payload), zxid);
         blob_unref(result.payload);
     }
 }
@@ -194,7 +192,7 @@ static const char *follow_purge(struct store_oracle *oracle, zxid_t floor,
     if (floor > limit || floor > disk_model_checkpoint(oracle->model)) {
         return "the log has lost records that were not to be purged";
     }
-    expect_in_archive(oracle, floor, true);
+    expect_in_archive(oracle, floor);
     return disk_model_purge_exactly(oracle->model, floor)
                ? NULL
                : "the log begins after a record that it did not contain";
@@ -204,13 +202,10 @@ static const char *follow_purge(struct store_oracle *oracle, zxid_t floor,
 
 /* Applies an operation to the model. The caller must release the result. */
 static const char *apply(struct store_oracle *oracle, const struct store_op *op,
-                         bool acknowledged, struct store_result *result)
+                         struct store_result *result)
 {
     const char *wrong;
 
-    if (op->type == STORE_SNAP_END && op->zxid_committed != 0) {
-        expect_in_archive(oracle, UINT64_MAX, acknowledged);
-    }
     *result = (struct store_result){.zxid = op->zxid};
     wrong = disk_model_do(oracle->model, op, result);
     if (op->type == STORE_EPOCHS && op->epoch_current != 0) {
@@ -241,7 +236,7 @@ static const char *check_result(struct store_oracle *oracle,
     if (op->type == STORE_PURGE && result->err == 0) {
         return follow_purge(oracle, result->zxid, op->zxid);
     }
-    wrong = apply(oracle, op, true, &expected);
+    wrong = apply(oracle, op, &expected);
     if (wrong == NULL && result->err != expected.err) {
         wrong = "an operation returns the wrong error code";
     } else if (wrong == NULL && result->err == 0 &&
@@ -351,7 +346,7 @@ static void apply_unacknowledged(struct store_oracle *oracle,
 {
     struct store_result result;
 
-    (void)apply(oracle, op, false, &result);
+    (void)apply(oracle, op, &result);
     store_result_release_blobs(&result);
 }
 

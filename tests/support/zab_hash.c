@@ -35,8 +35,7 @@ static void mix_own(uint64_t *hash, const struct zab *zab)
     mix(hash, zab->phase);
     mix(hash, zab->role);
     mix(hash, zab->leader_id);
-    mix(hash, (uint64_t)zab->leader.replacing << 2 |
-                  (uint64_t)zab->resigning << 1 | zab->data_lost);
+    mix(hash, (uint64_t)zab->resigning << 1 | zab->data_lost);
     mix(hash, zab->link.via_observer_master);
     mix(hash, (uint64_t)zab->epochs.accepted << 32 | zab->epochs.current);
     mix(hash, (uint64_t)zab->requested.accepted << 32 | zab->requested.current);

@@ -138,9 +138,6 @@ size_t zab_input_format(const struct zab_input *in, char *text, size_t size)
         case ZAB_IN_RESIGN:
             line_printf(&line, "resign");
             break;
-        case ZAB_IN_REPLACE:
-            line_printf(&line, "replace");
-            break;
         case ZAB_IN_RAISE:
             line_printf(&line, "raise %" PRIu32, in->epoch);
             break;

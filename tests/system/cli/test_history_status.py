@@ -66,7 +66,7 @@ def test_a_gap_is_shown_also_without_a_quorum() -> None:
         assert re.search(
             r'\nHistory of server 1: covers the last .*, '
             r'uses [\d.]+( bytes|[KM]) of 100.0M; gap ending .* ago '
-            r'\(%s to %s\)\n' % (before['last'], after['first']),
+            r'\(%s\sto\s%s\)\n' % (before['last'], after['first']),
             out.decode()), out
 
 

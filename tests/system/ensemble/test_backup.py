@@ -298,6 +298,11 @@ def test_point_in_time() -> None:
         found, stat = zk.get('/pit')
         equal((at, found), (at, data))
         equal(stat.children_count, 0)
+    restored = zk.get('/zookeeper/config')[1].czxid
+    archived(zk, restored)
+    status, _, error = CLI.result('restore', '--yes', '--archive', ARCHIVE,
+                                  '--at', '0x%x' % restored, name)
+    equal((status, b'a backup was restored' in error), (1, True))
     zk.disconnect()
     # Before the backup, and later than all that there is.
     for at in ('0x1', '2001-01-01T00:00:00Z', '2999-01-01T00:00:00Z'):

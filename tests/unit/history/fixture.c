@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "proto/fence.h"
 #include "proto/path.h"
+#include "proto/restore_part.h"
 #include "store/chapters.h"
 #include "store/remove_tree.h"
 #include "znode/tree.h"
@@ -256,7 +257,8 @@ void begin_chapter(void)
     advance();
 }
 
-void take_copy(const char *missed)
+/* Applies a change that the log never gets, and encodes the resulting tree. */
+static struct buf encode_changed_tree(const char *missed)
 {
     const struct znode *root = tree_find(past.tree, SLICE_LITERAL("/"));
     struct buf list = {0}, path = {0};
@@ -274,6 +276,34 @@ void take_copy(const char *missed)
         record_put_znode(&list, &record);
     }
     buf_deinit(&path);
+    return list;
+}
+
+void restore_tree(const char *missed, bool begins_chapter)
+{
+    struct buf list = encode_changed_tree(missed), payload = {0};
+    struct store_op op = {.type = STORE_CHECKPOINT,
+                          .zxid = past.now.zxid,
+                          .payload = blob_copy(buf_bytes(&list)),
+                          .restored = begins_chapter};
+    struct store_result result;
+
+    restore_part_encode(&(struct restore_part){true, buf_bytes(&list)},
+                        &payload);
+    txn_encode(&(struct txn){.op = ZK_OP_RESTORE, .request_op = ZK_OP_RESTORE},
+               &payload);
+    run(STORE_APPEND, &payload);
+    store_run(past.store, &op, 1, &result);
+    cr_assert_eq(result.err, 0);
+    blob_unref(op.payload);
+    buf_deinit(&list);
+    advance();
+}
+
+void take_copy(const char *missed)
+{
+    struct buf list = encode_changed_tree(missed);
+
     run(STORE_SNAP_BEGIN, NULL);
     run(STORE_SNAP_CHUNK, &list);
     run(STORE_SNAP_END, NULL);

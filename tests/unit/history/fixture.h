@@ -51,6 +51,9 @@ void settle(void);
 void begin_chapter(void);
 /* The tree comes as a copy, after transactions that the log never gets. */
 void take_copy(const char *missed);
+/* Restores a backup that differs from the tree by this change. Unless
+ * begins_chapter is true, the store begins no chapter, as after a crash. */
+void restore_tree(const char *missed, bool begins_chapter);
 
 /* One page. Gives its entries as "KIND PATH=DATA@ZXID", without what they do
  * not have, or the code or outcome in their place. */

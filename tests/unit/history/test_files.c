@@ -80,6 +80,30 @@ Test(history_files, a_replaced_log_also_ends_behind_an_empty_chapter)
     expect_text(log_of("/a"), "gap /a@3, created /a=1@1");
 }
 
+Test(history_files, a_restore_leaves_a_gap)
+{
+    change("create /a 1");
+    change("set /a 2");
+    restore_tree("set /a 3", true);
+    expect_text(state_of("/a", 2), "/a=2");
+    expect_text(changes_of("/a", 2), "unknown");
+    cr_assert_eq(past.reply.history.chapters_count, 2);
+    cr_expect_eq(past.reply.history.chapters[0].last, 2);
+    cr_expect_eq(past.reply.history.chapters[1].cause, ZK_HISTORY_REPLACED);
+    expect_text(state_of("/a", 3), "/a=3");
+}
+
+Test(history_files, a_restore_without_a_new_chapter_leaves_a_gap_too)
+{
+    change("create /a 1");
+    restore_tree("set /a 2", false);
+    change("create /b");
+    settle();
+    expect_text(state_of("/a", 1), "/a=1");
+    expect_text(state_of("/a", ZK_HISTORY_NOW), "/a=2");
+    expect_text(changes_of("/a", 1), "unknown");
+}
+
 Test(history_files, old_chapters_give_way_to_history_bytes)
 {
     past.options.bytes_max = 1 << 20;
@@ -542,6 +566,18 @@ Test(history_files, a_value_that_cannot_be_read_is_not_reported_as_lost)
 static const char *forget(const char *path, zxid_t zxid)
 {
     return ask(about(ZK_HISTORY_FORGET, path, zxid));
+}
+
+Test(history_files, redacted_values_leave_the_parts_of_a_later_restore)
+{
+    change("create /key hunter2; create /b");
+    fill_segments("/b", 1);
+    restore_tree("set /b restored", true);
+    fill_segments("/b", 2);
+    settle();
+    expect_text(forget("/key", 1), "");
+    cr_expect_not(files_contain("history", "hunter"));
+    cr_expect(files_contain("history", "restored"));
 }
 
 Test(history_files, forgotten_values_leave_segments_and_bases)

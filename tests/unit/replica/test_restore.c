@@ -318,17 +318,110 @@ Test(replica_restore, an_abandoned_backup_leaves_no_pending_request)
     cr_assert_eq(rig.replica->waits.entries.count, 0);
 }
 
-Test(replica_restore, an_aborted_restore_leaves_no_pending_request)
+static bool exists(const char *path)
 {
-    struct test_client *other = rig_connect(&rig);
+    return tree_find(rig.replica->tree, slice_from_text(path)) != NULL;
+}
 
-    rig_send(&rig, client, restore(ZK_RESTORE_BEGIN));
-    rig_ask(&rig, client, restore(ZK_RESTORE_END));
-    rig_expect(client, "1 restore z2 -8\n2 restore z2 -8\n");
-    rig_send(&rig, client, restore(ZK_RESTORE_BEGIN));
-    rig_hang_up(&rig, client);
-    rig_ask(&rig, other, restore(ZK_RESTORE_BEGIN));
+/* Sends a backup of several parts, up to the request that ends the restore. */
+static void send_large_backup(void)
+{
+    char path[16];
+
+    rig.config.slice_units = 4;
+    rig_restart(&rig);
+    client = rig_connect(&rig);
+    stage_empty_tree();
+    rig_make(&rig, client, "/old", "");
+    rig_make(&rig, client, "/deleted", "");
+    rig_pass(&rig, 2000);
+    rig_ask(&rig, client, request_delete("/deleted", -1));
+    buf_clear(&records);
+    for (int i = 0; i < 20; i++) {
+        (void)snprintf(path, sizeof(path), "/new%d", i);
+        put(path, 1, 0);
+    }
+    cr_assert_str_eq(answer(restore(ZK_RESTORE_RECORDS)), "");
+    buf_clear(&client->text);
+    rig_send(&rig, client, restore(ZK_RESTORE_END));
+}
+
+static bool advance_one_step(void)
+{
+    if (!replica_has_work(rig.replica)) {
+        return rig_disk(&rig);
+    }
+    rig_continue(&rig);
+    return true;
+}
+
+Test(replica_restore, a_crash_at_any_step_leaves_one_of_the_two_trees)
+{
+    unsigned kept = 0, replayed = 0;
+
+    for (bool more = true; more; end(), begin()) {
+        bool acknowledged;
+
+        send_large_backup();
+        for (unsigned i = 0; i < kept + replayed && more; i++) {
+            more = advance_one_step();
+        }
+        acknowledged = client->asked_count == 0 && client->text.len > 0;
+        rig_restart(&rig);
+        rig_pass(&rig, 2000);
+        cr_assert_not(restore_is_staged(rig.replica));
+        rig_restart(&rig); /* loads the checkpoint */
+        cr_assert_not(rig.fatal);
+        cr_assert_not(exists("/deleted"));
+        cr_assert_eq(rig_view(&rig).znodes, exists("/old") ? 6 : 25);
+        cr_assert_not(acknowledged && exists("/old"));
+        kept += exists("/old");
+        replayed += !exists("/old");
+    }
+    cr_assert(kept > 3 && replayed > 3);
+}
+
+Test(replica_restore, the_reply_follows_the_commit)
+{
+    send_large_backup();
+    while (client->text.len == 0) {
+        cr_assert(advance_one_step());
+    }
+    cr_assert_eq(rig.replica->delivery.txn.op, ZK_OP_RESTORE);
+    rig_settle(&rig);
+    cr_assert(client->closed && exists("/new0"));
     cr_assert_eq(rig.replica->waits.entries.count, 0);
+}
+
+static void report_free_space(uint64_t bytes)
+{
+    struct replica_input input = {.type = REPLICA_DISK_SPACE};
+
+    input.disk.reserve_bytes = 1000;
+    input.disk.free_bytes = input.disk.reserve_bytes + bytes;
+    rig_step(&rig, &input);
+}
+
+Test(replica_restore, a_backup_that_does_not_fit_is_rejected)
+{
+    put("/new", 1, 0);
+    report_free_space(2 * records.len);
+    cr_assert_str_eq(answer(restore(ZK_RESTORE_BEGIN)), "");
+    cr_assert_str_eq(answer(restore(ZK_RESTORE_RECORDS)), " -125");
+}
+
+Test(replica_restore, a_disk_that_fills_up_aborts_the_restore)
+{
+    send_large_backup();
+    while (!restore_is_staged(rig.replica)) {
+        cr_assert(advance_one_step());
+    }
+    report_free_space(1);
+    rig_pass(&rig, 100);
+    cr_assert_not_null(strstr(buf_text(&client->text), " -125\n"));
+    cr_assert(exists("/old") && !restore_is_staged(rig.replica));
+    rig_make(&rig, client, "/later", "");
+    cr_assert(exists("/later"));
 }
 
 Test(replica_restore, the_next_waits_while_one_takes_its_place)
@@ -349,4 +442,50 @@ Test(replica_restore, the_next_waits_while_one_takes_its_place)
     rig_ask(&rig, client, request_watch(ZK_OP_GET_CHILDREN, "/", false));
     buf_append(&client->text, slice_make("", 1));
     cr_assert(strstr((const char *)client->text.data, "new") != NULL);
+}
+static struct peers peers;
+
+static void lead_three_servers(uint32_t version)
+{
+    peers_init(&peers, 1, 3, 0);
+    peers.version = version;
+    peers.rig.config.administrators = SLICE_LITERAL("ip:127.0.0.1\n");
+    peers_lead(&peers);
+    client = rig_connect(&peers.rig);
+    rig_ask(&peers.rig, client, restore(ZK_RESTORE_BEGIN));
+}
+
+Test(replica_restore, an_older_server_prevents_a_restore)
+{
+    lead_three_servers(PEER_VERSION_LOGGED_RESTORE - 1);
+    cr_assert_not_null(strstr(buf_text(&client->text), " -6\n"));
+    peers_finish(&peers);
+}
+
+Test(replica_restore, a_local_session_cannot_write_after_the_restore)
+{
+    struct peer_msg upgrade = {
+        .type = PEER_OPEN_SESSION,
+        .open_session = {.origin_request = 2, .session_id = 7}};
+    struct peer_msg write = {.type = PEER_REQUEST,
+                             .request = {.origin_request = 1, .session_id = 7},
+                             .payloads_count = 1};
+    struct client_request create = request_create("/late", "", 0);
+    struct blob *frame;
+
+    lead_three_servers(PEER_VERSION_MAX);
+    write.zxid = upgrade.zxid = rig_view(&peers.rig).zxid;
+    rig_send(&peers.rig, client, restore(ZK_RESTORE_END));
+    peers_pass(&peers, 500);
+    cr_assert(client->closed);
+    client_request_encode(&create, &records);
+    frame = blob_copy(slice_after(buf_bytes(&records), 4));
+    write.payloads = &frame;
+    peers_say(&peers, 2, &write);
+    peers_settle(&peers);
+    cr_assert_eq(peers.last[PEER_REFUSED].refused.code, ZK_SESSION_EXPIRED);
+    peers_say(&peers, 2, &upgrade);
+    peers_settle(&peers);
+    cr_assert_eq(rig_view(&peers.rig).sessions, 0);
+    peers_finish(&peers);
 }

@@ -137,10 +137,9 @@ static int replace_with_snapshot(zxid_t zxid)
     err = run((struct store_op){.type = STORE_SNAP_CHUNK,
                                 .payload = blob_copy(buf_bytes(&list))});
     buf_deinit(&list);
-    return err != 0 ? err
-                    : run((struct store_op){.type = STORE_SNAP_END,
-                                            .zxid = zxid,
-                                            .zxid_committed = zxid});
+    return err != 0
+               ? err
+               : run((struct store_op){.type = STORE_SNAP_END, .zxid = zxid});
 }
 
 Test(store_faults, a_restart_does_not_trust_the_cache_after_a_failed_sync)
@@ -219,7 +218,7 @@ Test(store_faults, the_archive_accepts_a_segment_without_records)
     create_segment_without_records(E1 + 4);
     options.archive_ms = 1000;
     cr_assert_eq(restart(), E1 + 3);
-    cr_assert_eq(replace_with_snapshot(E2 + 1), 0);
+    cr_assert_eq(log_retire_all(&store->log), 0);
     cr_assert_eq(archive_next_segment(&archive), 1, "%s", archive.error);
     cr_assert_eq(archive_next_segment(&archive), 1, "%s", archive.error);
     cr_assert_eq(archive_next_segment(&archive), 0);

@@ -11,7 +11,7 @@
 /* How often what happens, in an event, per thousand. */
 struct fault_rates {
     unsigned tick, propose, barrier, crash, start, cut, join, hold, release,
-        pause, go_on, resign, diverge, wipe, strike, blackout, replace;
+        pause, go_on, resign, diverge, wipe, strike, blackout;
 };
 
 void faults_repair(struct net *net)
@@ -49,7 +49,6 @@ static void draw(struct net *net, struct fault_rates *rates)
         .wipe = (unsigned)prng_below(prng, 3),
         .strike = (unsigned)prng_below(prng, 20),
         .blackout = (unsigned)prng_below(prng, 4),
-        .replace = (unsigned)prng_below(prng, 4),
     };
 }
 
@@ -177,9 +176,6 @@ static void happen(struct net *net, const struct fault_rates *rates)
     if (leader != 0 && !net->servers[leader].paused) {
         if (likely(net, rates->propose)) {
             (void)net_propose(net, leader);
-        }
-        if (likely(net, rates->replace)) {
-            (void)net_replace(net, leader);
         }
         if (zab_can_propose(net->servers[leader].zab) &&
             likely(net, rates->barrier)) {

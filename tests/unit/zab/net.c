@@ -402,47 +402,6 @@ zxid_t net_propose(struct net *net, unsigned id)
     return zxid;
 }
 
-zxid_t net_replace(struct net *net, unsigned id)
-{
-    struct net_server *server = &net->servers[id];
-    struct store_op op = {.owner = STORE_FOR_REPLICA};
-    size_t number = net->values_count;
-    struct net_value *value = &net->values[number];
-    struct net_value *tree;
-    zxid_t last;
-
-    if (server->zab == NULL || !zab_can_propose(server->zab) ||
-        number == NET_VALUES_MAX) {
-        return 0;
-    }
-    last = server->count == 0 ? 0 : server->tree[server->count - 1].zxid;
-    *value = (struct net_value){.zxid = zab_next_zxid(server->zab),
-                                .number = (unsigned)number,
-                                .replaces = true};
-    net->values_count++;
-    tree = MEM_ARRAY(struct net_value, net->values_count);
-    if (server->count > 0) {
-        memcpy(tree, server->tree, server->count * sizeof(*tree));
-    }
-    number = server->count;
-    /* What it has proposed and not delivered comes before it. */
-    for (size_t i = 0; i < net->values_count; i++) {
-        zxid_t zxid = net->values[i].zxid;
-
-        if (zxid > last && zxid_epoch(zxid) == zxid_epoch(value->zxid)) {
-            tree[number++] = net->values[i];
-        }
-    }
-    op.type = STORE_SNAP_BEGIN;
-    fake_disk_submit(server->disk, &op);
-    op.type = STORE_SNAP_CHUNK;
-    op.payload = effects_records(tree, number, value->zxid);
-    fake_disk_submit(server->disk, &op);
-    mem_free(tree);
-    net_input(net, id, &(struct zab_input){.type = ZAB_IN_REPLACE});
-    return value->zxid;
-}
-
 void net_barrier(struct net *net, unsigned id)
 {
     size_t at = net->barriers_count;

@@ -39,7 +39,6 @@ struct net_options {
 struct net_value {
     zxid_t zxid; /* 0: not proposed yet */
     unsigned number;
-    bool replaces; /* it came in a tree that took the place of another */
 };
 
 enum net_what {
@@ -87,9 +86,7 @@ struct net_server {
     size_t count, capacity;
     bool loading;
     unsigned loads;
-    zxid_t loaded;  /* of the last tree from the disk */
-    bool tentative; /* the tree ends with a value that replaces; nobody may have
-                     * committed it */
+    zxid_t loaded; /* of the last tree from the disk */
 
     /* Its checkpoint, as replica/ would take it. */
     size_t checkpointed;
@@ -167,8 +164,6 @@ bool net_all_serve(struct net *net); /* everybody up serves, one leads */
 bool net_all_equal(struct net *net);
 /* A new value; 0: it cannot. */
 zxid_t net_propose(struct net *net, unsigned id);
-/* The same for a tree with all that was delivered and a new value. */
-zxid_t net_replace(struct net *net, unsigned id);
 void net_barrier(struct net *net, unsigned id);               /* it must lead */
 void net_raise(struct net *net, unsigned id, uint32_t epoch); /* likewise */
 void net_resign(struct net *net, unsigned id);

@@ -87,17 +87,6 @@ static void agree(struct net *net, unsigned id, size_t at)
     }
 }
 
-/* Its server serves or goes on with it. */
-static void tree_counts(struct net *net, unsigned id)
-{
-    struct net_server *server = &net->servers[id];
-
-    for (size_t i = 0; server->tentative && i < server->count; i++) {
-        agree(net, id, i);
-    }
-    server->tentative = false;
-}
-
 static void append_to_tree(struct net *net, unsigned id, zxid_t zxid,
                            unsigned number)
 {
@@ -112,11 +101,6 @@ static void append_to_tree(struct net *net, unsigned id, zxid_t zxid,
                             sizeof(*server->tree));
     server->tree[server->count++] =
         (struct net_value){.zxid = zxid, .number = number};
-    if (server->loading && net->values[number].replaces) {
-        server->tentative = true;
-        return;
-    }
-    tree_counts(net, id);
     agree(net, id, at);
     if (!server->loading) {
         struct net_event *event = net_note(net, NET_DELIVERED, id, 0);
@@ -209,9 +193,6 @@ static void on_role(struct net *net, unsigned id, const char *why)
     size_t at = 0;
 
     server->why = why;
-    if (zab_role(server->zab) != ZAB_LOOKING) {
-        tree_counts(net, id);
-    }
     if (zab_role(server->zab) != ZAB_LEADING) {
         return;
     }
@@ -257,7 +238,6 @@ static void on_effect(struct net *net, unsigned id, struct zab_effect *effect)
             break;
         case ZAB_TREE_BEGIN:
             server->count = 0;
-            server->tentative = false;
             server->loading = true;
             server->outdated = false;
             server->checkpointing = false;

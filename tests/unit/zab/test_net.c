@@ -74,68 +74,6 @@ Test(zab_net, nothing_is_lost_when_all_lose_power_at_once)
     net_finish(&net);
 }
 
-Test(zab_net, another_tree_takes_the_place_of_what_all_have)
-{
-    for (unsigned voters = 1; voters <= 5; voters++) {
-        struct net net;
-        unsigned leader;
-        zxid_t zxid;
-
-        net_init(&net, &(struct net_options){
-                           .seed = voters, .voters = voters, .observers = 1});
-        net_start_all(&net);
-        net_run_until(&net, net_all_serve, 100);
-        leader = net_leader(&net);
-        (void)net_propose(&net, leader);
-        (void)net_propose(&net, leader); /* not committed yet */
-        zxid = net_replace(&net, leader);
-        cr_assert_neq(zxid, 0);
-        cr_assert_eq(net_propose(&net, leader), 0);
-        net_run_until(&net, net_all_equal, 100);
-        cr_assert_eq(net_leader(&net), leader);
-        cr_assert_eq(net.order_count, 3);
-        for (unsigned id = 1; id <= net.count; id++) {
-            cr_assert_eq(net.servers[id].loaded, zxid);
-        }
-        cr_assert_gt(net_propose(&net, leader), zxid);
-        net_run(&net, 10);
-        cr_assert(net_all_equal(&net));
-        cr_assert_eq(net.order_count, 4);
-        net_finish(&net);
-    }
-}
-
-/* Any server is cut off or dies at any event: all have the one tree or the
- * other. */
-Test(zab_net, a_replaced_tree_is_everywhere_or_nowhere)
-{
-    unsigned replaced = 0;
-
-    for (unsigned events = 0; events < 120; events += 1 + test_step()) {
-        struct net net;
-        unsigned leader;
-
-        net_init(&net, &(struct net_options){.seed = events, .voters = 3});
-        net_start_all(&net);
-        net_run_until(&net, net_all_serve, 100);
-        leader = net_leader(&net);
-        (void)net_propose(&net, leader);
-        (void)net_replace(&net, leader);
-        for (unsigned i = 0; i < events; i++) {
-            if (!net_step(&net)) {
-                net_tick(&net);
-            }
-        }
-        net_crash(&net, events % 2 == 0 ? leader : leader % 3 + 1);
-        net_run_until(&net, net_all_equal, 200);
-        replaced += net.order_count == 2;
-        net_start_all(&net);
-        net_run_until(&net, net_all_equal, 200);
-        net_finish(&net);
-    }
-    cr_assert_gt(replaced, 0);
-}
-
 Test(zab_net, an_epoch_can_be_left_out)
 {
     struct net net;

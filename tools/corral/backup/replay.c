@@ -145,6 +145,13 @@ static int replay_records(struct replay *replay, const struct backup_file *file,
             replay->reached = true;
             return CLI_OK;
         }
+        if (txn.op == ZK_OP_RESTORE) {
+            return cli_error(replay->cli, CLI_FAILED,
+                             "restore: cannot replay the archive beyond zxid "
+                             "0x%" PRIx64 ", at which a backup was restored "
+                             "(use a backup taken after that restore)",
+                             zxid);
+        }
         tree_replay(replay->tree, zxid, &txn, replay->arena);
         replay->zxid = zxid;
         replay->time_ms = txn.time_ms;

@@ -208,6 +208,12 @@ static int send_restore_step(struct cli *cli, struct restore *restore,
             return cli_error(cli, CLI_FAILED,
                              "restore: not enough disk space on the leader or "
                              "on a majority of the servers");
+        case CORRAL_UNIMPLEMENTED:
+            return cli_error(
+                cli, CLI_FAILED,
+                "restore: not supported while a server runs Apache ZooKeeper "
+                "or an older Corral release; nothing was replaced (finish "
+                "upgrading the servers first)");
         case CORRAL_BAD_ARGUMENTS:
             return cli_error(cli, CLI_FAILED,
                              "restore: the leader rejected the znodes in the "
