@@ -192,7 +192,9 @@ static int prepare_for_writing(struct store *store)
      * as corrupt. */
     if (err == 0 && (store->fresh || store->repair_state ||
                      store->state.format < STATE_FORMAT)) {
-        store->state.format = STATE_FORMAT;
+        if (store->state.format < STATE_FORMAT) {
+            store->state.format = STATE_FORMAT;
+        }
         err = state_write(fs, &store->state);
         if (err == 0) {
             err = file_sync_dir(fs, fs->data_dir);
