@@ -322,6 +322,15 @@ bool acl_table_encode_obsolete(struct acl_table *table, size_t max,
     return table->obsolete_count == 0;
 }
 
+void acl_table_encode_deletions(const struct acl_table *table, struct buf *list)
+{
+    for (size_t i = 0; i < table->entries_count; i++) {
+        if (table->entries[i] != NULL && table->entries[i]->record_id != 0) {
+            record_delete_acl(list, table->entries[i]->record_id);
+        }
+    }
+}
+
 int acl_table_load(struct acl_table *table, const struct acl_record *record)
 {
     uint32_t id;

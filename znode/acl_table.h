@@ -74,6 +74,9 @@ void acl_table_encode_record(struct acl_table *table, uint32_t id,
  * Returns false if more remain. */
 bool acl_table_encode_obsolete(struct acl_table *table, size_t max,
                                struct buf *list);
+/* Appends the deletions of the ACL records that are still in use. */
+void acl_table_encode_deletions(const struct acl_table *table,
+                                struct buf *list);
 /* Interns the ACL of a record, and keeps it until acl_table_load_end(). Returns
  * ERR_CORRUPT if the record is out of order or repeats an ACL. */
 int acl_table_load(struct acl_table *table, const struct acl_record *record);

@@ -183,6 +183,11 @@ bool tree_encode_dirty(struct tree *tree, size_t max, struct buf *list)
     return true;
 }
 
+void tree_delete_acl_records(const struct tree *tree, struct buf *list)
+{
+    acl_table_encode_deletions(&tree->acls, list);
+}
+
 void tree_keep_acls_inline(struct tree *tree)
 {
     tree->inline_acls = true;

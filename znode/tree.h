@@ -232,6 +232,9 @@ void tree_replay(struct tree *tree, zxid_t zxid, const struct txn *txn,
  * records or about 1 MB. Returns false if changes remain, in which case the
  * caller must call it again before the next tree_apply(). */
 bool tree_encode_dirty(struct tree *tree, size_t max, struct buf *list);
+/* Appends the deletions of all ACL records to list. Call this after the last
+ * tree_encode_dirty() of a tree whose checkpoint is being replaced. */
+void tree_delete_acl_records(const struct tree *tree, struct buf *list);
 /* Prevents tree_encode_dirty() from creating ACL records, which older releases
  * cannot read. */
 void tree_keep_acls_inline(struct tree *tree);

@@ -107,6 +107,10 @@ static bool write_old_tree(struct replica *r)
                 tree_encode_dirty(r->tree, max, &list) &&
                 delete_old_records(r, &list);
 
+    /* The new tree assigns the IDs of its ACL records from the beginning. */
+    if (done) {
+        tree_delete_acl_records(r->tree, &list);
+    }
     if (list.len > 0) {
         checkpoint_send_part(r, blob_copy(buf_bytes(&list)));
     }
