@@ -246,6 +246,9 @@ void propose_prepared_request(struct replica *r, const struct origin *origin,
                               struct txn *txn,
                               const struct prep_result *result);
 void propose_txn(struct replica *r, const struct txn *txn);
+/* Returns the epoch tag that the next proposal will record, or 0 if that
+ * proposal is not the first of its epoch. */
+uint64_t propose_next_epoch_tag(const struct replica *r);
 /* Proposes a part of a restore. op is ZK_OP_RESTORE for the last part, and
  * otherwise ZK_OP_MULTI. */
 struct restore_part;

@@ -358,9 +358,11 @@ static void propose_next_part(struct replica *r)
 static void propose_last_part(struct replica *r)
 {
     struct restore *restore = r->restore;
-    struct marker_record marker = {.zxid = zab_next_zxid(r->zab)};
+    struct marker_record marker = {.zxid = zab_next_zxid(r->zab),
+                                   .epochs = r->epochs};
     struct buf list = {0};
 
+    epoch_table_append(&marker.epochs, marker.zxid, propose_next_epoch_tag(r));
     add_config_znode(r, marker.zxid, &list);
     marker.tree_digest = tree_digest(restore->tree);
     /* tree_count() counts the root twice. */
@@ -416,7 +418,8 @@ enum frame_outcome restore_handle_request(struct replica *r, struct conn *conn,
                                           const struct client_frame *frame)
 {
     struct restore *restore = r->restore;
-    bool ours = restore->conn_id == conn_id(conn);
+    /* A restore that lost its leader after the last request cannot resume. */
+    bool ours = restore->conn_id == conn_id(conn) && restore->request == 0;
     struct client_reply reply = {.xid = frame->header.xid,
                                  .op = ZK_OP_RESTORE,
                                  .zxid = r->zxid_delivered};
@@ -480,7 +483,8 @@ void restore_tick(struct replica *r)
     struct restore *restore = r->restore;
 
     if (restore->conn_id != 0 && !r->role.restoring &&
-        (!r->role.leading || conn_find(r, restore->conn_id) == NULL)) {
+        (!r->role.leading || restore->request != 0 ||
+         conn_find(r, restore->conn_id) == NULL)) {
         end_restore(r);
     }
     discard_abandoned_parts(r);

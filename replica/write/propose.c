@@ -20,7 +20,7 @@
 bool can_propose_txn(const struct replica *r)
 {
     return r->role.leading && r->route.ends_queued == 0 && !r->multi.active &&
-           !r->role.restoring && zab_can_propose(r->zab);
+           !r->role.restoring && !r->load.active && zab_can_propose(r->zab);
 }
 
 /* Returns true if the leader can accept a client request. Requests are not
@@ -82,16 +82,24 @@ void propose_init_context(const struct replica *r, const struct origin *origin,
     };
 }
 
+uint64_t propose_next_epoch_tag(const struct replica *r)
+{
+    zxid_t zxid = zab_next_zxid(r->zab);
+
+    return zxid_counter(zxid) == 1 ? hash_number(r->config.zab.seed, zxid) | 1
+                                   : 0;
+}
+
 /* Encodes the next proposal. The first proposal of an epoch also records the
  * epoch's tag, which is derived from the random seed of this process. */
 static void encode_proposal(struct replica *r, const struct txn *txn)
 {
-    zxid_t zxid = zab_next_zxid(r->zab);
+    uint64_t tag = propose_next_epoch_tag(r);
     struct txn tagged;
 
-    if (zxid_counter(zxid) == 1) {
+    if (tag != 0) {
         tagged = *txn;
-        tagged.epoch_tag = hash_number(r->config.zab.seed, zxid) | 1;
+        tagged.epoch_tag = tag;
         txn = &tagged;
     }
     txn_encode(txn, &r->proposals.txn_bytes);

@@ -393,6 +393,33 @@ Test(replica_restore, the_reply_follows_the_commit)
     cr_assert_eq(rig.replica->waits.entries.count, 0);
 }
 
+Test(replica_restore, the_epoch_table_continues_after_a_restore)
+{
+    uint64_t tag;
+
+    send_large_backup();
+    tag = epoch_table_find_tag(epoch_table_bytes(&rig.replica->epochs),
+                               rig_view(&rig).zxid);
+    cr_assert_neq(tag, 0);
+    rig_settle(&rig);
+    rig_restart(&rig);
+    cr_assert(exists("/new0"));
+    cr_assert_eq(epoch_table_find_tag(epoch_table_bytes(&rig.replica->epochs),
+                                      last_restore_zxid(rig.replica)),
+                 tag);
+}
+
+Test(replica_restore, nothing_is_proposed_while_the_tree_is_replaced)
+{
+    send_large_backup();
+    while (!rig.replica->load.active) {
+        cr_assert(advance_one_step());
+    }
+    cr_assert_not(can_propose_txn(rig.replica));
+    rig_settle(&rig);
+    cr_assert(can_propose_txn(rig.replica));
+}
+
 static void report_free_space(uint64_t bytes)
 {
     struct replica_input input = {.type = REPLICA_DISK_SPACE};
