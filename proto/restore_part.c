@@ -4,6 +4,9 @@
 #include "proto/restore_part.h"
 
 #include "base/parse.h"
+#include "proto/txn.h"
+
+#define ARENA_SIZE 512
 
 /* The tags of the fields, which consist of a field number and the wire type. */
 enum { TAG_FIRST = 45 << 3 | 2, TAG_NEXT = 46 << 3 | 2 };
@@ -35,4 +38,23 @@ bool restore_part_decode(struct slice payload, struct restore_part *part)
     *part = (struct restore_part){.first = tag == TAG_FIRST,
                                   .records = {payload.ptr, (size_t)len}};
     return true;
+}
+
+bool restore_part_is_last(struct slice payload)
+{
+    struct restore_part part;
+    struct arena *arena;
+    struct txn txn;
+    size_t end;
+    bool last;
+
+    if (!restore_part_decode(payload, &part)) {
+        return false;
+    }
+    end = (size_t)(part.records.ptr - payload.ptr) + part.records.len;
+    arena = arena_create(ARENA_SIZE);
+    last = txn_decode(slice_after(payload, end), arena, &txn) == 0 &&
+           txn.op == ZK_OP_RESTORE;
+    arena_destroy(arena);
+    return last;
 }

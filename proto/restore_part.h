@@ -6,7 +6,8 @@
  * record. That transaction is an empty multi, which changes nothing, except
  * that the last part has the ZK_OP_RESTORE transaction that replaces the tree.
  * Releases up to 0.4.0 therefore skip the parts of an interrupted restore, but
- * reject the log record that completes a restore. */
+ * terminate on the log record that completes a restore, so that record must
+ * never reach them. */
 #ifndef CORRAL_PROTO_RESTORE_PART_H
 #define CORRAL_PROTO_RESTORE_PART_H
 
@@ -22,5 +23,7 @@ void restore_part_encode(const struct restore_part *part, struct buf *out);
 /* Returns true if the payload of a log record begins with a part. In that case,
  * part->records points into the payload. */
 bool restore_part_decode(struct slice payload, struct restore_part *part);
+/* Returns true if the payload is the log record that completes a restore. */
+bool restore_part_is_last(struct slice payload);
 
 #endif

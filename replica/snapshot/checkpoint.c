@@ -169,6 +169,16 @@ static void report_to_zab(struct replica *r, const struct zab_input *input)
     observer_master_on_disk_event(r, input);
 }
 
+void checkpoint_report_to_zab(struct replica *r)
+{
+    report_to_zab(r, &(struct zab_input){
+                         .type = ZAB_IN_CHECKPOINT,
+                         .checkpoint = {.zxid = r->checkpoint.zxid,
+                                        .records = tree_count(r->tree) +
+                                                   session_count(r->sessions),
+                                        .restore = last_restore_zxid(r)}});
+}
+
 /* Handles a completed checkpoint write or log purge. Failures never get here,
  * because a disk error terminates the process. */
 void checkpoint_on_store_result(struct replica *r,
@@ -197,12 +207,7 @@ void checkpoint_on_store_result(struct replica *r,
          * from the leader and not this checkpoint. */
         return;
     }
-    report_to_zab(r, &(struct zab_input){
-                         .type = ZAB_IN_CHECKPOINT,
-                         .checkpoint = {.zxid = r->checkpoint.zxid,
-                                        .records = tree_count(r->tree) +
-                                                   session_count(r->sessions),
-                                        .restore = last_restore_zxid(r)}});
+    checkpoint_report_to_zab(r);
     /* Keep the log entries that are still being sent to a learner. A later
      * purge removes them. */
     op.zxid = zab_max_purgeable_zxid(r->zab);

@@ -63,6 +63,9 @@ bool checkpoint_waits_for_disk(const struct replica *r);
  * records. The last part must contain the marker. */
 void checkpoint_send_part(struct replica *r, struct blob *records);
 void checkpoint_finish_restore(struct replica *r, struct blob *records);
+/* Describes the latest checkpoint to zab, which uses the description to choose
+ * between DIFF and SNAP. */
+void checkpoint_report_to_zab(struct replica *r);
 void checkpoint_on_store_result(struct replica *r,
                                 const struct store_result *result);
 /* Submits a store operation on behalf of the replica instead of zab. Its

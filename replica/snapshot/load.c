@@ -181,6 +181,11 @@ void load_end(struct replica *r, zxid_t zxid)
     r->zxid_delivered = zxid;
     r->zxid_permissions = zxid;
     r->checkpoint.zxid = zxid;
+    /* The log may still contain the restore, but a learner that lacks the
+     * restore must get a snapshot. */
+    if (last_restore_zxid(r) != 0 && !r->load.tree_outdated) {
+        checkpoint_report_to_zab(r);
+    }
     if (last_restore_zxid(r) != r->load.restored) {
         local_sessions_drop_all(r);
     }

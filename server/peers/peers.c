@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "proto/restore_part.h"
 #include "proto/server_id.h"
 #include "proto/wait_reason.h"
 #include "server/config/config.h"
@@ -314,6 +315,42 @@ static uint64_t drop_peers_over_frame_limit(struct net_peer *net,
     return peers;
 }
 
+static bool completes_restore(const struct peer_msg *msg)
+{
+    if (msg->type != PEER_PROPOSE && msg->type != PEER_INFORM) {
+        return false;
+    }
+    for (uint32_t i = 0; i < msg->payloads_count; i++) {
+        if (restore_part_is_last(blob_bytes(msg->payloads[i]))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Closes the links to servers that would log a restore and then be unable to
+ * apply it. Such a server reconnects, and receives a snapshot once this server
+ * has applied the restore. Returns the remaining peers. */
+static uint64_t drop_peers_without_restore(struct net_peer *net,
+                                           enum peer_link link, uint64_t peers,
+                                           const struct peer_msg *msg)
+{
+    if (!completes_restore(msg)) {
+        return peers;
+    }
+    for (size_t i = 0; i < net->members_count; i++) {
+        struct peer_conn *conn = writable_link(net, i, link);
+
+        if (peer_is_in_mask(&net->members[i], peers) && conn != NULL &&
+            conn->version < PEER_VERSION_LOGGED_RESTORE) {
+            peers &= ~(UINT64_C(1) << net->members[i].slot);
+            peer_link_fail(conn, "the peer's older release needs a snapshot "
+                                 "of the restored backup");
+        }
+    }
+    return peers;
+}
+
 /* Appends an encoded message to the output of each peer's link. Returns the
  * peers for which it was queued. */
 static uint64_t append_message(struct net_peer *net, enum peer_link link,
@@ -324,6 +361,7 @@ static uint64_t append_message(struct net_peer *net, enum peer_link link,
     buf_clear(bytes);
     peer_msg_encode_head(msg, bytes);
     peers = drop_peers_over_frame_limit(net, link, peers, msg);
+    peers = drop_peers_without_restore(net, link, peers, msg);
     for (uint32_t i = 0; i < msg->payloads_count; i++) {
         struct slice payload = blob_bytes(msg->payloads[i]);
 

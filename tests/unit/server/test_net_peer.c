@@ -10,6 +10,8 @@
 #include "base/crc32c.h"
 #include "base/log.h"
 #include "peer_rig.h"
+#include "proto/restore_part.h"
+#include "proto/txn.h"
 
 #define UP REPLICA_PEER_UP
 #define DOWN REPLICA_PEER_DOWN
@@ -356,6 +358,39 @@ Test(net_peer, a_long_frame_goes_only_to_those_who_can_read_it)
     RIG_UNTIL(&rig, last(three)->zxid == 7);
     cr_assert_eq(rig_told(two, MESSAGE, PEER_LINK_LEADER, 1), 0);
     cr_assert_eq(rig_told(one, DOWN, PEER_LINK_LEARNER, 3), 0);
+}
+
+static void propose_restore_part(struct loop *from, enum zk_op op, zxid_t zxid)
+{
+    struct buf bytes = {0};
+    struct blob *payload;
+    struct peer_msg msg = {.type = PEER_PROPOSE,
+                           .zxid = zxid,
+                           .payloads = &payload,
+                           .payloads_count = 1};
+
+    restore_part_encode(&(struct restore_part){.records = SLICE_LITERAL("")},
+                        &bytes);
+    txn_encode(&(struct txn){.op = op, .request_op = op}, &bytes);
+    payload = blob_copy(buf_bytes(&bytes));
+    buf_deinit(&bytes);
+    net_peer_send(from->net, PEER_LINK_LEARNER, bit(2), &msg);
+}
+
+Test(net_peer, an_older_release_never_receives_the_end_of_a_restore)
+{
+    struct loop *one = serve(1), *two = rig_server(&rig, 2);
+
+    two->config.peer_version_max = PEER_VERSION_LOGGED_RESTORE - 1;
+    rig_serve(&rig, 2);
+    net_peer_connect(two->net, bit(1), NULL);
+    RIG_UNTIL(&rig, rig_told(one, UP, PEER_LINK_LEARNER, 2) == 1 &&
+                        rig_told(two, UP, PEER_LINK_LEADER, 1) == 1);
+    propose_restore_part(one, ZK_OP_MULTI, 7);
+    RIG_UNTIL(&rig, last(two)->zxid == 7);
+    propose_restore_part(one, ZK_OP_RESTORE, 8);
+    RIG_UNTIL(&rig, rig_told(two, DOWN, PEER_LINK_LEADER, 1) == 1);
+    cr_assert_eq(rig_told(two, MESSAGE, PEER_LINK_LEADER, 1), 1);
 }
 
 /* What the other end says meanwhile waits behind it. */

@@ -213,7 +213,7 @@ static int send_restore_step(struct cli *cli, struct restore *restore,
                 cli, CLI_FAILED,
                 "restore: not supported while a server runs Apache ZooKeeper "
                 "or an older Corral release; nothing was replaced (finish "
-                "upgrading the servers first)");
+                "upgrading the servers and remove peerProtocolVersion first)");
         case CORRAL_BAD_ARGUMENTS:
             return cli_error(cli, CLI_FAILED,
                              "restore: the leader rejected the znodes in the "
