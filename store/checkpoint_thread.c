@@ -226,9 +226,6 @@ void store_finish_checkpoint(struct store *store, const struct store_op *op,
     if (op->restored && result->err == 0) {
         chapters_begin_new(&store->chapters, &store->state, &checkpoint->live,
                            true);
-        /* Make the next write complete the log segment, so that the operator
-         * can undo the restore from the archive without delay. */
-        store->log.began_ms -= store->log.archive_ms;
     }
     store_begin_chapter_if_due(store);
     checkpoint->flush_requested =

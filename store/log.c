@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "proto/restore_part.h"
 #include "store/chapters.h"
 
 enum {
@@ -303,7 +304,9 @@ static int ensure_record_fits(struct log *log, zxid_t zxid, size_t size)
             return err;
         }
     }
-    if (last != NULL && log->fd >= 0 &&
+    /* End the segment after a restore, so that the restore is archived without
+     * delay, and so that a downgrade can remove the restore from the log. */
+    if (last != NULL && log->fd >= 0 && log->staged != log->restore &&
         !segment_is_older_than(log, log->archive_ms) &&
         last->end + log->staging.len + need <= last->size) {
         return 0;
@@ -359,6 +362,7 @@ int log_append(struct log *log, zxid_t zxid, struct slice payload)
     log->chain = log_record_crc(log->chain, to, payload.len);
     bytes_store32(to, log->chain);
     log->staged = zxid;
+    log->restore = restore_part_is_last(payload) ? zxid : log->restore;
     log->batch_open = true;
     return 0;
 }

@@ -67,6 +67,8 @@ struct log {
     zxid_t checkpoint; /* The zxid of the last durable checkpoint. */
     /* The checkpoint zxid in the last batch header. */
     zxid_t checkpoint_written;
+    /* The last record found or appended that completes a restore, or 0. */
+    zxid_t restore;
     struct buf staging;     /* The batch that has not been written yet. */
     uint64_t batch_average; /* See update_batch_average() in log.c. */
     /* The zxid of the last record appended, including unwritten records. */

@@ -13,6 +13,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "proto/members.h"
+#include "proto/restore_part.h"
 #include "store/chapters.h"
 #include "store/log.h"
 #include "store/state.h"
@@ -96,7 +97,9 @@ static void note_scanned_record(struct log *log, zxid_t zxid,
         log->members[log->members_count++] =
             (struct store_members){zxid, blob_copy(payload)};
     }
-
+    if (restore_part_is_last(payload)) {
+        log->restore = zxid;
+    }
     log->first = log->first == 0 ? zxid : log->first;
     log->last = zxid;
     log->batch_open = true;

@@ -14,10 +14,10 @@ enum { STATE_SIZE = 128, STATE_SLOTS = 2 };
  * and format 2 may also contain ensemble membership records. The first start
  * converts such a checkpoint to runs, and old/downgrade.c converts it back. */
 enum { STATE_FORMAT_FIRST = 1, STATE_FORMAT_MEMBERS = 2, STATE_FORMAT = 3 };
-/* Format 4 is format 3 with ACL records. The store changes to format 4 only
- * when it first writes such a record, so that older releases can still read
- * data that has no large ACLs. */
-enum { STATE_FORMAT_ACLS = 4, STATE_FORMAT_MAX = STATE_FORMAT_ACLS };
+/* Format 4 is format 3 with ACL records and with restores in the log. The store
+ * changes to format 4 only when it first writes either, so that older releases
+ * can still read other data. */
+enum { STATE_FORMAT_ACLS = 4, STATE_FORMAT_RESTORE = 4, STATE_FORMAT_MAX = 4 };
 
 /* The server has lost its data and must resynchronize. The flag is set when
  * corrupt data is quarantined, and cleared when the server has a current epoch

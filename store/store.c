@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "proto/cluster_id.h"
+#include "proto/restore_part.h"
 #include "store/store_internal.h"
 
 enum { MEASURE_EVERY = 8 };
@@ -103,11 +104,28 @@ int store_report_disk_full(struct store *store, const char *operation,
     return store_fs_report_errno(&store->fs, operation, file);
 }
 
+/* Makes older releases refuse the data before the log contains a restore, which
+ * those releases could neither replay nor send to their learners. */
+static int change_format_for_restore(struct store *store)
+{
+    store->state.format = STATE_FORMAT_RESTORE;
+    log_event(LOG_INFO, "disk_format_changed",
+              "format=%d reason=\"a backup is being restored; run corrald "
+              "--downgrade before a rollback to 0.4.0 or older\"",
+              STATE_FORMAT_RESTORE);
+    return state_write(&store->fs, &store->state);
+}
+
 static int append_record(struct store *store, const struct store_op *op)
 {
     struct slice payload = blob_bytes(op->payload);
-    int err = log_append(&store->log, op->zxid, payload);
+    int err = 0;
 
+    if (store->state.format < STATE_FORMAT_RESTORE &&
+        restore_part_is_last(payload)) {
+        err = change_format_for_restore(store);
+    }
+    err = err != 0 ? err : log_append(&store->log, op->zxid, payload);
     store->chapters.appended += log_record_size(payload.len);
     if (err == ERR_BUSY && store_release_reserves(store)) {
         err = log_append(&store->log, op->zxid, payload);

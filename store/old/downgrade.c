@@ -6,6 +6,7 @@
 #include "store/old/downgrade.h"
 
 #include <leveldb/c.h>
+#include <stdio.h>
 
 #include "base/bytes.h"
 #include "base/check.h"
@@ -110,14 +111,51 @@ static int write_database(struct store *store)
     return err != 0 ? err : file_sync_dir(&store->fs, dir);
 }
 
+static int refuse_unfinished_restore(struct store *store)
+{
+    (void)snprintf(store->fs.failure, sizeof(store->fs.failure),
+                   "the log contains an unfinished restore (run the server "
+                   "with this release until the server is serving, stop the "
+                   "server, and try again)");
+    return ERR_IO;
+}
+
+/* Removes the log up to its last restore. An older release would otherwise
+ * replay that record, or send the record to a lagging learner. */
+static int remove_restore_from_log(struct store *store)
+{
+    struct log *log = &store->log;
+    int err;
+
+    if (log->restore > log->checkpoint) {
+        return refuse_unfinished_restore(store);
+    }
+    err = log_purge(log, log->restore);
+    if (err != 0 || log->restore <= log->floor) {
+        return err;
+    }
+    /* The restore is in the last segment, which a purge never removes. */
+    if (log->last > log->checkpoint) {
+        return refuse_unfinished_restore(store);
+    }
+    store->state.base = log->checkpoint;
+    store->state.batch = 0;
+    store->state.log_end = 0;
+    err = state_write(&store->fs, &store->state);
+    err = err != 0 ? err : log_retire_all(log);
+    log_restart(log, store->state.generation, log->checkpoint);
+    return err;
+}
+
 int store_downgrade(struct store *store, uint32_t *format)
 {
     struct store_fs *fs = &store->fs;
     const struct checkpoint_files *live = &store->checkpoint.live;
-    int err = store->state.format >= STATE_FORMAT_ACLS
-                  ? store_downgrade_history(store)
-                  : 0;
+    int err = store->log.restore != 0 ? remove_restore_from_log(store) : 0;
 
+    if (err == 0 && store->state.format > STATE_FORMAT) {
+        err = store_downgrade_history(store);
+    }
     err = err != 0 ? err : write_database(store);
     if (err == ERR_BUSY) {
         err = store_report_disk_full(store, "write the older format in",

@@ -13,8 +13,9 @@ struct store;
  * still open all the data, and the older release can too if the conversion had
  * taken effect. Returns 0, ERR_IO or ERR_CORRUPT. */
 int store_downgrade(struct store *store, uint32_t *format);
-/* Performs the first step of store_downgrade() for data in format 4: gives each
- * znode record in the history its own copy of the ACL. Returns 0 or ERR_IO. */
+/* Performs a step of store_downgrade() for data in format 4: deletes the
+ * chapters that precede a restore, and gives each znode record in the history
+ * its own copy of the ACL. Returns 0 or ERR_IO. */
 int store_downgrade_history(struct store *store);
 
 #endif

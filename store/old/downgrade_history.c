@@ -94,6 +94,29 @@ static int convert_chapter(struct store *store, uint64_t number)
     return err;
 }
 
+/* Returns true if a restore follows the chapter in the same log. An older
+ * release would try to index that restore as a part of the chapter. */
+static bool precedes_restore(const struct chapter_head *heads, size_t count)
+{
+    for (size_t i = 1; i < count; i++) {
+        if (heads[i].replaces && heads[i].generation == heads[0].generation) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void delete_chapter(const char *dir, const struct chapter_head *head)
+{
+    char path[STORE_PATH_SIZE];
+
+    chapter_path(dir, head->number, path);
+    chapter_log_deletion(LOG_WARN, path, head->base, 0,
+                         "an older release cannot read the history that "
+                         "precedes a restore");
+    chapter_remove(path);
+}
+
 int store_downgrade_history(struct store *store)
 {
     const char *dir = store->chapters.data_dir;
@@ -105,7 +128,11 @@ int store_downgrade_history(struct store *store)
             : 0;
 
     for (size_t i = 0; i < count && err == 0; i++) {
-        err = convert_chapter(store, heads[i].number);
+        if (precedes_restore(heads + i, count - i)) {
+            delete_chapter(dir, &heads[i]);
+        } else {
+            err = convert_chapter(store, heads[i].number);
+        }
     }
     mem_free(heads);
     return err;

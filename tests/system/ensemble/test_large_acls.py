@@ -11,7 +11,7 @@ from pathlib import Path
 from harness import history_wire as h, named_tests
 from harness.checks import equal, wait_for
 from harness.corral_server import CorralServer
-from harness.ensemble import Ensemble, Member
+from harness.ensemble import NO_RESTART_WAIT, Ensemble, Member
 from harness.fenced import SUPER, SUPER_CONFIG
 from harness.processes import capture
 from harness.programs import CORRALD, CORRAL_DUMP
@@ -86,6 +86,25 @@ def test_a_checkpoint_stores_the_acl_once() -> None:
         expect_acls(server)
 
 
+def test_a_restore_deletes_the_acl_records() -> None:
+    """After a restore, ACL gets the first ID instead of the second. The old
+    record would be a duplicate, which is corruption."""
+    with CorralServer(CONFIG) as server:
+        backup = server.directory + '/backup'
+        with h.Wire(server.address) as wire:
+            wire.must('create', path=b'/first', acl=ACL[1:])
+            server.corral('backup', backup + '.first')
+            create_parents(server)
+            wire.must('delete', path=b'/first')
+        server.corral('backup', backup + '.second')
+        server.corral('restore', '--yes', backup + '.second')
+        with h.Wire(server.address) as wire:
+            wire.must('setData', path=PARENTS[0], data=b'')
+        server.corral('backup', backup + '.third')
+        equal(server.stop(), 0)
+        expect_acls(server.start())
+
+
 def test_an_older_peer_version_keeps_the_older_format() -> None:
     with CorralServer(CONFIG + 'peerProtocolVersion=6\n') as server:
         create_parents(server)
@@ -142,6 +161,55 @@ def test_snapshots_history_and_downgrade() -> None:
         equal(leader.stop(), 0)
         ensemble.leader()
         resynchronize(leader)
+
+
+def test_a_rollback_after_a_restore() -> None:
+    """Neither a server that missed the restore nor a server that is rolled
+    back may find the restore in a log."""
+    with Ensemble(3, config=CONFIG).running() as ensemble:
+        leader, (new, old) = ensemble.leader(), ensemble.followers()
+        backup = os.path.join(leader.data_dir, '..', 'backup')
+        with h.Wire(leader.address) as wire:
+            wire.must('create', path=b'/kept')
+            leader.corral('backup', backup)
+            wire.must('create', path=b'/dropped')
+        equal(old.stop(), 0)
+        leader.corral('restore', '--yes', backup)
+        with h.Wire(leader.address) as wire:
+            stat = wire.must('setData', path=b'/kept', data=b'1').body['stat']
+
+        def expect_restored(member: Member) -> None:
+            member.wait_serving()
+            with h.Wire(member.address, SUPER) as wire:
+                wire.must('sync', path='/')
+                equal(wire.must('getData', path='/kept').body['data'], b'1')
+            equal(member.corral('ls', '/').split(), ['kept', 'zookeeper'])
+
+        # A restarted leader must also choose a snapshot.
+        for member in leader, new:
+            expect_restored(member)
+        for member in leader, new:
+            equal(member.stop(), 0)
+            equal(disk_format(member.data_dir), 4)
+            member.config = CONFIG.replace('Ms=20', 'Ms=60000')
+            member.config += NO_RESTART_WAIT
+        for member in leader, new:
+            member.start()
+        ensemble.leader()
+        use_older_release(old)
+        expect_restored(old.start())
+        assert 'event=copy_taken' in old.log_text()
+        equal(disk_format(old.data_dir), 3)
+
+        for member in leader, new:
+            equal(member.stop(), 0)
+            capture([CORRALD, '--downgrade', member.config_path], 0)
+            use_older_release(member)
+            expect_restored(member.start())
+            with h.Wire(member.address, SUPER) as wire:
+                page = wire.query(h.STATE, '/kept', zxid=stat['mzxid'],
+                                  depth=0, options=h.VALUES)
+                equal(page['entries'][0]['data'], b'1')
 
 
 if __name__ == '__main__':

@@ -1,8 +1,10 @@
-/* Tests of ACL records in the store: the change to disk format 4, readers that
- * do not support the records, and the downgrade. */
+/* Tests of disk format 4: the change of format for an ACL record or a restore,
+ * readers that do not support ACL records, and the downgrade. */
 #include <stdio.h>
 
 #include "base/err.h"
+#include "proto/restore_part.h"
+#include "proto/txn.h"
 #include "store/old/downgrade.h"
 #include "store/store_internal.h"
 #include "store_test.h"
@@ -268,4 +270,62 @@ Test(store_acl_records, an_interrupted_downgrade_can_be_repeated)
         bench_close(&bench);
     }
     cr_assert_eq(status, 0);
+}
+
+/* Appends the log record that completes a restore. */
+static void put_restore(zxid_t zxid)
+{
+    struct buf payload = {0};
+
+    restore_part_encode(&(struct restore_part){.records = SLICE_LITERAL("")},
+                        &payload);
+    txn_encode(&(struct txn){.op = ZK_OP_RESTORE, .request_op = ZK_OP_RESTORE},
+               &payload);
+    cr_assert_eq(run_list(&bench, STORE_APPEND, zxid, &payload), 0);
+}
+
+Test(store_acl_records, repairing_the_state_files_keeps_the_format)
+{
+    put_restore(E1 + 4);
+    bench_close(&bench);
+    file_flip(&bench, "state.1", 20);
+    bench_open(&bench);
+    cr_assert_eq(stored_format(), 4);
+}
+
+Test(store_acl_records, a_downgrade_refuses_an_unapplied_restore)
+{
+    uint32_t format;
+
+    cr_assert_eq(stored_format(), 3);
+    put_restore(E1 + 4);
+    cr_assert_eq(stored_format(), 4);
+    bench_close(&bench);
+    bench_open(&bench);
+    cr_assert_eq(store_downgrade(bench.store, &format), ERR_IO);
+    cr_assert_not_null(strstr(store_failure(bench.store), "restore"));
+    cr_assert_eq(stored_format(), 4);
+}
+
+Test(store_acl_records, a_downgrade_removes_a_restore_from_the_log)
+{
+    for (zxid_t zxid = E1 + 4, later = 0; later < 2; later++, zxid += 2) {
+        struct store_op read = {.type = STORE_READ_LOG, .zxid = zxid};
+        struct store_result result;
+
+        put(&bench, zxid);
+        put_restore(zxid + 1);
+        cr_assert_eq(checkpoint(&bench, zxid + 1, 10), 0);
+        bench_close(&bench);
+        bench_open(&bench);
+        if (later > 0) {
+            put(&bench, zxid + 2);
+        }
+        downgrade(&bench);
+        bench_open(&bench);
+        cr_assert_eq(stored_format(), 3);
+        store_run(bench.store, &read, 1, &result);
+        cr_assert_eq(result.err, ERR_NOT_FOUND);
+        expect_log(&bench, zxid + 1, later > 0 ? zxid + 2 : 0, zxid + 2);
+    }
 }
