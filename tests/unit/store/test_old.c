@@ -167,8 +167,9 @@ static void with_runs(bool members)
     bench_open(&bench);
     record_delete_znode(&list, SLICE_LITERAL("/000299"));
     if (members) {
+        /* The first byte identifies a dynamic membership record. */
         record_put_members(
-            &list, &(struct kept_members){E1 + 25, SLICE_LITERAL("members")});
+            &list, &(struct kept_members){E1 + 25, SLICE_LITERAL("\x42")});
     }
     checkpoint_list(&list, E1 + 30, 299);
     cr_assert_eq(run_list(&bench, STORE_CHECKPOINT, E1 + 30, &list), 0);
