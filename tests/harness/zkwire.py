@@ -290,7 +290,8 @@ def parse_body(op, r):
                     'kind': r.i32(), 'flags': r.i32(), 'zxid': r.i64(),
                     'time': r.i64(), 'path': r.blob(), 'session': r.i64(),
                     'who': r.blob(), 'data': r.blob(), 'acl': r.vector(r.acl),
-                    'stat': r.stat(), 'owner': r.i64()})}
+                    'stat': r.stat(), 'owner': r.i64()}),
+                'epochs': r.blob() if r.at < len(r.data) else None}
     if op in ('multi', 'multiRead'):
         return {'results': parse_multi(op, r)}
     return {}

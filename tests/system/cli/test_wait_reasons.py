@@ -152,6 +152,10 @@ def test_new_servers_that_wait_to_join() -> None:
 
 def test_former_members_that_wait_to_join() -> None:
     for ensemble in ensembles(2):
+        # With an older peer, the leader writes no membership record by itself.
+        if not ensemble.servers[0].binary:
+            ensemble.servers[0].config += 'peerProtocolVersion=6\n'
+            ensemble.servers[1].config += 'peerProtocolVersion=6\n'
         one, two = ensemble.start().wait_serving().servers
         one.corral('create', '/a')
         for member in one, two:

@@ -276,8 +276,9 @@ def damaged_beside_a_fixed_zoo_cfg(e: Growing) -> None:
         member.start()
     one.wait_serving()
     one.stop()
-    one.config += 'joinEnsemble=true\n'  # Growth requires this line.
-    one.start().wait_serving()
+    # Growth requires this line, but older releases grew servers without it.
+    with mock.patch.object(one, 'config', one.config + 'joinEnsemble=true\n'):
+        one.start().wait_serving()
     one.corral('member', 'add', *map(e.line, e.servers))
     one.wait_log('event=members_not_written')
     one.stop()

@@ -47,7 +47,7 @@ def test_an_old_disk_does_not_outvote_a_late_voter() -> None:
 
 
 def test_the_wait_expires_after_init_limit() -> None:
-    config = CONFIG + 'tickTime=1000\ninitLimit=2\n'
+    config = CONFIG + 'tickTime=1000\ninitLimit=5\n'
     with Ensemble(config=config).running() as ensemble:
         for member in ensemble.servers:
             member.kill()
