@@ -68,7 +68,7 @@ static const struct sample samples[] = {
     {.msg = {.type = PEER_NEW_EPOCH}},
     {.msg = {.type = PEER_NEW_EPOCH,
              .epoch = MAX32,
-             .new_epoch = {FF16, MAX64}}},
+             .new_epoch = {.cluster_id = FF16, .members = MAX64}}},
     {.msg = {.type = PEER_ACK_EPOCH}},
     {.msg = {.type = PEER_ACK_EPOCH,
              .epoch = MAX32,

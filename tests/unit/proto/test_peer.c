@@ -635,7 +635,11 @@ Test(proto_peer, a_message_is_one_line)
     msg = (struct peer_msg){.type = PEER_VOTE,
                             .epoch = 3,
                             .zxid = zxid_make(3, 17),
-                            .vote = {2, 4, PEER_FOLLOWING, true, true, 0, 0}};
+                            .vote = {.candidate = 2,
+                                     .round = 4,
+                                     .state = PEER_FOLLOWING,
+                                     .recovering = true,
+                                     .no_log = true}};
     check_text(&msg, "vote epoch=3 zxid=3.17 for=2 round=4 following "
                      "recovering no-log");
     msg = (struct peer_msg){.type = PEER_PING, .epoch = 3};
