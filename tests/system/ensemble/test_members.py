@@ -267,9 +267,9 @@ def first_change(e: Ensemble) -> None:
 
 
 def damaged_beside_a_fixed_zoo_cfg(e: Growing) -> None:
-    """Corrupts the log of a server that has grown into an ensemble. Its zoo.cfg
-    lists no other voter, and cannot be rewritten because the name of the
-    temporary file would be too long."""
+    """Corrupts the log of a server that has grown into an ensemble. Its
+    zoo.cfg lists no other voter, and cannot be rewritten because the name of
+    the temporary file would be too long."""
     one, two, three = e.servers
     one.config_path = os.path.join(one.directory, 'z' * 250)
     for member in e.servers:
