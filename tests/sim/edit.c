@@ -229,7 +229,11 @@ void edit_note_start(struct sim *sim, const struct server *server)
 {
     struct member_list files = files_list(server);
 
-    for (size_t i = 0; i < sim->edits.count && !server->files_of_record; i++) {
+    /* Only observers have numbers that do not fit into the bitmask. */
+    if (server->files_of_record || server->number >= MEMBERS_MAX) {
+        return;
+    }
+    for (size_t i = 0; i < sim->edits.count; i++) {
         struct member_list list = revision_list(sim, i);
 
         if (members_model_same_voters(&files, &list)) {
