@@ -69,7 +69,7 @@ static const char *on_trunc(struct zab *zab, zxid_t zxid,
 
 /* Returns true if the history may be a restored backup that was never
  * committed, which only a leader of release 0.4.0 or earlier can cause. Such a
- * history is a checkpoint with no later records. That kind of restore
+ * history is a checkpoint with an empty log. That kind of restore
  * is followed by an epoch change, so a checkpoint from the leader's epoch does
  * not qualify. */
 static bool may_be_uncommitted_restore(const struct zab *zab)

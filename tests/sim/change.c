@@ -428,7 +428,8 @@ bool change_is_settled(const struct sim *sim, char *why, size_t why_size)
     for (size_t i = 0; i < members->now.count; i++) {
         const struct member *member = &members->now.items[i];
 
-        /* A voter's machine can be gone, because it has another number now. */
+        /* Require a data ID for every voter, unless the voter's machine was
+         * given another server number. */
         if (checker_members_zxid(sim->checker) != 0 && member->weight > 0 &&
             change_machine(sim, (unsigned)member->id) != 0 &&
             (member->data == 0 || machine_of(sim, member) == 0)) {
