@@ -64,7 +64,7 @@ static bool lists_are_equal(const struct member_list *a,
 
 /* The reasons for which the listed learners need a new membership record. */
 struct learner_needs {
-    bool vote;    /* A voter without data waits for its vote. */
+    bool first;   /* An emptied voter or a joining server cannot serve yet. */
     bool repeat;  /* A learner has lost the static record. */
     bool dynamic; /* A joining server cannot read static records. */
 };
@@ -81,7 +81,7 @@ static struct learner_needs find_learner_needs(const struct replica *r,
 
         if (find_learner(r, id, &learner) &&
             (learner.synced || learner.awaits_record)) {
-            needs.vote |= learner.awaits_record;
+            needs.first |= learner.awaits_record || learner.joining;
             needs.repeat |= learner.lacks_record && !older;
             needs.dynamic |= learner.joining && older;
         }
@@ -103,7 +103,7 @@ static bool plan_static_change(struct replica *r, struct members *change)
     if (!members_get_static(r, &recorded)) {
         /* An older leader would not maintain the record, so the first record
          * waits for the end of an upgrade if possible. */
-        return needs.vote ||
+        return needs.first ||
                peers_support_version(r, PEER_VERSION_STATIC_MEMBERS);
     }
     if (members_differ_from_config(r)) {

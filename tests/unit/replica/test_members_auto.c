@@ -422,6 +422,17 @@ Test(replica_members_auto, joining_voter_does_not_wait_for_an_upgrade)
     expect_record_before_vote(true);
 }
 
+Test(replica_members_auto, joining_observer_does_not_wait_for_an_upgrade)
+{
+    prepare(1, THREE_VOTERS OBSERVER_4, VERSION_OF_0_4);
+    start_leading();
+    cr_assert_eq(record_zxid(), 0);
+    peers.version = PEER_VERSION_MAX;
+    peers.peer[4].joining = true;
+    reconnect(4);
+    cr_expect(last_record().is_static);
+}
+
 Test(replica_members_auto, joining_voter_does_not_wait_for_a_failed_member)
 {
     prepare(1, THREE_VOTERS OBSERVER_4, VERSION_OF_0_4);
