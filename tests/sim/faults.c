@@ -8,7 +8,6 @@
 #include "tests/support/peer_text.h"
 #include "zab/zab_internal.h"
 
-#define MILLION 1000000
 #define LAG_PURGE_US (400 * SIM_MS)
 #define DAY_MS INT64_C(86400000)
 /* Another fault often follows while one is being repaired. */
@@ -20,111 +19,6 @@ struct but {
     const struct sim *sim;
     unsigned id;
 };
-
-/* ---- options drawn from a seed */
-
-static uint32_t range(struct prng *prng, uint32_t min, uint32_t max)
-{
-    return min + (uint32_t)prng_below(prng, max - min + 1);
-}
-
-/* The same chance for each power of two. */
-static uint32_t spread(struct prng *prng, uint32_t min, uint32_t max)
-{
-    uint32_t top = min;
-    uint32_t steps = 0;
-
-    while (top < max / 2) {
-        top *= 2;
-        steps++;
-    }
-    top = min << prng_below(prng, steps + 1);
-    top = range(prng, top, top * 2);
-    return top < max ? top : max;
-}
-
-/* Draws the rate of one kind of fault: 0 in half of all runs, else one fault in
- * ms_min to ms_max on average. */
-static uint32_t rate(struct prng *prng, uint32_t ms_min, uint32_t ms_max)
-{
-    uint32_t ms = spread(prng, ms_min, ms_max);
-
-    return prng_below(prng, 2) == 0 ? 0 : MILLION / (ms / 20);
-}
-
-static void draw_faults(struct prng *prng, struct sim_faults *faults)
-{
-    *faults = (struct sim_faults){
-        .cut = rate(prng, 1000, 20000),
-        .join = MILLION / (spread(prng, 300, 5000) / 20),
-        .reset = rate(prng, 200, 10000),
-        .black_hole = rate(prng, 3000, 30000),
-        .crash = rate(prng, 500, 20000),
-        .restart = MILLION / (spread(prng, 200, 3000) / 20),
-        .wipe = rate(prng, 4000, 30000),
-        .pause = rate(prng, 1000, 20000),
-        .disk_slow = rate(prng, 1000, 20000),
-        .disk_full = rate(prng, 2000, 20000),
-        .wall_jump = rate(prng, 1000, 20000),
-        .skew = range(prng, 0, 1),
-        .resign = rate(prng, 2000, 20000),
-        .trap = rate(prng, 500, 10000),
-        .lie = rate(prng, 2000, 20000),
-        .split_bytes = prng_below(prng, 3) == 0,
-        /* the first election needs all servers */
-        .from_us = prng_below(prng, 8) == 0 ? 0 : 3 * SIM_SECOND,
-    };
-}
-
-void sim_options_draw(uint64_t seed, struct sim_options *options)
-{
-    static const unsigned voters[] = {1, 2, 3, 3, 3, 3, 3, 4, 5, 5, 5, 7};
-    static const unsigned observers[] = {0, 0, 0, 1, 1, 2};
-    struct prng prng;
-
-    prng_init(&prng, seed ^ UINT64_C(0x636f7272616c));
-    *options = (struct sim_options){.seed = seed};
-    options->voters = voters[prng_below(&prng, 12)];
-    options->observers = observers[prng_below(&prng, 6)];
-    options->clients = range(&prng, 1, 8);
-    if (prng_below(&prng, 16) != 0) {
-        draw_faults(&prng, &options->faults);
-    }
-    options->link_us_min = range(&prng, 20, 200);
-    options->link_us_max = options->link_us_min + range(&prng, 50, 1000);
-    if (prng_below(&prng, 5) == 0) {
-        options->link_us_max += range(&prng, 1000, 30000);
-    }
-    options->disk_us_min = range(&prng, 20, 200);
-    options->disk_us_max = options->disk_us_min + range(&prng, 50, 2000);
-    if (prng_below(&prng, 5) == 0) {
-        options->disk_us_max += range(&prng, 1000, 20000);
-    }
-    options->checkpoint_records =
-        prng_below(&prng, 3) == 0 ? 0 : spread(&prng, 10, 1000);
-    options->history_bytes_max =
-        prng_below(&prng, 3) == 0 ? 0 : spread(&prng, 100, 20000);
-    options->counter_max =
-        prng_below(&prng, 4) == 0 ? spread(&prng, 16, 1000) : 0;
-    options->slice_units =
-        prng_below(&prng, 3) == 0 ? spread(&prng, 4, 1000) : 0;
-    options->session_timeout_ms = (int32_t)spread(&prng, 500, 8000);
-    options->read_only = prng_below(&prng, 2) == 0;
-    options->linear_reads = prng_below(&prng, 4) == 0;
-    options->power_cut = prng_below(&prng, 3) == 0;
-    options->syncs_much = prng_below(&prng, 3) == 0;
-    options->links_break = prng_below(&prng, 3) == 0;
-    options->lose_all = prng_below(&prng, 4) == 0;
-    options->local_sessions = prng_below(&prng, 4) == 0;
-    options->local_upgrades = prng_below(&prng, 4) != 0;
-    options->fed = prng_below(&prng, 2) == 0;
-    options->unnamed = options->fed && prng_below(&prng, 2) == 0;
-    options->load = load_is_in_seed(seed);
-    change_draw_options(options);
-    disk_draw_options(options);
-    operators_draw_options(options);
-    features_draw(options);
-}
 
 /* ---- kinds of fault */
 
@@ -163,11 +57,11 @@ static struct server *any(struct sim *sim, struct prng *prng, bool up)
 static void stop(struct sim *sim, struct prng *prng)
 {
     struct server *server = any(sim, prng, true);
-    uint64_t for_ms = spread(prng, 20, 10000);
+    uint64_t for_ms = draw_spread(prng, 20, 10000);
 
     if (sim_leader(sim) != 0 && prng_below(prng, 2) == 0) {
         server = server_of(sim, sim_leader(sim));
-        for_ms = range(prng, 1000, 4000);
+        for_ms = draw_range(prng, 1000, 4000);
     }
     if (server != NULL) {
         server_pause(sim, server, for_ms * SIM_MS);
@@ -193,7 +87,7 @@ static void trap(struct sim *sim, struct prng *prng)
 static void halves(struct sim *sim, struct prng *prng, bool bridge)
 {
     uint64_t side = prng_next(prng);
-    unsigned both = bridge ? range(prng, 1, sim->servers_count) : 0;
+    unsigned both = bridge ? draw_range(prng, 1, sim->servers_count) : 0;
 
     for (unsigned a = 1; a <= sim->servers_count; a++) {
         for (unsigned b = a + 1; b <= sim->servers_count; b++) {
@@ -206,8 +100,8 @@ static void halves(struct sim *sim, struct prng *prng, bool bridge)
 
 static void cut(struct sim *sim, struct prng *prng)
 {
-    unsigned a = range(prng, 1, sim->servers_count);
-    unsigned b = range(prng, 1, sim->servers_count);
+    unsigned a = draw_range(prng, 1, sim->servers_count);
+    unsigned b = draw_range(prng, 1, sim->servers_count);
     unsigned leader = sim_leader(sim);
 
     sim->events++;
@@ -247,7 +141,7 @@ static void cut(struct sim *sim, struct prng *prng)
 static void join(struct sim *sim, struct prng *prng)
 {
     bool all = prng_below(prng, 2) == 0;
-    unsigned first = range(prng, 1, sim->servers_count);
+    unsigned first = draw_range(prng, 1, sim->servers_count);
 
     for (unsigned i = 0; i < sim->servers_count; i++) {
         unsigned a = (first + i - 1) % sim->servers_count + 1;
@@ -346,7 +240,8 @@ bool faults_may_lose(const struct sim *sim, unsigned id)
 
 static void wipe(struct sim *sim, struct prng *prng)
 {
-    struct server *server = server_of(sim, range(prng, 1, sim->servers_count));
+    struct server *server =
+        server_of(sim, draw_range(prng, 1, sim->servers_count));
 
     if (server->spare || !faults_may_lose(sim, server->id)) {
         return;
@@ -360,8 +255,9 @@ static void wipe(struct sim *sim, struct prng *prng)
 
 static void disk_fault(struct sim *sim, struct prng *prng, bool full)
 {
-    struct server *server = server_of(sim, range(prng, 1, sim->servers_count));
-    uint64_t for_us = spread(prng, 50, 5000) * SIM_MS;
+    struct server *server =
+        server_of(sim, draw_range(prng, 1, sim->servers_count));
+    uint64_t for_us = draw_spread(prng, 50, 5000) * SIM_MS;
 
     sim->events++;
     if (full) {
@@ -438,7 +334,7 @@ static void fault_do(struct sim *sim, const struct fault *fault)
             disk_fault(sim, &prng, fault->kind == FAULT_DISK_FULL);
             break;
         case FAULT_WALL_JUMP:
-            server_of(sim, range(&prng, 1, sim->servers_count))
+            server_of(sim, draw_range(&prng, 1, sim->servers_count))
                 ->wall_offset_ms =
                 (int64_t)prng_below(&prng, 20 * DAY_MS) - 10 * DAY_MS;
             sim->events++;

@@ -59,6 +59,7 @@ tests_sim_libsim_a_SOURCES = \
 	tests/sim/operator_internal.h \
 	tests/sim/operator_backup.c \
 	tests/sim/operator_members.c \
+	tests/sim/options.c \
 	tests/sim/packet.c \
 	tests/sim/past.c tests/sim/past.h \
 	tests/sim/recovery.c \

@@ -14,7 +14,6 @@
 #include "tests/sim/sim_internal.h"
 #include "zab/zab_internal.h"
 
-#define MILLION 1000000
 #define WALL_BASE_MS INT64_C(1700000000000)
 #define WAKE_US_MAX 300
 #define WORK_US_MAX 200

@@ -19,6 +19,7 @@
 #include "tests/sim/sim.h"
 
 #define TICK_US (20 * SIM_MS)
+#define MILLION 1000000
 #define CLIENTS_MAX 64
 #define COUNTERS_MAX 256
 #define LINE_MAX 512
@@ -309,6 +310,14 @@ static inline struct server *server_of(struct sim *sim, unsigned id)
 {
     return &sim->servers[id];
 }
+
+/* ---- options.c */
+uint32_t draw_range(struct prng *prng, uint32_t min, uint32_t max);
+/* Draws a number, with the same probability for each power of two. */
+uint32_t draw_spread(struct prng *prng, uint32_t min, uint32_t max);
+/* Draws the rate of one kind of fault. The rate is 0 in half of all runs, and
+ * otherwise one fault in ms_min to ms_max on average. */
+uint32_t draw_fault_rate(struct prng *prng, uint32_t ms_min, uint32_t ms_max);
 
 /* ---- server.c */
 void server_init(struct sim *sim, unsigned id);
