@@ -166,6 +166,9 @@ void checker_durable(struct checker *c, unsigned server,
 
     switch ((int)op->type) {
         case STORE_EPOCHS:
+            if (op->epoch_current > s->current) {
+                checker_log_current_epoch(c, server, op->epoch_current);
+            }
             s->accepted = op->epoch_accepted;
             s->current = op->epoch_current;
             break;
@@ -375,6 +378,7 @@ void checker_look(struct checker *c, unsigned server,
     }
     if (view->role == ZAB_LEADING) {
         checker_session_input(c, server, view, input);
+        checker_sync_input(c, server, input);
     }
     for (size_t i = 0; i < count; i++) {
         if (effects[i].type == REPLICA_STORE) {

@@ -60,6 +60,14 @@ struct lazy {
     int64_t since_ms; /* a COMMIT for it waits; 0: none */
 };
 
+/* The latest sync that a leader has received from a learner. */
+struct sync_proof {
+    uint64_t request, reign;
+    zxid_t ruled; /* The leader's last membership record at that time. */
+    /* The server numbers from which a message has arrived since then. */
+    bool heard[SIM_SERVERS_MAX + 1];
+};
+
 struct server {
     struct identity identity, before; /* before: identity of the ghost */
     uint32_t ghost_current;
@@ -83,6 +91,7 @@ struct server {
     /* The last record of members that was appended, in step ruled_step. */
     zxid_t ruled;
     uint64_t ruled_step;
+    struct sync_proof sync;
     zxid_t committed_sent[64]; /* by member index of the learner */
     struct lazy lazy[64];      /* likewise */
     bool says_lazy;            /* by its last STATUS, as a learner */
@@ -167,6 +176,10 @@ void checker_log_committed(struct checker *c, unsigned server, zxid_t zxid);
 /* The server has delivered up to this zxid. */
 void checker_log_delivered(struct checker *c, unsigned server,
                            const struct checker_view *view);
+/* Checks that a disk with this current epoch, with which the server would win
+ * elections, has everything that earlier epochs have committed. */
+void checker_log_current_epoch(struct checker *c, unsigned server,
+                               uint32_t epoch);
 /* The server has sent a message as the leader of an epoch. */
 void checker_log_leader(struct checker *c, unsigned server, uint32_t epoch);
 
@@ -195,5 +208,13 @@ void checker_session_input(struct checker *c, unsigned server,
 void checker_session_proposed(struct checker *c, unsigned server,
                               const struct checker_view *view,
                               const struct txn *txn, int64_t now_ms);
+
+/* ---- checker_sync.c */
+/* Records an input that a leader receives. */
+void checker_sync_input(struct checker *c, unsigned server,
+                        const struct replica_input *input);
+/* Checks a SYNC_REPLY that a leader sends. */
+void checker_sync_replied(struct checker *c, unsigned server,
+                          const struct peer_msg *msg);
 
 #endif

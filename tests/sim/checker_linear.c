@@ -17,9 +17,10 @@ static void check_expiry(struct clients *clients, const struct client *client,
     uint64_t now_us = sim_now_us(clients->sim);
     uint64_t timeout_us = (uint64_t)client->timeout_ms * SIM_MS;
 
-    if (timeout_us >= 3 * SIM_SECOND &&
-        now_us - client->touched_us <= timeout_us / 4 &&
-        now_us - client->steady_us >= timeout_us * 5 / 4) {
+    if (clients->resting ||
+        (timeout_us >= 3 * SIM_SECOND &&
+         now_us - client->touched_us <= timeout_us / 4 &&
+         now_us - client->steady_us >= timeout_us * 5 / 4)) {
         sim_fail(clients->sim,
                  "Expiry: 0x%llx closes the session of client %u, which was "
                  "answered %llu ms ago",
@@ -85,8 +86,8 @@ static enum zk_op request_op_of(const struct client_request *request)
 }
 
 /* Each txn of a session must belong to a pending request on the client's
- * current connection, once that connection has received a reply (ZOOKEEPER-417:
- * a late request of the old connection). */
+ * current connection, once that connection's handshake is complete
+ * (ZOOKEEPER-417: a late request of the old connection). */
 void linear_committed(void *context, zxid_t zxid, const struct txn *txn)
 {
     struct clients *clients = context;
@@ -126,8 +127,7 @@ void linear_committed(void *context, zxid_t zxid, const struct txn *txn)
                 return;
             }
         }
-        if (client->first != 0 && zxid > client->first &&
-            (!client->ends || txn->op != ZK_OP_CLOSE_SESSION)) {
+        if (!client->ends || txn->op != ZK_OP_CLOSE_SESSION) {
             sim_fail(clients->sim,
                      "Moved: 0x%llx is a request of client %u that it does "
                      "not wait for: xid %d, op %d, origin %llu of server %llu",
@@ -238,6 +238,16 @@ void linear_handshake(struct clients *clients, struct client *client,
     }
 }
 
+/* Returns true if a ping has overtaken a request and reveals a new zxid. A
+ * client that records this zxid could miss events after a reconnection. Lock
+ * holders also receive zxids in their confirmations, which are not tracked. */
+static bool is_ahead_of_reply(struct client *client, zxid_t zxid)
+{
+    return !client->holder.enabled && client->asks_count > 0 &&
+           ask_at(client, 0)->serial <= client->ping_serial &&
+           zxid > client->zxid && zxid > client->passed;
+}
+
 void linear_header(struct clients *clients, struct client *client,
                    const struct zk_reply_header *header)
 {
@@ -262,6 +272,11 @@ void linear_header(struct clients *clients, struct client *client,
                  "Integrity: client %u gets 0x%llx, 0x%llx is committed",
                  client->index, (unsigned long long)zxid,
                  (unsigned long long)model_zxid(clients->model));
+    } else if (header->xid == ZK_XID_PING && is_ahead_of_reply(client, zxid)) {
+        sim_fail(clients->sim,
+                 "Watches: client %u gets 0x%llx in a ping that has overtaken "
+                 "a request",
+                 client->index, (unsigned long long)zxid);
     }
     if (client->first == 0) {
         client->first = zxid;

@@ -368,6 +368,21 @@ static zxid_t committed_before(const struct checker *c, uint32_t epoch)
     return 0;
 }
 
+void checker_log_current_epoch(struct checker *c, unsigned server,
+                               uint32_t epoch)
+{
+    zxid_t last = committed_before(c, epoch);
+
+    /* A recovery with --new-ensemble may have discarded the transaction. */
+    if (runs_has(&c->committed, last) &&
+        !checker_has(c, &c->servers[server].durable_log, last)) {
+        sim_fail(c->sim,
+                 "CommittedLost: server %u stores epoch %u as its current "
+                 "epoch without 0x%llx, which is committed",
+                 server, epoch, (unsigned long long)last);
+    }
+}
+
 void checker_log_leader(struct checker *c, unsigned server, uint32_t epoch)
 {
     const struct server *s = &c->servers[server];

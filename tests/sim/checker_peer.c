@@ -98,6 +98,9 @@ static void leads(struct checker *c, unsigned server,
         case PEER_COMMIT:
             checker_log_leader(c, server, msg->epoch);
             break;
+        case PEER_SYNC_REPLY:
+            checker_sync_replied(c, server, msg);
+            break;
         default:
             break;
     }

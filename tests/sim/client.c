@@ -11,6 +11,15 @@
 #define RETRY_US (100 * SIM_MS)
 #define ZXID_NEVER (UINT64_C(1) << 62)
 #define SILENT_FIRST_US (20 * SIM_MS)
+#define START_US (300 * SIM_MS)
+/* Steady traffic costs CPU time and finds few bugs. A client therefore works
+ * at full pace only in bursts: around a fault, after connecting, and at random
+ * times. The sizes are numbers of requests. */
+#define SLOW_PACE_US (150 * SIM_MS)
+#define BURST_SIZE 12
+#define LONG_BURST_SIZE 200
+/* The writes that reach an old connection during the next handshake. */
+#define LATE_WRITES 4
 
 static void draw_habits(struct client *client)
 {
@@ -21,9 +30,12 @@ static void draw_habits(struct client *client)
                                              client_draw(client, 3) ? 1 : 16);
     client->watches_much = client_draw(client, 2);
     client->writes_much = client_draw(client, 2);
+    client->need_parents = true;
     client->large = client_draw(client, 8);
-    client->notes_pings = client->index % 2 == 1;
-    client->holder.enabled = !client->idle && client->index % 3 != 2;
+    client->notes_pings = client_draw(client, 2);
+    client->holder.enabled = !client->idle && !client_draw(client, 3);
+    client->holder.confined = client_draw(client, 2);
+    client->misbehaves_one_in = client_draw(client, 2) ? 20 : 100;
 }
 
 struct clients *clients_create(struct sim *sim,
@@ -45,6 +57,7 @@ struct clients *clients_create(struct sim *sim,
     clients->history = options->history_dir != NULL;
     clients->items = MEM_ARRAY(struct client, clients->count);
     clients->arena = arena_create(16384);
+    clients->focus = (unsigned)prng_below(&seeds, 2 * WRITE_KINDS_COUNT);
     for (unsigned i = 0; i < clients->count; i++) {
         struct client *client = &clients->items[i];
 
@@ -55,7 +68,7 @@ struct clients *clients_create(struct sim *sim,
         draw_habits(client);
         generated_init(clients, client);
         if (!client->idle) {
-            client_later(clients, client, SIM_SECOND);
+            client_later(clients, client, START_US);
         }
     }
     return clients;
@@ -278,8 +291,12 @@ static bool misbehave(struct clients *clients, struct client *client)
             wander(clients, client, false);
             return true;
         case 2: /* the old connection still delivers its requests */
-            work_draw(clients, client);
-            client_say(clients, client);
+        case 7:
+            for (int i = 0; i < LATE_WRITES; i++) {
+                sim_client_delay(clients->sim, client->conn_id);
+                work_write_private(clients, client);
+                client_say(clients, client);
+            }
             wander(clients, client, true);
             return true;
         case 3:
@@ -296,7 +313,7 @@ static bool misbehave(struct clients *clients, struct client *client)
             new_process(client);
             return true;
         case 5:
-            if (!client_draw(client, client->reads_flags ? 1 : 4) ||
+            if (!client_draw(client, client->reads_flags ? 1 : 2) ||
                 client->asks_count == ASKS_MAX) {
                 return false;
             }
@@ -315,11 +332,39 @@ static bool misbehave(struct clients *clients, struct client *client)
     }
 }
 
+/* Returns the average time until the client's next request, and charges the
+ * requests since `serial` to the current burst. */
+static uint64_t next_pace_us(struct client *client, uint64_t serial)
+{
+    uint64_t cost = client->serial > serial ? client->serial - serial : 1;
+
+    if (client->burst > cost) {
+        client->burst -= cost;
+        return client->pace_us;
+    }
+    client->burst = client_draw(client, 64) ? LONG_BURST_SIZE : 0;
+    return SLOW_PACE_US;
+}
+
+void clients_hurry(struct clients *clients)
+{
+    for (unsigned i = 0; i < clients->count; i++) {
+        struct client *client = &clients->items[i];
+
+        if (client->state == CLIENT_OPEN && !client->idle &&
+            client->burst == 0 && client_draw(client, 2)) {
+            client->burst = BURST_SIZE;
+            client_later(clients, client, prng_below(&client->prng, SIM_MS));
+        }
+    }
+}
+
 static void open_wake(struct clients *clients, struct client *client)
 {
     uint64_t now_us = sim_now_us(clients->sim);
     uint64_t patience_us = timeout_us(clients, client) * 2 / 3;
     bool waits = client->asks_count > 0 || client->pings > 0;
+    uint64_t serial = client->serial;
 
     if (now_us < client->until_us) { /* it is silent */
         client_later(clients, client, client->until_us - now_us);
@@ -332,7 +377,7 @@ static void open_wake(struct clients *clients, struct client *client)
     }
     buf_clear(&clients->out);
     if (client->read_only) {
-        if (clients->winding || client_draw(client, 100)) {
+        if (clients->winding || client_draw(client, 20)) {
             client_hang_up(clients, client);
             return;
         }
@@ -342,7 +387,8 @@ static void open_wake(struct clients *clients, struct client *client)
             work_wind_up(clients, client);
         }
     } else if (!client->idle) {
-        if (client_draw(client, 400) && misbehave(clients, client)) {
+        if (client_draw(client, client->misbehaves_one_in) &&
+            misbehave(clients, client)) {
             return;
         }
         work_draw(clients, client);
@@ -355,10 +401,12 @@ static void open_wake(struct clients *clients, struct client *client)
     if (clients->winding || client->idle) {
         client_later(clients, client, patience_us / 4);
     } else {
-        client_later(clients, client,
-                     prng_below(&client->prng, now_us < client->quiet_us
-                                                   ? patience_us / 4
-                                                   : 2 * client->pace_us));
+        uint64_t most_us = 2 * next_pace_us(client, serial);
+
+        if (now_us < client->quiet_us || most_us > patience_us / 4) {
+            most_us = patience_us / 4;
+        }
+        client_later(clients, client, prng_below(&client->prng, most_us));
     }
 }
 
@@ -484,6 +532,11 @@ void clients_wind_up(struct clients *clients)
     }
 }
 
+void clients_rest(struct clients *clients, bool resting)
+{
+    clients->resting = resting;
+}
+
 bool clients_settled(const struct clients *clients)
 {
     for (unsigned i = 0; i < clients->count; i++) {
@@ -563,6 +616,7 @@ void client_session_ended(struct client *client)
     watches_clear(&client->watches);
     client->zxid_process = client->zxid;
     client->ends = client->lost = false;
+    client->need_parents = true;
 }
 
 void client_later(struct clients *clients, struct client *client,
@@ -593,6 +647,7 @@ void client_opened(struct clients *clients, struct client *client)
     client->passed = 0;
     client->written = 0;
     client->pings = 0;
+    client->burst = BURST_SIZE / 2;
     client->said_us = sim_now_us(clients->sim);
     client->steady_us = client->touched_us = client->said_us;
     holder_on_open(client);

@@ -50,10 +50,15 @@ void client_bytes(struct clients *clients, unsigned client, uint64_t conn_id,
 void client_closed(struct clients *clients, unsigned client, uint64_t conn_id);
 void client_wake(struct clients *clients, unsigned client); /* its timer */
 
+/* Makes some clients send a burst of requests, because a fault is imminent. */
+void clients_hurry(struct clients *clients);
+
 /* Ends a run: clients start no new work; each connects, writes once and syncs.
  * settled: all have done so. */
 void clients_wind_up(struct clients *clients);
 bool clients_settled(const struct clients *clients);
+/* While settled clients rest, they only ping, and no session may expire. */
+void clients_rest(struct clients *clients, bool resting);
 /* The tree must have everything that was acknowledged, and nothing that was not
  * written. */
 void clients_check_tree(struct clients *clients, const struct tree *tree);

@@ -35,7 +35,7 @@ bool holder_is_confined(const struct clients *clients,
 {
     const struct holder *holder = &client->holder;
 
-    return holder->enabled && client->index % 3 == 0 && !clients->winding &&
+    return holder->enabled && holder->confined && !clients->winding &&
            holder->alive_ms != 0 &&
            now_ms(clients) < holder->alive_ms + holder->timeout_ms * 3 / 2;
 }

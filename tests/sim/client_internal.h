@@ -28,8 +28,8 @@ struct ask {
     struct arena *arena; /* owns the memory of request and expected */
     uint64_t serial;     /* number among all requests of this client */
     uint64_t sent_us;
-    /* The highest zxids that any client and this client had seen when the
-     * request was sent. */
+    /* The last zxid that was committed when the request was sent, and the
+     * highest zxid that this client had seen. */
     zxid_t seen, seen_here;
     size_t ids_count; /* the number of the connection's IDs at that time */
     zxid_t committed; /* zxid of its txn; 0: none so far */
@@ -128,6 +128,7 @@ struct keeper_state {
 /* The state of a client that acts as a lock holder. */
 struct holder {
     bool enabled;
+    bool confined; /* The client reconnects only to the same server. */
     struct liveness liveness;
     /* When the session was last known to be alive, or 0. */
     int64_t alive_ms;
@@ -176,6 +177,8 @@ struct client {
     uint32_t asks_first, asks_count;
     uint64_t serial;
     uint32_t pings; /* not answered yet */
+    /* The last request that was sent before all unanswered pings. */
+    uint64_t ping_serial;
     struct identity_list ids;
     struct keeper_state keeper;
     struct holder holder;
@@ -199,8 +202,9 @@ struct client {
     /* until_us: end of a silence, earliest time to connect, or end of a
      * wait. */
     uint64_t heard_us, said_us, until_us;
+    uint64_t burst; /* The requests that remain to be sent at full pace. */
     /* The rest is drawn once. */
-    uint64_t pace_us;
+    uint64_t pace_us, misbehaves_one_in;
     uint32_t depth;
     bool watches_much, writes_much, large;
     bool reads_flags; /* asks for the feature flags, as ClickHouse does */
@@ -216,6 +220,18 @@ struct client {
     char *text; /* result of client_lines() */
 };
 
+enum write_kind {
+    WRITE_REGISTER,
+    WRITE_EPHEMERAL,
+    WRITE_PRIVATE,
+    WRITE_QUEUE,
+    WRITE_LOCK,
+    WRITE_MULTI,
+    WRITE_LIMITS,
+    WRITE_INVALID,
+    WRITE_KINDS_COUNT,
+};
+
 struct clients {
     struct sim *sim;
     struct model *model;
@@ -223,7 +239,9 @@ struct clients {
     struct client *items;
     unsigned count;
     int32_t timeout_ms;
-    bool winding, read_only, syncs_much, sasl;
+    /* The kind of write that this run prefers, if it is a valid write_kind. */
+    unsigned focus;
+    bool winding, resting, read_only, syncs_much, sasl;
     bool upgrades; /* local sessions are upgraded when they create ephemerals */
     /* Reads must show everything that any client had seen before. */
     bool linear;
@@ -317,6 +335,8 @@ void holder_check_expiry(struct clients *clients, const struct client *client,
 
 /* ---- client_work.c: the mix of requests, and simple reads and writes */
 void work_draw(struct clients *clients, struct client *client);
+/* Sends a write that normally succeeds, unless too many are pending. */
+void work_write_private(struct clients *clients, struct client *client);
 void work_wind_up(struct clients *clients, struct client *client);
 
 /* ---- client_generated.c: requests from request_gen.h */

@@ -40,7 +40,7 @@ static struct ask *record(struct clients *clients, struct client *client,
                         .arena = ask->arena,
                         .serial = ++client->serial,
                         .sent_us = sim_now_us(clients->sim),
-                        .seen = clients->seen,
+                        .seen = model_zxid(clients->model),
                         .seen_here = client->zxid,
                         .ids_count = client->ids.sent};
     if (request->xid == 0) {
@@ -82,6 +82,7 @@ void send_ping(struct clients *clients, struct client *client)
 
     if (client->pings++ == 0) {
         client->ping_us = sim_now_us(clients->sim);
+        client->ping_serial = client->serial;
     }
     client_request_encode(&request, &clients->out);
 }

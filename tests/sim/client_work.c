@@ -16,6 +16,12 @@ static bool room(const struct client *client, uint32_t count)
     return client->asks_count + count <= ASKS_MAX;
 }
 
+static const struct model_state *latest(const struct clients *clients,
+                                        struct slice path)
+{
+    return model_at(clients->model, path, UINT64_MAX);
+}
+
 static bool waits_long(const struct clients *clients, struct client *client)
 {
     uint64_t now_us = sim_now_us(clients->sim);
@@ -202,69 +208,137 @@ static void ask_multi(struct clients *clients, struct client *client)
  * has, so that requests in flight decide. */
 static void ask_limits(struct clients *clients, struct client *client)
 {
-    static const enum zk_op ops[] = {ZK_OP_CREATE, ZK_OP_CREATE, ZK_OP_SET_DATA,
-                                     ZK_OP_SET_DATA, ZK_OP_DELETE};
     const char *path =
         model_quota_paths[prng_below(&client->prng, MODEL_QUOTAS)];
-    int count_max = 2 + (int)prng_below(&client->prng, 40);
+    int count_max =
+        (int)latest(clients, slice_from_text(path))->children_count + 1 +
+        (int)prng_below(&client->prng, 6);
     int bytes_max = 1 << (5 + prng_below(&client->prng, 12));
-    enum zk_op op = ops[prng_below(&client->prng, 5)];
-    const char *leaf =
-        op == ZK_OP_CREATE && client_draw(client, 2) ? "" : "/zookeeper_limits";
     struct arena *arena = send_begin(client);
-    struct client_request request = make_write(
-        op, format_text(arena, MODEL_QUOTA_ROOT "%s%s", path, leaf),
+    struct slice target = format_text(arena, MODEL_QUOTA_ROOT "%s", path);
+    enum zk_op op = ZK_OP_CREATE;
+    struct client_request request;
+
+    if (latest(clients, target)->exists) {
+        target =
+            format_text(arena, MODEL_QUOTA_ROOT "%s/zookeeper_limits", path);
+    }
+    if (latest(clients, target)->exists) {
+        op = client_draw(client, 4) ? ZK_OP_DELETE : ZK_OP_SET_DATA;
+    }
+    request = make_write(
+        op, target,
         format_text(arena, MODEL_LIMITS_FORMAT, count_max, bytes_max),
         op == ZK_OP_CREATE ? ZK_PERSISTENT : -1);
-
     (void)send_request(clients, client, &request);
 }
 
-static void draw_write(struct clients *clients, struct client *client)
+/* Draws a kind of write. Concentrating on one kind makes conflicts between
+ * requests in flight frequent, even though there are few requests. */
+static enum write_kind draw_write_kind(const struct clients *clients,
+                                       struct client *client)
 {
+    static const unsigned percents[WRITE_KINDS_COUNT] = {
+        [WRITE_REGISTER] = 40, [WRITE_EPHEMERAL] = 12, [WRITE_PRIVATE] = 8,
+        [WRITE_QUEUE] = 12,    [WRITE_LOCK] = 10,      [WRITE_MULTI] = 10,
+        [WRITE_LIMITS] = 4,    [WRITE_INVALID] = 4};
     uint64_t die = prng_below(&client->prng, 100);
+    unsigned kind = 0;
+
+    if (clients->focus == WRITE_LIMITS && !client_draw(client, 4)) {
+        /* Limits matter only together with the writes that they restrict. */
+        return die < 20 ? WRITE_LIMITS : die < 60 ? WRITE_QUEUE : WRITE_LOCK;
+    }
+    if (clients->focus < WRITE_KINDS_COUNT && client_draw(client, 2)) {
+        return (enum write_kind)clients->focus;
+    }
+    while (die >= percents[kind]) {
+        die -= percents[kind++];
+    }
+    return (enum write_kind)kind;
+}
+
+static void write_register(struct clients *clients, struct client *client)
+{
+    uint64_t die = prng_below(&client->prng, 10);
     size_t reg = prng_below(&client->prng, REGISTERS);
     char path[PATH_SIZE];
 
     (void)snprintf(path, sizeof(path), "/r%zu", reg);
-    if (die < 35) {
+    if (die < 6) {
         ask_set(clients, client, path, some_version(client, reg));
-    } else if (die < 45) {
+    } else if (die < 9) {
         ask_create(clients, client, path, ZK_PERSISTENT);
-    } else if (die < 50) {
-        ask_delete(clients, client, path, some_version(client, reg));
-    } else if (die < 60) {
-        (void)snprintf(path, sizeof(path), "/e%d",
-                       (int)prng_below(&client->prng, EPHEMERALS));
-        if (client_draw(client, 3)) {
-            ask_delete(clients, client, path, -1);
-        } else {
-            ask_create(clients, client, path, ZK_EPHEMERAL);
-        }
-    } else if (die < 70) {
-        (void)snprintf(path, sizeof(path), "/c%u", client->index);
-        if (client_draw(client, 8)) {
-            ask_create(clients, client, path, ZK_PERSISTENT);
-        } else {
-            ask_set(clients, client, path, -1);
-        }
-    } else if (die < 80) {
-        if (client->names_count == NAMES_MAX) {
-            client->names_count--;
-            ask_delete(clients, client, client->names[client->names_count], -1);
-        } else {
-            ask_create(clients, client, "/q/s-", ZK_PERSISTENT_SEQUENTIAL);
-        }
-    } else if (die < 84) {
-        ask_create(clients, client, "/l/n-", ZK_EPHEMERAL_SEQUENTIAL);
-    } else if (die < 94) {
-        ask_multi(clients, client);
-    } else if (die < 96) {
-        ask_limits(clients, client);
-    } else if (die < 98) {
-        ask_set(clients, client, "/none", -1); /* always refused */
     } else {
-        ask_create(clients, client, "/none/x", ZK_PERSISTENT);
+        ask_delete(clients, client, path, some_version(client, reg));
+    }
+}
+
+void work_write_private(struct clients *clients, struct client *client)
+{
+    char path[PATH_SIZE];
+
+    if (!room(client, 1)) {
+        return;
+    }
+    (void)snprintf(path, sizeof(path), "/c%u", client->index);
+    if (latest(clients, slice_from_text(path))->exists) {
+        ask_set(clients, client, path, -1);
+    } else {
+        ask_create(clients, client, path, ZK_PERSISTENT);
+    }
+}
+
+static void join_lock(struct clients *clients, struct client *client)
+{
+    ask_create(clients, client, "/l/n-", ZK_EPHEMERAL_SEQUENTIAL);
+}
+
+static void draw_write(struct clients *clients, struct client *client)
+{
+    char path[PATH_SIZE];
+
+    switch (draw_write_kind(clients, client)) {
+        case WRITE_REGISTER:
+            write_register(clients, client);
+            break;
+        case WRITE_EPHEMERAL:
+            (void)snprintf(path, sizeof(path), "/e%d",
+                           (int)prng_below(&client->prng, EPHEMERALS));
+            if (client_draw(client, 3)) {
+                ask_delete(clients, client, path, -1);
+            } else {
+                ask_create(clients, client, path, ZK_EPHEMERAL);
+            }
+            break;
+        case WRITE_PRIVATE:
+            work_write_private(clients, client);
+            break;
+        case WRITE_QUEUE:
+            if (client->names_count == NAMES_MAX) {
+                client->names_count--;
+                ask_delete(clients, client, client->names[client->names_count],
+                           -1);
+            } else {
+                ask_create(clients, client, "/q/s-", ZK_PERSISTENT_SEQUENTIAL);
+            }
+            break;
+        case WRITE_LOCK:
+            join_lock(clients, client);
+            break;
+        case WRITE_MULTI:
+            ask_multi(clients, client);
+            break;
+        case WRITE_LIMITS:
+            ask_limits(clients, client);
+            break;
+        default: /* These writes are always rejected. */
+            if (client_draw(client, 2)) {
+                ask_set(clients, client, "/none", -1);
+            } else {
+                ask_create(clients, client, "/none/x", ZK_PERSISTENT);
+            }
+            break;
     }
 }
 
@@ -294,10 +368,11 @@ static void draw_one(struct clients *clients, struct client *client)
         draw_read(clients, client);
         return;
     }
-    if (client->need_parents && room(client, 2)) {
+    if (client->need_parents && room(client, 3)) {
         client->need_parents = false;
         ask_create(clients, client, "/q", ZK_PERSISTENT);
         ask_create(clients, client, "/l", ZK_PERSISTENT);
+        join_lock(clients, client);
         return;
     }
     if (die < 2) {

@@ -12,7 +12,8 @@
 #define DAY_MS INT64_C(86400000)
 /* Another fault often follows while one is being repaired. */
 #define BURST 10
-#define BURST_US (400 * SIM_MS)
+#define BURST_US (200 * SIM_MS)
+#define OUTAGE_US (300 * SIM_MS)
 
 /* All servers but one. */
 struct but {
@@ -127,6 +128,9 @@ static void cut(struct sim *sim, struct prng *prng)
         case 7:
             if (leader != 0) {
                 sim_isolate(sim, leader);
+            }
+            if (leader != 0 && prng_below(prng, 2) == 0) {
+                wires_break_at_peers(sim, leader);
             }
             break;
         case 8:
@@ -563,6 +567,38 @@ static uint32_t rate_of(const struct sim_faults *faults, enum fault_kind kind)
     return rates[kind];
 }
 
+/* Delays a fault by up to the duration of two writes, so that the fault meets
+ * requests in every stage. */
+static void fault_schedule(struct sim *sim, const struct fault *fault)
+{
+    uint64_t write_us = 2 * sim->options.link_us_max + sim->options.disk_us_max;
+
+    clients_hurry(sim->clients);
+    sim_schedule(sim, sim->now_us + fault->draw % (SIM_MS + 2 * write_us),
+                 EVENT_FAULT, fault->kind, 0, fault->draw);
+}
+
+void faults_event(struct sim *sim, const struct event *event)
+{
+    if (!sim->calm) {
+        fault_do(sim, &(struct fault){.kind = (enum fault_kind)event->index,
+                                      .draw = event->stamp});
+    }
+}
+
+/* Adapts the rate of a fault to the state of the ensemble. Further faults teach
+ * little once the ensemble has been down for a while, so repairs dominate. */
+static uint32_t current_rate(const struct sim *sim, enum fault_kind kind)
+{
+    uint32_t ppm = rate_of(&sim->options.faults, kind);
+
+    if (sim->now_us > sim->led_us + OUTAGE_US) {
+        return kind == FAULT_JOIN || kind == FAULT_RESTART ? ppm * BURST
+                                                           : ppm / BURST;
+    }
+    return sim->now_us < sim->burst_until_us ? ppm * BURST : ppm;
+}
+
 void faults_tick(struct sim *sim)
 {
     struct script *script = sim->script;
@@ -571,6 +607,9 @@ void faults_tick(struct sim *sim)
         return;
     }
     sim->fault_tick++;
+    if (sim_leader(sim) != 0) {
+        sim->led_us = sim->now_us;
+    }
     if (sim->fault_tick % 50 == 0) {
         sim_count(sim, sim_leader(sim) != 0 ? "seconds with a leader"
                                             : "seconds without a leader");
@@ -582,30 +621,28 @@ void faults_tick(struct sim *sim)
     if (script != NULL && script->replay) {
         while (sim->script_at < script->count &&
                script->faults[sim->script_at].tick <= sim->fault_tick) {
-            fault_do(sim, &script->faults[sim->script_at]);
+            fault_schedule(sim, &script->faults[sim->script_at]);
             sim->script_at++;
         }
         return;
     }
     for (int kind = 0; kind < FAULT_KINDS_COUNT; kind++) {
-        uint32_t ppm = rate_of(&sim->options.faults, (enum fault_kind)kind);
+        uint32_t ppm = current_rate(sim, (enum fault_kind)kind);
         struct fault fault = {.tick = sim->fault_tick,
                               .kind = (enum fault_kind)kind};
 
-        if (sim->now_us < sim->burst_until_us) {
-            ppm *= BURST;
-        }
         if (ppm == 0 || draw(sim, PRNG_FAULTS, 0, MILLION - 1) >= ppm) {
             continue;
         }
-        if (draw_chance(sim, PRNG_FAULTS, 16)) {
+        if (sim->now_us > sim->burst_until_us + BURST_US &&
+            draw_chance(sim, PRNG_FAULTS, 16)) {
             sim->burst_until_us = sim->now_us + BURST_US;
         }
         fault.draw = prng_next(&sim->prngs[PRNG_FAULTS]);
         if (script != NULL && script->count < SCRIPT_MAX) {
             script->faults[script->count++] = fault;
         }
-        fault_do(sim, &fault);
+        fault_schedule(sim, &fault);
     }
 }
 

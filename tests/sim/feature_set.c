@@ -41,7 +41,7 @@ void features_draw(struct sim_options *options)
     features->reply_size_max = draw_limit(&source, 8, 4096, 16384);
     features->slow_request_ms = draw_limit(&source, 3, 5, 200);
     options->sasl = gen_one_in(&source, 4);
-    features->same_release = gen_one_in(&source, 6);
+    features->same_release = gen_one_in(&source, 3);
     features->rolls_back = gen_one_in(&source, 2);
     features->inline_acls = gen_one_in(&source, 2);
 }

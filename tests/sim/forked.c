@@ -197,12 +197,22 @@ static void add_to_campaign(const struct run *run)
     }
 }
 
+/* Returns the duration of the faults. Most runs are short, because the final
+ * checks find many bugs, but a few runs let their data and epochs accumulate.
+ */
+static uint64_t draw_seconds(uint64_t seed)
+{
+    struct prng prng;
+
+    prng_init(&prng, seed + 1);
+    return prng_below(&prng, 32) == 0 ? 40 : draw_range(&prng, 4, 12);
+}
+
 static void child(const struct plan *plan, struct shared *shared,
                   const char *dir)
 {
     struct rlimit limit = {CPU_SECONDS_MAX, CPU_SECONDS_MAX};
     struct sim_options options;
-    struct prng prng;
     struct sim *sim;
     uint64_t for_us;
     struct run *run;
@@ -214,9 +224,9 @@ static void child(const struct plan *plan, struct shared *shared,
     (void)mallopt(M_PERTURB, plan->perturb);
     shift = mem_alloc((size_t)plan->perturb * 100 + 1); /* changes addresses */
     sim_options_draw(plan->seed, &options);
-    prng_init(&prng, plan->seed + 1);
-    for_us = (20 + prng_below(&prng, 41)) * SIM_SECOND;
-    for_us = plan->seconds > 0 ? (uint64_t)plan->seconds * SIM_SECOND : for_us;
+    for_us = (plan->seconds > 0 ? (uint64_t)plan->seconds
+                                : draw_seconds(plan->seed)) *
+             SIM_SECOND;
     options.voters =
         plan->voters >= 0 ? (unsigned)plan->voters : options.voters;
     options.observers =

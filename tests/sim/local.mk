@@ -15,6 +15,7 @@ tests_sim_libsim_a_SOURCES = \
 	tests/sim/checker_recovery.c \
 	tests/sim/checker_replies.c \
 	tests/sim/checker_session.c \
+	tests/sim/checker_sync.c \
 	tests/sim/checker_watches.c \
 	tests/sim/client.c tests/sim/client.h tests/sim/client_internal.h \
 	tests/sim/client_auth.c \

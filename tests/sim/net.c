@@ -443,6 +443,18 @@ void sim_client_send(struct sim *sim, uint64_t conn_id, struct slice bytes)
     packet_unref(sim, packet);
 }
 
+void sim_client_delay(struct sim *sim, uint64_t conn_id)
+{
+    struct wire *wire = wire_find(sim, conn_id);
+
+    if (wire != NULL) {
+        uint64_t *at_us = &wire->pipes[0].last_at_us;
+
+        *at_us = (*at_us > sim->now_us ? *at_us : sim->now_us) +
+                 draw(sim, PRNG_NET, 0, 2 * sim->options.link_us_max);
+    }
+}
+
 void sim_hang_up(struct sim *sim, uint64_t conn_id)
 {
     struct wire *wire = wire_find(sim, conn_id);

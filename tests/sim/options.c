@@ -31,24 +31,24 @@ uint32_t draw_fault_rate(struct prng *prng, uint32_t ms_min, uint32_t ms_max)
 static void draw_faults(struct prng *prng, struct sim_faults *faults)
 {
     *faults = (struct sim_faults){
-        .cut = draw_fault_rate(prng, 1000, 20000),
-        .join = MILLION / (draw_spread(prng, 300, 5000) / 20),
-        .reset = draw_fault_rate(prng, 200, 10000),
-        .black_hole = draw_fault_rate(prng, 3000, 30000),
-        .crash = draw_fault_rate(prng, 500, 20000),
-        .restart = MILLION / (draw_spread(prng, 200, 3000) / 20),
-        .wipe = draw_fault_rate(prng, 4000, 30000),
-        .pause = draw_fault_rate(prng, 1000, 20000),
-        .disk_slow = draw_fault_rate(prng, 1000, 20000),
-        .disk_full = draw_fault_rate(prng, 2000, 20000),
-        .wall_jump = draw_fault_rate(prng, 1000, 20000),
+        .cut = draw_fault_rate(prng, 500, 5000),
+        .join = MILLION / (draw_spread(prng, 100, 2000) / 20),
+        .reset = draw_fault_rate(prng, 100, 2500),
+        .black_hole = draw_fault_rate(prng, 1500, 7500),
+        .crash = draw_fault_rate(prng, 250, 5000),
+        .restart = MILLION / (draw_spread(prng, 60, 1000) / 20),
+        .wipe = draw_fault_rate(prng, 2000, 7500),
+        .pause = draw_fault_rate(prng, 500, 5000),
+        .disk_slow = draw_fault_rate(prng, 500, 5000),
+        .disk_full = draw_fault_rate(prng, 1000, 5000),
+        .wall_jump = draw_fault_rate(prng, 500, 5000),
         .skew = draw_range(prng, 0, 1),
-        .resign = draw_fault_rate(prng, 2000, 20000),
-        .trap = draw_fault_rate(prng, 500, 10000),
-        .lie = draw_fault_rate(prng, 2000, 20000),
+        .resign = draw_fault_rate(prng, 1000, 5000),
+        .trap = draw_fault_rate(prng, 250, 2500),
+        .lie = draw_fault_rate(prng, 1000, 5000),
         .split_bytes = prng_below(prng, 3) == 0,
         /* the first election needs all servers */
-        .from_us = prng_below(prng, 8) == 0 ? 0 : 3 * SIM_SECOND,
+        .from_us = prng_below(prng, 8) == 0 ? 0 : SIM_SECOND,
     };
 }
 
@@ -62,7 +62,7 @@ void sim_options_draw(uint64_t seed, struct sim_options *options)
     *options = (struct sim_options){.seed = seed};
     options->voters = voters[prng_below(&prng, 12)];
     options->observers = observers[prng_below(&prng, 6)];
-    options->clients = draw_range(&prng, 1, 8);
+    options->clients = draw_spread(&prng, 1, 6);
     if (prng_below(&prng, 16) != 0) {
         draw_faults(&prng, &options->faults);
     }
@@ -77,14 +77,14 @@ void sim_options_draw(uint64_t seed, struct sim_options *options)
         options->disk_us_max += draw_range(&prng, 1000, 20000);
     }
     options->checkpoint_records =
-        prng_below(&prng, 3) == 0 ? 0 : draw_spread(&prng, 10, 1000);
+        prng_below(&prng, 3) == 0 ? 0 : draw_spread(&prng, 5, 300);
     options->history_bytes_max =
         prng_below(&prng, 3) == 0 ? 0 : draw_spread(&prng, 100, 20000);
     options->counter_max =
-        prng_below(&prng, 4) == 0 ? draw_spread(&prng, 16, 1000) : 0;
+        prng_below(&prng, 4) == 0 ? draw_spread(&prng, 16, 100) : 0;
     options->slice_units =
         prng_below(&prng, 3) == 0 ? draw_spread(&prng, 4, 1000) : 0;
-    options->session_timeout_ms = (int32_t)draw_spread(&prng, 500, 8000);
+    options->session_timeout_ms = (int32_t)draw_spread(&prng, 500, 6000);
     options->read_only = prng_below(&prng, 2) == 0;
     options->linear_reads = prng_below(&prng, 4) == 0;
     options->power_cut = prng_below(&prng, 3) == 0;

@@ -171,6 +171,22 @@ static void compare_trees(struct sim *sim)
     }
 }
 
+/* Checks that pings alone keep the sessions alive. Only short timeouts are
+ * worth the wait, but the network's worst delay must be shorter still. */
+static void rest(struct sim *sim)
+{
+    uint64_t timeout_us = (uint64_t)sim->options.session_timeout_ms * SIM_MS;
+
+    if (timeout_us < SIM_SECOND || timeout_us > 2 * SIM_SECOND ||
+        sim->options.link_us_max > 2 * SIM_MS || sim->options.links_break ||
+        sim->options.clients_idle) {
+        return;
+    }
+    clients_rest(sim->clients, true);
+    (void)sim_run(sim, timeout_us * 5 / 4);
+    clients_rest(sim->clients, false);
+}
+
 bool sim_must_settle(struct sim *sim)
 {
     char why[256] = "";
@@ -198,5 +214,6 @@ bool sim_must_settle(struct sim *sim)
     if (!sim->failed && sim->histories != NULL) {
         histories_settled(sim->histories);
     }
+    rest(sim);
     return !sim->failed;
 }

@@ -248,6 +248,9 @@ static void dispatch(struct sim *sim, const struct event *event)
                 }
             }
             break;
+        case EVENT_FAULT:
+            faults_event(sim, event);
+            break;
         case EVENT_FAULTS:
             faults_tick(sim);
             inspections_tick(sim);

@@ -221,6 +221,8 @@ void sim_client_at(struct sim *sim, unsigned client, uint64_t at_us);
 /* Connects to a server: client_connected() or client_closed() follows. */
 uint64_t sim_dial(struct sim *sim, unsigned client, unsigned server);
 void sim_client_send(struct sim *sim, uint64_t conn_id, struct slice bytes);
+/* Delays the client's next bytes by up to one further round trip. */
+void sim_client_delay(struct sim *sim, uint64_t conn_id);
 /* client_closed() is not called. */
 void sim_hang_up(struct sim *sim, uint64_t conn_id);
 

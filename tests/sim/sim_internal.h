@@ -45,6 +45,7 @@ enum event_kind {
     EVENT_MESH,     /* a pair of servers: connect */
     EVENT_CLIENT,   /* client: its timer */
     EVENT_FAULTS,   /* draws the faults of this tick */
+    EVENT_FAULT,    /* kind of fault: executes the fault (draw in stamp) */
     EVENT_DISK_END, /* server: its disk is fast again, or has space */
     /* server: the result (part) for a SASL token of a connection (stamp). */
     EVENT_SASL,
@@ -273,6 +274,7 @@ struct sim {
     uint64_t calm_since_us;
     /* Until then faults are frequent, while others are repaired. */
     uint64_t burst_until_us;
+    uint64_t led_us;         /* The last tick at which there was a leader. */
     enum peer_msg_type trap; /* 0: none */
     uint64_t trap_draw;
     /* The stopped server that returns when the leader purges its log, or 0. */
@@ -380,6 +382,9 @@ void wire_delay(struct sim *sim, struct wire *wire, unsigned part,
  * notices. */
 void wires_silenced(struct sim *sim, unsigned from, unsigned to);
 void wire_silenced(struct sim *sim, struct wire *wire, unsigned part);
+/* Breaks an isolated server's links at the other servers' ends only. Those
+ * servers can elect a leader while the isolated server still leads. */
+void wires_break_at_peers(struct sim *sim, unsigned isolated);
 bool wire_path_is_cut(const struct sim *sim, const struct wire *wire,
                       unsigned part); /* from this server to the other */
 /* The n-th open connection (modulo their number), or NULL. */
@@ -480,6 +485,7 @@ void histories_settled(struct histories *all);
 
 /* ---- faults.c */
 void faults_tick(struct sim *sim);
+void faults_event(struct sim *sim, const struct event *event);
 void faults_heal(struct sim *sim);
 /* True if a quorum of these members has complete copies. */
 bool faults_can_count(const struct sim *sim, const struct members *members);

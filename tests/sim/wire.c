@@ -619,3 +619,18 @@ void wires_silenced(struct sim *sim, unsigned from, unsigned to)
         }
     }
 }
+
+void wires_break_at_peers(struct sim *sim, unsigned isolated)
+{
+    for (size_t i = 0; i < sim->wires_count; i++) {
+        const struct wire *wire = sim->wires[i];
+
+        for (unsigned part = 0; part < 2; part++) {
+            if (wire->stamp != 0 && wire->kind != WIRE_CLIENT &&
+                wire->parts[1 - part] == isolated) {
+                sim_schedule(sim, sim->now_us + delay_us(sim), EVENT_BREAK,
+                             wire->index, part, wire->stamp);
+            }
+        }
+    }
+}
