@@ -9,6 +9,7 @@
  * (ZOOKEEPER-417). */
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/hash.h"
 #include "proto/apache/session.h"
 #include "replica/replica_internal.h"
 
@@ -42,6 +43,23 @@ int32_t owner_clamp_session_timeout(const struct replica *r, int32_t asked_ms)
     return asked_ms;
 }
 
+/* Returns the ID for a session that the next transaction creates.
+ *
+ * Zxids repeat after all servers have lost their data. A password that is
+ * derived from the ID would then let an old client resume a new session, so a
+ * random offset is added to the counter. The IDs remain unique, because only
+ * this process proposes in the epoch and always adds the same offset. */
+static uint64_t next_session_id(const struct replica *r, uint64_t server_id)
+{
+    zxid_t zxid = zab_next_zxid(r->zab);
+    uint32_t epoch = zxid_epoch(zxid), counter = zxid_counter(zxid);
+
+    if (r->config.zookeeper_passwords) {
+        counter += (uint32_t)hash_number(r->config.zab.seed, epoch);
+    }
+    return session_id_make(server_id, zxid_make(epoch, counter));
+}
+
 void owner_on_open_session(struct replica *r, uint64_t server_id,
                            const struct peer_msg *msg)
 {
@@ -55,7 +73,7 @@ void owner_on_open_session(struct replica *r, uint64_t server_id,
     memcpy(password, msg->open_session.password, sizeof(password));
     origin.session_id = msg->open_session.session_id != 0
                             ? msg->open_session.session_id
-                            : session_id_make(server_id, zab_next_zxid(r->zab));
+                            : next_session_id(r, server_id);
     /* Keep the password of a local session that is being upgraded, because its
      * client has already received it. */
     if (r->config.zookeeper_passwords && msg->open_session.session_id == 0) {

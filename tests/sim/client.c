@@ -148,11 +148,6 @@ void clients_outlive(struct clients *clients, struct model *model)
             client->lingering = 0;
         }
         client_hang_up(clients, client);
-        /* Restart the client, as the manual requires for this setting. Session
-         * IDs repeat in the new ensemble, and so do the derived passwords. */
-        if (clients->features.zookeeper_passwords) {
-            client_session_ended(client);
-        }
         client->lost = client->session_id != 0;
         client->zxid = 0;
         if (!client->lost) { /* else the process keeps what it has seen */

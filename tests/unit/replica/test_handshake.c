@@ -138,6 +138,31 @@ Test(replica_handshake, passwords_may_be_zookeepers)
     cr_assert_arr_eq(client->password, password, 16);
 }
 
+Test(replica_handshake, derived_passwords_do_not_repeat_after_a_total_loss)
+{
+    uint64_t ids[2];
+    uint8_t passwords[2][16];
+    struct test_client *client;
+
+    for (size_t i = 0; i < 2; i++) {
+        rig_finish(&rig);
+        rig_init(&rig);
+        rig.config.zookeeper_passwords = true;
+        rig.config.zab.seed = i;
+        rig_serve(&rig);
+        client = rig_connect(&rig);
+        ids[i] = client->session_id;
+        memcpy(passwords[i], client->password, 16);
+    }
+    rig_hang_up(&rig, client);
+    client->session_id = ids[0];
+    memcpy(client->password, passwords[0], 16);
+    rig_resume(&rig, client);
+    rig_settle(&rig);
+    rig_expect(client, "refused\n");
+    cr_assert_eq(ids[0] >> 32, ids[1] >> 32, "the epoch is the same");
+}
+
 /* The client's first read after a resume shows what became of its last write:
  * a lock recipe looks for its node right then. */
 Test(replica_handshake, a_resume_waits_for_what_was_in_flight)
