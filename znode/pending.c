@@ -172,6 +172,16 @@ uint64_t pending_ephemeral_count(const struct pending *pending,
     return (uint64_t)number;
 }
 
+struct slice pending_first_ephemeral(const struct pending *pending,
+                                     uint64_t session_id)
+{
+    const struct pending_owner *owner = pending_owner_find(pending, session_id);
+
+    CHECK(owner != NULL && !list_empty(&owner->entries));
+    return LIST_ENTRY(owner->entries.next, struct pending_entry, owned)
+        ->link.key.bytes;
+}
+
 bool pending_session_is_closing(const struct pending *pending,
                                 uint64_t session_id)
 {

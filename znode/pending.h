@@ -92,11 +92,15 @@ bool pending_acl_allows(const struct pending *pending,
                         const struct zk_auth *auth, size_t auth_count);
 /* Returns the znode's number of children, including in-flight changes.
  * Ephemeral znodes of a closing session are counted until the close is
- * committed. */
+ * committed, unless pending_delete() was called for these znodes. */
 size_t pending_children_count(const struct pending *pending, struct slice path);
 bool pending_has_children(const struct pending *pending, struct slice path);
 uint64_t pending_ephemeral_count(const struct pending *pending,
                                  uint64_t session_id);
+/* Returns the path of an ephemeral znode of the session that has an entry. Such
+ * a znode must exist. The path is valid until the entry is discarded. */
+struct slice pending_first_ephemeral(const struct pending *pending,
+                                     uint64_t session_id);
 bool pending_session_is_closing(const struct pending *pending,
                                 uint64_t session_id);
 

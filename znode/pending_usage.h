@@ -1,10 +1,6 @@
 /* Tracks how in-flight proposals change the usage of quotas, so that the leader
  * checks each request against the usage that results from all earlier
- * proposals. Only znode/prep*.c uses this module.
- *
- * Znodes that the leader deletes on its own initiative (ephemeral and container
- * znodes) count until the deletion is committed, so the usage is never
- * underestimated. */
+ * proposals. Only znode/prep*.c uses this module. */
 #ifndef CORRAL_ZNODE_PENDING_USAGE_H
 #define CORRAL_ZNODE_PENDING_USAGE_H
 

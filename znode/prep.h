@@ -7,10 +7,9 @@
  * The tree must not change between tree_apply() and prep_discard_committed(),
  * and no function here may be called while a tree_apply() is incomplete.
  *
- * The cost of closing a session depends only on the session's in-flight
- * changes, not on its number of ephemeral znodes, and later writes can be
- * prepared immediately. Only a change to subtree ACLs or quota limits delays
- * later writes; see prep_can_accept_request(). */
+ * The cost of closing a session is bounded, apart from the session's in-flight
+ * changes, and later writes can normally be prepared immediately. For the
+ * exceptions, see prep_can_accept_request(). */
 #ifndef CORRAL_ZNODE_PREP_H
 #define CORRAL_ZNODE_PREP_H
 
@@ -83,9 +82,9 @@ bool prep_may_change_rules(const struct tree *tree,
                            const struct client_request *request,
                            struct slice administrators,
                            const struct zk_auth *auth, size_t auth_count);
-/* Returns false while a change to subtree ACLs or quota limits is in flight.
- * prep_request() must not be called during that time, because it reads these
- * rules from the committed tree only. */
+/* Returns false while prep_request() must not be called, because a change to
+ * subtree ACLs or quota limits is in flight, or a deletion that the limits do
+ * not reflect yet, such as the close of a session with many ephemerals. */
 bool prep_can_accept_request(const struct prep *prep);
 /* Returns true if any client may change quota limits, as in ZooKeeper. This is
  * the case while no administrator is configured and no subtree ACL is

@@ -62,6 +62,10 @@ struct prep {
     struct prep_work work; /* work.request is NULL between requests */
     /* The zxid of an in-flight change to subtree ACLs or quota limits, or 0. */
     zxid_t rules_zxid;
+    /* The zxid of the last in-flight transaction that deletes znodes which
+     * still count toward a limit, or 0. */
+    zxid_t release_zxid;
+    size_t release_units; /* the work of release_ephemerals() since a commit */
     const struct tree *tree;
     uint64_t hash_seed;
 };

@@ -5,6 +5,13 @@
 #include "base/mem.h"
 #include "proto/path.h"
 #include "proto/restore_znode.h"
+#include "znode/quota.h"
+
+/* The most work, in budget units, that the leader spends between two commits on
+ * recording the deletions of ephemeral znodes one by one. */
+#define RELEASE_UNITS_MAX ((size_t)2000)
+#define RELEASE_UNITS_PER_ZNODE 4
+#define ARENA_SIZE ((size_t)1024)
 
 struct prep *prep_create(const struct tree *tree, uint64_t hash_seed)
 {
@@ -63,11 +70,81 @@ static enum zk_code end_txn(struct prep *prep, enum zk_code code)
     return code;
 }
 
+/* Records a deletion that no client has requested, and releases the znode's
+ * quota usage. If the quotas may change before the deletion is applied, later
+ * requests must wait for the deletion instead. */
+static void release_znode(struct prep *prep, struct slice path, size_t data_len)
+{
+    if (quota_is_limits_path(path)) {
+        prep->rules_zxid = prep->pending.zxid;
+    } else if (prep->rules_zxid != 0) {
+        prep->release_zxid = prep->pending.zxid;
+    } else if (tree_quotas_count(prep->tree) > 0) {
+        pending_usage_add(&prep->usage, path,
+                          (struct tree_usage){-1, -(int64_t)data_len});
+    }
+    pending_delete(&prep->pending, path);
+}
+
+static void release_if_owned(struct prep *prep, struct slice path,
+                             uint64_t session_id)
+{
+    size_t units =
+        RELEASE_UNITS_PER_ZNODE + path.len / BUDGET_PATH_BYTES_PER_UNIT;
+    struct pending_view view;
+
+    if (pending_find(&prep->pending, path, &view) && view.owner == session_id) {
+        release_znode(prep, path, view.data_len);
+    }
+    prep->release_units += units;
+    budget_charge(tree_budget(prep->tree), units);
+}
+
+/* Records the deletion of each ephemeral znode of a session, so that the znodes
+ * no longer count toward any limit. If that is too much work for one step,
+ * later requests must wait until the session close has been applied. */
+static void release_ephemerals(struct prep *prep, uint64_t session_id)
+{
+    const struct znode *node =
+        tree_ephemeral_next(prep->tree, session_id, NULL);
+    struct arena *arena = arena_create(ARENA_SIZE);
+
+    while (pending_ephemeral_count(&prep->pending, session_id) > 0) {
+        struct slice path;
+
+        if (prep->release_units >= RELEASE_UNITS_MAX) {
+            prep->release_zxid = prep->pending.zxid;
+            break;
+        }
+        if (node != NULL) {
+            path = tree_build_znode_path(prep->tree, node, arena);
+            node = tree_ephemeral_next(prep->tree, session_id, node);
+        } else {
+            path = pending_first_ephemeral(&prep->pending, session_id);
+        }
+        release_if_owned(prep, path, session_id);
+    }
+    arena_destroy(arena);
+}
+
+/* Returns true if a limit may count the ephemeral znodes of other sessions. */
+static bool has_shared_limits(const struct prep *prep,
+                              const struct prep_context *context)
+{
+    return context->children_max != 0 || context->children_bytes_max != 0 ||
+           (context->hard_quotas &&
+            (tree_quotas_count(prep->tree) > 0 || prep->rules_zxid != 0));
+}
+
 void prep_close_session(struct prep *prep, struct prep_context *context,
                         struct txn *txn)
 {
     begin_txn(prep, context, txn);
     txn->op = txn->request_op = ZK_OP_CLOSE_SESSION;
+    if (has_shared_limits(prep, context) &&
+        !pending_session_is_closing(&prep->pending, context->session_id)) {
+        release_ephemerals(prep, context->session_id);
+    }
     pending_close_session(&prep->pending, context->session_id);
     (void)end_txn(prep, ZK_OK);
 }
@@ -145,7 +222,7 @@ enum zk_code prep_request(struct prep *prep,
 
 bool prep_can_accept_request(const struct prep *prep)
 {
-    return prep->rules_zxid == 0;
+    return prep->rules_zxid == 0 && prep->release_zxid == 0;
 }
 
 bool prep_may_write(struct prep *prep, struct prep_context *context,
@@ -231,7 +308,7 @@ enum zk_code prep_delete_container(struct prep *prep,
     txn->op = ZK_OP_DELETE;
     txn->request_op = ZK_OP_DELETE_CONTAINER;
     txn->remove.path = path;
-    pending_delete(&prep->pending, path);
+    release_znode(prep, path, view.data_len);
     return end_txn(prep, ZK_OK);
 }
 
@@ -243,6 +320,10 @@ void prep_discard_committed(struct prep *prep, zxid_t zxid)
     if (zxid >= prep->rules_zxid) {
         prep->rules_zxid = 0;
     }
+    if (zxid >= prep->release_zxid) {
+        prep->release_zxid = 0;
+    }
+    prep->release_units = 0;
 }
 
 void prep_discard_all_pending(struct prep *prep)
@@ -251,7 +332,8 @@ void prep_discard_all_pending(struct prep *prep)
     pending_deinit(&prep->pending);
     pending_init(&prep->pending, prep->tree, prep->hash_seed);
     pending_usage_discard_committed(&prep->usage, UINT64_MAX);
-    prep->rules_zxid = 0;
+    prep->rules_zxid = prep->release_zxid = 0;
+    prep->release_units = 0;
 }
 
 size_t prep_pending_count(const struct prep *prep)

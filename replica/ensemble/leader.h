@@ -226,9 +226,9 @@ void members_record_encode(const struct replica *r, struct buf *list,
  * now. */
 bool can_propose_txn(const struct replica *r);
 /* Returns true if the leader can accept a client request. In addition to
- * can_propose_txn(), this requires that no change to subtree ACLs or quotas is
- * in flight, that no membership change is waiting to complete, and that the
- * backlog of unapplied transactions is small. */
+ * can_propose_txn(), this requires prep_can_accept_request(), that no
+ * membership change is waiting to complete, and that the backlog of unapplied
+ * transactions is small. */
 bool propose_accepts_requests(const struct replica *r);
 /* Initializes the context for preparing the next transaction on behalf of
  * origin. */

@@ -24,10 +24,9 @@ struct entry {
     uint64_t hash; /* of the payload */
     uint64_t tree_digest, session_digest;
     struct blob *payload;
-    zxid_t leader_applied; /* before the step in which it was proposed */
-    bool digested;         /* a server's digest was seen at this zxid */
-    bool replaces;         /* a restore replaced the tree here */
-    struct tree *tree;     /* the restored tree, or NULL */
+    bool digested;     /* a server's digest was seen at this zxid */
+    bool replaces;     /* a restore replaced the tree here */
+    struct tree *tree; /* the restored tree, or NULL */
 };
 
 /* An epoch: one leader, in one process. */

@@ -110,8 +110,7 @@ static void proposed(struct checker *c, unsigned server,
                               reign->count + 1, sizeof(reign->entries[0]));
     entry = &reign->entries[reign->count++];
     *entry = (struct entry){.hash = model_hash(blob_bytes(op->payload)),
-                            .payload = blob_ref(op->payload),
-                            .leader_applied = c->servers[server].delivered};
+                            .payload = blob_ref(op->payload)};
     arena_reset(c->arena);
     if (txn_decode(blob_bytes(op->payload), c->arena, &txn) != 0) {
         sim_fail(c->sim, "Integrity: server %u proposes no txn at 0x%llx",
@@ -201,7 +200,6 @@ bool checker_log_apply(struct checker *c, zxid_t zxid,
         sim_fail(c->sim, "Fold: %s", wrong);
         return false;
     }
-    model_set_leader_applied(c->model, entry->leader_applied);
     return true;
 }
 

@@ -200,12 +200,6 @@ const struct model_txn *model_txn(const struct model *model, size_t index)
     return index < model->txns_count ? &model->txns[index] : NULL;
 }
 
-void model_set_leader_applied(struct model *model, zxid_t zxid)
-{
-    CHECK(model->txns_count > 0);
-    model->txns[model->txns_count - 1].leader_applied = zxid;
-}
-
 struct model_owner *model_find_owner(const struct model *model, uint64_t id)
 {
     struct map_link *link = map_find_number(&model->owners, id);
@@ -337,9 +331,7 @@ struct model_node *model_create_node(struct model *model, struct slice path,
                                   .exists = true,
                                   .owner = owner,
                                   .acl = model->open_acl,
-                                  .value = SLICE_LITERAL("").ptr,
-                                  .expired = state->expired,
-                                  .children_closed = state->children_closed};
+                                  .value = SLICE_LITERAL("").ptr};
     node->sequence_seen = 0;
     if (kind == ZK_NODE_CONTAINER || kind == ZK_NODE_TTL) {
         list_push_back(&model->expirable, &node->in_expirable);
@@ -366,9 +358,7 @@ void model_delete_node(struct model *model, struct model_node *node)
     model_quotas_change(&model->quotas, node->base.path, -1, -bytes,
                         (struct slice){0});
     state = model_change(model, node);
-    *state = (struct model_state){.zxid = model->zxid,
-                                  .expired = state->expired,
-                                  .children_closed = state->children_closed};
+    *state = (struct model_state){.zxid = model->zxid};
     list_remove(&node->in_expirable);
     if (node->parent != NULL) {
         state = model_change(model, node->parent);

@@ -45,12 +45,6 @@ struct model_state {
     uint32_t children_count, names_len;
     /* The totals of the subtree, including this znode. They are 0 for "/". */
     int64_t subtree_count, subtree_bytes;
-    /* The last zxid at which a znode in the subtree expired or was deleted with
-     * its session. This field remains set after the znode is deleted. */
-    zxid_t expired;
-    /* The number of children that were ever deleted with their session. This
-     * field also remains set after the znode is deleted. */
-    uint32_t children_closed;
 };
 
 /* A path that exists or has existed. It is valid as long as the model. */
@@ -75,9 +69,7 @@ struct model_txn {
     zxid_t zxid;
     const struct model_event *events;
     size_t events_count;
-    bool unordered; /* the server may send the events in any order */
-    /* A zxid that the leader had applied when it proposed this transaction. */
-    zxid_t leader_applied;
+    bool unordered;     /* the server may send the events in any order */
     zxid_t acl_changed; /* the last change to an ACL so far, or 0 */
 };
 
@@ -138,9 +130,6 @@ const struct model_path *model_fences(const struct model *model);
 size_t model_txns_upto(const struct model *model, zxid_t zxid);
 /* Returns NULL if there is no transaction at this index yet. */
 const struct model_txn *model_txn(const struct model *model, size_t index);
-
-/* Sets leader_applied of the last transaction. */
-void model_set_leader_applied(struct model *model, zxid_t zxid);
 
 /* Returns NULL if no session has ever had this ID. */
 const struct model_session *model_session(const struct model *model,

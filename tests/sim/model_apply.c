@@ -109,9 +109,7 @@ static const char *create(struct model *model, const struct txn *txn,
     return NULL;
 }
 
-/* `expires` is true unless a client requested the deletion of this znode. */
-static const char *delete_znode(struct model *model, struct slice path,
-                                bool expires)
+static const char *delete_znode(struct model *model, struct slice path)
 {
     struct model_node *node = model_find_node(model, path);
     const struct model_state *state = model_latest(node);
@@ -126,7 +124,6 @@ static const char *delete_znode(struct model *model, struct slice path,
         model_find_owner(model, state->owner)
             ->session.ephemerals[node->ephemeral_index]
             .deleted = model->zxid;
-        model_change(model, node->parent)->children_closed += expires;
     }
     /* The ACL of a znode that defines a subtree ACL applies to the subtree. */
     add_event(model, ZK_EVENT_DELETED, node,
@@ -134,9 +131,6 @@ static const char *delete_znode(struct model *model, struct slice path,
     add_event(model, ZK_EVENT_CHILDREN_CHANGED, node->parent, node->parent);
     model_delete_node(model, node);
     model_change(model, node->parent)->pzxid = model->zxid;
-    for (; expires && node->parent != NULL; node = node->parent) {
-        model_change(model, node)->expired = model->zxid;
-    }
     return NULL;
 }
 
@@ -151,7 +145,7 @@ static const char *apply_delete(struct model *model, const struct txn *txn,
                            txn->time_ms)) {
         return wrong_at(model, path, "deletes a znode that has not expired");
     }
-    return delete_znode(model, path, expires);
+    return delete_znode(model, path);
 }
 
 static const char *set_data(struct model *model, const struct txn *txn,
@@ -267,7 +261,7 @@ static const char *close_session(struct model *model, const struct txn *txn)
         const struct model_ephemeral *ephemeral = &owner->session.ephemerals[i];
 
         if (ephemeral->deleted == UINT64_MAX) {
-            wrong = delete_znode(model, ephemeral->node->path, true);
+            wrong = delete_znode(model, ephemeral->node->path);
         }
     }
     return wrong;

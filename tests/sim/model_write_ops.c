@@ -8,9 +8,6 @@
 #include "proto/redaction.h"
 #include "tests/sim/model_write_internal.h"
 
-/* The simulator's leader never has this many transactions that it has proposed
- * but not applied. */
-#define IN_FLIGHT_MAX 2000
 /* An upper bound for the size of a name in a list of children. */
 #define NAME_SIZE_MAX 320
 
@@ -100,15 +97,6 @@ static void charge_subtree(struct write *w, struct slice path, int64_t count,
     } else if (charge->over_since == NONE) {
         charge->over_since = w->index;
     }
-    /* The leader counts an expired znode until its deletion is applied. That
-     * matters only if the request increases a total that has a hard limit. */
-    if (((count_max >= 0 && charge->count > 0) ||
-         (bytes_max >= 0 && charge->bytes > 0)) &&
-        used->expired != 0 &&
-        model_txns_upto(view->model, view->zxid) <
-            model_txns_upto(view->model, used->expired) + IN_FLIGHT_MAX) {
-        w->outcome->may_exceed_quota = true;
-    }
 }
 
 /* Returns the first operation that leaves a subtree over its limit, or NONE. */
@@ -187,35 +175,13 @@ static bool has_too_many_ephemerals(const struct write *w)
     return count >= max;
 }
 
-/* Returns the number of children that were deleted with their session, but
- * whose deletion the leader had not applied when it proposed the last
- * transaction of the view. */
-static uint32_t count_closing_children(const struct model_view *view,
-                                       struct slice path)
-{
-    size_t count = model_txns_upto(view->model, view->zxid);
-    uint32_t closed = model_at(view->model, path, view->zxid)->children_closed;
-    zxid_t applied;
-
-    if (closed == 0) {
-        return 0;
-    }
-    applied = model_txn(view->model, count - 1)->leader_applied;
-    return closed - model_at(view->model, path, applied)->children_closed;
-}
-
-static bool has_too_many_children(const struct write *w, struct slice path,
+static bool has_too_many_children(const struct write *w,
                                   const struct model_state *parent)
 {
     const struct sim_features *features = w->view->features;
 
     if (features->children_bytes_max != 0 &&
         (parent->sequence + 2) * NAME_SIZE_MAX > features->children_bytes_max) {
-        w->outcome->may_exceed_quota = true;
-    }
-    if (features->children_max != 0 &&
-        parent->children_count + count_closing_children(w->view, path) >=
-            features->children_max) {
         w->outcome->may_exceed_quota = true;
     }
     return features->children_max != 0 &&
@@ -380,7 +346,7 @@ enum zk_code write_create(struct write *w, const struct client_request *request,
         return ZK_NO_CHILDREN_FOR_EPHEMERALS;
     }
     if ((ephemeral && has_too_many_ephemerals(w)) ||
-        has_too_many_children(w, path_parent(path), parent)) {
+        has_too_many_children(w, parent)) {
         return ZK_QUOTA_EXCEEDED;
     }
     *node = (struct model_state){.exists = true,

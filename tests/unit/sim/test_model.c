@@ -187,47 +187,6 @@ Test(sim_model, a_ttl_znode_expires_only_after_its_ttl)
     cr_assert_null(model_find_expired(model, 1051));
 }
 
-/* Returns true if the model lets the leader reject a child of the root at this
- * zxid because of childrenMax. */
-static bool may_exceed_children_max(zxid_t zxid)
-{
-    const struct zk_acl open = {
-        ZK_PERM_ALL, {SLICE_LITERAL("world"), SLICE_LITERAL("anyone")}};
-    const struct sim_features features = {
-        .children_max = at("/", zxid)->children_count + 1};
-    const struct model_view view = {
-        .model = model, .zxid = zxid, .features = &features, .arena = arena};
-    const struct client_request create = {
-        .op = ZK_OP_CREATE,
-        .create = {.path = SLICE_LITERAL("/n"), .acl = &open, .acl_count = 1}};
-    struct model_outcome outcome;
-
-    model_predict_write(&view, &create, zxid + 1, 0, &outcome);
-    cr_assert_eq(outcome.code, ZK_OK);
-    return outcome.may_exceed_quota;
-}
-
-Test(sim_model, a_closed_sessions_child_counts_until_the_leader_has_applied)
-{
-    struct txn txn = {
-        .session_id = SESSION,
-        .op = ZK_OP_CREATE,
-        .request_op = ZK_OP_CREATE,
-        .create = {.path = SLICE_LITERAL("/e"), .ephemeral_owner = SESSION}};
-
-    cr_assert_null(apply(1, rig_session(&rig, SESSION)));
-    cr_assert_null(model_apply(model, 2, &txn));
-    cr_assert_null(apply(3, rig_close(&rig, SESSION, 1)));
-    model_set_leader_applied(model, 2);
-    cr_assert_null(apply(4, rig_session(&rig, SESSION + 1)));
-    model_set_leader_applied(model, 2);
-    cr_assert_null(apply(5, rig_session(&rig, SESSION + 2)));
-    model_set_leader_applied(model, 3);
-    cr_assert(may_exceed_children_max(3));
-    cr_assert(may_exceed_children_max(4));
-    cr_assert_not(may_exceed_children_max(5));
-}
-
 /* Returns true if the model lets a recursive delete of /a delete these three
  * paths in this order. */
 static bool accepts_deletes(const char *first, const char *second,

@@ -451,6 +451,18 @@ Test(znode_prep, children_of_a_parent_are_limited)
     cr_assert_eq(ask_create(leader, "/p/d", 0), ZK_OK);
 }
 
+Test(znode_prep, children_of_a_closing_session_do_not_count_toward_the_limit)
+{
+    cr_assert_eq(ask_create(leader, "/p", 0), ZK_OK);
+    leader->context.children_max = 1;
+    cr_assert_eq(ask_create(leader, "/p/e", ZK_EPHEMERAL), ZK_OK);
+    deliver_all(leader);
+    ask_close(leader, 7);
+    cr_assert(prep_can_accept_request(leader->prep));
+    cr_assert_eq(ask_create(leader, "/p/a", 0), ZK_OK);
+    cr_assert_eq(ask_create(leader, "/p/b", 0), ZK_QUOTA_EXCEEDED);
+}
+
 Test(znode_prep, the_length_of_a_list_is_limited)
 {
     cr_assert_eq(ask_create(leader, "/p", 0), ZK_OK);

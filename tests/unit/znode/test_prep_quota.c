@@ -78,6 +78,90 @@ Test(znode_prep_quota, deletes_in_flight_make_room)
     cr_expect_eq(create_many(5), 1);
 }
 
+static void create_ephemeral(const char *path, const char *data)
+{
+    struct client_request request = create(path, data);
+
+    request.create.flags = ZK_EPHEMERAL;
+    cr_assert_eq(ask_one(request), ZK_OK, "%s", path);
+}
+
+Test(znode_prep_quota, a_session_close_in_flight_releases_the_exact_usage)
+{
+    make_quota("countHardLimit=5,byteHardLimit=20");
+    create_ephemeral("/q/unchanged", "1");
+    create_ephemeral("/q/grown", "1");
+    create_ephemeral("/q/replaced", "1");
+    deliver_all(leader);
+    cr_assert_eq(ask_one(make_set("/q/grown", "1234", -1)), ZK_OK);
+    cr_assert_eq(ask_delete(leader, "/q/replaced"), ZK_OK);
+    cr_assert_eq(ask_one(create("/q/replaced", "12")), ZK_OK);
+    create_ephemeral("/q/new", "123");
+    ask_close(leader, 7);
+    cr_assert(prep_can_accept_request(leader->prep));
+    cr_expect_eq(ask_one(create("/q/a", "123456789")), ZK_QUOTA_EXCEEDED);
+    cr_expect_eq(ask_one(create("/q/a", "12345678")), ZK_OK);
+    cr_expect_eq(ask_one(create("/q/b", "")), ZK_OK);
+    cr_expect_eq(ask_one(create("/q/c", "")), ZK_OK);
+    while (leader->flights_count > 0) {
+        cr_expect_eq(ask_one(create("/q/d", "")), ZK_QUOTA_EXCEEDED);
+        cr_expect_eq(ask_one(make_set("/q/b", "1", -1)), ZK_QUOTA_EXCEEDED);
+        deliver(leader, 1);
+    }
+}
+
+Test(znode_prep_quota, a_container_deletion_in_flight_releases_the_usage)
+{
+    struct client_request container = make_create("/q/c", ZK_CONTAINER);
+
+    container.op = ZK_OP_CREATE_CONTAINER;
+    make_quota("countHardLimit=3");
+    cr_assert_eq(ask_one(container), ZK_OK);
+    make("/q/c/child", "");
+    cr_assert_eq(ask_delete(leader, "/q/c/child"), ZK_OK);
+    cr_assert_eq(ask_container(leader, "/q/c"), ZK_OK);
+    cr_expect_eq(create_many(5), 2);
+}
+
+Test(znode_prep_quota, requests_wait_for_the_close_of_a_large_session)
+{
+    make_quota("countHardLimit=1001");
+    for (size_t i = 0; i < 1000; i++) {
+        cr_assert_eq(ask_create(leader, "/q/e", ZK_EPHEMERAL_SEQUENTIAL),
+                     ZK_OK);
+    }
+    ask_close(leader, 7);
+    deliver(leader, 1000);
+    cr_expect_not(prep_can_accept_request(leader->prep));
+    deliver(leader, 1);
+    cr_assert(prep_can_accept_request(leader->prep));
+    cr_expect_eq(create_many(1001), 1000);
+}
+
+Test(znode_prep_quota, requests_wait_for_a_close_that_follows_a_new_quota)
+{
+    make("/q", "");
+    make("/zookeeper/quota/q", "");
+    create_ephemeral("/q/e", "");
+    cr_assert_eq(ask_one(create(LIMITS, "countHardLimit=2")), ZK_OK);
+    ask_close(leader, 7);
+    deliver(leader, 2);
+    cr_expect_not(prep_can_accept_request(leader->prep));
+    abandon(leader);
+    cr_expect(prep_can_accept_request(leader->prep));
+}
+
+Test(znode_prep_quota, requests_wait_for_a_close_that_deletes_a_quota)
+{
+    make("/zookeeper/quota/q", "");
+    create_ephemeral(LIMITS, "countHardLimit=1");
+    deliver_all(leader);
+    ask_close(leader, 7);
+    cr_expect_not(prep_can_accept_request(leader->prep));
+    deliver(leader, 1);
+    cr_expect(prep_can_accept_request(leader->prep));
+}
+
 Test(znode_prep_quota, what_was_refused_or_abandoned_does_not_count)
 {
     struct client_request parts[] = {create("/q/a", ""), make_check("/no", 0)};
@@ -181,7 +265,10 @@ Test(znode_prep_quota, a_limit_may_end_with_its_session_before_later_writes)
     limits.create.flags = ZK_EPHEMERAL;
     cr_assert_eq(ask_one(limits), ZK_OK);
     deliver_all(leader);
+    /* Requests wait for this close only if the quotas are enforced. */
+    leader->context.hard_quotas = false;
     ask_close(leader, 7);
+    leader->context.hard_quotas = true;
     cr_assert_eq(create_many(2), 2);
     deliver(leader, 1);
     cr_expect_eq(create_many(10), 10);
