@@ -7,6 +7,8 @@
 #include "proto/path.h"
 #include "znode/acl.h"
 
+#define LENGTH_SIZE 4 /* the length prefix of each child's name */
+
 static struct pending_entry *create_entry(struct pending *pending,
                                           struct slice path,
                                           const struct znode *node);
@@ -99,6 +101,22 @@ static size_t count_children(const struct pending *pending, struct slice path,
 size_t pending_children_count(const struct pending *pending, struct slice path)
 {
     return count_children(pending, path, tree_find(pending->tree, path));
+}
+
+size_t pending_list_bytes_with(const struct pending *pending, struct slice path,
+                               size_t name_len)
+{
+    const struct pending_entry *entry = pending_entry_find(pending, path);
+    const struct znode *node = tree_find(pending->tree, path);
+    int64_t bytes = LENGTH_SIZE + (int64_t)name_len;
+
+    if (node != NULL) {
+        bytes += (int64_t)tree_child_list_bytes(pending->tree, node);
+    }
+    if (entry != NULL) {
+        bytes += LENGTH_SIZE * entry->children_change + entry->names_change;
+    }
+    return (size_t)bytes;
 }
 
 /* Returns true if the znode will have no children once all proposed
@@ -280,15 +298,19 @@ const struct pending_view *pending_view(const struct pending_entry *entry)
  * ephemeral, to its owner's number of ephemeral znodes. Queues the delta so
  * that it can be reverted on commit or undo. */
 static void adjust_child_counts(struct pending *pending,
-                                struct pending_entry *parent, uint64_t owner,
+                                struct pending_entry *parent,
+                                const struct pending_entry *child,
                                 int64_t change)
 {
+    uint64_t owner = child->view.owner;
+    int64_t names = change * (int64_t)path_name(child->link.key.bytes).len;
     struct pending_owner *of = zk_owner_kind(owner) == ZK_NODE_EPHEMERAL
                                    ? pending_owner_get(pending, owner)
                                    : NULL;
     struct pending_change *last;
 
     parent->children_change += change;
+    parent->names_change += names;
     if (of != NULL) {
         of->count_change += change;
     }
@@ -296,6 +318,7 @@ static void adjust_child_counts(struct pending *pending,
         last = &pending->changes[pending->changes_count - 1];
         if (last->parent == parent && last->owner == of) {
             last->change += change;
+            last->names_change += names;
             return;
         }
     }
@@ -305,8 +328,12 @@ static void adjust_child_counts(struct pending *pending,
     pending->changes =
         mem_grow(pending->changes, &pending->changes_capacity,
                  pending->changes_count + 1, sizeof(*pending->changes));
-    pending->changes[pending->changes_count++] = (struct pending_change){
-        .zxid = pending->zxid, .parent = parent, .owner = of, .change = change};
+    pending->changes[pending->changes_count++] =
+        (struct pending_change){.zxid = pending->zxid,
+                                .parent = parent,
+                                .owner = of,
+                                .change = change,
+                                .names_change = names};
 }
 
 static struct pending_acl *acl_copy(const struct zk_acl *acl, size_t count)
@@ -392,13 +419,12 @@ void pending_create(struct pending *pending, struct pending_entry *parent,
     };
     set_entry_acl(pending, entry, txn->create.acl, txn->create.acl_count);
     pending_set_owner(pending, entry);
-    adjust_child_counts(pending, parent, entry->view.owner, 1);
+    adjust_child_counts(pending, parent, entry, 1);
 }
 
 static void mark_entry_deleted(struct pending *pending,
                                struct pending_entry *entry)
 {
-    uint64_t owner = entry->view.owner;
     struct pending_entry *parent;
 
     entry->exists = false;
@@ -408,7 +434,7 @@ static void mark_entry_deleted(struct pending *pending,
     parent = get_entry_for_update(pending, path_parent(entry->link.key.bytes));
     parent->view.pzxid = pending->zxid;
     count_rewritten_acl(pending, parent);
-    adjust_child_counts(pending, parent, owner, -1);
+    adjust_child_counts(pending, parent, entry, -1);
     pending_set_owner(pending, entry);
 }
 

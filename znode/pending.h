@@ -94,6 +94,10 @@ bool pending_acl_allows(const struct pending *pending,
  * Ephemeral znodes of a closing session are counted until the close is
  * committed, unless pending_delete() was called for these znodes. */
 size_t pending_children_count(const struct pending *pending, struct slice path);
+/* Returns the encoded size that the list of those children would have with one
+ * more name of this length. */
+size_t pending_list_bytes_with(const struct pending *pending, struct slice path,
+                               size_t name_len);
 bool pending_has_children(const struct pending *pending, struct slice path);
 uint64_t pending_ephemeral_count(const struct pending *pending,
                                  uint64_t session_id);

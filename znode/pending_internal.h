@@ -54,7 +54,9 @@ struct pending_entry {
     uint64_t savepoint;
     /* The last savepoint that added this entry's ACL to rewritten_acl_bytes. */
     uint64_t rewritten_in;
-    int64_t children_change;
+    /* The pending changes in the number of children and in the total length of
+     * their names, relative to the tree. */
+    int64_t children_change, names_change;
     bool exists;
     /* True if the znode at this path in the committed tree has already been
      * subtracted from its parent's number of children, by a pending deletion or
@@ -71,6 +73,7 @@ struct pending_change {
     /* The number of children added (or removed, if negative) by one
      * transaction. */
     int64_t change;
+    int64_t names_change; /* the total length of their names, likewise */
 };
 
 struct pending_undo {

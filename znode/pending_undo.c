@@ -34,6 +34,7 @@ static void revert_count_delta(struct pending *pending,
                                const struct pending_change *change)
 {
     change->parent->children_change -= change->change;
+    change->parent->names_change -= change->names_change;
     if (change->owner != NULL) {
         change->owner->count_change -= change->change;
         change->owner->changes--;

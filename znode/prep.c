@@ -10,7 +10,6 @@
  * ephemerals_max, or EPHEMERAL_BYTES_MIN, whichever is greater. */
 #define EPHEMERAL_PATH_BYTES ((size_t)320)
 #define EPHEMERAL_BYTES_MIN ((size_t)32 * 1024 * 1024)
-#define LENGTH_SIZE ((size_t)4) /* the length prefix of each child's name */
 
 /* Returns the opcode that determines the format of the reply to a create.
  * Within a multi, ZooKeeper's reply includes a stat unless the operation
@@ -80,34 +79,18 @@ static enum zk_code validate_create_flags(const struct prep_work *work,
 }
 
 /* Returns true if the parent can have another child without exceeding
- * children_max or children_bytes_max. Assumes that the names of pending
- * children are as long as the new name. */
+ * children_max or children_bytes_max. */
 static bool parent_can_add_child(const struct prep_work *work,
                                  struct slice parent, size_t name_len)
 {
-    const struct prep_context *context = work->context;
-    const struct tree *tree = work->prep->tree;
-    const struct znode *node;
-    size_t children, there, bytes = 0;
+    const struct pending *pending = &work->prep->pending;
+    size_t count_max = work->context->children_max;
+    size_t bytes_max = work->context->children_bytes_max;
 
-    if (context->children_max == 0 && context->children_bytes_max == 0) {
-        return true;
-    }
-    children = pending_children_count(&work->prep->pending, parent);
-    if (context->children_max != 0 && children >= context->children_max) {
-        return false;
-    }
-    node = tree_find(tree, parent);
-    there = node == NULL ? 0 : znode_children_count(node);
-    if (context->children_bytes_max == 0) {
-        return true;
-    }
-    if (node != NULL) {
-        bytes = tree_child_list_bytes(tree, node);
-    }
-    children = children > there ? children - there : 0;
-    return bytes + (children + 1) * (LENGTH_SIZE + name_len) <=
-           context->children_bytes_max;
+    return (count_max == 0 ||
+            pending_children_count(pending, parent) < count_max) &&
+           (bytes_max == 0 ||
+            pending_list_bytes_with(pending, parent, name_len) <= bytes_max);
 }
 
 enum zk_code prep_check_quotas(const struct prep_work *work, size_t *part)

@@ -8,8 +8,7 @@
 #include "proto/redaction.h"
 #include "tests/sim/model_write_internal.h"
 
-/* An upper bound for the size of a name in a list of children. */
-#define NAME_SIZE_MAX 320
+#define LENGTH_SIZE 4 /* the length prefix of a name in a list of children */
 
 struct model_state *write_draft(struct write *w, struct slice path)
 {
@@ -176,16 +175,16 @@ static bool has_too_many_ephemerals(const struct write *w)
 }
 
 static bool has_too_many_children(const struct write *w,
-                                  const struct model_state *parent)
+                                  const struct model_state *parent,
+                                  struct slice name)
 {
     const struct sim_features *features = w->view->features;
+    size_t count = (size_t)parent->children_count + 1;
+    size_t bytes = count * LENGTH_SIZE + parent->names_len + name.len;
 
-    if (features->children_bytes_max != 0 &&
-        (parent->sequence + 2) * NAME_SIZE_MAX > features->children_bytes_max) {
-        w->outcome->may_exceed_quota = true;
-    }
-    return features->children_max != 0 &&
-           parent->children_count >= features->children_max;
+    return (features->children_max != 0 && count > features->children_max) ||
+           (features->children_bytes_max != 0 &&
+            bytes > features->children_bytes_max);
 }
 
 /* ---- Operations */
@@ -346,7 +345,7 @@ enum zk_code write_create(struct write *w, const struct client_request *request,
         return ZK_NO_CHILDREN_FOR_EPHEMERALS;
     }
     if ((ephemeral && has_too_many_ephemerals(w)) ||
-        has_too_many_children(w, parent)) {
+        has_too_many_children(w, parent, path_name(path))) {
         return ZK_QUOTA_EXCEEDED;
     }
     *node = (struct model_state){.exists = true,
@@ -360,6 +359,7 @@ enum zk_code write_create(struct write *w, const struct client_request *request,
                                  .data_len = (uint32_t)data.len};
     parent->pzxid = w->zxid;
     parent->children_count++;
+    parent->names_len += (uint32_t)path_name(path).len;
     parent->sequence++;
     w->ephemerals += ephemeral;
     *txn = (struct txn){.op = ZK_OP_CREATE,
@@ -410,6 +410,7 @@ enum zk_code write_delete(struct write *w,
     *node = (struct model_state){0};
     parent->pzxid = w->zxid;
     parent->children_count--;
+    parent->names_len -= (uint32_t)path_name(path).len;
     *txn = (struct txn){.op = ZK_OP_DELETE, .remove = {path}};
     return charge_quotas(w, path, -1, -bytes);
 }

@@ -478,6 +478,20 @@ Test(znode_prep, the_length_of_a_list_is_limited)
     cr_assert_eq(ask_create(leader, "/p/x", 0), ZK_QUOTA_EXCEEDED);
 }
 
+Test(znode_prep, the_length_of_a_list_includes_the_changes_in_flight)
+{
+    cr_assert_eq(ask_create(leader, "/p", 0), ZK_OK);
+    leader->context.children_bytes_max = 20;
+    cr_assert_eq(ask_create(leader, "/p/012345", 0), ZK_OK);
+    cr_assert_eq(ask_create(leader, "/p/abcdef", ZK_EPHEMERAL), ZK_OK);
+    deliver_all(leader);
+    cr_assert_eq(ask_delete(leader, "/p/012345"), ZK_OK);
+    ask_close(leader, 7);
+    cr_assert_eq(ask_create(leader, "/p/0123456789a", 0), ZK_OK);
+    cr_assert_eq(ask_create(leader, "/p/xy", 0), ZK_QUOTA_EXCEEDED);
+    cr_assert_eq(ask_create(leader, "/p/x", 0), ZK_OK);
+}
+
 Test(znode_prep, session_txns_carry_what_they_need)
 {
     static const uint8_t password[16] = "0123456789abcde";
