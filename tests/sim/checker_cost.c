@@ -36,7 +36,8 @@
  * the leader's record of pending changes. */
 #define QUEUED_FACTOR 16
 /* DECODED_FACTOR covers multis of up to ZK_MULTI_PARTS_MAX operations. Each
- * further operation may take this much memory. */
+ * further operation may take this much memory, as docs/reference/limits.md
+ * states. */
 #define DECODED_OP_BYTES KB
 /* A request or transaction with more operations is at least this large. */
 #define LONG_MULTI_BYTES_MIN ((size_t)6 * ZK_MULTI_PARTS_MAX)
