@@ -77,7 +77,7 @@ static void trap(struct sim *sim, struct prng *prng)
         PEER_SYNC_DIFF,      PEER_SYNC_TRUNC, PEER_SYNC_SNAP,
         PEER_SNAP_CHUNK,     PEER_SNAP_ACK,   PEER_NEW_LEADER,
         PEER_ACK_NEW_LEADER, PEER_UP_TO_DATE, PEER_PROPOSE,
-        PEER_COMMIT,         PEER_RESIGN,
+        PEER_COMMIT,         PEER_RESIGN,     PEER_VOTE,
     };
 
     sim->trap = types[prng_below(prng, sizeof(types) / sizeof(types[0]))];

@@ -205,6 +205,9 @@ static uint64_t draw_seconds(uint64_t seed)
     struct prng prng;
 
     prng_init(&prng, seed + 1);
+    if (load_is_in_seed(seed)) {
+        return 8; /* All phases of the load must fit. */
+    }
     return prng_below(&prng, 32) == 0 ? 40 : draw_range(&prng, 4, 12);
 }
 

@@ -116,7 +116,7 @@ void load_adjust_options(struct sim_options *options)
                    .resign = drawn.faults.resign,
                    .trap = drawn.faults.trap,
                    /* In two of three seeds, faults follow the load. */
-                   .from_us = (drawn.power_cut ? 2 : 10) * SIM_SECOND},
+                   .from_us = (drawn.power_cut ? 2 : 5) * SIM_SECOND},
         .link_us_min = drawn.link_us_min,
         .link_us_max = 2 * drawn.link_us_min,
         .disk_us_min = drawn.disk_us_min,

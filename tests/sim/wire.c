@@ -316,6 +316,17 @@ static void end_of_stream(struct sim *sim, struct wire *wire, unsigned part,
 
 void wire_reset(struct sim *sim, struct wire *wire, struct prng *prng)
 {
+    /* The connection may stall first, so that one end gives up while bytes are
+     * still on their way to that end. */
+    if (wire->kind != WIRE_CLIENT && !sim->options.prompt &&
+        prng_below(prng, 3) == 0) {
+        unsigned part = (unsigned)prng_below(prng, 2);
+
+        wire_delay(sim, wire, 1 - part, prng_below(prng, LATE_US_MAX));
+        sim_schedule(sim, sim->now_us, EVENT_BREAK, wire->index, part + 2,
+                     wire->stamp);
+        return;
+    }
     for (unsigned part = 0; part < 2; part++) {
         lose_suffix(sim, &wire->pipes[part], prng_next(prng));
         push_end(sim, wire, part,
@@ -581,7 +592,9 @@ void wire_delay(struct sim *sim, struct wire *wire, unsigned part,
 {
     struct pipe *pipe = &wire->pipes[part];
 
-    (void)sim;
+    if (pipe->last_at_us < sim->now_us) {
+        pipe->last_at_us = sim->now_us;
+    }
     for (size_t i = 0; i < pipe->items.count; i++) {
         struct item *item = ring_at(&pipe->items, i);
 
