@@ -296,6 +296,41 @@ void file_drop_cache(int fd)
     (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
 }
 
+int file_copy(struct store_fs *fs, const char *from, const char *to,
+              uint64_t size_max, bool sync)
+{
+    uint8_t bytes[16384];
+    uint64_t at = 0;
+    size_t len = 0;
+    int in;
+    int out;
+    int err = file_open(fs, from, O_RDONLY, &in);
+
+    if (err != 0) {
+        return err;
+    }
+    err = file_open(fs, to, O_WRONLY | O_CREAT | O_EXCL, &out);
+    if (err != 0) {
+        (void)close(in); /* Nothing was written, so ignore errors. */
+        return err;
+    }
+    do {
+        len = size_max - at < sizeof(bytes) ? (size_t)(size_max - at)
+                                            : sizeof(bytes);
+        err = file_read(fs, in, from, bytes, len, at, &len);
+        if (err == 0) {
+            err = file_write(fs, out, to, slice_make(bytes, len), at);
+        }
+        at += len;
+    } while (err == 0 && len == sizeof(bytes));
+    if (err == 0 && sync) {
+        err = file_sync_all(fs, out, to);
+    }
+    (void)close(in);  /* Nothing was written, so ignore errors. */
+    (void)close(out); /* The copy has been synced if it must be durable. */
+    return err;
+}
+
 int file_unlink(struct store_fs *fs, const char *path)
 {
     if (unlink(path) != 0 && errno != ENOENT) {

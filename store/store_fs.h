@@ -95,6 +95,10 @@ int file_sync_ancestors(struct store_fs *fs, const char *path);
  * therefore call this function before it reads a file whose last sync may have
  * failed, or it would mistake those pages for durable data. */
 void file_drop_cache(int fd);
+/* Copies up to size_max bytes into a new file, which is synced if `sync` is
+ * true. */
+int file_copy(struct store_fs *fs, const char *from, const char *to,
+              uint64_t size_max, bool sync);
 /* Deletes a file. A missing file is not an error. */
 int file_unlink(struct store_fs *fs, const char *path);
 /* Deletes a directory and the files in it. Errors are ignored. */

@@ -132,35 +132,6 @@ static int convert_all_records(struct checkpoint *into, leveldb_t *db,
     return err != 0 ? err : checkpoint_stage_end(into, marker.zxid);
 }
 
-static int copy_file(struct store_fs *fs, const char *from, const char *to)
-{
-    uint8_t bytes[16384];
-    uint64_t at = 0;
-    size_t len = 0;
-    int in;
-    int out;
-    int err = file_open(fs, from, O_RDONLY, &in);
-
-    if (err != 0) {
-        return err;
-    }
-    err = file_open(fs, to, O_WRONLY | O_CREAT | O_EXCL, &out);
-    if (err != 0) {
-        (void)close(in); /* Nothing was written, so ignore errors. */
-        return err;
-    }
-    do {
-        err = file_read(fs, in, from, bytes, sizeof(bytes), at, &len);
-        if (err == 0) {
-            err = file_write(fs, out, to, slice_make(bytes, len), at);
-        }
-        at += len;
-    } while (err == 0 && len == sizeof(bytes));
-    (void)close(in);  /* Nothing was written, so ignore errors. */
-    (void)close(out); /* A temporary copy needs no sync. */
-    return err;
-}
-
 static bool ends_with(const char *name, const char *end)
 {
     size_t len = strlen(name);
@@ -177,7 +148,8 @@ static int copy_or_link_file(struct store_fs *fs, const char *from,
     if (ends_with(from, ".ldb") && symlink(from, to) == 0) {
         return 0;
     }
-    return copy_file(fs, from, to);
+    /* A temporary copy needs no sync. */
+    return file_copy(fs, from, to, UINT64_MAX, false);
 }
 
 /* Copies the database to the directory `to`, and truncates any torn tails in
