@@ -435,15 +435,6 @@ static int find_new_end(struct log *log, struct segment *segment, zxid_t zxid)
     return err;
 }
 
-void log_finish_segment(struct log *log)
-{
-    CHECK(log->staging.len == 0);
-    /* Leave a segment without records to reuse_empty_segment(). */
-    if (log->count > 0 && last_segment(log)->before != log->last) {
-        close_last_segment(log);
-    }
-}
-
 void log_restart(struct log *log, uint32_t generation, zxid_t base)
 {
     CHECK(log->staging.len == 0);

@@ -171,9 +171,6 @@ int log_retire_all(struct log *log);
 /* Links all segments into the history. Called before a snapshot replaces the
  * log. */
 void log_retain_all_for_history(struct log *log);
-/* Stops writing to the last segment if it contains records. The next record
- * starts a new segment. */
-void log_finish_segment(struct log *log);
 /* Starts an empty log that continues after the zxid `base`. The old segments
  * are deleted later. */
 void log_restart(struct log *log, uint32_t generation, zxid_t base);

@@ -153,10 +153,6 @@ static int open_log(struct store *store)
 {
     int err = log_open(&store->log, store->log.segment_size);
 
-    /* The last segment may still be linked into lost.N. */
-    if (err == 0 && store_last_lost_number(store) != 0) {
-        log_finish_segment(&store->log);
-    }
     if (err == 0) {
         err = store_record_log_end(store);
     }

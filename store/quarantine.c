@@ -6,8 +6,9 @@
  * be mistaken for a valid but shorter log.
  *
  * Intact data that contains transactions which the ensemble has lost is
- * hard-linked into DIR/lost.N instead. Only an operator deletes such a
- * directory. */
+ * preserved in DIR/lost.N instead. The server keeps using that data until a
+ * snapshot replaces it, so only immutable files are hard-linked, and the other
+ * files are copied. Only an operator deletes such a directory. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -388,18 +389,43 @@ static int link_into_dir(struct store_fs *fs, const char *file, const char *dir)
                : store_fs_report_errno(fs, "create hard link", to);
 }
 
-static int link_log(struct store *store, const char *kept)
+/* Copies the first `size` bytes of the file into dir, under the same name. */
+static int copy_into_dir(struct store_fs *fs, const char *file, uint64_t size,
+                         const char *dir)
 {
+    char to[STORE_PATH_SIZE];
+    int err;
+
+    store_fs_join_path(to, dir, strrchr(file, '/') + 1);
+    err = file_copy(fs, file, to, size, true);
+    /* Do not let a partial copy use up the remaining disk space. */
+    if (err != 0) {
+        (void)file_unlink(fs, to);
+    }
+    return err;
+}
+
+/* Returns true if the log can never write to the segment again. A truncation
+ * can make an earlier segment the last one, but never removes a record that the
+ * checkpoint includes. */
+static bool segment_is_immutable(const struct log *log, size_t index)
+{
+    return index + 1 < log->count &&
+           log->segments[index + 1].before < log->checkpoint;
+}
+
+static int preserve_log(struct store *store, const char *kept)
+{
+    const struct log *log = &store->log;
     int err = file_make_dir(&store->fs, kept);
 
-    /* A later batch would also appear in the quarantined log, and could refer
-     * to a newer checkpoint than the quarantined checkpoint. */
-    log_finish_segment(&store->log);
-    for (size_t i = 0; i < store->log.count && err == 0; i++) {
+    for (size_t i = 0; i < log->count && err == 0; i++) {
         char path[STORE_PATH_SIZE];
 
-        log_segment_path(&store->log, &store->log.segments[i], path);
-        err = link_into_dir(&store->fs, path, kept);
+        log_segment_path(log, &log->segments[i], path);
+        err = segment_is_immutable(log, i)
+                  ? link_into_dir(&store->fs, path, kept)
+                  : copy_into_dir(&store->fs, path, log->segments[i].end, kept);
     }
     return err != 0 ? err : file_sync_dir(&store->fs, kept);
 }
@@ -446,7 +472,7 @@ int store_quarantine_lost_txns(struct store *store)
     }
     quarantine_dir_path(fs->data_dir, LOST, number, data);
     quarantine_dir_path(fs->log_dir, LOST, number, log);
-    err = link_log(store, log);
+    err = preserve_log(store, log);
     err = err != 0 ? err : link_checkpoint(store, data);
     err = err != 0 ? err : write_state_files(store, data);
     err = err != 0 ? err : file_sync_dir(fs, fs->log_dir);

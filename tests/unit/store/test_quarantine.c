@@ -12,6 +12,7 @@
 
 #include "base/err.h"
 #include "base/log.h"
+#include "store/log.h"
 
 #define E5 (UINT64_C(5) << 32)
 #define SEGMENT "log.1.500000001"
@@ -429,15 +430,37 @@ Test(store_quarantine, it_may_end_anywhere_without_state_files_too)
     end_at_every_call(0);
 }
 
-Test(store_quarantine, a_later_checkpoint_does_not_damage_the_lost_writes)
+/* ---- lost transactions ---- */
+
+static char lost_dir[512];
+static uint64_t lost_hash;
+
+/* Begins a snapshot that quarantines the open store in lost.1. */
+static void quarantine_lost_writes(void)
 {
     struct store_op op = {.type = STORE_SNAP_BEGIN, .lost_txns = true};
     struct store_result result;
-    char kept[512];
 
-    fill(&bench);
     store_run(bench.store, &op, 1, &result);
     cr_assert_eq(result.err, 0);
+    (void)snprintf(lost_dir, sizeof(lost_dir), "%s/lost.1", bench.dir);
+    lost_hash = tree_hash(lost_dir);
+}
+
+/* Closes the store, checks that lost.1 is unchanged, and opens lost.1. */
+static void open_lost_writes(void)
+{
+    bench_close(&bench);
+    cr_assert_eq(tree_hash(lost_dir), lost_hash, "lost.1 was modified");
+    bench.options.data_dir = bench.options.log_dir = lost_dir;
+    bench.options.quarantine = false;
+    bench_open(&bench);
+}
+
+Test(store_quarantine, a_later_checkpoint_does_not_damage_the_lost_writes)
+{
+    fill(&bench);
+    quarantine_lost_writes();
     /* The old tree is still checkpointed while the snapshot is in transit. */
     cr_assert_eq(checkpoint(&bench, E5 + 40, 100), 0);
     bench_close(&bench);
@@ -445,11 +468,54 @@ Test(store_quarantine, a_later_checkpoint_does_not_damage_the_lost_writes)
     bench_open(&bench);
     put_range(&bench, E5 + 41, E5 + 42);
     expect_log(&bench, E5 + 10, E5 + 11, E5 + 42);
-    bench_close(&bench);
-
-    (void)snprintf(kept, sizeof(kept), "%s/lost.1", bench.dir);
-    bench.options.data_dir = bench.options.log_dir = kept;
-    bench.options.quarantine = false;
-    bench_open(&bench);
+    open_lost_writes();
     expect_log(&bench, E5 + 10, E5 + 11, E5 + 40);
+}
+
+/* Fills the store, and appends a record that needs a new segment. */
+static void fill_two_segments(struct bench *b)
+{
+    fill(b);
+    put_sized(b, E5 + 41, b->options.segment_size);
+}
+
+Test(store_quarantine, reusing_an_empty_segment_does_not_modify_the_lost_writes)
+{
+    const char *last = "log.1.500000029";
+
+    /* A torn write leaves only the batch header in the last segment. */
+    bench_in_child(&bench, fill_two_segments);
+    file_zero(&bench, last, LOG_HEADER_SIZE, file_length(&bench, last));
+    bench_open(&bench);
+    cr_assert(has_file(&bench, last));
+    quarantine_lost_writes();
+    put_range(&bench, E5 + 41, E5 + 42);
+    open_lost_writes();
+    expect_log(&bench, E5 + 10, E5 + 11, E5 + 40);
+}
+
+Test(store_quarantine, a_truncation_does_not_modify_the_lost_writes)
+{
+    fill_two_segments(&bench);
+    quarantine_lost_writes();
+    cr_assert_eq(run_zxid(&bench, STORE_TRUNCATE, E5 + 30), 0);
+    put_range(&bench, E5 + 31, E5 + 32);
+    open_lost_writes();
+    cr_assert_eq(store_durable_state(bench.store)->zxid_last, E5 + 41);
+}
+
+/* Such a truncation reopens a segment that the checkpoint covers entirely. */
+Test(store_quarantine, a_truncation_to_the_checkpoint_keeps_the_lost_writes)
+{
+    fill_two_segments(&bench);
+    put_sized(&bench, E5 + 42, bench.options.segment_size);
+    cr_assert_eq(checkpoint(&bench, E5 + 41, 100), 0);
+    bench_close(&bench);
+    bench_open(&bench);
+    quarantine_lost_writes();
+    cr_assert_eq(run_zxid(&bench, STORE_TRUNCATE, E5 + 41), 0);
+    cr_assert_eq(store_run_idle_tasks(bench.store), 0);
+    open_lost_writes();
+    cr_assert(has_file(&bench, "lost.1/" SEGMENT));
+    cr_assert_eq(store_durable_state(bench.store)->zxid_last, E5 + 42);
 }
