@@ -67,25 +67,13 @@ static const char *on_trunc(struct zab *zab, zxid_t zxid,
     return NULL;
 }
 
-/* Returns true if the history may be a restored backup that was never
- * committed, which only a leader of release 0.4.0 or earlier can cause. Such a
- * history is a checkpoint with an empty log. That kind of restore
- * is followed by an epoch change, so a checkpoint from the leader's epoch does
- * not qualify. */
-static bool may_be_uncommitted_restore(const struct zab *zab)
-{
-    return !zab_tree_is_committed(zab) &&
-           zxid_epoch(zab->logged) != zab->link.epoch;
-}
-
 static const char *on_snap(struct zab *zab, zxid_t zxid,
                            struct zab_effects *effects)
 {
     struct store_op *op;
 
     /* Roll back committed data only after it has been quarantined. */
-    if (!zab_is_recovering(zab) && zxid < zab->committed &&
-        !may_be_uncommitted_restore(zab)) {
+    if (!zab_is_recovering(zab) && zxid < zab->committed) {
         note_lost_txns(zab);
         if (!zab_leader_lacks_txns(zab)) {
             return "the leader's snapshot is older than the local committed "
@@ -117,7 +105,7 @@ static const char *on_snap(struct zab *zab, zxid_t zxid,
     return NULL;
 }
 
-/* Makes this server recovering if the snapshot rolls back a restore or lost
+/* Makes this server recovering if the snapshot rolls back committed
  * transactions. The server may have acknowledged the leader's transactions that
  * follow the snapshot, so it must not vote until NEW_LEADER confirms that it
  * has received them again. The store makes the epochs durable before it

@@ -388,9 +388,8 @@ Test(zab_sync_learner, a_requested_snapshot_does_not_prove_a_loss)
     fixture_finish(f);
 }
 
-/* Leaves the server with a checkpoint at Z(4, 7) and no later records, as after
- * a restore that was not committed. A new leader then sends an older
- * snapshot. */
+/* Leaves the server with a checkpoint at Z(4, 7) and no later records. A new
+ * leader then sends an older snapshot. */
 static void receive_snapshot_older_than_checkpoint(void)
 {
     begin_with_log();
@@ -402,6 +401,13 @@ static void receive_snapshot_older_than_checkpoint(void)
     cr_assert_neq(fixture_message(f, PEER_ACK_EPOCH)->ack_epoch.epoch_current,
                   0, "a newer snapshot does not suspend the vote");
     receive_snapshot(Z(4, 2), 1);
+}
+
+Test(zab_sync_learner, a_checkpoint_without_a_log_is_quarantined)
+{
+    receive_snapshot_older_than_checkpoint();
+    cr_assert(fixture_op(f, STORE_SNAP_BEGIN)->lost_txns);
+    fixture_finish(f);
 }
 
 Test(zab_sync_learner, a_server_with_a_rolled_back_history_does_not_vote)
@@ -444,20 +450,21 @@ Test(zab_sync_learner, discarding_uncommitted_records_keeps_the_vote)
     fixture_finish(f);
 }
 
-/* A lagging observer master sends such a snapshot. */
-Test(zab_sync_learner, a_checkpoint_of_the_leaders_epoch_is_not_rolled_back)
+Test(zab_sync_learner, a_lagging_observer_master_rolls_back_no_checkpoint)
 {
-    fixture_init_observer(f);
-    run_to_ack_epoch(f, 5);
-    receive_snapshot(Z(5, 7), 1);
-    fixture_settle(f);
-    fixture_link(f, PEER_LINK_LEADER, FIXTURE_LEADER_ID, false);
-    run_to_ack_epoch(f, 5);
-    f->zab->link.via_observer_master = true;
-    leader_sends_type(f, PEER_SYNC_SNAP, 5, Z(5, 2));
-    fixture_expect_dropped(
-        f, "the leader's snapshot is older than the local committed data");
-    fixture_finish(f);
+    for (uint32_t epoch = 4; epoch <= 5; epoch++) {
+        fixture_init_observer(f);
+        run_to_ack_epoch(f, 5);
+        receive_snapshot(Z(epoch, 7), 1);
+        fixture_settle(f);
+        fixture_link(f, PEER_LINK_LEADER, FIXTURE_LEADER_ID, false);
+        run_to_ack_epoch(f, 5);
+        f->zab->link.via_observer_master = true;
+        leader_sends_type(f, PEER_SYNC_SNAP, 5, Z(epoch, 2));
+        fixture_expect_dropped(
+            f, "the leader's snapshot is older than the local committed data");
+        fixture_finish(f);
+    }
 }
 
 Test(zab_sync_learner, bootstrap_gives_no_vote_after_a_rollback_to_no_data)
