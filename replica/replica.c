@@ -331,8 +331,12 @@ static void handle_peer_input(struct replica *r,
         in.message = input->message;
         if (input->link == PEER_LINK_LEADER) {
             peer_versions_on_message(r, input->message);
-            if (input->message->type == PEER_NEW_EPOCH) {
-                lost_txns_on_new_epoch(r, input->peer_id, input->message);
+            /* Report a loss before zab answers the NEW_EPOCH. */
+            if (input->message->type == PEER_NEW_EPOCH &&
+                lost_txns_in_new_epoch(r, input->message)) {
+                replica_step_zab(
+                    r, &(struct zab_input){.type = ZAB_IN_LOST_TXNS,
+                                           .peer_id = input->peer_id});
             }
         }
     } else {

@@ -187,9 +187,11 @@ void from_leader_process_reply(struct replica *r);
 bool from_leader_complete_barriers(struct replica *r, uint64_t number);
 
 /* ---- lost_txns.c */
-/* Tells zab if the epoch table in a NEW_EPOCH excludes this server's last
- * committed transaction. Must be called before zab receives the message. */
-void lost_txns_on_new_epoch(struct replica *r, uint64_t leader_id,
-                            const struct peer_msg *msg);
+/* Returns the epoch table including the committed transactions that are still
+ * waiting to be applied, of which there can be many after a restart. */
+struct epoch_table committed_epochs(struct replica *r);
+/* Returns true if the epoch table in a NEW_EPOCH excludes this server's last
+ * committed transaction. */
+bool lost_txns_in_new_epoch(struct replica *r, const struct peer_msg *msg);
 
 #endif

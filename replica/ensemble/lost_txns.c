@@ -14,9 +14,7 @@ static void append_txn(struct replica *r, struct epoch_table *epochs,
     epoch_table_append(epochs, queued->value, decoded ? txn.epoch_tag : 0);
 }
 
-/* Returns the epoch table including the committed transactions that are still
- * waiting to be applied, of which there can be many after a restart. */
-static struct epoch_table committed_epochs(struct replica *r)
+struct epoch_table committed_epochs(struct replica *r)
 {
     struct epoch_table epochs = r->epochs;
 
@@ -36,16 +34,12 @@ static struct epoch_table committed_epochs(struct replica *r)
     return epochs;
 }
 
-void lost_txns_on_new_epoch(struct replica *r, uint64_t leader_id,
-                            const struct peer_msg *msg)
+bool lost_txns_in_new_epoch(struct replica *r, const struct peer_msg *msg)
 {
     struct epoch_table epochs = committed_epochs(r);
     struct slice ours = epoch_table_bytes(&epochs);
     zxid_t last = epoch_table_last_zxid(ours);
 
-    if (epoch_table_excludes(msg->new_epoch.epochs, last,
-                             epoch_table_find_tag(ours, last))) {
-        replica_step_zab(r, &(struct zab_input){.type = ZAB_IN_LOST_TXNS,
-                                                .peer_id = leader_id});
-    }
+    return epoch_table_excludes(msg->new_epoch.epochs, last,
+                                epoch_table_find_tag(ours, last));
 }

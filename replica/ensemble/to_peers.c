@@ -261,9 +261,13 @@ void peer_send_zab_message(struct replica *r, const struct zab_effect *effect)
         memcpy(ends, msg->ack_epoch.epoch_ends, size);
         msg->ack_epoch.epoch_ends = ends;
     }
-    if (msg->type == PEER_NEW_EPOCH && r->epochs.size > 0) {
-        msg->new_epoch.epochs =
-            arena_copy(r->out->bytes, epoch_table_bytes(&r->epochs));
+    if (msg->type == PEER_NEW_EPOCH) {
+        struct epoch_table epochs = committed_epochs(r);
+
+        if (epochs.size > 0) {
+            msg->new_epoch.epochs =
+                arena_copy(r->out->bytes, epoch_table_bytes(&epochs));
+        }
     }
     r->out->merge_at = r->out->count;
     r->out->merge_bytes = payloads_bytes(msg);

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "proto/epoch_table.h"
 #include "tests/unit/replica/peers.h"
 
 static struct peers peers;
@@ -335,4 +336,51 @@ Test(replica_role, a_migrated_leader_replies_with_the_last_delivered_zxid)
     cr_expect_eq(peers.last[PEER_SYNC_REPLY].zxid, delivered);
     cr_expect_eq(peers.last[PEER_REFUSED].zxid, delivered);
     peers_expect_order(&peers, "2 sync-reply z1\n2 refused z1 -112\n");
+}
+
+static void (*deliver_to_peers)(struct rig *, const struct replica_effect *);
+/* The end of the epoch table in the last NEW_EPOCH, and the leader's last
+ * applied zxid at that time. */
+static zxid_t table_end, applied;
+
+static void note_epoch_table(struct rig *from,
+                             const struct replica_effect *effect)
+{
+    if (effect->type == REPLICA_SEND_PEER &&
+        effect->message.type == PEER_NEW_EPOCH) {
+        table_end = epoch_table_last_zxid(effect->message.new_epoch.epochs);
+        applied = rig_view(from).zxid;
+    }
+    deliver_to_peers(from, effect);
+}
+
+Test(replica_role, the_epoch_table_in_new_epoch_includes_unapplied_commits)
+{
+    enum { SETS = 2000 };
+    static struct client_request sets[SETS];
+    struct test_client *client;
+
+    rig->config.slice_units = 16;
+    peers_lead(&peers);
+    client = rig_connect(rig);
+    rig_make(rig, client, "/a", "");
+    peers_cut(&peers, 3);
+    deliver_to_peers = rig->on_peer;
+    rig->on_peer = note_epoch_table;
+    for (size_t i = 0; i < SETS; i++) {
+        sets[i] = request_set("/a", "", -1);
+    }
+    rig_send(rig, client, request_multi(ZK_OP_MULTI, sets, SETS));
+    while (replica_has_work(rig->replica)) {
+        rig_continue(rig);
+    }
+    /* Commit the multi, which takes many steps to apply. */
+    while (rig_disk(rig) || peers_next(&peers)) {
+    }
+    peers_join(&peers, 3);
+    while (peers_next(&peers)) {
+    }
+    peers_settle(&peers);
+    cr_assert_lt(applied, rig_view(rig).zxid);
+    cr_assert_eq(table_end, rig_view(rig).zxid);
 }
