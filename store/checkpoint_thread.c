@@ -5,7 +5,6 @@
  * thread. */
 #include "base/check.h"
 #include "base/err.h"
-#include "base/log.h"
 #include "store/store_internal.h"
 
 /* Flush the checkpoint if more than this many log segments contain newer
@@ -127,25 +126,6 @@ int store_check_snapshot_space(struct store *store, int err)
                : err;
 }
 
-/* Changes the disk format, and then runs the operation that contains the first
- * ACL record. In this order, an older release never finds such a record in data
- * that it accepts. */
-static void run_after_format_change(struct store *store,
-                                    const struct store_op *op,
-                                    struct store_result *result)
-{
-    store->state.format = STATE_FORMAT_ACLS;
-    result->err = state_write(&store->fs, &store->state);
-    if (result->err == 0) {
-        log_event(LOG_INFO, "disk_format_changed",
-                  "format=%d reason=\"the data has a large ACL; run corrald "
-                  "--downgrade before a rollback to 0.4.0 or older\"",
-                  STATE_FORMAT_ACLS);
-        store->checkpoint.acl_records_allowed = true;
-        store_run_checkpoint(store, op, result);
-    }
-}
-
 /* Handles an operation that failed because the disk was full. Releases the
  * reserved space and retries the operation, except that a snapshot chunk fails
  * immediately. */
@@ -209,8 +189,15 @@ void store_finish_checkpoint(struct store *store, const struct store_op *op,
 {
     struct checkpoint *checkpoint = &store->checkpoint;
 
+    /* Change the format first, so that an older release never finds an ACL
+     * record in data that it accepts. */
     if (checkpoint->awaits_format_change) {
-        run_after_format_change(store, op, result);
+        result->err = state_extend_format(&store->fs, &store->state,
+                                          "the data has a large ACL");
+        if (result->err == 0) {
+            checkpoint->acl_records_allowed = true;
+            store_run_checkpoint(store, op, result);
+        }
     }
     if (result->err == ERR_BUSY) {
         retry_after_disk_full(store, op, result);

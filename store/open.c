@@ -404,7 +404,7 @@ int store_open(const struct store_options *options, struct store **store,
     made->checkpoint_fs.counts = (struct store_fs_counters){0};
     made->checkpoint.fs = &made->checkpoint_fs;
     made->checkpoint.acl_records_allowed =
-        made->state.format >= STATE_FORMAT_ACLS;
+        made->state.format >= STATE_FORMAT_EXTENDED;
     made->log.chapters = &made->chapters;
     if (options->history) {
         err = chapters_open(&made->chapters, &made->state, &made->log,

@@ -10,6 +10,7 @@
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "base/err.h"
+#include "base/log.h"
 
 #define MAGIC UINT64_C(0x434f5252414c5354) /* "CORRALST" in ASCII. */
 #define CRC_AT (STATE_SIZE - 4)
@@ -166,6 +167,25 @@ int state_write(struct store_fs *fs, struct state *state)
         }
     }
     return 0;
+}
+
+int state_extend_format(struct store_fs *fs, struct state *state,
+                        const char *reason)
+{
+    int err;
+
+    if (state->format >= STATE_FORMAT_EXTENDED) {
+        return 0;
+    }
+    state->format = STATE_FORMAT_EXTENDED;
+    err = state_write(fs, state);
+    if (err == 0) {
+        log_event(LOG_INFO, "disk_format_changed",
+                  "format=%d reason=\"%s; run corrald --downgrade before a "
+                  "rollback to 0.4.0 or older\"",
+                  STATE_FORMAT_EXTENDED, reason);
+    }
+    return err;
 }
 
 int state_sync(struct store_fs *fs)

@@ -17,7 +17,7 @@ enum { STATE_FORMAT_FIRST = 1, STATE_FORMAT_MEMBERS = 2, STATE_FORMAT = 3 };
 /* Format 4 is format 3 with ACL records and with restores in the log. The store
  * changes to format 4 only when it first writes either, so that older releases
  * can still read other data. */
-enum { STATE_FORMAT_ACLS = 4, STATE_FORMAT_RESTORE = 4, STATE_FORMAT_MAX = 4 };
+enum { STATE_FORMAT_EXTENDED = 4, STATE_FORMAT_MAX = 4 };
 
 /* The server has lost its data and must resynchronize. The flag is set when
  * corrupt data is quarantined, and cleared when the server has a current epoch
@@ -75,6 +75,10 @@ int state_load(struct store_fs *fs, struct state *state,
 /* Increments the sequence number, and writes and syncs both state files. When
  * the files are first created, the caller must sync the directory. */
 int state_write(struct store_fs *fs, struct state *state);
+/* Durably changes to STATE_FORMAT_EXTENDED, which older releases refuse, and
+ * logs the reason. Does nothing if the data already has that format. */
+int state_extend_format(struct store_fs *fs, struct state *state,
+                        const char *reason);
 /* Makes two identical state files durable. A killed process may have written
  * the second file without syncing it. */
 int state_sync(struct store_fs *fs);

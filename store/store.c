@@ -104,26 +104,16 @@ int store_report_disk_full(struct store *store, const char *operation,
     return store_fs_report_errno(&store->fs, operation, file);
 }
 
-/* Makes older releases refuse the data before the log contains a restore, which
- * those releases could neither replay nor send to their learners. */
-static int change_format_for_restore(struct store *store)
-{
-    store->state.format = STATE_FORMAT_RESTORE;
-    log_event(LOG_INFO, "disk_format_changed",
-              "format=%d reason=\"a backup is being restored; run corrald "
-              "--downgrade before a rollback to 0.4.0 or older\"",
-              STATE_FORMAT_RESTORE);
-    return state_write(&store->fs, &store->state);
-}
-
 static int append_record(struct store *store, const struct store_op *op)
 {
     struct slice payload = blob_bytes(op->payload);
     int err = 0;
 
-    if (store->state.format < STATE_FORMAT_RESTORE &&
-        restore_part_is_last(payload)) {
-        err = change_format_for_restore(store);
+    /* Older releases could neither replay a restore nor send it to their
+     * learners. */
+    if (restore_part_is_last(payload)) {
+        err = state_extend_format(&store->fs, &store->state,
+                                  "a backup is being restored");
     }
     err = err != 0 ? err : log_append(&store->log, op->zxid, payload);
     store->chapters.appended += log_record_size(payload.len);

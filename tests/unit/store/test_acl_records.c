@@ -1,8 +1,12 @@
 /* Tests of disk format 4: the change of format for an ACL record or a restore,
  * readers that do not support ACL records, and the downgrade. */
 #include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/err.h"
+#include "base/log.h"
 #include "proto/restore_part.h"
 #include "proto/txn.h"
 #include "store/old/downgrade.h"
@@ -272,8 +276,8 @@ Test(store_acl_records, an_interrupted_downgrade_can_be_repeated)
     cr_assert_eq(status, 0);
 }
 
-/* Appends the log record that completes a restore. */
-static void put_restore(zxid_t zxid)
+/* Appends the log record that completes a restore, and returns the result. */
+static int try_put_restore(zxid_t zxid)
 {
     struct buf payload = {0};
 
@@ -281,7 +285,45 @@ static void put_restore(zxid_t zxid)
                         &payload);
     txn_encode(&(struct txn){.op = ZK_OP_RESTORE, .request_op = ZK_OP_RESTORE},
                &payload);
-    cr_assert_eq(run_list(&bench, STORE_APPEND, zxid, &payload), 0);
+    return run_list(&bench, STORE_APPEND, zxid, &payload);
+}
+
+static void put_restore(zxid_t zxid)
+{
+    cr_assert_eq(try_put_restore(zxid), 0);
+}
+
+static unsigned format_changes_logged;
+
+static void count_format_changes(void *arg, struct slice line)
+{
+    static const char event[] = "event=disk_format_changed";
+
+    (void)arg;
+    format_changes_logged +=
+        memmem(line.ptr, line.len, event, strlen(event)) != NULL;
+}
+
+Test(store_acl_records, the_format_change_is_logged_once)
+{
+    log_set_level(LOG_INFO);
+    log_set_sink(count_format_changes, NULL);
+    put_restore(E1 + 4);
+    write_base(&bench);
+    cr_assert_eq(format_changes_logged, 1);
+}
+
+Test(store_acl_records, a_failed_format_change_is_not_logged)
+{
+    char path[512];
+
+    log_set_level(LOG_INFO);
+    log_set_sink(count_format_changes, NULL);
+    (void)snprintf(path, sizeof(path), "%s/state.0", bench.dir);
+    cr_assert_eq(unlink(path), 0);
+    cr_assert_eq(mkdir(path, 0700), 0);
+    cr_assert_eq(try_put_restore(E1 + 4), ERR_IO);
+    cr_assert_eq(format_changes_logged, 0);
 }
 
 Test(store_acl_records, repairing_the_state_files_keeps_the_format)
