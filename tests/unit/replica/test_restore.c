@@ -4,7 +4,9 @@
 
 #include "proto/backup.h"
 #include "proto/record.h"
+#include "proto/recovery.h"
 #include "proto/redaction.h"
+#include "proto/restore_part.h"
 #include "replica/replica_internal.h"
 #include "tests/unit/replica/peers.h"
 
@@ -515,4 +517,168 @@ Test(replica_restore, a_local_session_cannot_write_after_the_restore)
     peers_settle(&peers);
     cr_assert_eq(rig_view(&peers.rig).sessions, 0);
     peers_finish(&peers);
+}
+
+/* ---- a restore as the learners receive it ---- */
+
+enum { OBSERVER = 4, RECORDED_MAX = 64 };
+
+/* The log records that the leader has sent to the observer in the epoch of the
+ * restore. The last record completes the restore. */
+static struct {
+    struct blob *payloads[RECORDED_MAX];
+    uint32_t count, epoch;
+    void (*deliver)(struct rig *, const struct replica_effect *);
+} recorded;
+
+static void record_inform(struct rig *from, const struct replica_effect *effect)
+{
+    const struct peer_msg *msg = &effect->message;
+
+    if (effect->type == REPLICA_SEND_PEER && msg->type == PEER_INFORM &&
+        zxid_epoch(msg->zxid) > RECOVERY_SKIPPED_EPOCHS) {
+        cr_assert_leq(recorded.count + msg->payloads_count, RECORDED_MAX);
+        recorded.epoch = zxid_epoch(msg->zxid);
+        for (uint32_t i = 0; i < msg->payloads_count; i++) {
+            recorded.payloads[recorded.count++] = blob_ref(msg->payloads[i]);
+        }
+    }
+    recorded.deliver(from, effect);
+}
+
+static void init_ensemble(unsigned self)
+{
+    peers_init(&peers, self, 3, 1);
+    peers.version = PEER_VERSION_MAX;
+    peers.rig.config.administrators = SLICE_LITERAL("ip:127.0.0.1\n");
+}
+
+static bool ensemble_has(const char *path)
+{
+    return tree_find(peers.rig.replica->tree, slice_from_text(path)) != NULL;
+}
+
+/* Starts a leader that has /old, and sends it a backup that contains /new. */
+static void send_backup_to_leader(void)
+{
+    char path[16];
+
+    init_ensemble(1);
+    peers.rig.config.slice_units =
+        4; /* Divide the backup into several parts. */
+    peers_lead(&peers);
+    client = rig_connect(&peers.rig);
+    rig_make(&peers.rig, client, "/old", "");
+    put("/new", 1, 0);
+    for (int i = 0; i < 20; i++) {
+        (void)snprintf(path, sizeof(path), "/new/%d", i);
+        put(path, 1, 0);
+    }
+    rig_ask(&peers.rig, client, restore(ZK_RESTORE_BEGIN));
+    rig_ask(&peers.rig, client, restore(ZK_RESTORE_RECORDS));
+    buf_clear(&client->text);
+    rig_send(&peers.rig, client, restore(ZK_RESTORE_END));
+}
+
+static void record_restore(void)
+{
+    send_backup_to_leader();
+    recorded.deliver = peers.rig.on_peer;
+    peers.rig.on_peer = record_inform;
+    peers_pass(&peers, 500);
+    cr_assert_geq(recorded.count, 2);
+    cr_assert(restore_part_is_last(
+        blob_bytes(recorded.payloads[recorded.count - 1])));
+    peers_finish(&peers);
+}
+
+/* Sends a committed log record from the leader. Consumes the payload. */
+static void send_committed(struct blob *payload)
+{
+    struct peer *leader = &peers.peer[peers.leader];
+    bool observer = peers.self == OBSERVER;
+
+    leader->logged = zxid_epoch(leader->logged) == peers.epoch
+                         ? leader->logged + 1
+                         : zxid_make(peers.epoch, 1);
+    peers_say(&peers, peers.leader,
+              &(struct peer_msg){.type = observer ? PEER_INFORM : PEER_PROPOSE,
+                                 .zxid = leader->logged,
+                                 .payloads = &payload,
+                                 .payloads_count = 1});
+    if (!observer) {
+        peers_commit(&peers, leader->logged);
+    }
+    peers_settle(&peers);
+}
+
+/* Starts a learner that has /old, and sends the learner a restore without the
+ * last record. Returns that record, which the caller must release. */
+static struct blob *stage_restore_on_learner(unsigned self)
+{
+    struct txn create = rig_txn_create("/old");
+
+    record_restore();
+    init_ensemble(self);
+    peers_follow(&peers, 1);
+    buf_clear(&records);
+    txn_encode(&create, &records);
+    send_committed(blob_copy(buf_bytes(&records)));
+    peers_lose_leader(&peers);
+    peers.epoch_seen = recorded.epoch - 1;
+    peers_gain_leader(&peers, 1);
+    for (uint32_t i = 0; i + 1 < recorded.count; i++) {
+        send_committed(recorded.payloads[i]);
+    }
+    cr_assert(restore_is_staged(peers.rig.replica) && ensemble_has("/old"));
+    return recorded.payloads[recorded.count - 1];
+}
+
+Test(replica_restore, an_observer_applies_a_restore_from_inform_messages)
+{
+    send_committed(stage_restore_on_learner(OBSERVER));
+    cr_assert(ensemble_has("/new") && !ensemble_has("/old"));
+    cr_assert(peers.rig.serving);
+    cr_assert_eq(peers.rig.asked[STORE_SNAP_BEGIN], 0);
+    peers_restart(&peers);
+    cr_assert(ensemble_has("/new") && !ensemble_has("/old"));
+    peers_finish(&peers);
+}
+
+/* Elects the replica, and checks that it discards the staged parts without a
+ * client's write, resumes its checkpoints, and accepts writes. */
+static void expect_restore_abandoned(void)
+{
+    size_t checkpoints = peers.rig.asked[STORE_CHECKPOINT];
+
+    peers_be_led(&peers);
+    peers_pass(&peers, 2000);
+    cr_assert_not(restore_is_staged(peers.rig.replica));
+    cr_assert_gt(peers.rig.asked[STORE_CHECKPOINT], checkpoints);
+    rig_make(&peers.rig, rig_connect(&peers.rig), "/later", "");
+    cr_assert(ensemble_has("/old") && ensemble_has("/later"));
+    cr_assert_not(ensemble_has("/new"));
+    peers_finish(&peers);
+}
+
+Test(replica_restore, a_new_leader_abandons_the_staged_parts)
+{
+    blob_unref(stage_restore_on_learner(2));
+    peers_lose_leader(&peers);
+    expect_restore_abandoned();
+}
+
+Test(replica_restore, a_reelected_leader_does_not_resume_a_restore)
+{
+    send_backup_to_leader();
+    while (!restore_is_staged(peers.rig.replica)) {
+        if (replica_has_work(peers.rig.replica)) {
+            rig_continue(&peers.rig);
+        } else {
+            cr_assert(rig_disk(&peers.rig) || peers_next(&peers));
+        }
+    }
+    peers_lose_leader(&peers);
+    cr_assert_str_empty(buf_text(&client->text));
+    expect_restore_abandoned();
 }

@@ -7,6 +7,7 @@
 
 #include "base/err.h"
 #include "base/log.h"
+#include "base/mem.h"
 #include "proto/restore_part.h"
 #include "proto/txn.h"
 #include "store/old/downgrade.h"
@@ -370,4 +371,63 @@ Test(store_acl_records, a_downgrade_removes_a_restore_from_the_log)
         cr_assert_eq(result.err, ERR_NOT_FOUND);
         expect_log(&bench, zxid + 1, later > 0 ? zxid + 2 : 0, zxid + 2);
     }
+}
+
+/* Logs a restore, and writes the checkpoint that begins a new chapter. */
+static void apply_restore(zxid_t zxid)
+{
+    struct store_op op = {
+        .type = STORE_CHECKPOINT, .zxid = zxid, .restored = true};
+    struct store_result result;
+    struct buf list = {0};
+
+    put_restore(zxid);
+    checkpoint_list(&list, zxid, 10);
+    op.payload = blob_copy(buf_bytes(&list));
+    store_run(bench.store, &op, 1, &result);
+    cr_assert_eq(result.err, 0);
+    blob_unref(op.payload);
+    buf_deinit(&list);
+}
+
+/* Checks the base zxids of the chapters, from the oldest to the newest. */
+static void expect_chapters(const char *expected)
+{
+    struct chapter_head *heads;
+    struct buf bases = {0};
+    char dir[512];
+    size_t count;
+
+    (void)snprintf(dir, sizeof(dir), "%s/history", bench.dir);
+    cr_assert_eq(chapters_list(dir, &heads, &count), 0);
+    for (size_t i = 0; i < count; i++) {
+        buf_printf(&bases, " %u", zxid_counter(heads[i].base));
+    }
+    cr_assert_str_eq(buf_text(&bases), expected);
+    buf_deinit(&bases);
+    mem_free(heads);
+}
+
+Test(store_acl_records, a_downgrade_deletes_the_history_before_a_restore)
+{
+    struct buf list = {0};
+
+    cr_assert_eq(checkpoint(&bench, E1 + 1, 10), 0);
+    bench_close(&bench);
+    bench.options.history = true;
+    bench_open(&bench);
+    /* The log of the first chapter ends at a snapshot, so that chapter contains
+     * no restore and must be kept. */
+    cr_assert_eq(run_zxid(&bench, STORE_SNAP_BEGIN, E1 + 5), 0);
+    checkpoint_list(&list, E1 + 5, 10);
+    cr_assert_eq(run_list(&bench, STORE_SNAP_CHUNK, E1 + 5, &list), 0);
+    cr_assert_eq(run_zxid(&bench, STORE_SNAP_END, E1 + 5), 0);
+    apply_restore(E1 + 6);
+    apply_restore(E1 + 7);
+    bench_close(&bench);
+    expect_chapters(" 1 5 6 7");
+    bench.options.history = false;
+    bench_open(&bench);
+    downgrade(&bench);
+    expect_chapters(" 1 7");
 }
