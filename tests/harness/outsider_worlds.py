@@ -1,4 +1,4 @@
-"""The fixture of test_fence_isolation.py: an ensemble with a fence, two
+"""The fixture of the isolation tests: an ensemble with a fence, two
 worlds that differ only behind it, and those who ask in each way."""
 
 import contextlib

@@ -1,98 +1,36 @@
 #!/usr/bin/python3
-"""An outsider learns nothing about a fenced subtree, and changes nothing in
-it: a row for each operation of the client protocol, call of the HTTP API,
-command of corral, four-letter word and page of the admin server. The lists
-come from the product's tables, so a new operation fails here until it has a
-row.
+"""Checks that an outsider can neither observe nor modify a subtree that a
+subtree ACL protects. There is a row (see harness/outsider_rows.py) for each
+operation of the client protocol, route of the HTTP API, four-letter command
+and page of the admin server. The lists come from the product's tables, so a
+new operation fails here until it has a row. test_fence_isolation_cli.py covers
+the commands of corral."""
 
-A row asks the same in two worlds that differ only behind the fence
-(outsider_worlds.py). Each outsider must get the same answers in both, at the
-leader and at the follower. An insider must not, or must change something: so
-a row that asks nothing of interest fails, too.
-
-Without LONG each outsider runs a command of corral at one of the two servers.
-ROWS=TEXT runs only the rows with TEXT in their names."""
-
-import glob
 import itertools
 import json
 import os
 import re
-from typing import (Any, Callable, Dict, Iterator, List, NamedTuple, Optional,
-                    Set, Tuple)
+from typing import Any, Callable, Dict, Iterator, List, Tuple
 
-from harness import SOURCE, history_wire as h, named_tests, zkwire
+from harness import history_wire as h, named_tests, zkwire
 from harness.checks import equal
-from harness.corral_web import Web
-from harness.outsider_worlds import (ABOVE, ADMINISTRATOR, ANONYMOUS, BELL,
-                                     CLOSED, COUNTER, FENCE, FENCED, FENCES,
-                                     GONE, HERE, INSIDER, LIMITS, LOCK,
-                                     OPCODES, OTHER_TEAM, QUEUE, QUOTA, SECRET,
-                                     SUPER, Asker, Client, World, source)
-from harness.programs import CORRAL
+from harness.outsider_rows import (ROOTS, UNFENCED, Ask, Row, but_places,
+                                   but_totals, check, feed, no_node, not_asked,
+                                   paths_named, several)
+from harness.outsider_worlds import (ABOVE, ADMINISTRATOR, BELL, CLOSED, FENCE,
+                                     FENCED, FENCES, GONE, HERE, LIMITS, LOCK,
+                                     OPCODES, QUOTA, SECRET, SUPER, Asker,
+                                     Client, World, source)
 
-OUTSIDERS = (ANONYMOUS, OTHER_TEAM, ADMINISTRATOR)
-# The insider of what has no login: anybody, without the fence.
-UNFENCED = 'unfenced'
 # Where single nodes are asked for: other spellings too, and the fence itself.
 PATHS = (HERE, CLOSED, GONE, LIMITS, FENCE, HERE + '/', '/' + HERE,
          BELL + '/../shop/here', FENCED)
-# Where walks begin.
-ROOTS = (ABOVE, QUOTA, HERE, FENCED)
 # Znodes that have a protected child.
 PARENTS = (ABOVE, os.path.dirname(QUOTA), FENCES)
 READ_PARTS = ('exists', 'getData', 'getChildren', 'getChildren2',
               'filteredList', 'listWithData')
 
-Ask = Callable[[Asker], Any]
 Variants = Tuple[Dict[str, Any], ...]
-
-
-# ---- what of an answer is compared -----------------------------------------
-
-def exactly(answer: str) -> str:
-    """All but zxids, times and random ids, of which only a zero counts."""
-    answer = re.sub(
-        r'''\b(zxid|czxid|mzxid|pzxid|ctime|mtime|ephemeralOwner|'''
-        r'''time|age_ms|token)(['"]: ?)[1-9]\d*''', r'\1\2N', answer)
-    return re.sub(r'0x[0-9a-f]+|[0-9a-f]{32}', 'ID', answer)
-
-
-def but_places(answer: str) -> str:
-    """Of a feed: as exactly(), and without the ids and times of its events."""
-    return exactly(re.sub(r'-[0-9a-f]{16}\b|"time":\d+', '', answer))
-
-
-def but_totals(answer: str) -> str:
-    """The words, without the figures and the codes of last operations, which
-    docs/operate/multi-tenancy.md says include what is behind fences."""
-    return ' '.join(sorted(set(re.findall(r'[A-Za-z_/]+', re.sub(
-        r'0x[0-9a-f]+|\b[A-Z]+\d?\b', '', answer.replace('\\n', ' '))))))
-
-
-def paths_named(answer: str) -> str:
-    """For reports of the last minute, which has seen both worlds."""
-    return SECRET if FENCED in answer else ''
-
-
-class Row(NamedTuple):
-    ask: Ask
-    # Who sees the difference. None: the operation is about no node.
-    # ADMINISTRATOR: allowed according to docs/operate/multi-tenancy.md.
-    insider: Optional[str] = INSIDER
-    compared: Callable[[str], str] = exactly
-
-
-def no_node(ask: Ask, compared: Callable[[str], str] = exactly) -> Row:
-    return Row(ask, None, compared)
-
-
-def not_asked(why: str) -> Row:
-    return no_node(lambda asker: why)
-
-
-def several(*asks: Ask) -> Ask:
-    return lambda asker: [ask(asker) for ask in asks]
 
 
 # ---- the client protocol ---------------------------------------------------
@@ -380,16 +318,6 @@ def stream(query: str) -> Ask:
     return asks
 
 
-def feed(read: Callable[[Asker, str, str], Any]) -> Ask:
-    """read: the state at an id, and the changes since."""
-    def asks(asker: Asker) -> Any:
-        place = asker.cli.json('follow', '--once')[-1]['id']
-        asker.world.stir()
-        return [read(asker, path, place) for path in ROOTS]
-
-    return asks
-
-
 def feed_by_http(asker: Asker, path: str, place: str) -> Any:
     with asker.world.apis[asker.server].open(
             'GET', '/v1/changes%s?state&from=%s' % (path, place),
@@ -495,166 +423,6 @@ HTTP = {
 }
 
 
-# ---- the command line ------------------------------------------------------
-
-def words_of(line: str, asker: Asker) -> List[str]:
-    world = asker.world
-    return line.format(
-        above=ABOVE, fenced=FENCED, here=HERE, closed=CLOSED, lock=LOCK,
-        queue=QUEUE, counter=COUNTER, files=world.ensemble.directory,
-        resident='0x%x' % world.residents[0].link.session,
-        web='127.0.0.1:%d' % world.apis[asker.server].port).split()
-
-
-def run(*lines: str, stdin: str = '') -> Ask:
-    return lambda asker: [
-        asker.run(*words_of(line, asker), stdin=stdin) for line in lines]
-
-
-def shell(*lines: str) -> Ask:
-    return lambda asker: asker.run(stdin=''.join(
-        ' '.join(words_of(line, asker)) + '\n' for line in lines))
-
-
-def follow(line: str, ends: bool = True) -> Ask:
-    return lambda asker: asker.follow(*words_of(line, asker), ends=ends)
-
-
-def web(asker: Asker) -> Any:
-    with Web('--servers', asker.server.hosts) as api:
-        return [asker.http('GET', '/v1/' + url, api=api)
-                for url in ('node' + HERE, 'du' + ABOVE, 'tree' + ABOVE)]
-
-
-def restore(asker: Asker) -> Any:
-    """Of a backup from before the last changes."""
-    world = asker.world
-    assert run('backup {files}/to-restore')(
-        asker._replace(login=SUPER))[0][0] == 0
-    world.stir()
-    return run('restore --yes {files}/to-restore')(asker)
-
-
-def after_changes(*lines: str) -> Ask:
-    """{zxid} has changed BELL and nodes behind the fence; {before} is the
-    moment before it. Earlier history has seen both worlds."""
-    def ask(asker: Asker) -> Any:
-        asker.world.stir()
-        zxid = asker.world.super.must('exists', path=BELL)['stat']['mzxid']
-        return run(*(line.replace('{zxid}', hex(zxid)).replace(
-            '{before}', hex(zxid - 1)) for line in lines))(asker)
-
-    return ask
-
-
-def usage(asker: Asker) -> Any:
-    """Without the rates, which are of the last minute: it has seen both
-    worlds. test_usage.py looks at them."""
-    return [(status, error, [
-        {key: value for key, value in row.items() if 'second' not in key}
-        for row in map(json.loads, out.splitlines())
-        if row.get('identity', 'digest:shop') == 'digest:shop'])
-        for status, out, error in run('usage {above}', 'usage {here}')(asker)]
-
-
-MEMBERS = not_asked('changes the members: see "members" of the protocol')
-FROM_A_FILE = not_asked('reads a backup, which no outsider gets')
-MIGRATES = not_asked('is for servers that follow ZooKeeper, without fences')
-
-COMMANDS = {
-    'create': Row(run('create {here}', 'create -p {here}/a/b')),
-    'get': Row(several(follow('get -s -w {here}'),
-                       run('get --at now {here}'))),
-    'set': Row(run('set -v 7 {here} x', 'set {here} x')),
-    'delete': Row(run('delete {here}', 'delete {closed}')),
-    'exists': Row(follow('exists -w {here}')),
-    'stat': Row(run('stat {here}', 'stat {fenced}', 'stat --at now {here}')),
-    'getacl': Row(run('getacl -s {fenced}')),
-    'setacl': Row(run('setacl {here} read', 'setacl -R {above} open')),
-    'deleteall': Row(run('deleteall {here}', 'deleteall {above}')),
-    'ls': Row(several(run('ls -R {above}', 'ls --at now {fenced}'),
-                      follow('ls -s -w {here}'))),
-    'tree': Row(run('tree {above}', 'tree --at now {above}')),
-    'count': Row(run('count /', 'count {here}')),
-    'ephemerals': Row(shell('create -e {here}/mine', 'ephemerals')),
-    'find': Row(run('find -l {above}')),
-    'du': Row(run('du -d 3 {above}', 'du --nodes {above}')),
-    'usage': Row(usage, SUPER),
-    'top': Row(run('top'), SUPER, paths_named),
-    'quota set': Row(run('quota set {fenced} -n 5', 'quota set {here} -n 5'),
-                     SUPER),
-    'quota list': Row(run('quota list', 'quota list {fenced}')),
-    'quota delete': Row(run('quota delete {fenced}'), SUPER),
-    'fence list': Row(run('fence list', 'fence list {here}'), SUPER),
-    'fence set': Row(run('fence set {fenced} world:anyone:r'), SUPER),
-    'fence try': Row(run('fence try {here} world:anyone:r'), SUPER),
-    'fence remove': Row(run('fence remove {fenced}'), SUPER),
-    'follow': Row(feed(lambda asker, path, place: asker.run(
-        'follow', '--once', '--state', '--from', place, path)),
-        compared=but_places),
-    'watch': Row(follow('watch -R -n 1 /')),
-    'multi': Row(run('multi', stdin='check %s\nset %s x\n' % (HERE, HERE))),
-    'export': Row(run('export {above}', 'export --at now {above}')),
-    'import': Row(lambda asker: asker.run(
-        'import', '--to', HERE, stdin=Asker(
-            asker.world, asker.server, SUPER).run('export', BELL)[1])),
-    'log': Row(after_changes('log -p --since {before}', 'log {here}',
-                             'log -R --deleted --since {before} {above}')),
-    'diff': Row(after_changes('diff {above} --at {before}',
-                              'diff {here} --at {before}')),
-    'undo': Row(after_changes('undo -p -y {zxid}', 'undo -y {zxid} {here}')),
-    'revert': Row(after_changes('revert -R -p -y {above} --at {before}',
-                                'revert -y --deleted {here}')),
-    'backup': Row(run('backup {files}/backup'), SUPER),
-    'backup verify': FROM_A_FILE,
-    'backup export': FROM_A_FILE,
-    'guard': Row(lambda asker: asker.run(
-        'guard', '--', CORRAL, 'get', HERE)),
-    'lock': Row(run('lock --wait 0 {lock} -- true')),
-    'semaphore': Row(run('semaphore -n 1 --wait 0 {here} -- true')),
-    'elect': Row(run('elect --wait 0 {lock} -- true')),
-    'line': Row(run('line {lock}')),
-    'revoke': Row(run('revoke {lock}')),
-    'queue put': Row(run('queue put {queue} x')),
-    'queue take': Row(run('queue take --wait 0 {queue}')),
-    'queue count': Row(run('queue count {queue}')),
-    'barrier raise': Row(run('barrier raise {here}')),
-    'barrier lift': Row(run('barrier lift {closed}')),
-    'barrier wait': Row(run('barrier wait --wait 0 {here}')),
-    'barrier enter': Row(run('barrier enter --wait 0 {here} 1 -- true')),
-    'barrier leave': Row(shell('barrier enter --wait 0 {queue}/b 1',
-                               'barrier leave --wait 0 {queue}/b')),
-    'member join': Row(run('member join {here} me -- true')),
-    'member list': Row(run('member list {here}')),
-    'member watch': Row(follow('member watch {here}', ends=False)),
-    'partition': Row(follow('partition {here} 2', ends=False)),
-    'counter': Row(run('counter {counter} 1')),
-    'web': Row(web),
-    'session end': Row(run('session end {resident}'), ADMINISTRATOR),
-    '_complete': Row(run('_complete get {fenced}/', '_complete ls {above}/s')),
-    'addauth': no_node(shell('addauth digest shop:wrong', 'get {here}')),
-    'sync': no_node(run('sync {here}')),
-    'sessions': no_node(run('sessions'), but_totals),
-    'status': no_node(run('status'), but_totals),
-    'word': Row(run('word wchp'), UNFENCED),
-    'whoami': no_node(run('whoami')),
-    'config': no_node(run('config')),
-    'server list': no_node(run('server list')),
-    'upgrade status': no_node(run('upgrade status')),
-    'migrate status': no_node(run('migrate status {web}')),
-    'migrate finish': MIGRATES,
-    'migrate abort': MIGRATES,
-    **dict.fromkeys(('reconfig', 'member add', 'member remove',
-                     'member promote', 'member demote', 'member replace',
-                     'server add', 'server remove', 'server promote',
-                     'server demote', 'server replace',
-                     'leader move', 'upgrade finish'), MEMBERS),
-    **dict.fromkeys(('version', 'help', 'quit', 'exit', '_describe'),
-                    not_asked('asks no server')),
-    'restore': Row(restore, SUPER),  # the last: it ends all sessions
-}
-
-
 # ---- four-letter words and the admin server's pages ------------------------
 
 def admin_table() -> Dict[str, str]:
@@ -712,97 +480,26 @@ def script_fixture() -> Iterator[None]:
         yield
 
 
-def faults_of(row: Row, askers: List[Asker]) -> List[str]:
-    faults = []
-    answers: Dict[Any, str] = {}
-    for full in (False, True):
-        for asker in askers:
-            world.build(full)
-            answers[asker, full] = row.compared(repr(row.ask(asker)))
-            if world.is_changed():
-                faults.append('%s changes it' % (asker[1:],))
-    for asker in askers:
-        empty, full_one = answers[asker, False], answers[asker, True]
-        if empty != full_one or SECRET in full_one:
-            at = max(len(os.path.commonprefix([empty, full_one])) - 80, 0)
-            faults.append('%s learns:\n  empty: %s\n  full:  %s' % (
-                asker[1:], empty[at:at + 300], full_one[at:at + 300]))
-    return faults
-
-
-def can_fail(row: Row) -> bool:
-    """Does the insider see the difference, or make one?"""
-    answers = []
-    for full in (True, False):
-        world.build(full)
-        if row.insider == UNFENCED:
-            with world.unfenced():
-                answer = row.ask(Asker(world, world.servers[0], ANONYMOUS))
-        else:
-            answer = row.ask(Asker(world, world.servers[0], str(row.insider)))
-        answers.append(row.compared(repr(answer)))
-        if world.is_changed() or SECRET in answers[-1]:
-            return True
-    return answers[0] != answers[1]
-
-
-def check(rows: Dict[str, Row], offered: Set[str],
-          at_both: bool = True) -> None:
-    assert offered == set(rows), (
-        'add rows to this file for %s; remove those of %s' % (
-            sorted(offered - set(rows)), sorted(set(rows) - offered)))
-    faults = []
-    for number, (name, row) in enumerate(rows.items()):
-        if os.environ.get('ROWS', '') not in name:
-            continue
-        askers = [Asker(world, server, login)
-                  for k, server in enumerate(world.servers)
-                  for i, login in enumerate(OUTSIDERS)
-                  if login != row.insider and (at_both or
-                                               (number + i) % 2 == k)]
-        found = faults_of(row, askers)
-        if found and row.compared is but_totals:
-            # Warnings and others' sessions come and go, while a leak stays.
-            found = faults_of(row, askers)
-        faults += ['%s: %s' % (name, fault) for fault in found]
-        if row.insider is not None and not can_fail(row):
-            faults.append('%s: the insider sees no difference' % name)
-    assert not faults, '\n' + '\n'.join(faults)
-
-
 def test_the_client_protocol() -> None:
     equal(len(OPCODES), source('proto/client_ops.def').count('\nOP('))
-    check(PROTOCOL, set(OPCODES))
+    check(world, PROTOCOL, set(OPCODES))
 
 
 def test_the_questions_of_the_history() -> None:
     questions = source('proto/history.h').split('enum zk_history_question')[1]
-    check(HISTORY, set(re.findall(r'^    ZK_HISTORY_(\w+)',
-                                  questions.split('};')[0], re.M)))
+    check(world, HISTORY, set(re.findall(r'^    ZK_HISTORY_(\w+)',
+                                         questions.split('};')[0], re.M)))
 
 
 def test_the_http_api() -> None:
     routes = re.findall(r'\{"([^"]*)",\s*HTTP_(\w+),',
                         source('http/gateway/gateway.c'))
-    check(HTTP, {'%s %s' % (method, name or '/') for name, method in routes})
+    check(world, HTTP,
+          {'%s %s' % (method, name or '/') for name, method in routes})
 
 
 def test_words_and_pages() -> None:
-    check(ADMIN, set(admin_table()))
-
-
-def test_the_command_line() -> None:
-    tables = [table for path in glob.glob(SOURCE + '/tools/corral/**/*.c',
-                                          recursive=True)
-              for table in re.findall(
-                  r'struct cli_command \w+\[\] = \{.*?\{0\}\};', source(path),
-                  re.S)]
-    offered = set(re.findall(r'\{"?([\w ]+)"?,', ''.join(tables)))
-    listed = Asker(world, world.servers[0], ANONYMOUS).cli('help')
-    names = set(re.findall(r'^  ([a-z]+(?: [a-z]+)?)  ',
-                           listed.partition('Help topics:')[0], re.M))
-    assert names and names <= offered, names - offered
-    check(COMMANDS, offered, at_both=bool(os.environ.get('LONG')))
+    check(world, ADMIN, set(admin_table()))
 
 
 if __name__ == '__main__':
