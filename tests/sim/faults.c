@@ -471,7 +471,7 @@ void faults_break_links(struct sim *sim, unsigned leader)
     for (size_t i = 0; i < sim->wires_count; i++) {
         struct wire *wire = sim->wires[i];
 
-        if (wire->stamp != 0 && wire->kind == WIRE_QUORUM &&
+        if (wire->stamp != 0 && wire->kind != WIRE_CLIENT &&
             (wire->parts[0] == leader || wire->parts[1] == leader)) {
             wire_reset(sim, wire, &sim->prngs[PRNG_FAULTS]);
             sim->events++;

@@ -38,6 +38,24 @@ static void power_cut(struct sim *sim)
     sim_heal_all(sim);
 }
 
+/* Returns true if the server's last vote from another member is outdated. Such
+ * a vote would mislead the server in the next election. */
+static bool has_stale_vote(struct sim *sim, const struct server *server)
+{
+    const struct zab *zab = server_zab(server);
+
+    for (unsigned id = 1; id <= sim->servers_count; id++) {
+        size_t index = zab_member_index(zab, server_of(sim, id)->number);
+
+        if (id != server->id && index != SIZE_MAX && sim_is_member(sim, id) &&
+            zab->peers[index].known &&
+            zab->peers[index].vote.state == PEER_LOOKING) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool settled(struct sim *sim, char *why, size_t why_size)
 {
     struct inspect_server first = {0}, seen;
@@ -63,6 +81,10 @@ static bool settled(struct sim *sim, char *why, size_t why_size)
          * waits for them. */
         if (replica_has_work(server->replica)) {
             (void)snprintf(why, why_size, "server %u has queued work", id);
+            return false;
+        }
+        if (has_stale_vote(sim, server)) {
+            (void)snprintf(why, why_size, "server %u has a stale vote", id);
             return false;
         }
         inspect_server(server->replica, &seen);

@@ -321,10 +321,11 @@ void wire_reset(struct sim *sim, struct wire *wire, struct prng *prng)
     if (wire->kind != WIRE_CLIENT && !sim->options.prompt &&
         prng_below(prng, 3) == 0) {
         unsigned part = (unsigned)prng_below(prng, 2);
+        uint64_t stall_us = 1 + prng_below(prng, LATE_US_MAX);
 
-        wire_delay(sim, wire, 1 - part, prng_below(prng, LATE_US_MAX));
-        sim_schedule(sim, sim->now_us, EVENT_BREAK, wire->index, part + 2,
-                     wire->stamp);
+        wire_delay(sim, wire, 1 - part, stall_us);
+        sim_schedule(sim, sim->now_us + prng_below(prng, stall_us / 2 + 1),
+                     EVENT_BREAK, wire->index, part + 2, wire->stamp);
         return;
     }
     for (unsigned part = 0; part < 2; part++) {
