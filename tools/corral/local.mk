@@ -39,6 +39,8 @@ corral_SOURCES = \
 	tools/corral/history/log.c \
 	tools/corral/events.c tools/corral/events.h \
 	tools/corral/main.c \
+	tools/corral/ensemble/address_check.c \
+	tools/corral/ensemble/address_check.h \
 	tools/corral/ensemble/members.c tools/corral/ensemble/members.h \
 	tools/corral/ensemble/reconfig_errors.c \
 	tools/corral/ensemble/reconfig_errors.h \

@@ -15,10 +15,9 @@
 #include "base/mem.h"
 #include "client-lib/admin/servers.h"
 #include "client-lib/auth/secure.h"
-#include "io/blocking.h"
-#include "io/resolver.h"
 #include "proto/members_text.h"
 #include "proto/server_id.h"
+#include "tools/corral/ensemble/address_check.h"
 #include "tools/corral/output.h"
 #include "tools/corral/text.h"
 
@@ -26,7 +25,6 @@
 #define RETRY_INTERVAL_MS 300
 #define NO_SERVER UINT64_MAX /* The change concerns no single server. */
 #define NOTICE_INTERVAL_MS 10000
-#define PROBE_TIMEOUT_MS 2000
 
 enum { OPTION_FORCE = CLI_OPTION_LAST };
 
@@ -366,64 +364,6 @@ static int parse_member(const struct membership_change *change,
                            change->what, word, wrong);
 }
 
-/* Returns true if any address of the host accepts a connection on the port. */
-static bool accepts_connections(const char *host, uint16_t port)
-{
-    struct addrinfo *found;
-    bool accepted = false;
-
-    if (resolve(host, port, PROBE_TIMEOUT_MS, -1, &found) != 0) {
-        return false;
-    }
-    for (const struct addrinfo *at = found; at != NULL && !accepted;
-         at = at->ai_next) {
-        accepted =
-            blocking_probe(at->ai_addr, at->ai_addrlen, PROBE_TIMEOUT_MS) == 0;
-    }
-    freeaddrinfo(found);
-    return accepted;
-}
-
-/* Returns true if a peer port moves from an address that accepts connections to
- * an address that does not. */
-static bool moves_to_dead_port(const char *old_host, uint16_t old_port,
-                               const char *new_host, uint16_t new_port)
-{
-    return (old_port != new_port || strcmp(old_host, new_host) != 0) &&
-           accepts_connections(old_host, old_port) &&
-           !accepts_connections(new_host, new_port);
-}
-
-/* Refuses to move a running voter to an address where no server answers, which
- * usually results from a mistyped ID. Returns the exit status. */
-static int check_voter_move(const struct membership_change *change,
-                            const struct member *member)
-{
-    const struct member *before = members_find(&change->list, member->id);
-    struct server_line from = {0}, to = {0};
-    int status = CLI_OK;
-
-    if (before != NULL && before->weight > 0 &&
-        server_line_parse(before->address, &from) == NULL &&
-        server_line_parse(member->address, &to) == NULL &&
-        (moves_to_dead_port(from.host, from.election_port, to.host,
-                            to.election_port) ||
-         moves_to_dead_port(from.host, from.quorum_port, to.host,
-                            to.quorum_port))) {
-        status = cli_error(
-            change->cli, CLI_FAILED,
-            "%s: server %" PRIu64
-            " is a voter that is running at %.*s, and no server answers at the "
-            "new address (to add a server, use an unused ID; to change the "
-            "address anyway, use --force)",
-            change->what, server_number(member->id), (int)before->address.len,
-            (const char *)before->address.ptr);
-    }
-    server_line_deinit(&from);
-    server_line_deinit(&to);
-    return status;
-}
-
 static int run_add(struct cli *cli, const struct cli_args *args)
 {
     struct membership_change change;
@@ -440,7 +380,8 @@ static int run_add(struct cli *cli, const struct cli_args *args)
     }
     if (!cli_has_opt(args, OPTION_FORCE)) {
         for (int i = 0; i < args->count && status == CLI_OK; i++) {
-            status = check_voter_move(&change, &members[i]);
+            status =
+                cli_check_address(cli, change.what, &change.list, &members[i]);
         }
     }
     if (status == CLI_OK && change.list.count == 0 && args->count > 1) {
