@@ -40,9 +40,8 @@
  * arrives within that delay. */
 #define COMMIT_WAIT_MS 2
 #define ZAB_TICK_MS 20 /* the unit of time in the ZAB layer */
-/* The initLimit and syncLimit of ZooKeeper's sample configuration. They serve
- * as defaults for a standalone server, which need not set either key. */
-#define INIT_LIMIT 10
+/* The syncLimit of ZooKeeper's sample configuration. It serves as the default
+ * for a standalone server, which need not set the key. */
 #define SYNC_LIMIT 5
 /* A learner that lacks fewer transactions than this always synchronizes faster
  * with a DIFF than with a snapshot. */
@@ -170,10 +169,8 @@ int boot_delete_initialize_file(const struct config *config)
 
 static void fill_zab_config(const struct config *config, struct zab_config *zab)
 {
-    int64_t init = config->init_limit > 0 ? config->init_limit : INIT_LIMIT;
-
     zab->self_id = config->my_id;
-    zab->ticks_init_max = ms_to_zab_ticks(init * config->tick_ms);
+    zab->ticks_init_max = ms_to_zab_ticks(config_init_limit_ms(config));
     zab->ticks_sync_max = ms_to_zab_ticks(learner_timeout_ms(config));
     zab->ticks_heartbeat = ms_to_zab_ticks(config->leader_heartbeat_ms);
     zab->ticks_leader_timeout = ms_to_zab_ticks(config->leader_timeout_ms);

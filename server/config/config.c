@@ -263,6 +263,14 @@ static void override_data_dir(struct config_parser *parser)
     config->data_dir = mem_copy_text(parser->data_dir);
 }
 
+int64_t config_init_limit_ms(const struct config *config)
+{
+    /* The default is the value in ZooKeeper's sample configuration. */
+    int64_t ticks = config->init_limit > 0 ? config->init_limit : 10;
+
+    return ticks * config->tick_ms;
+}
+
 static void check_timeouts(struct config_parser *parser)
 {
     struct config *config = parser->config;
@@ -270,7 +278,7 @@ static void check_timeouts(struct config_parser *parser)
     int64_t max = config->session_timeout_ms_max;
 
     if (config_key_line_number(parser, "restartWaitMs") == 0) {
-        int64_t init_ms = (int64_t)config->init_limit * config->tick_ms;
+        int64_t init_ms = config_init_limit_ms(config);
 
         config->restart_wait_ms =
             init_ms < INT32_MAX ? (int32_t)init_ms : INT32_MAX;

@@ -137,6 +137,9 @@ const struct server_line *config_server_find(const struct config *config,
 const struct server_line *config_own_server_line(const struct config *config);
 /* Returns true if any server other than this one is configured. */
 bool config_has_other_servers(const struct config *config);
+/* Returns initLimit in milliseconds. Uses a default if the key is not set, as
+ * on a server that is or was standalone. */
+int64_t config_init_limit_ms(const struct config *config);
 /* The file in the data directory that stores the membership when zoo.cfg is not
  * writable. It contains "version=ZXID" and the members, and takes precedence if
  * the members in zoo.cfg are older. */

@@ -287,8 +287,8 @@ static void check_ensemble_timeouts(struct config_parser *parser)
     const struct config *config = parser->config;
     int64_t least = config->session_timeout_ms_min;
     /* initLimit and syncLimit are not required after a membership change,
-     * because a formerly standalone server still has its old zoo.cfg. boot.c
-     * supplies defaults for them. */
+     * because a formerly standalone server still has its old zoo.cfg. Such a
+     * server uses defaults. */
     bool has_grown = members_are_committed(config);
 
     if (config->init_limit == 0 && !has_grown) {

@@ -154,6 +154,16 @@ Test(server_config, restart_wait_can_be_zero_or_unlimited)
     config_deinit(&config);
 }
 
+/* A standalone server keeps such a file when it grows into an ensemble. */
+Test(server_config, restart_wait_is_enabled_without_init_limit)
+{
+    struct config config = {0};
+
+    config_rig_accept(&config, CONFIG_BASE "tickTime=2000\n");
+    cr_expect_eq(config.restart_wait_ms, 20000);
+    config_deinit(&config);
+}
+
 Test(server_config, properties_syntax_is_javas)
 {
     struct config config = {0};
