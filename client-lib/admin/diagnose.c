@@ -264,9 +264,10 @@ static const char *advice_for_wait(const struct server_state *state)
                    "docs/operate/membership.md, \"Recovering from the loss of "
                    "a majority\"";
         case WAIT_CODE_RESTART_WAIT:
-            return "start the absent voters, or wait until the time has "
-                   "passed; see docs/operate/ensembles.md, \"Starting without "
-                   "all voters\"";
+            return "start the absent voters; if they will not return and the "
+                   "time left is too long, set restartWaitMs=0 on the running "
+                   "voters and restart them; see docs/operate/ensembles.md, "
+                   "\"Starting without all voters\"";
         case WAIT_CODE_ONLY_COPY:
             return "on this server, run: systemctl stop corral; corrald "
                    "--new-ensemble /etc/corral/zoo.cfg; systemctl start corral";

@@ -40,7 +40,8 @@ def test_an_old_disk_does_not_outvote_a_late_voter() -> None:
         lagging.start()
         reason = '(restartWaitMs); time left: unlimited; absent voters: 1'
         lagging.wait_log(reason)
-        assert reason in status(reverted), status(reverted)
+        report = status(reverted)
+        assert reason in report and 'set restartWaitMs=0' in report, report
         intact.start()
         ensemble.wait_serving()
         equal(lagging.corral('get', '/a').strip(), 'acknowledged')
