@@ -373,6 +373,10 @@ void members_move_leader(struct replica *r, const struct origin *origin,
     CHECK(node != NULL);
     CHECK(prepare_config_update(r, origin, znode_data(node), &txn) == ZK_OK);
     txn.request_op = ZK_OP_RECONFIG;
+    /* Keep the data version by which clients recognize a dynamic membership. */
+    if (r->members.record.payload != NULL) {
+        txn.set_data.version = -1;
+    }
     txn.who = propose_encode_author(r, origin);
     reset_session_author(r, origin->session_id);
     if (successor != r->self_id) {

@@ -218,6 +218,13 @@ def test_moving_the_leader_changes_nothing_else() -> None:
         data, stat = admin.get('/zookeeper/config')
         admin.reconfig(joining=data.decode().splitlines()[0], leaving=None,
                        new_members=None, from_config=stat.mzxid)
+
+        # The data version -1 shows that the membership is now dynamic.
+        other = e.followers()[0]
+        other.corral('leader', 'move', str(other.id))
+        wait_for(lambda: e.leader() is other, 'the second transfer')
+        e.wait_serving()
+        assert other.corral('upgrade', 'status').startswith('finished')
         admin.disconnect()
 
 

@@ -237,6 +237,22 @@ Test(replica_members_auto, leadership_transfer_writes_no_record)
     cr_expect_eq(record_zxid(), first);
 }
 
+/* Clients recognize a dynamic membership by this version. */
+Test(replica_members_auto, leadership_transfer_keeps_the_data_version_minus_1)
+{
+    struct zk_stat stat;
+
+    lead(PEER_VERSION_MAX);
+    ask_leader(ZK_MEMBERS_UPGRADE, "");
+    peers_pass(&peers, 100);
+    ask_leader(ZK_MEMBERS_LEAD, "3");
+    cr_assert_eq(peers.last[PEER_RESIGN].resign.successor, 3);
+    znode_stat(
+        tree_find(peers.rig.replica->tree, SLICE_LITERAL("/zookeeper/config")),
+        &stat);
+    cr_expect_eq(stat.version, -1);
+}
+
 Test(replica_members_auto, leadership_transfer_tolerates_a_failed_voter)
 {
     lead(PEER_VERSION_MAX);
