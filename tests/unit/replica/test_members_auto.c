@@ -339,6 +339,57 @@ Test(replica_members_auto, edit_needs_a_quorum_of_the_new_voters)
     expect_differing_voters("1, 2, 3");
 }
 
+/* Edits the files to list only server 1, and runs until the JOINT record is
+ * applied. The FINAL record is not on the disk yet. */
+static void begin_shrinking_to_one_voter(void)
+{
+    lead(PEER_VERSION_MAX);
+    peers.peer[2].configured_voters = peers.peer[3].configured_voters =
+        write_config("server.1=a:1:2\n");
+    peers_by_hand(&peers);
+    peers_restart(&peers);
+    for (int steps = 0;
+         !peers.rig.replica->members.joint || record_zxid() < zxid_make(3, 0);
+         steps++) {
+        cr_assert_lt(steps, 1000, "the change did not begin");
+        if (replica_has_work(peers.rig.replica)) {
+            rig_continue(&peers.rig);
+        } else if (!rig_disk(&peers.rig) && !peers_next(&peers)) {
+            rig_pass(&peers.rig, 20);
+        }
+    }
+}
+
+Test(replica_members_auto, last_voter_is_standalone_only_after_the_final_record)
+{
+    begin_shrinking_to_one_voter();
+    cr_expect_not(rig_view(&peers.rig).standalone);
+    fake_disk_crash(peers.rig.disk, 0);
+    peers_restart(&peers);
+    cr_expect_not(peers.rig.serving);
+    peers_be_led(&peers);
+    peers_pass(&peers, 100);
+    cr_expect_eq(last_record().now.count, 1);
+    cr_expect(rig_view(&peers.rig).standalone);
+}
+
+Test(replica_members_auto, standalone_server_ignores_a_joint_record)
+{
+    const struct durable_state *durable;
+    struct members last;
+
+    begin_shrinking_to_one_voter();
+    fake_disk_crash(peers.rig.disk, 0);
+    durable = fake_disk_durable(peers.rig.disk);
+    cr_assert_eq(
+        members_decode(
+            blob_bytes(durable->members[durable->members_count - 1].payload),
+            arena, &last),
+        0);
+    cr_assert(last.is_static && members_are_joint(&last));
+    expect_standalone_start();
+}
+
 /* With joinEnsemble, the file may list only some of the members. */
 Test(replica_members_auto, file_with_join_ensemble_is_not_an_edit)
 {
