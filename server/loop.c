@@ -289,7 +289,9 @@ int loop_create(struct config *config, struct restart_state *restart_state,
             made->migrate = migrate_open(made->base, config, made);
         } else {
             made->members_file = members_open(made->replica, config);
-            err = net_peer_open(made->base, config, made, &made->peers);
+            err = net_peer_open(made->base, config,
+                                members_include_peers(made->replica), made,
+                                &made->peers);
             members_refresh(made->replica, config, made->base, made,
                             &made->peers);
         }

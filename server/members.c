@@ -204,6 +204,21 @@ struct members_file *members_open(const struct replica *replica,
     return file;
 }
 
+bool members_include_peers(const struct replica *replica)
+{
+    struct arena *arena = arena_create(4096);
+    struct inspect_member *members =
+        ARENA_NEW(arena, struct inspect_member, INSPECT_MEMBERS_MAX);
+    size_t count = inspect_members(replica, arena, members);
+    size_t listed = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        listed += members[i].named;
+    }
+    arena_destroy(arena);
+    return listed > 1;
+}
+
 void members_refresh(const struct replica *replica, struct config *config,
                      struct event_base *base, struct loop *loop,
                      struct net_peer **peers)

@@ -18,6 +18,8 @@ struct replica;
  * the result with members_file_close(). */
 struct members_file *members_open(const struct replica *replica,
                                   struct config *config);
+/* Returns true if the membership lists more than one server. */
+bool members_include_peers(const struct replica *replica);
 /* Reads the membership again and updates config and the links. Opens *peers
  * when a standalone server gains its first peer. Does nothing during a
  * migration from ZooKeeper. */

@@ -182,7 +182,7 @@ static int create_net_peer(struct event_base *base, const struct config *config,
 }
 
 int net_peer_open(struct event_base *base, const struct config *config,
-                  struct loop *loop, struct net_peer **net)
+                  bool has_peers, struct loop *loop, struct net_peer **net)
 {
     int err;
 
@@ -190,7 +190,7 @@ int net_peer_open(struct event_base *base, const struct config *config,
     /* An ensemble of one server still listens if reconfiguration lets others
      * join it. A standalone server does not, unless joinEnsemble shows that it
      * may belong to an ensemble that will connect to it. */
-    if (!config_has_other_servers(config) &&
+    if (!has_peers && !config_has_other_servers(config) &&
         !(config->ensemble && config->reconfig) &&
         !(config->joins && config_own_server_line(config) != NULL)) {
         return 0;

@@ -26,9 +26,11 @@ struct wait_reason;
 /* Listens on the quorum and election ports of this server's server.N line. If
  * the host name does not resolve to a local address yet, listening starts
  * later. Logs the reason and returns ERR_IO on failure. If there can be no
- * other members, sets *net to NULL, which the other functions accept. */
+ * other members, sets *net to NULL, which the other functions accept.
+ * has_peers is true if the data lists other members, which an outdated zoo.cfg
+ * may omit. */
 int net_peer_open(struct event_base *base, const struct config *config,
-                  struct loop *loop, struct net_peer **net);
+                  bool has_peers, struct loop *loop, struct net_peer **net);
 /* Starts peer networking on a running server that has had no other members so
  * far. Unlike net_peer_open(), retries ports that are in use in the
  * background. */

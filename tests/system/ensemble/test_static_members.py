@@ -172,6 +172,17 @@ def test_editing_the_voters_with_a_rolling_restart() -> None:
         check_not_rewritten(e.servers)
 
 
+def test_a_voter_whose_file_lists_only_itself_rejoins() -> None:
+    with Edited(3, {1, 2, 3}).running() as e:
+        one = e.servers[0]
+        one.corral('create', '/a', 'kept')
+        one.config += 'standaloneEnabled=false\n'
+        e.edit(one, {1})
+        equal(one.corral('get', '/a'), 'kept')
+        status = ' '.join(one.corral('status').split())
+        assert 'voters are 1, 2, 3' in status, status
+
+
 def test_a_replacement_with_join_ensemble_needs_no_command() -> None:
     with Edited(3, {1, 2, 3}).running() as e:
         one, two, three = e.servers

@@ -170,7 +170,8 @@ void rig_serve(struct rig *rig, uint64_t id)
 {
     struct loop *loop = rig->loops[id - 1];
 
-    cr_assert_eq(net_peer_open(rig->base, &loop->config, loop, &loop->net), 0);
+    cr_assert_eq(
+        net_peer_open(rig->base, &loop->config, false, loop, &loop->net), 0);
     net_peer_serve(loop->net);
 }
 
