@@ -514,6 +514,26 @@ int servers_query_status(const struct server_access *access,
     return err;
 }
 
+uint64_t servers_query_number(const struct server_access *access,
+                              const char *address)
+{
+    struct servers none = {0}, found;
+    struct secure *secure;
+    uint64_t number = 0;
+    const char *why;
+
+    if (secure_create(&access->client, &secure) != CORRAL_OK) {
+        return 0;
+    }
+    if (query_hosts(address, secure, access->timeout_ms, &none, &found, &why) ==
+        0) {
+        number = found.items[0].state.number;
+    }
+    servers_deinit(&found);
+    secure_release(secure);
+    return number;
+}
+
 /* ---- JSON output ---- */
 
 static void write_text_or_null(struct json *json, const char *key,

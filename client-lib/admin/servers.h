@@ -52,6 +52,11 @@ struct servers {
 int servers_query_status(const struct server_access *access,
                          const char *members, struct servers *servers,
                          const char **why);
+/* Returns the number of the server at the client address "host:port". Returns 0
+ * if the server is standalone or does not report a number. The hosts in access
+ * are ignored. */
+uint64_t servers_query_number(const struct server_access *access,
+                              const char *address);
 void servers_deinit(struct servers *servers);
 /* Writes the status of the ensemble as a JSON object. Unknown values are
  * written as null. */

@@ -27,6 +27,7 @@ from harness.fenced import SUPER, hashed
 from harness.kazoo_client import Kazoo, despite_connection_loss
 from harness.processes import capture
 from harness.programs import CORRAL
+from harness.server_process import listens
 
 logging.getLogger('kazoo').setLevel(logging.CRITICAL)
 
@@ -404,6 +405,40 @@ def test_moving_a_running_voter_requires_force() -> None:
         change_port('quorum_port', '--force')
         three.stop()
         change_port('election_port')
+
+
+def test_a_mistyped_id_changes_nothing() -> None:
+    with Growing(servers=4) as e:
+        one, two, three, four = e.servers
+        for member in e.servers:
+            member.start()
+        one.wait_serving()
+        one.corral('server', 'add', *map(e.line, (one, two, three)))
+        four.wait_log('event=waiting')
+        before = one.corral('server', 'list')
+
+        def check_refused(verb: str, number: int, address: str,
+                          reason: str) -> None:
+            error = one.corral('server', verb, '--wait', '5s',
+                               '%d=%s' % (number, address), status=1)
+            assert reason in error and '--force' in error, error
+
+        voter, new = (e.line(m).partition('=')[2] for m in (two, four))
+        for verb, number in ('add', 4), ('add', 3), ('replace', 3):
+            for address in voter, voter.partition(';')[0]:
+                check_refused(verb, number, address, 'server 2 is running')
+        for verb, number in ('add', 5), ('add', 3), ('replace', 3):
+            check_refused(verb, number, new, 'server 4 is running')
+        four.stop()
+        check_refused('replace', 3, new, 'no server answers')
+        equal(one.corral('server', 'list'), before)
+
+        # A new ID can take over the address of a failed server.
+        three.kill()
+        four.port, four.quorum_port, four.election_port = \
+            three.port, three.quorum_port, three.election_port
+        four.start().wait_until(lambda: listens(four.address), 'the port', 20)
+        one.corral('server', 'add', '--wait', '20s', e.line(four))
 
 
 def test_a_server_joins_a_single_server() -> None:

@@ -5,9 +5,10 @@
 #include "proto/members.h"
 #include "tools/corral/cli.h"
 
-/* Refuses to move a running voter to an address where no server answers. what
- * is the command name, and list is the current membership. Reports any error
- * and returns the exit status. */
+/* Refuses an address at which a server with another ID is running, and refuses
+ * to move a running voter to an address where no server answers. what is the
+ * command name, and list is the current membership. Reports any error and
+ * returns the exit status. */
 int cli_check_address(struct cli *cli, const char *what,
                       const struct member_list *list,
                       const struct member *member);

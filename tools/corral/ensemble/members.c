@@ -529,6 +529,9 @@ static int run_replace(struct cli *cli, const struct cli_args *args)
     if (status == CLI_OK && moves) {
         status = parse_member(&change, args->words[0], &member);
     }
+    if (status == CLI_OK && !cli_has_opt(args, OPTION_FORCE)) {
+        status = cli_check_address(cli, change.what, &change.list, &member);
+    }
     if (status == CLI_OK) {
         status = before->weight > 0 && member.weight > 0
                      ? replace_voter(&change, &member)
@@ -655,22 +658,21 @@ static int run_upgrade_finish(struct cli *cli, const struct cli_args *args)
     CLI_WAIT_OPTION(" and exit with status 121 (default: no limit)")
 
 static const struct cli_option wait_options[] = {WAIT_OPTION, {0}};
-static const struct cli_option add_options[] = {
+static const struct cli_option address_options[] = {
     WAIT_OPTION,
     CLI_ROW(OPTION_FORCE, "force",
-            .help = "move a running voter even if no server answers at its new "
-                    "address"),
+            .help = "skip the checks for a mistyped ID or address"),
     {0}};
 
 #define ADD_USAGE \
     "[--wait DURATION] [--force] ID=HOST:2888:3888[:observer][;PORT]..."
-#define REPLACE_USAGE "[--wait DURATION] ID[=HOST:2888:3888[;PORT]]"
+#define REPLACE_USAGE "[--wait DURATION] [--force] ID[=HOST:2888:3888[;PORT]]"
 
 const struct cli_command cli_member_commands[] = {
     {"server list", "", "List the servers of the ensemble and their addresses.",
      NULL, 0, 0, cli_members_list, .example = "server list"},
-    {"server add", ADD_USAGE, "Add servers to a running ensemble.", add_options,
-     1, -1, run_add,
+    {"server add", ADD_USAGE, "Add servers to a running ensemble.",
+     address_options, 1, -1, run_add,
      .example = CLI_OPERATOR_AUTH "server add '4=delta:2888:3888;2181'"},
     {"server remove", "[--wait DURATION] ID...",
      "Remove servers from the ensemble.", wait_options, 1, -1, run_remove,
@@ -682,9 +684,9 @@ const struct cli_command cli_member_commands[] = {
      wait_options, 1, 1, run_promote_or_demote,
      .example = CLI_OPERATOR_AUTH "server demote 4"},
     {"server replace", REPLACE_USAGE,
-     "Replace a failed server with a new, empty one.", wait_options, 1, 1,
+     "Replace a failed server with a new, empty one.", address_options, 1, 1,
      run_replace, .example = CLI_OPERATOR_AUTH "server replace 3"},
-    {"member add", ADD_USAGE, "Alias of 'server add'.", add_options, 1, -1,
+    {"member add", ADD_USAGE, "Alias of 'server add'.", address_options, 1, -1,
      run_add, .flags = CLI_HIDDEN},
     {"member remove", "[--wait DURATION] ID...", "Alias of 'server remove'.",
      wait_options, 1, -1, run_remove, .flags = CLI_HIDDEN},
@@ -693,7 +695,7 @@ const struct cli_command cli_member_commands[] = {
     {"member demote", "[--wait DURATION] ID", "Alias of 'server demote'.",
      wait_options, 1, 1, run_promote_or_demote, .flags = CLI_HIDDEN},
     {"member replace", REPLACE_USAGE, "Alias of 'server replace'.",
-     wait_options, 1, 1, run_replace, .flags = CLI_HIDDEN},
+     address_options, 1, 1, run_replace, .flags = CLI_HIDDEN},
     {"leader move", "[--wait DURATION] ID",
      "Transfer leadership to another voter.", wait_options, 1, 1,
      run_leader_move, .example = CLI_OPERATOR_AUTH "leader move 2"},

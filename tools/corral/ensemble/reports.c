@@ -82,6 +82,16 @@ int cli_redact_on_all_servers(struct cli *cli,
     return report_query_error(cli, err, why);
 }
 
+uint64_t cli_query_server_number(struct cli *cli, const char *address)
+{
+    struct server_login *logins = make_credentials(cli);
+    struct server_access access = make_server_access(cli, logins);
+    uint64_t number = servers_query_number(&access, address);
+
+    mem_free(logins);
+    return number;
+}
+
 bool cli_server_open(struct cli *cli, const char *hosts,
                      struct server_client *opened)
 {

@@ -17,6 +17,8 @@ int cli_fetch_reports(struct cli *cli, enum zk_op op, const char *query,
 int cli_redact_on_all_servers(struct cli *cli,
                               const struct forget_request *request,
                               struct reports *reports);
+/* Calls servers_query_number() with the options from the command line. */
+uint64_t cli_query_server_number(struct cli *cli, const char *address);
 /* Connects to the given hosts instead of those from the command line. Returns
  * true on success. The caller must close opened even after a failure. */
 bool cli_server_open(struct cli *cli, const char *hosts,
