@@ -1,8 +1,8 @@
 /* Compares every reply with the reference model.
  *
  * The zxid of a reply identifies the state that the reply shows. A sync, a
- * write and a rejected write take effect after everything that any client had
- * seen when the request was sent. */
+ * write and a rejected write take effect after everything that was committed
+ * when the request was sent. */
 #include "proto/find.h"
 #include "replica/replica.h"
 #include "tests/sim/client_internal.h"
@@ -133,7 +133,7 @@ static const char *check_accepted(const struct client *client,
         return "Acknowledged: it has another zxid";
     }
     if (ask->committed <= ask->seen) {
-        return "Linearizable: a write is older than what was seen";
+        return "Linearizable: a write is older than an earlier commit";
     }
     return ask->request.op == ZK_OP_CLOSE_SESSION ||
                    slice_equal(result, ask->expected)
@@ -214,9 +214,9 @@ static const char *check_rejected(const struct clients *clients,
         if ((code == ZK_QUOTA_EXCEEDED && outcome.may_exceed_quota) ||
             slice_equal(result, encode_result(&outcome.reply, view.arena)) ||
             matches_at_checked_time(&view, &ask->request, result)) {
-            return reply->zxid < ask->seen
-                       ? "Linearizable: a refusal is older than what was seen"
-                       : NULL;
+            return reply->zxid < ask->seen ? "Linearizable: a refusal is older "
+                                             "than an earlier commit"
+                                           : NULL;
         }
     } while (step_back(&view, oldest));
     return "Refused: the model predicts another result";
@@ -300,7 +300,7 @@ static const char *check_read(struct clients *clients, struct client *client,
     }
     if (ask->request.op != ZK_OP_HISTORY) {
         if (clients->linear && !client->read_only && reply->zxid < ask->seen) {
-            return "Linearizable: a read is older than what was seen";
+            return "Linearizable: a read is older than an earlier commit";
         }
         if (watches_take_read(clients, client, ask, reply)) {
             return NULL;
@@ -402,7 +402,7 @@ static const char *check_reply(struct clients *clients, struct client *client,
             return "Answer: a sync does not return its path";
         }
         return reply->zxid < ask->seen
-                   ? "Linearizable: a sync is older than what was seen"
+                   ? "Linearizable: a sync is older than an earlier commit"
                    : NULL;
     }
     if (request->op == ZK_OP_CLOSE_SESSION && reply->code != ZK_OK) {
