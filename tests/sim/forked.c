@@ -208,7 +208,7 @@ static uint64_t draw_seconds(uint64_t seed)
     if (load_is_in_seed(seed)) {
         return 8; /* All phases of the load must fit. */
     }
-    return prng_below(&prng, 32) == 0 ? 40 : draw_range(&prng, 4, 12);
+    return prng_below(&prng, 64) == 0 ? 40 : draw_range(&prng, 4, 12);
 }
 
 static void child(const struct plan *plan, struct shared *shared,

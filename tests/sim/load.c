@@ -17,7 +17,7 @@
 #include "tests/sim/load_traps.h"
 #include "tests/sim/sim_internal.h"
 
-#define SEEDS_PER_LOAD_SEED 16
+#define SEEDS_PER_LOAD_SEED 64
 #define DELAY_US_MAX SIM_SECOND /* The limit of the invariant Fairness. */
 
 #define LIGHT_CONNS 4

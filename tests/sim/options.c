@@ -81,7 +81,7 @@ void sim_options_draw(uint64_t seed, struct sim_options *options)
     options->history_bytes_max =
         prng_below(&prng, 3) == 0 ? 0 : draw_spread(&prng, 100, 20000);
     options->counter_max =
-        prng_below(&prng, 4) == 0 ? draw_spread(&prng, 16, 100) : 0;
+        prng_below(&prng, 4) == 0 ? draw_spread(&prng, 8, 60) : 0;
     options->slice_units =
         prng_below(&prng, 3) == 0 ? draw_spread(&prng, 4, 1000) : 0;
     options->session_timeout_ms = (int32_t)draw_spread(&prng, 500, 6000);
