@@ -555,9 +555,11 @@ void election_on_vote(struct zab *zab, size_t peer, const struct peer_msg *msg,
                                    .ends_wait = msg->vote.ends_wait,
                                    .witnesses = msg->vote.witnesses};
     /* Treat a vote for an unknown server or an observer as a vote for nobody
-     * (ZOOKEEPER-764). */
-    if (candidate != SIZE_MAX && (zab->peers[candidate].electable ||
-                                  members_peer_record_differs(zab, peer))) {
+     * (ZOOKEEPER-764), unless another record may make that server a voter. */
+    if (candidate != SIZE_MAX &&
+        (zab->peers[candidate].electable ||
+         members_peer_record_differs(zab, peer) ||
+         members_peer_record_differs(zab, candidate))) {
         from->vote.candidate = msg->vote.candidate;
     }
     if (zab->phase == ZAB_PHASE_ELECTION) {

@@ -98,9 +98,11 @@ static uint64_t supporters_of(const struct zab *zab, uint64_t candidate)
     }
     for (size_t i = 0; i < zab->peers_count; i++) {
         const struct zab_peer *peer = &zab->peers[i];
+        /* A later record may have given the vote to the peer's new disk. */
+        bool has_vote =
+            peer->electable || peer->vote.members > members_record_zxid(zab);
 
-        if (peer->known && peer->electable &&
-            peer->vote.candidate == candidate &&
+        if (peer->known && has_vote && peer->vote.candidate == candidate &&
             (epoch == 0 || peer->vote.epoch == epoch)) {
             found |= zab_bit(i);
         }

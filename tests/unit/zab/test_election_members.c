@@ -144,6 +144,39 @@ Test(zab_election_members, the_restart_wait_applies_to_both_lists)
     }
 }
 
+/* The leader has received a new disk. This server has missed the record, and in
+ * the second case, so has the leader's other follower. */
+Test(zab_election_members, nobody_waits_for_the_former_disk_of_the_leader)
+{
+    const zxid_t records[] = {zxid_make(3, 2), zxid_make(2, 8)};
+
+    restart_wait = ZAB_WAIT_UNLIMITED;
+    for (size_t i = 0; i < 2; i++) {
+        struct peer_msg msg = {.type = PEER_VOTE,
+                               .epoch = 3,
+                               .vote = {.candidate = 1,
+                                        .round = 1,
+                                        .state = PEER_ESTABLISHED,
+                                        .members = records[0],
+                                        .data = REPLACEMENT_DATA}};
+        struct zab_input input = {
+            .type = ZAB_IN_MESSAGE, .peer_id = 1, .message = &msg};
+
+        begin(true, true);
+        link_to(1, true);
+        link_to(2, true);
+        step(&input);
+        cr_assert_eq(vote.vote.state, PEER_LOOKING);
+        input.peer_id = msg.vote.data = 2;
+        msg.vote.state = PEER_FOLLOWING;
+        msg.vote.members = records[i];
+        step(&input);
+        cr_assert_eq(vote.vote.state, PEER_FOLLOWING);
+        cr_assert_eq(vote.vote.candidate, 1);
+        zab_destroy(zab);
+    }
+}
+
 /* It could not follow: its promises do not count. */
 Test(zab_election_members, the_vote_of_other_data_elects_nobody)
 {
