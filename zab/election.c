@@ -413,6 +413,18 @@ static bool retry_successor(struct zab *zab, struct zab_effects *effects)
     return peer->vote.state == PEER_FOLLOWING;
 }
 
+/* Returns true if our candidate already considers itself elected, but we are
+ * waiting for absent voters. A vote in a later round could then elect one of
+ * those voters as well, and the two would never support each other. */
+static bool is_waiting_with_elected_candidate(const struct zab *zab)
+{
+    size_t index = zab_member_index(zab, zab->election.vote.candidate);
+
+    return zab->restart.absent != 0 && index != SIZE_MAX &&
+           zab->peers[index].known &&
+           zab->peers[index].vote.state == PEER_LEADING;
+}
+
 /* Processes the latest VOTEs. Joins an existing leader if there is one, and
  * otherwise updates our vote and checks whether it has won. */
 static void evaluate_votes(struct zab *zab, struct zab_effects *effects)
@@ -434,7 +446,9 @@ static void evaluate_votes(struct zab *zab, struct zab_effects *effects)
         on_leader_elected(zab, zab->peers[leader].id, effects);
         return;
     }
-    join_latest_round(zab);
+    if (!is_waiting_with_elected_candidate(zab)) {
+        join_latest_round(zab);
+    }
     update_vote(zab);
     try_finish_election(zab, effects);
 }

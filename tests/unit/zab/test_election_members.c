@@ -177,6 +177,35 @@ Test(zab_election_members, nobody_waits_for_the_former_disk_of_the_leader)
     }
 }
 
+/* Servers 1 and 2 do not wait, as in release 0.4.0. If they took turns at being
+ * elected with our vote, one of them would always be absent. */
+Test(zab_election_members, a_waiting_voter_stays_with_its_elected_candidate)
+{
+    struct peer_msg msg = {.type = PEER_VOTE,
+                           .epoch = 3,
+                           .vote = {.candidate = 1,
+                                    .round = 1,
+                                    .state = PEER_LOOKING,
+                                    .members = zxid_make(2, 8),
+                                    .data = 1}};
+    const struct zab_input input = {
+        .type = ZAB_IN_MESSAGE, .peer_id = 1, .message = &msg};
+
+    restart_wait = ZAB_WAIT_UNLIMITED;
+    begin(true, true);
+    link_to(1, true);
+    link_to(2, true);
+    step(&input);
+    msg.vote.state = PEER_LEADING;
+    step(&input);
+    says(2, 2, 2, 2);
+    cr_assert_eq(vote.vote.round, 1);
+    cr_assert_eq(vote.vote.candidate, 1);
+    says(1, 1, 2, 1);
+    cr_assert_eq(vote.vote.round, 2);
+    zab_destroy(zab);
+}
+
 /* It could not follow: its promises do not count. */
 Test(zab_election_members, the_vote_of_other_data_elects_nobody)
 {
