@@ -279,6 +279,43 @@ static void update_witnesses(struct zab *zab, uint64_t connected)
     }
 }
 
+/* Returns the supporters that cannot be ahead of the candidate. If the
+ * candidate has restarted, a peer may still be supporting the previous process,
+ * which had a longer log. Such a peer does not name the candidate's zxid. */
+static uint64_t current_supporters_of(const struct zab *zab, uint64_t candidate)
+{
+    size_t index = zab_member_index(zab, candidate);
+    uint64_t found = supporters_of(zab, candidate);
+    const struct zab_peer *leader;
+
+    if (index == SIZE_MAX || index == zab->self) {
+        return found;
+    }
+    leader = &zab->peers[index];
+    if (leader->known && !leader->vote.restarted) {
+        return found;
+    }
+    for (size_t i = 0; i < zab->peers_count; i++) {
+        if (!leader->known || leader->vote.zxid == 0 ||
+            zab->peers[i].vote.zxid != leader->vote.zxid) {
+            found &= ~zab_bit(i);
+        }
+    }
+    return found | zab_bit(zab->self);
+}
+
+/* Returns true if the election has chosen a restarted server, and our log has
+ * not grown beyond the zxid that this server had in the election. */
+static bool has_elected_restarted(const struct zab *zab, uint64_t leader)
+{
+    size_t index = zab_member_index(zab, leader);
+
+    return index != SIZE_MAX &&
+           (restarted_servers(zab) & zab_bit(index)) != 0 &&
+           zab->election.vote.candidate == leader &&
+           zab->logged <= zab->election.vote.zxid;
+}
+
 void restart_wait_fill_vote(const struct zab *zab, struct zab_vote *vote)
 {
     if (zab->config.ticks_restart_wait == 0) {
@@ -291,8 +328,12 @@ void restart_wait_fill_vote(const struct zab *zab, struct zab_vote *vote)
         (zab->role != ZAB_LOOKING || zab->resigning)) {
         vote->witnesses = zab->restart.witness_ranks;
     }
-    vote->ends_wait = vote->candidate != 0 && restarted_servers(zab) != 0 &&
-                      can_end_wait(zab, supporters_of(zab, vote->candidate));
+    if (has_elected_restarted(zab, vote->candidate)) {
+        vote->zxid = zab->election.vote.zxid;
+    }
+    vote->ends_wait =
+        vote->candidate != 0 && restarted_servers(zab) != 0 &&
+        can_end_wait(zab, current_supporters_of(zab, vote->candidate));
 }
 
 /* ---- The wait */

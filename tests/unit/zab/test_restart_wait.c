@@ -223,6 +223,20 @@ Test(zab_restart_wait, one_absent_voter_can_replace_another_without_waiting)
     finish();
 }
 
+/* The restarted voter wins, and the proof needs both of its supporters. */
+Test(zab_restart_wait, two_voters_end_the_wait_of_a_restarted_candidate)
+{
+    begin(5);
+    stop(1);
+    stop(2);
+    write_value();
+    stop(5);
+    net_start(&net, 5);
+    net_run_until(&net, net_all_serve, ELECTION);
+    cr_assert_eq(net_leader(&net), 5);
+    finish();
+}
+
 Test(zab_restart_wait, a_partitioned_voter_does_not_end_the_wait)
 {
     for (unsigned resets = 0; resets < 2; resets++) {
@@ -235,6 +249,26 @@ Test(zab_restart_wait, a_partitioned_voter_does_not_end_the_wait)
         expect_wait(third);
         finish();
     }
+}
+
+/* The follower has not noticed that its leader has restarted, so it appears to
+ * support a candidate that has less than the follower has. */
+Test(zab_restart_wait, a_follower_of_the_previous_process_is_not_trusted)
+{
+    begin(3);
+    net_cut(&net, leader, third);
+    net_run(&net, 2 * ELECTION);
+    cr_assert_neq(net_propose(&net, leader), 0);
+    net_settle(&net);
+    net_hold(&net, leader, follower, true);
+    stop(leader);
+    net_cut(&net, leader, follower);
+    revert_disk(leader);
+    net_start(&net, leader);
+    net_join(&net, third, leader);
+    net_run(&net, ELECTION);
+    cr_assert_not(net_serving(&net, leader));
+    finish();
 }
 
 Test(zab_restart_wait, a_silent_voter_leaves_no_evidence)
