@@ -15,6 +15,7 @@
 
 struct expected {
     struct map_link link;
+    zxid_t zxid;
     uint32_t crc;
     bool missing; /* True if the record has not been found. */
 };
@@ -32,6 +33,25 @@ struct archive_check *archive_check_create(void)
     check->arena = arena_create(4096);
     map_init(&check->records, 1);
     return check;
+}
+
+struct archive_check *archive_check_copy(const struct archive_check *check)
+{
+    struct archive_check *copy;
+
+    if (check == NULL) {
+        return NULL;
+    }
+    copy = archive_check_create();
+    copy->missing_count = check->missing_count;
+    for (struct map_link *link = map_first(&check->records); link != NULL;
+         link = map_next(&check->records, link)) {
+        struct expected *record = ARENA_NEW(copy->arena, struct expected, 1);
+
+        *record = *MAP_ENTRY(link, struct expected, link);
+        map_add_number(&copy->records, &record->link, record->zxid);
+    }
+    return copy;
 }
 
 void archive_check_destroy(struct archive_check *check)
@@ -57,7 +77,8 @@ void archive_check_expect(struct archive_check *check, struct slice list,
             continue;
         }
         record = ARENA_NEW(check->arena, struct expected, 1);
-        *record = (struct expected){.crc = crc32c(0, payload), .missing = true};
+        *record = (struct expected){
+            .zxid = next, .crc = crc32c(0, payload), .missing = true};
         map_add_number(&check->records, &record->link, next);
         check->missing_count++;
     }

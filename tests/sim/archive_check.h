@@ -8,6 +8,8 @@
 struct archive_check;
 
 struct archive_check *archive_check_create(void);
+/* Returns NULL if check is NULL. */
+struct archive_check *archive_check_copy(const struct archive_check *check);
 void archive_check_destroy(struct archive_check *check); /* Accepts NULL. */
 /* Notes that the log records in the list, up to zxid, must appear in the
  * archive. */

@@ -199,8 +199,7 @@ static void begin(struct sim *sim, struct server *server, struct prng *prng)
     if (number == 0 || prng_below(prng, 3) == 0) {
         number = (unsigned)member->id;
         replaced = machine_of(sim, member);
-        /* The other members must be able to go on without the old machine. */
-        if (replaced == 0 || !faults_may_lose(sim, replaced)) {
+        if (replaced == 0 || !damage_choose(sim, replaced)) {
             return;
         }
         if (member->weight > 0 && member->data == 0) {
@@ -417,10 +416,30 @@ void change_heal(struct sim *sim)
     }
 }
 
+/* Returns true if the leader must write a membership record by itself. */
+static bool supports_records(const struct sim *sim)
+{
+    size_t members = checker_members(sim->checker)->now.count;
+
+    for (unsigned id = 1; id <= sim->servers_count; id++) {
+        const struct server *server = &sim->servers[id];
+
+        if (server->up && server->version < PEER_VERSION_STATIC_MEMBERS) {
+            return false;
+        }
+    }
+    return sim->config.data_is_new && members > 1 &&
+           members <= MEMBERS_RECORD_MAX;
+}
+
 bool change_is_settled(const struct sim *sim, char *why, size_t why_size)
 {
     const struct members *members = checker_members(sim->checker);
 
+    if (checker_members_zxid(sim->checker) == 0 && supports_records(sim)) {
+        (void)snprintf(why, why_size, "there is no membership record");
+        return false;
+    }
     if (edit_is_pending(sim)) {
         (void)snprintf(why, why_size, "the edited voters are not adopted");
         return false;
@@ -578,7 +597,7 @@ void change_draw(struct sim *sim, struct prng *prng, struct draft *draft)
     }
 }
 
-bool change_is_tolerable(const struct sim *sim, const struct members *change)
+bool change_shares_vote(const struct sim *sim, const struct members *change)
 {
     for (unsigned id = 1; id <= sim->servers_count; id++) {
         const struct server *server = &sim->servers[id];
@@ -588,8 +607,8 @@ bool change_is_tolerable(const struct sim *sim, const struct members *change)
         if (!server->spare && change_machine(sim, server->number) != id &&
             now != NULL && now->weight > 0 &&
             (old == NULL || old->weight == 0)) {
-            return false;
+            return true;
         }
     }
-    return faults_can_count(sim, change);
+    return false;
 }

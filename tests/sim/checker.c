@@ -28,7 +28,11 @@ void checker_destroy(struct checker *c)
     for (unsigned i = 0; i <= c->servers_count; i++) {
         runs_finish(&c->servers[i].asked);
         runs_finish(&c->servers[i].durable_log);
-        runs_finish(&c->servers[i].ghost);
+        runs_finish(&c->servers[i].copy.log);
+        for (size_t k = 0; k < c->servers[i].lost_count; k++) {
+            runs_finish(&c->servers[i].lost[k].log);
+        }
+        mem_free(c->servers[i].lost);
     }
     checker_log_finish(c);
     checker_session_finish(c);
@@ -137,18 +141,25 @@ void checker_died(struct checker *c, unsigned server)
     c->servers[server].role = ZAB_LOOKING;
 }
 
+static void save_disk(const struct server *s, struct past_disk *disk)
+{
+    disk->identity = s->identity;
+    runs_copy(&disk->log, &s->durable_log);
+    disk->accepted = s->accepted;
+    disk->current = s->current;
+}
+
 void checker_wiped(struct checker *c, unsigned server)
 {
     struct server *s = &c->servers[server];
-    struct runs durable_log = s->durable_log;
 
     /* The old disk still counts for servers that have counted on it. The disk
      * of a recovering server does not, if it is wiped again. */
     if (s->current != 0) {
-        s->durable_log = s->ghost;
-        s->ghost = durable_log;
-        s->ghost_current = s->current;
-        s->before = s->identity;
+        s->lost = mem_grow(s->lost, &s->lost_capacity, s->lost_count + 1,
+                           sizeof(s->lost[0]));
+        s->lost[s->lost_count] = (struct past_disk){0};
+        save_disk(s, &s->lost[s->lost_count++]);
     }
     runs_reset(&s->durable_log, 0);
     runs_reset(&s->asked, 0);
@@ -157,6 +168,22 @@ void checker_wiped(struct checker *c, unsigned server)
     s->current = s->current_asked = 0;
     s->counted = 0;
     s->own = 0;
+}
+
+void checker_disk_copied(struct checker *c, unsigned server)
+{
+    save_disk(&c->servers[server], &c->servers[server].copy);
+}
+
+void checker_disk_reverted(struct checker *c, unsigned server)
+{
+    struct server *s = &c->servers[server];
+
+    checker_wiped(c, server);
+    runs_copy(&s->durable_log, &s->copy.log);
+    runs_copy(&s->asked, &s->copy.log);
+    s->accepted = s->accepted_asked = s->copy.accepted;
+    s->current = s->current_asked = s->copy.current;
 }
 
 void checker_durable(struct checker *c, unsigned server,

@@ -29,10 +29,13 @@ const struct members *checker_members_at(const struct checker *checker,
 /* Returns the zxid of the last committed record up to `zxid` if that record is
  * dynamic, and otherwise 0. */
 zxid_t checker_dynamic_zxid(const struct checker *checker, zxid_t zxid);
+/* Returns the last record in the server's history, or NULL if there is none. */
+const struct members *checker_record_of(const struct checker *checker,
+                                        unsigned server);
 /* True if a record that may still be valid lists the member. */
 bool checker_names(const struct checker *checker, uint64_t number,
                    uint64_t data_id);
-/* A condition that is checked for each member; wiped: for the disk that it had
+/* A condition that is checked for each member; wiped: for the disks that it had
  * before. */
 typedef bool (*checker_has_it)(const void *context, unsigned server,
                                bool wiped);
@@ -43,7 +46,8 @@ bool checker_members_have(const struct checker *checker,
 /* The same for a quorum by the members that the server knows. */
 bool checker_quorum_has(const struct checker *checker, unsigned server,
                         checker_has_it has, const void *context);
-/* The same for each record that may still be valid. */
+/* The same for the last committed record, and for each later record that is in
+ * a server's log. */
 bool checker_each_has(const struct checker *checker, checker_has_it has,
                       const void *context);
 
@@ -52,6 +56,9 @@ void checker_started(struct checker *checker, unsigned server,
                      const struct durable_state *durable);
 void checker_died(struct checker *checker, unsigned server);
 void checker_wiped(struct checker *checker, unsigned server);
+/* The server's disk is copied, or reverts to the last copy. */
+void checker_disk_copied(struct checker *checker, unsigned server);
+void checker_disk_reverted(struct checker *checker, unsigned server);
 /* An op is durable now: no crash loses it. */
 void checker_durable(struct checker *checker, unsigned server,
                      const struct store_op *op);

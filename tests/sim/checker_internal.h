@@ -67,13 +67,23 @@ struct sync_proof {
     bool heard[SIM_SERVERS_MAX + 1];
 };
 
+/* The durable contents of a disk at an earlier time. */
+struct past_disk {
+    struct identity identity;
+    struct runs log;
+    uint32_t accepted, current;
+};
+
 struct server {
-    struct identity identity, before; /* before: identity of the ghost */
-    uint32_t ghost_current;
+    struct identity identity;
+    /* The disks that were wiped or reverted. Their acknowledgments may still be
+     * counted. */
+    struct past_disk *lost;
+    size_t lost_count, lost_capacity;
+    struct past_disk copy;   /* the target of a rollback */
     uint32_t life;           /* number of processes so far */
     struct runs asked;       /* log as requested from the disk */
     struct runs durable_log; /* log that the worst crash would leave now */
-    struct runs ghost;       /* durable_log before the disk was wiped */
     unsigned cuts; /* TRUNCATE and SNAP_END requested and not durable */
     zxid_t snap_asked, snap_durable; /* of SNAP_BEGIN */
     uint32_t accepted_asked, current_asked, accepted, current;

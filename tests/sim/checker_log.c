@@ -157,9 +157,13 @@ static bool is_on_disk(const void *question, unsigned server, bool wiped)
     const struct server *s = &q->checker->servers[server];
     zxid_t zxid = q->zxid;
 
-    return wiped
-               ? runs_has(&s->ghost, zxid)
-               : runs_has(&s->durable_log, zxid) || zxid < s->durable_log.base;
+    for (size_t i = 0; wiped && i < s->lost_count; i++) {
+        if (runs_has(&s->lost[i].log, zxid)) {
+            return true;
+        }
+    }
+    return !wiped &&
+           (runs_has(&s->durable_log, zxid) || zxid < s->durable_log.base);
 }
 
 /* Returns true if a quorum satisfies the condition. Also accepts the previous
@@ -181,7 +185,12 @@ static bool has_taken_up(const void *question, unsigned server, bool wiped)
     const struct question *q = question;
     const struct server *s = &q->checker->servers[server];
 
-    return (wiped ? s->ghost_current : s->current) >= q->epoch;
+    for (size_t i = 0; wiped && i < s->lost_count; i++) {
+        if (s->lost[i].current >= q->epoch) {
+            return true;
+        }
+    }
+    return !wiped && s->current >= q->epoch;
 }
 
 bool checker_log_apply(struct checker *c, zxid_t zxid,

@@ -119,6 +119,25 @@ const struct members *checker_rule(const struct checker *c, unsigned server,
     return &last_roll(c, &c->servers[server].asked, upto)->members;
 }
 
+const struct members *checker_record_of(const struct checker *c,
+                                        unsigned server)
+{
+    const struct members *members =
+        checker_rule(c, server, runs_last(&c->servers[server].asked));
+
+    return members == &c->rolls[0].members ? NULL : members;
+}
+
+static bool had_disk_of(const struct server *s, const struct member *member)
+{
+    for (size_t i = 0; i < s->lost_count; i++) {
+        if (is_of(&s->lost[i].identity, member)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool member_has(const struct checker *c, const struct member *member,
                        checker_has_it has, const void *context)
 {
@@ -126,7 +145,7 @@ static bool member_has(const struct checker *c, const struct member *member,
         const struct server *s = &c->servers[id];
 
         if ((is_of(&s->identity, member) && has(context, id, false)) ||
-            (is_of(&s->before, member) && has(context, id, true))) {
+            (had_disk_of(s, member) && has(context, id, true))) {
             return true;
         }
     }
@@ -182,13 +201,25 @@ bool checker_quorum_has(const struct checker *c, unsigned server,
         context);
 }
 
+static bool is_in_a_log(const struct checker *c, zxid_t zxid)
+{
+    for (unsigned id = 1; id <= c->servers_count; id++) {
+        if (runs_has(&c->servers[id].asked, zxid)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool checker_each_has(const struct checker *c, checker_has_it has,
                       const void *context)
 {
     zxid_t from = checker_members_zxid(c);
 
     for (size_t i = 0; i < c->rolls_count; i++) {
-        if (c->rolls[i].zxid >= from &&
+        zxid_t zxid = c->rolls[i].zxid;
+
+        if ((zxid == from || (zxid > from && is_in_a_log(c, zxid))) &&
             !checker_members_have(c, &c->rolls[i].members, has, context)) {
             return false;
         }

@@ -32,11 +32,15 @@ static bool has_confirmed(const void *context, unsigned server, bool wiped)
 {
     const struct confirmation *confirmation = context;
     const struct server *servers = confirmation->checker->servers;
+    const bool *heard = servers[confirmation->leader].sync.heard;
     const struct server *s = &servers[server];
 
-    return server == confirmation->leader ||
-           servers[confirmation->leader]
-               .sync.heard[wiped ? s->before.number : s->identity.number];
+    for (size_t i = 0; wiped && i < s->lost_count; i++) {
+        if (heard[s->lost[i].identity.number]) {
+            return true;
+        }
+    }
+    return server == confirmation->leader || heard[s->identity.number];
 }
 
 void checker_sync_replied(struct checker *c, unsigned server,

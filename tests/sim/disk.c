@@ -117,6 +117,41 @@ void disk_wipe(struct disk *disk)
     }
 }
 
+struct disk *disk_copy(const struct disk *disk)
+{
+    struct disk *copy;
+
+    if (disk->real != NULL && !real_store_can_copy(disk->real)) {
+        return NULL;
+    }
+    copy = MEM_NEW(struct disk);
+    lanes_init(&copy->lanes);
+    copy->model = disk_model_copy(disk->model);
+    if (disk->real != NULL) {
+        copy->real = real_store_copy(disk->real, copy->model);
+    }
+    return copy;
+}
+
+void disk_revert(struct disk *disk, struct disk *copy)
+{
+    struct disk_model *model = disk->model;
+    struct real_store *real = disk->real;
+
+    CHECK(lanes_count(&disk->lanes) == 0);
+    disk->model = copy->model;
+    disk->real = copy->real;
+    copy->model = model;
+    copy->real = real;
+    disk_destroy(copy);
+}
+
+bool disk_is_empty(const struct disk *disk)
+{
+    return disk_model_log_count(disk->model) == 0 &&
+           disk_model_checkpoint(disk->model) == 0;
+}
+
 const struct durable_state *disk_durable(struct disk *disk)
 {
     const struct durable_state *recovered =
@@ -149,19 +184,6 @@ bool disk_is_low(const struct disk *disk)
     return disk->real != NULL ? real_store_is_low(disk->real) : disk->low;
 }
 
-/* Returns true if corrald would quarantine corrupt data instead of refusing to
- * start. */
-static bool lists_other_voter(const struct server *server)
-{
-    for (size_t i = 0; i < server->files_count; i++) {
-        if (server->files[i].id != server->number &&
-            server->files[i].weight > 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 void disk_inject_fault(struct sim *sim, struct prng *prng)
 {
     struct server *server =
@@ -169,8 +191,8 @@ void disk_inject_fault(struct sim *sim, struct prng *prng)
 
     if (server->up && server->disk->real != NULL) {
         real_store_inject_fault(server->disk->real, prng,
-                                lists_other_voter(server) &&
-                                    faults_may_lose(sim, server->id));
+                                server_lists_other_voter(server) &&
+                                    damage_choose(sim, server->id));
         sim->events++;
     }
 }

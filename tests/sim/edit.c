@@ -155,7 +155,7 @@ static bool is_usable(const struct sim *sim, const struct member_list *list,
     /* A file with a single line configures a standalone server. */
     return list->count > 1 && voters > 0 && voters <= VOTERS_MAX &&
            !members_model_same_voters(&change.old, list) &&
-           change_is_tolerable(sim, &change);
+           !change_shares_vote(sim, &change);
 }
 
 /* Writes a new revision that adds, removes, demotes or exchanges a voter. */
@@ -210,12 +210,19 @@ void edit_restart_outdated(struct sim *sim, struct prng *prng)
 {
     struct server *server =
         server_of(sim, 1 + (unsigned)prng_below(prng, sim->servers_count));
+    size_t revision;
 
-    if (sim->edits.count > 1 && has_committed_record(server)) {
-        sim_count(sim, "restarts with an outdated zoo.cfg");
-        restart_with(sim, server,
-                     (size_t)prng_below(prng, sim->edits.count - 1));
+    if (sim->edits.count == 1 || server->spare) {
+        return;
     }
+    revision = (size_t)prng_below(prng, sim->edits.count - 1);
+    /* Data without a record dates from the time of the first revision. */
+    if (disk_whole(server->disk) &&
+        checker_record_of(sim->checker, server->id) == NULL) {
+        revision = 0;
+    }
+    sim_count(sim, "restarts with an outdated zoo.cfg");
+    restart_with(sim, server, revision);
 }
 
 void edit_finish(struct sim *sim)
@@ -240,25 +247,6 @@ void edit_note_start(struct sim *sim, const struct server *server)
             sim->edits.revisions[i].users |= UINT64_C(1) << server->number;
         }
     }
-}
-
-bool edit_tolerates_loss(const struct sim *sim, unsigned lost)
-{
-    struct member_list latest = latest_revision(sim);
-
-    if (!is_edited(sim)) {
-        return true;
-    }
-    for (unsigned id = 1; id <= sim->servers_count; id++) {
-        const struct server *server = &sim->servers[id];
-        struct member_list files = files_list(server);
-
-        if (server->up && !server->files_of_record &&
-            !faults_quorum_remains(sim, &files, lost)) {
-            return false;
-        }
-    }
-    return faults_quorum_remains(sim, &latest, lost);
 }
 
 static bool majority_is_among(const struct member_list *list, uint64_t numbers)

@@ -15,12 +15,6 @@
 #define BURST_US (200 * SIM_MS)
 #define OUTAGE_US (300 * SIM_MS)
 
-/* All servers but one. */
-struct but {
-    const struct sim *sim;
-    unsigned id;
-};
-
 /* ---- kinds of fault */
 
 /* Draws a server; an elected one, whether or not it leads yet, more often than
@@ -211,43 +205,12 @@ static void restart(struct sim *sim, struct prng *prng)
     }
 }
 
-static bool is_whole(const void *context, unsigned id, bool wiped)
-{
-    const struct but *but = context;
-    const struct server *server = &but->sim->servers[id];
-    const struct zab *zab = server_zab(server);
-
-    /* Only one machine answers to a number. */
-    return !wiped && id != but->id &&
-           change_machine(but->sim, server->number) == id &&
-           disk_whole(server->disk) && change_may_lead(server) &&
-           (zab == NULL || !zab_is_recovering(zab));
-}
-
-bool faults_quorum_remains(const struct sim *sim,
-                           const struct member_list *members, unsigned lost)
-{
-    struct but but = {sim, lost};
-
-    return checker_members_have(
-        sim->checker, &(struct members){.now = *members}, is_whole, &but);
-}
-
-bool faults_may_lose(const struct sim *sim, unsigned id)
-{
-    struct but but = {sim, id};
-
-    return operators_tolerate_loss(sim->operators, id) &&
-           edit_tolerates_loss(sim, id) &&
-           checker_each_has(sim->checker, is_whole, &but);
-}
-
 static void wipe(struct sim *sim, struct prng *prng)
 {
     struct server *server =
         server_of(sim, draw_range(prng, 1, sim->servers_count));
 
-    if (server->spare || !faults_may_lose(sim, server->id)) {
+    if (server->spare || !damage_choose(sim, server->id)) {
         return;
     }
     sim_count(sim, "disks replaced");
@@ -388,6 +351,9 @@ static void fault_do(struct sim *sim, const struct fault *fault)
         case FAULT_OUTDATED:
             edit_restart_outdated(sim, &prng);
             break;
+        case FAULT_ROLLBACK:
+            damage_roll_back(sim, &prng);
+            break;
         case FAULT_KINDS_COUNT:
             UNREACHABLE();
     }
@@ -479,15 +445,6 @@ void faults_break_links(struct sim *sim, unsigned leader)
     }
 }
 
-/* Copies may be lost only as far as the guarantee holds: a quorum of other
- * members, each with data, has made an epoch current. */
-bool faults_can_count(const struct sim *sim, const struct members *members)
-{
-    struct but none = {sim, 0};
-
-    return checker_members_have(sim->checker, members, is_whole, &none);
-}
-
 /* A tree that differs from the leader's would be a bug. To test the reaction,
  * the server receives a wrong digest of the leader's, for a zxid that it has
  * reached: then its own tree is correct for the checkers. */
@@ -498,7 +455,7 @@ void faults_digest(struct sim *sim, const struct server *server,
 
     inspect_point(server->replica, &point);
     if (sim->calm || !point.whole || point.zxid < msg->zxid ||
-        !faults_may_lose(sim, server->id)) {
+        !damage_choose(sim, server->id)) {
         return;
     }
     sim->lie_due = false;
@@ -517,6 +474,7 @@ void sim_lose_all(struct sim *sim)
         server_die(sim, server_of(sim, id), true);
         disk_wipe(server_of(sim, id)->disk);
     }
+    damage_reset(sim);
     checker_destroy(sim->checker);
     sim->checker = checker_create(sim, sim->servers_count);
     checker_founded(sim->checker, sim->members,
@@ -562,6 +520,7 @@ static uint32_t rate_of(const struct sim_faults *faults, enum fault_kind kind)
         [FAULT_STORAGE] = faults->storage,
         [FAULT_EDIT] = faults->edit,
         [FAULT_OUTDATED] = faults->outdated,
+        [FAULT_ROLLBACK] = faults->rollback,
     };
 
     return rates[kind];
@@ -606,6 +565,7 @@ void faults_tick(struct sim *sim)
     if (sim->calm) {
         return;
     }
+    damage_update(sim);
     sim->fault_tick++;
     if (sim_leader(sim) != 0) {
         sim->led_us = sim->now_us;

@@ -29,6 +29,7 @@ tests_sim_libsim_a_SOURCES = \
 	tests/sim/client_work.c \
 	tests/sim/feature_set.c tests/sim/feature_set.h \
 	tests/sim/inspection.c tests/sim/inspection.h \
+	tests/sim/damage.c \
 	tests/sim/disk.c \
 	tests/sim/faults.c \
 	tests/sim/history.c tests/sim/history_internal.h \

@@ -40,11 +40,6 @@ bool operators_settle(struct operators *all);
  * still propose. *cursor must be 0 at first. Returns NULL after the last. */
 const struct member_list *operators_next_request(const struct operators *all,
                                                  size_t *cursor);
-/* Returns true if the pending membership requests leave a quorum that does not
- * depend on the disk of server `lost`. Checks each request against the current
- * members and against the planned result of every other request, but does not
- * check longer sequences of requests. */
-bool operators_tolerate_loss(const struct operators *all, unsigned lost);
 /* Observes a store operation, in order to collect the parts of a restore. */
 void operators_on_store_op(struct operators *all, unsigned server,
                            const struct store_op *op);

@@ -12,8 +12,6 @@
 #define REQUEST_LIFETIME_US (30 * SIM_SECOND)
 #define TRANSFER_US (200 * SIM_MS)
 #define COMMAS_TOO_MANY 300U
-/* No epoch has this many transactions, so a wrong version is never an mzxid. */
-#define WRONG_VERSION_OFFSET 10000000
 
 struct change_request {
     struct change_spec spec;
@@ -111,6 +109,23 @@ static bool stayed_ready(const struct task *task,
            now.synchronizations == before->synchronizations;
 }
 
+/* Returns true if the version that the operator has made up for the request may
+ * have become the mzxid of /zookeeper/config by this zxid. */
+static bool guessed_mzxid(struct sim *sim, const struct change_request *request,
+                          zxid_t zxid)
+{
+    zxid_t guess = (zxid_t)request->spec.version;
+    const struct model_state *config;
+
+    if (request->spec.version == request->config_mzxid ||
+        request->spec.version == request->config_version || guess > zxid ||
+        !checker_is_committed(sim->checker, guess)) {
+        return false;
+    }
+    config = model_at(checker_model(sim->checker), CONFIG_PATH, guess);
+    return config == NULL || config->mzxid == guess;
+}
+
 /* Returns the version of the membership as of a zxid, or -1 if it is unknown.
  * Before the first dynamic record, it is whatever a leader has published. If
  * the request names the znode's mzxid, returns that zxid instead. */
@@ -128,6 +143,9 @@ static int64_t version_at(struct sim *sim, const struct change_request *request,
         return config != NULL && (int64_t)config->mzxid == request->config_mzxid
                    ? request->config_mzxid
                    : -1;
+    }
+    if (guessed_mzxid(sim, request, zxid)) {
+        return -1;
     }
     if (record != 0) {
         return (int64_t)record;
@@ -244,7 +262,7 @@ void members_task_committed(struct operators *all, zxid_t zxid,
     }
 }
 
-static const struct change_request *next_pending(const struct operators *all,
+const struct member_list *operators_next_request(const struct operators *all,
                                                  size_t *cursor)
 {
     while (*cursor < all->changes_count) {
@@ -254,80 +272,12 @@ static const struct change_request *next_pending(const struct operators *all,
         if (all->sim->now_us - request->sent_us > REQUEST_LIFETIME_US) {
             break;
         }
-        if (request->joint == 0 && !request->rejected) {
-            return request;
-        }
-    }
-    return NULL;
-}
-
-const struct member_list *operators_next_request(const struct operators *all,
-                                                 size_t *cursor)
-{
-    const struct change_request *request;
-
-    while ((request = next_pending(all, cursor)) != NULL) {
-        if (request->planned.count > 0) {
+        if (request->planned.count > 0 && request->joint == 0 &&
+            !request->rejected) {
             return &request->planned;
         }
     }
     return NULL;
-}
-
-/* Returns true if a quorum remains without the disk of server `lost` when
- * another change overtakes the request and results in `base`. A request for a
- * particular version is rejected in that case, whereas an invalid request may
- * become valid. `base` is empty if the other request was invalid when it was
- * sent. */
-static bool is_safe_after(const struct sim *sim,
-                          const struct change_request *request,
-                          const struct member_list *base, unsigned lost)
-{
-    struct member_list result;
-    struct draft next;
-
-    if (base->count == 0 || request->spec.version != -1 ||
-        members_model_apply(&sim->options, &request->spec, base, -1, &next)
-                .count > 0) {
-        return true;
-    }
-    result = draft_list(&next);
-    return faults_quorum_remains(sim, &result, lost);
-}
-
-/* Checks the request together with each pending request, in both orders. */
-static bool is_safe_with_pending(const struct operators *all,
-                                 const struct change_request *request,
-                                 unsigned lost)
-{
-    const struct change_request *other;
-    size_t cursor = 0;
-
-    while ((other = next_pending(all, &cursor)) != NULL) {
-        if (!is_safe_after(all->sim, request, &other->planned, lost) ||
-            !is_safe_after(all->sim, other, &request->planned, lost)) {
-            return false;
-        }
-    }
-    return true;
-}
-
-bool operators_tolerate_loss(const struct operators *all, unsigned lost)
-{
-    const struct sim *sim = all->sim;
-    const struct change_request *request;
-    size_t cursor = 0;
-
-    while ((request = next_pending(all, &cursor)) != NULL) {
-        if ((request->planned.count > 0 &&
-             !faults_quorum_remains(sim, &request->planned, lost)) ||
-            !is_safe_after(sim, request, &checker_members(sim->checker)->now,
-                           lost) ||
-            !is_safe_with_pending(all, request, lost)) {
-            return false;
-        }
-    }
-    return true;
 }
 
 /* ---- replies */
@@ -623,8 +573,7 @@ static void on_config(struct task *task, const struct client_reply *reply)
         request->spec.version = task_draw(task, 3) == 0
                                     ? request->config_mzxid
                                     : request->config_version;
-        request->spec.version +=
-            task_draw(task, 8) == 0 ? WRONG_VERSION_OFFSET : 0;
+        request->spec.version += task_draw(task, 8) == 0 ? 1 : 0;
     }
     draw_spec(task, &change.old, &request->spec);
     /* A reconfig needs only the permission to write /zookeeper/config. */
@@ -637,8 +586,7 @@ static void on_config(struct task *task, const struct client_reply *reply)
             .count == 0) {
         request->planned = change.now = keep_list(task, &next);
     }
-    if ((change.now.count > 0 && !change_is_tolerable(task->sim, &change)) ||
-        !is_safe_with_pending(all, request, 0)) {
+    if (change_shares_vote(task->sim, &change)) {
         task_finish(task);
         return;
     }

@@ -100,4 +100,5 @@ void sim_options_draw(uint64_t seed, struct sim_options *options)
     disk_draw_options(options);
     operators_draw_options(options);
     features_draw(options);
+    damage_draw_options(options);
 }

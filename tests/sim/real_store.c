@@ -35,6 +35,7 @@ struct real_store {
     size_t spill_bytes; /* 0 selects the store's default. */
     struct simfs *fs;
     struct store *store; /* NULL before the first start and after a wipe. */
+    uint64_t salt;       /* Identifies the log of a closed store, or is 0. */
     struct store_oracle *oracle;
     struct archive_check *archive; /* NULL if archiving is disabled. */
     bool used; /* True if operations have run since the store was opened. */
@@ -177,6 +178,28 @@ void real_store_wipe(struct real_store *real)
         create_empty_disk(real);
     }
     real->suspect = real->ever_suspect = false;
+    real->salt = 0;
+}
+
+bool real_store_can_copy(const struct real_store *real)
+{
+    return real->store != NULL && !real->store->failed &&
+           !real_store_has_fault(real);
+}
+
+struct real_store *real_store_copy(const struct real_store *real,
+                                   struct disk_model *model)
+{
+    struct real_store *copy = MEM_NEW(struct real_store);
+
+    *copy = *real;
+    copy->model = model;
+    copy->fs = simfs_copy(real->fs);
+    copy->store = NULL;
+    copy->salt = real->store->state.salt;
+    copy->archive = archive_check_copy(real->archive);
+    copy->oracle = store_oracle_copy(real->oracle, model, copy->archive);
+    return copy;
 }
 
 /* ---- Failures */
@@ -336,7 +359,7 @@ void real_store_open(struct real_store *real, unsigned id)
         real->id = id;
         real->options.server_id = id;
         enter(real);
-        (void)recover(real, 0, NULL, 0);
+        (void)recover(real, real->salt, NULL, 0);
         leave();
     }
 }

@@ -21,6 +21,12 @@ void real_store_destroy(struct real_store *real); /* Accepts NULL. */
 void real_store_open(struct real_store *real, unsigned id);
 /* Removes all data, and leaves the store closed. */
 void real_store_wipe(struct real_store *real);
+/* Returns true if the store is open and no storage fault is in progress. */
+bool real_store_can_copy(const struct real_store *real);
+/* Returns a closed store with a snapshot of the files. Borrows the model, which
+ * must be a copy of the original's model. */
+struct real_store *real_store_copy(const struct real_store *real,
+                                   struct disk_model *model);
 /* Returns the state that the store has recovered, or NULL if the store is
  * closed or has executed operations since. */
 const struct durable_state *real_store_durable(const struct real_store *real);

@@ -135,6 +135,7 @@ void recovery_new_ensemble(struct sim *sim, struct prng *prng)
     }
     sim_trace(sim, survivor->id, "! forms a new ensemble");
     sim_count(sim, "new ensembles");
+    damage_reset(sim);
     memcpy(cluster_id, disk_durable(survivor->disk)->cluster_id,
            sizeof(cluster_id));
     checker_recovery_begin(sim->checker, survivor->id,

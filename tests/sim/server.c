@@ -48,6 +48,7 @@ void server_finish(struct sim *sim, struct server *server)
     cost_destroy_replica(&server->cost, server->replica);
     replica_effects_deinit(&server->effects);
     disk_destroy(server->disk);
+    disk_destroy(server->rollback.copy);
     mem_free(server->ops);
     mem_free(server->held);
 }
@@ -64,6 +65,17 @@ bool server_is_fed(const struct server *server)
     return server->fed &&
            (zab == NULL ||
             !zab_member_is_voter(zab, zab_member_index(zab, server->number)));
+}
+
+bool server_lists_other_voter(const struct server *server)
+{
+    for (size_t i = 0; i < server->files_count; i++) {
+        if (server->files[i].id != server->number &&
+            server->files[i].weight > 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 size_t server_members(const struct server *server)
@@ -191,6 +203,7 @@ static bool carry_out_one(struct sim *sim, struct server *server, size_t index)
             if (!e->feeds && e->message.observer != 0) {
                 sim_count(sim, "messages of observers through followers");
             }
+            damage_on_message(sim, server, &e->message);
             checker_sent(sim->checker, server->id, e);
             sim_peer_send_effect(sim, server, e, index);
             break;
@@ -285,6 +298,7 @@ static void look_ahead(struct sim *sim, struct server *server, size_t from)
             sim_conn_look_ahead(sim, e);
         } else if (e->type == REPLICA_FATAL && !server->fatal) {
             server->fatal = true;
+            damage_on_fatal(sim, server);
             sim_fail(sim, "Fatal: server %u: %s %.*s", server->id, e->log.event,
                      (int)e->log.text.len, (const char *)e->log.text.ptr);
         }
@@ -573,6 +587,7 @@ void server_start(struct sim *sim, struct server *server)
     server->role_traced = ZAB_LOOKING;
     checker_is(sim->checker, server->id, server->number, server->data_id);
     checker_started(sim->checker, server->id, &durable);
+    damage_update(sim);
     if (sim->histories != NULL) {
         histories_started(sim->histories, server->id);
     }

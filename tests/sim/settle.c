@@ -9,6 +9,8 @@
 #define POWER_CUT_US (3 * SIM_SECOND)
 #define BREAKS_MAX 20
 #define SETTLE_US (30 * SIM_SECOND)
+/* How long a run continues without a leader if no progress is owed. */
+#define STALL_US (5 * SIM_SECOND)
 #define LOOK_US (10 * SIM_MS)
 /* The leader must have received an ACK after this time, if the last message
  * from the server is at most HEARD_TICKS old. */
@@ -213,6 +215,9 @@ bool sim_must_settle(struct sim *sim)
 {
     char why[256] = "";
 
+    if (sim->failed) {
+        return false;
+    }
     sim_heal_all(sim);
     if (sim->options.power_cut) {
         power_cut(sim);
@@ -222,11 +227,19 @@ bool sim_must_settle(struct sim *sim)
         sim->breaks_due = draw(sim, PRNG_FAULTS, 1, BREAKS_MAX);
     }
     while (!sim->failed && !settled(sim, why, sizeof(why))) {
-        if (sim->now_us >= sim->calm_since_us + SETTLE_US) {
+        uint64_t calm_us = sim->now_us - sim->calm_since_us;
+
+        if (calm_us >= (is_led(sim) ? SETTLE_US : STALL_US) &&
+            !damage_owes_progress(sim)) {
+            sim_end(sim, "runs ended by a stall that the guarantees allow");
+            return false;
+        }
+        if (calm_us >= SETTLE_US) {
             sim_fail(sim, "Liveness: after 30 s without faults %s", why);
             return false;
         }
         (void)sim_run(sim, LOOK_US);
+        damage_update(sim);
         edit_finish(sim);
         check_commits(sim);
     }

@@ -29,6 +29,8 @@ static void bound_silence(struct sim *sim)
 /* In some runs limits are small. */
 static void config_draw(struct sim *sim)
 {
+    static const uint32_t restart_waits[] = {0, 50, 100, 150,
+                                             ZAB_WAIT_UNLIMITED};
     struct replica_config *config = &sim->config;
 
     if (draw_chance(sim, PRNG_SERVERS, 3)) {
@@ -70,7 +72,7 @@ static void config_draw(struct sim *sim)
         config->commit_wait_ms = (uint32_t)draw(sim, PRNG_SERVERS, 1, 40);
     }
     /* Use the seed, because a draw would change all later draws. */
-    config->zab.ticks_restart_wait = (uint32_t)(sim->options.seed % 4) * 50;
+    config->zab.ticks_restart_wait = restart_waits[sim->options.seed % 5];
 }
 
 static void config_make(struct sim *sim)
@@ -355,25 +357,39 @@ uint64_t sim_hash(const struct sim *sim)
     return sim->hash;
 }
 
+void sim_end(struct sim *sim, const char *reason)
+{
+    if (!sim->failed) {
+        sim_trace(sim, 0, "! %s", reason);
+        sim_count(sim, reason);
+        sim->failed = true;
+    }
+}
+
 void sim_fail(struct sim *sim, const char *format, ...)
 {
+    char finding[sizeof(sim->finding)];
     va_list args;
 
     if (sim->failed) {
         return;
     }
-    sim->failed = true;
     va_start(args, format);
-    (void)vsnprintf(sim->finding, sizeof(sim->finding), format, args);
+    (void)vsnprintf(finding, sizeof(finding), format, args);
     va_end(args);
     if (trace_on(sim)) {
-        sim_trace(sim, 0, "! %s", sim->finding);
+        sim_trace(sim, 0, "! %s", finding);
+    }
+    damage_on_finding(sim, finding);
+    if (!sim->failed) {
+        sim->failed = true;
+        memcpy(sim->finding, finding, strlen(finding) + 1);
     }
 }
 
 const char *sim_finding(const struct sim *sim)
 {
-    return sim->failed ? sim->finding : NULL;
+    return sim->finding[0] != '\0' ? sim->finding : NULL;
 }
 
 /* ---- faults by scenarios */

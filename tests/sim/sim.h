@@ -34,9 +34,10 @@ struct sim_faults {
     uint32_t black_hole; /* a link goes silent without breaking */
     uint32_t crash;      /* process and unsynced writes are lost */
     uint32_t restart;    /* a stopped server starts */
-    /* A server starts with an empty disk, while enough others have complete
-     * copies. */
-    uint32_t wipe;
+    uint32_t wipe;       /* a server starts with an empty disk */
+    /* A server's disk is copied, or the server restarts from the copy. This is
+     * not supported with histories. */
+    uint32_t rollback;
     /* SIGSTOP: the server does nothing for a while, then processes all inputs
      * at once. */
     uint32_t pause;
@@ -50,9 +51,7 @@ struct sim_faults {
     /* The next message of some type triggers a fault: its reader or sender
      * ends, or their link, or all links of the reader. */
     uint32_t trap;
-    /* A learner receives a wrong digest from its leader, while enough others
-     * have complete copies. */
-    uint32_t lie;
+    uint32_t lie;    /* a learner receives a wrong digest from its leader */
     uint32_t arrive; /* a new machine starts with an empty disk */
     /* The operator edits zoo.cfg, or restarts the next server with the edited
      * file. This and the next fault require spares. */
@@ -68,6 +67,8 @@ struct sim_faults {
     /* The real store crashes in a system call, gets EIO, or reads corrupt
      * data. */
     uint32_t storage;
+    /* Faults also destroy the disks without which no quorum remains. */
+    bool any_disk;
     uint64_t from_us; /* start of faults */
     bool split_bytes; /* frames arrive in small pieces, some of one byte */
 };
@@ -183,7 +184,8 @@ bool sim_change(struct sim *sim, const struct member *members, size_t count);
 void sim_heal_all(struct sim *sim);
 /* Heals, and requires within 30 virtual seconds of the last fault: one leader,
  * all servers serve, every client's next write is acknowledged, all digests are
- * equal, and no work is queued. False: a finding. */
+ * equal, and no work is queued. Returns false after a finding, or if the
+ * run has ended because the damage exceeds the guarantees. */
 bool sim_must_settle(struct sim *sim);
 
 /* State for tests. */

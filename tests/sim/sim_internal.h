@@ -118,6 +118,21 @@ struct slot {
 
 struct disk;
 
+/* An earlier copy of a machine's disk, and the effect of reverting to it. */
+struct rollback {
+    struct disk *copy; /* NULL if there is no copy */
+    unsigned number;   /* the server number and the data ID of the copy */
+    uint64_t data_id;
+    /* True from a rollback until the server serves clients again. */
+    bool is_outdated;
+    uint64_t expired_waits; /* in the whole ensemble, before the rollback */
+};
+
+struct damage {
+    bool has_occurred;    /* True if a fault has targeted a server's data. */
+    bool may_lose_writes; /* True while the ensemble owes no durability. */
+};
+
 struct server {
     unsigned id; /* id of the machine */
     /* Its member number, which another machine may have had before. */
@@ -138,6 +153,7 @@ struct server {
     struct replica_effects effects;
     struct cost_checker cost;
     struct disk *disk;
+    struct rollback rollback;
     struct store_op *ops;
     size_t ops_count, ops_capacity;
     struct slot slots[PEER_LINKS_COUNT][SIM_SERVERS_MAX + 1]; /* by number */
@@ -184,6 +200,7 @@ enum fault_kind {
     FAULT_STORAGE,
     FAULT_EDIT,
     FAULT_OUTDATED,
+    FAULT_ROLLBACK,
     FAULT_KINDS_COUNT,
 };
 
@@ -244,6 +261,7 @@ struct sim {
     struct server servers[SIM_SERVERS_MAX + 1]; /* from 1 */
     struct member members[SIM_SERVERS_MAX];
     struct edits edits;
+    struct damage damage;
     struct replica_config config; /* common to all servers */
     struct clients *clients;
     struct load *load; /* NULL without options.load */
@@ -290,7 +308,7 @@ struct sim {
         uint64_t since_us;
     } uncommitted; /* the last commit while a quorum has more */
 
-    bool failed;
+    bool failed; /* True after a finding, and also after sim_end(). */
     char finding[1024];
     struct buf lines;                /* for sim_expect() */
     uint64_t marks[SIM_MARKS_COUNT]; /* marks of processes that have ended */
@@ -306,6 +324,8 @@ void sim_schedule(struct sim *sim, uint64_t at_us, enum event_kind kind,
 void sim_schedule_again(struct sim *sim, const struct event *event);
 struct sim *sim_create_scripted(const struct sim_options *options,
                                 struct script *script);
+/* Ends the run without a finding, and counts the reason, a static text. */
+void sim_end(struct sim *sim, const char *reason);
 uint64_t draw(struct sim *sim, enum prng_of of, uint64_t min, uint64_t max);
 bool draw_chance(struct sim *sim, enum prng_of of, uint64_t one_in);
 static inline struct server *server_of(struct sim *sim, unsigned id)
@@ -347,6 +367,9 @@ void server_add_marks(const struct server *server, uint64_t *marks);
 const struct zab *server_zab(const struct server *server);
 /* True if a follower may feed the server, as no record gives it a vote. */
 bool server_is_fed(const struct server *server);
+/* Returns true if the server's files list another voter. Otherwise, corrald
+ * refuses to start with corrupt data instead of quarantining the data. */
+bool server_lists_other_voter(const struct server *server);
 
 /* ---- packet.c */
 /* Has one reference. */
@@ -454,12 +477,41 @@ void disk_run_stopped(struct sim *sim, struct server *server,
 void disk_event(struct sim *sim, struct server *server, uint64_t stamp);
 void disk_crash(struct sim *sim, struct server *server);
 void disk_wipe(struct disk *disk);
+/* Returns a snapshot of the disk of a running server, which the caller must
+ * destroy. Returns NULL while a storage fault is in progress. */
+struct disk *disk_copy(const struct disk *disk);
+/* Replaces the contents of a stopped server's disk, and destroys the copy. */
+void disk_revert(struct disk *disk, struct disk *copy);
+/* Returns true if the disk has no transactions. */
+bool disk_is_empty(const struct disk *disk);
 void disk_hold(struct sim *sim, struct server *server, bool hold);
 void disk_slow(struct disk *disk, uint64_t until_us);
 bool disk_idle(const struct disk *disk);
 bool disk_whole(const struct disk *disk); /* false for a recovering server */
 void disk_set_low(struct disk *disk, bool low);
 bool disk_is_low(const struct disk *disk);
+
+/* ---- damage.c */
+void damage_draw_options(struct sim_options *options);
+/* Discards all copies of disks and all records of damage. */
+void damage_reset(struct sim *sim);
+/* Returns true if a fault should destroy this machine's data. Most runs spare
+ * the last quorum in order to stay productive. No check relies on that. */
+bool damage_choose(struct sim *sim, unsigned id);
+/* Copies the disk of a random server, or restarts the server from its copy. */
+void damage_roll_back(struct sim *sim, struct prng *prng);
+/* Decides whether durability is owed. Must be called after each start of a
+ * server, and periodically. */
+void damage_update(struct sim *sim);
+/* Returns true if the ensemble must recover now that all faults have ended. */
+bool damage_owes_progress(const struct sim *sim);
+/* These functions end the run if a finding, or a message that a server sends,
+ * shows a loss while durability is not owed. */
+void damage_on_finding(struct sim *sim, const char *finding);
+void damage_on_message(struct sim *sim, const struct server *server,
+                       const struct peer_msg *msg);
+/* Ends the run if the server is right to refuse to start. */
+void damage_on_fatal(struct sim *sim, const struct server *server);
 
 /* ---- recovery.c */
 /* Stops all servers, and forms a new ensemble from the data of one. */
@@ -487,14 +539,6 @@ void histories_settled(struct histories *all);
 void faults_tick(struct sim *sim);
 void faults_event(struct sim *sim, const struct event *event);
 void faults_heal(struct sim *sim);
-/* True if a quorum of these members has complete copies. */
-bool faults_can_count(const struct sim *sim, const struct members *members);
-/* Returns true if a quorum of these members has complete data without the disk
- * of server `lost`, which may be 0. */
-bool faults_quorum_remains(const struct sim *sim,
-                           const struct member_list *members, unsigned lost);
-/* True if the ensemble can continue without this disk, and loses no data. */
-bool faults_may_lose(const struct sim *sim, unsigned id);
 /* All servers lose power at once, at one of the next messages of the broadcast
  * phase. */
 void faults_power_cut(struct sim *sim);
@@ -521,9 +565,9 @@ void change_arrive(struct sim *sim, struct prng *prng);
 /* Draws a successor of the committed membership, which may be invalid. */
 struct draft;
 void change_draw(struct sim *sim, struct prng *prng, struct draft *draft);
-/* Returns false if the change would rely on a lost disk or on a server number
- * that two machines use. The leader cannot detect either mistake. */
-bool change_is_tolerable(const struct sim *sim, const struct members *change);
+/* Returns true if the change gives a vote to a server number that two machines
+ * use. The leader cannot detect this mistake. */
+bool change_shares_vote(const struct sim *sim, const struct members *change);
 /* The machine that answers to this member number. */
 unsigned change_machine(const struct sim *sim, unsigned number);
 /* True if one of them lists the other, so that they connect. */
@@ -556,9 +600,6 @@ void edit_note_start(struct sim *sim, const struct server *server);
 bool edit_is_pending(const struct sim *sim);
 /* Returns true if an edited file lists this server number. */
 bool edit_lists(const struct sim *sim, unsigned number);
-/* Returns true if all voters that the leader might adopt keep a quorum without
- * the disk of server `lost`. */
-bool edit_tolerates_loss(const struct sim *sim, unsigned lost);
 /* Returns true if quorums of the old and the new voters have started with files
  * that list the new voters. */
 bool edit_explains(const struct sim *sim, const struct members *change);

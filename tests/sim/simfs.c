@@ -595,6 +595,50 @@ struct simfs *simfs_create(uint64_t seed, bool short_io)
     return fs;
 }
 
+/* Copies the entries of a directory. A copied inode keeps its number, so that
+ * hard links can be preserved. */
+static void copy_entries(struct simfs *copy, struct simfs_node *dir,
+                         const struct simfs_node *original)
+{
+    for (size_t i = 0; i < original->entries.count; i++) {
+        const struct simfs_entry *entry = &original->entries.items[i];
+        struct simfs_name name = {.dir = dir};
+        struct simfs_node *node = NULL;
+
+        memcpy(name.name, entry->name, sizeof(name.name));
+        for (size_t k = 0; k < copy->nodes_count; k++) {
+            if (copy->nodes[k]->number == entry->node->number) {
+                node = copy->nodes[k];
+            }
+        }
+        if (node != NULL) {
+            simfs_move(copy, NULL, &name, node);
+            continue;
+        }
+        node = simfs_add(copy, &name, entry->node->type);
+        node->number = entry->node->number;
+        node->modified_us = entry->node->modified_us;
+        node->data_end = entry->node->data_end;
+        buf_append(&node->cached, buf_bytes(&entry->node->cached));
+        buf_append(&node->durable, buf_bytes(&entry->node->cached));
+        simfs_account(copy, node);
+        copy_entries(copy, node, entry->node);
+    }
+}
+
+struct simfs *simfs_copy(const struct simfs *fs)
+{
+    struct simfs *copy = MEM_NEW(struct simfs);
+
+    copy->prng = fs->prng;
+    copy->short_io = fs->short_io;
+    copy->last_number = fs->last_number;
+    copy->root = create_node(copy, SIMFS_DIR);
+    copy_entries(copy, copy->root, fs->root);
+    simfs_write_back(copy);
+    return copy;
+}
+
 void simfs_destroy(struct simfs *fs)
 {
     for (size_t i = 0; i < fs->nodes_count; i++) {

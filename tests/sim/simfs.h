@@ -72,6 +72,8 @@ struct simfs;
 /* Creates a file system in which SIMFS_ROOT is empty. If short_io is true,
  * reads and writes sometimes transfer fewer bytes than requested. */
 struct simfs *simfs_create(uint64_t seed, bool short_io);
+/* Returns a new file system on which the cached state of fs is durable. */
+struct simfs *simfs_copy(const struct simfs *fs);
 void simfs_destroy(struct simfs *fs);
 
 /* Redirects this thread's system calls to fs, and sets the virtual clock.

@@ -39,6 +39,18 @@ struct store_oracle *store_oracle_create(struct disk_model *model,
     return oracle;
 }
 
+struct store_oracle *store_oracle_copy(const struct store_oracle *oracle,
+                                       struct disk_model *model,
+                                       struct archive_check *archive)
+{
+    struct store_oracle *copy = store_oracle_create(model, archive);
+
+    copy->generation = oracle->generation;
+    copy->committed = oracle->committed;
+    copy->recovering = oracle->recovering;
+    return copy;
+}
+
 static void close_reader(struct store_oracle *oracle, struct reader *reader)
 {
     if (reader != NULL) {

@@ -20,6 +20,10 @@ struct store_oracle;
  * archive is not NULL, it is notified of the records that leave the log. */
 struct store_oracle *store_oracle_create(struct disk_model *model,
                                          struct archive_check *archive);
+/* Returns an oracle for a copy of the store that is about to be opened. */
+struct store_oracle *store_oracle_copy(const struct store_oracle *oracle,
+                                       struct disk_model *model,
+                                       struct archive_check *archive);
 void store_oracle_destroy(struct store_oracle *oracle);
 
 /* Checks the results of a batch that the store has completed. Call it with a

@@ -345,6 +345,33 @@ static void record_put(struct map *records, struct slice key,
     map_add_bytes(records, &record->link, record->key);
 }
 
+struct disk_model *disk_model_copy(const struct disk_model *model)
+{
+    struct disk_model *copy = disk_model_create(model->segment);
+
+    copy->epoch_accepted = model->epoch_accepted;
+    copy->epoch_current = model->epoch_current;
+    memcpy(copy->cluster_id, model->cluster_id, sizeof(copy->cluster_id));
+    copy->checkpoint = model->checkpoint;
+    copy->floor = model->floor;
+    copy->log_dropped = model->log_dropped;
+    for (size_t i = model->log_first; i < model->log_count; i++) {
+        const struct log_record *record = &model->log[i];
+        const struct store_op op = {.zxid = record->zxid,
+                                    .zxid_committed = record->committed,
+                                    .payload = record->payload};
+
+        CHECK(append(copy, &op) == NULL);
+    }
+    for (struct map_link *link = map_first(model->records); link != NULL;
+         link = map_next(model->records, link)) {
+        const struct record *record = MAP_ENTRY(link, struct record, link);
+
+        record_put(copy->records, record->key, record->sealed);
+    }
+    return copy;
+}
+
 static int records_check(struct slice list, zxid_t *marker)
 {
     struct record_entry entry;

@@ -10,6 +10,8 @@ struct disk_model;
  * the caller decides when the log is purged and the checkpoint is flushed. */
 struct disk_model *disk_model_create(size_t segment);
 void disk_model_destroy(struct disk_model *model); /* NULL is fine */
+/* Returns a copy of the durable contents, which the caller must destroy. */
+struct disk_model *disk_model_copy(const struct disk_model *model);
 void disk_model_wipe(struct disk_model *model);
 /* Readers, and what was staged, are gone. */
 void disk_model_process_ends(struct disk_model *model);
