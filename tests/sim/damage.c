@@ -347,8 +347,9 @@ void damage_on_message(struct sim *sim, const struct server *server,
 
 /* ---- Rollbacks */
 
-static void copy_disk(struct sim *sim, struct server *server)
+static void copy_disk(struct sim *sim, struct server *server, struct prng *prng)
 {
+    unsigned other = draw_range(prng, 1, sim->servers_count);
     struct disk *copy = disk_copy(server->disk);
 
     if (copy == NULL) {
@@ -360,6 +361,12 @@ static void copy_disk(struct sim *sim, struct server *server)
     server->rollback.number = server->number;
     server->rollback.data_id = server->data_id;
     checker_disk_copied(sim->checker, server->id);
+    sim->damage.copied = server->id;
+    /* A rollback is dangerous only if another voter lacks the same writes. */
+    if (other != server->id && other != sim_leader(sim)) {
+        server_die(sim, server_of(sim, other), true);
+        sim->damage.stopped = other;
+    }
 }
 
 static void revert_disk(struct sim *sim, struct server *server, bool polite)
@@ -377,12 +384,18 @@ static void revert_disk(struct sim *sim, struct server *server, bool polite)
     *rollback = (struct rollback){.is_outdated = true,
                                   .expired_waits = count_expired_waits(sim)};
     server_start(sim, server);
+    if (sim->damage.stopped != 0) {
+        server_start(sim, server_of(sim, sim->damage.stopped));
+    }
+    sim->damage.copied = sim->damage.stopped = 0;
 }
 
 void damage_roll_back(struct sim *sim, struct prng *prng)
 {
     struct server *server =
-        server_of(sim, draw_range(prng, 1, sim->servers_count));
+        server_of(sim, sim->damage.copied != 0 && prng_below(prng, 4) != 0
+                           ? sim->damage.copied
+                           : draw_range(prng, 1, sim->servers_count));
     const struct rollback *rollback = &server->rollback;
 
     if (server->spare || sim->histories != NULL) {
@@ -392,7 +405,7 @@ void damage_roll_back(struct sim *sim, struct prng *prng)
     /* corrald refuses to start with the data of another server number. */
     if (rollback->copy == NULL || rollback->number != server->number) {
         if (server->up) {
-            copy_disk(sim, server);
+            copy_disk(sim, server, prng);
         }
     } else if ((sim->options.faults.any_disk ||
                 all_voters_of(sim, checker_members(sim->checker),

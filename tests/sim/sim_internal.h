@@ -131,6 +131,9 @@ struct rollback {
 struct damage {
     bool has_occurred;    /* True if a fault has targeted a server's data. */
     bool may_lose_writes; /* True while the ensemble owes no durability. */
+    /* The machine whose disk was copied last, and one that was stopped at that
+     * time so that it lags. Either may be 0. */
+    unsigned copied, stopped;
 };
 
 struct server {
