@@ -47,6 +47,10 @@ static bool can_vote(const void *context, unsigned id, bool wiped)
     const struct server *server = &survivors->sim->servers[id];
     const struct zab *zab = server_zab(server);
 
+    if (server->rollback.is_outdated &&
+        survivors->sim->damage.may_lose_writes) {
+        return false;
+    }
     /* Only one machine answers to a number. */
     return !wiped && id != survivors->lost &&
            change_machine(survivors->sim, server->number) == id &&
@@ -130,30 +134,10 @@ static bool awaits_missing_voter(const struct sim *sim)
     return false;
 }
 
-/* Returns true if rollbacks beyond the guarantees have left a server with a
- * former membership whose quorum no longer exists. */
-static bool reverted_to_lost_quorum(const struct sim *sim)
-{
-    const struct survivors survivors = {sim, 0};
-
-    for (unsigned id = 1; id <= sim->servers_count; id++) {
-        const struct server *server = &sim->servers[id];
-        struct members members = own_members(sim, server);
-
-        if (sim->damage.may_lose_writes && server->rollback.is_outdated &&
-            sim_is_member(sim, id) &&
-            !checker_members_have(sim->checker, &members, can_vote,
-                                  &survivors)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 bool damage_owes_progress(const struct sim *sim)
 {
     return (!sim->damage.has_occurred || quorum_is_intact(sim, 0)) &&
-           !awaits_missing_voter(sim) && !reverted_to_lost_quorum(sim);
+           !awaits_missing_voter(sim);
 }
 
 void damage_on_fatal(struct sim *sim, const struct server *server)
