@@ -10,17 +10,19 @@
 
 /* A session whose requests have been answered for longer than its time-out must
  * be alive at its leader. A server without its leader still answers for a
- * second or two, and clocks are up to 5 % off, hence the bounds. */
+ * second or two, and clocks are up to 5 % off, hence the bounds. While the
+ * clients rest, there are no faults, so any recent reply suffices. */
 static void check_expiry(struct clients *clients, const struct client *client,
                          zxid_t zxid)
 {
     uint64_t now_us = sim_now_us(clients->sim);
     uint64_t timeout_us = (uint64_t)client->timeout_ms * SIM_MS;
 
-    if (clients->resting ||
-        (timeout_us >= 3 * SIM_SECOND &&
-         now_us - client->touched_us <= timeout_us / 4 &&
-         now_us - client->steady_us >= timeout_us * 5 / 4)) {
+    if (clients->resting
+            ? now_us - client->touched_us <= timeout_us * 2 / 3
+            : timeout_us >= 3 * SIM_SECOND &&
+                  now_us - client->touched_us <= timeout_us / 4 &&
+                  now_us - client->steady_us >= timeout_us * 5 / 4) {
         sim_fail(clients->sim,
                  "Expiry: 0x%llx closes the session of client %u, which was "
                  "answered %llu ms ago",

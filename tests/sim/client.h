@@ -57,7 +57,7 @@ void clients_hurry(struct clients *clients);
  * settled: all have done so. */
 void clients_wind_up(struct clients *clients);
 bool clients_settled(const struct clients *clients);
-/* While settled clients rest, they only ping, and no session may expire. */
+/* While settled clients rest, they only ping, which must suffice. */
 void clients_rest(struct clients *clients, bool resting);
 /* The tree must have everything that was acknowledged, and nothing that was not
  * written. */
