@@ -241,13 +241,12 @@ void linear_handshake(struct clients *clients, struct client *client,
 }
 
 /* Returns true if a ping has overtaken a request and reveals a new zxid. A
- * client that records this zxid could miss events after a reconnection. Lock
- * holders also receive zxids in their confirmations, which are not tracked. */
+ * client that records this zxid could miss events after a reconnection. */
 static bool is_ahead_of_reply(struct client *client, zxid_t zxid)
 {
-    return !client->holder.enabled && client->asks_count > 0 &&
+    return client->asks_count > 0 &&
            ask_at(client, 0)->serial <= client->ping_serial &&
-           zxid > client->zxid && zxid > client->passed;
+           zxid > client->zxid && zxid > client->passed && zxid > client->aside;
 }
 
 void linear_header(struct clients *clients, struct client *client,

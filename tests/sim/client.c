@@ -639,7 +639,7 @@ void client_opened(struct clients *clients, struct client *client)
     client->state = CLIENT_OPEN;
     client->until_us = 0;
     client->first = 0;
-    client->passed = 0;
+    client->passed = client->aside = 0;
     client->written = 0;
     client->pings = 0;
     client->burst = BURST_SIZE / 2;

@@ -168,6 +168,8 @@ struct client {
     zxid_t before;
     /* Highest zxid of an event or a ping on this connection. */
     zxid_t passed;
+    /* Highest zxid of an auth reply or a confirmation on this connection. */
+    zxid_t aside;
     /* Number of the last request that became a txn. */
     uint64_t committed_serial;
     /* The zxid of the last write that this connection has seen succeed. */

@@ -226,6 +226,11 @@ void take_packet(struct clients *clients, struct client *client,
         take_event(clients, client, &header, frame);
         return;
     }
+    if ((header.xid == ZK_XID_AUTH || header.xid == ZK_XID_CONFIRM ||
+         header.xid == LIVENESS_XID_SYNC) &&
+        header.zxid > client->aside) {
+        client->aside = header.zxid;
+    }
     /* Replies to auth packets and pings overtake other replies. */
     if (header.xid == ZK_XID_AUTH) {
         auth_take_reply(clients, client, header.err);
