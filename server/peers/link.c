@@ -149,6 +149,11 @@ void peer_link_free(struct peer_conn *conn)
     if (conn == NULL) {
         return;
     }
+    /* Let the peer see the end of the stream, because close() sends a reset
+     * instead if input is unread. With TLS, close_notify has this effect. */
+    if (conn->stage == PEER_UP && conn->stream.tls == NULL) {
+        (void)shutdown(conn->stream.fd, SHUT_WR);
+    }
     /* This removes the connection from its stage's list. */
     peer_link_set_stage(conn, PEER_CONNECTING);
     list_remove(&conn->dirty);
@@ -290,8 +295,10 @@ void peer_link_read(struct peer_conn *conn)
             return;
         }
         if (n <= 0) {
+            /* A reset can come from the network while the peer keeps running,
+             * and can discard the peer's last messages. */
             conn->closed_by_peer =
-                (n == 0 || errno == ECONNRESET) &&
+                n == 0 && !conn->was_reset &&
                 clock_monotonic_ms() - conn->received_ms < WORKING_MS;
             peer_link_fail(conn, n == 0 ? "connection closed by the peer"
                                         : peer_secure_error_text(conn));
@@ -336,6 +343,7 @@ static bool handle_write_failure(struct peer_conn *conn)
         return false;
     }
     conn->send_blocked = true;
+    conn->was_reset |= errno == ECONNRESET;
     (void)evbuffer_drain(conn->output, peer_link_unsent(conn));
     peer_link_set_events(conn, conn->reads, false);
     return true;

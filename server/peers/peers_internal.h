@@ -155,6 +155,8 @@ struct peer_conn {
     bool secured;
     bool waits;        /* the TLS handshake is delayed by the rate limit */
     bool send_blocked; /* a write has failed, but input is still read */
+    /* a write has consumed a reset, so a read reports the end of the stream */
+    bool was_reset;
     /* the peer closed the connection, and was not silent before that */
     bool closed_by_peer;
     bool shut;         /* all output is sent and the write side is shut down */

@@ -101,6 +101,7 @@ struct wire {
     struct pipe pipes[2];
     uint32_t version; /* the protocol version of the link */
     bool black_hole;
+    bool was_reset; /* The connection ends with a reset instead of a FIN. */
     /* Something is being delivered: the connection must not be freed. */
     bool busy;
     uint64_t dial_until_us;

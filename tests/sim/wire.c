@@ -44,6 +44,7 @@ struct wire *wire_create(struct sim *sim, enum wire_kind kind, unsigned from,
     }
     wire->ends[0] = wire->ends[1] = END_NONE;
     wire->black_hole = false;
+    wire->was_reset = false;
     wire->busy = false;
     wire->paused = wire->output_full = wire->stopped = false;
     wire->queued = 0;
@@ -282,8 +283,11 @@ void wire_close(struct sim *sim, struct wire *wire, unsigned part,
         /* Unread bytes turn a close into a reset. */
         if (how == CLOSE_RESET || (how == CLOSE_FIN && in->items.count > 0 &&
                                    draw_chance(sim, PRNG_NET, 2))) {
+            size_t sent = wire->pipes[part].bytes;
+
             lose_suffix(sim, &wire->pipes[part],
                         prng_next(&sim->prngs[PRNG_NET]));
+            wire->was_reset |= wire->pipes[part].bytes < sent;
         }
         if (how == CLOSE_SILENT) {
             sim_schedule(sim,
@@ -316,6 +320,7 @@ static void end_of_stream(struct sim *sim, struct wire *wire, unsigned part,
 
 void wire_reset(struct sim *sim, struct wire *wire, struct prng *prng)
 {
+    wire->was_reset = true;
     /* The connection may stall first, so that one end gives up while bytes are
      * still on their way to that end. */
     if (wire->kind != WIRE_CLIENT && !sim->options.prompt &&
@@ -488,7 +493,7 @@ static void arrive(struct sim *sim, struct wire *wire, unsigned from)
     if (packet == NULL) {
         pipe_empty(sim, pipe); /* bytes after it do not count */
         if (wire->ends[1 - from] == END_UP) {
-            end_of_stream(sim, wire, 1 - from, true);
+            end_of_stream(sim, wire, 1 - from, !wire->was_reset);
         }
         return;
     }
@@ -637,11 +642,12 @@ void wires_silenced(struct sim *sim, unsigned from, unsigned to)
 void wires_break_at_peers(struct sim *sim, unsigned isolated)
 {
     for (size_t i = 0; i < sim->wires_count; i++) {
-        const struct wire *wire = sim->wires[i];
+        struct wire *wire = sim->wires[i];
 
         for (unsigned part = 0; part < 2; part++) {
             if (wire->stamp != 0 && wire->kind != WIRE_CLIENT &&
                 wire->parts[1 - part] == isolated) {
+                wire->was_reset = true;
                 sim_schedule(sim, sim->now_us + delay_us(sim), EVENT_BREAK,
                              wire->index, part, wire->stamp);
             }

@@ -68,8 +68,17 @@ def test_a_restart_with_one_voter_down_does_not_wait() -> None:
                 leader = ensemble.leader()
                 follower, = wait_for(ensemble.followers, 'a follower', 20)
                 leader.corral('set', '/', 'written by both voters')
-                member = leader if leads else follower
-                member.signal(number)
+                member, other = ((leader, follower) if leads else
+                                 (follower, leader))
+                if number == signal.SIGKILL:
+                    # An unread keepalive would turn the close into a reset,
+                    # which does not prove that the process has exited.
+                    other.pause()
+                    member.info()
+                    member.kill()
+                    other.resume()
+                else:
+                    member.signal(number)
                 member.start().wait_serving()
 
 

@@ -32,6 +32,8 @@ void loop_input(struct loop *loop, struct replica_input *input)
         .type = input->type, .link = input->link, .id = input->peer_id};
     if (input->type == REPLICA_PEER_UP) {
         told->version = input->version;
+    } else if (input->type == REPLICA_PEER_DOWN) {
+        told->closed_by_peer = input->closed_by_peer;
     } else if (input->type == REPLICA_PEER_MESSAGE) {
         loop->frames_now++;
         told->message = input->message->type;

@@ -21,6 +21,7 @@ struct told {
     enum peer_link link;
     uint64_t id;
     uint32_t version;
+    bool closed_by_peer;
     enum peer_msg_type message;
     zxid_t zxid;
     uint32_t payloads, crc; /* how many, and of all their bytes */

@@ -492,6 +492,21 @@ Test(net_peer, last_words_are_heard_before_the_end)
     buf_deinit(&out);
 }
 
+/* A firewall can reset the connection of a server that keeps running. */
+Test(net_peer, a_reset_is_no_evidence_that_the_peer_has_exited)
+{
+    const struct linger reset = {.l_onoff = 1};
+    struct loop *one = serve(1);
+    int fd = raw_link(&rig, HELLO_ELECTION, 2, 1);
+
+    RIG_UNTIL(&rig, rig_told(one, UP, PEER_LINK_ELECTION, 2) == 1);
+    cr_assert_eq(setsockopt(fd, SOL_SOCKET, SO_LINGER, &reset, sizeof(reset)),
+                 0);
+    (void)close(fd);
+    RIG_UNTIL(&rig, rig_told(one, DOWN, PEER_LINK_ELECTION, 2) == 1);
+    cr_assert_not(last(one)->closed_by_peer);
+}
+
 static void breaks_on(const void *bytes, size_t size)
 {
     struct loop *one = serve(1);
