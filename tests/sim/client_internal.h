@@ -245,7 +245,7 @@ struct clients {
     unsigned focus;
     bool winding, resting, read_only, syncs_much, sasl;
     bool upgrades; /* local sessions are upgraded when they create ephemerals */
-    /* Reads must show everything that any client had seen before. */
+    /* Reads must show everything that was committed when they were sent. */
     bool linear;
     zxid_t seen;                /* highest zxid in any reply to any client */
     clients_listener *listener; /* or NULL */

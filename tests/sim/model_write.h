@@ -11,8 +11,8 @@ struct model_outcome {
     enum zk_code code;
     struct client_reply reply;
     struct txn txn; /* valid if code is ZK_OK */
-    /* The server may also return ZK_QUOTA_EXCEEDED, because it estimates the
-     * usage while other transactions are in flight. */
+    /* The server may also return ZK_QUOTA_EXCEEDED, because an operation
+     * exceeds a quota or a disk is nearly full. */
     bool may_exceed_quota;
     /* The server may also return ZK_UNIMPLEMENTED, because the write needs a
      * feature that another server might lack. */
