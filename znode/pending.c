@@ -495,7 +495,9 @@ void pending_close_session(struct pending *pending, uint64_t session_id)
 /* Handles a new pending entry for an ephemeral znode whose session is being
  * closed. The entry marks the znode as deleted, so the znode must be subtracted
  * from its parent's number of children. This adjustment lasts until the session
- * close is committed, even if the current transaction is undone. */
+ * close is committed, even if the current transaction is undone. names_change
+ * needs no adjustment, because no request is prepared while a limit on children
+ * still counts such a znode. */
 static void detach_closing_ephemeral(struct pending *pending,
                                      struct pending_entry *entry)
 {
