@@ -16,18 +16,19 @@ from harness.outsider_worlds import (ABOVE, ADMINISTRATOR, ANONYMOUS, FENCED,
                                      Asker, World)
 
 OUTSIDERS = (ANONYMOUS, OTHER_TEAM, ADMINISTRATOR)
-# The insider of what has no login: anybody, without the fence.
+# The insider for an interface without authentication: an anonymous client,
+# while the subtree ACL is removed.
 UNFENCED = 'unfenced'
-# Where walks begin.
+# The paths at which recursive operations start.
 ROOTS = (ABOVE, QUOTA, HERE, FENCED)
 
 Ask = Callable[[Asker], Any]
 
 
-# ---- what of an answer is compared -----------------------------------------
+# ---- normalizing replies for comparison ------------------------------------
 
 def exactly(answer: str) -> str:
-    """All but zxids, times and random ids, of which only a zero counts."""
+    """Masks nonzero zxids and times, and all random IDs."""
     answer = re.sub(
         r'''\b(zxid|czxid|mzxid|pzxid|ctime|mtime|ephemeralOwner|'''
         r'''time|age_ms|token)(['"]: ?)[1-9]\d*''', r'\1\2N', answer)
@@ -35,26 +36,27 @@ def exactly(answer: str) -> str:
 
 
 def but_places(answer: str) -> str:
-    """Of a feed: as exactly(), and without the ids and times of its events."""
+    """Like exactly(), but also removes the cursors and times of a feed."""
     return exactly(re.sub(r'-[0-9a-f]{16}\b|"time":\d+', '', answer))
 
 
 def but_totals(answer: str) -> str:
-    """The words, without the figures and the codes of last operations, which
-    docs/operate/multi-tenancy.md says include what is behind fences."""
+    """Keeps only the words. As docs/operate/multi-tenancy.md states, totals
+    and the codes of the last operations include protected subtrees."""
     return ' '.join(sorted(set(re.findall(r'[A-Za-z_/]+', re.sub(
         r'0x[0-9a-f]+|\b[A-Z]+\d?\b', '', answer.replace('\\n', ' '))))))
 
 
 def paths_named(answer: str) -> str:
-    """For reports of the last minute, which has seen both worlds."""
+    """Detects only protected paths, because a report of the last minute
+    covers both worlds."""
     return SECRET if FENCED in answer else ''
 
 
 class Row(NamedTuple):
     ask: Ask
-    # Who sees the difference. None: the operation is about no node.
-    # ADMINISTRATOR: allowed according to docs/operate/multi-tenancy.md.
+    # The client that must see a difference, or None if the operation involves
+    # no znode. Use ADMINISTRATOR only if docs/operate/multi-tenancy.md allows.
     insider: Optional[str] = INSIDER
     compared: Callable[[str], str] = exactly
 
@@ -72,7 +74,7 @@ def several(*asks: Ask) -> Ask:
 
 
 def feed(read: Callable[[Asker, str, str], Any]) -> Ask:
-    """read: the state at an id, and the changes since."""
+    """`read` must return the state at a cursor and the later changes."""
     def asks(asker: Asker) -> Any:
         place = asker.cli.json('follow', '--once')[-1]['id']
         asker.world.stir()
@@ -102,7 +104,7 @@ def faults_of(world: World, row: Row, askers: List[Asker]) -> List[str]:
 
 
 def can_fail(world: World, row: Row) -> bool:
-    """Does the insider see the difference, or make one?"""
+    """Returns True if the insider sees a difference or changes the data."""
     answers = []
     for full in (True, False):
         world.build(full)
@@ -133,7 +135,7 @@ def check(world: World, rows: Dict[str, Row], offered: Set[str],
                                                (number + i) % 2 == k)]
         found = faults_of(world, row, askers)
         if found and row.compared is but_totals:
-            # Warnings and others' sessions come and go, while a leak stays.
+            # Retry, because warnings and other sessions vary between requests.
             found = faults_of(world, row, askers)
         faults += ['%s: %s' % (name, fault) for fault in found]
         if row.insider is not None and not can_fail(world, row):

@@ -52,7 +52,7 @@ def web(asker: Asker) -> Any:
 
 
 def restore(asker: Asker) -> Any:
-    """Of a backup from before the last changes."""
+    """Restores a backup that was taken before the last changes."""
     world = asker.world
     assert run('backup {files}/to-restore')(
         asker._replace(login=SUPER))[0][0] == 0
@@ -61,8 +61,8 @@ def restore(asker: Asker) -> Any:
 
 
 def after_changes(*lines: str) -> Ask:
-    """{zxid} has changed BELL and nodes behind the fence; {before} is the
-    moment before it. Earlier history has seen both worlds."""
+    """Runs commands in which {zxid} is a change to BELL and protected znodes,
+    and {before} is the previous zxid. Older history covers both worlds."""
     def ask(asker: Asker) -> Any:
         asker.world.stir()
         zxid = asker.world.super.must('exists', path=BELL)['stat']['mzxid']
@@ -73,8 +73,8 @@ def after_changes(*lines: str) -> Ask:
 
 
 def usage(asker: Asker) -> Any:
-    """Without the rates, which are of the last minute: it has seen both
-    worlds. test_usage.py looks at them."""
+    """Omits the rates, because the last minute covers both worlds.
+    test_usage.py checks the rates."""
     return [(status, error, [
         {key: value for key, value in row.items() if 'second' not in key}
         for row in map(json.loads, out.splitlines())
