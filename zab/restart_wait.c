@@ -279,6 +279,21 @@ static void update_witnesses(struct zab *zab, uint64_t connected)
     }
 }
 
+/* Returns this server and the peers that have accepted our leader's epoch. */
+static uint64_t servers_in_our_epoch(const struct zab *zab)
+{
+    uint64_t found = zab_bit(zab->self);
+
+    for (size_t i = 0; i < zab->peers_count; i++) {
+        const struct zab_vote *vote = &zab->peers[i].vote;
+
+        if (vote->state != PEER_LOOKING && vote->epoch == zab->link.epoch) {
+            found |= zab_bit(i);
+        }
+    }
+    return found;
+}
+
 /* Returns the supporters that cannot be ahead of the candidate. If the
  * candidate has restarted, a peer may still be supporting the previous process,
  * which had a longer log. Such a peer does not name the candidate's zxid. */
@@ -290,6 +305,11 @@ static uint64_t current_supporters_of(const struct zab *zab, uint64_t candidate)
 
     if (index == SIZE_MAX || index == zab->self) {
         return found;
+    }
+    /* A peer that has only voted may already have promised the new epoch to
+     * another leader, together with a voter that has forgotten its promise. */
+    if (zab_is_learner(zab) && zab->link.epoch != 0) {
+        found &= servers_in_our_epoch(zab);
     }
     leader = &zab->peers[index];
     if (leader->known && !leader->vote.restarted) {
@@ -385,8 +405,13 @@ static bool supporter_ends_wait(const struct zab *zab, uint64_t supporters)
 {
     for (size_t i = 0; i < zab->peers_count; i++) {
         const struct zab_vote *vote = &zab->peers[i].vote;
+        /* A promise can overtake the VOTE, which uses another link. */
+        bool is_current =
+            zab->phase != ZAB_PHASE_DISCOVERY ||
+            (vote->state == PEER_FOLLOWING && vote->epoch == zab->epoch &&
+             vote->candidate == zab->config.self_id);
 
-        if (i != zab->self && (supporters & zab_bit(i)) != 0 &&
+        if (i != zab->self && (supporters & zab_bit(i)) != 0 && is_current &&
             vote->ends_wait && vote->members >= members_record_zxid(zab)) {
             return true;
         }

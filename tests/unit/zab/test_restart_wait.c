@@ -2,6 +2,7 @@
  * absent voters. The network in net.h fails a test if a committed transaction
  * is lost. */
 #include <criterion/criterion.h>
+#include <string.h>
 
 #include "base/array_size.h"
 #include "tests/unit/zab/net_internal.h"
@@ -268,6 +269,64 @@ Test(zab_restart_wait, a_follower_of_the_previous_process_is_not_trusted)
     net_join(&net, third, leader);
     net_run(&net, ELECTION);
     cr_assert_not(net_serving(&net, leader));
+    finish();
+}
+
+static bool is_in_phase(unsigned id, const char *phase)
+{
+    return strcmp(zab_phase_name(net.servers[id].zab), phase) == 0;
+}
+
+/* Lets servers 1 and 2 promise a new epoch to server 5, and isolates all
+ * servers before that epoch is established. Returns the epoch. */
+static uint32_t begin_epoch_of_server_5(void)
+{
+    for (unsigned id = 1; id <= 5; id++) {
+        net_isolate(&net, id);
+    }
+    net_run(&net, ELECTION);
+    net_join(&net, 1, 2);
+    net_join(&net, 1, 5);
+    net_join(&net, 2, 5);
+    for (unsigned ticks = 0; !is_in_phase(5, "sync"); ticks++) {
+        cr_assert_lt(ticks, WAIT);
+        net_tick(&net);
+        while (!is_in_phase(5, "sync") && net_step(&net)) {
+        }
+    }
+    net_isolate(&net, 5);
+    net_cut(&net, 1, 2);
+    net_settle(&net);
+    return fake_disk_durable(net.servers[5].disk)->epoch_current;
+}
+
+/* Server 1 forgets its promise. Server 2 remembers its own promise and votes
+ * for server 4, but server 4 receives nothing from server 2 after that vote. */
+Test(zab_restart_wait, a_vote_without_a_promise_does_not_end_discovery)
+{
+    uint32_t used;
+
+    begin(5);
+    used = begin_epoch_of_server_5();
+    stop(1);
+    revert_disk(1);
+    net_start(&net, 1);
+    net_run(&net, ELECTION);
+    net_join(&net, 3, 4);
+    for (unsigned id = 1; id <= 2; id++) {
+        net_join(&net, id, 3);
+        net_join(&net, id, 4);
+    }
+    for (unsigned ticks = 0; ticks < ELECTION; ticks++) {
+        net_tick(&net);
+        do {
+            if (!is_in_phase(2, "election")) {
+                net_hold(&net, 2, 4, true);
+            }
+        } while (net_step(&net));
+    }
+    cr_assert(!net_serving(&net, 4) || zab_epoch(net.servers[4].zab) > used);
+    net_hold(&net, 2, 4, false);
     finish();
 }
 
