@@ -394,15 +394,9 @@ static int copy_into_dir(struct store_fs *fs, const char *file, uint64_t size,
                          const char *dir)
 {
     char to[STORE_PATH_SIZE];
-    int err;
 
     store_fs_join_path(to, dir, strrchr(file, '/') + 1);
-    err = file_copy(fs, file, to, size, true);
-    /* Do not let a partial copy use up the remaining disk space. */
-    if (err != 0) {
-        (void)file_unlink(fs, to);
-    }
-    return err;
+    return file_copy(fs, file, to, size, true);
 }
 
 /* Returns true if the log can never write to the segment again. A truncation
@@ -458,6 +452,19 @@ static int write_state_files(struct store *store, const char *kept)
     return file_sync_dir(&store->fs, kept);
 }
 
+/* Deletes a failed attempt, so that copies do not accumulate over restarts. */
+static void remove_incomplete(const struct store *store, const char *data,
+                              const char *log)
+{
+    char checkpoint[STORE_PATH_SIZE];
+
+    store_fs_join_path(checkpoint, data,
+                       strrchr(store->checkpoint.live.dir, '/') + 1);
+    file_remove_dir(checkpoint);
+    file_remove_dir(data);
+    file_remove_dir(log);
+}
+
 int store_quarantine_lost_txns(struct store *store)
 {
     struct store_fs *fs = &store->fs;
@@ -478,6 +485,7 @@ int store_quarantine_lost_txns(struct store *store)
     err = err != 0 ? err : file_sync_dir(fs, fs->log_dir);
     err = err != 0 ? err : file_sync_dir(fs, fs->data_dir);
     if (err != 0) {
+        remove_incomplete(store, data, log);
         return err;
     }
     __atomic_store_n(&store->lost, number, __ATOMIC_RELAXED);

@@ -472,6 +472,22 @@ Test(store_quarantine, a_later_checkpoint_does_not_damage_the_lost_writes)
     expect_log(&bench, E5 + 10, E5 + 11, E5 + 40);
 }
 
+Test(store_quarantine, a_failed_attempt_leaves_no_copies_of_the_lost_writes)
+{
+    struct store_op op = {.type = STORE_SNAP_BEGIN, .lost_txns = true};
+    struct store_result result;
+
+    fill(&bench);
+    bench_creates_refused = 100;
+    store_run(bench.store, &op, 1, &result);
+    bench_creates_refused = 0;
+    cr_assert_neq(result.err, 0);
+    cr_assert_not(has_file(&bench, "lost.1"));
+    bench_close(&bench);
+    bench_open(&bench);
+    expect_log(&bench, E5 + 10, E5 + 11, E5 + 40);
+}
+
 /* Fills the store, and appends a record that needs a new segment. */
 static void fill_two_segments(struct bench *b)
 {
