@@ -241,10 +241,12 @@ void linear_handshake(struct clients *clients, struct client *client,
 }
 
 /* Returns true if a ping has overtaken a request and reveals a new zxid. A
- * client that records this zxid could miss events after a reconnection. */
+ * client that records this zxid could miss events after a reconnection. A
+ * history query sets no watch, and may therefore be overtaken in this way. */
 static bool is_ahead_of_reply(struct client *client, zxid_t zxid)
 {
     return client->asks_count > 0 &&
+           ask_at(client, 0)->request.op != ZK_OP_HISTORY &&
            ask_at(client, 0)->serial <= client->ping_serial &&
            zxid > client->zxid && zxid > client->passed && zxid > client->aside;
 }

@@ -116,7 +116,7 @@ static bool is_up(const struct server *server)
     return server->up;
 }
 
-/* Returns true if a server may wait forever for a voter without a machine. */
+/* Returns true if a server is waiting forever for a voter without a machine. */
 static bool awaits_missing_voter(const struct sim *sim)
 {
     if (sim->config.zab.ticks_restart_wait != ZAB_WAIT_UNLIMITED) {
@@ -127,6 +127,7 @@ static bool awaits_missing_voter(const struct sim *sim)
         struct members members = own_members(sim, server);
 
         if (server->up && sim_is_member(sim, id) &&
+            server_zab(server)->restart.absent != 0 &&
             !all_voters_of(sim, &members, 0, is_up)) {
             return true;
         }

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/text.h"
 #include "tests/sim/forked.h"
 
 #define PERTURB_AGAIN 165
@@ -352,6 +353,20 @@ static bool knows_most(const struct work *work)
                count_of(&work->total, HISTORY_STATES_UNKNOWN);
 }
 
+/* A bug that damages every disk would otherwise excuse every run. */
+static bool most_runs_finish(const struct work *work)
+{
+    const struct report *total = &work->total;
+    uint64_t ended = 0;
+
+    for (size_t i = 0; i < total->counters_count; i++) {
+        if (text_starts_with(total->counters[i].name, "runs ended by ")) {
+            ended += total->counters[i].count;
+        }
+    }
+    return work->done < 100 || ended < work->done / 4;
+}
+
 /* Returns 1 if a required mark is missing. */
 static int print_total(const struct work *work)
 {
@@ -383,6 +398,10 @@ static int print_total(const struct work *work)
         (void)printf("%" PRIu64 " branches with %" PRIu64 " further events\n",
                      work->shared->campaign.branches,
                      work->shared->campaign.branch_events);
+    }
+    if (!most_runs_finish(work)) {
+        (void)printf("Liveness: too many runs have exceeded the guarantees\n");
+        return 128;
     }
     if (!knows_most(work)) {
         (void)printf("History: most earlier states are unknown\n");
