@@ -400,6 +400,7 @@ void checker_look(struct checker *c, unsigned server,
     if (view->role != s->role || view->epoch != s->epoch) {
         role_changed(c, server, view, input);
     }
+    s->upstream = view->leader_id;
     if (view->committed > s->told) {
         told_more(c, server, view, led);
     }

@@ -94,8 +94,9 @@ struct server {
     zxid_t told; /* last committed zxid by its zab */
     enum zab_role role;
     uint32_t epoch;
-    uint64_t reign;   /* number of its leadership, counted over all servers */
-    int64_t reign_ms; /* start of the leadership, by its own clock */
+    uint64_t upstream; /* Its leader or observer master. */
+    uint64_t reign;    /* number of its leadership, counted over all servers */
+    int64_t reign_ms;  /* start of the leadership, by its own clock */
     uint64_t steps;
     /* The last record of members that was appended, in step ruled_step. */
     zxid_t ruled;

@@ -52,6 +52,20 @@ static zxid_t awaited(struct checker *c, const struct zab *zab,
     return 0;
 }
 
+/* Returns false if the learner has left this leader, which may not have noticed
+ * yet. The learner's requests then arrive through an observer master. */
+static bool is_attached(const struct checker *c, const struct replica *r,
+                        const struct zab_peer *learner)
+{
+    for (unsigned id = 1; id <= c->servers_count; id++) {
+        if (c->servers[id].identity.number == learner->id &&
+            c->servers[id].upstream == r->self_id) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void look_at_learner(struct checker *c, unsigned server,
                             const struct replica *r, size_t index)
 {
@@ -70,7 +84,7 @@ static void look_at_learner(struct checker *c, unsigned server,
     if (!lazy->is) {
         sim_fail(c->sim, "Prompt: server %u lets server %u wait for a COMMIT",
                  server, (unsigned)learner->id);
-    } else if (zxid != 0) {
+    } else if (zxid != 0 && is_attached(c, r, learner)) {
         sim_fail(c->sim,
                  "Prompt: server %u lets a client of server %u wait for 0x%llx",
                  server, (unsigned)learner->id, (unsigned long long)zxid);

@@ -74,7 +74,8 @@ bool damage_choose(struct sim *sim, unsigned id)
     return true;
 }
 
-typedef bool machine_test(const struct server *server);
+typedef bool machine_test(const struct server *server,
+                          const struct member *voter);
 
 /* Returns true if each voter in the list, other than the server number
  * `except`, has a machine that passes the test. */
@@ -86,7 +87,7 @@ static bool all_voters(const struct sim *sim, const struct member_list *list,
         unsigned id = change_machine(sim, number);
 
         if (list->items[i].weight > 0 && number != except &&
-            (id == 0 || !test(&sim->servers[id]))) {
+            (id == 0 || !test(&sim->servers[id], &list->items[i]))) {
             return false;
         }
     }
@@ -111,9 +112,11 @@ static struct members own_members(const struct sim *sim,
                : (struct members){.now = {server->files, server->files_count}};
 }
 
-static bool is_up(const struct server *server)
+/* A machine with other data cannot show that the voter's data is gone. */
+static bool is_up(const struct server *server, const struct member *voter)
 {
-    return server->up;
+    return server->up && (voter->data == 0 || voter->data == server->data_id ||
+                          !disk_whole(server->disk));
 }
 
 /* Returns true if a server is waiting forever for a voter without a machine. */
@@ -159,8 +162,9 @@ static uint64_t count_expired_waits(const struct sim *sim)
     return count;
 }
 
-static bool is_intact(const struct server *server)
+static bool is_intact(const struct server *server, const struct member *voter)
 {
+    (void)voter;
     return disk_whole(server->disk) && !server->rollback.is_outdated;
 }
 
