@@ -82,6 +82,8 @@ static uint64_t count_syncs(const struct ring *barriers)
 void inspect_server(const struct replica *replica,
                     struct inspect_server *server)
 {
+    size_t self = zab_member_index(replica->zab, replica->self_id);
+
     *server = (struct inspect_server){
         .role = zab_role(replica->zab),
         .leader_id = zab_leader_id(replica->zab),
@@ -98,6 +100,7 @@ void inspect_server(const struct replica *replica,
         .serving = replica->service.serving,
         .read_only = replica->service.read_only,
         .standalone = replica->standalone,
+        .sole_quorum = zab_is_quorum(replica->zab, UINT64_C(1) << self),
         .disk_low = replica->server.disk_low,
         .limits_open = tree_quotas_count(replica->tree) > 0 &&
                        prep_anyone_may_set_quotas(

@@ -59,9 +59,10 @@ struct inspect_server {
     /* The periods in which the server was not serving. */
     struct inspect_summary unavailable;
     struct zab_counts zab;
-    bool serving;    /* True if the server is serving clients. */
-    bool read_only;  /* True if only read-only clients are served. */
-    bool standalone; /* True if the ensemble has a single member. */
+    bool serving;     /* True if the server is serving clients. */
+    bool read_only;   /* True if only read-only clients are served. */
+    bool standalone;  /* True if the ensemble has a single member. */
+    bool sole_quorum; /* True if this server is a quorum by itself. */
     bool disk_low;
     bool limits_open; /* True if quotas exist and any client may change them. */
     uint32_t epoch, epoch_accepted; /* The current and the accepted epoch. */

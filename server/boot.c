@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "base/portable.h"
 #include "proto/members_text.h"
+#include "replica/inspect.h"
 #include "server/clients/clients.h"
 #include "server/clients/machine_memory.h"
 #include "server/config/config.h"
@@ -315,6 +316,29 @@ static int check_role(const struct config *config, struct store *store,
                           error[0] != '\0' ? error : store_failure(store));
 }
 
+/* Refuses to start a server that would lead alone with data that has reverted.
+ * No membership change can commit without a server that is a quorum by itself,
+ * so a later membership in the files proves that the log has lost records. */
+static int check_not_reverted(const struct config *config,
+                              const struct store *store,
+                              const struct replica *replica)
+{
+    struct inspect_server server;
+
+    inspect_server(replica, &server);
+    if (!server.sole_quorum || !has_other_voters(config) ||
+        store_durable_state(store)->recovering ||
+        !members_file_is_ahead(replica, config)) {
+        return 0;
+    }
+    return log_start_failure(
+        "dataDir has reverted to an older copy in which this server is a "
+        "quorum by itself, but the dynamicConfigFile contains a later "
+        "membership with other voters; run 'corrald --set-aside' to "
+        "resynchronize from those voters, or 'corrald --new-ensemble' to "
+        "continue from the older copy and lose all later writes");
+}
+
 int boot_open(struct config *config, struct restart_state *previous,
               struct store **store, struct replica **replica)
 {
@@ -380,5 +404,12 @@ int boot_open(struct config *config, struct restart_state *previous,
     explicit_bzero(password.data, password.len);
     buf_deinit(&password);
     mem_free(members);
-    return 0;
+    err = check_not_reverted(config, *store, *replica);
+    if (err != 0) {
+        replica_destroy(*replica);
+        *replica = NULL;
+        crash_record_close();
+        store_close(*store);
+    }
+    return err;
 }

@@ -29,6 +29,10 @@ void members_refresh(const struct replica *replica, struct config *config,
 
 /* Returns true if a membership change could be written to zoo.cfg. */
 bool members_file_is_replaceable(const struct config *config);
+/* Returns true if the dynamicConfigFile contains a membership that the
+ * replica's ensemble committed after the end of the replica's log. */
+bool members_file_is_ahead(const struct replica *replica,
+                           const struct config *config);
 /* Creates the writer of the dynamicConfigFile. config must still be as it was
  * read, so call this function before members_refresh(). */
 struct members_file *members_file_open(const struct config *config);

@@ -318,6 +318,43 @@ static void format_dynamic_config(struct slice text,
     buf_deinit(&key);
 }
 
+/* Appends a comment that names the ensemble, because a version can be compared
+ * only with the zxids of the same ensemble. Appends nothing if the replica has
+ * no cluster ID. */
+static void format_cluster_comment(const struct replica *replica,
+                                   struct buf *out)
+{
+    uint8_t id[PEER_CLUSTER_ID_SIZE];
+
+    if (inspect_cluster_id(replica, id)) {
+        buf_append_text(out, "# Cluster ID: ");
+        for (size_t i = 0; i < sizeof(id); i++) {
+            buf_printf(out, "%02x", id[i]);
+        }
+        buf_append_text(out, "\n");
+    }
+}
+
+bool members_file_is_ahead(const struct replica *replica,
+                           const struct config *config)
+{
+    struct buf comment = {0}, text = {0};
+    struct inspect_server server;
+    bool ahead;
+
+    inspect_server(replica, &server);
+    format_cluster_comment(replica, &comment);
+    ahead =
+        config->members_zxid > server.zxid_logged && comment.len > 0 &&
+        config->dynamic_file != NULL &&
+        text_file_read_raw(config->dynamic_file, CONFIG_SIZE_MAX, &text) == 0 &&
+        text.len > 0 &&
+        memmem(text.data, text.len, comment.data, comment.len) != NULL;
+    buf_deinit(&comment);
+    buf_deinit(&text);
+    return ahead;
+}
+
 bool members_file_is_replaceable(const struct config *config)
 {
     char *path = config->file != NULL ? realpath(config->file, NULL) : NULL;
@@ -377,6 +414,7 @@ void members_file_write(struct members_file *file,
     job->own = server_line_copy(self);
     job->all = config->own_was_any && !config_is_wildcard_address(self->host);
     format_dynamic_config(text, self, &job->members);
+    format_cluster_comment(replica, &job->members);
     job->zxid = zxid;
     submit_write_job(file, job);
 }

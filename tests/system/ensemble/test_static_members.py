@@ -10,12 +10,15 @@ run the current release with peer protocol version 6."""
 import os
 import shutil
 from typing import Dict, Iterable, List, Set
+from unittest import mock
 
 from harness import named_tests
 from harness.checks import equal, wait_for
 from harness.ensemble import NO_RESTART_WAIT, Growing, Member, NamedPorts
 from harness.fenced import SUPER, hashed
 from harness.kazoo_client import Kazoo
+from harness.processes import capture
+from harness.programs import CORRALD
 
 RELEASED = os.environ.get('CORRALD_RELEASED')
 
@@ -261,6 +264,69 @@ def test_growth_needs_a_trace_outside_the_data_directory() -> None:
         one.wipe()
         one.start().wait_serving()
         equal(one.mode(), 'follower')
+        equal(one.corral('get', '/a'), 'kept')
+
+
+def start_with_rewritable_files(e: Growing) -> None:
+    """Keeps later starts of server 1 from overwriting the server's zoo.cfg."""
+    e.start()
+    e.servers[0].wait_serving()
+    mock.patch.object(e.servers[0], 'write_files').start()
+
+
+def test_a_founder_with_reverted_data_does_not_lead_alone() -> None:
+    with Growing(servers=3) as e:
+        one, two, three = e.servers
+        copy = one.data_dir + '.copy'
+
+        def revert() -> None:
+            shutil.rmtree(one.data_dir)
+            shutil.copytree(copy, one.data_dir)
+
+        def run_corrald(*options: str, status: int = 0) -> str:
+            return capture([CORRALD, *options, one.config_path], status=status,
+                           merge=True).stdout
+
+        start_with_rewritable_files(e)
+        one.corral('server', 'add', e.line(one), e.line(two, ':observer'))
+        one.stop()
+        shutil.copytree(one.data_dir, copy)
+        one.start().wait_serving()
+        one.corral('server', 'add', e.line(two), e.line(three))
+        one.corral('create', '/a', 'kept')
+        one.stop()
+        revert()
+        assert 'dataDir has reverted' in run_corrald(status=1)
+        run_corrald('--set-aside')
+        one.start().wait_serving()
+        equal(one.corral('get', '/a'), 'kept')
+
+        for member in e.servers:
+            member.kill()
+        revert()
+        run_corrald('--new-ensemble', '--yes')
+        one.start().wait_serving()
+        equal(one.corral('ls'), 'zookeeper\n')
+
+
+def test_a_recovery_may_end_before_the_version_of_the_files() -> None:
+    """The recovery of standalone data skips no epochs."""
+    with Growing(servers=3) as e:
+        one = e.servers[0]
+        copy = one.data_dir + '.copy'
+        start_with_rewritable_files(e)
+        one.corral('create', '/a', 'kept')
+        one.stop()
+        shutil.copytree(one.data_dir, copy)
+        one.start().wait_serving()
+        one.corral('server', 'add', *map(e.line, e.servers))
+        one.stop()
+        for member in e.servers[1:]:
+            member.kill()
+        shutil.rmtree(one.data_dir)
+        os.rename(copy, one.data_dir)
+        capture([CORRALD, '--new-ensemble', one.config_path], status=0)
+        one.start().wait_serving()
         equal(one.corral('get', '/a'), 'kept')
 
 
