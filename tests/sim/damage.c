@@ -187,15 +187,13 @@ static bool is_machine(const void *context, unsigned id, bool wiped)
     return !wiped && id == ((const struct server *)context)->id;
 }
 
-/* Returns true if the server is a quorum of either list by itself. */
+/* Returns true if the server is a quorum by itself, which for a JOINT record
+ * requires both lists. Only the files that corrald rewrites could reveal such a
+ * server's rollback, and simulated servers do not rewrite their files. */
 static bool is_sole_quorum(const struct sim *sim, const struct members *members,
                            const struct server *server)
 {
-    const struct members now = {.now = members->now};
-    const struct members old = {.now = members->old};
-
-    return checker_members_have(sim->checker, &now, is_machine, server) ||
-           checker_members_have(sim->checker, &old, is_machine, server);
+    return checker_members_have(sim->checker, members, is_machine, server);
 }
 
 static bool is_voter(const struct members *members, unsigned number)
