@@ -287,7 +287,16 @@ static int open_store(const struct config *config, struct store **store)
     if (err == 0 && (options.quarantine || config->sources_count > 0)) {
         err = own_data_discard_if_empty(&options, store, error, sizeof(error));
     }
-    if (err != 0) {
+    if (err == ERR_CORRUPT && !options.quarantine) {
+        char *reason = text_printf(
+            "%s; restore a backup, or, if only the end of the log is missing "
+            "or invalid, run 'corrald --new-ensemble' to continue without the "
+            "last writes",
+            error);
+
+        (void)log_start_failure(reason);
+        mem_free(reason);
+    } else if (err != 0) {
         (void)log_start_failure(error[0] != '\0' ? error : err_text(err));
     }
     return err;

@@ -389,7 +389,9 @@ def test_a_log_that_was_copied_earlier_than_the_checkpoint() -> None:
         declined = capture([CORRALD, '--new-ensemble', config], status=1,
                            input='no\n')
         assert 'copied earlier than the rest' in declined.stdout
-        assert 'the end of the log is missing' in start_error(config)
+        error = start_error(config)
+        assert 'the end of the log is missing' in error, error
+        assert "'corrald --new-ensemble' to continue without the last" in error
         recover(server)
         for _ in range(2):
             server.start()
