@@ -393,6 +393,7 @@ void restart_wait_update(struct zab *zab)
     }
     if (zab->role != ZAB_LOOKING || !could_have_leader(zab, connected)) {
         zab->restart.wait_ends = 0;
+        zab->restart.expired = false;
         zab->restart.absent = 0;
     }
     update_witnesses(zab, connected);
@@ -444,6 +445,8 @@ static bool must_wait(struct zab *zab, uint64_t supporters, uint64_t suspects)
     }
     if (zab->ticks >= restart->wait_ends) {
         ZAB_MARK(zab, RESTART_WAIT_EXPIRED);
+        zab->counts.restart_waits_expired += restart->expired ? 0 : 1;
+        restart->expired = true;
         return false;
     }
     restart->absent = absent;

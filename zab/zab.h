@@ -450,6 +450,7 @@ bool zab_get_learner_status(const struct zab *zab, size_t index,
 /* Statistics accumulated since the process started. */
 struct zab_counts {
     uint64_t looks; /* Number of elections started. */
+    uint64_t restart_waits_expired;
     /* Transactions proposed and committed as leader. */
     uint64_t proposals, commits;
     /* Proposed and committed transactions received as a learner. */

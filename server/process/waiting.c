@@ -55,6 +55,20 @@ static void log_reason(struct waiting *waiting, const struct replica *replica,
     log_end(&line);
 }
 
+/* Warns once for each restart wait that has expired, because the election is
+ * then no longer protected against a reverted disk. */
+static void log_expired_restart_wait(struct elections *elections,
+                                     const struct inspect_server *server)
+{
+    if (elections->expired_waits_logged != server->zab.restart_waits_expired) {
+        elections->expired_waits_logged = server->zab.restart_waits_expired;
+        log_single_field(LOG_WARN, "restart_wait_expired", "reason",
+                         "the election proceeds without the absent voters; if "
+                         "a restarted voter has outdated data, writes that "
+                         "only the absent voters have will be lost");
+    }
+}
+
 static void count_elections(struct elections *elections,
                             const struct replica *replica, int64_t now_ms)
 {
@@ -69,6 +83,7 @@ static void count_elections(struct elections *elections,
         return;
     }
     inspect_server(replica, &server);
+    log_expired_restart_wait(elections, &server);
     if (!server.serving || server.role == ZAB_LOOKING) {
         return;
     }

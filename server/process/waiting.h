@@ -26,6 +26,7 @@ struct elections {
     struct recent_count looks, rejoins, leader_changes;
     uint64_t rejoins_total, leader_changes_total;
     uint64_t looks_counted; /* elections whose outcome has been counted */
+    uint64_t expired_waits_logged; /* see log_expired_restart_wait() */
     /* The last epoch in which the server served, or 0. */
     uint32_t epoch;
 };

@@ -14,6 +14,7 @@ from harness.programs import CORRAL
 CONFIG = 'diskReserve=0\npreAllocSize=1024\n'
 UNLIMITED = CONFIG + 'restartWaitMs=-1\n'
 WAITING = 'waiting for the absent voters'
+EXPIRED = 'level=warn event=restart_wait_expired'
 
 
 def status(member: Member) -> str:
@@ -57,6 +58,8 @@ def test_the_wait_expires_after_init_limit() -> None:
         two.start()
         one.wait_serving()
         assert WAITING in one.log_text() + two.log_text()
+        wait_for(lambda: EXPIRED in one.log_text() + two.log_text(), EXPIRED,
+                 20)
 
 
 def test_a_restart_with_one_voter_down_does_not_wait() -> None:
@@ -80,6 +83,7 @@ def test_a_restart_with_one_voter_down_does_not_wait() -> None:
                 else:
                     member.signal(number)
                 member.start().wait_serving()
+        assert not any(EXPIRED in m.log_text() for m in ensemble.servers)
 
 
 if __name__ == '__main__':
