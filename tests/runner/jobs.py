@@ -202,10 +202,10 @@ class Table:
                          '--seed %d %s' % (self.seed * 1000, options),
                          background=True, **fields)
 
-        simulate('sim-seeds', '--seeds 250 --marks-required')
-        simulate('sim-determinism', '--seeds 10 --twice')
+        simulate('sim-seeds', '--seeds 1000 --marks-required')
+        simulate('sim-determinism', '--seeds 40 --twice')
         simulate('sim-history', '--history ' + self.size(
-            '--seeds 10 --seconds 10', '--seeds 1000'))
+            '--seeds 30', '--seeds 4000'))
         simulate('sim-an-hour', '--minutes 60 --marks-required',
                  long_only=True)
         simulate('sim-branching', '--minutes 10 --branching', long_only=True)
@@ -348,7 +348,7 @@ class Table:
         self.unit_programs('asan-', build='asan', env=step)
         self.client_programs('asan-', 2000, build='asan')
         self.program('asan-sim', 'tests/corral-sim', '--seed %d --seeds %d' % (
-            self.seed * 1000 + 500, self.size(15, 250)), build='asan',
+            self.seed * 1000 + 500, self.size(60, 1000)), build='asan',
             background=True)
         targets = self.size(['corrald', 'corral-dump'], SYSTEM_PROGRAMS)
         for path in sources.find(*END_TO_END):

@@ -2,7 +2,7 @@
 """Measures how much of the core and the store the simulator alone executes.
 
     scripts/testbuild.sh coverage tests/corral-sim
-    tests/sim/coverage_report.py [--seeds 200] [--uncovered replica/write]
+    tests/sim/coverage_report.py [--seeds 2000] [--uncovered replica/write]
 
 A tenth of the seeds run with --history. The counters are kept in a directory
 of their own, so other tests in the same build do not affect the report.
@@ -213,7 +213,7 @@ def main() -> int:
     parser.add_argument('--build', type=Path,
                         default=ROOT / 'build-tests/coverage')
     parser.add_argument('--seed', type=int, default=1, help='the first seed')
-    parser.add_argument('--seeds', type=int, default=200)
+    parser.add_argument('--seeds', type=int, default=2000)
     parser.add_argument('--reuse', action='store_true',
                         help='report on the previous run instead of running')
     parser.add_argument('--uncovered', metavar='PATH', action='append',

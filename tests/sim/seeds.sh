@@ -4,6 +4,6 @@
 # have to reach every mark of the protocol.
 marks=--marks-required
 [ -z "$SIM_SEEDS" ] || marks=
-set -- --seed "${CORRAL_TEST_SEED:-1}000" --seeds "${SIM_SEEDS:-250}" $marks
+set -- --seed "${CORRAL_TEST_SEED:-1}000" --seeds "${SIM_SEEDS:-1000}" $marks
 echo "corral-sim $*"
 exec "${builddir:-.}/tests/corral-sim" "$@"
