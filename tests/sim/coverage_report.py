@@ -34,7 +34,7 @@ REASONS = 'tests/sim/never_entered.txt'
 THRESHOLDS = {'zab': (92, 82), 'replica': (92, 82), 'znode': (92, 82),
               'session': (92, 82), 'store': (80, 0)}
 EXCLUDED = 'store/old/'
-SEEDS_PER_PROCESS = 10
+SEEDS_PER_PROCESS = 100
 
 Function = Tuple[str, str]  # The file and the name.
 
