@@ -64,6 +64,12 @@ void sim_client_send(struct sim *sim, uint64_t conn_id, struct slice bytes)
     buf_append(&sim->sent, bytes);
 }
 
+void sim_client_delay(struct sim *sim, uint64_t conn_id)
+{
+    (void)sim;
+    (void)conn_id;
+}
+
 void sim_hang_up(struct sim *sim, uint64_t conn_id)
 {
     (void)sim;
