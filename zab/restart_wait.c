@@ -303,6 +303,12 @@ static uint64_t current_supporters_of(const struct zab *zab, uint64_t candidate)
     uint64_t found = supporters_of(zab, candidate);
     const struct zab_peer *leader;
 
+    /* The VOTEs of our followers may be stale. The followers could have elected
+     * another leader with a voter that has since restarted and reconnected. */
+    if (index == zab->self && zab->phase >= ZAB_PHASE_SYNC &&
+        zab->rounds.confirmed < zab->restart.confirm_round) {
+        return zab_bit(zab->self);
+    }
     if (index == SIZE_MAX || index == zab->self) {
         return found;
     }
@@ -380,6 +386,11 @@ void restart_wait_on_late_tick(struct zab *zab, uint32_t ticks_late)
     }
 }
 
+void restart_wait_on_link_up(struct zab *zab)
+{
+    zab->restart.confirm_round = zab->rounds.sent + 1;
+}
+
 void restart_wait_update(struct zab *zab)
 {
     uint64_t connected;
@@ -396,8 +407,28 @@ void restart_wait_update(struct zab *zab)
         zab->restart.expired = false;
         zab->restart.absent = 0;
     }
+    if (zab->role == ZAB_LEADING && restarted_servers(zab) != 0 &&
+        zab->rounds.wanted < zab->restart.confirm_round) {
+        zab->rounds.wanted = zab->restart.confirm_round;
+    }
     update_witnesses(zab, connected);
     update_evidence(zab);
+}
+
+/* Returns true if `ends_wait` in this VOTE applies to our present wait. */
+static bool may_end_wait(const struct zab *zab, const struct zab_vote *vote)
+{
+    size_t leader = zab_member_index(zab, vote->candidate);
+
+    /* A promise can overtake the VOTE, which uses another link. */
+    if (zab->phase == ZAB_PHASE_DISCOVERY) {
+        return vote->state == PEER_FOLLOWING && vote->epoch == zab->epoch &&
+               vote->candidate == zab->config.self_id;
+    }
+    /* Only an established leader can confirm that it still has a quorum. */
+    return vote->state != PEER_FOLLOWING || leader == SIZE_MAX ||
+           !zab->peers[leader].known ||
+           zab->peers[leader].vote.state != PEER_ESTABLISHED;
 }
 
 /* Returns true if this server or another supporter can end the wait. A peer
@@ -406,14 +437,10 @@ static bool supporter_ends_wait(const struct zab *zab, uint64_t supporters)
 {
     for (size_t i = 0; i < zab->peers_count; i++) {
         const struct zab_vote *vote = &zab->peers[i].vote;
-        /* A promise can overtake the VOTE, which uses another link. */
-        bool is_current =
-            zab->phase != ZAB_PHASE_DISCOVERY ||
-            (vote->state == PEER_FOLLOWING && vote->epoch == zab->epoch &&
-             vote->candidate == zab->config.self_id);
 
-        if (i != zab->self && (supporters & zab_bit(i)) != 0 && is_current &&
-            vote->ends_wait && vote->members >= members_record_zxid(zab)) {
+        if (i != zab->self && (supporters & zab_bit(i)) != 0 &&
+            vote->ends_wait && may_end_wait(zab, vote) &&
+            vote->members >= members_record_zxid(zab)) {
             return true;
         }
     }

@@ -232,6 +232,8 @@ void restart_wait_on_late_tick(struct zab *zab, uint32_t ticks_late);
 /* Records that a peer has closed its election link. Must be called before the
  * peer's VOTE is discarded. */
 void restart_wait_on_closed(struct zab *zab, size_t peer);
+/* Records that an election link has come up, perhaps to a restarted voter. */
+void restart_wait_on_link_up(struct zab *zab);
 /* Adds the fields of the restart wait to an otherwise complete VOTE. */
 void restart_wait_fill_vote(const struct zab *zab, struct zab_vote *vote);
 /* These functions return true if this server must wait for absent voters before

@@ -301,6 +301,8 @@ struct zab_restart {
     /* Tick at which the wait ends, or 0 if it has not begun. The value is
      * UINT64_MAX if the wait is unlimited. */
     uint64_t wait_ends;
+    /* The first PING round after an election link last came up. */
+    uint64_t confirm_round;
     bool expired;    /* True if this wait has been counted as expired. */
     uint64_t absent; /* Bitmask of the voters that we are waiting for. */
     /* Our witnesses, by member index and by rank. */

@@ -272,6 +272,27 @@ Test(zab_restart_wait, a_follower_of_the_previous_process_is_not_trusted)
     finish();
 }
 
+/* As far as the leader knows, the third voter may have elected another leader
+ * together with the follower before the follower's disk reverted. */
+Test(zab_restart_wait, a_leader_confirms_its_quorum_before_it_ends_the_wait)
+{
+    begin(3);
+    net_hold(&net, third, leader, true);
+    net_cut(&net, follower, third);
+    stop(follower);
+    revert_disk(follower);
+    net_start(&net, follower);
+    net_run(&net, 10);
+    cr_assert(net_serving(&net, leader));
+    cr_assert_not(net_serving(&net, follower));
+
+    /* The leader ends the wait once the third voter has answered a PING. */
+    net_hold(&net, third, leader, false);
+    net_run(&net, 10);
+    cr_assert(net_serving(&net, follower));
+    finish();
+}
+
 static bool is_in_phase(unsigned id, const char *phase)
 {
     return strcmp(zab_phase_name(net.servers[id].zab), phase) == 0;
