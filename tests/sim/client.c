@@ -32,8 +32,12 @@ static void draw_habits(struct client *client)
     client->writes_much = client_draw(client, 2);
     client->need_parents = true;
     client->large = client_draw(client, 8);
+    if (client->idle) {
+        client->notes_pings = client->index % 2 == 1;
+        return;
+    }
     client->notes_pings = client_draw(client, 2);
-    client->holder.enabled = !client->idle && !client_draw(client, 3);
+    client->holder.enabled = !client_draw(client, 3);
     client->holder.confined = client_draw(client, 2);
     client->misbehaves_one_in = client_draw(client, 2) ? 20 : 100;
 }
@@ -57,7 +61,10 @@ struct clients *clients_create(struct sim *sim,
     clients->history = options->history_dir != NULL;
     clients->items = MEM_ARRAY(struct client, clients->count);
     clients->arena = arena_create(16384);
-    clients->focus = (unsigned)prng_below(&seeds, 2 * WRITE_KINDS_COUNT);
+    if (!options->clients_idle) {
+        clients->focus =
+            (unsigned)prng_below(&seeds, 2 * (uint64_t)WRITE_KINDS_COUNT);
+    }
     for (unsigned i = 0; i < clients->count; i++) {
         struct client *client = &clients->items[i];
 
