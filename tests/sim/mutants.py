@@ -49,7 +49,7 @@ OPTIONS = {
     **dict.fromkeys(range(96, 101), ['--load']),
 }
 # The bugs that can take more than 20 CPU seconds to detect.
-SLOW = (97, 99, 105, 106)
+SLOW = (97, 99)
 SLOW_LIMIT = 600
 SLOW_TRIES = 3
 FOUND = {127: 'crash', 128: 'liveness', 129: 'correctness'}
