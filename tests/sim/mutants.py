@@ -37,6 +37,7 @@ BY_TESTS = {
     53: ('unit-replica', 'replica_members_change/*'),
     54: ('unit-server-peer', 'net_peer_hello/*'),
     63: ('unit-replica', 'replica_lazy/*'),
+    99: ('unit-replica', 'replica_budget/*'),
     107: ('unit-replica', 'replica_confirm/*'),
     81: ('unit-replica', 'replica_who/*'),
     86: ('unit-history', 'history_rights/*'),
@@ -49,7 +50,7 @@ OPTIONS = {
     **dict.fromkeys(range(96, 101), ['--load']),
 }
 # The bugs that can take more than 20 CPU seconds to detect.
-SLOW = (97, 99)
+SLOW = (97,)
 SLOW_LIMIT = 600
 SLOW_TRIES = 3
 FOUND = {127: 'crash', 128: 'liveness', 129: 'correctness'}
