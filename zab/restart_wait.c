@@ -303,13 +303,16 @@ static uint64_t current_supporters_of(const struct zab *zab, uint64_t candidate)
     uint64_t found = supporters_of(zab, candidate);
     const struct zab_peer *leader;
 
+    if (index == SIZE_MAX) {
+        return found;
+    }
     /* The VOTEs of our followers may be stale. The followers could have elected
      * another leader with a voter that has since restarted and reconnected. */
     if (index == zab->self && zab->phase >= ZAB_PHASE_SYNC &&
         zab->rounds.confirmed < zab->restart.confirm_round) {
         return zab_bit(zab->self);
     }
-    if (index == SIZE_MAX || index == zab->self) {
+    if (index == zab->self) {
         return found;
     }
     /* A peer that has only voted may already have promised the new epoch to
