@@ -177,11 +177,12 @@ struct peer_msg {
             uint64_t data;
             /* The sender started with data, and has not synchronized since. */
             bool restarted;
-            /* The sender kept running, and knows that its candidate lacks no
-             * committed transaction. */
-            bool ends_wait;
+            /* Voters that kept running and together hold every committed
+             * transaction, or 0. Bit N stands for the voter with N voters of a
+             * lower ID. */
+            uint64_t ends_wait;
             /* The voters that the sender can reach or that hold its commits, or
-             * 0. Bit N stands for the voter with N voters of a lower ID. */
+             * 0. The bits have the same meaning as in ends_wait. */
             uint64_t witnesses;
         } vote;
         /* FOLLOWER_INFO. epoch and zxid are the sender's accepted epoch and
@@ -200,6 +201,7 @@ struct peer_msg {
             /* members_hash_voters() of the sender's zoo.cfg, or 0 if that file
              * does not define the voters. */
             uint64_t configured_voters;
+            bool restarted; /* as in VOTE */
         } follower_info;
         struct {
             uint8_t cluster_id[PEER_CLUSTER_ID_SIZE];

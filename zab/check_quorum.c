@@ -15,8 +15,8 @@ static bool waits_only_for_own_disk(const struct zab *zab)
 
 /* Returns true if the leader has recently heard from a quorum that can help it
  * commit. Learners that have promised a later epoch, and so never got past
- * FOLLOWER_INFO, do not count. Recovering learners do not count either, because
- * they have no vote until a quorum of other servers confirms our leadership. */
+ * FOLLOWER_INFO, do not count. Neither do recovering or restarted learners that
+ * have no vote until a quorum of other servers confirms our leadership. */
 static bool has_quorum_contact(const struct zab *zab)
 {
     bool leads = zab_is_established(zab);
@@ -26,7 +26,7 @@ static bool has_quorum_contact(const struct zab *zab)
         const struct zab_peer *learner = &zab->peers[i];
 
         if (learner->up[PEER_LINK_LEARNER] &&
-            (learner->sync.voting || !leads) &&
+            (learner->sync.voting || !(leads || learner->sync.restarted)) &&
             zab->ticks - learner->received_tick <=
                 zab->config.ticks_leader_timeout &&
             (zab->phase == ZAB_PHASE_DISCOVERY ||

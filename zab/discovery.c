@@ -19,6 +19,7 @@ static void keep_only_synced_learners(struct zab *zab,
             learner->sync.stage = LEARNER_INFO_RECEIVED;
             learner->sync.in_place = true;
             learner->sync.fresh = false;
+            learner->sync.restarted = false;
             learner->sync.epoch_accepted = zab->epoch;
             /* Ignore any pending log read. Sending resumes once the new epoch
              * is current. */
@@ -313,6 +314,7 @@ void discovery_on_follower_info(struct zab *zab, size_t peer,
     learner = &zab->peers[peer];
     learner->sync.stage = LEARNER_INFO_RECEIVED;
     learner->sync.fresh = msg->follower_info.epoch_current == 0;
+    learner->sync.restarted = msg->follower_info.restarted;
     learner->sync.joining = msg->follower_info.joining;
     learner->sync.configured_voters = msg->follower_info.configured_voters;
     learner->sync.lacks_record =
@@ -326,6 +328,9 @@ void discovery_on_follower_info(struct zab *zab, size_t peer,
          (members_record_zxid(zab) != 0 && !learner->sync.fresh));
     if (learner->sync.fresh && epoch_is_chosen(zab) && !zab->discovery.of_all) {
         learner->sync.voting = false;
+    }
+    if (zab->role == ZAB_LEADING || zab->phase == ZAB_PHASE_SYNC) {
+        restart_wait_on_late_learner(zab, peer);
     }
     learner->sync.epoch_accepted = msg->epoch;
     learner->sync.confirm_round = zab->rounds.sent + 1;
@@ -341,7 +346,7 @@ static bool quorum_has_promised(struct zab *zab)
     return zab->phase == ZAB_PHASE_DISCOVERY && zab->discovery.chosen &&
            (zab->discovery.promises & zab_bit(zab->self)) != 0 &&
            quorum_reached(&zab->quorum, zab->discovery.promises) &&
-           !restart_wait_delays_discovery(zab);
+           !restart_wait_delays_discovery(zab, zab->discovery.promises);
 }
 
 /* Starts a PING round to confirm that the promises are still valid.
@@ -364,7 +369,8 @@ static void ping_to_confirm_promises(struct zab *zab,
                       zab->epoch, zab->rounds.sent, effects);
 }
 
-static bool promises_are_confirmed(const struct zab *zab)
+/* Returns this server and the learners that have confirmed their promises. */
+static uint64_t confirmed_promises(const struct zab *zab)
 {
     uint64_t answered = zab_bit(zab->self);
 
@@ -374,13 +380,19 @@ static bool promises_are_confirmed(const struct zab *zab)
             answered |= zab_bit(i);
         }
     }
-    return quorum_reached(&zab->quorum, answered);
+    return answered;
 }
 
 /* Enters the synchronization phase. The leader's log at this point becomes the
  * initial history of the new epoch. */
-static void end_discovery(struct zab *zab, struct zab_effects *effects)
+static void end_discovery(struct zab *zab, uint64_t confirmed,
+                          struct zab_effects *effects)
 {
+    for (size_t i = 0; i < zab->peers_count; i++) {
+        if ((confirmed & zab_bit(i)) == 0) {
+            restart_wait_on_late_learner(zab, i);
+        }
+    }
     zab->rounds.done = zab->rounds.sent;
     zab->discovery.confirming = 0;
     zab_set_phase(zab, ZAB_PHASE_SYNC);
@@ -397,14 +409,18 @@ static void end_discovery(struct zab *zab, struct zab_effects *effects)
 
 void discovery_advance(struct zab *zab, struct zab_effects *effects)
 {
+    uint64_t confirmed;
+
     if (!quorum_has_promised(zab)) {
         return;
     }
     if (!quorum_reached(&zab->quorum, zab->discovery.confirming)) {
         ping_to_confirm_promises(zab, effects);
     }
-    if (promises_are_confirmed(zab)) {
-        end_discovery(zab, effects);
+    confirmed = confirmed_promises(zab);
+    if (quorum_reached(&zab->quorum, confirmed) &&
+        !restart_wait_delays_discovery(zab, confirmed)) {
+        end_discovery(zab, confirmed, effects);
     }
 }
 
@@ -496,13 +512,14 @@ void discovery_on_ack_epoch(struct zab *zab, size_t peer,
 
 /* Starts a new PING round if more learners have promised since the last round
  * began. The last round may never complete if one of its learners is
- * unresponsive. */
+ * unresponsive. Also ends discovery if the restart wait is over. */
 void discovery_on_tick(struct zab *zab, struct zab_effects *effects)
 {
     if (quorum_has_promised(zab) &&
         (zab->discovery.promises & ~zab->discovery.confirming) != 0) {
         ping_to_confirm_promises(zab, effects);
     }
+    discovery_advance(zab, effects);
 }
 
 void discovery_on_epochs_stored(struct zab *zab, const struct zab_log_op *op,

@@ -245,10 +245,10 @@ static void propose_membership_record(struct zab *zab, struct blob *proposal,
 
         /* A voter of the first election keeps its vote, although it has no
          * data yet. */
-        learner->sync.voting = learner->voter &&
-                               learner->sync.stage != LEARNER_NONE &&
-                               (learner->sync.stage >= LEARNER_ACKED ||
-                                !learner->sync.fresh || learner->sync.voting);
+        learner->sync.voting =
+            learner->voter && learner->sync.stage != LEARNER_NONE &&
+            (learner->sync.stage >= LEARNER_ACKED || learner->sync.voting ||
+             !(learner->sync.fresh || learner->sync.restarted));
         learner->sync.lacks_record = false;
         if (i != zab->self) {
             zab->leader.acked[i] =

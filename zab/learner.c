@@ -71,6 +71,7 @@ static void send_follower_info(struct zab *zab, struct zab_effects *effects)
     msg->follower_info.voting = zab_may_vote(zab);
     msg->follower_info.epoch_current = current_epoch(zab);
     msg->follower_info.data = zab->peers[zab->self].data;
+    msg->follower_info.restarted = zab->restart.restarted;
     /* Ignore undelivered records, because the leader may truncate them and must
      * then know that we still need a record. */
     msg->follower_info.joining =

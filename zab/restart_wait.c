@@ -6,8 +6,11 @@
  * depends on a restarted voter therefore waits for the absent voters, unless a
  * voter that kept running can rule out such transactions.
  *
- * All bitmasks are indexed by member index, except for the witnesses in a VOTE,
- * which are indexed by rank because member indexes differ between servers. */
+ * VOTEs can be stale, so the leader enforces the rule with PING rounds: at the
+ * end of discovery, and for each restarted voter that connects later.
+ *
+ * All bitmasks are indexed by member index, except for those in a VOTE, which
+ * are indexed by rank because member indexes differ between servers. */
 #include "zab/zab_internal.h"
 
 void restart_wait_init(struct zab *zab)
@@ -27,16 +30,22 @@ static uint64_t listed_voters(const struct zab *zab)
     return zab->quorum.now.voters | zab->quorum.old.voters;
 }
 
-/* Returns the bit that represents a voter in the witnesses of a VOTE. The bit's
- * position is the number of voters with a lower ID. */
-static uint64_t rank_bit(const struct zab *zab, size_t voter)
+/* Converts the voters among `servers` into a bitmask for a VOTE. The position
+ * of a voter's bit is the number of voters with a lower ID. */
+static uint64_t ranks_of(const struct zab *zab, uint64_t servers)
 {
-    size_t rank = 0;
+    uint64_t voters = listed_voters(zab), ranks = 0;
 
-    for (uint64_t left = listed_voters(zab); left != 0; left &= left - 1) {
-        rank += zab->peers[__builtin_ctzll(left)].id < zab->peers[voter].id;
+    for (uint64_t rest = servers & voters; rest != 0; rest &= rest - 1) {
+        uint64_t id = zab->peers[__builtin_ctzll(rest)].id;
+        size_t rank = 0;
+
+        for (uint64_t left = voters; left != 0; left &= left - 1) {
+            rank += zab->peers[__builtin_ctzll(left)].id < id;
+        }
+        ranks |= zab_bit(rank);
     }
-    return zab_bit(rank);
+    return ranks;
 }
 
 /* Returns this server and the peers to which it has a link of any kind. */
@@ -58,7 +67,10 @@ static uint64_t restarted_servers(const struct zab *zab)
     uint64_t found = zab->restart.restarted ? zab_bit(zab->self) : 0;
 
     for (size_t i = 0; i < zab->peers_count; i++) {
-        if (zab->peers[i].known && zab->peers[i].vote.restarted) {
+        const struct zab_peer *peer = &zab->peers[i];
+
+        if ((peer->known && peer->vote.restarted) ||
+            (peer->sync.restarted && peer->sync.stage < LEARNER_ACKED)) {
             found |= zab_bit(i);
         }
     }
@@ -78,32 +90,18 @@ static uint64_t recovering_peers(const struct zab *zab)
     return found;
 }
 
-/* Returns this server and the peers that vote for or follow the candidate, so
- * that their histories are no more recent than the candidate's. The follower of
- * an established leader shows this only by accepting the leader's epoch. */
+/* Returns this server and the peers that vote for or follow the candidate. */
 static uint64_t supporters_of(const struct zab *zab, uint64_t candidate)
 {
-    size_t index = zab_member_index(zab, candidate);
     uint64_t found = zab_bit(zab->self);
-    uint32_t epoch = 0;
 
-    if (index == SIZE_MAX) {
-        return found;
-    }
-    if (index == zab->self && zab->role == ZAB_LEADING) {
-        epoch = zab->epochs.current;
-    } else if (zab->peers[index].known &&
-               zab->peers[index].vote.state == PEER_ESTABLISHED) {
-        epoch = zab->peers[index].vote.epoch;
-    }
     for (size_t i = 0; i < zab->peers_count; i++) {
         const struct zab_peer *peer = &zab->peers[i];
         /* A later record may have given the vote to the peer's new disk. */
         bool has_vote =
             peer->electable || peer->vote.members > members_record_zxid(zab);
 
-        if (peer->known && has_vote && peer->vote.candidate == candidate &&
-            (epoch == 0 || peer->vote.epoch == epoch)) {
+        if (peer->known && has_vote && peer->vote.candidate == candidate) {
             found |= zab_bit(i);
         }
     }
@@ -136,6 +134,24 @@ static bool list_depends_on(const struct quorum_votes *list, uint64_t restarted,
         }
     }
     return false;
+}
+
+/* Returns the voters that are neither supporters nor known to have no data. */
+static uint64_t absent_voters(const struct zab *zab, uint64_t supporters)
+{
+    return listed_voters(zab) & ~supporters & ~recovering_peers(zab);
+}
+
+/* Returns true if the supporters may lack a transaction that one of the
+ * restarted voters committed together with the absent voters. */
+static bool depends_on(const struct zab *zab, uint64_t supporters,
+                       uint64_t restarted)
+{
+    uint64_t absent = absent_voters(zab, supporters);
+
+    return zab->config.ticks_restart_wait != 0 && !zab->quorum.one_of_two &&
+           (list_depends_on(&zab->quorum.now, restarted, absent) ||
+            list_depends_on(&zab->quorum.old, restarted, absent));
 }
 
 /* ---- Evidence that a voter has missed nothing */
@@ -176,7 +192,8 @@ void restart_wait_on_closed(struct zab *zab, size_t peer)
     for (uint64_t left = listed_voters(zab); left != 0; left &= left - 1) {
         size_t i = (size_t)__builtin_ctzll(left);
 
-        if (i != peer && (from->vote.witnesses & rank_bit(zab, i)) != 0) {
+        if (i != peer &&
+            (from->vote.witnesses & ranks_of(zab, zab_bit(i))) != 0) {
             witnesses |= zab_bit(i);
         }
     }
@@ -228,12 +245,18 @@ static uint64_t accounted_voters(const struct zab *zab, uint64_t trusted)
     return found;
 }
 
+/* Returns the supporters that kept running and have data. */
+static uint64_t trusted_among(const struct zab *zab, uint64_t supporters)
+{
+    return supporters & ~restarted_servers(zab) & ~recovering_peers(zab);
+}
+
 /* Returns true if this server kept running, and knows that no quorum has
  * committed a transaction without one of the supporters that kept running. */
 static bool can_end_wait(const struct zab *zab, uint64_t supporters)
 {
     uint64_t recovering = recovering_peers(zab);
-    uint64_t trusted = supporters & ~restarted_servers(zab) & ~recovering;
+    uint64_t trusted = trusted_among(zab, supporters);
     uint64_t others;
 
     if (zab->restart.restarted || zab_is_recovering(zab) ||
@@ -272,77 +295,7 @@ static void update_witnesses(struct zab *zab, uint64_t connected)
         restart->witnesses = 0;
     }
     restart->witnesses |= connected;
-    restart->witness_ranks = 0;
-    for (uint64_t left = restart->witnesses & listed_voters(zab); left != 0;
-         left &= left - 1) {
-        restart->witness_ranks |= rank_bit(zab, (size_t)__builtin_ctzll(left));
-    }
-}
-
-/* Returns this server and the peers that have accepted our leader's epoch. */
-static uint64_t servers_in_our_epoch(const struct zab *zab)
-{
-    uint64_t found = zab_bit(zab->self);
-
-    for (size_t i = 0; i < zab->peers_count; i++) {
-        const struct zab_vote *vote = &zab->peers[i].vote;
-
-        if (vote->state != PEER_LOOKING && vote->epoch == zab->link.epoch) {
-            found |= zab_bit(i);
-        }
-    }
-    return found;
-}
-
-/* Returns the supporters that cannot be ahead of the candidate. If the
- * candidate has restarted, a peer may still be supporting the previous process,
- * which had a longer log. Such a peer does not name the candidate's zxid. */
-static uint64_t current_supporters_of(const struct zab *zab, uint64_t candidate)
-{
-    size_t index = zab_member_index(zab, candidate);
-    uint64_t found = supporters_of(zab, candidate);
-    const struct zab_peer *leader;
-
-    if (index == SIZE_MAX) {
-        return found;
-    }
-    /* The VOTEs of our followers may be stale. The followers could have elected
-     * another leader with a voter that has since restarted and reconnected. */
-    if (index == zab->self && zab->phase >= ZAB_PHASE_SYNC &&
-        zab->rounds.confirmed < zab->restart.confirm_round) {
-        return zab_bit(zab->self);
-    }
-    if (index == zab->self) {
-        return found;
-    }
-    /* A peer that has only voted may already have promised the new epoch to
-     * another leader, together with a voter that has forgotten its promise. */
-    if (zab_is_learner(zab) && zab->link.epoch != 0) {
-        found &= servers_in_our_epoch(zab);
-    }
-    leader = &zab->peers[index];
-    if (leader->known && !leader->vote.restarted) {
-        return found;
-    }
-    for (size_t i = 0; i < zab->peers_count; i++) {
-        if (!leader->known || leader->vote.zxid == 0 ||
-            zab->peers[i].vote.zxid != leader->vote.zxid) {
-            found &= ~zab_bit(i);
-        }
-    }
-    return found | zab_bit(zab->self);
-}
-
-/* Returns true if the election has chosen a restarted server, and our log has
- * not grown beyond the zxid that this server had in the election. */
-static bool has_elected_restarted(const struct zab *zab, uint64_t leader)
-{
-    size_t index = zab_member_index(zab, leader);
-
-    return index != SIZE_MAX &&
-           (restarted_servers(zab) & zab_bit(index)) != 0 &&
-           zab->election.vote.candidate == leader &&
-           zab->logged <= zab->election.vote.zxid;
+    restart->witness_ranks = ranks_of(zab, restart->witnesses);
 }
 
 void restart_wait_fill_vote(const struct zab *zab, struct zab_vote *vote)
@@ -357,12 +310,14 @@ void restart_wait_fill_vote(const struct zab *zab, struct zab_vote *vote)
         (zab->role != ZAB_LOOKING || zab->resigning)) {
         vote->witnesses = zab->restart.witness_ranks;
     }
-    if (has_elected_restarted(zab, vote->candidate)) {
-        vote->zxid = zab->election.vote.zxid;
+    if (vote->candidate != 0 && restarted_servers(zab) != 0 &&
+        zab->peers[zab->self].voter) {
+        uint64_t supporters = supporters_of(zab, vote->candidate);
+
+        if (can_end_wait(zab, supporters)) {
+            vote->ends_wait = ranks_of(zab, trusted_among(zab, supporters));
+        }
     }
-    vote->ends_wait =
-        vote->candidate != 0 && restarted_servers(zab) != 0 &&
-        can_end_wait(zab, current_supporters_of(zab, vote->candidate));
 }
 
 /* ---- The wait */
@@ -389,11 +344,6 @@ void restart_wait_on_late_tick(struct zab *zab, uint32_t ticks_late)
     }
 }
 
-void restart_wait_on_link_up(struct zab *zab)
-{
-    zab->restart.confirm_round = zab->rounds.sent + 1;
-}
-
 void restart_wait_update(struct zab *zab)
 {
     uint64_t connected;
@@ -410,40 +360,34 @@ void restart_wait_update(struct zab *zab)
         zab->restart.expired = false;
         zab->restart.absent = 0;
     }
-    if (zab->role == ZAB_LEADING && restarted_servers(zab) != 0 &&
-        zab->rounds.wanted < zab->restart.confirm_round) {
-        zab->rounds.wanted = zab->restart.confirm_round;
-    }
     update_witnesses(zab, connected);
     update_evidence(zab);
 }
 
 /* Returns true if `ends_wait` in this VOTE applies to our present wait. */
-static bool may_end_wait(const struct zab *zab, const struct zab_vote *vote)
+static bool may_end_wait(const struct zab *zab, const struct zab_vote *vote,
+                         uint64_t supporters)
 {
-    size_t leader = zab_member_index(zab, vote->candidate);
-
-    /* A promise can overtake the VOTE, which uses another link. */
-    if (zab->phase == ZAB_PHASE_DISCOVERY) {
-        return vote->state == PEER_FOLLOWING && vote->epoch == zab->epoch &&
-               vote->candidate == zab->config.self_id;
+    /* A peer with an older membership record may not know all voters. */
+    if (zab->phase != ZAB_PHASE_DISCOVERY) {
+        return vote->members >= members_record_zxid(zab);
     }
-    /* Only an established leader can confirm that it still has a quorum. */
-    return vote->state != PEER_FOLLOWING || leader == SIZE_MAX ||
-           !zab->peers[leader].known ||
-           zab->peers[leader].vote.state != PEER_ESTABLISHED;
+    /* The sender's view of the voters that it trusts may be stale. */
+    return vote->state == PEER_FOLLOWING && vote->epoch == zab->epoch &&
+           vote->candidate == zab->config.self_id &&
+           vote->members == members_record_zxid(zab) &&
+           (vote->ends_wait & ~ranks_of(zab, trusted_among(zab, supporters))) ==
+               0;
 }
 
-/* Returns true if this server or another supporter can end the wait. A peer
- * with an older membership record may not know all voters. */
+/* Returns true if this server or another supporter can end the wait. */
 static bool supporter_ends_wait(const struct zab *zab, uint64_t supporters)
 {
     for (size_t i = 0; i < zab->peers_count; i++) {
         const struct zab_vote *vote = &zab->peers[i].vote;
 
         if (i != zab->self && (supporters & zab_bit(i)) != 0 &&
-            vote->ends_wait && may_end_wait(zab, vote) &&
-            vote->members >= members_record_zxid(zab)) {
+            vote->ends_wait != 0 && may_end_wait(zab, vote, supporters)) {
             return true;
         }
     }
@@ -457,12 +401,9 @@ static bool must_wait(struct zab *zab, uint64_t supporters, uint64_t suspects)
     struct zab_restart *restart = &zab->restart;
     uint32_t wait = zab->config.ticks_restart_wait;
     uint64_t restarted = restarted_servers(zab) & supporters & suspects;
-    uint64_t absent = listed_voters(zab) & ~supporters & ~recovering_peers(zab);
 
     restart->absent = 0;
-    if (wait == 0 || zab->quorum.one_of_two ||
-        !(list_depends_on(&zab->quorum.now, restarted, absent) ||
-          list_depends_on(&zab->quorum.old, restarted, absent))) {
+    if (!depends_on(zab, supporters, restarted)) {
         return false;
     }
     if (supporter_ends_wait(zab, supporters)) {
@@ -479,7 +420,7 @@ static bool must_wait(struct zab *zab, uint64_t supporters, uint64_t suspects)
         restart->expired = true;
         return false;
     }
-    restart->absent = absent;
+    restart->absent = absent_voters(zab, supporters);
     return true;
 }
 
@@ -489,15 +430,26 @@ bool restart_wait_delays_election(struct zab *zab)
                      UINT64_MAX);
 }
 
-bool restart_wait_delays_discovery(struct zab *zab)
+bool restart_wait_delays_discovery(struct zab *zab, uint64_t promises)
 {
     /* An epoch change without an election continues with the same history. */
-    return zab->role == ZAB_LOOKING &&
-           must_wait(zab, zab->discovery.promises, UINT64_MAX);
+    return zab->role == ZAB_LOOKING && must_wait(zab, promises, UINT64_MAX);
 }
 
 bool restart_wait_delays_join(struct zab *zab, uint64_t leader)
 {
     /* The other followers have already decided for themselves. */
     return must_wait(zab, supporters_of(zab, leader), zab_bit(zab->self));
+}
+
+void restart_wait_on_late_learner(struct zab *zab, size_t peer)
+{
+    struct learner_sync *sync = &zab->peers[peer].sync;
+    uint64_t self = zab_bit(zab->self);
+
+    if (sync->restarted &&
+        depends_on(zab, self | zab_bit(peer), zab_bit(peer)) &&
+        !can_end_wait(zab, self)) {
+        sync->voting = false;
+    }
 }

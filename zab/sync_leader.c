@@ -25,10 +25,10 @@ struct proposal_batch {
 
 /* Returns true if the learner must not be sent NEW_LEADER until a PING round
  * that started after it connected proves that a quorum still follows us. This
- * applies to a voter that lost its disk, because it may have acknowledged
- * writes that a newer leader committed. It also applies to an observer without
- * data, which that leader's membership record may have made a voter (rule
- * BlankWaits in docs/internals/zab.md). */
+ * applies to a voter that lost its disk or has restarted, because it may have
+ * acknowledged writes that a newer leader committed. It also applies to an
+ * observer without data, which that leader's membership record may have made a
+ * voter (rules BlankWaits and RestartWaits in docs/internals/zab.md). */
 bool sync_needs_ping_round(const struct zab *zab,
                            const struct zab_peer *learner)
 {

@@ -217,7 +217,6 @@ static void on_link_up(struct zab *zab, enum peer_link link, size_t peer,
     switch (link) {
         case PEER_LINK_ELECTION:
             zab->peers[peer].up[link] = true;
-            restart_wait_on_link_up(zab);
             election_on_link(zab, peer, true, effects);
             break;
         case PEER_LINK_LEADER:

@@ -232,15 +232,17 @@ void restart_wait_on_late_tick(struct zab *zab, uint32_t ticks_late);
 /* Records that a peer has closed its election link. Must be called before the
  * peer's VOTE is discarded. */
 void restart_wait_on_closed(struct zab *zab, size_t peer);
-/* Records that an election link has come up, perhaps to a restarted voter. */
-void restart_wait_on_link_up(struct zab *zab);
 /* Adds the fields of the restart wait to an otherwise complete VOTE. */
 void restart_wait_fill_vote(const struct zab *zab, struct zab_vote *vote);
 /* These functions return true if this server must wait for absent voters before
  * it decides for its candidate, ends discovery, or joins an existing leader. */
 bool restart_wait_delays_election(struct zab *zab);
-bool restart_wait_delays_discovery(struct zab *zab);
+bool restart_wait_delays_discovery(struct zab *zab, uint64_t promises);
 bool restart_wait_delays_join(struct zab *zab, uint64_t leader);
+/* Handles a learner that did not take part in the leader's discovery. If the
+ * learner has restarted and may have forgotten a later epoch, the learner has
+ * no vote until a quorum of other voters has confirmed our leadership. */
+void restart_wait_on_late_learner(struct zab *zab, size_t peer);
 
 /* ---- discovery.c (leader) */
 

@@ -76,8 +76,8 @@ struct zab_vote {
     bool recovering, no_log;
     zxid_t members; /* The zxid of the sender's last membership record. */
     /* The fields of the restart wait, as described in proto/peer.h. */
-    bool restarted, ends_wait;
-    uint64_t witnesses;
+    bool restarted;
+    uint64_t ends_wait, witnesses;
 };
 
 /* The evidence that remains after a peer has closed its election link. */
@@ -105,6 +105,9 @@ struct learner_sync {
     /* True if the learner's current epoch is 0, meaning that it has no valid
      * data. */
     bool fresh;
+    /* True if the learner connected before it had synchronized since its last
+     * start, so that its data may be outdated. */
+    bool restarted;
     /* True if the learner reported that it still needs a membership record. */
     bool joining;
     /* True if the learner's history includes our last membership record, but
@@ -123,8 +126,8 @@ struct learner_sync {
      * sent. */
     uint32_t epoch;
     uint64_t progressed; /* Tick at which the learner last made progress. */
-    /* The PING round that must complete before a recovering learner is sent
-     * NEW_LEADER. */
+    /* The PING round that must complete before a recovering or restarted
+     * learner is sent NEW_LEADER. */
     uint64_t confirm_round;
     zxid_t last;  /* The learner's last zxid before any truncation. */
     zxid_t sent;  /* Last zxid sent to the learner. */
@@ -301,8 +304,6 @@ struct zab_restart {
     /* Tick at which the wait ends, or 0 if it has not begun. The value is
      * UINT64_MAX if the wait is unlimited. */
     uint64_t wait_ends;
-    /* The first PING round after an election link last came up. */
-    uint64_t confirm_round;
     bool expired;    /* True if this wait has been counted as expired. */
     uint64_t absent; /* Bitmask of the voters that we are waiting for. */
     /* Our witnesses, by member index and by rank. */

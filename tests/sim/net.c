@@ -138,8 +138,12 @@ void sim_peer_frame(struct sim *sim, struct wire *wire, unsigned part,
     if (msg.type == PEER_VOTE && wire->version < PEER_VERSION_CONFIRM) {
         /* An older release knows nothing of the restart wait. */
         msg.vote.restarted = false;
-        msg.vote.ends_wait = false;
+        msg.vote.ends_wait = 0;
         msg.vote.witnesses = 0;
+    }
+    if (msg.type == PEER_FOLLOWER_INFO &&
+        wire->version < PEER_VERSION_CONFIRM) {
+        msg.follower_info.restarted = false;
     }
     if (msg.type == PEER_PROPOSE && sim->breaks_due > 0) {
         faults_break_links(sim, other);

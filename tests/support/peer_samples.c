@@ -242,7 +242,8 @@ static bool zabs_are_equal(const struct peer_msg *a, const struct peer_msg *b)
                    a->follower_info.joining == b->follower_info.joining &&
                    a->follower_info.members == b->follower_info.members &&
                    a->follower_info.configured_voters ==
-                       b->follower_info.configured_voters;
+                       b->follower_info.configured_voters &&
+                   a->follower_info.restarted == b->follower_info.restarted;
         case PEER_NEW_EPOCH:
             return memcmp(a->new_epoch.cluster_id, b->new_epoch.cluster_id,
                           PEER_CLUSTER_ID_SIZE) == 0 &&

@@ -44,8 +44,10 @@ static void put_vote(struct line *line, const struct peer_msg *msg)
                 state_name(msg->vote.state),
                 msg->vote.recovering ? " recovering" : "",
                 msg->vote.no_log ? " no-log" : "");
-    line_printf(line, "%s%s", msg->vote.restarted ? " restarted" : "",
-                msg->vote.ends_wait ? " ends-wait" : "");
+    line_printf(line, "%s", msg->vote.restarted ? " restarted" : "");
+    if (msg->vote.ends_wait != 0) {
+        line_printf(line, " ends-wait=%" PRIx64, msg->vote.ends_wait);
+    }
     if (msg->vote.witnesses != 0) {
         line_printf(line, " witnesses=%" PRIx64, msg->vote.witnesses);
     }

@@ -500,6 +500,27 @@ Test(zab_restart_wait, a_voter_that_votes_but_does_not_promise_is_absent)
     finish();
 }
 
+/* After its promise, server 1 could have elected another leader together with
+ * server 2, before the disk of server 2 reverted. */
+Test(zab_restart_wait, a_voter_that_does_not_confirm_its_promise_is_absent)
+{
+    begin(3);
+    stop_all();
+    net_forget_events(&net);
+    net_start_all(&net);
+    for (unsigned ticks = 0; ticks < ELECTION / 4; ticks++) {
+        net_tick(&net);
+        do {
+            if (net_count(&net, NET_HEARD, 3, PEER_ACK_EPOCH) == 2) {
+                net_hold(&net, 1, 3, true);
+            }
+        } while (net_step(&net));
+    }
+    cr_assert(is_in_phase(3, "discovery"));
+    net_hold(&net, 1, 3, false);
+    finish();
+}
+
 Test(zab_restart_wait, nobody_waits_for_a_voter_without_data)
 {
     begin(3);
