@@ -150,6 +150,16 @@ static bool candidate_is_in_backoff(const struct zab *zab, size_t peer)
     return zab->ticks < zab->peers[peer].backoff_until;
 }
 
+/* Returns true if we accept that the peer may lead. A peer decides this from
+ * its active membership records. Even with the same last record, those may
+ * differ from ours, because the peer may not know that the record is committed
+ * (rule WhoIsAsked in docs/internals/zab.md). */
+static bool peer_may_lead(const struct zab *zab, size_t peer)
+{
+    return zab->peers[peer].electable || members_record_zxid(zab) != 0 ||
+           members_peer_record_differs(zab, peer);
+}
+
 /* Returns the member index of an existing leader that we can join without an
  * election round, or SIZE_MAX if there is none. */
 static size_t find_leader(const struct zab *zab)
@@ -160,8 +170,7 @@ static size_t find_leader(const struct zab *zab)
         const struct zab_peer *peer = &zab->peers[i];
 
         if (!peer->known || candidate_is_in_backoff(zab, i) ||
-            !(peer->electable || members_peer_record_differs(zab, i)) ||
-            peer->vote.candidate != peer->id) {
+            !peer_may_lead(zab, i) || peer->vote.candidate != peer->id) {
             continue;
         }
         if (is_better_leader(zab, i, best)) {
@@ -570,10 +579,8 @@ void election_on_vote(struct zab *zab, size_t peer, const struct peer_msg *msg,
                                    .witnesses = msg->vote.witnesses};
     /* Treat a vote for an unknown server or an observer as a vote for nobody
      * (ZOOKEEPER-764), unless another record may make that server a voter. */
-    if (candidate != SIZE_MAX &&
-        (zab->peers[candidate].electable ||
-         members_peer_record_differs(zab, peer) ||
-         members_peer_record_differs(zab, candidate))) {
+    if (candidate != SIZE_MAX && (peer_may_lead(zab, candidate) ||
+                                  members_peer_record_differs(zab, peer))) {
         from->vote.candidate = msg->vote.candidate;
     }
     if (zab->phase == ZAB_PHASE_ELECTION) {

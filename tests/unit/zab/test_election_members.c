@@ -119,6 +119,30 @@ Test(zab_election_members, who_is_asked_votes_in_the_round_of_who_asks)
     zab_destroy(zab);
 }
 
+/* Server 1 has restarted without knowing that its demotion is committed. A
+ * voter that supports server 1 would wait for this server indefinitely. */
+Test(zab_election_members, a_candidate_may_not_know_that_it_was_demoted)
+{
+    struct member members[] = {{.id = 1, .weight = 0},
+                               {.id = 2, .weight = 1, .data = 2},
+                               {.id = SELF, .weight = 1, .data = SELF}};
+    struct peer_msg msg = {.type = PEER_VOTE,
+                           .epoch = 3,
+                           .vote = {.candidate = 1,
+                                    .round = 1,
+                                    .state = PEER_LOOKING,
+                                    .members = zxid_make(2, 8)}};
+
+    begin_with(&(struct members){.now = {members, 3}}, true);
+    for (uint64_t id = 1; id <= 2; id++) {
+        link_to(id, true);
+        step(&(struct zab_input){
+            .type = ZAB_IN_MESSAGE, .peer_id = id, .message = &msg});
+    }
+    cr_assert_eq(vote.vote.candidate, 1);
+    zab_destroy(zab);
+}
+
 /* Servers 1 and 3 are a quorum of both lists. In each case, only one list has
  * another quorum that includes the restarted server 3. */
 Test(zab_election_members, the_restart_wait_applies_to_both_lists)
