@@ -15,9 +15,6 @@
 
 void restart_wait_init(struct zab *zab)
 {
-    if (zab->config.bootstrap) {
-        zab->config.ticks_restart_wait = 0;
-    }
     zab->restart.restarted =
         zab->config.ticks_restart_wait != 0 && !zab_is_recovering(zab);
 }

@@ -557,7 +557,7 @@ Test(zab_restart_wait, a_peer_that_does_not_wait_cannot_shorten_the_wait)
     }
 }
 
-Test(zab_restart_wait, bootstrap_does_not_wait)
+Test(zab_restart_wait, bootstrap_does_not_apply_to_a_voter_with_data)
 {
     begin(3);
     stop_all();
@@ -565,7 +565,7 @@ Test(zab_restart_wait, bootstrap_does_not_wait)
         net.servers[id].config.bootstrap = true;
         net_start(&net, id);
     }
-    write_value();
+    expect_wait(1);
     finish();
 }
 
