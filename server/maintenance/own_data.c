@@ -28,9 +28,10 @@ int own_data_discard_if_empty(const struct store_options *options,
         log_event(
             LOG_WARN, "own_data",
             "reason=\"this server has data from before it was configured as "
-            "part of an ensemble: run 'corrald --new-ensemble' to initialize "
-            "the ensemble with this data, or 'corrald --set-aside' to "
-            "quarantine it and resynchronize from the other servers\"");
+            "part of an ensemble: if the ensemble already exists, run "
+            "'corrald --set-aside' to quarantine the data and resynchronize "
+            "from the other servers; otherwise, run 'corrald --new-ensemble' "
+            "to initialize the ensemble with this data\"");
         return 0;
     }
     store_close(*store);
