@@ -239,6 +239,11 @@ int tls_flush(struct tls_stream *stream)
     return 0;
 }
 
+void tls_stream_abandon(struct tls_stream *stream)
+{
+    set_error_message(stream, "the connection was abandoned");
+}
+
 void tls_stream_destroy(struct tls_stream *stream)
 {
     if (stream == NULL) {
@@ -289,7 +294,9 @@ static int translate_ssl_error(struct tls_stream *stream, int returned)
         errno = EAGAIN;
         return -1;
     }
-    if (error == SSL_ERROR_ZERO_RETURN) {
+    /* The socket reports a reset once, and the end of the stream afterwards. */
+    if (error == SSL_ERROR_ZERO_RETURN &&
+        !(stream->ended && stream->error == ECONNRESET)) {
         return 0;
     }
     if (stream->error != 0) {

@@ -97,6 +97,8 @@ struct tls_stream *tls_stream_create(const struct tls_context *context, int fd,
 /* Frees the stream, after sending close_notify if that is possible without
  * blocking. stream may be NULL. */
 void tls_stream_destroy(struct tls_stream *stream);
+/* Prevents tls_stream_destroy() from sending close_notify. */
+void tls_stream_abandon(struct tls_stream *stream);
 
 /* Continues the handshake. Returns 0 when it is complete, ERR_BUSY if it is
  * waiting for the socket, or ERR_CLOSED on failure (see tls_error_message()).

@@ -150,8 +150,10 @@ void peer_link_free(struct peer_conn *conn)
         return;
     }
     /* Let the peer see the end of the stream, because close() sends a reset
-     * instead if input is unread. With TLS, close_notify has this effect. */
-    if (conn->stage == PEER_UP && conn->stream.tls == NULL) {
+     * instead if input is unread. */
+    if (conn->stage == PEER_UP) {
+        tls_stream_destroy(conn->stream.tls);
+        conn->stream.tls = NULL;
         (void)shutdown(conn->stream.fd, SHUT_WR);
     }
     /* This removes the connection from its stage's list. */
@@ -343,7 +345,7 @@ static bool handle_write_failure(struct peer_conn *conn)
         return false;
     }
     conn->send_blocked = true;
-    conn->was_reset |= errno == ECONNRESET;
+    conn->was_reset |= errno != EPIPE;
     (void)evbuffer_drain(conn->output, peer_link_unsent(conn));
     peer_link_set_events(conn, conn->reads, false);
     return true;
@@ -386,6 +388,19 @@ bool peer_link_write(struct peer_conn *conn)
 
 /* ---- Closing ---- */
 
+/* Makes the next close send a reset, because the peer takes the orderly close
+ * of an election link as evidence that this process has exited. */
+static void prepare_reset(struct peer_conn *conn)
+{
+    const struct linger reset = {.l_onoff = 1};
+
+    if (conn->stream.tls != NULL) {
+        tls_stream_abandon(conn->stream.tls);
+    }
+    (void)setsockopt(conn->stream.fd, SOL_SOCKET, SO_LINGER, &reset,
+                     sizeof(reset));
+}
+
 void peer_link_fail(struct peer_conn *conn, const char *why)
 {
     struct peer_dial *dial = conn->dial;
@@ -396,6 +411,9 @@ void peer_link_fail(struct peer_conn *conn, const char *why)
     if (conn->stage == PEER_UP) {
         peer_log(conn, "peer_down", why);
         peer_link_set_events(conn, false, false);
+        if (conn->link == PEER_LINK_ELECTION) {
+            prepare_reset(conn);
+        }
         stream_close(&conn->stream);
         list_remove(&conn->dirty);
         list_remove(&conn->behind);

@@ -1,5 +1,6 @@
 /* Tests of links between servers: dialling, replacing, closing. */
 #include <criterion/criterion.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <linux/sockios.h>
 #include <sys/ioctl.h>
@@ -505,6 +506,24 @@ Test(net_peer, a_reset_is_no_evidence_that_the_peer_has_exited)
     (void)close(fd);
     RIG_UNTIL(&rig, rig_told(one, DOWN, PEER_LINK_ELECTION, 2) == 1);
     cr_assert_not(last(one)->closed_by_peer);
+}
+
+Test(net_peer, a_running_server_resets_a_failed_election_link)
+{
+    static const uint8_t too_long[4] = {0x7f};
+    struct loop *one = serve(1);
+    int fd = raw_link(&rig, HELLO_ELECTION, 2, 1);
+    uint8_t bytes[256];
+    ssize_t got;
+
+    RIG_UNTIL(&rig, rig_told(one, UP, PEER_LINK_ELECTION, 2) == 1);
+    raw_write(&rig, fd, too_long, sizeof(too_long));
+    RIG_UNTIL(&rig, rig_told(one, DOWN, PEER_LINK_ELECTION, 2) == 1);
+    do {
+        got = recv(fd, bytes, sizeof(bytes), 0);
+    } while (got > 0 || (got < 0 && errno == EAGAIN));
+    cr_assert(got < 0 && errno == ECONNRESET);
+    (void)close(fd);
 }
 
 static void breaks_on(const void *bytes, size_t size)
