@@ -13,20 +13,27 @@ static bool waits_only_for_own_disk(const struct zab *zab)
     return quorum_reached(&zab->quorum, acks | zab_bit(zab->self));
 }
 
+/* Returns true if the learner has a vote, or does not depend on other learners
+ * for obtaining one. */
+static bool learner_can_vote(const struct zab *zab,
+                             const struct zab_peer *learner)
+{
+    return learner->sync.voting ||
+           (learner->sync.restarted ? sync_is_confirmed(zab, learner)
+                                    : !zab_is_established(zab));
+}
+
 /* Returns true if the leader has recently heard from a quorum that can help it
  * commit. Learners that have promised a later epoch, and so never got past
- * FOLLOWER_INFO, do not count. Neither do recovering or restarted learners that
- * have no vote until a quorum of other servers confirms our leadership. */
+ * FOLLOWER_INFO, do not count. */
 static bool has_quorum_contact(const struct zab *zab)
 {
-    bool leads = zab_is_established(zab);
     uint64_t active = zab_bit(zab->self);
 
     for (size_t i = 0; i < zab->peers_count; i++) {
         const struct zab_peer *learner = &zab->peers[i];
 
-        if (learner->up[PEER_LINK_LEARNER] &&
-            (learner->sync.voting || !(leads || learner->sync.restarted)) &&
+        if (learner->up[PEER_LINK_LEARNER] && learner_can_vote(zab, learner) &&
             zab->ticks - learner->received_tick <=
                 zab->config.ticks_leader_timeout &&
             (zab->phase == ZAB_PHASE_DISCOVERY ||

@@ -589,8 +589,7 @@ void election_on_vote(struct zab *zab, size_t peer, const struct peer_msg *msg,
 }
 
 /* Returns the VOTE that describes our present state. It includes a zxid only
- * during an election and for the restart wait, because a leader's zxid changes
- * with every write. */
+ * during an election, because a leader's zxid changes with every write. */
 static struct zab_vote current_vote(const struct zab *zab)
 {
     struct zab_vote vote = {0};

@@ -133,19 +133,11 @@ static bool list_depends_on(const struct quorum_votes *list, uint64_t restarted,
     return false;
 }
 
-/* Returns the voters that are neither supporters nor known to have no data. */
-static uint64_t absent_voters(const struct zab *zab, uint64_t supporters)
+/* Returns true if one of the restarted voters may have committed a transaction
+ * together with the absent voters. */
+static bool depends_on(const struct zab *zab, uint64_t restarted,
+                       uint64_t absent)
 {
-    return listed_voters(zab) & ~supporters & ~recovering_peers(zab);
-}
-
-/* Returns true if the supporters may lack a transaction that one of the
- * restarted voters committed together with the absent voters. */
-static bool depends_on(const struct zab *zab, uint64_t supporters,
-                       uint64_t restarted)
-{
-    uint64_t absent = absent_voters(zab, supporters);
-
     return zab->config.ticks_restart_wait != 0 && !zab->quorum.one_of_two &&
            (list_depends_on(&zab->quorum.now, restarted, absent) ||
             list_depends_on(&zab->quorum.old, restarted, absent));
@@ -252,7 +244,6 @@ static uint64_t trusted_among(const struct zab *zab, uint64_t supporters)
  * committed a transaction without one of the supporters that kept running. */
 static bool can_end_wait(const struct zab *zab, uint64_t supporters)
 {
-    uint64_t recovering = recovering_peers(zab);
     uint64_t trusted = trusted_among(zab, supporters);
     uint64_t others;
 
@@ -260,7 +251,8 @@ static bool can_end_wait(const struct zab *zab, uint64_t supporters)
         was_just_paused(zab)) {
         return false;
     }
-    others = ~(trusted | recovering | accounted_voters(zab, trusted));
+    /* Count recovering voters too, because their VOTEs may be stale. */
+    others = ~(trusted | accounted_voters(zab, trusted));
     return !is_quorum_of(&zab->quorum.now, others) &&
            !is_quorum_of(&zab->quorum.old, others);
 }
@@ -307,8 +299,8 @@ void restart_wait_fill_vote(const struct zab *zab, struct zab_vote *vote)
         (zab->role != ZAB_LOOKING || zab->resigning)) {
         vote->witnesses = zab->restart.witness_ranks;
     }
-    if (vote->candidate != 0 && restarted_servers(zab) != 0 &&
-        zab->peers[zab->self].voter) {
+    if (vote->candidate != 0 && zab->peers[zab->self].voter &&
+        (zab->role == ZAB_LOOKING || restarted_servers(zab) != 0)) {
         uint64_t supporters = supporters_of(zab, vote->candidate);
 
         if (can_end_wait(zab, supporters)) {
@@ -324,12 +316,20 @@ void restart_wait_fill_vote(const struct zab *zab, struct zab_vote *vote)
  * still waits when a second voter appears. */
 static bool could_have_leader(const struct zab *zab, uint64_t connected)
 {
+    uint64_t voting = connected;
+
     for (size_t i = 0; i < zab->peers_count; i++) {
-        if (zab->peers[i].known && zab->peers[i].vote.state >= PEER_LEADING) {
+        const struct zab_peer *peer = &zab->peers[i];
+
+        if (peer->known && peer->vote.state >= PEER_LEADING) {
             return true;
         }
+        /* A recovering peer votes only if it was started with --bootstrap. */
+        if (peer->known && peer->vote.recovering && peer->vote.candidate == 0) {
+            voting &= ~zab_bit(i);
+        }
     }
-    return quorum_reached(&zab->quorum, connected & ~recovering_peers(zab));
+    return quorum_reached(&zab->quorum, voting);
 }
 
 void restart_wait_on_late_tick(struct zab *zab, uint32_t ticks_late)
@@ -349,7 +349,9 @@ void restart_wait_update(struct zab *zab)
         return;
     }
     connected = connected_servers(zab);
-    if (zab->role != ZAB_LOOKING || zab_is_recovering(zab)) {
+    /* An observer master cannot confirm that the server has missed nothing. */
+    if ((zab->role != ZAB_LOOKING && !zab->link.via_observer_master) ||
+        zab_is_recovering(zab)) {
         zab->restart.restarted = false;
     }
     if (zab->role != ZAB_LOOKING || !could_have_leader(zab, connected)) {
@@ -377,18 +379,25 @@ static bool may_end_wait(const struct zab *zab, const struct zab_vote *vote,
                0;
 }
 
-/* Returns true if this server or another supporter can end the wait. */
-static bool supporter_ends_wait(const struct zab *zab, uint64_t supporters)
+/* Returns true if the supporters that kept running can end the wait. Discovery
+ * needs all of these voters, because a voter that exited may have rejoined
+ * through one of its witnesses, unnoticed by the other witnesses. */
+static bool supporters_end_wait(const struct zab *zab, uint64_t supporters)
 {
-    for (size_t i = 0; i < zab->peers_count; i++) {
-        const struct zab_vote *vote = &zab->peers[i].vote;
+    uint64_t trusted = trusted_among(zab, supporters);
+    uint64_t ending = can_end_wait(zab, supporters) ? zab_bit(zab->self) : 0;
 
-        if (i != zab->self && (supporters & zab_bit(i)) != 0 &&
-            vote->ends_wait != 0 && may_end_wait(zab, vote, supporters)) {
-            return true;
+    for (size_t i = 0; i < zab->peers_count; i++) {
+        const struct zab_peer *peer = &zab->peers[i];
+
+        if (i != zab->self && (trusted & zab_bit(i)) != 0 && peer->known &&
+            peer->vote.ends_wait != 0 &&
+            may_end_wait(zab, &peer->vote, supporters)) {
+            ending |= zab_bit(i);
         }
     }
-    return can_end_wait(zab, supporters);
+    return ending != 0 && (zab->phase != ZAB_PHASE_DISCOVERY ||
+                           (trusted & listed_voters(zab) & ~ending) == 0);
 }
 
 /* Returns true if the supporters of a leader are not sufficient yet, because of
@@ -398,12 +407,13 @@ static bool must_wait(struct zab *zab, uint64_t supporters, uint64_t suspects)
     struct zab_restart *restart = &zab->restart;
     uint32_t wait = zab->config.ticks_restart_wait;
     uint64_t restarted = restarted_servers(zab) & supporters & suspects;
+    uint64_t absent = listed_voters(zab) & ~supporters & ~recovering_peers(zab);
 
     restart->absent = 0;
-    if (!depends_on(zab, supporters, restarted)) {
+    if (!depends_on(zab, restarted, absent)) {
         return false;
     }
-    if (supporter_ends_wait(zab, supporters)) {
+    if (supporters_end_wait(zab, supporters)) {
         ZAB_MARK(zab, RESTART_WAIT_ENDED);
         return false;
     }
@@ -417,7 +427,7 @@ static bool must_wait(struct zab *zab, uint64_t supporters, uint64_t suspects)
         restart->expired = true;
         return false;
     }
-    restart->absent = absent_voters(zab, supporters);
+    restart->absent = absent;
     return true;
 }
 
@@ -444,8 +454,7 @@ void restart_wait_on_late_learner(struct zab *zab, size_t peer)
     struct learner_sync *sync = &zab->peers[peer].sync;
     uint64_t self = zab_bit(zab->self);
 
-    if (sync->restarted &&
-        depends_on(zab, self | zab_bit(peer), zab_bit(peer)) &&
+    if (sync->restarted && depends_on(zab, zab_bit(peer), ~self) &&
         !can_end_wait(zab, self)) {
         sync->voting = false;
     }

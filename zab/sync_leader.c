@@ -26,19 +26,19 @@ struct proposal_batch {
 /* Returns true if the learner must not be sent NEW_LEADER until a PING round
  * that started after it connected proves that a quorum still follows us. This
  * applies to a voter that lost its disk or has restarted, because it may have
- * acknowledged writes that a newer leader committed. It also applies to an
- * observer without data, which that leader's membership record may have made a
- * voter (rules BlankWaits and RestartWaits in docs/internals/zab.md). */
+ * acknowledged writes that a newer leader committed. It also applies to such
+ * an observer, which that leader's membership record may have made a voter
+ * (rules BlankWaits and RestartWaits in docs/internals/zab.md). */
 bool sync_needs_ping_round(const struct zab *zab,
                            const struct zab_peer *learner)
 {
     return !learner->sync.voting &&
            (learner->voter ||
-            (learner->sync.fresh && zab->config.members_change));
+            ((learner->sync.fresh || learner->sync.restarted) &&
+             zab->config.members_change));
 }
 
-static bool ping_round_has_confirmed(const struct zab *zab,
-                                     const struct zab_peer *learner)
+bool sync_is_confirmed(const struct zab *zab, const struct zab_peer *learner)
 {
     return zab->role == ZAB_LEADING &&
            zab->rounds.done >= learner->sync.confirm_round;
@@ -64,8 +64,7 @@ bool sync_awaits_record(const struct zab *zab, size_t peer)
     const struct zab_peer *learner = &zab->peers[peer];
 
     return learner->sync.stage == LEARNER_STREAM &&
-           needs_record(zab, learner) &&
-           ping_round_has_confirmed(zab, learner) &&
+           needs_record(zab, learner) && sync_is_confirmed(zab, learner) &&
            zab_is_quorum(zab, zab_synced_learners(zab) | zab_bit(zab->self));
 }
 
@@ -77,7 +76,7 @@ static bool may_send_new_leader(const struct zab *zab,
                                 const struct zab_peer *learner)
 {
     if (sync_needs_ping_round(zab, learner) &&
-        !ping_round_has_confirmed(zab, learner)) {
+        !sync_is_confirmed(zab, learner)) {
         return false;
     }
     if (needs_record(zab, learner)) {
@@ -634,6 +633,8 @@ void sync_send_up_to_date(struct zab *zab, uint64_t peers,
         }
         learner->sync.stage = LEARNER_SYNCED;
         learner->sync.in_place = false;
+        /* The learner no longer waits for its witnesses. */
+        learner->exit = (struct peer_exit){0};
         if (learner->sync.sent >= zab->leader.announced) {
             learner->sync.committed_sent = zab->leader.announced;
             same |= zab_bit(i);

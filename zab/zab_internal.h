@@ -240,8 +240,8 @@ bool restart_wait_delays_election(struct zab *zab);
 bool restart_wait_delays_discovery(struct zab *zab, uint64_t promises);
 bool restart_wait_delays_join(struct zab *zab, uint64_t leader);
 /* Handles a learner that did not take part in the leader's discovery. If the
- * learner has restarted and may have forgotten a later epoch, the learner has
- * no vote until a quorum of other voters has confirmed our leadership. */
+ * learner has restarted and may have forgotten a later epoch, the learner is
+ * treated like a recovering learner (see sync_needs_ping_round()). */
 void restart_wait_on_late_learner(struct zab *zab, size_t peer);
 
 /* ---- discovery.c (leader) */
@@ -292,6 +292,9 @@ void sync_on_ack_new_leader(struct zab *zab, size_t peer,
  * has confirmed our leadership. */
 bool sync_needs_ping_round(const struct zab *zab,
                            const struct zab_peer *learner);
+/* Returns true if a quorum has answered a PING round that began after the
+ * learner connected. */
+bool sync_is_confirmed(const struct zab *zab, const struct zab_peer *learner);
 /* Returns true if the learner lacks only a record of its data ID to be sent
  * NEW_LEADER, and the synchronized voters can commit that record. */
 bool sync_awaits_record(const struct zab *zab, size_t peer);

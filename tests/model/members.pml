@@ -201,11 +201,12 @@ inline load_lists(m, e)
 #define MAY_FOLLOW(m, l) (machine[m].accepted <= machine[l].accepted)
 #define UNTRUSTED(l) (ABSENT(DISKS_IF(MAY_FOLLOW, l)) | BIT(restarted))
 /* JoinWaits: restart_wait_delays_join() uses the lists of machine m, and
- * can_end_wait() uses those of leader l. */
+ * sync_needs_ping_round() uses those of leader l. */
 #define JOIN_WAITS(m, l) \
     (RULE(JoinWaits) && IS_RESTARTED(m) && \
-     WAITS(entry[machine[m].last].old_list, NEW_LIST(m, machine[m].last), \
-           DISKS_IF(MAY_FOLLOW, l)) && \
+     (!IS_VOTER(m, l) || \
+      WAITS(entry[machine[m].last].old_list, NEW_LIST(m, machine[m].last), \
+            DISKS_IF(MAY_FOLLOW, l))) && \
      (IS_MAJORITY(entry[machine[l].record].old_list, UNTRUSTED(l)) || \
       IS_MAJORITY(NEW_LIST(l, machine[l].record), UNTRUSTED(l))))
 

@@ -6,6 +6,7 @@
 
 #include "base/array_size.h"
 #include "tests/unit/zab/net_internal.h"
+#include "zab/zab_internal.h"
 
 #define WAIT 500U
 /* More ticks than an election needs, and far fewer than WAIT. */
@@ -456,6 +457,37 @@ Test(zab_restart_wait, evidence_does_not_apply_to_a_later_epoch)
     finish();
 }
 
+/* Server 4 sees server 1 exit, but does not see it rejoin through server 5. */
+Test(zab_restart_wait, evidence_does_not_apply_after_the_voter_has_rejoined)
+{
+    begin(5);
+    cr_assert_eq(leader, 5);
+    net_cut(&net, 1, 2);
+    net_cut(&net, 1, 3);
+    net_run(&net, 2);
+    stop(1);
+    net_cut(&net, 1, 4);
+    net_start(&net, 1);
+    net_run_until(&net, net_all_equal, ELECTION);
+    for (unsigned id = 1; id <= 3; id++) {
+        net_join(&net, id, id % 3 + 1);
+        net_cut(&net, id, 4);
+        net_cut(&net, id, 5);
+    }
+    net_run(&net, ELECTION);
+    cr_assert_neq(net_propose(&net, 3), 0);
+    net_settle(&net);
+    for (unsigned id = 1; id <= 3; id++) {
+        stop(id);
+    }
+    revert_disk(1);
+    net_join_all(&net);
+    net_start(&net, 1);
+    net_run(&net, ELECTION);
+    cr_assert_eq(net_leader(&net), 0);
+    finish();
+}
+
 Test(zab_restart_wait, evidence_lasts_while_the_restarted_voter_loads_its_data)
 {
     begin(3);
@@ -539,6 +571,48 @@ Test(zab_restart_wait, a_voter_joins_a_leader_that_does_not_need_it)
     finish();
 }
 
+Test(zab_restart_wait, a_confirmed_voter_keeps_the_leader_while_it_synchronizes)
+{
+    uint32_t epoch;
+
+    begin(3);
+    epoch = zab_epoch(net.servers[leader].zab);
+    stop(follower);
+    write_value();
+    net_start(&net, follower);
+    for (unsigned ticks = 0; !is_in_phase(follower, "syncing"); ticks++) {
+        cr_assert_lt(ticks, ELECTION);
+        net_tick(&net);
+        while (!is_in_phase(follower, "syncing") && net_step(&net)) {
+        }
+    }
+    net.servers[follower].disk_held = true;
+    net_run(&net, 2);
+    stop(third);
+    net_run(&net, ELECTION / 2);
+    net.servers[follower].disk_held = false;
+    write_value();
+    cr_assert_eq(zab_epoch(net.servers[leader].zab), epoch);
+    finish();
+}
+
+/* A later leader may have made the observer a voter. */
+Test(zab_restart_wait, a_restarted_observer_waits_for_a_ping_round)
+{
+    begin_with((struct net_options){
+        .voters = 2, .observers = 1, .ticks_restart_wait = WAIT});
+    net.servers[leader].zab->config.members_change = true;
+    net_hold(&net, follower, leader, true);
+    stop(3);
+    net_start(&net, 3);
+    net_run(&net, 10);
+    cr_assert_not(net_serving(&net, 3));
+    net_hold(&net, follower, leader, false);
+    net_run(&net, 10);
+    cr_assert(net_serving(&net, 3));
+    finish();
+}
+
 /* A server that does not wait behaves like an older release. */
 Test(zab_restart_wait, a_peer_that_does_not_wait_cannot_shorten_the_wait)
 {
@@ -566,6 +640,20 @@ Test(zab_restart_wait, bootstrap_does_not_apply_to_a_voter_with_data)
         net_start(&net, id);
     }
     expect_wait(1);
+    finish();
+}
+
+Test(zab_restart_wait, the_wait_expires_with_an_empty_bootstrapping_voter)
+{
+    begin(3);
+    stop_all();
+    net_wipe(&net, 2);
+    net.servers[1].config.bootstrap = true;
+    net.servers[2].config.bootstrap = true;
+    net_start(&net, 1);
+    net_start(&net, 2);
+    expect_wait(1);
+    net_run_until(&net, net_all_serve, 3 * ELECTION);
     finish();
 }
 
