@@ -8,7 +8,7 @@
  * Intact data that contains transactions which the ensemble has lost is
  * preserved in DIR/lost.N instead. The server keeps using that data until a
  * snapshot replaces it, so only immutable files are hard-linked, and the other
- * files are copied. Only an operator deletes such a directory. */
+ * files are copied. Only an operator deletes a complete directory. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
