@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "base/check.h"
+#include "proto/server_id.h"
 #include "replica/replica_internal.h"
 
 /* Returns the size of the reply that the job is building. */
@@ -175,6 +176,23 @@ bool inspect_learner(const struct replica *replica, size_t index,
         .heard_ms = view.ticks_silent * TICK_MS,
     };
     return true;
+}
+
+struct zab_voter_status inspect_voter_status(const struct replica *replica)
+{
+    return zab_get_voter_status(replica->zab);
+}
+
+void inspect_format_servers(const struct replica *replica, uint64_t members,
+                            struct buf *out)
+{
+    for (uint64_t left = members; left != 0; left &= left - 1) {
+        uint64_t id =
+            zab_member_id(replica->zab, (size_t)__builtin_ctzll(left));
+
+        buf_printf(out, "%s%" PRIu64, left == members ? "" : ", ",
+                   server_number(id));
+    }
 }
 
 void inspect_not_serving_reason(const struct replica *replica,

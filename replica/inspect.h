@@ -158,6 +158,12 @@ struct inspect_learner {
 bool inspect_learner(const struct replica *replica, size_t index,
                      struct inspect_learner *learner);
 
+struct zab_voter_status inspect_voter_status(const struct replica *replica);
+/* Appends the numbers of the servers in a bitmask by member index to out, as in
+ * "1, 3". */
+void inspect_format_servers(const struct replica *replica, uint64_t members,
+                            struct buf *out);
+
 /* An entry in zab's member table (zab/zab.h). */
 struct inspect_member {
     size_t index;

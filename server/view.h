@@ -73,6 +73,9 @@ struct loop_view {
     /* With TLS, the days until the first certificate expires, or -1 if one has
      * expired. */
     int certificate_days;
+    /* True if the links between servers require TLS, and this server's
+     * certificate for those links has expired. */
+    bool quorum_certificate_expired;
 };
 void loop_view(struct loop *loop, struct loop_view *view);
 /* Returns the monotonic time of the current wake-up. */

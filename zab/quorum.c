@@ -77,6 +77,76 @@ bool quorum_reached(const struct quorum *quorum, uint64_t members)
             is_quorum_of_list(&quorum->old, members, quorum->one_of_two));
 }
 
+/* Returns the smallest number of failures after which the members hold at most
+ * half of the group's weight. In the worst case, the heaviest members fail. */
+static unsigned failures_to_lose_group(const struct quorum_votes *votes,
+                                       size_t group, uint64_t members)
+{
+    for (unsigned failures = 0;; failures++) {
+        uint64_t total = 0, have = 0;
+        int heaviest = -1;
+
+        for (uint64_t left = votes->voters; left != 0; left &= left - 1) {
+            int i = __builtin_ctzll(left);
+
+            if (votes->groups[i] != group) {
+                continue;
+            }
+            total += votes->weights[i];
+            if ((members >> i & 1) != 0) {
+                have += votes->weights[i];
+                if (heaviest < 0 ||
+                    votes->weights[i] > votes->weights[heaviest]) {
+                    heaviest = i;
+                }
+            }
+        }
+        if (heaviest < 0 || have * 2 <= total) {
+            return failures;
+        }
+        members &= ~(UINT64_C(1) << heaviest);
+    }
+}
+
+/* Returns the smallest number of failures after which the members are no quorum
+ * of the list. In the worst case, the weakest groups are lost first. */
+static unsigned failures_to_lose_list(const struct quorum_votes *votes,
+                                      uint64_t members)
+{
+    unsigned groups_by_cost[MEMBERS_MAX + 1] = {0};
+    unsigned failures = 0, groups_to_lose;
+    uint64_t groups = 0;
+
+    for (uint64_t left = votes->voters; left != 0; left &= left - 1) {
+        groups |= UINT64_C(1) << votes->groups[__builtin_ctzll(left)];
+    }
+    for (uint64_t left = groups; left != 0; left &= left - 1) {
+        groups_by_cost[failures_to_lose_group(
+            votes, (size_t)__builtin_ctzll(left), members & ~votes->absent)]++;
+    }
+    groups_to_lose = ((unsigned)__builtin_popcountll(groups) + 1) / 2;
+    for (unsigned cost = 0; groups_to_lose > 0; cost++) {
+        for (; groups_by_cost[cost] > 0 && groups_to_lose > 0;
+             groups_by_cost[cost]--, groups_to_lose--) {
+            failures += cost;
+        }
+    }
+    return failures;
+}
+
+unsigned quorum_tolerated_failures(const struct quorum *quorum,
+                                   uint64_t members)
+{
+    unsigned failures = failures_to_lose_list(&quorum->now, members);
+
+    if (quorum->old.voters != 0) {
+        unsigned old = failures_to_lose_list(&quorum->old, members);
+
+        failures = old < failures ? old : failures;
+    }
+    return failures > 0 ? failures - 1 : 0;
+}
+
 /* Returns the highest zxid that a quorum has acknowledged. The quadratic search
  * is fast enough because there are few voters. */
 zxid_t quorum_highest_acked(const struct quorum *quorum, const zxid_t *acked)

@@ -52,6 +52,11 @@ uint64_t quorum_voters(const struct quorum *quorum);
 /* Returns true if the given members (one bit per member index) form a
  * quorum. */
 bool quorum_reached(const struct quorum *quorum, uint64_t members);
+/* Returns how many of the given members can fail, whichever they are, while the
+ * remaining members still form a quorum. Does not rely on the quorum oracle,
+ * whose answer after a failure is unknown. */
+unsigned quorum_tolerated_failures(const struct quorum *quorum,
+                                   uint64_t members);
 /* Returns the highest zxid that a quorum has acknowledged, or 0 if there is
  * none. The acked array is indexed by member index, and the entries of
  * observers are ignored. */

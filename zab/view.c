@@ -67,6 +67,26 @@ bool zab_get_learner_status(const struct zab *zab, size_t index,
     return true;
 }
 
+struct zab_voter_status zab_get_voter_status(const struct zab *zab)
+{
+    struct zab_voter_status status = {.voters = zab->quorum.now.voters |
+                                                zab->quorum.old.voters};
+    uint64_t connected = zab_bit(zab->self), voting = 0;
+
+    for (size_t i = 0; i < zab->peers_count; i++) {
+        connected |= zab->peers[i].up[PEER_LINK_ELECTION] ? zab_bit(i) : 0;
+        voting |= zab->peers[i].sync.voting ? zab_bit(i) : 0;
+    }
+    status.connected = connected & status.voters;
+    if (zab->role == ZAB_LEADING) {
+        status.up = ((zab_synced_learners(zab) & voting) | zab_bit(zab->self)) &
+                    connected & quorum_voters(&zab->quorum);
+        status.tolerated_failures =
+            quorum_tolerated_failures(&zab->quorum, status.up);
+    }
+    return status;
+}
+
 const struct zab_counts *zab_counts(const struct zab *zab)
 {
     return &zab->counts;

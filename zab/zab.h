@@ -447,6 +447,19 @@ struct zab_learner_status {
 bool zab_get_learner_status(const struct zab *zab, size_t index,
                             struct zab_learner_status *learner);
 
+/* A server's view of the voters, as bitmasks by member index. `connected` and
+ * `up` include this server if it is a voter. */
+struct zab_voter_status {
+    uint64_t voters;
+    uint64_t connected; /* The voters with an election link to this server. */
+    /* The connected voters that are synchronized and count towards quorums. 0
+     * unless this server is the leader. */
+    uint64_t up;
+    /* How many of the voters in `up` can fail without loss of the quorum. */
+    unsigned tolerated_failures;
+};
+struct zab_voter_status zab_get_voter_status(const struct zab *zab);
+
 /* Statistics accumulated since the process started. */
 struct zab_counts {
     uint64_t looks; /* Number of elections started. */

@@ -154,15 +154,20 @@ static void print_number_field(struct admin_job *job, struct buf *out,
     }
 }
 
-/* Prints the ensemble's members, unless authentication is required. Clients
- * that cannot open a session must not learn the membership here. */
+/* Returns false if authentication is required, because clients that cannot open
+ * a session must not learn the membership here. */
+static bool may_list_members(const struct config *config)
+{
+    return config->ensemble && !config->sasl_required &&
+           config->schemes_required == NULL;
+}
+
 static void print_members(struct admin_job *job, struct buf *out)
 {
     const struct config *config = job->view.config;
     struct buf text = {0};
 
-    if (config->ensemble && !config->sasl_required &&
-        config->schemes_required == NULL) {
+    if (may_list_members(config)) {
         config_format_members(config, &text);
     }
     if (job->as_json) {
@@ -175,7 +180,7 @@ static void print_members(struct admin_job *job, struct buf *out)
 }
 
 /* Returns the number of members that are not connected to this server. A leader
- * also counts the voters that are still synchronizing. */
+ * also counts the voters that are still synchronizing or cannot vote. */
 static uint64_t count_absent_members(const struct admin_job *job,
                                      const struct inspect_server *server)
 {
@@ -192,8 +197,11 @@ static uint64_t count_absent_members(const struct admin_job *job,
                   config_server_find(config, peer.id) != NULL &&
                   !peer.up[PEER_LINK_ELECTION];
     }
-    if (server->role == ZAB_LEADING && server->voters > server->synced_voters) {
-        unsynced = server->voters - 1 - server->synced_voters;
+    if (server->role == ZAB_LEADING) {
+        struct zab_voter_status status =
+            inspect_voter_status(job->view.replica);
+
+        unsynced = (uint64_t)__builtin_popcountll(status.voters & ~status.up);
     }
     return absent > unsynced ? absent : unsynced;
 }
@@ -232,6 +240,38 @@ static void print_differing_voters(struct admin_job *job, struct buf *out)
     buf_deinit(&voters);
 }
 
+static void print_server_list(struct admin_job *job, struct buf *out,
+                              const char *key, uint64_t members)
+{
+    struct buf list = {0};
+
+    if (may_list_members(job->view.config)) {
+        inspect_format_servers(job->view.replica, members, &list);
+    }
+    print_optional_text(job, out, key, buf_text(&list));
+    buf_deinit(&list);
+}
+
+/* Prints the evidence from which 'corral status' predicts whether a failover
+ * would succeed. */
+static void print_voter_status(struct admin_job *job,
+                               const struct inspect_server *server,
+                               struct buf *out)
+{
+    struct zab_voter_status status = inspect_voter_status(job->view.replica);
+
+    print_server_list(job, out, "connected_voters", status.connected);
+    print_server_list(job, out, "synced_voters", status.up);
+    if (server->role == ZAB_LEADING && !server->standalone) {
+        print_number_field(job, out, "voters",
+                           (uint64_t)__builtin_popcountll(status.voters));
+        print_number_field(job, out, "voters_up",
+                           (uint64_t)__builtin_popcountll(status.up));
+        print_number_field(job, out, "tolerated_failures",
+                           status.tolerated_failures);
+    }
+}
+
 bool admin_health(struct admin_job *job, struct buf *out)
 {
     const struct config *config = job->view.config;
@@ -251,6 +291,7 @@ bool admin_health(struct admin_job *job, struct buf *out)
     print_number_field(job, out, "uptime_ms", (uint64_t)server.uptime_ms);
     print_number_field(job, out, "members_absent",
                        count_absent_members(job, &server));
+    print_voter_status(job, &server, out);
     print_differing_voters(job, out);
     print_number_field(job, out, "damaged", job->view.store.damaged);
     print_number_field(job, out, "lost", job->view.store.lost);
@@ -260,6 +301,8 @@ bool admin_health(struct admin_job *job, struct buf *out)
         print_number_field(job, out, "certificate_days",
                            days < 0 ? 0 : (uint64_t)days);
         print_number_field(job, out, "certificate_ended", days < 0);
+        print_number_field(job, out, "quorum_certificate_ended",
+                           job->view.quorum_certificate_expired);
     }
     /* /v1/history and /commands/monitor provide the history's status as
      * JSON. */

@@ -66,6 +66,18 @@ void inspect_differing_voters(const struct replica *replica, struct buf *out)
     (void)replica;
     (void)out;
 }
+struct zab_voter_status inspect_voter_status(const struct replica *replica)
+{
+    (void)replica;
+    return (struct zab_voter_status){0};
+}
+void inspect_format_servers(const struct replica *replica, uint64_t members,
+                            struct buf *out)
+{
+    (void)replica;
+    (void)members;
+    (void)out;
+}
 struct admin_state *loop_admin_state(struct loop *loop)
 {
     (void)loop;

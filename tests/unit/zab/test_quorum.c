@@ -1,6 +1,7 @@
 /* Tests of what a quorum is. */
 #include <criterion/criterion.h>
 
+#include "base/prng.h"
 #include "zab/quorum.h"
 
 static struct quorum of(unsigned voters, unsigned observers)
@@ -113,4 +114,43 @@ Test(zab_quorum, one_of_two_if_the_oracle_says_so)
     cr_assert(quorum_reached(&two, 0x1));
     cr_assert_not(quorum_reached(&two, 0x4));
     cr_assert_not(quorum_reached(&three, 0x1));
+}
+
+/* Finds the number of tolerated failures by trying every subset. */
+static unsigned search_tolerated_failures(const struct quorum *quorum,
+                                          uint64_t members)
+{
+    int fewest = __builtin_popcountll(members);
+
+    for (uint64_t failed = 0; failed <= members; failed++) {
+        if (!quorum_reached(quorum, members & ~failed) &&
+            __builtin_popcountll(failed) < fewest) {
+            fewest = __builtin_popcountll(failed);
+        }
+    }
+    return fewest > 0 ? (unsigned)fewest - 1 : 0;
+}
+
+Test(zab_quorum, tolerated_failures_match_an_exhaustive_search)
+{
+    struct prng prng;
+
+    prng_init(&prng, 1);
+    for (unsigned round = 0; round < 2000; round++) {
+        uint64_t members = prng_below(&prng, 256) | (round & 0xff);
+        struct quorum quorum = {0};
+
+        for (size_t i = 0; i < 8; i++) {
+            quorum_add(&quorum.now, i,
+                       (uint32_t)prng_below(&prng, 4) + (i == 0),
+                       (uint32_t)prng_below(&prng, 1 + round % 4));
+            if (round % 3 == 0) {
+                quorum_add(&quorum.old, i, (uint32_t)prng_below(&prng, 2), 0);
+            }
+        }
+        quorum_exclude_voter(&quorum.now, (size_t)prng_below(&prng, 32));
+        cr_assert_eq(quorum_tolerated_failures(&quorum, members),
+                     search_tolerated_failures(&quorum, members), "round %u",
+                     round);
+    }
 }
