@@ -112,6 +112,32 @@ static void parse_wait_reason(struct server_state *state, const char *hlth)
     }
 }
 
+/* Parses a list such as "1, 3". list may be NULL. */
+static void parse_server_ids(const char *list, struct server_ids *ids)
+{
+    while (list != NULL && *list >= '0' && *list <= '9' &&
+           ids->count < STATE_IDS_MAX) {
+        char *rest;
+
+        ids->items[ids->count++] = strtoull(list, &rest, 10);
+        list = rest + strspn(rest, ", ");
+    }
+}
+
+static void parse_voter_fields(struct server_state *state, const char *hlth)
+{
+    parse_server_ids(find_value(hlth, "connected_voters\t"),
+                     &state->connected_voters);
+    parse_server_ids(find_value(hlth, "synced_voters\t"),
+                     &state->synced_voters);
+    if (find_value(hlth, "voters\t") != NULL) {
+        state->voters = parse_number_field(hlth, "voters\t");
+    }
+    state->voters_up = parse_number_field(hlth, "voters_up\t");
+    state->tolerated_failures =
+        parse_number_field(hlth, "tolerated_failures\t");
+}
+
 static void parse_health_fields(struct server_state *state, const char *hlth)
 {
     int64_t free_bytes = parse_number_field(hlth, "disk_free_bytes\t");
@@ -135,6 +161,9 @@ static void parse_health_fields(struct server_state *state, const char *hlth)
     state->certificate_days = parse_number_field(hlth, "certificate_days\t");
     state->certificate_ended =
         parse_number_field(hlth, "certificate_ended\t") == 1;
+    state->quorum_certificate_ended =
+        parse_number_field(hlth, "quorum_certificate_ended\t");
+    parse_voter_fields(state, hlth);
     parse_wait_reason(state, hlth);
 }
 
@@ -195,11 +224,13 @@ static bool is_leader(const struct server_state *state)
     return strcmp(state->role, "leader") == 0;
 }
 
-/* Returns the leader, or NULL if there is none. If two servers claim to be the
- * leader, the one with the lower zxid has been deposed but has not noticed
- * yet. */
-static const struct server_state *find_leader(const struct server_state *states,
-                                              size_t count)
+bool diagnose_serves_as_voter(const struct server_state *state)
+{
+    return is_leader(state) || strcmp(state->role, "follower") == 0;
+}
+
+const struct server_state *
+diagnose_find_leader(const struct server_state *states, size_t count)
 {
     const struct server_state *leader = NULL;
 
@@ -217,7 +248,7 @@ static const struct server_state *find_leader(const struct server_state *states,
 bool diagnose_are_writes_refused(const struct server_state *states,
                                  size_t count)
 {
-    const struct server_state *leader = find_leader(states, count);
+    const struct server_state *leader = diagnose_find_leader(states, count);
     int64_t full = 0;
 
     for (size_t i = 0; i < count; i++) {
@@ -391,9 +422,8 @@ static void check_missing_followers(struct server_state *leader,
 
 bool diagnose_all_members_connected(const struct server_state *state)
 {
-    return state->members_absent == 0 &&
-           (is_leader(state) || strcmp(state->role, "follower") == 0 ||
-            strcmp(state->role, "observer") == 0);
+    return state->members_absent == 0 && (diagnose_serves_as_voter(state) ||
+                                          strcmp(state->role, "observer") == 0);
 }
 
 void diagnose_absent_members(struct server_state *states, size_t count)
@@ -577,7 +607,7 @@ static bool is_ensemble_member(const struct server_state *state)
         case WAIT_CODE_RESTART_WAIT:
             return true;
         default:
-            return is_leader(state) || strcmp(state->role, "follower") == 0;
+            return diagnose_serves_as_voter(state);
     }
 }
 
@@ -596,7 +626,7 @@ static bool is_stray_standalone(const struct server_state *state,
 
 bool diagnose_ensemble(struct server_state *states, size_t count)
 {
-    const struct server_state *leader = find_leader(states, count);
+    const struct server_state *leader = diagnose_find_leader(states, count);
     bool refuses_writes = diagnose_are_writes_refused(states, count);
     bool served = false;
 

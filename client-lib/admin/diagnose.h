@@ -31,6 +31,14 @@ struct server_history {
     size_t gaps_count;
 };
 
+#define STATE_IDS_MAX 64
+
+/* A set of server IDs. The set is empty if the server did not report it. */
+struct server_ids {
+    uint64_t items[STATE_IDS_MAX];
+    size_t count;
+};
+
 struct server_state {
     /* True if the server replied to the srvr command, from which the following
      * fields are parsed. */
@@ -73,10 +81,19 @@ struct server_state {
     int64_t rejoins, leader_changes;
     int64_t uptime_ms;
     int64_t members_absent; /* members not connected to this server */
+    /* The voters that are connected to this server, and on the leader the
+     * voters that are up, that is, connected, synchronized and able to vote.
+     * Both sets include the server itself. Servers that require authentication
+     * omit the sets. Release 0.4.0 also omits the leader's two counts. */
+    struct server_ids connected_voters, synced_voters;
+    int64_t voters_up, tolerated_failures;
     /* the ensemble's voters, if this server's zoo.cfg lists other voters */
     char voters_differ[80];
     int64_t certificate_days;
     bool certificate_ended;
+    /* 1 if the expired certificate is required for the links between servers.
+     * Release 0.4.0 does not report which certificate has expired. */
+    int64_t quorum_certificate_ended;
     /* True if quotas exist and any client is allowed to change them. */
     bool limits_open;
     struct server_history history;
@@ -98,6 +115,13 @@ void diagnose_parse_replies(struct server_state *state, const char *srvr,
 /* Returns true if the reply to srvr or envi names a release that supports
  * hlth. */
 bool diagnose_supports_hlth(const char *reply);
+/* Returns the leader, or NULL if there is none. If two servers claim to be the
+ * leader, the one with the lower zxid has been deposed but has not noticed
+ * yet. */
+const struct server_state *
+diagnose_find_leader(const struct server_state *states, size_t count);
+/* Returns true if the server reports the role of leader or follower. */
+bool diagnose_serves_as_voter(const struct server_state *state);
 /* Returns true if the server confirms that all other members are running. */
 bool diagnose_all_members_connected(const struct server_state *state);
 /* If no server has a problem yet, records a problem for the first server that

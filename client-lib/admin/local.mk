@@ -2,6 +2,7 @@ noinst_LIBRARIES += client-lib/admin/libadmin.a
 client_lib_admin_libadmin_a_SOURCES = \
 	client-lib/admin/diagnose.c client-lib/admin/diagnose.h \
 	client-lib/admin/export_json.c client-lib/admin/export_json.h \
+	client-lib/admin/failover.c client-lib/admin/failover.h \
 	client-lib/admin/fence_change.c client-lib/admin/fence_change.h \
 	client-lib/admin/fence_list.c client-lib/admin/fence_list.h \
 	client-lib/admin/find_conditions.c client-lib/admin/find_conditions.h \

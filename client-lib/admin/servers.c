@@ -42,6 +42,11 @@ static bool send_four_letter_command(const struct status_query *query,
     return came;
 }
 
+static const char advice_for_stopped_server[] =
+    "check that the server is running (systemctl status corral) and read the "
+    "end of its log; if the host is permanently lost, use 'corral server "
+    "replace'";
+
 /* Returns the recommended action for a server that did not reply. why is the
  * connection error, and tls is true if the query used TLS. */
 static const char *advice_for_no_reply(const char *why, bool tls)
@@ -52,9 +57,7 @@ static const char *advice_for_no_reply(const char *why, bool tls)
                "'corral help tls'), or look for the reason in the server's log";
     }
     if (strncmp(why, "TLS: ", 5) != 0) {
-        return "check that the server is running (systemctl status corral) and "
-               "read the end of its log; if the host is permanently lost, use "
-               "'corral server replace'";
+        return advice_for_stopped_server;
     }
     /* Match "has expired" and "as expired", but not part of a host name. */
     return strstr(why, "as expired") != NULL
@@ -335,6 +338,22 @@ static void drop_wrong_port_guesses(struct servers *servers, const char *hosts,
     servers->count = kept;
 }
 
+/* Corrects the advice for members that did not reply although other servers are
+ * connected to them. Such a member must not be replaced. */
+static void correct_advice_for_running_members(struct server_state *states,
+                                               size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (states[i].advice == advice_for_stopped_server &&
+            failover_is_seen_running(states, count, states[i].number)) {
+            states[i].advice =
+                "the server is running and connected to the ensemble, but does "
+                "not reply at this address; check its client port, or list an "
+                "address that reaches the server in --servers";
+        }
+    }
+}
+
 /* Diagnoses each server and computes the status of the ensemble as a whole. */
 static void diagnose_servers(struct servers *servers, const char *members,
                              size_t members_count)
@@ -354,18 +373,21 @@ static void diagnose_servers(struct servers *servers, const char *members,
         diagnose_are_writes_refused(states, servers->count);
     servers->missing =
         count_unqueried_members(servers, members_count + servers->newcomers);
-    if (servers->missing > 0) {
+    servers->voters = members_count_voters(members);
+    servers->failover =
+        failover_assess(states, servers->count - servers->newcomers,
+                        members_count, servers->voters);
+    correct_advice_for_running_members(states,
+                                       servers->count - servers->newcomers);
+    if (servers->missing > 0 ||
+        servers->failover.voters_up < servers->failover.voters) {
         diagnose_absent_members(states, servers->count);
     }
     servers->healthy = true;
-    servers->voters = members_count_voters(members);
     for (size_t i = 0; i < servers->count; i++) {
         servers->items[i].state = states[i];
         servers->limits_open |= states[i].limits_open;
         servers->healthy &= states[i].problem[0] == '\0';
-        servers->voters_up += i < servers->count - servers->newcomers &&
-                              (strcmp(states[i].role, "leader") == 0 ||
-                               strcmp(states[i].role, "follower") == 0);
     }
     servers->whole = servers->healthy && servers->missing == 0;
     mem_free(states);
@@ -633,7 +655,9 @@ void servers_write_json(const struct servers *servers, struct json *json)
     write_number_or_null(json, "voters",
                          servers->voters == 0 ? STATE_UNKNOWN
                                               : (int64_t)servers->voters);
-    json_int(json, "voters_up", (int64_t)servers->voters_up);
+    json_int(json, "voters_up", (int64_t)servers->failover.voters_up);
+    write_number_or_null(json, "tolerated_failures",
+                         servers->failover.tolerated_failures);
     json_bool(json, "refuses_writes", servers->refuses_writes);
     json_bool(json, "limits_open", servers->limits_open);
     json_open(json, "servers", '[');

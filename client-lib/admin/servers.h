@@ -4,7 +4,7 @@
 #define CORRAL_CLIENT_LIB_ADMIN_SERVERS_H
 
 #include "base/json.h"
-#include "client-lib/admin/diagnose.h"
+#include "client-lib/admin/failover.h"
 #include "client-lib/admin/server_client.h"
 
 struct server {
@@ -27,7 +27,7 @@ struct servers {
     size_t missing;
     /* the number of voters, or 0 if it is unknown or votes are weighted */
     size_t voters;
-    size_t voters_up;
+    struct failover failover;
     /* serves is true if the ensemble is serving clients. whole is true if all
      * members were found and are healthy. */
     bool serves, whole;

@@ -38,6 +38,7 @@ import { escapeInvisible, formatCount, pluralize } from "./text.js";
  * @property {number} missing the number of servers with no known client address
  * @property {number} voters the number of voters, or 0 if unknown
  * @property {number} voters_up
+ * @property {number | null} tolerated_failures how many voters can be stopped
  * @property {Server[]} servers
  */
 
@@ -89,7 +90,7 @@ function describeProblems(servers) {
 export function assessHealth(report) {
     const { servers, serves, whole, missing, voters, voters_up: up } = report;
     const help = describeProblems(servers);
-    const spare = up - Math.floor(voters / 2) - 1;
+    const spare = report.tolerated_failures;
     /** @type {(state: State, text: string) => Verdict} */
     const verdict = (state, text) => ({ state, text, help });
     const warned = servers.some(({ warning }) => warning !== null);
@@ -121,9 +122,13 @@ export function assessHealth(report) {
         return verdict("warn", "At risk: the ensemble has only one voter and cannot "
             + "tolerate its failure. To add a voter, run “corral server promote ID”.");
     }
-    if (spare <= 0) {
+    if (spare === null) {
+        return verdict("warn", "The ensemble is available, but its fault tolerance is "
+            + "unknown because the leader did not reply.");
+    }
+    if (spare === 0) {
         return verdict("warn", `At risk: the ensemble is available with ${up} of ${voters} `
-            + "voters and cannot tolerate another failure.");
+            + `voters and cannot tolerate ${up < voters ? "another" : "a"} failure.`);
     }
 
     return whole && !warned

@@ -145,30 +145,67 @@ static size_t count_responding_servers(const struct servers *servers)
 
 static bool is_degraded(const struct servers *servers)
 {
-    return !servers->healthy || servers->voters_up != servers->voters;
+    return !servers->healthy ||
+           servers->failover.voters_up < servers->failover.voters;
 }
 
-/* Describes how many voter failures an available ensemble can tolerate. */
-static void describe_fault_tolerance(const struct servers *servers, char *text,
-                                     size_t size)
+/* Prints how many voter failures an available ensemble can tolerate. */
+static void print_fault_tolerance(const struct cli *cli,
+                                  const struct servers *servers)
 {
-    size_t quorum = servers->voters / 2 + 1, up = servers->voters_up;
-    const char *state = is_degraded(servers) ? "Degraded" : "Healthy";
-    const char *more = up < servers->voters ? " more" : "";
+    const struct failover *failover = &servers->failover;
+    int64_t spare = failover->tolerated_failures;
+    bool some_down = failover->voters_up < failover->voters;
+    struct buf text = {0};
 
-    if (up <= quorum) {
-        (void)snprintf(text, size,
-                       "%s: the ensemble is available but cannot tolerate %s "
-                       "failure (%zu of %zu voters are up).",
-                       state, up < servers->voters ? "another" : "a", up,
-                       servers->voters);
+    buf_printf(&text, "%s: the ensemble is available ",
+               is_degraded(servers) ? "Degraded" : "Healthy");
+    if (spare == 0) {
+        buf_printf(&text, "but cannot tolerate %s failure",
+                   some_down ? "another" : "a");
     } else {
-        (void)snprintf(text, size,
-                       "%s: the ensemble is available and can tolerate %zu%s "
-                       "failure%s (%zu of %zu voters are up).",
-                       state, up - quorum, more, up - quorum == 1 ? "" : "s",
-                       up, servers->voters);
+        buf_printf(&text, "and can tolerate %" PRId64 "%s failure%s", spare,
+                   some_down ? " more" : "", spare == 1 ? "" : "s");
     }
+    buf_printf(&text, " (%zu of %zu voters are up).", failover->voters_up,
+               failover->voters);
+    cli_println(cli, is_degraded(servers) ? CLI_YELLOW : CLI_PLAIN,
+                buf_text(&text));
+    buf_clear(&text);
+    if (spare == 0) {
+        buf_append_text(&text, "Stopping a voter now can cause an outage.");
+    } else {
+        buf_printf(&text, "You can stop %" PRId64 " voter%s without an outage.",
+                   spare, spare == 1 ? "" : "s");
+    }
+    cli_println(cli, spare == 0 ? CLI_YELLOW : CLI_PLAIN, buf_text(&text));
+    buf_deinit(&text);
+}
+
+/* Prints why an ensemble that is not serving clients is unavailable. */
+static void print_outage(const struct cli *cli, const struct servers *servers)
+{
+    size_t answers = count_responding_servers(servers);
+    char line[200];
+
+    if (servers->voters < 2 || servers->missing > 0) {
+        (void)snprintf(line, sizeof(line), "%s",
+                       answers > 0
+                           ? "Unavailable: no server is serving clients."
+                           : "Unavailable: no server replied. If the ensemble "
+                             "has other servers, specify one with -s "
+                             "HOST:PORT.");
+    } else if (answers == servers->count) {
+        (void)snprintf(line, sizeof(line),
+                       "Unavailable: no server is serving clients. The HEALTH "
+                       "column shows the reason for each server.");
+    } else {
+        (void)snprintf(line, sizeof(line),
+                       "Unavailable: a quorum requires %zu of the %zu voters "
+                       "to be running and connected to each other.",
+                       servers->voters / 2 + 1, servers->voters);
+    }
+    cli_println(cli, CLI_RED, line);
 }
 
 /* Prints whether the ensemble is available and how many more voter failures it
@@ -176,49 +213,25 @@ static void describe_fault_tolerance(const struct servers *servers, char *text,
 static void print_quorum_summary(const struct cli *cli,
                                  const struct servers *servers)
 {
-    size_t quorum = servers->voters / 2 + 1;
-    size_t answers = count_responding_servers(servers);
-    char line[200];
-
     if (servers->refuses_writes) {
         cli_println(
             cli, CLI_RED,
             "Writes that add data are rejected because disks are full.");
     }
-    if (servers->voters == 1 && servers->count > 1 && servers->serves) {
+    if (!servers->serves) {
+        print_outage(cli, servers);
+    } else if (servers->failover.voters == 1 && servers->count > 1) {
         cli_println(cli, CLI_YELLOW,
                     "The ensemble has only one voter and cannot tolerate its "
                     "failure. Run 'corral server promote N' to add a voter.");
-        return;
+    } else if (servers->failover.voters > 1 &&
+               servers->failover.tolerated_failures == STATE_UNKNOWN) {
+        cli_println(cli, CLI_YELLOW,
+                    "The ensemble is available. To find out how many voters "
+                    "you can stop, list all servers in --servers.");
+    } else if (servers->failover.voters > 1) {
+        print_fault_tolerance(cli, servers);
     }
-    if (servers->voters < 2 || servers->missing > 0) {
-        if (!servers->serves) {
-            cli_println(
-                cli, CLI_RED,
-                answers > 0
-                    ? "Unavailable: no server is serving clients."
-                    : "Unavailable: no server replied. If the ensemble "
-                      "has other servers, specify one with -s HOST:PORT.");
-        }
-        return;
-    }
-    if (!servers->serves && answers == servers->count) {
-        (void)snprintf(line, sizeof(line),
-                       "Unavailable: no server is serving clients. The HEALTH "
-                       "column shows the reason for each server.");
-    } else if (!servers->serves) {
-        (void)snprintf(line, sizeof(line),
-                       "Unavailable: a quorum requires %zu of the %zu voters "
-                       "to be running and connected to each other.",
-                       quorum, servers->voters);
-    } else {
-        describe_fault_tolerance(servers, line, sizeof(line));
-    }
-    cli_println(cli,
-                !servers->serves       ? CLI_RED
-                : is_degraded(servers) ? CLI_YELLOW
-                                       : CLI_PLAIN,
-                line);
 }
 
 /* Prints each distinct piece of advice once, with the servers to which it
