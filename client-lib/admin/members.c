@@ -318,6 +318,23 @@ static bool has_line_with_prefix(struct slice text, const char *prefix)
     return false;
 }
 
+bool members_share_server(const char *text, const char *other)
+{
+    struct slice rest = slice_from_text(text), line;
+
+    while (text_next_line(&rest, &line)) {
+        struct slice others = slice_from_text(other), candidate;
+
+        while (slice_starts_with(line, SLICE_LITERAL("server.")) &&
+               text_next_line(&others, &candidate)) {
+            if (slice_equal(line, candidate)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 size_t members_count_voters(const char *text)
 {
     size_t voters = 0;

@@ -28,6 +28,10 @@ uint64_t members_find_server_id(const char *text, const char *address);
 /* Returns the number of voters. Returns 0 if the number is unknown, or if
  * groups and weights define the quorum. */
 size_t members_count_voters(const char *text);
+/* Returns true if the two membership texts have an identical "server." line,
+ * which indicates that they describe the same ensemble. The texts need not be
+ * equal, because a server may list its own host as 0.0.0.0. */
+bool members_share_server(const char *text, const char *other);
 /* Returns true if any member in the membership text has this "host:port" as its
  * client address. */
 bool members_contain_address(const char *text, const char *address);

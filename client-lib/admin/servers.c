@@ -134,6 +134,13 @@ static void *query_server_status(void *arg)
     return NULL;
 }
 
+/* Copies a server's address and status. `to` must not own a member list. */
+static void copy_server(struct server *to, const struct server *from)
+{
+    *to = *from;
+    to->members = from->members == NULL ? NULL : mem_copy_text(from->members);
+}
+
 /* Copies the server's status from an earlier round of queries. Returns false if
  * the server was not queried in that round. */
 static bool reuse_earlier_status(struct servers *earlier, struct server *server)
@@ -142,9 +149,7 @@ static bool reuse_earlier_status(struct servers *earlier, struct server *server)
         struct server *asked = &earlier->items[i];
 
         if (strcmp(asked->address, server->address) == 0) {
-            *server = *asked;
-            server->members =
-                asked->members == NULL ? NULL : mem_copy_text(asked->members);
+            copy_server(server, asked);
             return true;
         }
     }
@@ -255,6 +260,47 @@ static bool has_server(const struct servers *servers,
         }
     }
     return false;
+}
+
+/* Returns true if the server is serving clients as the member with this ID. A
+ * server that requires authentication does not list the members, so only its ID
+ * can be compared. */
+static bool serves_as_member(const struct server *server, uint64_t number,
+                             const char *members)
+{
+    return number != 0 && server->state.number == number &&
+           (diagnose_serves_as_voter(&server->state) ||
+            strcmp(server->state.role, "observer") == 0) &&
+           (server->members == NULL ||
+            members_share_server(server->members, members));
+}
+
+/* Replaces each member that did not reply at its configured address with the
+ * same member from `named`, which lists the servers in the connect string. A
+ * client may reach a member only through a forwarded port or a proxy. */
+static void use_named_addresses(const struct servers *named,
+                                struct servers *servers, const char *members)
+{
+    for (size_t i = 0; i < servers->count; i++) {
+        struct server *server = &servers->items[i];
+        uint64_t number = members_find_server_id(members, server->address);
+
+        for (size_t k = 0; k < named->count && !server->state.answered; k++) {
+            if (serves_as_member(&named->items[k], number, members)) {
+                copy_server(server, &named->items[k]);
+            }
+        }
+    }
+}
+
+static bool have_all_replied(const struct servers *servers)
+{
+    for (size_t i = 0; i < servers->count; i++) {
+        if (!servers->items[i].state.answered) {
+            return false;
+        }
+    }
+    return true;
 }
 
 /* Moves the servers that replied but are not members of the ensemble from
@@ -510,9 +556,14 @@ static int discover_and_query_servers(const struct server_access *access,
         }
         buf_deinit(&all);
     }
+    if (err == 0 && !by_name && !have_all_replied(servers)) {
+        err = query_hosts(hosts, secure, access->timeout_ms, servers, &named,
+                          why);
+    }
     if (err == 0) {
+        use_named_addresses(&named, servers, known);
         drop_wrong_port_guesses(servers, hosts, known);
-        servers->newcomers = append_non_members(&named, servers);
+        servers->newcomers = by_name ? append_non_members(&named, servers) : 0;
         diagnose_servers(servers, known, count);
     }
     servers_deinit(&named);
