@@ -290,10 +290,9 @@ static const char *advice_for_wait(const struct server_state *state)
     switch (state->wait_code) {
         case WAIT_CODE_NO_QUORUM:
         case WAIT_CODE_NO_QUORUM_WITH_DATA:
+            /* The unreachable servers may have a quorum of their own. */
             return "start the missing servers, or repair the network between "
-                   "them; if their disks are lost, see "
-                   "docs/operate/membership.md, \"Recovering from the loss of "
-                   "a majority\"";
+                   "them; see docs/operate/ensembles.md, \"Loss of quorum\"";
         case WAIT_CODE_RESTART_WAIT:
             return "start the absent voters; if they will not return and the "
                    "time left is too long, set restartWaitMs=0 on the running "
@@ -592,6 +591,52 @@ static void correct_data_loss_diagnosis(struct server_state *states,
     }
 }
 
+/* Returns true if the server is part of a quorum, even if that quorum is not
+ * serving clients yet. */
+static bool is_in_quorum(const struct server_state *state)
+{
+    return diagnose_serves_as_voter(state) ||
+           strcmp(state->role, "observer") == 0 ||
+           state->wait_code == WAIT_CODE_ELECTING ||
+           state->wait_code == WAIT_CODE_ELECTED ||
+           state->wait_code == WAIT_CODE_SYNCING ||
+           state->wait_code == WAIT_CODE_RESTART_WAIT;
+}
+
+/* Corrects the diagnosis of servers that see no quorum although a quorum
+ * exists. Their own messages may recommend 'corrald --new-ensemble', which
+ * would split the ensemble and discard acknowledged writes. */
+static void correct_isolated_servers(struct server_state *states, size_t count)
+{
+    bool has_quorum = false;
+
+    for (size_t i = 0; i < count; i++) {
+        has_quorum |= is_in_quorum(&states[i]);
+    }
+    for (size_t i = 0; i < count && has_quorum; i++) {
+        struct server_state *state = &states[i];
+
+        switch (state->wait_code) {
+            case WAIT_CODE_QUORUM_DATA_LOST:
+            case WAIT_CODE_ONLY_COPY:
+                set_problem(state, "not connected to the ensemble's quorum",
+                            state->advice);
+                break;
+            case WAIT_CODE_NO_QUORUM:
+            case WAIT_CODE_NO_QUORUM_WITH_DATA:
+                break;
+            default:
+                continue;
+        }
+        if (!state->has_foreign_peers && !state->certificate_ended) {
+            state->advice =
+                "the other servers have a quorum; repair the network between "
+                "them and this server, and compare the server.N lines in their "
+                "zoo.cfg files";
+        }
+    }
+}
+
 /* Returns true if the server is a member of an ensemble, with or without a
  * quorum. A server that is waiting to be added does not count, because it may
  * be joining a standalone server. */
@@ -654,5 +699,6 @@ bool diagnose_ensemble(struct server_state *states, size_t count)
     }
     check_leader_changes(states, count);
     correct_data_loss_diagnosis(states, count);
+    correct_isolated_servers(states, count);
     return served;
 }

@@ -1,6 +1,7 @@
 /* What status makes of the answers of servers. */
 #include <criterion/criterion.h>
 
+#include "base/array_size.h"
 #include "client-lib/admin/diagnose.h"
 
 #define APACHE                                                            \
@@ -154,7 +155,7 @@ Test(server_state, a_server_that_waits_says_why_and_what_helps)
     cr_expect_str_eq(
         states[0].problem,
         "no quorum: too few voters are reachable; unreachable servers: 1, 3");
-    cr_expect_not_null(strstr(states[0].advice, "start the missing servers"));
+    cr_expect_not_null(strstr(states[0].advice, "repair the network"));
     cr_expect_str_eq(states[1].problem, "");
     cr_expect_str_eq(states[1].warning,
                      "corrupt or obsolete data was quarantined in damaged.2");
@@ -304,4 +305,42 @@ Test(server_state, an_unknown_wait_reason_is_shown_without_advice)
         cr_expect_str_eq(state.problem, "any text");
         cr_expect_null(state.advice);
     }
+}
+
+Test(server_state, recovery_is_not_recommended_while_a_quorum_exists)
+{
+    static const char *const isolated[] = {
+        "wait_code\tno_quorum\nwait_message\tno quorum\n",
+        "wait_code\tno_quorum_with_data\nwait_message\tno quorum\n",
+        "wait_code\tquorum_data_lost\nwait_message\trun --new-ensemble\n",
+        "wait_code\tonly_copy\nwait_message\trun --new-ensemble\n"};
+    static const char *const others[][2] = {
+        {"Mode: leader\n", NULL},
+        {"Mode: follower\n", NULL},
+        {"", "wait_code\trestart_wait\nwait_message\twaiting\n"}};
+
+    for (size_t i = 0; i < ARRAY_SIZE(isolated); i++) {
+        for (size_t k = 0; k < ARRAY_SIZE(others); k++) {
+            struct server_state states[2];
+
+            diagnose_parse_replies(&states[0], "", NULL, isolated[i]);
+            diagnose_parse_replies(&states[1], others[k][0], NULL,
+                                   others[k][1]);
+            (void)diagnose_ensemble(states, 2);
+            cr_expect_str_not_empty(states[0].problem);
+            cr_expect_null(strstr(states[0].problem, "--new-ensemble"));
+            cr_expect_not_null(strstr(states[0].advice, "have a quorum"));
+        }
+    }
+}
+
+/* The command may be on the same side of a partition as the isolated server. */
+Test(server_state, unreachable_voters_are_no_reason_for_recovery)
+{
+    struct server_state state;
+
+    diagnose_parse_replies(&state, "", NULL,
+                           "wait_code\tno_quorum\nwait_message\tno quorum\n");
+    cr_expect_not(diagnose_ensemble(&state, 1));
+    cr_expect_null(strstr(state.advice, "Recovering"));
 }
