@@ -296,8 +296,10 @@ static const char *advice_for_wait(const struct server_state *state)
         case WAIT_CODE_RESTART_WAIT:
             return "start the absent voters; if they will not return and the "
                    "time left is too long, set restartWaitMs=0 on the running "
-                   "voters and restart them; see docs/operate/ensembles.md, "
-                   "\"Starting without all voters\"";
+                   "voters and restart them, but a server whose disk has "
+                   "reverted to an older state can then lose acknowledged "
+                   "writes; see docs/operate/ensembles.md, \"Starting without "
+                   "all voters\"";
         case WAIT_CODE_ONLY_COPY:
             return "on this server, run: systemctl stop corral; corrald "
                    "--new-ensemble /etc/corral/zoo.cfg; systemctl start corral";

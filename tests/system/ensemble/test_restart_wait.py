@@ -43,6 +43,7 @@ def test_an_old_disk_does_not_outvote_a_late_voter() -> None:
         lagging.wait_log(reason)
         report = status(reverted)
         assert reason in report and 'set restartWaitMs=0' in report, report
+        assert 'can then lose acknowledged writes' in report, report
         intact.start()
         ensemble.wait_serving()
         equal(lagging.corral('get', '/a').strip(), 'acknowledged')
