@@ -367,11 +367,11 @@ static int run_four_letter_command(struct cli *cli, const struct cli_args *args)
     return status;
 }
 
-static int run_status(struct cli *cli, const struct cli_args *args)
-{
-    (void)args;
-    return status_show(cli);
-}
+static const struct cli_option status_options[] = {
+    {CLI_OPTION_WAIT, "wait", "DURATION", CLI_TIME, .max = INT64_MAX,
+     .help = "wait until the ensemble is healthy; after this time, give up and "
+             "exit with status 121 (default: do not wait)"},
+    {0}};
 
 static const struct cli_option web_options[] = {
     {'l', "listen", "ADDRESS:PORT",
@@ -400,9 +400,13 @@ const struct cli_command cli_admin_commands[] = {
      "Remove some or all limits of a subtree's quota.",
      cli_quota_delete_options, 1, 1, cli_quota_delete,
      .example = "quota delete /app"},
-    {"status", "",
-     "Show the role, lag, free disk space and health of each server.", NULL, 0,
-     0, run_status, .example = "status -s alpha:2181"},
+    {"status", "[--wait DURATION]",
+     "Show the role, lag, free disk space and health of each server.",
+     status_options, 0, 0, status_show, .example = "status -s alpha:2181",
+     .notes = "The exit status is 0 if the ensemble is healthy, 1 if a server "
+              "has a problem or\ndoes not reply, and 7 if the ensemble is "
+              "unavailable. A condition that would\ndefeat a failover counts "
+              "as a problem.\n"},
     {"whoami", "", "Show the identities of this connection.", NULL, 0, 0,
      run_whoami, CLI_CLIENT, .example = "--auth digest:bob:secret whoami"},
     {"config", "[-c] [-s] [-w]",

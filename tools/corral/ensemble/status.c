@@ -1,6 +1,7 @@
 /* Implements "corral status", which prints the role and health of every server
  * in one table. */
 #include <inttypes.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -12,6 +13,8 @@
 #include "tools/corral/text.h"
 
 #define COLUMNS 120 /* Output width at which text is wrapped. */
+#define RETRY_INTERVAL_MS 300
+#define NOTICE_INTERVAL_MS 10000
 #define ROW_FORMAT "%-*s  %-10s %-11s %6s %7s %8s  %-7s "
 
 static void format_number(int64_t value, char text[32])
@@ -340,7 +343,7 @@ static void warn_about_missing_info(const struct cli *cli,
     }
 }
 
-static int print_status(struct cli *cli, const struct servers *servers)
+static void print_status(struct cli *cli, const struct servers *servers)
 {
     if (cli->json) {
         struct buf text = {0};
@@ -363,20 +366,82 @@ static int print_status(struct cli *cli, const struct servers *servers)
         }
         warn_about_missing_info(cli, servers);
     }
+}
+
+static int exit_status(const struct servers *servers)
+{
     if (!servers->serves) {
         return CLI_UNREACHABLE;
     }
     return servers->healthy ? CLI_OK : CLI_FAILED;
 }
 
-int status_show(struct cli *cli)
+/* Tells the user which problem --wait is waiting for. */
+static void print_first_problem(const struct cli *cli,
+                                const struct servers *servers)
 {
-    struct servers servers;
-    int status = cli_query_server_states(cli, &servers);
+    for (size_t i = 0; i < servers->count; i++) {
+        const struct server *server = &servers->items[i];
 
-    if (status == CLI_OK) {
-        status = print_status(cli, &servers);
-        servers_deinit(&servers);
+        if (server->state.problem[0] != '\0') {
+            cli_notice(cli, "waiting for %s: %s", server->address,
+                       server->state.problem);
+            return;
+        }
+    }
+}
+
+/* Queries the servers until the ensemble is healthy or the monotonic clock
+ * reaches until_ms. If the result is CLI_OK, the caller must call
+ * servers_deinit(). */
+static int query_until_healthy(struct cli *cli, int64_t until_ms,
+                               struct servers *servers)
+{
+    int64_t notice_ms = clock_monotonic_ms() + 1000;
+
+    for (;;) {
+        int status = cli_query_server_states(cli, servers);
+        int64_t now_ms = clock_monotonic_ms();
+
+        if (status != CLI_OK || exit_status(servers) == CLI_OK ||
+            now_ms >= until_ms) {
+            return status;
+        }
+        if (now_ms >= notice_ms) {
+            notice_ms = now_ms + NOTICE_INTERVAL_MS;
+            print_first_problem(cli, servers);
+        }
+        servers_deinit(servers);
+        /* Do not use cli_wait(), which does not sleep while the shell has a
+         * pending watch event. */
+        (void)poll(NULL, 0, RETRY_INTERVAL_MS);
+        if (cli_is_interrupted(cli)) {
+            return cli_signal_exit_status(cli, cli->signal);
+        }
+    }
+}
+
+int status_show(struct cli *cli, const struct cli_args *args)
+{
+    bool waits = cli_has_opt(args, CLI_OPTION_WAIT);
+    int64_t until_ms = !waits ? 0
+                       : args->wait_ms < 0
+                           ? INT64_MAX
+                           : clock_monotonic_ms() + args->wait_ms;
+    struct servers servers;
+    int status = query_until_healthy(cli, until_ms, &servers);
+
+    if (status != CLI_OK) {
+        return status;
+    }
+    print_status(cli, &servers);
+    status = exit_status(&servers);
+    servers_deinit(&servers);
+    if (waits && status != CLI_OK) {
+        (void)fflush(stdout);
+        return cli_error(cli, CLI_TIMED_OUT,
+                         "status: --wait timed out: the ensemble is %s",
+                         status == CLI_FAILED ? "degraded" : "unavailable");
     }
     return status;
 }

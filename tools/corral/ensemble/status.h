@@ -6,7 +6,8 @@
 
 /* Queries all servers and prints their status. Returns CLI_OK if all are
  * healthy, CLI_FAILED if some are not, and CLI_UNREACHABLE if the ensemble is
- * unavailable. */
-int status_show(struct cli *cli);
+ * unavailable. With --wait, first waits until all servers are healthy, and
+ * returns CLI_TIMED_OUT if they are not healthy in time. */
+int status_show(struct cli *cli, const struct cli_args *args);
 
 #endif
