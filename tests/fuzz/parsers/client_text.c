@@ -7,7 +7,7 @@
 #include "base/array_size.h"
 #include "base/bytes.h"
 #include "base/parse.h"
-#include "client-lib/admin/diagnose.h"
+#include "client-lib/admin/failover.h"
 #include "client-lib/admin/fence_list.h"
 #include "client-lib/admin/load_merge.h"
 #include "client-lib/admin/session_list.h"
@@ -237,6 +237,8 @@ static void run_status(char *text)
         }
         CHECK(roles > 0);
     }
+    CHECK(failover_assess(states, count, count, count).tolerated_failures >=
+          STATE_UNKNOWN);
     diagnose_absent_members(states, count);
     (void)diagnose_are_writes_refused(states, count);
 }
@@ -254,6 +256,8 @@ static void seed_status(fuzz_seed_fn *give, void *arg)
              "zk_quorum_size\t3\nzk_synced_followers\t1\nzk_leader_uptime\t9\n"
              "disk_free_bytes\t9\ndisk_low\t0\nserver\t1\nlooks\t5\n"
              "rejoins\t1\nleader_changes\t4\nuptime_ms\t9\nmembers_absent\t1\n"
+             "synced_voters\t1, 2\nvoters\t3\nvoters_up\t2\n"
+             "tolerated_failures\t0\nconnected_voters\t1, 3\n"
              "|Mode: follower\nZxid: 0x1\nsync_ms\t300\ndamaged\t1\n"
              "certificate_days\t3\nhistory\tpaused\nhistory_since\t5 0x1\n"
              "history_gap\t7 0x1 0x2\n|wait_code\tno_quorum\nwait_message\tx"));

@@ -2,10 +2,13 @@
 """Checks what corral status reports, and what it sends to the servers."""
 
 import socketserver
+import subprocess
+import tempfile
 import threading
 from typing import Any, Dict, List
 
 from harness import apache_server, named_tests
+from harness.certificates import Authority
 from harness.checks import equal, wait_for
 from harness.corral_cli import Cli
 from harness.ensemble import Ensemble, Member, NamedPorts
@@ -20,9 +23,16 @@ def exit_status(member: Member) -> int:
 
 def report(member: Member) -> Dict[int, Any]:
     """Waits until all servers are healthy, and returns them by number."""
-    wait_for(lambda: exit_status(member) == 0, 'a healthy ensemble', 60)
-    return {server['number']: server for server in
-            Cli(member.hosts).json('status')[0]['servers']}
+    found, = Cli(member.hosts).json('status', '--wait', '50s')
+    return {server['number']: server for server in found['servers']}
+
+
+def degraded_report(hosts: str) -> str:
+    """Returns the output of corral status, without its line breaks."""
+    code, output, _ = Cli(hosts).result('status')
+    text = ' '.join(output.decode().split())
+    equal((code, text), (1, text))
+    return text
 
 
 def check_rolling_restart(ensemble: Ensemble) -> None:
@@ -87,6 +97,108 @@ def test_the_summary_states_the_fault_tolerance() -> None:
             lines = Cli(leader.hosts).result('status')[1].decode().splitlines()
             assert summary in lines, lines
             ensemble.followers()[0].kill()
+
+
+def test_wait_returns_when_the_server_has_rejoined() -> None:
+    with NamedPorts(config=SMALL).running() as ensemble:
+        cli = Cli(ensemble.leader().hosts)
+        assert 'You can stop 1 voter' in cli('status', '--wait', '50s')
+        stopped = ensemble.followers()[0]
+        stopped.stop()
+        found, = cli.json('status', '--wait', '1ms', status=121)
+        equal((found['voters_up'], found['tolerated_failures']), (2, 0))
+        with cli.start('--json', 'status', '--wait', '50s',
+                       stdout=subprocess.PIPE,
+                       stderr=subprocess.PIPE) as waiting:
+            assert stopped.hosts.encode() in waiting.stderr.readline()
+            stopped.start()
+            output = waiting.communicate()[0]
+        equal((waiting.returncode, output.count(b'"whole":true')), (0, 1))
+
+
+def test_weights_determine_the_fault_tolerance() -> None:
+    weights = 'group.1=1:2:3\nweight.1=3\nweight.2=1\nweight.3=1\n'
+    with NamedPorts(config=SMALL + weights).running() as ensemble:
+        text = Cli(ensemble.hosts)('status', '--wait', '50s')
+        assert 'cannot tolerate a failure (3 of 3 voters' in text, text
+
+
+def test_expired_quorum_certificates_are_a_problem() -> None:
+    with tempfile.TemporaryDirectory() as directory:
+        authority = Authority(directory)
+        config = ('sslQuorum=true\nssl.quorum.keyStore.location=%s\n'
+                  'ssl.quorum.trustStore.location=%s\n'
+                  % (authority.issue('member'), authority.file))
+        with NamedPorts(config=SMALL + config).running() as ensemble:
+            report(ensemble.leader())
+            authority.issue('member', days=-1)
+            for member in ensemble.servers:
+                member.wait_log('event=certificate_expired')
+            text = degraded_report(ensemble.hosts)
+            equal(text.count('cannot reconnect to the other servers'), 3)
+            assert 'cannot tolerate a failure (3 of 3 voters' in text, text
+            assert 'Stopping a voter now can cause an outage' in text, text
+
+
+class Misaddressed(NamedPorts):
+    """The zoo.cfg of a server can name unused ports instead of real ports."""
+
+    def __init__(self) -> None:
+        super().__init__(config=SMALL)
+        self.wrong_ports: Dict[int, Dict[int, int]] = {1: {}, 2: {}, 3: {}}
+
+    def config_text(self, member: Member) -> str:
+        text: str = super().config_text(member)
+        for real, unused in self.wrong_ports[member.id].items():
+            for end in ':\n':
+                text = text.replace(':%d%s' % (real, end),
+                                    ':%d%s' % (unused, end))
+        return text
+
+
+def test_followers_that_cannot_reach_each_other_are_a_problem() -> None:
+    with Misaddressed() as ensemble:
+        ensemble.start().wait_serving()
+        one, two = ensemble.followers()
+        for member, other in (one, two), (two, one):
+            member.stop()
+            ensemble.wrong_ports[member.id] = {
+                other.election_port: ensemble.ports.take()}
+            member.start().wait_serving()
+        wait_for(lambda: '(3 of 3 voters' in degraded_report(ensemble.hosts),
+                 'three voters')
+        text = degraded_report(ensemble.hosts)
+        for member in one, two:
+            assert 'these running voters: %d' % member.id in text, text
+        assert 'cannot tolerate a failure' in text, text
+
+
+def test_members_can_be_reached_at_other_addresses() -> None:
+    with Misaddressed() as ensemble:
+        ensemble.start().wait_serving()
+        unused = {member.port: ensemble.ports.take()
+                  for member in ensemble.servers}
+        for member in ensemble.servers:
+            member.stop()
+            ensemble.wrong_ports[member.id] = {
+                real: port for real, port in unused.items()
+                if real != member.port}
+            member.start()
+            ensemble.wait_serving()
+        found, = Cli(ensemble.hosts).json('status', '--wait', '20s')
+        equal([server['server'] for server in found['servers']],
+              [member.hosts for member in ensemble.servers])
+
+        # The leader vouches for the servers that the command cannot reach.
+        text = degraded_report(ensemble.leader().hosts)
+        assert 'can tolerate 1 failure (3 of 3 voters' in text, text
+        assert 'server replace' not in text, text
+
+        # A server with the same ID in another ensemble is no substitute.
+        with NamedPorts(config=SMALL).running() as other:
+            text = degraded_report('%s,%s' % (ensemble.servers[0].hosts,
+                                              other.servers[1].hosts))
+            assert "not in the ensemble's configuration" in text, text
 
 
 def test_crashed_leaders_are_named_instead_of_the_survivor() -> None:

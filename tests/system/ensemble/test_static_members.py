@@ -150,7 +150,7 @@ def test_editing_the_voters_with_a_rolling_restart() -> None:
         wait_for(lambda: e.voter_count() == 5, 'five voters')
         wait_for(lambda: len(e.followers()) == 4, 'the new votes')
         e.wait_serving()
-        assert 'does not match' not in one.corral('status')
+        assert 'does not match' not in one.corral('status', '--wait', '30s')
         assert 'server.5=' in five.corral('config')
 
         # An outdated file neither makes two servers a quorum nor hides the
@@ -182,7 +182,7 @@ def test_a_voter_whose_file_lists_only_itself_rejoins() -> None:
         one.config += 'standaloneEnabled=false\n'
         e.edit(one, {1})
         equal(one.corral('get', '/a'), 'kept')
-        status = ' '.join(one.corral('status').split())
+        status = ' '.join(one.corral('status', '--wait', '30s').split())
         assert 'voters are 1, 2, 3' in status, status
 
 

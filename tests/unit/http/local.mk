@@ -8,7 +8,8 @@ tests_unit_http_SOURCES = \
 	tests/unit/http/test_load_merge.c \
 	tests/unit/http/test_pagers.c \
 	tests/unit/http/test_parse.c \
-	tests/unit/http/test_diagnose.c
+	tests/unit/http/test_diagnose.c \
+	tests/unit/http/test_failover.c
 tests_unit_http_CFLAGS = $(test_cflags)
 tests_unit_http_LDADD = $(gateway_libs) $(unit_libs)
 endif

@@ -1,0 +1,159 @@
+/* Tests the prediction of how many voters can be stopped. */
+#include <criterion/criterion.h>
+#include <stdio.h>
+
+#include "client-lib/admin/failover.h"
+
+#define ALL_OF_3 "connected_voters\t1, 2, 3\n"
+#define ALL_OF_5 "connected_voters\t1, 2, 3, 4, 5\n"
+#define LEADER_OF_3                                              \
+    ALL_OF_3 "synced_voters\t1, 2, 3\nvoters\t3\nvoters_up\t3\n" \
+             "tolerated_failures\t1\n"
+#define LEADER_OF_5                                                    \
+    ALL_OF_5 "synced_voters\t1, 2, 3, 4, 5\nvoters\t5\nvoters_up\t5\n" \
+             "tolerated_failures\t2\n"
+#define EXPIRED "certificate_days\t0\ncertificate_ended\t1\n"
+
+static struct server_state states[5];
+
+/* Diagnoses an ensemble of voters from their replies to hlth. Server 1 is the
+ * leader, and NULL stands for a server that did not reply. */
+static struct failover assess(const char *const *replies, size_t count,
+                              size_t observers)
+{
+    for (size_t i = 0; i < count; i++) {
+        char hlth[400];
+
+        (void)snprintf(hlth, sizeof(hlth), "disk_free_bytes\t9\n%s",
+                       replies[i] != NULL ? replies[i] : "");
+        diagnose_parse_replies(&states[i],
+                               replies[i] == NULL ? ""
+                               : i == 0           ? "Mode: leader\n"
+                                                  : "Mode: follower\n",
+                               NULL, hlth);
+        states[i].number = i + 1;
+    }
+    (void)diagnose_ensemble(states, count);
+    return failover_assess(states, count, count + observers, count);
+}
+
+#define ASSESS(...)                       \
+    assess((const char *[]){__VA_ARGS__}, \
+           sizeof((const char *[]){__VA_ARGS__}) / sizeof(char *), 0)
+
+static bool has_problem(size_t number, const char *text)
+{
+    return strstr(states[number - 1].problem, text) != NULL;
+}
+
+Test(failover, a_healthy_ensemble_has_the_tolerance_of_its_quorum)
+{
+    cr_expect_eq(ASSESS(LEADER_OF_3, ALL_OF_3, ALL_OF_3).tolerated_failures, 1);
+    for (size_t i = 0; i < 3; i++) {
+        cr_expect_str_empty(states[i].problem);
+    }
+}
+
+Test(failover, the_leader_counts_voters_that_did_not_reply)
+{
+    struct failover verdict = ASSESS(LEADER_OF_3, NULL, NULL);
+
+    cr_expect_eq(verdict.voters_up, 3);
+    cr_expect_eq(verdict.tolerated_failures, 1);
+    cr_expect(failover_is_seen_running(states, 3, 2));
+    cr_expect_not(failover_is_seen_running(states, 3, 4));
+    cr_expect_eq(ASSESS("members_absent\t0\n", NULL, NULL).voters_up, 3);
+    cr_expect_eq(ASSESS("members_absent\t1\n", NULL, NULL).voters_up, 2);
+}
+
+Test(failover, the_tolerance_is_unknown_without_the_leader)
+{
+    cr_expect_eq(ASSESS(NULL, ALL_OF_3, ALL_OF_3).tolerated_failures,
+                 STATE_UNKNOWN);
+}
+
+Test(failover, a_follower_whose_vote_does_not_count_is_a_problem)
+{
+    struct failover verdict =
+        ASSESS(ALL_OF_3 "synced_voters\t1, 2\nvoters\t3\nvoters_up\t2\n"
+                        "tolerated_failures\t0\n",
+               ALL_OF_3, ALL_OF_3);
+
+    cr_expect_eq(verdict.voters_up, 2);
+    cr_expect_eq(verdict.tolerated_failures, 0);
+    cr_expect_str_empty(states[1].problem);
+    cr_expect(has_problem(3, "does not count this server's vote"));
+}
+
+Test(failover, a_missing_link_costs_one_failure)
+{
+    const char *leader = LEADER_OF_5, *cut = "connected_voters\t1, 2, 4, 5\n";
+    struct failover verdict =
+        ASSESS(leader, ALL_OF_5, "connected_voters\t1, 2, 3\n", cut, cut);
+
+    cr_expect_eq(verdict.tolerated_failures, 1);
+    cr_expect_str_empty(states[1].problem);
+    cr_expect(has_problem(3, "running voters: 4, 5"));
+    cr_expect(has_problem(4, "running voters: 3"));
+}
+
+Test(failover, links_to_a_stopped_voter_are_not_missed)
+{
+    const char *connected = "connected_voters\t1, 2\nmembers_absent\t1\n";
+
+    (void)ASSESS("connected_voters\t1, 2\nsynced_voters\t1, 2\nvoters\t3\n"
+                 "voters_up\t2\ntolerated_failures\t0\n",
+                 connected, NULL);
+    cr_expect_str_empty(states[1].problem);
+    cr_expect_not(failover_is_seen_running(states, 3, 3));
+    (void)ASSESS("members_absent\t1\n", "members_absent\t1\n", NULL);
+    cr_expect_str_empty(states[1].problem);
+}
+
+Test(failover, older_servers_report_missing_links_by_their_number)
+{
+    const char *replies[] = {"members_absent\t0\n", "members_absent\t1\n",
+                             "members_absent\t1\n"};
+
+    cr_expect_eq(assess(replies, 3, 0).tolerated_failures, 0);
+    cr_expect(has_problem(2, "not connected to all running voters"));
+    /* The absent member may be the observer. */
+    cr_expect_eq(assess(replies, 3, 1).tolerated_failures, 1);
+    cr_expect_str_empty(states[1].problem);
+}
+
+Test(failover, a_full_disk_costs_one_failure)
+{
+    cr_expect_eq(ASSESS(LEADER_OF_3, ALL_OF_3 "disk_low\t1\n", ALL_OF_3)
+                     .tolerated_failures,
+                 0);
+}
+
+Test(failover, a_voter_with_two_faults_is_subtracted_once)
+{
+    cr_expect_eq(ASSESS(LEADER_OF_5, ALL_OF_5, ALL_OF_5,
+                        "connected_voters\t1, 2, 3, 4\n",
+                        "connected_voters\t1, 2, 3, 5\ndisk_low\t1\n" EXPIRED)
+                     .tolerated_failures,
+                 1);
+}
+
+Test(failover, an_expired_certificate_is_a_problem)
+{
+    static const struct {
+        const char *reply, *problem;
+        int64_t tolerated;
+    } cases[] = {
+        {EXPIRED "quorum_certificate_ended\t1\n", "cannot reconnect", 0},
+        {EXPIRED "quorum_certificate_ended\t0\n", "TLS clients", 1},
+        {EXPIRED, "new TLS connections fail", 0},
+    };
+
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        cr_expect_eq(
+            ASSESS(LEADER_OF_3, cases[i].reply, ALL_OF_3).tolerated_failures,
+            cases[i].tolerated);
+        cr_expect(has_problem(2, cases[i].problem));
+        cr_expect_not_null(strstr(states[1].advice, "renew the certificate"));
+    }
+}
