@@ -103,6 +103,8 @@ void inspect_server(const struct replica *replica,
         .standalone = replica->standalone,
         .sole_quorum = zab_is_quorum(replica->zab, UINT64_C(1) << self),
         .disk_low = replica->server.disk_low,
+        .disk_slow = zab_disk_is_slow(replica->zab),
+        .disk_sync_latency_ms = zab_sync_latency_ms(replica->zab),
         .limits_open = tree_quotas_count(replica->tree) > 0 &&
                        prep_anyone_may_set_quotas(
                            replica->tree, replica->config.administrators),

@@ -64,6 +64,8 @@ struct inspect_server {
     bool standalone;  /* True if the ensemble has a single member. */
     bool sole_quorum; /* True if this server is a quorum by itself. */
     bool disk_low;
+    bool disk_slow;                /* See zab_disk_is_slow(). */
+    uint32_t disk_sync_latency_ms; /* See zab_sync_latency_ms(). */
     bool limits_open; /* True if quotas exist and any client may change them. */
     uint32_t epoch, epoch_accepted; /* The current and the accepted epoch. */
     zxid_t zxid;                    /* The last applied zxid. */

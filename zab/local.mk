@@ -11,6 +11,7 @@ zab_libzab_a_SOURCES = \
 	zab/emit.c \
 	zab/observer_master.c \
 	zab/follower.c \
+	zab/health.c \
 	zab/proposal_cache.c zab/proposal_cache.h \
 	zab/invariants.c \
 	zab/leader.c \

@@ -141,6 +141,7 @@ void zab_destroy(struct zab *zab)
 static void on_tick(struct zab *zab, struct zab_effects *effects)
 {
     zab->ticks++;
+    health_on_tick(zab);
     if (zab->phase == ZAB_PHASE_NEW) {
         if (zab->refusal != NULL) {
             zab_fatal(zab, zab->refusal, effects);
@@ -342,6 +343,7 @@ static void on_log_ops_stored(struct zab *zab, uint64_t seq,
            first->seq <= seq) {
         struct zab_log_op op = *first;
 
+        health_on_sync(zab);
         ring_pop(&zab->disk.log_ops);
         zab->disk.moved = zab->ticks;
         on_log_op_durable(zab, &op, effects);

@@ -345,6 +345,12 @@ bool zab_can_defer_append_results(const struct zab *zab);
 /* Returns true if `members`, a bitmask by member index, forms a quorum. */
 bool zab_is_quorum(const struct zab *zab, uint64_t members);
 
+/* Returns the estimated time for a write and sync of the log, which is at least
+ * the age of the sync in progress. The result is 0 for syncs below 20 ms. */
+uint32_t zab_sync_latency_ms(const struct zab *zab);
+/* Returns true if the recent syncs of the log have been slow. */
+bool zab_disk_is_slow(const struct zab *zab);
+
 /* Returns the size of the member table, which exceeds every index in use. */
 size_t zab_slots_count(const struct zab *zab);
 /* Returns the member index of a server ID, or SIZE_MAX if it has no slot. */

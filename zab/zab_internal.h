@@ -177,6 +177,13 @@ void zab_copy_log_metadata(struct zab *zab, const struct zab *from,
  * disk. */
 zxid_t zab_deliverable_zxid(const struct zab *zab);
 
+/* ---- health.c */
+
+/* Measures a sync. Must be called before the completed operation is removed
+ * from the queue. */
+void health_on_sync(struct zab *zab);
+void health_on_tick(struct zab *zab);
+
 /* ---- invariants.c */
 
 void zab_check_invariants(const struct zab *zab);

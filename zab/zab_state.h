@@ -280,6 +280,13 @@ struct zab_disk {
     uint64_t read_ahead_seq;
 };
 
+/* The health of this server's disk (health.c). */
+struct zab_health {
+    uint32_t sync_ms;    /* The estimated latency of the completed syncs. */
+    uint32_t slow_syncs; /* Number of consecutive slow syncs, up to a limit. */
+    uint64_t sampled;    /* Tick at which a sync was last measured. */
+};
+
 struct zab_election {
     /* Our own vote. Only candidate, epoch and zxid are set. */
     struct zab_vote vote;
@@ -484,6 +491,7 @@ struct zab {
     struct proposal_cache
         proposal_cache; /* In-memory cache of the most recent proposals. */
     struct zab_disk disk;
+    struct zab_health health;
     enum zab_tree tree;
 
     struct zab_election election;

@@ -138,6 +138,8 @@ static void add_resource_metrics(const struct admin_job *job,
     metric(to, METRIC_bytes_written, stats->bytes_written);
     metric(to, METRIC_disk_free_bytes, job->view.disk_free_bytes);
     metric(to, METRIC_disk_low, server->disk_low ? 1 : 0);
+    metric(to, METRIC_disk_slow, server->disk_slow ? 1 : 0);
+    metric(to, METRIC_disk_sync_latency_ms, server->disk_sync_latency_ms);
     metric(to, METRIC_lost_writes, stats->lost != 0 ? 1 : 0);
     metric(to, METRIC_disk_ops_queued, job->view.disk_queued);
     metric(to, METRIC_checkpoints, server->checkpoints);
