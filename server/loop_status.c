@@ -5,7 +5,6 @@
 
 #include "replica/inspect.h"
 #include "server/clients/clients.h"
-#include "server/config/config.h"
 #include "server/disk.h"
 #include "server/history_thread.h"
 #include "server/log/audit.h"
@@ -37,7 +36,7 @@ void loop_view(struct loop *loop, struct loop_view *view)
         .uses_tls = days != INT_MAX,
         .certificate_days = days,
         .quorum_certificate_expired =
-            loop->config->peers_use_tls && peers_days < 0,
+            net_peer_certificate_has_expired(loop->peers),
     };
     waiting_fill_view(&loop->waiting, loop->peers, loop->now_ms, view);
     net_client_get_memory_usage(loop->clients, &view->client_memory);

@@ -74,7 +74,7 @@ struct loop_view {
      * expired. */
     int certificate_days;
     /* True if the links between servers require TLS, and this server's
-     * certificate for those links has expired. */
+     * certificate for those links or one of its CAs has expired. */
     bool quorum_certificate_expired;
 };
 void loop_view(struct loop *loop, struct loop_view *view);

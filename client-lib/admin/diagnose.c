@@ -159,10 +159,11 @@ static void parse_health_fields(struct server_state *state, const char *hlth)
     copy_token(find_value(hlth, "voters_differ\t"), "\r\n",
                state->voters_differ, sizeof(state->voters_differ));
     state->certificate_days = parse_number_field(hlth, "certificate_days\t");
-    state->certificate_ended =
-        parse_number_field(hlth, "certificate_ended\t") == 1;
     state->quorum_certificate_ended =
         parse_number_field(hlth, "quorum_certificate_ended\t");
+    state->certificate_ended =
+        parse_number_field(hlth, "certificate_ended\t") == 1 ||
+        state->quorum_certificate_ended == 1;
     parse_voter_fields(state, hlth);
     parse_wait_reason(state, hlth);
 }
@@ -469,8 +470,9 @@ static void diagnose_warning(struct server_state *state)
 {
     const char *advice = NULL;
 
-    if (state->certificate_days != STATE_UNKNOWN &&
-        state->certificate_days < CERTIFICATE_DAYS) {
+    if (state->certificate_ended ||
+        (state->certificate_days != STATE_UNKNOWN &&
+         state->certificate_days < CERTIFICATE_DAYS)) {
         warn_certificate_expiry(state);
         advice = "renew the certificate (the server reloads it automatically); "
                  "see docs/operate/security.md, \"Renewing a certificate\"";

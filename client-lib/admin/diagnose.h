@@ -91,8 +91,8 @@ struct server_state {
     char voters_differ[80];
     int64_t certificate_days;
     bool certificate_ended;
-    /* 1 if the expired certificate is required for the links between servers.
-     * Release 0.4.0 does not report which certificate has expired. */
+    /* 1 if the certificate for the links between servers, or its CA, has
+     * expired. Release 0.4.0 does not report which certificate has expired. */
     int64_t quorum_certificate_ended;
     /* True if quotas exist and any client is allowed to change them. */
     bool limits_open;

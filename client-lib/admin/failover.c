@@ -173,7 +173,8 @@ static void check_certificate(struct server_state *state)
         report_problem(
             state,
             state->quorum_certificate_ended == 1
-                ? "TLS certificate has expired: this server cannot reconnect "
+                ? "TLS certificate or its CA has expired: this server cannot "
+                  "reconnect "
                   "to the other servers after a change of leader"
             : state->quorum_certificate_ended == 0
                 ? "TLS certificate has expired: TLS clients cannot fail over "

@@ -330,6 +330,24 @@ int tls_context_days_left(const struct tls_context *context)
     return days < 0 || seconds < 0 ? -1 : days;
 }
 
+bool tls_context_chain_has_expired(const struct tls_context *context)
+{
+    X509_STORE_CTX *check = X509_STORE_CTX_new();
+    STACK_OF(X509) *chain = NULL;
+    bool expired;
+
+    (void)SSL_CTX_get0_chain_certs(context->ssl, &chain);
+    expired = check != NULL &&
+              X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(context->ssl),
+                                  SSL_CTX_get0_certificate(context->ssl),
+                                  chain) == 1 &&
+              X509_verify_cert(check) != 1 &&
+              X509_STORE_CTX_get_error(check) == X509_V_ERR_CERT_HAS_EXPIRED;
+    X509_STORE_CTX_free(check);
+    ERR_clear_error();
+    return expired;
+}
+
 void tls_context_destroy(struct tls_context *context)
 {
     if (context != NULL) {

@@ -88,6 +88,9 @@ void tls_context_destroy(struct tls_context *context); /* accepts NULL */
 /* Returns the number of whole days until the context's own certificate expires,
  * or -1 if it has expired. The context must have a certificate. */
 int tls_context_days_left(const struct tls_context *context);
+/* Returns true if the context's trust store rejects the context's own
+ * certificate because that certificate or one of its CAs has expired. */
+bool tls_context_chain_has_expired(const struct tls_context *context);
 
 /* Creates a stream on a socket, without taking ownership of fd. host is the
  * name or address that the server's certificate must match, or NULL to skip

@@ -112,6 +112,7 @@ struct peer_secure {
     struct certificate_load *reading; /* reload in progress, or NULL */
     bool reload_requested;            /* SIGHUP has requested a reload */
     int64_t next_check_ms; /* time of the next check for changed files */
+    bool chain_expired;    /* the certificate or one of its CAs has expired */
     int64_t daily_ms;      /* time of the next daily expiry check */
     /* Rate limiter for TLS handshakes from unknown addresses. Each handshake
      * advances this time, and handshakes are delayed while it is too far in the

@@ -161,6 +161,7 @@ static int finish_certificate_load(struct peer_secure *secure)
         secure->dials = dials;
         secure->accepts = accepts;
         secure->daily_ms = 0;
+        secure->chain_expired = tls_context_chain_has_expired(accepts);
         log_begin(&line, LOG_INFO, "quorum_certificates_read");
     } else {
         log_begin(&line, LOG_ERROR, "quorum_certificates_failed");
@@ -219,6 +220,7 @@ void peer_check_certificates(struct net_peer *net, int64_t now_ms)
         begin_certificate_load(net);
     } else if (now_ms >= secure->next_check_ms) {
         secure->next_check_ms = now_ms + FILE_CHECK_INTERVAL_MS;
+        secure->chain_expired = tls_context_chain_has_expired(secure->accepts);
         if (config_tls_files_hash(&net->config->peer_tls) != secure->stamp) {
             begin_certificate_load(net);
         }
@@ -230,6 +232,12 @@ int net_peer_certificate_days(const struct net_peer *net)
     return net == NULL || net->secure.accepts == NULL
                ? INT_MAX
                : tls_context_days_left(net->secure.accepts);
+}
+
+bool net_peer_certificate_has_expired(const struct net_peer *net)
+{
+    return net != NULL && net->config->peers_use_tls &&
+           (net->secure.chain_expired || net_peer_certificate_days(net) < 0);
 }
 
 /* ---- The handshake ---- */

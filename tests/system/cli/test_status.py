@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Checks what corral status reports, and what it sends to the servers."""
 
+import os
 import socketserver
 import subprocess
 import tempfile
@@ -8,7 +9,7 @@ import threading
 from typing import Any, Dict, List
 
 from harness import apache_server, named_tests
-from harness.certificates import Authority
+from harness.certificates import Authority, openssl
 from harness.checks import equal, wait_for
 from harness.corral_cli import Cli
 from harness.ensemble import Ensemble, Member, NamedPorts
@@ -138,6 +139,16 @@ def test_expired_quorum_certificates_are_a_problem() -> None:
             equal(text.count('cannot reconnect to the other servers'), 3)
             assert 'cannot tolerate a failure (3 of 3 voters' in text, text
             assert 'Stopping a voter now can cause an outage' in text, text
+            authority.issue('member', days=90)
+            report(ensemble.leader())
+
+            expired = authority.path('expired.crt')
+            openssl('x509', '-in', authority.file, '-signkey', authority.key,
+                    '-days', '-1', '-out', expired)
+            os.replace(expired, authority.file)
+            wait_for(lambda: exit_status(ensemble.leader()) == 1, 'status 1')
+            text = degraded_report(ensemble.hosts)
+            assert 'its CA has expired' in text and 'renew' in text, text
 
 
 class Misaddressed(NamedPorts):
