@@ -151,6 +151,9 @@ static void parse_health_fields(struct server_state *state, const char *hlth)
     state->lost = parse_number_field(hlth, "lost\t");
     state->limits_open = parse_number_field(hlth, "limits_open\t") == 1;
     state->sync_ms = parse_number_field(hlth, "sync_ms\t");
+    state->disk_slow = parse_number_field(hlth, "disk_slow\t");
+    state->disk_sync_latency_ms =
+        parse_number_field(hlth, "disk_sync_latency_ms\t");
     state->looks = parse_number_field(hlth, "looks\t");
     state->rejoins = parse_number_field(hlth, "rejoins\t");
     state->leader_changes = parse_number_field(hlth, "leader_changes\t");
@@ -452,6 +455,14 @@ void diagnose_absent_members(struct server_state *states, size_t count)
     }
 }
 
+int64_t diagnose_slow_disk_ms(const struct server_state *state)
+{
+    if (state->disk_slow == 1) {
+        return state->disk_sync_latency_ms;
+    }
+    return state->sync_ms > SYNC_MS_MAX ? state->sync_ms : STATE_UNKNOWN;
+}
+
 static void warn_certificate_expiry(struct server_state *state)
 {
     long long days = state->certificate_days;
@@ -492,10 +503,10 @@ static void diagnose_warning(struct server_state *state)
         advice = "unless the log contains event=replaced, check the disk for "
                  "errors (smartctl, dmesg); then delete that directory from "
                  "dataDir and dataLogDir";
-    } else if (state->sync_ms > SYNC_MS_MAX) {
+    } else if (diagnose_slow_disk_ms(state) != STATE_UNKNOWN) {
         (void)snprintf(state->warning, sizeof(state->warning),
                        "slow disk: write latency is %lld ms",
-                       (long long)state->sync_ms);
+                       (long long)diagnose_slow_disk_ms(state));
         advice = "check the disk's load and health (iostat -x, smartctl), or "
                  "move dataLogDir to a dedicated disk";
     } else if (state->rejoins > ELECTIONS_MAX) {

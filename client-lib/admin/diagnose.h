@@ -73,7 +73,10 @@ struct server_state {
     /* The same for "lost.1", which holds writes that the ensemble has lost. */
     int64_t lost;
     int64_t sync_ms; /* the recent latency of a disk write */
-    int64_t looks;   /* leader elections in the last ten minutes */
+    /* The server's own verdict on its disk (0 or 1), and its latency estimate,
+     * which includes a sync in progress. Release 0.4.0 reports neither. */
+    int64_t disk_slow, disk_sync_latency_ms;
+    int64_t looks; /* leader elections in the last ten minutes */
     /* rejoins counts the leader elections after which the epoch was unchanged,
      * and leader_changes counts those that started a new epoch. Servers of
      * release 0.3.0 do not report these two fields, uptime_ms or
@@ -122,6 +125,9 @@ const struct server_state *
 diagnose_find_leader(const struct server_state *states, size_t count);
 /* Returns true if the server reports the role of leader or follower. */
 bool diagnose_serves_as_voter(const struct server_state *state);
+/* Returns the latency of the server's disk in milliseconds if that disk is
+ * slow, and otherwise STATE_UNKNOWN. */
+int64_t diagnose_slow_disk_ms(const struct server_state *state);
 /* Returns true if the server confirms that all other members are running. */
 bool diagnose_all_members_connected(const struct server_state *state);
 /* If no server has a problem yet, records a problem for the first server that

@@ -687,6 +687,13 @@ static void write_server_status(struct json *json, const struct server *server)
     write_number_or_null(json, "ephemerals", state->ephemerals);
     write_number_or_null(json, "data_bytes", state->data_bytes);
     write_number_or_null(json, "disk_free_bytes", state->disk_free_bytes);
+    if (state->disk_slow == STATE_UNKNOWN) {
+        json_null(json, "disk_slow");
+    } else {
+        json_bool(json, "disk_slow", state->disk_slow == 1);
+    }
+    write_number_or_null(json, "disk_sync_latency_ms",
+                         state->disk_sync_latency_ms);
     write_number_or_null(json, "certificate_days", state->certificate_days);
     if (state->latency_ms < 0) {
         json_null(json, "latency_ms");

@@ -13,6 +13,8 @@ from harness.certificates import Authority, openssl
 from harness.checks import equal, wait_for
 from harness.corral_cli import Cli
 from harness.ensemble import Ensemble, Member, NamedPorts
+from harness.programs import SHIM
+from harness.shim_disk import ShimDisk
 
 SMALL = 'diskReserve=0\npreAllocSize=1024\n4lw.commands.whitelist=srvr\n'
 NOT_SERVING = 'This ZooKeeper instance is not currently serving requests\n'
@@ -149,6 +151,22 @@ def test_expired_quorum_certificates_are_a_problem() -> None:
             wait_for(lambda: exit_status(ensemble.leader()) == 1, 'status 1')
             text = degraded_report(ensemble.hosts)
             assert 'its CA has expired' in text and 'renew' in text, text
+
+
+def test_a_slow_disk_is_named() -> None:
+    with NamedPorts(config=SMALL) as ensemble:
+        disks = {member: ShimDisk(SHIM, member.data_dir, power=False)
+                 for member in ensemble.servers}
+        for member, disk in disks.items():
+            member.env.update(disk.env)
+        ensemble.start().wait_serving()
+        leader, slow = ensemble.leader(), ensemble.followers()[0]
+        report(leader)
+        disks[slow].hold_syncs(True)
+        leader.corral('create', '/a')
+        wait_for(lambda: report(leader)[slow.id]['disk_slow'], 'a slow disk')
+        text = Cli(leader.hosts)('status')
+        assert 'Slow disk on server %d %s' % (slow.id, slow.hosts) in text
 
 
 class Misaddressed(NamedPorts):

@@ -207,6 +207,9 @@ Test(server_state, a_slow_or_restless_server_is_told)
     static const char *const cases[][2] = {
         {"sync_ms\t250\nlooks\t4\n", ""},
         {"sync_ms\t600\nlooks\t0\n", "slow disk: write latency is 600 ms"},
+        {"sync_ms\t1\ndisk_slow\t1\ndisk_sync_latency_ms\t4000\n",
+         "slow disk: write latency is 4000 ms"},
+        {"sync_ms\t1\ndisk_slow\t0\ndisk_sync_latency_ms\t20\n", ""},
         {"looks\t7\nrejoins\t7\nleader_changes\t0\n",
          "lost contact with a running leader 7 times in the last 10 minutes"},
         {"looks\t7\nrejoins\t0\nleader_changes\t7\n",

@@ -321,6 +321,26 @@ static void print_history_states(const struct cli *cli,
     }
 }
 
+/* Names each server with a slow disk. The server's row may show only a problem
+ * that the disk has caused, such as lag. */
+static void print_slow_disks(const struct cli *cli,
+                             const struct servers *servers)
+{
+    for (size_t i = 0; i < servers->count; i++) {
+        int64_t latency_ms = diagnose_slow_disk_ms(&servers->items[i].state);
+        char name[400], line[500];
+
+        if (latency_ms != STATE_UNKNOWN) {
+            (void)format_server_name(&servers->items[i], name, sizeof(name));
+            (void)snprintf(line, sizeof(line),
+                           "Slow disk on server %s: a write takes %" PRId64
+                           " ms.",
+                           name, latency_ms);
+            cli_println(cli, CLI_YELLOW, line);
+        }
+    }
+}
+
 static void warn_about_missing_info(const struct cli *cli,
                                     const struct servers *servers)
 {
@@ -355,6 +375,7 @@ static void print_status(struct cli *cli, const struct servers *servers)
     } else {
         print_server_table(cli, servers);
         print_history_states(cli, servers);
+        print_slow_disks(cli, servers);
         print_quorum_summary(cli, servers);
         print_advice(cli, servers);
         if (servers->limits_open) {
