@@ -155,7 +155,7 @@ class Reader:
         if command.startswith('export '):
             name, value = command.split()[1].split('=')
             self.env[name] = value
-        elif command.endswith(' status'):
+        elif command.endswith((' status', ' status --wait 1m')):
             self.status(step)
         else:
             output = self.run(command)
