@@ -19,7 +19,7 @@ static bool learner_can_vote(const struct zab *zab,
                              const struct zab_peer *learner)
 {
     return learner->sync.voting ||
-           (learner->sync.restarted ? sync_is_confirmed(zab, learner)
+           (learner->sync.restarted ? learner_is_confirmed(zab, learner)
                                     : !zab_is_established(zab));
 }
 

@@ -271,3 +271,9 @@ zxid_t zab_history_next(const struct zab *zab, zxid_t zxid)
     }
     return zxid_make(zxid_epoch(zab->log.epoch_ends[i]), 1);
 }
+
+bool learner_is_confirmed(const struct zab *zab, const struct zab_peer *learner)
+{
+    return zab->role == ZAB_LEADING &&
+           zab->rounds.done >= learner->sync.confirm_round;
+}

@@ -38,12 +38,6 @@ bool sync_needs_ping_round(const struct zab *zab,
              zab->config.members_change));
 }
 
-bool sync_is_confirmed(const struct zab *zab, const struct zab_peer *learner)
-{
-    return zab->role == ZAB_LEADING &&
-           zab->rounds.done >= learner->sync.confirm_round;
-}
-
 /* Returns true if the learner must not be sent NEW_LEADER until its data ID is
  * recorded, because the data that it replaces could otherwise still vote (rule
  * RecordFirst in docs/internals/zab.md). A FINAL record ends the wait as soon
@@ -64,7 +58,7 @@ bool sync_awaits_record(const struct zab *zab, size_t peer)
     const struct zab_peer *learner = &zab->peers[peer];
 
     return learner->sync.stage == LEARNER_STREAM &&
-           needs_record(zab, learner) && sync_is_confirmed(zab, learner) &&
+           needs_record(zab, learner) && learner_is_confirmed(zab, learner) &&
            zab_is_quorum(zab, zab_synced_learners(zab) | zab_bit(zab->self));
 }
 
@@ -76,7 +70,7 @@ static bool may_send_new_leader(const struct zab *zab,
                                 const struct zab_peer *learner)
 {
     if (sync_needs_ping_round(zab, learner) &&
-        !sync_is_confirmed(zab, learner)) {
+        !learner_is_confirmed(zab, learner)) {
         return false;
     }
     if (needs_record(zab, learner)) {

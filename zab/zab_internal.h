@@ -176,6 +176,10 @@ void zab_copy_log_metadata(struct zab *zab, const struct zab *from,
 /* Returns the highest zxid that is both committed and durable on the local
  * disk. */
 zxid_t zab_deliverable_zxid(const struct zab *zab);
+/* Returns true if a quorum has answered a PING round that began after the
+ * learner connected. */
+bool learner_is_confirmed(const struct zab *zab,
+                          const struct zab_peer *learner);
 
 /* ---- health.c */
 
@@ -299,9 +303,6 @@ void sync_on_ack_new_leader(struct zab *zab, size_t peer,
  * has confirmed our leadership. */
 bool sync_needs_ping_round(const struct zab *zab,
                            const struct zab_peer *learner);
-/* Returns true if a quorum has answered a PING round that began after the
- * learner connected. */
-bool sync_is_confirmed(const struct zab *zab, const struct zab_peer *learner);
 /* Returns true if the learner lacks only a record of its data ID to be sent
  * NEW_LEADER, and the synchronized voters can commit that record. */
 bool sync_awaits_record(const struct zab *zab, size_t peer);
