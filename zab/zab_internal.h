@@ -25,6 +25,10 @@ zxid_t zab_history_next(const struct zab *zab, zxid_t zxid);
 /* Returns the last zxid of the epoch in the local history, or 0 if there is
  * none. */
 zxid_t zab_epoch_end(const struct zab *zab, uint32_t epoch);
+/* Returns true if a quorum has answered a PING round that began after the
+ * learner connected. */
+bool learner_is_confirmed(const struct zab *zab,
+                          const struct zab_peer *learner);
 
 /* ---- emit.c */
 
@@ -176,10 +180,6 @@ void zab_copy_log_metadata(struct zab *zab, const struct zab *from,
 /* Returns the highest zxid that is both committed and durable on the local
  * disk. */
 zxid_t zab_deliverable_zxid(const struct zab *zab);
-/* Returns true if a quorum has answered a PING round that began after the
- * learner connected. */
-bool learner_is_confirmed(const struct zab *zab,
-                          const struct zab_peer *learner);
 
 /* ---- health.c */
 
