@@ -175,6 +175,9 @@ struct replica_input {
     /* For REPLICA_TICK, the time in ticks for which the machine was suspended,
      * which ticks_late does not include. */
     uint32_t ticks_suspended;
+    /* For REPLICA_TICK, the longest round-trip time to a connected voter, or 0
+     * if unknown. */
+    uint32_t round_trip_ms;
     /* For REPLICA_PEER_UP of a learner, the host name by which it knows this
      * server, or absent. Borrowed. */
     struct slice called;

@@ -34,8 +34,7 @@ static bool has_quorum_contact(const struct zab *zab)
         const struct zab_peer *learner = &zab->peers[i];
 
         if (learner->up[PEER_LINK_LEARNER] && learner_can_vote(zab, learner) &&
-            zab->ticks - learner->received_tick <=
-                zab->config.ticks_leader_timeout &&
+            zab->ticks - learner->received_tick <= timeouts_silence(zab) &&
             (zab->phase == ZAB_PHASE_DISCOVERY ||
              learner->sync.stage != LEARNER_INFO_RECEIVED) &&
             (zab->phase != ZAB_PHASE_SYNC ||
@@ -101,9 +100,9 @@ const char *leader_step_down_reason(struct zab *zab)
         ZAB_MARK(zab, OUTVOTED);
         return "another leader has established a newer epoch";
     }
-    if ((leads || since > zab->config.ticks_leader_timeout) &&
-        !has_quorum_contact(zab)) {
+    if ((leads || since > timeouts_silence(zab)) && !has_quorum_contact(zab)) {
         ZAB_MARK(zab, CHECK_QUORUM);
+        timeouts_on_silence(zab);
         return "lost contact with a quorum";
     }
     /* Step down, because a leader with a stuck disk would keep its followers
@@ -116,8 +115,9 @@ const char *leader_step_down_reason(struct zab *zab)
     }
     /* Use the shorter timeout if the leader is changing its epoch without an
      * election, because clients are waiting. */
-    if (since > (zab->role == ZAB_LEADING ? zab->config.ticks_leader_timeout
-                                          : zab->config.ticks_init_max)) {
+    if (since > (zab->role == ZAB_LEADING ? timeouts_attempt(zab)
+                                          : timeouts_sync(zab))) {
+        timeouts_grow(&zab->timeouts.sync_doublings);
         return "timed out waiting for a quorum to acknowledge the new epoch";
     }
     return NULL;

@@ -32,6 +32,7 @@ void zab_set_role(struct zab *zab, enum zab_role role, const char *why,
     zab->role = role;
     if (role != ZAB_LOOKING) {
         zab->lost = (struct zab_lost){0};
+        timeouts_on_serving(zab);
     }
     if (zab->role_reported.role == role &&
         zab->role_reported.leader_id == zab->leader_id &&

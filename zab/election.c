@@ -9,8 +9,6 @@
 #include "base/check.h"
 #include "zab/zab_internal.h"
 
-/* Minimum time after which an undecided round is abandoned. */
-#define ROUND_TICKS 50U
 /* Highest valid round number. Only a faulty peer sends a higher one. */
 #define ROUND_MAX (UINT64_MAX - 1)
 /* Minimum time for which we do not vote for the candidate of a round that timed
@@ -83,8 +81,10 @@ bool zab_may_vote(const struct zab *zab)
 
 static void reset_round_deadline(struct zab *zab)
 {
+    uint64_t ticks = timeouts_round(zab);
+
     zab->election.round_ends =
-        zab->ticks + ROUND_TICKS + prng_below(&zab->prng, ROUND_TICKS / 2);
+        zab->ticks + ticks + prng_below(&zab->prng, ticks / 2);
 }
 
 static void start_new_round(struct zab *zab)
@@ -347,7 +347,7 @@ static void on_leader_elected(struct zab *zab, uint64_t id,
 }
 
 /* Ends the election if a quorum agrees with our vote, and either all connected
- * voters agree or ELECTION_WAIT_TICKS have passed. If the decision must be
+ * voters agree or timeouts_better_vote() has passed. If the decision must be
  * unanimous, waiting is not sufficient. */
 static void try_finish_election(struct zab *zab, struct zab_effects *effects)
 {
@@ -389,7 +389,7 @@ static void try_finish_election(struct zab *zab, struct zab_effects *effects)
     if (everybody) {
         ZAB_MARK(zab, ELECTION_ALL_AGREE);
     } else if (!unanimous &&
-               zab->ticks - zab->election.since >= ELECTION_WAIT_TICKS) {
+               zab->ticks - zab->election.since >= timeouts_better_vote(zab)) {
         ZAB_MARK(zab, ELECTION_WAITED);
     } else {
         return;
@@ -510,8 +510,8 @@ void election_note_leader_failure(struct zab *zab)
     /* If the leader timed out, avoid it for long enough that the peers can
      * elect another one. Otherwise we might rejoin a frozen leader, which still
      * accepts connections and is still reported as leader by the peers. */
-    if (zab_is_learner(zab) &&
-        zab->ticks - zab->link.received_tick > zab->link.timeout) {
+    if (zab_is_learner(zab) && timeouts_leader_is_silent(zab)) {
+        timeouts_on_silence(zab);
         start_candidate_backoff(zab, zab->leader_id,
                                 zab->config.ticks_leader_timeout);
         return;
@@ -522,8 +522,10 @@ void election_note_leader_failure(struct zab *zab)
     } else if (leader->failures < FAILURES_MAX) {
         leader->failures++;
     }
+    /* If the leader has exited, its election link may close a little later. */
     start_candidate_backoff(zab, zab->leader_id,
-                            FAILED_LEADER_BACKOFF_TICKS << leader->failures);
+                            (FAILED_LEADER_BACKOFF_TICKS << leader->failures) +
+                                zab->timeouts.round_trip / 2);
 }
 
 void election_on_tick(struct zab *zab, struct zab_effects *effects)
@@ -534,6 +536,7 @@ void election_on_tick(struct zab *zab, struct zab_effects *effects)
             start_candidate_backoff(zab, zab->election.vote.candidate,
                                     CANDIDATE_BACKOFF_TICKS);
         }
+        timeouts_on_round_expired(zab);
         start_new_round(zab);
     }
     evaluate_votes(zab, effects);

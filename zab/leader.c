@@ -412,11 +412,12 @@ static const char *learner_timeout_reason(const struct zab *zab,
         (learner->sync.stage == LEARNER_PROMISING && learner->sync.promised) ||
         learner->sync.read_seq != 0;
 
-    if (zab->ticks - learner->received_tick > zab->config.ticks_sync_max) {
+    if (zab->ticks - learner->received_tick >
+        timeouts_learner_silence(zab, learner)) {
         return "the learner is not responding";
     }
-    if (!waits &&
-        zab->ticks - learner->sync.progressed > zab->config.ticks_init_max) {
+    if (!waits && zab->ticks - learner->sync.progressed >
+                      timeouts_learner_sync(zab, learner)) {
         return "timed out synchronizing the learner";
     }
     return NULL;
@@ -434,13 +435,18 @@ static void drop_timed_out_learners(struct zab *zab,
         why = learner_timeout_reason(zab, &zab->peers[i]);
         if (why != NULL) {
             ZAB_MARK(zab, LEARNER_SILENT);
+            if (zab->peers[i].sync.stage != LEARNER_SYNCED) {
+                timeouts_grow(&zab->peers[i].sync_doublings);
+            }
             zab_drop_peer(zab, PEER_LINK_LEARNER, i, why, effects);
         }
     }
 }
 
 /* Sends a PING to each learner that we have not sent anything to, or not heard
- * from, for one heartbeat interval. */
+ * from, for one heartbeat interval. A busy learner also gets an occasional
+ * PING. On a slow link, the first PING after a burst of writes would otherwise
+ * be answered too late. */
 static void send_heartbeats(struct zab *zab, struct zab_effects *effects)
 {
     uint32_t wait = zab->config.ticks_heartbeat;
@@ -451,8 +457,10 @@ static void send_heartbeats(struct zab *zab, struct zab_effects *effects)
         bool idle = zab->ticks - learner->ping.sent_tick >= wait;
         bool silent = zab->ticks - learner->received_tick >= wait &&
                       zab->ticks - learner->ping.tick >= wait;
+        bool due = zab->ticks - learner->ping.tick >
+                   zab->config.ticks_leader_timeout / 2;
 
-        if (!learner->up[PEER_LINK_LEARNER] || (!idle && !silent)) {
+        if (!learner->up[PEER_LINK_LEARNER] || (!idle && !silent && !due)) {
             continue;
         }
         if (learner->sync.epoch == zab->epoch) {

@@ -36,8 +36,7 @@ void learner_begin(struct zab *zab, uint64_t leader_id,
     zab->link.progressed = zab->ticks;
     /* Add jitter so that the learners do not all abandon their leader in the
      * same tick. */
-    zab->link.timeout =
-        zab->config.ticks_leader_timeout + (uint32_t)prng_below(&zab->prng, 3);
+    zab->link.jitter = (uint32_t)prng_below(&zab->prng, 3);
     effect = zab_emit(effects, ZAB_CONNECT);
     effect->link = PEER_LINK_LEADER;
     effect->peers = leader_peer_mask(zab);
@@ -415,7 +414,7 @@ void learner_on_stored(struct zab *zab, const struct zab_log_op *op,
 
 void learner_on_tick(struct zab *zab, struct zab_effects *effects)
 {
-    if (zab->ticks - zab->link.received_tick > zab->link.timeout) {
+    if (timeouts_leader_is_silent(zab)) {
         ZAB_MARK(zab, LEADER_SILENT);
         zab_return_to_election(zab, "the leader is not responding", effects);
     } else if (zab->link.via_observer_master &&
@@ -425,7 +424,8 @@ void learner_on_tick(struct zab *zab, struct zab_effects *effects)
                                "directly to the leader",
                                effects);
     } else if (zab->phase != ZAB_PHASE_FOLLOWING &&
-               zab->ticks - zab->link.progressed > zab->config.ticks_init_max) {
+               zab->ticks - zab->link.progressed > timeouts_sync(zab)) {
+        timeouts_grow(&zab->timeouts.sync_doublings);
         zab_return_to_election(zab, "timed out synchronizing with the leader",
                                effects);
     }

@@ -25,6 +25,7 @@ zab_libzab_a_SOURCES = \
 	zab/sync_leader.c \
 	zab/sync_learner.c \
 	zab/sync_snap.c \
+	zab/timeouts.c \
 	zab/view.c \
 	zab/zab.c zab/zab.h \
 	zab/zab_internal.h zab/zab_state.h

@@ -616,8 +616,7 @@ void members_apply_oracle(struct zab *zab)
     if (zab_is_established(zab)) {
         data = peer->data;
         here = peer->sync.stage >= LEARNER_ACKED &&
-               zab->ticks - peer->received_tick <=
-                   zab->config.ticks_leader_timeout;
+               zab->ticks - peer->received_tick <= timeouts_silence(zab);
     }
     zab->quorum.one_of_two =
         !here || vote_belongs_to_other_data(zab, peer->id, data);

@@ -626,6 +626,7 @@ void sync_send_up_to_date(struct zab *zab, uint64_t peers,
             continue;
         }
         learner->sync.stage = LEARNER_SYNCED;
+        learner->sync_doublings = 0;
         learner->sync.in_place = false;
         /* The learner no longer waits for its witnesses. */
         learner->exit = (struct peer_exit){0};

@@ -55,8 +55,7 @@ bool zab_get_learner_status(const struct zab *zab, size_t index,
         /* A new machine may take over this server's vote once the old machine
          * has been gone for a leader timeout. A quorum must be working without
          * the old machine, or we would have stepped down. */
-        .may_replace =
-            zab->ticks - peer->voted_tick > zab->config.ticks_leader_timeout,
+        .may_replace = zab->ticks - peer->voted_tick > timeouts_silence(zab),
         .sent = peer->sync.sent,
         .acked = peer->sync.acked,
         .ticks_silent = zab->ticks - peer->received_tick,

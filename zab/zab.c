@@ -436,6 +436,7 @@ static void dispatch_input(struct zab *zab, const struct zab_input *input,
     switch (input->type) {
         case ZAB_IN_TICK:
             restart_wait_on_late_tick(zab, input->ticks_late);
+            zab->timeouts.round_trip = input->ticks_round_trip;
             on_tick(zab, effects);
             break;
         case ZAB_IN_MESSAGE:

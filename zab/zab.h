@@ -30,6 +30,9 @@
 enum zab_role { ZAB_LOOKING, ZAB_FOLLOWING, ZAB_LEADING, ZAB_OBSERVING };
 
 #define ZAB_WAIT_UNLIMITED UINT32_MAX
+/* The number of round trips for which a working leader or quorum may be silent.
+ * TCP needs more than one round trip to recover from a lost packet. */
+#define ZAB_SILENCE_ROUND_TRIPS 3
 
 struct zab_config {
     uint64_t self_id;
@@ -176,9 +179,14 @@ struct zab_input {
         bool closed_by_peer;
         const char
             *why; /* ZAB_IN_PROTOCOL_ERROR: the reason, as a static string. */
-        /* ZAB_IN_TICK: the number of ticks by which this tick is late. The
-         * delay does not count towards peer timeouts. */
-        uint32_t ticks_late;
+        struct {
+            /* ZAB_IN_TICK: the number of ticks by which this tick is late. The
+             * delay does not count towards peer timeouts. */
+            uint32_t ticks_late;
+            /* ZAB_IN_TICK: the longest round-trip time to a connected voter, or
+             * 0 if unknown. */
+            uint32_t ticks_round_trip;
+        };
     };
 };
 

@@ -233,6 +233,35 @@ void election_on_vote(struct zab *zab, size_t peer, const struct peer_msg *msg,
  * version. */
 void election_send_vote(struct zab *zab, struct zab_effects *effects);
 
+/* ---- timeouts.c. All results are in ticks. */
+
+/* Doubles a timeout after a failed attempt, up to a limit. */
+void timeouts_grow(uint8_t *doublings);
+/* Returns the timeouts to normal, because this server serves clients. */
+void timeouts_on_serving(struct zab *zab);
+/* Returns the minimum duration of an undecided election round. */
+uint64_t timeouts_round(const struct zab *zab);
+void timeouts_on_round_expired(struct zab *zab);
+/* Returns how long to wait for a better vote after a quorum has agreed. */
+uint64_t timeouts_better_vote(const struct zab *zab);
+/* Returns the time allowed for a connection or a similar exchange. */
+uint64_t timeouts_attempt(const struct zab *zab);
+/* Returns how long a learner waits for a silent leader, and a leader for a
+ * silent quorum. */
+uint64_t timeouts_silence(const struct zab *zab);
+bool timeouts_leader_is_silent(const struct zab *zab);
+/* Records that timeouts_silence() has expired. Must be called before the role
+ * changes. */
+void timeouts_on_silence(struct zab *zab);
+/* Returns how long this server's synchronization may make no progress. */
+uint64_t timeouts_sync(const struct zab *zab);
+/* These functions return how long the leader waits for a learner that is
+ * silent, or whose synchronization makes no progress. */
+uint64_t timeouts_learner_silence(const struct zab *zab,
+                                  const struct zab_peer *learner);
+uint64_t timeouts_learner_sync(const struct zab *zab,
+                               const struct zab_peer *learner);
+
 /* ---- restart_wait.c */
 
 void restart_wait_init(struct zab *zab);

@@ -182,6 +182,9 @@ struct zab_peer {
     uint64_t backoff_until;
     /* Number of consecutive times that the server failed as our leader. */
     uint32_t failures;
+    /* How often our timeouts for the server have doubled since it last
+     * synchronized with us as a learner. */
+    uint8_t sync_doublings;
     struct peer_exit exit;
 
     /* The remaining fields are the leader's state for the learner on
@@ -304,6 +307,13 @@ struct zab_election {
     struct zab_vote sent; /* The last VOTE sent on the election links. */
 };
 
+/* The inputs of the adaptive timeouts (timeouts.c). */
+struct zab_timeouts {
+    uint32_t round_trip; /* The value in the latest ZAB_IN_TICK. */
+    /* How often each timeout has doubled since this server last served. */
+    uint8_t round_doublings, attempt_doublings, sync_doublings;
+};
+
 /* The state of the restart wait (restart_wait.c). */
 struct zab_restart {
     /* True if this process started with data and has not served clients yet. */
@@ -377,7 +387,7 @@ struct zab_link {
      * began. */
     uint64_t received_tick;
     uint64_t progressed; /* Tick at which synchronization last made progress. */
-    uint32_t timeout;    /* ticks_leader_timeout plus random jitter. */
+    uint32_t jitter;     /* Random ticks added to the leader timeout. */
     uint32_t epoch;      /* The leader's epoch, or 0 until NEW_EPOCH arrives. */
     /* True if we are connected to an observer master instead of the real
      * leader. */
@@ -496,6 +506,7 @@ struct zab {
 
     struct zab_election election;
     struct zab_restart restart;
+    struct zab_timeouts timeouts;
 
     /* True after ZAB_IN_RESIGN without a successor. The server never leads
      * again. */

@@ -60,6 +60,9 @@ static void mix_own(uint64_t *hash, const struct zab *zab)
         mix(hash, zab->election.has_quorum);
         mix_left(hash, zab, zab->election.round_ends);
     }
+    mix(hash, (uint64_t)zab->timeouts.round_doublings << 16 |
+                  (uint64_t)zab->timeouts.attempt_doublings << 8 |
+                  zab->timeouts.sync_doublings);
     mix(hash, zab->snap.state);
     if (zab->snap.state != SNAP_NONE) {
         mix(hash, zab->snap.zxid);
@@ -101,7 +104,7 @@ static void mix_peer(uint64_t *hash, const struct zab *zab,
         mix(hash, peer->vote.state);
     }
     mix_left(hash, zab, peer->backoff_until);
-    mix(hash, peer->failures);
+    mix(hash, (uint64_t)peer->sync_doublings << 32 | peer->failures);
     mix(hash, peer->sync.stage);
     if (peer->sync.stage == LEARNER_NONE) {
         return;
@@ -114,9 +117,10 @@ static void mix_peer(uint64_t *hash, const struct zab *zab,
                   (uint64_t)peer->sync.promised << 2 |
                   (uint64_t)peer->snap.needed << 1 | peer->snap.last);
     mix(hash, (uint64_t)peer->sync.epoch_accepted << 32 | peer->sync.epoch);
-    mix_age(hash, zab, peer->received_tick, zab->config.ticks_sync_max);
+    mix_age(hash, zab, peer->received_tick,
+            timeouts_learner_silence(zab, peer));
     mix_age(hash, zab, peer->ping.sent_tick, zab->config.ticks_heartbeat);
-    mix_age(hash, zab, peer->sync.progressed, zab->config.ticks_init_max);
+    mix_age(hash, zab, peer->sync.progressed, timeouts_learner_sync(zab, peer));
     mix(hash, zab->rounds.sent - peer->ping.round);
     mix(hash, zab->rounds.sent - peer->ping.answered);
     mix(hash, peer->sync.confirm_round > zab->rounds.done);
@@ -144,7 +148,7 @@ static void mix_leader(uint64_t *hash, const struct zab *zab)
     mix(hash, zab->leader.initial);
     mix(hash, zab->leader.announced);
     mix(hash, (uint64_t)zab->discovery.chosen << 1 | zab->discovery.of_all);
-    mix_age(hash, zab, zab->leader.began, zab->config.ticks_init_max);
+    mix_age(hash, zab, zab->leader.began, timeouts_sync(zab));
     mix(hash, zab->discovery.asked_once);
     mix(hash, zab->discovery.promised_once);
     mix_age(hash, zab, zab->in_place_at, EPOCH_IN_PLACE_TICKS);
@@ -164,9 +168,10 @@ static void mix_leader(uint64_t *hash, const struct zab *zab)
 
 static void mix_learner(uint64_t *hash, const struct zab *zab)
 {
-    mix_age(hash, zab, zab->link.received_tick, zab->link.timeout);
-    mix_age(hash, zab, zab->link.progressed, zab->config.ticks_init_max);
-    mix(hash, (uint64_t)zab->link.timeout << 32 | zab->link.epoch);
+    mix_age(hash, zab, zab->link.received_tick,
+            timeouts_silence(zab) + zab->link.jitter);
+    mix_age(hash, zab, zab->link.progressed, timeouts_sync(zab));
+    mix(hash, (uint64_t)zab->link.jitter << 32 | zab->link.epoch);
     mix(hash, (uint64_t)zab->link.snapshot_requested << 6 |
                   (uint64_t)zab->link.ack_epoch_due << 5 |
                   (uint64_t)zab->link.ack_leader_due << 4 |

@@ -33,6 +33,7 @@ tests_unit_zab_SOURCES = \
 	tests/unit/zab/test_sync_learner.c \
 	tests/unit/zab/test_sync_observer.c \
 	tests/unit/zab/test_text.c \
+	tests/unit/zab/test_timeouts.c \
 	tests/unit/zab/test_zab.c \
 	tests/unit/zab/fault_schedule.c tests/unit/zab/fault_schedule.h
 tests_unit_zab_CFLAGS = $(test_cflags)
