@@ -52,6 +52,17 @@ int socket_connect(const void *address, socklen_t len, unsigned options)
     return fd;
 }
 
+uint32_t socket_round_trip_ms(int fd)
+{
+    struct tcp_info info = {0};
+    socklen_t len = sizeof(info);
+
+    if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) != 0) {
+        return 0;
+    }
+    return info.tcpi_rtt / 1000;
+}
+
 int socket_error(int fd)
 {
     int error = 0;

@@ -24,6 +24,9 @@ int socket_open(int family, unsigned options);
 int socket_connect(const void *address, socklen_t len, unsigned options);
 /* Returns 0 if the connection attempt succeeded, or an errno value. */
 int socket_error(int fd);
+/* Returns the kernel's smoothed round-trip time of a TCP connection, or 0 if
+ * the time is unknown. */
+uint32_t socket_round_trip_ms(int fd);
 
 /* Creates a listening socket with SO_REUSEADDR. */
 int socket_listen(const void *address, socklen_t len, unsigned options,

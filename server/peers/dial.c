@@ -15,25 +15,34 @@
 /* Interval between log lines while a member is unreachable. */
 #define LOG_INTERVAL_MS 30000
 
-void peer_dial_stop(struct peer_dial *dial)
+static void cancel_attempt(struct peer_dial *dial)
 {
-    if (dial->net == NULL) {
-        return;
-    }
     dial->active = false;
     (void)event_del(&dial->again);
     peer_link_free(dial->conn);
     dial->conn = NULL;
 }
 
-/* Returns the connect timeout for the current attempt. The leader link always
- * gets the long timeout, because it is attempted only once. */
+static void cancel_slow_connect(struct peer_dial *dial)
+{
+    peer_link_free(dial->slow);
+    dial->slow = NULL;
+}
+
+void peer_dial_stop(struct peer_dial *dial)
+{
+    if (dial->net != NULL) {
+        cancel_attempt(dial);
+        cancel_slow_connect(dial);
+    }
+}
+
+/* Returns how long the current attempt waits for one address. The leader link
+ * gets the full timeout, because it is attempted only once. */
 static int64_t connect_ms_max(const struct peer_dial *dial)
 {
-    bool is_long = dial->link == PEER_LINK_LEADER ||
-                   (dial->failed + 1) % PEER_CONNECT_LONG_EVERY == 0;
-
-    return is_long ? PEER_CONNECT_LONG_MS : PEER_CONNECT_MS;
+    return dial->link == PEER_LINK_LEADER ? peer_connect_timeout_ms(dial)
+                                          : PEER_REDIAL_MS;
 }
 
 /* Starts connecting to the next address. Returns false and sets *why if that
@@ -94,7 +103,7 @@ void peer_dial_schedule_retry(struct peer_dial *dial, size_t member)
     int64_t pause_ms = dial->pause_ms * 2;
     struct timeval pause = {0};
 
-    peer_dial_stop(dial);
+    cancel_attempt(dial);
     if (pause_ms < PEER_PAUSE_MS_MIN) {
         pause_ms = PEER_PAUSE_MS_MIN;
     } else if (pause_ms > PEER_PAUSE_MS_MAX) {
@@ -142,12 +151,12 @@ static void try_next_address(struct peer_dial *dial, const char *why)
 
 void peer_dial_start(struct peer_dial *dial, size_t member)
 {
-    peer_dial_stop(dial);
+    cancel_attempt(dial);
     dial->member = member;
     peer_name_start_lookup(dial->net, member);
     dial->active = true;
     dial->next = 0;
-    dial->until_ms = clock_monotonic_ms() + PEER_DIAL_MS;
+    dial->until_ms = clock_monotonic_ms() + peer_attempt_timeout_ms(dial);
     try_next_address(dial, NULL);
 }
 
@@ -179,6 +188,7 @@ void peer_dial_mark_succeeded(struct peer_dial *dial)
 {
     dial->conn = NULL;
     dial->failed = 0;
+    dial->doublings = 0;
     dial->noted_ms = INT64_MIN / 2;
     dial->active = false;
     peer_name_prefer_address(&dial->net->members[dial->member].name,
@@ -200,14 +210,34 @@ void peer_dial_on_resolved(struct peer_dial *dial, bool changed)
     }
 }
 
+/* Continues with the slow connect, which has succeeded, instead of the current
+ * attempt. */
+static void resume_slow_connect(struct peer_dial *dial)
+{
+    cancel_attempt(dial);
+    dial->conn = dial->slow;
+    dial->slow = NULL;
+    dial->address = dial->slow_address;
+    dial->active = true;
+}
+
 void peer_dial_on_connect_result(struct peer_conn *conn)
 {
+    struct peer_dial *dial = conn->dial;
     int err = socket_error(conn->stream.fd);
 
+    if (conn == dial->slow && err != 0) {
+        cancel_slow_connect(dial);
+        return;
+    }
     if (err != 0) {
         peer_link_fail(conn, errno_text(err));
         return;
     }
+    if (conn == dial->slow) {
+        resume_slow_connect(dial);
+    }
+    cancel_slow_connect(dial);
     peer_address_text(&conn->at, conn->net->members[conn->member].address);
     peer_secure_dial(conn);
 }
@@ -220,16 +250,51 @@ void peer_dial_on_failure(struct peer_dial *dial, const char *why)
 
 /* ---- Timeouts ---- */
 
+static void expire_slow_connect(struct peer_dial *dial, int64_t now_ms,
+                                int64_t late_ms)
+{
+    struct peer_conn *slow = dial->slow;
+
+    if (slow == NULL) {
+        return;
+    }
+    slow->since_ms = peer_postpone_time(slow->since_ms, late_ms, now_ms);
+    if (now_ms - slow->since_ms >= peer_connect_timeout_ms(dial)) {
+        peer_grow_timeouts(dial);
+        cancel_slow_connect(dial);
+    }
+}
+
+/* Moves on from an address that has not answered. An election link keeps one
+ * such connect pending until the full connect timeout has passed. */
+static void leave_silent_address(struct peer_dial *dial)
+{
+    if (dial->link == PEER_LINK_LEADER) {
+        peer_grow_timeouts(dial);
+    }
+    if (dial->link == PEER_LINK_ELECTION && dial->slow == NULL) {
+        dial->slow = dial->conn;
+        dial->slow_address = dial->address;
+    } else {
+        peer_link_free(dial->conn);
+    }
+    /* Reset the backoff, because the wait has already delayed the next
+     * attempt. */
+    dial->pause_ms = 0;
+    peer_dial_on_failure(dial, "connection timed out");
+}
+
 void peer_dial_check_timeouts(struct peer_dial *dial, int64_t now_ms,
                               int64_t late_ms)
 {
     struct peer_conn *conn = dial->conn;
 
+    expire_slow_connect(dial, now_ms, late_ms);
     if (!dial->active) {
         return;
     }
-    dial->until_ms =
-        peer_postpone_time(dial->until_ms, late_ms, now_ms + PEER_DIAL_MS);
+    dial->until_ms = peer_postpone_time(dial->until_ms, late_ms,
+                                        now_ms + peer_attempt_timeout_ms(dial));
     dial->address_until_ms = peer_postpone_time(dial->address_until_ms, late_ms,
                                                 now_ms + connect_ms_max(dial));
     if (conn != NULL) {
@@ -238,18 +303,15 @@ void peer_dial_check_timeouts(struct peer_dial *dial, int64_t now_ms,
     if (conn != NULL && conn->stage == PEER_AGREED) {
         return;
     }
-    if (now_ms >= dial->until_ms) {
-        dial->conn = NULL;
-        peer_link_free(conn);
+    if (conn != NULL && conn->stage == PEER_HANDSHAKE) {
+        if (now_ms - conn->since_ms >= peer_handshake_timeout_ms(conn)) {
+            peer_grow_timeouts(dial);
+            peer_link_fail(conn, "timed out waiting for the handshake");
+        }
+    } else if (now_ms >= dial->until_ms) {
+        cancel_attempt(dial);
         fail_attempt(dial, "time-out");
-    } else if (conn != NULL && conn->stage == PEER_CONNECTING &&
-               now_ms >= dial->address_until_ms) {
-        /* Reset the backoff, because waiting for the connect timeout has
-         * already delayed the next attempt. */
-        dial->pause_ms = 0;
-        peer_link_fail(conn, "connection timed out");
-    } else if (conn != NULL && conn->stage == PEER_HANDSHAKE &&
-               now_ms - conn->since_ms >= PEER_HELLO_MS) {
-        peer_link_fail(conn, "timed out waiting for the handshake");
+    } else if (conn != NULL && now_ms >= dial->address_until_ms) {
+        leave_silent_address(dial);
     }
 }

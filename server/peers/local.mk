@@ -10,5 +10,6 @@ server_peers_sources = \
 	server/peers/peers_internal.h \
 	server/peers/secret.c \
 	server/peers/secure.c \
-	server/peers/table.c
+	server/peers/table.c \
+	server/peers/timeouts.c
 EXTRA_DIST += server/peers/README

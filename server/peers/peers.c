@@ -36,11 +36,13 @@ int64_t peer_postpone_time(int64_t at_ms, int64_t late_ms, int64_t latest_ms)
 static void check_link_liveness(struct peer_conn *conn, int64_t now_ms,
                                 int64_t late_ms)
 {
+    int64_t silence_ms = peer_silence_timeout_ms(conn);
+
     conn->received_ms = peer_postpone_time(conn->received_ms, late_ms, now_ms);
-    if (now_ms - conn->received_ms >= PEER_SILENCE_MS && conn->reads) {
+    if (now_ms - conn->received_ms >= silence_ms && conn->reads) {
         peer_link_read(conn);
         if (conn->stage == PEER_UP && conn->reads &&
-            now_ms - conn->received_ms >= PEER_SILENCE_MS) {
+            now_ms - conn->received_ms >= silence_ms) {
             peer_link_fail(conn, "the peer is not responding");
         }
     }
@@ -64,10 +66,13 @@ static void check_link_liveness(struct peer_conn *conn, int64_t now_ms,
 }
 
 static void expire_connections(struct list *conns, int64_t now_ms,
-                               int64_t late_ms, int64_t max_ms)
+                               int64_t late_ms)
 {
     LIST_EACH (conns, at, after) {
         struct peer_conn *conn = LIST_ENTRY(at, struct peer_conn, in);
+        int64_t max_ms = conn->stage == PEER_HANDSHAKE
+                             ? peer_handshake_timeout_ms(conn)
+                             : PEER_CLOSING_MS;
 
         conn->since_ms = peer_postpone_time(conn->since_ms, late_ms, now_ms);
         if (now_ms - conn->since_ms >= max_ms) {
@@ -92,6 +97,7 @@ static void on_periodic_check(evutil_socket_t fd, short what, void *arg)
     (void)what;
     late_ms = late_ms < PEER_SWEEP_MS ? 0 : late_ms;
     net->sweep_due_ms = now_ms + PEER_SWEEP_MS;
+    peer_measure_round_trip(net);
     for (size_t i = 0; i < net->members_count; i++) {
         for (int link = 0; link < PEER_LINKS_COUNT; link++) {
             struct peer_conn *conn = net->members[i].links[link];
@@ -113,8 +119,8 @@ static void on_periodic_check(evutil_socket_t fd, short what, void *arg)
     peer_listeners_update(net, now_ms);
     peer_secrets_reload_if_changed(net, now_ms);
     peer_check_certificates(net, now_ms);
-    expire_connections(&net->unidentified, now_ms, late_ms, PEER_HELLO_MS);
-    expire_connections(&net->closing, now_ms, late_ms, PEER_CLOSING_MS);
+    expire_connections(&net->unidentified, now_ms, late_ms);
+    expire_connections(&net->closing, now_ms, late_ms);
 }
 
 /* ---- Startup and shutdown ---- */

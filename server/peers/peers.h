@@ -80,6 +80,9 @@ bool net_peer_has_work(const struct net_peer *net);
 bool net_peer_is_closing(const struct net_peer *net);
 void net_peer_work(struct net_peer *net);
 
+/* Returns the longest round-trip time to a connected voter, or 0 if there is no
+ * such voter. */
+uint32_t net_peer_round_trip_ms(const struct net_peer *net);
 /* Fills in the link statistics of a member. Returns false if there is no such
  * member. */
 bool net_peer_info(const struct net_peer *net, size_t member_index,

@@ -25,23 +25,16 @@
 #include "server/loop_input.h"
 #include "server/peers/peers.h"
 
-/* A link is considered broken after receiving nothing for this long. */
-#define PEER_SILENCE_MS 1500
 /* A keepalive of four zero bytes is sent after sending nothing for this
  * long. */
 #define PEER_KEEPALIVE_MS 300
-#define PEER_HELLO_MS 2000 /* timeout for the peer's hello after connecting */
 /* How long a second connection from the same member waits for the existing link
  * to show that it is alive: two keepalive intervals. */
 #define PEER_DUPLICATE_MS 600
-/* Timeout for one attempt, including the lookup and all addresses. */
-#define PEER_DIAL_MS 4000
-/* Timeout for connecting to one address. It is short because TCP retransmits a
- * lost SYN only after a second, and links must recover soon after the network
- * does. Every fourth attempt uses the long timeout, for distant servers. */
-#define PEER_CONNECT_MS 400
-#define PEER_CONNECT_LONG_MS 1300
-#define PEER_CONNECT_LONG_EVERY 4 /* in attempts */
+/* Time after which a pending connect of an election link is supplemented with a
+ * new one. It is short because TCP retransmits a lost SYN only after a second,
+ * and links must recover soon after the network does. */
+#define PEER_REDIAL_MS 400
 /* Time allowed for a closing link to send its output and reach end of
  * stream. */
 #define PEER_CLOSING_MS 1000
@@ -202,6 +195,12 @@ struct peer_dial {
     struct event again;       /* timer that starts the next attempt */
     uint64_t failed; /* failed attempts since the last successful one */
     int64_t noted_ms;
+    /* how often the timeouts have doubled since the last successful attempt */
+    unsigned doublings;
+    /* The connect of an earlier attempt, or NULL. The connect stays pending in
+     * case the member is distant rather than unreachable. */
+    struct peer_conn *slow;
+    struct sockaddr_storage slow_address; /* without a port */
 };
 
 struct peer_member {
@@ -291,6 +290,7 @@ struct net_peer {
     struct peer_dns dns;
     struct event sweep;
     int64_t sweep_due_ms;
+    uint32_t round_trip_ms; /* see net_peer_round_trip_ms() */
     struct peer_secrets secrets;
     struct peer_secure secure;
     /* Connections that await a hello, have a state change to report, or are
@@ -344,6 +344,22 @@ void peer_dial_unlinked_members(struct net_peer *net, int64_t now_ms);
 /* Postpones the time at_ms by late_ms, the time for which this process was
  * stalled, but not beyond latest_ms. */
 int64_t peer_postpone_time(int64_t at_ms, int64_t late_ms, int64_t latest_ms);
+
+/* timeouts.c */
+/* Updates net->round_trip_ms from the election links. */
+void peer_measure_round_trip(struct net_peer *net);
+/* Returns the time after which a link that receives nothing is broken. */
+int64_t peer_silence_timeout_ms(const struct peer_conn *conn);
+/* These functions return the timeouts for connecting to one address, for the
+ * handshake that follows, and for looking up and trying all addresses. */
+int64_t peer_connect_timeout_ms(const struct peer_dial *dial);
+int64_t peer_handshake_timeout_ms(const struct peer_conn *conn);
+int64_t peer_attempt_timeout_ms(const struct peer_dial *dial);
+/* Returns true if a handshake is in progress and has taken no longer than the
+ * round-trip time explains. */
+bool peer_handshake_is_on_time(const struct peer_conn *conn);
+/* Doubles the timeouts of a dial after one has expired, up to a limit. */
+void peer_grow_timeouts(struct peer_dial *dial);
 
 /* link.c */
 /* Creates a connection in the stage PEER_CONNECTING. Takes ownership of fd,

@@ -321,8 +321,13 @@ bool peer_should_dial(const struct net_peer *net, size_t member)
 
 bool peer_own_dial_preferred(const struct net_peer *net, size_t member)
 {
+    const struct peer_dial *dial = &net->members[member].dial;
+
+    /* If both ends accepted while their handshakes cross on a slow network,
+     * each would cancel the connection that the other has accepted. */
     return peer_should_dial(net, member) &&
-           (!net->changes || net->members[member].dial.failed == 0);
+           (!net->changes || dial->failed == 0 ||
+            (dial->conn != NULL && peer_handshake_is_on_time(dial->conn)));
 }
 
 /* Connects to members that should have connected to us but have not. They may

@@ -74,10 +74,12 @@ def end(process):
 
 
 class Network:
-    """Nodes 0 to count - 1, and CLIENT. Only inside of enter()."""
+    """Nodes 0 to count - 1, and CLIENT. Only inside of enter(). With
+    fast_client, shape() affects only the links between the nodes."""
 
-    def __init__(self, count):
+    def __init__(self, count, fast_client=False):
         self.count = count
+        self.fast_client = fast_client
         self.nodes = list(range(count)) + [CLIENT]
         self.blocked = set()
         self.slow = {}  # node -> its slowlink.py
@@ -145,7 +147,7 @@ class Network:
         self._tell({(node, other) for other in self.nodes if other != node})
 
     def close(self):
-        for process in self.holders + list(self.slow.values()):
+        for process in list(self.slow.values()) + self.holders:
             end(process)
         self.holders = []
         self.slow = {}
@@ -199,7 +201,8 @@ class Network:
             address = self._address(receiver)
             if (sender, receiver) in self.blocked:
                 address = NOBODY
-            elif sender in self.slow:
+            elif sender in self.slow and not (self.fast_client and
+                                              receiver == CLIENT):
                 address = slowlink.FAR
             lines.setdefault(sender, []).append(
                 'neigh replace %s lladdr %s dev %s nud permanent' % (

@@ -20,7 +20,7 @@ def case_fixture() -> Iterator[netns.Network]:
     why_not = netns.enter()
     if why_not:
         raise named_tests.Skip(why_not)
-    with netns.Network(SERVERS) as network:
+    with netns.Network(SERVERS, fast_client=True) as network:
         yield network
 
 
@@ -51,6 +51,17 @@ def test_a_read_is_stale_until_a_sync(network: netns.Network) -> None:
             network.block(set())
             equal(reader.read_reply(DEADLINE_S).err, 0)
             equal(reader.read_reply(DEADLINE_S).body['data'], b'new')
+
+
+def test_failover_on_slow_links(network: netns.Network) -> None:
+    # A round trip takes longer than the first connect timeout, and a
+    # connection takes longer than leaderTimeoutMs.
+    for node in range(SERVERS):
+        network.shape(node, 250)
+    with Ensemble(SERVERS, network=network) as e:
+        e.start().wait_serving().leader().kill()
+        with zkwire.open_session(e.leader(DEADLINE_S).address) as conn:
+            conn.must('create', path='/x')
 
 
 def test_only_the_majority_commits(network: netns.Network) -> None:

@@ -601,6 +601,39 @@ Test(net_peer, a_silent_link_is_broken)
     (void)close(fd);
 }
 
+/* A learner's link is the exception, because the learner's clients must be
+ * released before their sessions expire. */
+Test(net_peer, a_long_leader_timeout_keeps_a_silent_link_open)
+{
+    struct loop *one = serve(1);
+    int election, quorum;
+
+    one->config.leader_timeout_ms = 60000;
+    one->config.session_timeout_ms_min = 4000;
+    election = raw_link(&rig, HELLO_ELECTION, 2, 1);
+    quorum = raw_link(&rig, HELLO_QUORUM, 2, 1);
+    RIG_UNTIL(&rig, rig_told(one, DOWN, PEER_LINK_LEARNER, 2) == 1);
+    cr_assert_eq(rig_told(one, DOWN, PEER_LINK_ELECTION, 2), 0);
+    (void)close(election);
+    (void)close(quorum);
+}
+
+Test(net_peer, the_handshake_timeout_grows_after_it_has_expired)
+{
+    int listener = raw_listen(rig.election_ports[0]), first, second;
+    struct loop *two = serve(2);
+    struct hello hello = raw_hello(HELLO_ELECTION, 1, 2);
+
+    first = raw_accept(&rig, listener);
+    second = raw_accept(&rig, listener);
+    rig_run(&rig, 2300); /* Longer than the first attempt waited. */
+    raw_say(&rig, second, &hello);
+    RIG_UNTIL(&rig, rig_told(two, UP, PEER_LINK_ELECTION, 1) == 1);
+    (void)close(first);
+    (void)close(second);
+    (void)close(listener);
+}
+
 Test(net_peer, who_slept_accuses_nobody)
 {
     struct loop *one = serve(1);
