@@ -321,3 +321,12 @@ uint64_t zab_confirmed_ping_round(const struct zab *zab)
 {
     return zab->rounds.confirmed;
 }
+
+bool zab_is_quorum_with(const struct zab *zab, uint64_t learner_id)
+{
+    size_t learner = zab_member_index(zab, learner_id);
+
+    return zab_is_established(zab) && learner != SIZE_MAX &&
+           learner_counts_in_quorum(&zab->peers[learner]) &&
+           quorum_reached(&zab->quorum, zab_bit(zab->self) | zab_bit(learner));
+}

@@ -313,6 +313,8 @@ zxid_t zab_committed(const struct zab *zab);
  * other leader can have been established before that round began. */
 uint64_t zab_next_ping_round(const struct zab *zab);
 uint64_t zab_confirmed_ping_round(const struct zab *zab);
+/* Returns true if this leader and one of its learners form a quorum. */
+bool zab_is_quorum_with(const struct zab *zab, uint64_t learner_id);
 /* Returns true if the leader is delaying a COMMIT or INFORM in order to send it
  * with the learner's next message. The caller must limit the delay by sending
  * ZAB_IN_FLUSH_COMMITS after a short time. */

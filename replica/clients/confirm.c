@@ -11,7 +11,7 @@ struct waiting_confirmation {
 struct leader_reply {
     uint64_t server_id, via, batch_number;
     uint32_t epoch;
-    uint64_t ping_round;  /* The round that must complete first. */
+    uint64_t ping_round;  /* The round that must complete first, or 0. */
     struct blob *results; /* The payload of the CONFIRM_REPLY. */
 };
 
@@ -160,27 +160,30 @@ static bool extend_session(struct replica *r, uint64_t server_id,
     return true;
 }
 
-/* Returns the slot for the reply to a server, and discards any earlier reply to
- * it, which the server is no longer waiting for. */
+/* Returns the slot for the reply to a server. A new slot is zeroed. An existing
+ * slot describes the earlier reply, whose results have been released. */
 static struct leader_reply *reply_slot(struct replica *r, uint64_t server_id)
 {
     struct ring *replies = &r->confirmations.replies;
+    struct leader_reply *reply;
 
     for (size_t i = 0; i < replies->count; i++) {
-        struct leader_reply *reply = ring_at(replies, i);
-
+        reply = ring_at(replies, i);
         if (reply->server_id == server_id) {
             blob_unref(reply->results);
             return reply;
         }
     }
-    return ring_push(replies);
+    reply = ring_push(replies);
+    *reply = (struct leader_reply){0};
+    return reply;
 }
 
 static void extend_sessions(struct replica *r, struct leader_reply reply,
                             struct slice entries)
 {
     size_t count = entries.len / PEER_STATUS_OWNED_SIZE;
+    struct leader_reply *slot = reply_slot(r, reply.server_id);
     uint8_t *results;
 
     reply.results = blob_create(count, &results);
@@ -189,9 +192,22 @@ static void extend_sessions(struct replica *r, struct leader_reply reply,
                                     entries.ptr + i * PEER_STATUS_OWNED_SIZE);
     }
     reply.epoch = zab_epoch(r->zab);
-    reply.ping_round = zab_next_ping_round(r->zab);
-    *reply_slot(r, reply.server_id) = reply;
-    replica_step_zab(r, &(struct zab_input){.type = ZAB_IN_CONFIRM_LEADERSHIP});
+    if (slot->epoch == reply.epoch &&
+        slot->batch_number == reply.batch_number) {
+        /* A repeated batch keeps its round, which also began after the clients'
+         * requests. Repeats could otherwise postpone the reply forever. */
+        reply.ping_round = slot->ping_round;
+    } else if (reply.via != reply.server_id ||
+               !zab_is_quorum_with(r->zab, reply.via)) {
+        /* A follower's own batch proves as much as its PONG would, so a round
+         * is needed only if the quorum requires further servers. */
+        reply.ping_round = zab_next_ping_round(r->zab);
+    }
+    *slot = reply;
+    if (reply.ping_round == zab_next_ping_round(r->zab)) {
+        replica_step_zab(
+            r, &(struct zab_input){.type = ZAB_IN_CONFIRM_LEADERSHIP});
+    }
 }
 
 void confirm_on_request(struct replica *r, uint64_t server_id, uint64_t via,

@@ -55,9 +55,9 @@ static void reply_as_leader(uint64_t from, uint64_t number, uint8_t result)
                                  .payloads_count = 1});
 }
 
-/* Returns the leader's result for a session, as server `from` asks for it. */
-static uint8_t ask_as_learner(uint64_t from, uint64_t session,
-                              uint64_t attachment)
+/* Requests a confirmation as server `from`, and returns the batch number. */
+static uint64_t send_as_learner(uint64_t from, uint64_t session,
+                                uint64_t attachment)
 {
     static uint64_t number;
     uint8_t *entry;
@@ -70,6 +70,15 @@ static uint8_t ask_as_learner(uint64_t from, uint64_t session,
                                  .confirm = {++number},
                                  .payloads = &payload,
                                  .payloads_count = 1});
+    return number;
+}
+
+/* Returns the leader's result for a session, as server `from` asks for it. */
+static uint8_t ask_as_learner(uint64_t from, uint64_t session,
+                              uint64_t attachment)
+{
+    uint64_t number = send_as_learner(from, session, attachment);
+
     cr_assert_neq(peers.last[PEER_CONFIRM_REPLY].confirm.number, number,
                   "the leader replied before the PING round");
     while (peers_next(&peers)) {
@@ -92,6 +101,20 @@ Test(replica_confirm, the_leader_waits_for_a_quorum)
     rig_expect(client, "confirmed 10000 requested\n");
 }
 
+Test(replica_confirm, a_repeated_batch_does_not_wait_for_a_later_round)
+{
+    struct test_client *client = lead_with_client();
+
+    peers_mute(&peers, true);
+    send_ping(client);
+    /* Make the batch repeat while the leader still has its quorum. */
+    rig->config.zab.ticks_leader_timeout = 5;
+    peers_pass(&peers, 200);
+    peers_answer_round(&peers);
+    peers_settle(&peers);
+    rig_expect(client, "confirmed 10000 requested\n");
+}
+
 Test(replica_confirm, the_leader_does_not_wait_for_the_disk)
 {
     struct test_client *client = lead_with_client();
@@ -107,10 +130,25 @@ Test(replica_confirm, the_leader_does_not_wait_for_the_disk)
     rig_expect(client, "confirmed 10000 requested\n");
 }
 
+Test(replica_confirm, a_follower_that_completes_the_quorum_needs_no_round)
+{
+    uint64_t session, number;
+
+    peers_lead(&peers);
+    peers_by_hand(&peers);
+    session = peers_session(&peers, 1, ATTACHMENT);
+    number = send_as_learner(1, session, ATTACHMENT);
+    cr_assert_eq(peers.last[PEER_CONFIRM_REPLY].confirm.number, number);
+}
+
 Test(replica_confirm, only_the_owner_of_an_open_session_is_confirmed)
 {
     uint64_t session;
 
+    /* With five voters, each reply must also wait for a PING round. */
+    peers_finish(&peers);
+    peers_init(&peers, 5, 5, 0);
+    peers.version = PEER_VERSION_MAX;
     peers_lead(&peers);
     peers_by_hand(&peers);
     session = peers_session(&peers, 1, ATTACHMENT);
