@@ -147,12 +147,17 @@ class Network:
         self._tell({(node, other) for other in self.nodes if other != node})
 
     def close(self):
-        for process in list(self.slow.values()) + self.holders:
+        for process in self.slow.values():
+            end(process)
+        # Delete the ports explicitly. The kernel removes a namespace in the
+        # background, which may be too late for the next network.
+        ports = ['port%d' % node for node in range(len(self.holders))]
+        for link in ports + ['bridge0', 'back0']:
+            subprocess.run(['ip', 'link', 'del', link], capture_output=True)
+        for process in self.holders:
             end(process)
         self.holders = []
         self.slow = {}
-        for link in ('bridge0', 'back0'):
-            subprocess.run(['ip', 'link', 'del', link], capture_output=True)
 
     def __enter__(self):
         return self
