@@ -158,12 +158,22 @@ static bool was_just_paused(const struct zab *zab)
     return zab->ticks < zab->restart.distrust_until;
 }
 
+/* Returns the time that is allowed for the delay of a peer's messages. */
+static uint32_t message_delay_max(const struct zab *zab)
+{
+    uint32_t ticks = zab->timeouts.round_trip * ZAB_SILENCE_ROUND_TRIPS;
+
+    return ticks > zab->config.ticks_leader_timeout
+               ? ticks
+               : zab->config.ticks_leader_timeout;
+}
+
 /* Returns when the evidence about a peer expires if that peer begins its wait
- * now. The leader timeout allows for the delay of the peer's messages. */
+ * now. */
 static uint64_t evidence_deadline(const struct zab *zab)
 {
     uint32_t wait = zab->config.ticks_restart_wait;
-    uint32_t margin = zab->config.ticks_leader_timeout;
+    uint32_t margin = message_delay_max(zab);
 
     return real_ticks(zab) + (wait > margin ? wait - margin : 0);
 }
@@ -336,8 +346,7 @@ void restart_wait_on_late_tick(struct zab *zab, uint32_t ticks_late)
 {
     zab->restart.ticks_missed += ticks_late;
     if (ticks_late >= zab->config.ticks_leader_timeout) {
-        zab->restart.distrust_until =
-            zab->ticks + zab->config.ticks_leader_timeout;
+        zab->restart.distrust_until = zab->ticks + message_delay_max(zab);
     }
 }
 
