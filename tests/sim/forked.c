@@ -230,6 +230,9 @@ static void child(const struct plan *plan, struct shared *shared,
     for_us = (plan->seconds > 0 ? (uint64_t)plan->seconds
                                 : draw_seconds(plan->seed)) *
              SIM_SECOND;
+    if (options.slow && !plan->history && plan->seconds <= 0) {
+        for_us *= SLOW_TIME_FACTOR;
+    }
     options.voters =
         plan->voters >= 0 ? (unsigned)plan->voters : options.voters;
     options.observers =
@@ -266,7 +269,8 @@ static void child(const struct plan *plan, struct shared *shared,
     run_with_faults(run);
     if (plan->until == 0 && sim_finding(sim) == NULL) {
         /* A machine that was added later must not found another ensemble. */
-        if (sim_must_settle(sim) && options.lose_all && options.spares == 0) {
+        if (sim_must_settle(sim) && options.lose_all && options.spares == 0 &&
+            !options.slow) {
             sim_lose_all(sim);
             (void)sim_must_settle(sim);
         }

@@ -96,6 +96,7 @@ void sim_options_draw(uint64_t seed, struct sim_options *options)
     options->fed = prng_below(&prng, 2) == 0;
     options->unnamed = options->fed && prng_below(&prng, 2) == 0;
     options->load = load_is_in_seed(seed);
+    options->slow = slow_is_in_seed(seed);
     change_draw_options(options);
     disk_draw_options(options);
     operators_draw_options(options);

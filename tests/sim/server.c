@@ -122,7 +122,8 @@ int64_t server_wall_ms(const struct sim *sim, const struct server *server)
 /* Like server/loop.c: ticks are late by the server's own clock. */
 static void tick(struct sim *sim, struct server *server)
 {
-    struct replica_input input = {.type = REPLICA_TICK};
+    struct replica_input input = {.type = REPLICA_TICK,
+                                  .round_trip_ms = slow_round_trip_ms(sim)};
     struct replica_input space = {.type = REPLICA_DISK_SPACE};
     uint64_t now_us = monotonic_us(sim, server);
     uint64_t incarnation = server->incarnation;

@@ -17,6 +17,12 @@
 #define COMMIT_US (500 * SIM_MS)
 #define HEARD_TICKS 10
 
+/* Adapts a time limit to a slow run. */
+static uint64_t limit_us(const struct sim *sim, uint64_t us)
+{
+    return sim->options.slow ? us * SLOW_TIME_FACTOR : us;
+}
+
 static bool is_led(struct sim *sim)
 {
     return sim_leader(sim) != 0;
@@ -165,7 +171,8 @@ static void check_commits(struct sim *sim)
         sim->uncommitted.leader = leader;
         sim->uncommitted.committed = leads->committed;
         sim->uncommitted.since_us = sim->now_us;
-    } else if (sim->now_us - sim->uncommitted.since_us > COMMIT_US) {
+    } else if (sim->now_us - sim->uncommitted.since_us >
+               limit_us(sim, COMMIT_US)) {
         sim_fail(sim, "Progress: server %u has committed 0x%llx, a quorum more",
                  leader, (unsigned long long)leads->committed);
     }
@@ -234,8 +241,9 @@ bool sim_must_settle(struct sim *sim)
             sim_end(sim, "runs ended by a stall that the guarantees allow");
             return false;
         }
-        if (calm_us >= SETTLE_US) {
-            sim_fail(sim, "Liveness: after 30 s without faults %s", why);
+        if (calm_us >= limit_us(sim, SETTLE_US)) {
+            sim_fail(sim, "Liveness: after %u s without faults %s",
+                     (unsigned)(calm_us / SIM_SECOND), why);
             return false;
         }
         (void)sim_run(sim, LOOK_US);
@@ -248,6 +256,9 @@ bool sim_must_settle(struct sim *sim)
     }
     if (!sim->failed && sim->histories != NULL) {
         histories_settled(sim->histories);
+    }
+    if (!sim->failed && sim->options.slow) {
+        slow_check_leader_stays(sim);
     }
     rest(sim);
     return !sim->failed;

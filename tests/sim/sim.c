@@ -130,7 +130,9 @@ static void config_make(struct sim *sim)
     features_apply(&sim->options, config);
     sim->pipe_bytes_max = (size_t)16 * 1024 * 1024;
     sim->bytes_per_ms = 100000;
-    if (!options->clients_idle) {
+    if (options->slow) {
+        slow_adjust_config(config);
+    } else if (!options->clients_idle) {
         config_draw(sim);
     }
     bound_silence(sim);
@@ -151,6 +153,10 @@ struct sim *sim_create_scripted(const struct sim_options *options,
     sim->options.load = options->load && options->history_dir == NULL;
     if (sim->options.load) {
         load_adjust_options(&sim->options);
+    }
+    sim->options.slow = options->slow && options->history_dir == NULL;
+    if (sim->options.slow) {
+        slow_adjust_options(&sim->options);
     }
     options = &sim->options;
     sim->script = script;

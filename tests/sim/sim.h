@@ -124,6 +124,7 @@ struct sim_options {
     /* Each machine keeps a real history below this directory; or NULL. */
     const char *history_dir;
     bool load; /* A heavy and a light client replace the others (load.h). */
+    bool slow; /* All disks or all links are slow throughout (slow.c). */
     bool keep_lines;     /* for sim_expect() */
     FILE *trace;         /* every event, readable; or NULL */
     uint64_t trace_from; /* the first event to be printed */
@@ -132,6 +133,10 @@ struct sim_options {
 /* Draws the options of a seed: ensemble, rates and sizes (swarm testing).
  * Members can change in five of eight runs. */
 void sim_options_draw(uint64_t seed, struct sim_options *options);
+
+/* Slow runs get this much more time than other runs. */
+#define SLOW_TIME_FACTOR 8
+bool slow_is_in_seed(uint64_t seed);
 
 struct sim *sim_create(const struct sim_options *options);
 void sim_destroy(struct sim *sim);

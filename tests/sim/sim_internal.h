@@ -495,6 +495,16 @@ bool disk_whole(const struct disk *disk); /* false for a recovering server */
 void disk_set_low(struct disk *disk, bool low);
 bool disk_is_low(const struct disk *disk);
 
+/* ---- slow.c */
+/* Replaces the drawn options with those of a slow run. */
+void slow_adjust_options(struct sim_options *options);
+void slow_adjust_config(struct replica_config *config);
+/* Returns the round-trip time that the kernel would report in a slow run, and
+ * otherwise 0. */
+uint32_t slow_round_trip_ms(const struct sim *sim);
+/* Checks that a settled ensemble keeps its leader while the clients write. */
+void slow_check_leader_stays(struct sim *sim);
+
 /* ---- damage.c */
 void damage_draw_options(struct sim_options *options);
 /* Discards all copies of disks and all records of damage. */
