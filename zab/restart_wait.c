@@ -334,6 +334,11 @@ static bool could_have_leader(const struct zab *zab, uint64_t connected)
         if (peer->known && peer->vote.state >= PEER_LEADING) {
             return true;
         }
+        /* A candidate with other members may need fewer votes than we think. */
+        if (members_peer_record_differs(zab, i) &&
+            peer->vote.candidate == peer->id) {
+            return true;
+        }
         /* A recovering peer votes only if it was started with --bootstrap. */
         if (peer->known && peer->vote.recovering && peer->vote.candidate == 0) {
             voting &= ~zab_bit(i);

@@ -168,6 +168,33 @@ Test(zab_election_members, the_restart_wait_applies_to_both_lists)
     }
 }
 
+/* Server 1 needs only our vote, because of a record that we have missed. It
+ * gives up on each attempt long before our wait expires. */
+Test(zab_election_members, the_wait_continues_between_the_attempts_of_a_leader)
+{
+    struct member members[] = {{.id = 1, .weight = 1},
+                               {.id = 2, .weight = 1},
+                               {.id = SELF, .weight = 1},
+                               {.id = 4, .weight = 1}};
+    struct peer_msg msg = {
+        .type = PEER_VOTE,
+        .epoch = 3,
+        .vote = {.candidate = 1, .members = zxid_make(3, 2)}};
+
+    restart_wait = 100;
+    begin_with(&(struct members){.now = {members, 4}}, true);
+    link_to(1, true);
+    for (unsigned ticks = 0; vote.vote.state != PEER_FOLLOWING; ticks++) {
+        cr_assert_lt(ticks, 2 * restart_wait);
+        msg.vote.round = 1 + ticks / 20;
+        msg.vote.state = ticks % 20 == 0 ? PEER_LOOKING : PEER_LEADING;
+        step(&(struct zab_input){
+            .type = ZAB_IN_MESSAGE, .peer_id = 1, .message = &msg});
+        step(&(struct zab_input){.type = ZAB_IN_TICK});
+    }
+    zab_destroy(zab);
+}
+
 /* The leader has received a new disk. This server has missed the record, and in
  * the second case, so has the leader's other follower. */
 Test(zab_election_members, nobody_waits_for_the_former_disk_of_the_leader)
