@@ -261,6 +261,7 @@ struct forwarded_request {
      * delete. */
     uint16_t removals_max;
     bool has_translated_ops; /* See zk_op_is_translated(). */
+    uint8_t resends;         /* How often the request has been resent. */
 };
 struct forwarded_requests {
     /* A queue of struct forwarded_request with consecutive request IDs. */
@@ -414,6 +415,8 @@ bool forwarded_take_request(struct replica *r, uint64_t origin_request,
                             struct forwarded_request *wait);
 /* Transfers the audit record of an existing entry to the caller. */
 struct blob *forwarded_take_audit(struct replica *r, uint64_t origin_request);
+/* Increments `resends` in an existing entry. */
+void forwarded_count_resend(struct replica *r, uint64_t origin_request);
 /* Returns true if a request that changes subtree ACLs or quotas may be sent
  * now. Such requests are rate-limited because they block all other writes at
  * the leader. Call forwarded_record_rule_change() after sending one. */

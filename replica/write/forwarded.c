@@ -55,6 +55,14 @@ struct blob *forwarded_take_audit(struct replica *r, uint64_t origin_request)
     return audit;
 }
 
+void forwarded_count_resend(struct replica *r, uint64_t origin_request)
+{
+    struct forwarded_request *entry =
+        ring_at(&r->waits.entries, (size_t)(origin_request - r->waits.first));
+
+    entry->resends++;
+}
+
 bool forwarded_id_is_ours(const struct replica *r, uint64_t origin_request)
 {
     return origin_request - r->waits.base <

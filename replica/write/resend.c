@@ -3,6 +3,10 @@
 #include "base/check.h"
 #include "replica/replica_internal.h"
 
+/* The number of leaders that may receive one request. Without a limit, a
+ * request that triggers a crash would terminate every new leader. */
+#define LEADERS_MAX 3
+
 /* Returns the open connection that is waiting for the request, or NULL. */
 static struct conn *find_open_conn(const struct replica *r,
                                    const struct forwarded_request *wait)
@@ -217,6 +221,10 @@ static void resend_request(struct replica *r, uint64_t id)
     if (wait == NULL || !can_resend_request(wait)) {
         return;
     }
+    if (conn != NULL && wait->resends == LEADERS_MAX - 1) {
+        conn_close(r, conn, "lost the leader three times during one request");
+        conn = NULL;
+    }
     if (conn == NULL) {
         forwarded_discard(r, id);
         return;
@@ -230,6 +238,7 @@ static void resend_request(struct replica *r, uint64_t id)
         return;
     }
     r->resend.marks[RESEND_MARK_RESENT]++;
+    forwarded_count_resend(r, id);
     if (wait->kind == WAIT_SYNC) {
         to_leader_send_sync(r, &origin);
     } else {

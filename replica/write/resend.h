@@ -7,7 +7,10 @@
  * replies as usual if it finds their transactions in the next leader's history.
  * The server then sends one barrier. When the barrier completes, the remaining
  * requests can never be applied, so the server gives them new IDs and resends
- * them in their original order. No other request is sent in the meantime. */
+ * them in their original order. No other request is sent in the meantime.
+ *
+ * If three leaders have received a request without completing it, the server
+ * closes the request's connection instead of resending the request again. */
 #ifndef CORRAL_REPLICA_WRITE_RESEND_H
 #define CORRAL_REPLICA_WRITE_RESEND_H
 

@@ -625,3 +625,53 @@ Test(replica_resend, a_local_session_that_is_closing_loses_its_connection)
     cr_assert_str_eq(client->why,
                      "lost the leader while the local session was closing");
 }
+
+/* ---- Limits */
+
+/* Sends a create to three leaders in turn, none of which replies. */
+static struct txn send_to_three_leaders(void)
+{
+    follow();
+    send_create("/fatal");
+    for (uint64_t leader = 3; leader >= 2; leader--) {
+        peers_change_leader(&peers, leader);
+        complete_barrier();
+        cr_assert_eq(writes_sent(), 1);
+    }
+    return peers_create(&peers, "/fatal");
+}
+
+Test(replica_resend, a_write_is_not_sent_to_a_fourth_leader)
+{
+    send_to_three_leaders();
+    send_create("/later");
+    peers_change_leader(&peers, 3);
+    complete_barrier();
+    cr_assert_eq(writes_sent(), 0);
+    cr_assert(client->closed);
+    cr_assert_str_eq(client->why,
+                     "lost the leader three times during one request");
+    cr_assert_eq(rig->replica->resend.phase, RESEND_IDLE);
+}
+
+Test(replica_resend, a_write_that_the_third_leader_proposed_is_answered)
+{
+    struct txn txn = send_to_three_leaders();
+
+    peers_propose(&peers, &txn);
+    rig_settle(rig);
+    peers_change_leader(&peers, 3);
+    rig_expect(client, "1 create z1 /fatal\n");
+}
+
+Test(replica_resend, leaders_that_never_received_a_write_do_not_count)
+{
+    follow();
+    send_create("/a");
+    for (uint64_t i = 1; i <= 4; i++) {
+        peers_change_leader(&peers, 2 + i % 2);
+    }
+    complete_barrier();
+    cr_assert_eq(writes_sent(), 1);
+    cr_assert_not(client->closed);
+}
