@@ -98,8 +98,9 @@ struct service {
     /* The time at which the server stopped serving, or 0 while it has a
      * leader. */
     int64_t leaderless_since_ms;
-    /* The last time at which this server was the leader, or received a message
-     * from the leader under which it was serving. */
+    /* The last time at which this server was the leader and in contact with a
+     * quorum, or received a message from the leader under which it was
+     * serving. */
     int64_t leader_contact_ms;
     uint32_t ticks; /* Ticks since waiting clients were last checked. */
 };

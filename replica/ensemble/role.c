@@ -221,7 +221,8 @@ static void close_stalled_handshakes(struct replica *r)
  * clients take every reply as proof that their session is alive, but only the
  * leader extends a session. The connection must therefore close early enough
  * for the client to notice, and to find another server, before the session
- * expires. */
+ * expires. The limit therefore uses the configured leader timeout, and not the
+ * timeout that elections currently use. */
 static int64_t leaderless_limit_ms(const struct replica *r, int32_t timeout_ms)
 {
     const struct zab_config *zab = &r->config.zab;
@@ -243,10 +244,12 @@ static void close_leaderless_conns(struct replica *r)
         return;
     }
     CONNS_EACH (r, conn, after) {
-        if (conn->state == CONN_OPEN &&
-            (removed ||
-             silent_ms >
-                 leaderless_limit_ms(r, session_timeout_ms(conn->session)))) {
+        int32_t timeout_ms = conn->state == CONN_OPEN
+                                 ? session_timeout_ms(conn->session)
+                                 : r->config.session_timeout_ms_max;
+
+        if ((conn->state == CONN_OPEN || conn->state == CONN_HANDSHAKE) &&
+            (removed || silent_ms > leaderless_limit_ms(r, timeout_ms))) {
             conn_close(r, conn, removed ? REMOVED : "no contact with a leader");
         }
     }
@@ -259,16 +262,35 @@ void role_on_leader_message(struct replica *r)
     }
 }
 
+/* Returns true if this leader has heard from a quorum within the configured
+ * leader timeout. A leader that is cut off may keep its role for longer than
+ * that, but must not keep its clients. */
+static bool hears_from_quorum(const struct replica *r)
+{
+    uint64_t heard = 0;
+
+    for (size_t i = 0; i < zab_slots_count(r->zab); i++) {
+        struct zab_learner_status learner;
+
+        if (zab_member_id(r->zab, i) == r->self_id ||
+            (zab_get_learner_status(r->zab, i, &learner) && learner.up &&
+             learner.ticks_silent <= r->config.zab.ticks_leader_timeout)) {
+            heard |= UINT64_C(1) << i;
+        }
+    }
+    return zab_is_quorum(r->zab, heard);
+}
+
 void role_tick(struct replica *r)
 {
-    if (r->role.leading) {
+    if (r->role.leading && hears_from_quorum(r)) {
         r->service.leader_contact_ms = r->now_ms;
     }
     if (++r->service.ticks < CHECK_INTERVAL_TICKS) {
         return;
     }
     r->service.ticks = 0;
-    /* A learner can still be serving, because its leader timeout may be long
+    /* The server can still be serving, because its leader timeout may be long
      * compared with a session timeout. */
     close_leaderless_conns(r);
     if (r->service.serving) {

@@ -675,3 +675,58 @@ Test(replica_resend, leaders_that_never_received_a_write_do_not_count)
     cr_assert_eq(writes_sent(), 1);
     cr_assert_not(client->closed);
 }
+
+/* Creates a replica whose zab tolerates 10 s of silence, as it may after failed
+ * elections, although the configured leader timeout is 700 ms. */
+static void begin_with_grown_timeouts(bool leading)
+{
+    uint32_t configured = rig->config.zab.ticks_leader_timeout;
+
+    rig->config.zab.ticks_leader_timeout = 500;
+    rig->config.zab.ticks_sync_max = 1000;
+    if (leading) {
+        peers_lead(&peers);
+        client = rig_connect(rig);
+    } else {
+        follow();
+    }
+    rig->replica->config.zab.ticks_leader_timeout = configured;
+}
+
+/* Cuts the replica off, and checks that a writer and a connecting client are
+ * disconnected after limit_ms while the replica still has its role. */
+static void expect_release_after(int64_t limit_ms)
+{
+    struct test_client *connecting = rig_open(rig);
+
+    peers.peer[2].mute = true;
+    peers.peer[3].mute = true;
+    rig_ask(rig, client, request_create("/a", "", ZK_PERSISTENT));
+    rig_handshake(rig, connecting);
+    peers_pass(&peers, limit_ms - 300);
+    cr_assert_not(client->closed || connecting->closed);
+    peers_pass(&peers, 500);
+    cr_assert(rig->serving);
+    cr_assert(client->closed && connecting->closed);
+    cr_assert_str_eq(client->why, "no contact with a leader");
+}
+
+Test(replica_resend, a_follower_releases_its_clients_despite_grown_timeouts)
+{
+    begin_with_grown_timeouts(false);
+    expect_release_after(2800);
+}
+
+Test(replica_resend, a_leader_releases_its_clients_despite_grown_timeouts)
+{
+    begin_with_grown_timeouts(true);
+    expect_release_after(700 + 2800);
+}
+
+Test(replica_resend, a_leader_with_a_quorum_keeps_its_clients)
+{
+    begin_with_grown_timeouts(true);
+    peers.peer[3].mute = true;
+    peers_pass(&peers, 5000);
+    cr_assert_not(client->closed);
+}
