@@ -13,7 +13,8 @@
 /* The message for a write that was rejected for lack of space. It names two
  * causes, because servers return the same error code for an exceeded quota and
  * for a full disk. */
-#define REASON_NO_SPACE "a quota is exceeded or a server's disk is full"
+#define REASON_NO_SPACE \
+    "a quota is exceeded or a server's disk or memory is full"
 /* The default jute.maxbuffer of servers. */
 #define CLIENT_REQUEST_SIZE 1048575
 

@@ -4,6 +4,14 @@
 
 #include "client-lib/find_nodes.h"
 
+/* Restores the code of a write that was rejected because disk space or memory
+ * is low. Corral sends SYSTEM_ERROR for the sake of clients that do not know
+ * QUOTA_EXCEEDED, and ZooKeeper never sends SYSTEM_ERROR. */
+static int code_of_write(int32_t code)
+{
+    return code == ZK_SYSTEM_ERROR ? CORRAL_QUOTA_EXCEEDED : code;
+}
+
 /* Converts the per-operation results of a multi. A failed write multi reports
  * errors only in these results, so the first error becomes the code of the
  * whole multi. */
@@ -16,7 +24,11 @@ static void convert_multi_results(const struct client_reply *reply,
 
     for (size_t i = 0; i < count; i++) {
         result_from_reply(&reply->multi.parts[i], chroot_len, arena, &parts[i]);
-        if (reply->op == ZK_OP_MULTI && result->code == CORRAL_OK) {
+        if (reply->op != ZK_OP_MULTI) {
+            continue;
+        }
+        parts[i].code = code_of_write(parts[i].code);
+        if (result->code == CORRAL_OK) {
             result->code = parts[i].code;
         }
     }
@@ -319,6 +331,12 @@ void result_from_reply(const struct client_reply *reply, size_t chroot_len,
                                      .zxid = (int64_t)reply->zxid};
     if (reply->code == ZK_OK) {
         convert_reply_body(reply, chroot_len, arena, result);
+    } else {
+        const struct client_op *op = client_op_find(reply->op);
+
+        if (op != NULL && op->kind == ZK_OP_WRITE) {
+            result->code = code_of_write(reply->code);
+        }
     }
 }
 

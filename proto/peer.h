@@ -272,6 +272,9 @@ struct peer_msg {
             /* For a rejected multi, the number of operations and the index of
              * the operation that failed. */
             uint32_t parts_count, part_failed;
+            /* True if the code is ZK_QUOTA_EXCEEDED because disk space or
+             * memory is low. Older releases never set this. */
+            bool no_space;
         } refused;
         /* The body of SYNC_REPLY. The receiver replies to its client only after
          * applying the message's zxid. */
@@ -320,6 +323,8 @@ struct peer_msg {
              * The value is UINT64_MAX if there were none, and 0 if it would
              * equal identity or the sender is an older release. */
             uint64_t writer;
+            /* The sender's treeMemoryMax, or 0 from an older release. */
+            uint64_t tree_memory_max;
         } status;
         /* DIGEST. Carries the digests of the tree and the sessions as of the
          * message's zxid. */

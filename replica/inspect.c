@@ -105,6 +105,8 @@ void inspect_server(const struct replica *replica,
         .disk_low = replica->server.disk_low,
         .disk_slow = zab_disk_is_slow(replica->zab),
         .disk_sync_latency_ms = zab_sync_latency_ms(replica->zab),
+        .tree_memory = tree_memory(replica->tree),
+        .tree_memory_max = replica->config.tree_memory_max,
         .limits_open = tree_quotas_count(replica->tree) > 0 &&
                        prep_anyone_may_set_quotas(
                            replica->tree, replica->config.administrators),

@@ -66,6 +66,8 @@ struct inspect_server {
     bool disk_low;
     bool disk_slow;                /* See zab_disk_is_slow(). */
     uint32_t disk_sync_latency_ms; /* See zab_sync_latency_ms(). */
+    /* The memory of the tree, and this server's own limit on that memory. */
+    uint64_t tree_memory, tree_memory_max;
     bool limits_open; /* True if quotas exist and any client may change them. */
     uint32_t epoch, epoch_accepted; /* The current and the accepted epoch. */
     zxid_t zxid;                    /* The last applied zxid. */

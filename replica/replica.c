@@ -269,6 +269,7 @@ static void handle_tick(struct replica *r, const struct replica_input *input)
     scheduler_tick(r);
     role_tick(r);
     update_disk_state(r);
+    space_update_limit(r);
     status_tick(r);
     backup_tick(r);
     find_tick(r);

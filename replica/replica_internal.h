@@ -38,6 +38,7 @@
 #include "replica/tenants/fair_queue.h"
 #include "replica/tenants/fences.h"
 #include "replica/write/resend.h"
+#include "replica/write/space.h"
 #include "znode/acl.h"
 #include "znode/watch.h"
 
@@ -136,6 +137,7 @@ struct replica {
 
     /* Requests and replies exchanged between the leader and learners. */
     struct forwarded_requests waits;
+    struct space space;
     struct resend resend;
     struct proposals proposals;
     struct learner_queue learners;

@@ -29,6 +29,8 @@
 
 /* Unapplied transactions may use up to 1/BACKLOG_SHARE of the usable memory. */
 #define BACKLOG_SHARE 8
+/* By default, the tree may use up to 1/TREE_SHARE of the usable memory. */
+#define TREE_SHARE 2
 #define INITIALIZE_FILE "initialize" /* see must_wait_for_data() */
 
 /* A learner lets the leader delay its commit messages only after none of the
@@ -211,6 +213,9 @@ static void fill_replica_config(const struct config *config,
 #include "proto/config_keys.def"
     replica->multi_read = net_multi_read_limits(config);
     replica->backlog_max = memory_usable() / BACKLOG_SHARE;
+    if (replica->tree_memory_max == 0) {
+        replica->tree_memory_max = memory_usable() / TREE_SHARE;
+    }
     fill_random(replica->entropy, sizeof(replica->entropy));
     replica->zab.fed = config_uses_observer_master(config);
     replica->zab.observers_fed = config->observer_port != 0;

@@ -14,16 +14,20 @@
  * little compared with the rest of a znode, and keeps typical data in a disk
  * format that older releases can read. */
 #define INLINE_BYTES_MAX 256
+/* The approximate memory for each ID of an ACL in the ACL's index. */
+#define INDEX_BYTES_PER_ID 32
 
 struct acl_entry {
     /* Keyed by the encoded ACL, which is stored after list[]. */
     struct map_link link;
     uint64_t refs;
+    uint64_t users;  /* refs, without those whose release is deferred */
     uint64_t copies; /* see acl_table_add_copy() */
     uint64_t digest;
     uint64_t record_id; /* the ID of the ACL record, or 0 if there is none */
     struct acl_index *index; /* NULL if the list has at most one entry */
     size_t stored_bytes;     /* the result of acl_stored_bytes() for the list */
+    size_t memory;           /* this entry's share of acl_table.memory */
     uint32_t id;
     size_t count;
     struct zk_acl list[];
@@ -132,6 +136,7 @@ static struct acl_entry *entry_create(struct acl_table *table,
         at += own->id.id.len;
     }
     entry->stored_bytes = acl_stored_bytes(acl, count);
+    entry->memory = fixed + key.len + count * INDEX_BYTES_PER_ID;
     if (count > 1) {
         entry->index = acl_index_create(entry->list, count);
     }
@@ -147,7 +152,12 @@ size_t acl_table_unwritten_bytes(const struct acl_table *table, uint32_t id)
 
 void acl_table_ref_id(struct acl_table *table, uint32_t id)
 {
-    table->entries[id]->refs++;
+    struct acl_entry *entry = table->entries[id];
+
+    entry->refs++;
+    if (entry->users++ == 0) {
+        table->memory += entry->memory;
+    }
     table->stored_bytes += acl_table_unwritten_bytes(table, id);
 }
 
@@ -177,8 +187,20 @@ static void append_id(uint32_t **ids, size_t *count, size_t *capacity,
     (*ids)[(*count)++] = id;
 }
 
+/* Stops counting the memory of an ACL as soon as its last user is gone. The ACL
+ * is freed only by the next transaction, which a memory limit could prevent. */
+static void remove_user(struct acl_table *table, uint32_t id)
+{
+    struct acl_entry *entry = table->entries[id];
+
+    if (--entry->users == 0) {
+        table->memory -= entry->memory;
+    }
+}
+
 void acl_table_unref_deferred(struct acl_table *table, uint32_t id)
 {
+    remove_user(table, id);
     append_id(&table->dropped, &table->dropped_count, &table->dropped_capacity,
               id);
 }
@@ -375,6 +397,7 @@ bool acl_table_find_loaded(const struct acl_table *table, uint64_t record_id,
 void acl_table_load_end(struct acl_table *table)
 {
     for (size_t i = 0; i < table->loaded_count; i++) {
+        remove_user(table, table->loaded[i]);
         release_reference(table, table->loaded[i]);
     }
     mem_free(table->loaded);

@@ -29,6 +29,7 @@ struct acl_table {
      * counts once for that record and once for each copy. Any other ACL counts
      * once for each reference. */
     uint64_t stored_bytes;
+    uint64_t memory;      /* the approximate memory of the ACLs in use */
     uint64_t last_record; /* the highest ID of an ACL record so far */
     /* The IDs of the ACL records that the next checkpoint must delete. */
     uint64_t *obsolete;

@@ -201,13 +201,12 @@ static void apply_set_data(struct apply_context *context, const struct txn *op,
     budget_charge_bytes(tree->budget, op->set_data.data.len + node->data_len);
     tree->digest -= digest_of_data(path_digest, node) +
                     tree_stat_digest(tree, node, path_digest);
-    node_set_data(node, op->set_data.data);
+    tree_set_node_data(tree, node, op->set_data.data);
     node->version = op->set_data.version;
     node->mzxid = tree->work.zxid;
     node->mtime_ms = context->time_ms;
     tree->digest += digest_of_data(path_digest, node) +
                     tree_stat_digest(tree, node, path_digest);
-    tree->data_size += (uint64_t)bytes;
     container_gc_update(tree, node);
     dirty_mark(tree, node, path.len);
     znode_stat(node, &result->stat);

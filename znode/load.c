@@ -35,6 +35,7 @@ void tree_load_begin(struct tree *tree)
     dirty_deinit(&tree->dirty);
     tree->digest = 0;
     tree->data_size = 0;
+    tree->nodes_memory = 0;
     tree->load_parent = NULL;
     buf_clear(&tree->load_last);
     tree_create_builtin(tree);
@@ -93,13 +94,11 @@ static int load_builtin_znode(struct tree *tree, struct znode *node,
     }
     tree->digest -= digest_of_data(path_digest, node) +
                     tree_stat_digest(tree, node, path_digest);
-    tree->data_size -= node->data_len;
     copy_record_fields(tree, node, record, loaded_acl);
     acl_table_unref_deferred(&tree->acls, acl_id);
-    node_set_data(node, record->data);
+    tree_set_node_data(tree, node, record->data);
     tree->digest += digest_of_data(path_digest, node) +
                     tree_stat_digest(tree, node, path_digest);
-    tree->data_size += node->data_len;
     node->flags &= (uint16_t)~ZNODE_FRESH;
     dirty_unmark(&tree->dirty, node);
     return 0;

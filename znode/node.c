@@ -102,6 +102,13 @@ void node_destroy(struct pool *pool, struct znode *node)
                               node->link.len, node->capacity));
 }
 
+size_t node_memory(const struct znode *node)
+{
+    return allocation_size((node->flags & ZNODE_EXPIRABLE) != 0, node->link.len,
+                           node->capacity) +
+           ((node->flags & ZNODE_DATA_OUTSIDE) != 0 ? node->data_len : 0);
+}
+
 bool node_is_ephemeral(const struct znode *node)
 {
     return zk_owner_kind(node->owner) == ZK_NODE_EPHEMERAL;

@@ -81,6 +81,8 @@ struct znode *node_create(struct pool *pool, struct slice name,
 /* Frees a znode, which must not be linked into any list. */
 void node_destroy(struct pool *pool, struct znode *node);
 void node_set_data(struct znode *node, struct slice data);
+/* Returns the number of bytes that are allocated for the znode and its data. */
+size_t node_memory(const struct znode *node);
 void node_link_child(struct znode *parent, struct znode *child);
 void node_unlink_child(struct znode *child);
 /* Returns true if path is the znode's full path. The root's name is "". */

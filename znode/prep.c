@@ -1,6 +1,9 @@
 /* Validates single operations on the leader and turns them into changes. */
 #include "znode/prep_internal.h"
 
+/* An ACL of up to this size can be set even while memory is low, because a
+ * client may need to change an ACL before it can delete znodes. */
+#define SMALL_ACL_BYTES 256
 #include "proto/path.h"
 #include "proto/redaction.h"
 #include "znode/acl.h"
@@ -145,7 +148,8 @@ static enum zk_code check_create_limits(const struct prep_work *work,
 {
     struct slice parent = path_parent(path);
 
-    if (work->context->disk_low) {
+    if (work->context->disk_low || work->context->memory_low) {
+        work->context->no_space = true;
         return ZK_QUOTA_EXCEEDED;
     }
     if (zk_owner_kind(owner) == ZK_NODE_EPHEMERAL &&
@@ -419,6 +423,12 @@ static enum zk_code prepare_set_acl(struct prep_work *work,
     code = next_version(node.aversion, set->version, &txn->set_acl.version);
     if (code != ZK_OK) {
         return code;
+    }
+    if (work->context->memory_low &&
+        acl_stored_bytes(txn->set_acl.acl, txn->set_acl.acl_count) >
+            SMALL_ACL_BYTES) {
+        work->context->no_space = true;
+        return ZK_QUOTA_EXCEEDED;
     }
     txn->op = ZK_OP_SET_ACL;
     txn->set_acl.path = set->path;

@@ -27,6 +27,9 @@ struct prep_context {
     /* True if a disk is nearly full. Creating a znode then fails with
      * ZK_QUOTA_EXCEEDED. */
     bool disk_low;
+    /* True if the tree has reached its memory limit. Creating a znode or
+     * setting a large ACL then fails with ZK_QUOTA_EXCEEDED. */
+    bool memory_low;
     bool ttl_nodes, hard_quotas, skip_acl;
     /* True if every server runs a release that supports subtree ACLs. */
     bool fences_known;
@@ -61,6 +64,7 @@ struct prep_context {
     /* The path of the parent znode that has reached children_max or
      * children_bytes_max. */
     struct slice full_path;
+    bool no_space; /* True if disk_low or memory_low caused a failure. */
     const char *over_budget; /* why the request is too expensive, or NULL */
     /* The most restrictive result of the subtree ACL checks of all
      * operations. */

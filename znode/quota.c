@@ -132,9 +132,7 @@ static void update_stats_znode(struct tree *tree, struct quota_account *account)
     }
     end = write_number(stpcpy(text, "count="), account->count);
     end = write_number(stpcpy(end, ",bytes="), account->bytes);
-    tree->data_size -= node->data_len;
-    node_set_data(node, slice_make(text, (size_t)(end - text)));
-    tree->data_size += node->data_len;
+    tree_set_node_data(tree, node, slice_make(text, (size_t)(end - text)));
 }
 
 void quota_node_changed(struct tree *tree, struct znode *node)

@@ -10,6 +10,8 @@
 
 /* Approximate size of a node with small data. */
 #define EXPECTED_SIZE ((size_t)256)
+/* The approximate memory per znode in the hash table and the dirty list. */
+#define NODE_OVERHEAD 24
 
 static const struct zk_acl open_acl[] = {
     {ZK_PERM_ALL,
@@ -78,7 +80,18 @@ void tree_insert(struct tree *tree, struct znode *parent, struct znode *node,
     tree->digest += digest_of_data(path_digest, node) +
                     tree_stat_digest(tree, node, path_digest);
     tree->data_size += path.len + node->data_len;
+    tree->nodes_memory += node_memory(node);
     hash_table_add(&tree->nodes, &node->link, hash);
+}
+
+void tree_set_node_data(struct tree *tree, struct znode *node,
+                        struct slice data)
+{
+    tree->data_size -= node->data_len;
+    tree->nodes_memory -= node_memory(node);
+    node_set_data(node, data);
+    tree->data_size += node->data_len;
+    tree->nodes_memory += node_memory(node);
 }
 
 static void create_builtin_znode(struct tree *tree, struct slice path,
@@ -241,6 +254,12 @@ uint64_t tree_data_size(const struct tree *tree)
     return tree->data_size;
 }
 
+uint64_t tree_memory(const struct tree *tree)
+{
+    return tree->nodes_memory + (uint64_t)tree->nodes.count * NODE_OVERHEAD +
+           tree->acls.memory;
+}
+
 uint64_t tree_digest(const struct tree *tree)
 {
     return tree->digest;
@@ -344,6 +363,7 @@ void tree_remove(struct tree *tree, struct znode *node, struct slice path)
     tree->digest -= digest_of_data(path_digest, node) +
                     tree_stat_digest(tree, node, path_digest);
     tree->data_size -= path.len + node->data_len;
+    tree->nodes_memory -= node_memory(node);
     hash_table_remove(&tree->nodes, &node->link);
     child_lists_remove(&tree->child_lists, node->parent, node);
     cursors_skip_deleted_znode(tree, node);

@@ -47,6 +47,8 @@ size_t tree_count(const struct tree *tree);
 size_t tree_ephemerals_count(const struct tree *tree);
 /* Returns the total size of all paths and data in bytes. */
 uint64_t tree_data_size(const struct tree *tree);
+/* Returns the approximate memory of the znodes and their ACLs in bytes. */
+uint64_t tree_memory(const struct tree *tree);
 /* Returns a checksum that is equal for trees with equal contents. */
 uint64_t tree_digest(const struct tree *tree);
 /* Returns the approximate size of the ACLs in a checkpoint. */

@@ -43,6 +43,7 @@ struct tree {
     struct hash_table nodes; /* all znodes including the root, keyed by path */
     struct znode *root, *quota_root;
     uint64_t data_size, digest;
+    uint64_t nodes_memory; /* the sum of node_memory() of the current znodes */
     struct acl_table acls;
     bool inline_acls; /* see tree_keep_acls_inline() */
     struct ephemerals ephemerals;
@@ -69,6 +70,10 @@ void tree_insert(struct tree *tree, struct znode *parent, struct znode *node,
                  struct slice path);
 /* Unlinks and frees the znode. path must not point into the znode's memory. */
 void tree_remove(struct tree *tree, struct znode *node, struct slice path);
+/* Replaces the znode's data, and updates the tree's sizes but not its digest.
+ */
+void tree_set_node_data(struct tree *tree, struct znode *node,
+                        struct slice data);
 /* Returns the term that the znode's stat and ACL contribute to the tree's
  * digest. Subtract it from the digest before changing those fields, and add the
  * new value afterward. */

@@ -147,6 +147,7 @@ static void parse_health_fields(struct server_state *state, const char *hlth)
         state->disk_low = parse_number_field(hlth, "disk_low\t");
         state->number = (uint64_t)parse_number_field(hlth, "server\t");
     }
+    state->memory_low = parse_number_field(hlth, "memory_low\t") > 0;
     state->damaged = parse_number_field(hlth, "damaged\t");
     state->lost = parse_number_field(hlth, "lost\t");
     state->limits_open = parse_number_field(hlth, "limits_open\t") == 1;
@@ -248,7 +249,7 @@ diagnose_find_leader(const struct server_state *states, size_t count)
 }
 
 /* Writes are refused unless the leader and a quorum of voters all have free
- * disk space. */
+ * disk space, and no voter has reached its memory limit. */
 bool diagnose_are_writes_refused(const struct server_state *states,
                                  size_t count)
 {
@@ -258,6 +259,11 @@ bool diagnose_are_writes_refused(const struct server_state *states,
     for (size_t i = 0; i < count; i++) {
         const char *role = states[i].role;
 
+        if (states[i].memory_low &&
+            (&states[i] == leader || strcmp(role, "follower") == 0 ||
+             strcmp(role, "standalone") == 0)) {
+            return true;
+        }
         if (states[i].disk_low <= 0) {
             continue;
         }
@@ -373,6 +379,12 @@ static void diagnose_problem(struct server_state *state,
     } else if (leader != NULL && state != leader && is_leader(state)) {
         set_problem(state, "stale leader: another leader has a newer zxid",
                     NULL);
+    } else if (state->memory_low) {
+        set_problem(state,
+                    refuses_writes ? "memory full: writes are rejected"
+                                   : "memory full",
+                    "delete znodes or raise treeMemoryMax; see "
+                    "docs/operate/server.md, \"Full memory\"");
     } else if (state->disk_low > 0) {
         set_problem(
             state,

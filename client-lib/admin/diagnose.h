@@ -54,6 +54,7 @@ struct server_state {
     /* The following fields come from mntr, and are STATE_UNKNOWN if not
      * reported. */
     int64_t disk_free_bytes, disk_low;
+    bool memory_low; /* True if hlth reports that treeMemoryMax is reached. */
     /* reported only by the leader */
     int64_t voters, synced_followers, leader_uptime_ms;
     int64_t watches, ephemerals, data_bytes;

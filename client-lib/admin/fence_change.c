@@ -120,7 +120,8 @@ static const char *explain_multi_error(const struct fence_update *update,
                    "shows the versions)";
         case CORRAL_QUOTA_EXCEEDED:
             return "the limit of 4096 subtree ACLs (including dry runs) has "
-                   "been reached, or a server's disk is full (see 'corral "
+                   "been reached, or a server's disk or memory is full (see "
+                   "'corral "
                    "status')";
         case CORRAL_CONNECTION_LOSS:
             return "connection lost; the change may or may not have been "

@@ -125,10 +125,11 @@ void json_error(struct json *json, int code, const char *about)
     const char *reason = corral_reason();
     struct buf message = {0};
 
-    buf_append_text(&message, *reason != '\0' ? reason
-                              : code == CORRAL_QUOTA_EXCEEDED
-                                  ? "quota exceeded, or a server's disk is full"
-                                  : corral_code_text(code));
+    buf_append_text(&message,
+                    *reason != '\0' ? reason
+                    : code == CORRAL_QUOTA_EXCEEDED
+                        ? "quota exceeded, or a server's disk or memory is full"
+                        : corral_code_text(code));
     if (about != NULL) {
         buf_printf(&message, ": %s", about);
     }

@@ -32,7 +32,7 @@ struct servers {
      * members were found and are healthy. */
     bool serves, whole;
     bool healthy;        /* No server that was found reports a problem. */
-    bool refuses_writes; /* Writes are rejected because disks are full. */
+    bool refuses_writes; /* Disk space or memory is too low for writes. */
     /* A server reports that any client may change the quotas. */
     bool limits_open;
 };

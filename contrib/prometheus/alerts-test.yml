@@ -119,6 +119,20 @@ tests:
           - {labels: '{alertname="CorralDiskFull", severity="critical"}', value: 1}
           - {labels: '{alertname="CorralHistoryPaused", severity="info"}', value: 1}
 
+  - name: the tree approaches its memory limit
+    input_series:
+      - {series: 'up{job="corral", instance="1"}', values: 1x20}
+      - {series: 'corral_tree_memory_bytes{job="corral", instance="1"}', values: 80+1x20}
+      - {series: 'corral_tree_memory_max_bytes{job="corral", instance="1"}', values: 100x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 5m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="CorralTreeMemory", severity="critical"}', value: 1}
+
   - name: a server has quarantined lost writes
     input_series:
       - {series: 'up{job="corral", instance="1"}', values: 1x20}

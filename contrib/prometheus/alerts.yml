@@ -80,6 +80,13 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} is rejecting writes because its disk is full
+      - alert: CorralTreeMemory
+        expr: corral_tree_memory_bytes > 0.9 * corral_tree_memory_max_bytes
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            The znodes on {{ $labels.instance }} are using over 90% of their
+            memory limit; at the limit, writes are rejected
       - alert: CorralLostWrites
         expr: corral_lost_writes == 1
         labels: {severity: critical}

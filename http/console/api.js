@@ -166,11 +166,12 @@ class Api {
     }
 
     /** Returns the cause of a QUOTA_EXCEEDED error, or null if it is unknown.
-     * Servers use that code both for an exceeded quota and for a full disk. */
+     * That code stands for an exceeded quota, a full disk or full memory. */
     async explainQuotaError() {
         try {
             return (await this.json("/ensemble")).refuses_writes
-                ? "the servers are out of disk space" : "a quota would be exceeded";
+                ? "the servers are out of disk space or memory"
+                : "a quota would be exceeded";
         } catch {
             return null;
         }

@@ -34,7 +34,7 @@ import { escapeInvisible, formatCount, pluralize } from "./text.js";
  * @typedef {object} Report
  * @property {boolean} serves the ensemble has a quorum
  * @property {boolean} whole all servers are known and healthy
- * @property {boolean} refuses_writes writes are rejected because disks are full
+ * @property {boolean} refuses_writes writes are rejected because disks or memory are full
  * @property {number} missing the number of servers with no known client address
  * @property {number} voters the number of voters, or 0 if unknown
  * @property {number} voters_up
@@ -105,8 +105,8 @@ export function assessHealth(report) {
                 formatCount(voters)} voters must be running and able to reach each other.`}`);
     }
     if (report.refuses_writes) {
-        return verdict("bad", "Out of disk space: the servers reject writes that add "
-            + "data. Reads and deletions still work.");
+        return verdict("bad", "Out of disk space or memory: the servers reject writes "
+            + "that add data. Reads and deletions still work.");
     }
     if (has("standalone") && !has("leader")) {
         return verdict(whole && !warned ? "good" : "warn",

@@ -120,6 +120,7 @@ static void handle_refused_msg(struct replica *r, const struct peer_msg *msg)
         .code = (enum zk_code)msg->refused.code,
         .parts_count = msg->refused.parts_count,
         .part_failed = msg->refused.part_failed,
+        .no_space = msg->refused.no_space,
     };
     const struct forwarded_request *wait =
         forwarded_find(r, barrier.origin_request);

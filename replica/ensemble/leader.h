@@ -27,6 +27,9 @@ struct barrier {
     /* For a rejected multi, the number of operations and the index of the one
      * that failed. Otherwise 0. */
     uint32_t parts_count, part_failed;
+    /* True if the code is ZK_QUOTA_EXCEEDED because disk space or memory is
+     * low. */
+    bool no_space;
     /* For BARRIER_SESSION, the result of a session resume. ok is false if the
      * resume was rejected. */
     uint64_t session_id;

@@ -145,6 +145,7 @@ static void send_barrier_reply(struct replica *r, const struct barrier *barrier,
             msg->refused.code = (int32_t)barrier->code;
             msg->refused.parts_count = barrier->parts_count;
             msg->refused.part_failed = barrier->part_failed;
+            msg->refused.no_space = barrier->no_space;
             break;
         case BARRIER_SYNC:
             msg->sync_reply.origin_request = barrier->origin_request;

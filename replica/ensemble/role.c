@@ -74,6 +74,7 @@ static void start_leading(struct replica *r)
         close_clients(r);
     }
     owner_reset_for_new_leader(r);
+    space_update_limit(r);
     /* Give every session its full timeout, because a new leader does not know
      * which clients are alive. */
     session_touch_all(r->sessions, r->now_ms);

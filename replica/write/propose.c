@@ -174,15 +174,20 @@ void propose_barrier(struct replica *r, const struct barrier *barrier)
 
 /* Rejects a request. A rejection has no log record, so a barrier orders it
  * relative to transactions. `failed` is the index of the failed operation in a
- * multi, or SIZE_MAX. */
+ * multi, or SIZE_MAX. no_space is true if disk space or memory is the cause. */
 static void reject_request_at_op(struct replica *r, const struct origin *origin,
                                  const struct client_request *request,
-                                 enum zk_code code, size_t failed)
+                                 enum zk_code code, size_t failed,
+                                 bool no_space)
 {
     struct barrier barrier = {.origin_id = origin->id,
                               .origin_request = origin->request,
-                              .code = code};
+                              .code = code,
+                              .no_space = no_space};
 
+    if (no_space) {
+        space_log_rejection(r);
+    }
     if (failed != SIZE_MAX && request->op == ZK_OP_MULTI) {
         barrier.parts_count = (uint32_t)request->multi.count;
         barrier.part_failed = (uint32_t)failed;
@@ -193,7 +198,7 @@ static void reject_request_at_op(struct replica *r, const struct origin *origin,
 void propose_rejection(struct replica *r, const struct origin *origin,
                        enum zk_code code)
 {
-    reject_request_at_op(r, origin, NULL, code, SIZE_MAX);
+    reject_request_at_op(r, origin, NULL, code, SIZE_MAX, false);
 }
 
 struct slice propose_encode_author(struct replica *r,
@@ -223,9 +228,9 @@ static void propose_close_session_txn(struct replica *r,
     propose_txn(r, &txn);
 }
 
-/* Returns true if the request adds data and must be rejected while a disk is
- * nearly full. Deletes, checks, setACL and closeSession remain allowed. So does
- * creating a session, because a client needs one in order to delete. */
+/* Returns true if the request adds data and must be rejected while disk space
+ * or memory is low. Deletes, checks, setACL and closeSession remain allowed. So
+ * does creating a session, because a client needs one in order to delete. */
 static bool adds_data(const struct client_request *request)
 {
     const struct client_op *op = client_op_find(request->op);
@@ -311,8 +316,9 @@ void propose_prepared_request(struct replica *r, const struct origin *origin,
         log_expensive_request(r, origin, context->over_budget);
     }
     if (result->code != ZK_OK) {
-        reject_request_at_op(r, origin, request, result->code,
-                             result->failed_index);
+        reject_request_at_op(
+            r, origin, request, result->code, result->failed_index,
+            context->no_space && result->code == ZK_QUOTA_EXCEEDED);
         return;
     }
     if (modifies_znodes(txn) &&
@@ -325,7 +331,7 @@ void propose_prepared_request(struct replica *r, const struct origin *origin,
 }
 
 /* Returns true if the request only locks a queue item (znode/queue_lock.h) and
- * is therefore exempt from hard quotas and the check for a full disk. There is
+ * is therefore exempt from hard quotas and the checks for free space. There is
  * no exemption if a subtree ACL hides the item from the client, because the
  * error code would then reveal whether the item exists. */
 static bool is_exempt_from_limits(struct replica *r,
@@ -350,7 +356,7 @@ bool propose_request(struct replica *r, const struct origin *origin,
     struct prep_context context;
     struct prep_result result;
     struct txn txn;
-    bool exempt, disk_low;
+    bool exempt, disk_low, memory_low;
 
     /* No request may follow a closeSession that has already been proposed. */
     if (origin->session_closing) {
@@ -363,11 +369,13 @@ bool propose_request(struct replica *r, const struct origin *origin,
     }
     exempt = is_exempt_from_limits(r, origin, request);
     disk_low = status_disk_low(r) && !exempt;
-    if (disk_low) {
+    memory_low = space_tree_is_full(r, r->tree) && !exempt;
+    if (disk_low || memory_low) {
         size_t failed = first_op_adding_data(request);
 
         if (failed != SIZE_MAX) {
-            reject_request_at_op(r, origin, request, ZK_QUOTA_EXCEEDED, failed);
+            reject_request_at_op(r, origin, request, ZK_QUOTA_EXCEEDED, failed,
+                                 true);
             return true;
         }
     }
@@ -375,6 +383,7 @@ bool propose_request(struct replica *r, const struct origin *origin,
     context.hard_quotas = context.hard_quotas && !exempt;
     /* Whether createIfNotExists adds data depends on the tree. */
     context.disk_low = disk_low;
+    context.memory_low = memory_low;
     prep_begin(r->prep, request, &context, r->arena, &txn);
     if (!prep_continue(r->prep, r->config.slice_units, &result)) {
         prep_cancel(r->prep);

@@ -241,7 +241,8 @@ bool redaction_replicate(struct replica *r, struct conn *conn,
         : state->code == ZK_NODE_EXISTS
             ? "a client has created " REDACTIONS_PATH
               "; delete it as the superuser"
-        : state->code == ZK_QUOTA_EXCEEDED ? "the ensemble's disks are full"
-                                           : "the leader rejected the write");
+        : state->code == ZK_QUOTA_EXCEEDED || state->code == ZK_SYSTEM_ERROR
+            ? "the ensemble is out of disk space or memory"
+            : "the leader rejected the write");
     return true;
 }

@@ -286,6 +286,11 @@ bool admin_health(struct admin_job *job, struct buf *out)
     print_number_field(job, out, "disk_slow", server.disk_slow ? 1 : 0);
     print_number_field(job, out, "disk_sync_latency_ms",
                        server.disk_sync_latency_ms);
+    print_number_field(job, out, "memory_low",
+                       server.tree_memory_max != 0 &&
+                               server.tree_memory >= server.tree_memory_max
+                           ? 1
+                           : 0);
     print_number_field(job, out, "limits_open", server.limits_open ? 1 : 0);
     print_number_field(job, out, "sync_ms", (uint64_t)job->view.disk_sync_ms);
     print_number_field(job, out, "looks", job->view.looks);

@@ -140,6 +140,8 @@ static void add_resource_metrics(const struct admin_job *job,
     metric(to, METRIC_disk_low, server->disk_low ? 1 : 0);
     metric(to, METRIC_disk_slow, server->disk_slow ? 1 : 0);
     metric(to, METRIC_disk_sync_latency_ms, server->disk_sync_latency_ms);
+    metric(to, METRIC_tree_memory_bytes, server->tree_memory);
+    metric(to, METRIC_tree_memory_max_bytes, server->tree_memory_max);
     metric(to, METRIC_lost_writes, stats->lost != 0 ? 1 : 0);
     metric(to, METRIC_disk_ops_queued, job->view.disk_queued);
     metric(to, METRIC_checkpoints, server->checkpoints);

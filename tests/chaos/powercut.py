@@ -384,7 +384,7 @@ def disk_full():
                 made += 1
             else:
                 refused = reply.err
-        if refused != zkwire.QUOTA_EXCEEDED:
+        if refused != zkwire.SYSTEM_ERROR:
             raise Lost('a full disk answers %r after %d creates' % (refused,
                                                                     made))
         reply, _ = conn.call(xid + 1, 'getData', path='/n0')
@@ -417,7 +417,7 @@ def disk_full():
             raise Lost('after a start on a full disk: %r' % (reply,))
         # The start can free space by dropping the history and obsolete
         # checkpoint files, so fill the disk again before deleting everything.
-        if not any(create() == zkwire.QUOTA_EXCEEDED for _ in range(2000)):
+        if not any(create() == zkwire.SYSTEM_ERROR for _ in range(2000)):
             raise Lost('no write was refused after a start on a full disk')
         for path in list(paths):
             xid += 1

@@ -17,15 +17,6 @@ EXPIRED = kazoo.exceptions.SessionExpiredError
 TIMEOUT_S = 10
 
 
-class QuotaExceeded(kazoo.exceptions.ZookeeperError):
-    """-125, of a server whose disk is nearly full. kazoo 2.8 does not know it,
-    and a code that it does not know ends the thread of its connection."""
-    code = -125
-
-
-kazoo.exceptions.EXCEPTIONS[QuotaExceeded.code] = QuotaExceeded
-
-
 class KazooActor(threading.Thread):
     """One client in one thread. Registers, unique creates, the Lock."""
 
@@ -120,7 +111,8 @@ class KazooActor(threading.Thread):
                 self.step()
             except LOST + (EXPIRED, kazoo.exceptions.LockTimeout,
                            kazoo.handlers.threading.KazooTimeoutError,
-                           kazoo.exceptions.NoNodeError, QuotaExceeded):
+                           kazoo.exceptions.NoNodeError,
+                           kazoo.exceptions.SystemZookeeperError):
                 pass  # of the recipe: the lock is not held
             self.stopping.wait(self.random.expovariate(1 / (0.1 * self.pace)))
 

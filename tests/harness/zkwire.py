@@ -26,6 +26,7 @@ OPS = {
 NAMES = {number: name for name, number in OPS.items()}
 
 # The error codes of replies.
+SYSTEM_ERROR = -1
 RUNTIME_INCONSISTENCY = -2
 CONNECTION_LOSS = -4
 MARSHALLING_ERROR = -5

@@ -189,7 +189,7 @@ static const char *check_rejected(const struct clients *clients,
     if (oldest < client->written) {
         oldest = client->written;
     }
-    if (code == ZK_QUOTA_EXCEEDED && clients->disk_was_low &&
+    if (code == ZK_SYSTEM_ERROR && clients->disk_was_low &&
         adds_data(&ask->request)) {
         return NULL;
     }
@@ -206,12 +206,12 @@ static const char *check_rejected(const struct clients *clients,
     do {
         model_predict_write(&view, &ask->request, view.zxid + 1, TIME_UNKNOWN,
                             &outcome);
-        outcome.may_exceed_quota |=
-            outcome.creates_missing && clients->disk_was_low;
         if (code == ZK_UNIMPLEMENTED && outcome.may_be_unimplemented) {
             return NULL; /* A learner may return this without the leader. */
         }
         if ((code == ZK_QUOTA_EXCEEDED && outcome.may_exceed_quota) ||
+            (code == ZK_SYSTEM_ERROR && outcome.creates_missing &&
+             clients->disk_was_low) ||
             slice_equal(result, encode_result(&outcome.reply, view.arena)) ||
             matches_at_checked_time(&view, &ask->request, result)) {
             return reply->zxid < ask->seen ? "Linearizable: a refusal is older "

@@ -132,10 +132,11 @@ static const struct sample samples[] = {
     {.msg = {.type = PEER_REFUSED}},
     {.msg = {.type = PEER_REFUSED,
              .zxid = MAX64,
-             .refused = {MAX64, INT32_MIN, 0, 0}}},
+             .refused = {MAX64, INT32_MIN, 0, 0, true}}},
     {.msg = {.type = PEER_REFUSED,
              .zxid = ZXID(4, 1),
-             .refused = {1, -101, ZK_MULTI_PARTS_MAX, ZK_MULTI_PARTS_MAX - 1}}},
+             .refused = {1, -101, ZK_MULTI_PARTS_MAX, ZK_MULTI_PARTS_MAX - 1,
+                         false}}},
     {.msg = {.type = PEER_SYNC_REPLY}},
     {.msg = {.type = PEER_SYNC_REPLY, .observer = SERVER_ID_MAX}},
     {.msg = {.type = PEER_SYNC_REPLY, .zxid = MAX64, .sync_reply = {MAX64}}},
@@ -162,6 +163,7 @@ static const struct sample samples[] = {
     {.msg = {.type = PEER_STATUS, .status = {.owned = true, .lazy = true}},
      .payloads_count = 1,
      .payloads = {TEXT("sessionAattachmAsessionBattachmB")}},
+    {.msg = {.type = PEER_STATUS, .status = {.tree_memory_max = MAX64}}},
     {.msg = {.type = PEER_STATUS, .status = {.identity = MAX64}}},
     {.msg = {.type = PEER_STATUS, .status = {.identity = 1, .writer = MAX64}}},
     {.msg = {.type = PEER_COMMIT, .versions = {.oldest = 1, .leader = 255}}},
@@ -340,12 +342,14 @@ static bool replicas_are_equal(const struct peer_msg *a,
             return a->refused.origin_request == b->refused.origin_request &&
                    a->refused.code == b->refused.code &&
                    a->refused.parts_count == b->refused.parts_count &&
-                   a->refused.part_failed == b->refused.part_failed;
+                   a->refused.part_failed == b->refused.part_failed &&
+                   a->refused.no_space == b->refused.no_space;
         case PEER_SYNC_REPLY:
             return a->sync_reply.origin_request == b->sync_reply.origin_request;
         case PEER_STATUS:
             return a->status.disk_low == b->status.disk_low &&
                    a->status.owned == b->status.owned &&
+                   a->status.tree_memory_max == b->status.tree_memory_max &&
                    a->status.lazy == b->status.lazy &&
                    a->status.identity == b->status.identity &&
                    a->status.writer == b->status.writer;

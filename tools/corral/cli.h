@@ -33,7 +33,8 @@
     X(CLI_NO_AUTH, 6, "not authorized, or authentication failed")             \
     X(CLI_UNREACHABLE, 7, "no server is reachable, or the session has ended") \
     X(CLI_NOT_EMPTY, 8, "the znode has children")                             \
-    X(CLI_QUOTA, 9, "a quota was exceeded, or a server's disk is full")       \
+    X(CLI_QUOTA, 9,                                                           \
+      "a quota was exceeded, or a server's disk or memory is full")           \
     X(CLI_READ_ONLY, 10, "the server is read-only")                           \
     X(CLI_UNKNOWN, 11, "the history does not cover the point in time")        \
     X(CLI_LOST, 120, "the lock was lost, and COMMAND was terminated")         \

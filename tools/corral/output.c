@@ -90,9 +90,9 @@ static const char *error_details(int code)
     }
 }
 
-/* Appends the cause of a CORRAL_QUOTA_EXCEEDED error. Servers return that code
- * for both an exceeded quota and a full disk, so this function queries them to
- * find out which applies. */
+/* Appends the cause of a CORRAL_QUOTA_EXCEEDED error. That code stands for
+ * an exceeded quota or for a lack of disk space or memory, so this function
+ * queries the servers to find out which applies. */
 static void append_quota_error_cause(const struct cli *cli, struct buf *text)
 {
     struct server_access access = {.client =
@@ -108,20 +108,28 @@ static void append_quota_error_cause(const struct cli *cli, struct buf *text)
         for (size_t i = 0; i < servers.count; i++) {
             const struct server *server = &servers.items[i];
 
-            full = servers.refuses_writes && server->state.disk_low > 0 ? server
-                                                                        : full;
+            if (servers.refuses_writes &&
+                (server->state.disk_low > 0 || server->state.memory_low)) {
+                full = server;
+            }
             sure = sure && server->state.disk_low == 0;
         }
     }
-    if (full != NULL) {
+    if (full != NULL && full->state.memory_low) {
+        buf_printf(text,
+                   "the memory of server %s is full (delete znodes or raise "
+                   "treeMemoryMax)",
+                   full->address);
+    } else if (full != NULL) {
         buf_printf(text,
                    "the disk of server %s is full (free some space on it)",
                    full->address);
     } else {
-        buf_printf(text, "%s%s", corral_code_text(CORRAL_QUOTA_EXCEEDED),
-                   sure && servers.count > 0 && servers.missing == 0
-                       ? " (see corral quota list)"
-                       : ", or a server's disk is full (see corral status)");
+        buf_printf(
+            text, "%s%s", corral_code_text(CORRAL_QUOTA_EXCEEDED),
+            sure && servers.count > 0 && servers.missing == 0
+                ? " (see corral quota list)"
+                : ", or a server's disk or memory is full (see corral status)");
     }
     servers_deinit(&servers);
 }

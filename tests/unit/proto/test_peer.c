@@ -651,7 +651,7 @@ Test(proto_peer, a_message_is_one_line)
     check_text(&msg, "snap-ack epoch=3 number=4 last");
     msg = (struct peer_msg){.type = PEER_REFUSED,
                             .zxid = zxid_make(3, 17),
-                            .refused = {9, -101, 4, 2}};
+                            .refused = {9, -101, 4, 2, false}};
     check_text(&msg, "refused zxid=3.17 code=-101 request=9 part=2/4");
 }
 

@@ -114,7 +114,7 @@ Test(replica_keeper_writes, a_full_disk_rejects_only_an_actual_create)
     ask(ZK_OP_CREATE_IF_NOT_EXISTS, "/c");
     ask(ZK_OP_REMOVE_RECURSIVE, "/a");
     rig_expect(client, "3 createIfNotExists z4 /a\n"
-                       "4 createIfNotExists z4 -125\n"
+                       "4 createIfNotExists z4 -1\n"
                        "5 removeRecursive z5\n");
 }
 

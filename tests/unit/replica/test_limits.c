@@ -302,13 +302,86 @@ Test(replica_limits, a_nearly_full_disk_takes_no_data_but_lets_delete)
     space.disk.low = false;
     rig_step(&rig, &space);
     rig_ask(&rig, client, request_create("/b", "", ZK_PERSISTENT));
-    rig_expect(client, "2 create z2 -125\n"
-                       "3 setData z2 -125\n"
-                       "4 multi z2 [error 0][error -125]\n"
+    rig_expect(client, "2 create z2 -1\n"
+                       "3 setData z2 -1\n"
+                       "4 multi z2 [error 0][error -1]\n"
                        "5 getData z2 'x' v0 c0\n"
                        "6 sync z2 /\n"
                        "7 delete z3\n"
                        "8 create z6 /b\n");
+}
+
+Test(replica_limits, a_key_restores_the_quota_error)
+{
+    struct client_request create = request_create("/a", "", ZK_PERSISTENT);
+    struct test_client *client;
+
+    rig.config.tree_memory_max = 1;
+    rig.config.quota_error_when_full = true;
+    client = serve();
+    rig_ask(&rig, client, create);
+    rig_ask(&rig, client, request_multi(ZK_OP_MULTI, &create, 1));
+    rig_expect(client, "1 create z1 -125\n2 multi z1 [error -125]\n");
+}
+
+Test(replica_limits, a_full_tree_accepts_data_again_after_a_delete)
+{
+    static char data[10000];
+    struct client_request if_missing = request_create("/b", "", ZK_PERSISTENT);
+    struct test_client *client;
+
+    memset(data, 'x', sizeof(data) - 1);
+    if_missing.op = ZK_OP_CREATE_IF_NOT_EXISTS;
+    rig.config.tree_memory_max = sizeof(data);
+    client = serve();
+    rig_make(&rig, client, "/a", data);
+    rig_ask(&rig, client, request_create("/b", "", ZK_PERSISTENT));
+    rig_expect_log(&rig, "memory_low tree_bytes=");
+    rig_ask(&rig, client, if_missing);
+    rig_ask(&rig, client, request_set("/a", data, -1));
+    cr_assert_not(rig_connect(&rig)->closed);
+    rig_ask(&rig, client, request_delete("/a", -1));
+    rig_ask(&rig, client, request_create("/b", "", ZK_PERSISTENT));
+    rig_expect(client, "2 create z2 -1\n"
+                       "3 createIfNotExists z2 -1\n"
+                       "4 setData z2 -1\n"
+                       "5 delete z4\n"
+                       "6 create z5 /b\n");
+}
+
+/* Sets an ACL on the root that has world:anyone and `count` addresses, and
+ * returns true if the server accepts it. */
+static bool set_root_acl(struct test_client *client, size_t count)
+{
+    static struct zk_acl acl[201];
+    static char addresses[200][32];
+    struct client_request request = {
+        .op = ZK_OP_SET_ACL,
+        .set_acl = {SLICE_LITERAL("/"), acl, count + 1, -1}};
+
+    acl[0] = (struct zk_acl){ZK_PERM_ALL,
+                             {SLICE_LITERAL("world"), SLICE_LITERAL("anyone")}};
+    for (size_t i = 0; i < count; i++) {
+        (void)snprintf(addresses[i], sizeof(addresses[i]), "10.0.0.%zu", i);
+        acl[i + 1] = (struct zk_acl){
+            ZK_PERM_READ, {SLICE_LITERAL("ip"), slice_from_text(addresses[i])}};
+    }
+    buf_clear(&client->text);
+    rig_ask(&rig, client, request);
+    return strstr(buf_text(&client->text), " -1\n") == NULL;
+}
+
+Test(replica_limits, acls_count_toward_the_memory_limit)
+{
+    struct test_client *client;
+
+    rig.config.tree_memory_max = 10000;
+    client = serve();
+    cr_assert(set_root_acl(client, 199));
+    cr_assert_not(set_root_acl(client, 200));
+    cr_assert(set_root_acl(client, 2));
+    cr_assert_lt(rig_view(&rig).tree_memory, 10000);
+    cr_assert(set_root_acl(client, 200));
 }
 
 Test(replica_limits, a_list_that_grows_too_long_is_warned_of_once)

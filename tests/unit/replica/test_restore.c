@@ -439,6 +439,15 @@ Test(replica_restore, a_backup_that_does_not_fit_is_rejected)
     cr_assert_str_eq(answer(restore(ZK_RESTORE_RECORDS)), " -125");
 }
 
+Test(replica_restore, a_backup_that_exceeds_the_memory_limit_is_rejected)
+{
+    put("/new", 1, 0);
+    rig.replica->config.tree_memory_max = rig_view(&rig).tree_memory + 1;
+    rig_pass(&rig, 20);
+    cr_assert_str_eq(answer(restore(ZK_RESTORE_BEGIN)), "");
+    cr_assert_str_eq(answer(restore(ZK_RESTORE_RECORDS)), " -125");
+}
+
 Test(replica_restore, a_disk_that_fills_up_aborts_the_restore)
 {
     send_large_backup();

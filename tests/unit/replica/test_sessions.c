@@ -583,18 +583,47 @@ Test(replica_sessions, writes_need_room_on_a_quorum_of_disks)
     rig_expect(client, "1 create z2 /a\n");
     say_status(3, 0, true);
     rig_ask(rig, client, request_create("/b", "", ZK_PERSISTENT));
-    rig_expect(client, "2 create z2 -125\n");
+    rig_expect(client, "2 create z2 -1\n");
     rig_ask(rig, client, request_delete("/a", -1));
     rig_expect(client, "3 delete z3\n");
     /* A server that is down counts by its last STATUS. */
     peers_cut(&peers, 3);
     rig_ask(rig, client, request_create("/b", "", ZK_PERSISTENT));
-    rig_expect(client, "4 create z3 -125\n");
+    rig_expect(client, "4 create z3 -1\n");
     say_status(2, 0, false);
     rig_ask(rig, client, request_create("/b", "", ZK_PERSISTENT));
     rig_expect(client, "5 create z4 /b\n");
     rig_expect_log(rig, "disk_low server=3");
     rig_expect_log(rig, "disk_has_room server=2");
+}
+
+static void say_memory_limit(uint64_t from, uint64_t limit)
+{
+    peers_say(&peers, from,
+              &(struct peer_msg){.type = PEER_STATUS,
+                                 .status.tree_memory_max = limit});
+    peers_pass(&peers, 20);
+}
+
+Test(replica_sessions, the_memory_limit_of_a_connected_voter_applies)
+{
+    struct test_client *client;
+
+    rig->config.tree_memory_max = 1000000;
+    peers_lead(&peers);
+    client = rig_connect(rig);
+    say_memory_limit(2, 0); /* an older release */
+    say_memory_limit(4, 1); /* an observer */
+    rig_ask(rig, client, request_create("/a", "", ZK_PERSISTENT));
+    rig_expect(client, "1 create z2 /a\n");
+    say_memory_limit(3, 1);
+    rig_ask(rig, client, request_create("/b", "", ZK_PERSISTENT));
+    rig_expect(client, "2 create z2 -1\n");
+    rig_expect_log(rig, "treeMemoryMax=1 server=3");
+    peers_cut(&peers, 3);
+    peers_pass(&peers, 20);
+    rig_ask(rig, client, request_create("/b", "", ZK_PERSISTENT));
+    rig_expect(client, "3 create z3 /b\n");
 }
 
 static void say_disk(bool low)

@@ -89,7 +89,7 @@ Test(znode_tree, keeps_data_of_every_size_through_changes_of_size)
     memset(bytes, 'x', 1000000);
     for (size_t first = 0; first < 5; first++) {
         uint64_t owners[] = {0, 7, ZK_OWNER_CONTAINER, zk_owner_from_ttl(5), 0};
-        uint64_t size = 44 + 5;
+        uint64_t size = 44 + 5, memory = tree_memory(world.tree);
 
         apply_create(&world, "/node", first == 4 ? NULL : "data",
                      owners[first]);
@@ -104,6 +104,8 @@ Test(znode_tree, keeps_data_of_every_size_through_changes_of_size)
             cr_assert(slice_equal(data, slice_make(bytes, sizes[i])));
             cr_assert_not(slice_is_absent(data));
             cr_assert_eq(tree_data_size(world.tree), size + sizes[i]);
+            cr_assert_gt(tree_memory(world.tree), memory + sizes[i]);
+            cr_assert_lt(tree_memory(world.tree), memory + sizes[i] + 200);
             cr_assert(
                 slice_equal_text(znode_name(find(&world, "/node")), "node"));
         }
@@ -112,6 +114,7 @@ Test(znode_tree, keeps_data_of_every_size_through_changes_of_size)
         cr_assert_eq(stat_of(&world, "/node").data_length, 0);
         apply_delete(&world, "/node");
         cr_assert_eq(tree_data_size(world.tree), 44);
+        cr_assert_eq(tree_memory(world.tree), memory);
     }
     mem_free(bytes);
 }

@@ -207,7 +207,8 @@ static int send_restore_step(struct cli *cli, struct restore *restore,
         case CORRAL_QUOTA_EXCEEDED:
             return cli_error(cli, CLI_FAILED,
                              "restore: not enough disk space on the leader or "
-                             "on a majority of the servers");
+                             "on a majority of the servers, or the backup "
+                             "exceeds a server's treeMemoryMax");
         case CORRAL_UNIMPLEMENTED:
             return cli_error(
                 cli, CLI_FAILED,

@@ -217,9 +217,9 @@ static void print_quorum_summary(const struct cli *cli,
                                  const struct servers *servers)
 {
     if (servers->refuses_writes) {
-        cli_println(
-            cli, CLI_RED,
-            "Writes that add data are rejected because disks are full.");
+        cli_println(cli, CLI_RED,
+                    "Writes that add data are rejected because disk space or "
+                    "memory is low.");
     }
     if (!servers->serves) {
         print_outage(cli, servers);

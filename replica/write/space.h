@@ -1,0 +1,29 @@
+/* Limits the memory of the tree (treeMemoryMax). At the limit, the leader
+ * rejects writes that add data, as it does when disk space is low. */
+#ifndef CORRAL_REPLICA_WRITE_SPACE_H
+#define CORRAL_REPLICA_WRITE_SPACE_H
+
+#include "proto/members.h"
+#include "replica/replica.h"
+#include "znode/tree.h"
+
+/* All limits are in bytes, and 0 means that there is no limit. */
+struct space {
+    /* On the leader, the limit in each learner's last STATUS, by member
+     * index. */
+    uint64_t reported[MEMBERS_MAX];
+    /* The limit that is in effect, and the ID of the server that has set it. */
+    uint64_t limit, limited_by;
+    int64_t logged_ms; /* The time at which a rejection was last logged. */
+};
+
+/* Recomputes the limit that is in effect. Call this function on every tick,
+ * and when the server becomes the leader. */
+void space_update_limit(struct replica *r);
+/* Returns true if the tree has reached the limit that is in effect. */
+bool space_tree_is_full(const struct replica *r, const struct tree *tree);
+/* Logs that a write was rejected, if the cause is the memory limit. The message
+ * is rate-limited. */
+void space_log_rejection(struct replica *r);
+
+#endif
