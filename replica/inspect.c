@@ -491,6 +491,16 @@ const struct tree *inspect_tree(const struct replica *replica)
     return replica->tree;
 }
 
+uint64_t inspect_tree_memory(const struct replica *replica)
+{
+    return tree_memory(replica->tree);
+}
+
+uint64_t inspect_tree_memory_max(const struct replica *replica)
+{
+    return replica->config.tree_memory_max;
+}
+
 const struct zab *inspect_zab(const struct replica *replica)
 {
     return replica->zab;

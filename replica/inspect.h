@@ -114,6 +114,10 @@ void inspect_server(const struct replica *replica,
  * one connection would free. */
 size_t inspect_client_memory(const struct replica *replica);
 size_t inspect_conn_memory(const struct replica *replica, uint64_t conn_id);
+/* These functions return the values of the same name in struct inspect_server,
+ * and are cheap enough to call on every tick. */
+uint64_t inspect_tree_memory(const struct replica *replica);
+uint64_t inspect_tree_memory_max(const struct replica *replica);
 /* Returns true if a long read of the connection is running. */
 bool inspect_conn_has_job(const struct replica *replica, uint64_t id);
 

@@ -41,6 +41,8 @@
 #include "server/sasl/sasl.h"
 #include "server/web.h"
 
+/* The heap is trimmed when the tree has shrunk by 1/TRIM_SHARE of its limit. */
+#define TRIM_SHARE 8
 #define TICK_MS 20
 /* Limits on the work done in one wake-up of the event loop. */
 #define FRAMES_MAX 4096
@@ -216,6 +218,22 @@ static uint32_t take_suspended_ticks(struct loop *loop)
     return ticks > 0 ? (uint32_t)ticks : 0;
 }
 
+/* Returns the memory of deleted znodes to the system. New znodes of other sizes
+ * may not be able to reuse that memory, so the process could otherwise run out
+ * of memory while the tree is within its limit. */
+static void release_deleted_memory(struct loop *loop)
+{
+    uint64_t used = inspect_tree_memory(loop->replica);
+
+    if (used > loop->tree_memory_peak) {
+        loop->tree_memory_peak = used;
+    } else if (loop->tree_memory_peak - used >
+               inspect_tree_memory_max(loop->replica) / TRIM_SHARE) {
+        portable_trim_heap();
+        loop->tree_memory_peak = used;
+    }
+}
+
 /* Passes a tick to the replica and runs the periodic checks. Ticks that were
  * missed while the process was stopped are reported in ticks_late. */
 static void on_tick(evutil_socket_t fd, short what, void *arg)
@@ -245,6 +263,7 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
     }
     service_status_update(&loop->service_status, loop->replica, loop->peers,
                           loop->migrate != NULL, loop->now_ms);
+    release_deleted_memory(loop);
 }
 
 static void on_disk_done(void *arg, struct store_result *results, size_t count)

@@ -62,6 +62,8 @@ struct loop {
 
     struct wakeup wakeup;
     int64_t now_ms, wall_ms; /* the most recent clock readings */
+    /* the most memory that the tree has used since the heap was last trimmed */
+    uint64_t tree_memory_peak;
     struct step_timer steps;
     struct suspend_state suspend;
     struct waiting waiting;

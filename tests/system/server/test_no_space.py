@@ -134,14 +134,17 @@ def test_the_tree_does_not_exhaust_a_cgroup() -> None:
             ensemble.start()
             equal(int(server.metrics()['zk_tree_memory_max_bytes']) // MB,
                   limit // 2 // MB)
-            # The second round needs the memory that the first one has freed.
-            for size in (500000, 100):
-                with zkwire.open_session(server.address) as conn:
-                    equal(fill(conn, size, limit, 16), zkwire.SYSTEM_ERROR)
-                assert int(server.metrics()['zk_tree_memory_bytes']) >= \
-                    limit // 2
-                if size == 500000:
-                    Cli(server.hosts)('deleteall', '/fill')
+            with zkwire.open_session(server.address, timeout_s=60) as conn:
+                equal(fill(conn, 100000, limit, 16), zkwire.SYSTEM_ERROR)
+                # The remaining znodes split the free memory into pieces that
+                # are too small for the regions that hold small znodes.
+                full = server.rss_bytes()
+                for name in Cli(server.hosts)('ls', '/fill').split():
+                    if int(name) % 8 != 0:
+                        conn.must('delete', path='/fill/' + name)
+                wait_for(lambda: server.rss_bytes() < full - limit // 4,
+                         'the release of the memory')
+                equal(fill(conn, 300, limit, 16), zkwire.SYSTEM_ERROR)
             equal(cgroup.kills(), 0)
 
 
