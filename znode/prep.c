@@ -1,9 +1,6 @@
 /* Validates single operations on the leader and turns them into changes. */
 #include "znode/prep_internal.h"
 
-/* An ACL of up to this size can be set even while memory is low, because a
- * client may need to change an ACL before it can delete znodes. */
-#define SMALL_ACL_BYTES 256
 #include "proto/path.h"
 #include "proto/redaction.h"
 #include "znode/acl.h"
@@ -13,6 +10,9 @@
  * ephemerals_max, or EPHEMERAL_BYTES_MIN, whichever is greater. */
 #define EPHEMERAL_PATH_BYTES ((size_t)320)
 #define EPHEMERAL_BYTES_MIN ((size_t)32 * 1024 * 1024)
+/* An ACL of up to this size can be set even while memory is low, because a
+ * client may need to change an ACL before it can delete znodes. */
+#define SMALL_ACL_BYTES 256
 
 /* Returns the opcode that determines the format of the reply to a create.
  * Within a multi, ZooKeeper's reply includes a stat unless the operation

@@ -174,8 +174,7 @@ static void check_certificate(struct server_state *state)
             state,
             state->quorum_certificate_ended == 1
                 ? "TLS certificate or its CA has expired: this server cannot "
-                  "reconnect "
-                  "to the other servers after a change of leader"
+                  "reconnect to the other servers after a change of leader"
             : state->quorum_certificate_ended == 0
                 ? "TLS certificate has expired: TLS clients cannot fail over "
                   "to this server"

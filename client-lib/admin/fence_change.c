@@ -121,8 +121,7 @@ static const char *explain_multi_error(const struct fence_update *update,
         case CORRAL_QUOTA_EXCEEDED:
             return "the limit of 4096 subtree ACLs (including dry runs) has "
                    "been reached, or a server's disk or memory is full (see "
-                   "'corral "
-                   "status')";
+                   "'corral status')";
         case CORRAL_CONNECTION_LOSS:
             return "connection lost; the change may or may not have been "
                    "applied (check with 'corral fence list')";
