@@ -164,8 +164,9 @@ def test_a_slow_disk_is_named() -> None:
         report(leader)
         disks[slow].hold_syncs(True)
         leader.corral('create', '/a')
-        wait_for(lambda: report(leader)[slow.id]['disk_slow'], 'a slow disk')
-        text = Cli(leader.hosts)('status')
+        wait_for(lambda: exit_status(leader) == 1, 'a disk that hangs')
+        text = degraded_report(leader.hosts)
+        assert 'Stopping a voter now can cause an outage' in text, text
         assert 'Slow disk on server %d %s' % (slow.id, slow.hosts) in text
 
 
