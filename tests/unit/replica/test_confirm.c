@@ -108,7 +108,7 @@ Test(replica_confirm, a_repeated_batch_does_not_wait_for_a_later_round)
     peers_mute(&peers, true);
     send_ping(client);
     /* Make the batch repeat while the leader still has its quorum. */
-    rig->config.zab.ticks_leader_timeout = 5;
+    rig->replica->config.zab.ticks_leader_timeout = 5;
     peers_pass(&peers, 200);
     peers_answer_round(&peers);
     peers_settle(&peers);
