@@ -184,6 +184,10 @@ struct peer_msg {
             /* The voters that the sender can reach or that hold its commits, or
              * 0. The bits have the same meaning as in ends_wait. */
             uint64_t witnesses;
+            /* The health of the sender's disk. Releases up to 0.4.0 do not
+             * report their health, and so never set has_health. */
+            bool has_health, disk_slow, disk_low;
+            uint32_t sync_ms; /* the estimated latency of a sync */
         } vote;
         /* FOLLOWER_INFO. epoch and zxid are the sender's accepted epoch and
          * last zxid. */

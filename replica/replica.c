@@ -252,6 +252,8 @@ static void update_disk_state(struct replica *r)
                     "free_bytes=%llu diskReserve=%llu",
                     (unsigned long long)r->server.disk.free_bytes,
                     (unsigned long long)r->server.disk.reserve_bytes);
+        replica_step_zab(
+            r, &(struct zab_input){.type = ZAB_IN_DISK_SPACE, .disk_low = low});
     }
 }
 

@@ -175,6 +175,9 @@ static void fill_zab_config(const struct config *config, struct zab_config *zab)
     zab->self_id = config->my_id;
     zab->ticks_init_max = ms_to_zab_ticks(config_init_limit_ms(config));
     zab->ticks_sync_max = ms_to_zab_ticks(learner_timeout_ms(config));
+    zab->ticks_disk_max = ms_to_zab_ticks(
+        (int64_t)(config->sync_limit > 0 ? config->sync_limit : SYNC_LIMIT) *
+        config->tick_ms);
     zab->ticks_heartbeat = ms_to_zab_ticks(config->leader_heartbeat_ms);
     zab->ticks_leader_timeout = ms_to_zab_ticks(config->leader_timeout_ms);
     if (config->restart_wait_ms != 0) {

@@ -105,9 +105,9 @@ const char *leader_step_down_reason(struct zab *zab)
         timeouts_on_silence(zab);
         return "lost contact with a quorum";
     }
-    /* Step down, because a leader with a stuck disk would keep its followers
-     * but never commit anything (ZOOKEEPER-2247). */
-    if (zab_disk_is_stuck(zab)) {
+    /* An established leader normally transfers leadership sooner. However, the
+     * learners may be unable to synchronize from a disk that hangs. */
+    if (leads ? health_disk_has_failed(zab) : health_abandon_epoch(zab)) {
         return "the local disk is not responding";
     }
     if (leads || waits_only_for_own_disk(zab)) {

@@ -228,6 +228,16 @@ void zab_store_epochs(struct zab *zab, uint32_t accepted, uint32_t current,
                                           .epoch_current = current});
 }
 
+void zab_probe_disk(struct zab *zab, struct zab_effects *effects)
+{
+    struct zab_log_op *op;
+
+    zab_store_epochs(zab, zab->requested.accepted, zab->requested.current,
+                     effects);
+    op = ring_at(&zab->disk.log_ops, zab->disk.log_ops.count - 1);
+    op->probe = true;
+}
+
 zxid_t zab_deliverable_zxid(const struct zab *zab)
 {
     return zab->committed < zab->stored ? zab->committed : zab->stored;

@@ -244,10 +244,14 @@ static bool is_valid_candidate(const struct zab *zab, uint64_t candidate)
            !candidate_is_in_backoff(zab, index);
 }
 
-/* Returns true if vote a beats vote b, comparing epoch, zxid and server ID in
- * that order. */
-static bool vote_is_better(const struct zab_vote *a, const struct zab_vote *b)
+/* Returns true if vote a beats vote b, comparing the epoch, zxid, health and
+ * server ID of the candidates in that order. */
+static bool vote_is_better(const struct zab *zab, const struct zab_vote *a,
+                           const struct zab_vote *b)
 {
+    unsigned a_rank = health_rank(zab, a->candidate);
+    unsigned b_rank = health_rank(zab, b->candidate);
+
     if (a->candidate == 0 || b->candidate == 0) {
         return a->candidate != 0;
     }
@@ -257,7 +261,7 @@ static bool vote_is_better(const struct zab_vote *a, const struct zab_vote *b)
     if (a->zxid != b->zxid) {
         return a->zxid > b->zxid;
     }
-    return a->candidate > b->candidate;
+    return a_rank != b_rank ? a_rank < b_rank : a->candidate > b->candidate;
 }
 
 /* Updates our vote to the best candidate of this round, which may be this
@@ -271,8 +275,7 @@ static void update_vote(struct zab *zab)
         if (zab->election.vote.candidate != zab->config.self_id &&
             is_valid_candidate(zab, zab->election.vote.candidate)) {
             best = zab->election.vote;
-        } else if (zab->peers[zab->self].electable && !zab->resigning &&
-                   !zab_disk_is_stuck(zab)) {
+        } else if (zab->peers[zab->self].electable && !zab->resigning) {
             best = (struct zab_vote){.candidate = zab->config.self_id,
                                      .epoch = zab->epochs.current,
                                      .zxid = members_effective_last_zxid(zab)};
@@ -283,11 +286,16 @@ static void update_vote(struct zab *zab)
             if (members_accept_vote(zab, i) &&
                 peer->vote.state == PEER_LOOKING &&
                 peer->vote.round == zab->election.round &&
-                vote_is_better(&peer->vote, &best) &&
+                vote_is_better(zab, &peer->vote, &best) &&
                 is_valid_candidate(zab, peer->vote.candidate)) {
                 best = peer->vote;
             }
         }
+    }
+    /* Abstain instead of voting for the second best candidate, because the
+     * restart wait assumes that no supporter is ahead of its candidate. */
+    if (best.candidate == zab->config.self_id && health_disk_is_stalled(zab)) {
+        best = (struct zab_vote){0};
     }
     if (best.candidate != zab->election.vote.candidate) {
         zab->election.since = zab->ticks;
@@ -440,7 +448,7 @@ static void evaluate_votes(struct zab *zab, struct zab_effects *effects)
 {
     size_t leader;
 
-    if (!zab_ready_for_election(zab)) {
+    if (!zab_ready_for_election(zab) || health_disk_has_failed(zab)) {
         zab->election.vote = (struct zab_vote){0};
         return;
     }
@@ -471,6 +479,7 @@ void election_begin(struct zab *zab, struct zab_effects *effects)
     if (zab->phase != ZAB_PHASE_ELECTION) {
         zab->counts.looks++;
     }
+    health_report(zab);
     zab_set_phase(zab, ZAB_PHASE_ELECTION);
     start_new_round(zab);
     if (zab->peers[zab->self].voter && !zab_may_vote(zab)) {
@@ -586,6 +595,9 @@ void election_on_vote(struct zab *zab, size_t peer, const struct peer_msg *msg,
                                   members_peer_record_differs(zab, peer))) {
         from->vote.candidate = msg->vote.candidate;
     }
+    if (health_on_vote(zab, peer, msg)) {
+        zab_probe_disk(zab, effects);
+    }
     if (zab->phase == ZAB_PHASE_ELECTION) {
         evaluate_votes(zab, effects);
     }
@@ -632,6 +644,7 @@ static bool votes_equal(const struct zab_vote *a, const struct zab_vote *b)
 void election_send_vote(struct zab *zab, struct zab_effects *effects)
 {
     struct zab_vote now = current_vote(zab);
+    const struct disk_health *health = &zab->peers[zab->self].health;
     bool changed = !votes_equal(&now, &zab->election.sent);
     uint64_t to = 0;
     struct peer_msg *msg;
@@ -662,4 +675,8 @@ void election_send_vote(struct zab *zab, struct zab_effects *effects)
     msg->vote.restarted = now.restarted;
     msg->vote.ends_wait = now.ends_wait;
     msg->vote.witnesses = now.witnesses;
+    msg->vote.has_health = health->known;
+    msg->vote.disk_slow = health->slow;
+    msg->vote.disk_low = health->low;
+    msg->vote.sync_ms = health->sync_ms;
 }

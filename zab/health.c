@@ -1,4 +1,10 @@
-/* Tracks the health of this server's disk. */
+/* Tracks the health of the servers' disks, and decides when this server yields
+ * to healthier servers (docs/internals/zab.md#disk-health). A server yields
+ * only if a quorum of other voters is known to be healthier, because nothing is
+ * gained otherwise.
+ *
+ * Health only selects among actions that are always safe: breaking a tie
+ * between equal histories, abstaining, resigning and disconnecting. */
 #include "zab/zab_internal.h"
 
 #define TICK_MS 20U
@@ -9,6 +15,20 @@
 #define VERY_SLOW_MS 1000U
 /* The time after which the measurements of an idle disk are discarded. */
 #define FORGET_TICKS (60000U / TICK_MS)
+/* The interval at which a change of the latency is reported to the peers. */
+#define REPORT_TICKS 10U
+/* The leader's latency from which idle followers test their own disks. */
+#define PROBE_MS 300U
+/* A leader hands over if a quorum has been FASTER_FACTOR times as fast for
+ * SLOWER_TICKS. */
+#define FASTER_FACTOR 4U
+#define SLOWER_TICKS (2000U / TICK_MS)
+/* The age of a sync from which a server no longer tries to become leader. */
+#define STALLED_MS 3000U
+/* After a server has yielded, it keeps any new leadership for a period that
+ * doubles each time. The period is reset after BACKOFF_MAX_TICKS of quiet. */
+#define BACKOFF_MIN_TICKS (5000U / TICK_MS)
+#define BACKOFF_MAX_TICKS (UINT64_C(32) * BACKOFF_MIN_TICKS)
 
 /* ---- Measuring the local disk */
 
@@ -63,6 +83,232 @@ void health_on_sync(struct zab *zab)
     }
 }
 
+/* ---- Exchanging health with the peers */
+
+static void resend_vote(struct zab *zab)
+{
+    for (size_t i = 0; i < zab->peers_count; i++) {
+        zab->peers[i].has_vote = false;
+    }
+}
+
+void health_report(struct zab *zab)
+{
+    struct disk_health *own = &zab->peers[zab->self].health;
+    uint32_t sync_ms = zab_sync_latency_ms(zab);
+    bool slow = zab_disk_is_slow(zab);
+
+    if (own->sync_ms != sync_ms || own->slow != slow) {
+        resend_vote(zab);
+    }
+    own->known = true;
+    own->sync_ms = sync_ms;
+    own->slow = slow;
+}
+
+bool health_on_vote(struct zab *zab, size_t peer, const struct peer_msg *msg)
+{
+    struct zab_peer *from = &zab->peers[peer];
+    bool slows_down = msg->vote.sync_ms >= PROBE_MS &&
+                      msg->vote.sync_ms > from->health.sync_ms;
+
+    from->health = (struct disk_health){.known = msg->vote.has_health,
+                                        .slow = msg->vote.disk_slow,
+                                        .low = msg->vote.disk_low,
+                                        .sync_ms = msg->vote.sync_ms};
+    /* An idle disk looks fast even if it is frozen together with the leader's
+     * disk. The leader would then hand over to a server that cannot lead. */
+    return slows_down && from->id == zab->leader_id &&
+           zab->role == ZAB_FOLLOWING && zab->disk.log_ops.count == 0;
+}
+
+/* ---- Comparing servers */
+
+unsigned health_rank(const struct zab *zab, uint64_t id)
+{
+    size_t index = zab_member_index(zab, id);
+
+    if (index == SIZE_MAX) {
+        return 0;
+    }
+    return (zab->peers[index].health.low ? 2U : 0U) +
+           (zab->peers[index].health.slow ? 1U : 0U);
+}
+
+static bool is_much_faster(uint32_t ms, uint32_t than_ms)
+{
+    return than_ms >= SLOW_MS && ms <= than_ms / FASTER_FACTOR;
+}
+
+/* Returns true if the peer can vote and has reported its health. */
+static bool is_comparable(const struct zab_peer *peer)
+{
+    return peer->known && peer->health.known && peer->electable &&
+           !peer->vote.recovering;
+}
+
+/* Returns the other voters whose syncs take much less than the given time. */
+static uint64_t faster_voters(const struct zab *zab, uint32_t than_ms)
+{
+    uint64_t found = 0;
+
+    for (size_t i = 0; i < zab->peers_count; i++) {
+        if (is_comparable(&zab->peers[i]) &&
+            is_much_faster(zab->peers[i].health.sync_ms, than_ms)) {
+            found |= zab_bit(i);
+        }
+    }
+    return found;
+}
+
+/* Returns the other voters that have free space, except for those that are
+ * stalled while this server is not. */
+static uint64_t voters_with_space(const struct zab *zab)
+{
+    uint64_t found = 0;
+
+    for (size_t i = 0; i < zab->peers_count; i++) {
+        const struct disk_health *health = &zab->peers[i].health;
+
+        if (is_comparable(&zab->peers[i]) && !health->low &&
+            (health->sync_ms < STALLED_MS ||
+             !is_much_faster(zab_sync_latency_ms(zab), health->sync_ms))) {
+            found |= zab_bit(i);
+        }
+    }
+    return found;
+}
+
+bool health_disk_is_stalled(const struct zab *zab)
+{
+    uint32_t ms = current_sync_ms(zab);
+
+    return ms >= STALLED_MS &&
+           quorum_reached(&zab->quorum, faster_voters(zab, ms));
+}
+
+bool health_disk_has_failed(const struct zab *zab)
+{
+    return zab->ticks - zab->disk.moved > zab->config.ticks_disk_max &&
+           health_disk_is_stalled(zab);
+}
+
+/* ---- Giving up leadership */
+
+/* Starts a backoff period. Returns false if the previous one is not over. */
+static bool try_start_backoff(struct zab *zab)
+{
+    struct zab_health *health = &zab->health;
+
+    if (zab->ticks < health->backoff_until) {
+        return false;
+    }
+    if (health->backoff_ticks == 0 ||
+        zab->ticks - health->backoff_until > BACKOFF_MAX_TICKS) {
+        health->backoff_ticks = BACKOFF_MIN_TICKS;
+    } else if (health->backoff_ticks < BACKOFF_MAX_TICKS) {
+        health->backoff_ticks *= 2;
+    }
+    health->backoff_until = zab->ticks + health->backoff_ticks;
+    return true;
+}
+
+bool health_abandon_epoch(struct zab *zab)
+{
+    return health_disk_is_stalled(zab) && try_start_backoff(zab);
+}
+
+/* Returns the learners that could take over now. If `caught_up` is true, they
+ * must also have been sent all proposals. */
+static uint64_t possible_successors(const struct zab *zab, bool caught_up)
+{
+    uint64_t found = 0;
+
+    for (size_t i = 0; i < zab->peers_count; i++) {
+        const struct zab_peer *learner = &zab->peers[i];
+
+        if (learner_may_succeed(zab, learner) &&
+            zab->ticks - learner->received_tick <=
+                zab->config.ticks_leader_timeout &&
+            (!caught_up || learner->sync.sent == zab->logged)) {
+            found |= zab_bit(i);
+        }
+    }
+    return found;
+}
+
+static bool is_healthier(const struct disk_health *a,
+                         const struct disk_health *b)
+{
+    return a->low != b->low ? b->low : a->sync_ms < b->sync_ms;
+}
+
+/* Requests a transfer to the healthiest of the candidates, unless another
+ * successor has already been requested. Returns false if there is no candidate,
+ * or if this server is in its backoff period. */
+static bool hand_over(struct zab *zab, uint64_t candidates, uint32_t sync_ms)
+{
+    const struct zab_peer *best = NULL;
+
+    for (uint64_t left = candidates; left != 0; left &= left - 1) {
+        const struct zab_peer *peer = &zab->peers[__builtin_ctzll(left)];
+
+        if (best == NULL || is_healthier(&peer->health, &best->health)) {
+            best = peer;
+        }
+    }
+    if (best == NULL || !try_start_backoff(zab)) {
+        return false;
+    }
+    if (zab->successor == 0) {
+        zab->successor = best->id;
+    }
+    zab->health.handover.number++;
+    zab->health.handover.successor = zab->successor;
+    zab->health.handover.sync_ms = sync_ms;
+    return true;
+}
+
+void health_check_leader(struct zab *zab)
+{
+    uint64_t better;
+
+    if (!zab_is_established(zab) || zab->leader.resigned_to != 0) {
+        return;
+    }
+    if (zab->health.slower_ticks >= SLOWER_TICKS) {
+        /* Compare the current sync, because our estimate may be outdated. Skip
+         * learners that are limited by the send window, because their syncs are
+         * short only for writing less. */
+        better = faster_voters(zab, current_sync_ms(zab)) &
+                 possible_successors(zab, true);
+        if (quorum_reached(&zab->quorum, better) &&
+            hand_over(zab, better, zab_sync_latency_ms(zab))) {
+            zab->leader.disk_too_slow = true;
+        }
+    }
+    if (zab->peers[zab->self].health.low && zab->successor == 0) {
+        /* Only the successor has to be synchronized, so that a new leader need
+         * not wait for more learners than it took to become established. */
+        better = voters_with_space(zab);
+        if (quorum_reached(&zab->quorum, better)) {
+            (void)hand_over(zab, better & possible_successors(zab, false), 0);
+        }
+    }
+}
+
+const struct zab_handover *zab_last_handover(const struct zab *zab)
+{
+    return &zab->health.handover;
+}
+
+void health_on_disk_space(struct zab *zab, bool low)
+{
+    zab->peers[zab->self].health.low = low;
+    resend_vote(zab);
+    health_check_leader(zab);
+}
+
 void health_on_tick(struct zab *zab)
 {
     struct zab_health *health = &zab->health;
@@ -70,5 +316,15 @@ void health_on_tick(struct zab *zab)
     if (zab->ticks - health->sampled > FORGET_TICKS) {
         health->sync_ms = 0;
         health->slow_syncs = 0;
+    }
+    if (zab->ticks % REPORT_TICKS == 0) {
+        health_report(zab);
+    }
+    if (zab_is_established(zab) && zab_disk_is_slow(zab) &&
+        quorum_reached(&zab->quorum,
+                       faster_voters(zab, zab_sync_latency_ms(zab)))) {
+        health->slower_ticks++;
+    } else {
+        health->slower_ticks = 0;
     }
 }

@@ -80,6 +80,15 @@ static bool must_wait_for_successor(const struct zab *zab)
            zab->ticks - zab->leader.resigned_at < SUCCESSOR_TICKS;
 }
 
+/* Returns true if the leader has waited long enough for a slow disk. The
+ * successor then commits the outstanding proposals, as after a crash. */
+static bool gives_up_draining(const struct zab *zab)
+{
+    return zab->leader.disk_too_slow &&
+           (zab->leader.resigned_to != 0 ||
+            zab->ticks - zab->leader.resigned_at >= SUCCESSOR_TICKS);
+}
+
 /* Steps down once all learners that were sent RESIGN have disconnected, or
  * after RESIGN_TICKS. If the leader closed the links first, a TCP reset could
  * discard the RESIGN. */
@@ -100,8 +109,8 @@ static void finish_resign(struct zab *zab, struct zab_effects *effects)
 }
 
 /* Returns the ID of the next leader: the requested successor if it is eligible,
- * or else the synchronized voter with the longest history. Returns 0 if there
- * is none. */
+ * or else the healthiest of the synchronized voters with the longest history.
+ * Returns 0 if there is none. */
 static uint64_t choose_successor(const struct zab *zab)
 {
     const struct zab_peer *best = NULL;
@@ -109,8 +118,7 @@ static uint64_t choose_successor(const struct zab *zab)
     for (size_t i = 0; i < zab->peers_count; i++) {
         const struct zab_peer *learner = &zab->peers[i];
 
-        if (!learner->sync.voting || learner->sync.stage != LEARNER_SYNCED ||
-            (learner->sync.joining && members_record_zxid(zab) == 0)) {
+        if (!learner_may_succeed(zab, learner)) {
             continue;
         }
         if (learner->id == zab->successor) {
@@ -118,7 +126,9 @@ static uint64_t choose_successor(const struct zab *zab)
              * receive all proposals before the RESIGN. */
             return learner->id;
         }
-        if (best == NULL || learner->sync.acked > best->sync.acked) {
+        if (best == NULL || learner->sync.acked > best->sync.acked ||
+            (learner->sync.acked == best->sync.acked &&
+             health_rank(zab, learner->id) < health_rank(zab, best->id))) {
             best = learner;
         }
     }
@@ -162,7 +172,8 @@ void leader_advance(struct zab *zab, struct zab_effects *effects)
     if (zab_is_established(zab)) {
         barrier_run_ping_rounds(zab, effects);
     }
-    if (zab->phase == ZAB_PHASE_DRAINING && zab->delivered == zab->logged) {
+    if (zab->phase == ZAB_PHASE_DRAINING &&
+        (zab->delivered == zab->logged || gives_up_draining(zab))) {
         /* Send the delayed COMMITs of this epoch before any RESIGN or NEW_EPOCH
          * (rule EndOfEpoch in docs/internals/zab.md). */
         sync_flush_delayed_commits(zab, UINT64_MAX, effects);
@@ -170,7 +181,8 @@ void leader_advance(struct zab *zab, struct zab_effects *effects)
             discovery_begin(zab, effects);
         } else if (zab->leader.resigned_to != 0) {
             finish_resign(zab, effects);
-        } else if (zab->barriers.count == 0 && !must_wait_for_successor(zab)) {
+        } else if (gives_up_draining(zab) || (zab->barriers.count == 0 &&
+                                              !must_wait_for_successor(zab))) {
             send_resign(zab, effects);
         }
     }
@@ -215,6 +227,8 @@ void leader_establish(struct zab *zab, struct zab_effects *effects)
          * leader, so it may have been waiting. */
         sync_send_pending(zab, i, effects);
     }
+    /* A leader without free space hands over before it can reject a write. */
+    health_check_leader(zab);
     leader_advance(zab, effects);
 }
 
@@ -483,6 +497,7 @@ void leader_on_tick(struct zab *zab, struct zab_effects *effects)
         return;
     }
     discovery_on_tick(zab, effects);
+    health_check_leader(zab);
     leader_advance(zab, effects);
     if (zab_is_leader(zab)) {
         send_heartbeats(zab, effects);

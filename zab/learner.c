@@ -417,6 +417,9 @@ void learner_on_tick(struct zab *zab, struct zab_effects *effects)
     if (timeouts_leader_is_silent(zab)) {
         ZAB_MARK(zab, LEADER_SILENT);
         zab_return_to_election(zab, "the leader is not responding", effects);
+    } else if (health_disk_has_failed(zab)) {
+        zab_return_to_election(zab, "the local disk is not responding",
+                               effects);
     } else if (zab->link.via_observer_master &&
                !zab_uses_observer_master(zab)) {
         zab_return_to_election(zab,

@@ -220,13 +220,6 @@ void zab_set_phase(struct zab *zab, enum zab_phase next)
     zab->phase = next;
 }
 
-bool zab_disk_is_stuck(const struct zab *zab)
-{
-    /* A single server has no other leader to step down for. */
-    return zab->peers_count > 1 && zab->disk.log_ops.count > 0 &&
-           zab->ticks - zab->disk.moved > zab->config.ticks_sync_max;
-}
-
 zxid_t zab_epoch_end(const struct zab *zab, uint32_t epoch)
 {
     size_t low = 0, high = zab->log.epoch_ends_count;

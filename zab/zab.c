@@ -109,10 +109,14 @@ struct zab *zab_create(const struct zab_config *config,
     if (config->history_bytes_max == 0) {
         zab->config.history_bytes_max = HISTORY_BYTES_MAX;
     }
+    if (config->ticks_disk_max == 0) {
+        zab->config.ticks_disk_max = config->ticks_init_max;
+    }
     prng_init(&zab->prng, config->seed);
     zab->arena = arena_create(4096);
     zab->refusal = members_init(zab, config, durable);
     restore_durable_state(zab, config, durable);
+    health_report(zab);
     restart_wait_init(zab);
     proposal_cache_init(&zab->proposal_cache, zab->logged);
     proposal_cache_init(&zab->snap.held, 0);
@@ -310,6 +314,9 @@ static void on_message(struct zab *zab, const struct zab_input *input,
 static void on_log_op_durable(struct zab *zab, const struct zab_log_op *op,
                               struct zab_effects *effects)
 {
+    if (op->probe) {
+        return;
+    }
     if (op->type == STORE_APPEND && zab->stored < op->zxid) {
         zab->stored = op->zxid;
     }
@@ -506,6 +513,12 @@ static void dispatch_input(struct zab *zab, const struct zab_input *input,
         case ZAB_IN_ORACLE:
             zab->oracle = input->oracle;
             members_apply_oracle(zab);
+            break;
+        case ZAB_IN_DISK_SPACE:
+            health_on_disk_space(zab, input->disk_low);
+            if (zab_is_established(zab)) {
+                leader_advance(zab, effects);
+            }
             break;
         case ZAB_IN_DIVERGED:
             if (zab_is_learner(zab)) {

@@ -56,6 +56,9 @@ struct zab_config {
     /* ZooKeeper's syncLimit, in ticks of 20 ms. At most half of the minimum
      * session timeout. */
     uint32_t ticks_sync_max;
+    /* The time for which a server waits for its own disk while a quorum has
+     * working disks. 0 selects ticks_init_max. */
+    uint32_t ticks_disk_max;
     /* The heartbeat interval, and the silence after which a leader is
      * considered lost, in ticks. See docs/internals/zab.md#heartbeats. */
     uint32_t ticks_heartbeat, ticks_leader_timeout;
@@ -138,6 +141,8 @@ enum zab_input_type {
     /* Reports whether the quorum oracle allows one of two voters to continue
      * without the other. */
     ZAB_IN_ORACLE,
+    /* Reports whether the local disk is low on free space. */
+    ZAB_IN_DISK_SPACE,
     /* Reports that the local data tree differs from the leader's, so that the
      * server must resynchronize from a snapshot. */
     ZAB_IN_DIVERGED,
@@ -174,6 +179,7 @@ struct zab_input {
         uint32_t epoch; /* ZAB_IN_RAISE: the epoch to exceed. */
         bool oracle;    /* ZAB_IN_ORACLE: the oracle's answer. */
         bool lazy;
+        bool disk_low;
         /* ZAB_IN_PEER_DOWN: true if the peer closed a working connection, as
          * happens when its process exits. */
         bool closed_by_peer;
@@ -360,6 +366,15 @@ bool zab_is_quorum(const struct zab *zab, uint64_t members);
 uint32_t zab_sync_latency_ms(const struct zab *zab);
 /* Returns true if the recent syncs of the log have been slow. */
 bool zab_disk_is_slow(const struct zab *zab);
+
+/* The latest leadership transfer that this server began because of its disk. */
+struct zab_handover {
+    uint64_t number; /* Counts the transfers since the process started. */
+    uint64_t successor;
+    /* The latency of the disk, or 0 if the cause was a lack of free space. */
+    uint32_t sync_ms;
+};
+const struct zab_handover *zab_last_handover(const struct zab *zab);
 
 /* Returns the size of the member table, which exceeds every index in use. */
 size_t zab_slots_count(const struct zab *zab);

@@ -10,9 +10,6 @@
 
 /* Moves to the next phase. Aborts if the transition is not allowed. */
 void zab_set_phase(struct zab *zab, enum zab_phase next);
-/* Returns true if log operations are pending and none has completed for
- * ticks_sync_max ticks. Always returns false in a single-server ensemble. */
-bool zab_disk_is_stuck(const struct zab *zab);
 /* Returns true if the server has no valid data, which means that its current
  * epoch is 0 or is being set to 0. */
 bool zab_is_recovering(const struct zab *zab);
@@ -141,6 +138,8 @@ void zab_truncate(struct zab *zab, zxid_t after, struct zab_effects *effects);
 /* Submits a log operation that persists the epochs and the cluster ID. */
 void zab_store_epochs(struct zab *zab, uint32_t accepted, uint32_t current,
                       struct zab_effects *effects);
+/* Rewrites the stored epochs unchanged, in order to measure an idle disk. */
+void zab_probe_disk(struct zab *zab, struct zab_effects *effects);
 /* Emits ZAB_DELIVER for the next committed transaction, after completing the
  * confirmed barriers that precede it. Takes ownership of the payload
  * reference. */
@@ -187,6 +186,27 @@ zxid_t zab_deliverable_zxid(const struct zab *zab);
  * from the queue. */
 void health_on_sync(struct zab *zab);
 void health_on_tick(struct zab *zab);
+/* Includes the current health of our disk in the next VOTE. */
+void health_report(struct zab *zab);
+void health_on_disk_space(struct zab *zab, bool low);
+/* Records the health in a peer's VOTE. Returns true if this server must now
+ * test its own disk with zab_probe_disk(). */
+bool health_on_vote(struct zab *zab, size_t peer, const struct peer_msg *msg);
+/* Returns a server's rank among servers with the same history. Lower is better,
+ * and a server whose health is unknown ranks as healthy. */
+unsigned health_rank(const struct zab *zab, uint64_t id);
+/* Returns true if our disk has not responded for seconds, while a quorum of
+ * other voters is much faster. The server is then not a candidate. */
+bool health_disk_is_stalled(const struct zab *zab);
+/* Returns true if the stall has lasted for ticks_disk_max. The server then
+ * neither leads nor follows, so that its clients move to other servers. */
+bool health_disk_has_failed(const struct zab *zab);
+/* Returns true, and starts a backoff period, if a leader that is not
+ * established must step down because its disk is stalled. */
+bool health_abandon_epoch(struct zab *zab);
+/* Requests a leadership transfer if this server is an established leader and a
+ * healthier quorum exists. leader_advance() carries out the transfer. */
+void health_check_leader(struct zab *zab);
 
 /* ---- invariants.c */
 

@@ -89,6 +89,14 @@ struct peer_exit {
     zxid_t members;
 };
 
+/* The health of a server's disk, as reported in the server's VOTE. */
+struct disk_health {
+    bool known; /* False if the server's release does not report its health. */
+    bool slow;
+    bool low; /* True if the disk is low on free space. */
+    uint32_t sync_ms;
+};
+
 /* Heartbeat state for one learner. Times are values of zab->ticks. */
 struct learner_ping {
     uint64_t sent_tick; /* When the leader last sent a message of any type. */
@@ -186,6 +194,9 @@ struct zab_peer {
      * synchronized with us as a learner. */
     uint8_t sync_doublings;
     struct peer_exit exit;
+    /* The health in the latest VOTE. In our own slot, the health that we have
+     * reported. */
+    struct disk_health health;
 
     /* The remaining fields are the leader's state for the learner on
      * PEER_LINK_LEARNER. sync_reset_learner() clears ping, sync and snap when
@@ -206,6 +217,7 @@ struct zab_log_op {
     enum store_op_type type;
     zxid_t zxid; /* Set for STORE_APPEND and STORE_TRUNCATE. */
     uint32_t epoch_accepted, epoch_current; /* Set for STORE_EPOCHS. */
+    bool probe; /* True if the operation only measures the disk. */
 };
 
 /* A pending barrier, which confirms our leadership for all barrier requests up
@@ -288,6 +300,13 @@ struct zab_health {
     uint32_t sync_ms;    /* The estimated latency of the completed syncs. */
     uint32_t slow_syncs; /* Number of consecutive slow syncs, up to a limit. */
     uint64_t sampled;    /* Tick at which a sync was last measured. */
+    /* Number of ticks for which a quorum has been much faster than this
+     * server. */
+    uint64_t slower_ticks;
+    /* Tick before which this server does not give up leadership again, and the
+     * length of that backoff period. */
+    uint64_t backoff_until, backoff_ticks;
+    struct zab_handover handover;
 };
 
 struct zab_election {
@@ -368,6 +387,8 @@ struct zab_leader {
      * for them to disconnect. */
     uint64_t resigned_to;
     uint64_t resigned_at; /* Tick at which draining began or RESIGN was sent. */
+    /* True if the leadership transfer must not wait for our slow disk. */
+    bool disk_too_slow;
 };
 
 /* The numbers of the last PING round started and the last one completed. Only
@@ -590,6 +611,14 @@ static inline uint64_t zab_count_txns_between(zxid_t from, zxid_t to)
 static inline zxid_t members_record_zxid(const struct zab *zab)
 {
     return zab->records.items[zab->records.count - 1].zxid;
+}
+
+/* Returns true if the leader may transfer leadership to the learner. */
+static inline bool learner_may_succeed(const struct zab *zab,
+                                       const struct zab_peer *learner)
+{
+    return learner->sync.voting && learner->sync.stage == LEARNER_SYNCED &&
+           !(learner->sync.joining && members_record_zxid(zab) == 0);
 }
 
 #endif

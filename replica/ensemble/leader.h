@@ -87,9 +87,6 @@ struct role {
      * or aborted. Nothing else may be proposed during that time. */
     bool restoring;
     zxid_t restore_zxid; /* The last restore that this leader proposed, or 0. */
-    /* The time of the last attempt to transfer leadership because the disk was
-     * nearly full, or 0. */
-    int64_t left_full_disk_ms;
 };
 
 /* Whether and how this server is serving clients (role.c). */

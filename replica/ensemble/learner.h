@@ -45,6 +45,7 @@ struct status {
      * disk space. Learners may report their disk space before the leader has
      * started serving. */
     uint64_t disks_low;
+    uint64_t handovers_logged; /* See struct zab_handover. */
 };
 
 /* Recent digests of the tree and the sessions (digests.c). */

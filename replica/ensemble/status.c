@@ -7,9 +7,6 @@
 
 #define STATUS_TICKS 5U
 #define UNREAD_TICKS 25U
-/* The time allowed for all learners to report their disk state before
- * leadership is transferred because of a full disk. */
-#define FULL_DISK_MS 5000
 
 void status_reset(struct replica *r)
 {
@@ -135,43 +132,24 @@ static void keep_alive_stalled_conns(struct replica *r)
     }
 }
 
-/* Returns the ID of the first voter in a bitmap of members, or 0 if there is
- * none. */
-static uint64_t first_voter(const struct replica *r, uint64_t members)
+/* Logs a leadership transfer that zab has begun because of this server's disk.
+ */
+static void log_handover(struct replica *r)
 {
-    for (size_t i = 0; i < zab_slots_count(r->zab); i++) {
-        if ((members >> i & 1) != 0 && zab_member_is_voter(r->zab, i)) {
-            return zab_member_id(r->zab, i);
-        }
-    }
-    return 0;
-}
+    const struct zab_handover *handover = zab_last_handover(r->zab);
+    unsigned long long to;
 
-/* Transfers leadership to a voter that has free disk space, if such servers
- * form a quorum without this one. A leader applies only what it has stored, so
- * a leader with a nearly full disk must reject writes even if the other servers
- * have space. */
-static void resign_for_full_disk(struct replica *r)
-{
-    uint64_t with_space = zab_synced_learners(r->zab) & ~r->status.disks_low;
-    uint64_t successor = first_voter(r, with_space);
-
-    /* Do not request and log the transfer on every tick while it is still in
-     * progress. */
-    if (r->role.left_full_disk_ms != 0 &&
-        r->now_ms - r->role.left_full_disk_ms < FULL_DISK_MS) {
+    if (handover->number == r->status.handovers_logged) {
         return;
     }
-    if (r->members.joint || successor == 0 ||
-        r->now_ms - r->role.leading_since_ms < FULL_DISK_MS ||
-        !zab_is_quorum(r->zab, with_space)) {
-        return;
+    r->status.handovers_logged = handover->number;
+    to = server_number(handover->successor);
+    if (handover->sync_ms == 0) {
+        replica_log(r, REPLICA_WARN, "disk_low_hand_over", "to=%llu", to);
+    } else {
+        replica_log(r, REPLICA_WARN, "disk_slow_hand_over", "to=%llu ms=%u", to,
+                    handover->sync_ms);
     }
-    r->role.left_full_disk_ms = r->now_ms;
-    replica_log(r, REPLICA_WARN, "disk_low_hand_over", "to=%llu",
-                (unsigned long long)server_number(successor));
-    replica_step_zab(
-        r, &(struct zab_input){.type = ZAB_IN_RESIGN, .peer_id = successor});
 }
 
 bool status_must_be_resent(const struct replica *r)
@@ -196,9 +174,7 @@ void status_send_now(struct replica *r)
 
 void status_tick(struct replica *r)
 {
-    if (r->role.leading && r->server.disk_low) {
-        resign_for_full_disk(r);
-    }
+    log_handover(r);
     if (r->service.serving && ++r->status.unread_ticks >= UNREAD_TICKS) {
         r->status.unread_ticks = 0;
         keep_alive_stalled_conns(r);

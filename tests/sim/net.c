@@ -136,7 +136,11 @@ void sim_peer_frame(struct sim *sim, struct wire *wire, unsigned part,
         msg.versions = (struct peer_versions){0};
     }
     if (msg.type == PEER_VOTE && wire->version < PEER_VERSION_CONFIRM) {
-        /* An older release knows nothing of the restart wait. */
+        /* An older release knows nothing of the restart wait or of health. */
+        msg.vote.has_health = false;
+        msg.vote.disk_slow = false;
+        msg.vote.disk_low = false;
+        msg.vote.sync_ms = 0;
         msg.vote.restarted = false;
         msg.vote.ends_wait = 0;
         msg.vote.witnesses = 0;

@@ -50,16 +50,18 @@ static const struct sample samples[] = {
     {.msg = {.type = PEER_VOTE,
              .epoch = 3,
              .zxid = ZXID(3, 17),
-             .vote = {2, 4, PEER_FOLLOWING, false, false, 0, 0, false, false,
-                      0}}},
+             .vote = {.candidate = 2, .round = 4, .state = PEER_FOLLOWING}}},
     {.msg = {.type = PEER_VOTE,
              .epoch = 4,
-             .vote = {2, 4, PEER_LEADING, false, true, 0, 0, false, false, 0}}},
+             .vote = {.candidate = 2,
+                      .round = 4,
+                      .state = PEER_LEADING,
+                      .no_log = true}}},
     {.msg = {.type = PEER_VOTE,
              .epoch = MAX32,
              .zxid = MAX64,
              .vote = {MAX64, MAX64, PEER_ESTABLISHED, true, true, MAX64, MAX64,
-                      true, true, MAX64}}},
+                      true, true, MAX64, true, true, true, MAX32}}},
     {.msg = {.type = PEER_FOLLOWER_INFO}},
     {.msg = {.type = PEER_FOLLOWER_INFO,
              .epoch = MAX32,
@@ -235,7 +237,11 @@ static bool zabs_are_equal(const struct peer_msg *a, const struct peer_msg *b)
                    a->vote.data == b->vote.data &&
                    a->vote.restarted == b->vote.restarted &&
                    a->vote.ends_wait == b->vote.ends_wait &&
-                   a->vote.witnesses == b->vote.witnesses;
+                   a->vote.witnesses == b->vote.witnesses &&
+                   a->vote.has_health == b->vote.has_health &&
+                   a->vote.disk_slow == b->vote.disk_slow &&
+                   a->vote.disk_low == b->vote.disk_low &&
+                   a->vote.sync_ms == b->vote.sync_ms;
         case PEER_FOLLOWER_INFO:
             return a->follower_info.voting == b->follower_info.voting &&
                    a->follower_info.epoch_current ==

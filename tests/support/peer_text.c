@@ -51,6 +51,11 @@ static void put_vote(struct line *line, const struct peer_msg *msg)
     if (msg->vote.witnesses != 0) {
         line_printf(line, " witnesses=%" PRIx64, msg->vote.witnesses);
     }
+    line_printf(line, "%s%s", msg->vote.disk_slow ? " disk-slow" : "",
+                msg->vote.disk_low ? " disk-low" : "");
+    if (msg->vote.sync_ms != 0) {
+        line_printf(line, " sync=%" PRIu32 "ms", msg->vote.sync_ms);
+    }
 }
 
 static void put_zabs(struct line *line, const struct peer_msg *msg)

@@ -147,6 +147,9 @@ size_t zab_input_format(const struct zab_input *in, char *text, size_t size)
         case ZAB_IN_LOST_TXNS:
             line_printf(&line, "lost-txns %" PRIu64, in->peer_id);
             break;
+        case ZAB_IN_DISK_SPACE:
+            line_printf(&line, "disk-space%s", in->disk_low ? " low" : "");
+            break;
         case ZAB_IN_DIVERGED:
             line_printf(&line, "diverged");
             break;

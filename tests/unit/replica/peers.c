@@ -40,6 +40,10 @@ static void say_vote(struct peers *peers, uint64_t from)
 
     msg.vote.recovering = false;
     msg.vote.no_log = false;
+    msg.vote.has_health = peers->peer[from].has_health;
+    msg.vote.disk_low = peers->peer[from].disk_low;
+    msg.vote.disk_slow = false;
+    msg.vote.sync_ms = 0;
     msg.vote.data = msg.vote.members == 0 ? 0 : peers->peer[from].data;
     if (peers->leaderless) {
         /* They look, and have not heard of one another. */

@@ -27,6 +27,7 @@ struct peer {
     bool up;      /* its quorum link: the replica has not dropped it */
     bool synced;  /* UP_TO_DATE was sent, by it or to it */
     bool mute;    /* it hears and does not answer */
+    bool has_health, disk_low; /* as in the server's VOTE */
 };
 
 struct peers {

@@ -634,14 +634,26 @@ static void say_disk(bool low)
     rig_step(rig, &space);
 }
 
+/* Makes both followers report their health, with a full disk on `low`. */
+static void vote_with_low_disk(uint64_t low)
+{
+    for (uint64_t id = 2; id <= 3; id++) {
+        peers.peer[id].has_health = true;
+        peers.peer[id].disk_low = id == low;
+    }
+    peers_vote(&peers);
+    peers_settle(&peers);
+}
+
 Test(replica_sessions, a_leader_with_a_full_disk_hands_over_to_one_with_room)
 {
     peers_lead(&peers);
-    say_status(2, 0, true);
     say_disk(true);
+    peers_pass(&peers, 9000); /* the followers' health is unknown */
+    vote_with_low_disk(2);
     peers_pass(&peers, 9000); /* server 3 is no quorum */
     cr_expect_eq(peers.last[PEER_RESIGN].type, 0);
-    say_status(2, 0, false);
+    vote_with_low_disk(0);
     peers_pass(&peers, 500);
     rig_expect_log(rig, "disk_low_hand_over to=2");
     cr_expect_eq(peers.last[PEER_RESIGN].type, PEER_RESIGN);
@@ -652,12 +664,11 @@ Test(replica_sessions, a_handover_that_meets_an_epoch_change_completes)
     struct zab_input raise = {.type = ZAB_IN_RAISE, .epoch = 100};
 
     peers_lead(&peers);
-    peers_pass(&peers, 6000);
+    vote_with_low_disk(0);
     rig->replica->out = &rig->effects;
     replica_step_zab(rig->replica, &raise);
     say_disk(true);
-    rig_tick(rig, 0);
-    rig_expect_log(rig, "disk_low_hand_over to=2");
     peers_pass(&peers, 1000);
+    rig_expect_log(rig, "disk_low_hand_over to=2");
     cr_expect_eq(peers.last[PEER_RESIGN].type, PEER_RESIGN);
 }

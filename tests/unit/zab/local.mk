@@ -18,6 +18,7 @@ tests_unit_zab_SOURCES = \
 	tests/unit/zab/test_election.c \
 	tests/unit/zab/test_election_members.c \
 	tests/unit/zab/test_follower.c \
+	tests/unit/zab/test_health.c \
 	tests/unit/zab/test_proposal_cache.c \
 	tests/unit/zab/test_hostile.c \
 	tests/unit/zab/test_leader.c \

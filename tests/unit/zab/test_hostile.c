@@ -218,6 +218,10 @@ static void fill(struct peer_msg *msg, const struct peer_msg *said,
             msg->vote.state = (enum peer_state)below(6);
             msg->vote.recovering = below(2) == 0;
             msg->vote.no_log = below(2) == 0;
+            msg->vote.has_health = below(4) != 0;
+            msg->vote.disk_slow = below(4) == 0;
+            msg->vote.disk_low = below(4) == 0;
+            msg->vote.sync_ms = below(4) == 0 ? UINT32_MAX >> below(32) : 0;
             break;
         case PEER_FOLLOWER_INFO:
             msg->follower_info.voting = below(4) != 0;

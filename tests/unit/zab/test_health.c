@@ -1,0 +1,337 @@
+/* Tests how ensembles react to slow, frozen and full disks. */
+#include <criterion/criterion.h>
+
+#include "tests/unit/zab/net_internal.h"
+
+#define SECOND 50U /* in ticks */
+#define FROZEN UINT32_MAX
+#define SEEDS 8
+
+static struct net net;
+/* The duration of each server's syncs, and the age of its current sync. */
+static uint32_t sync_ticks[NET_SERVERS_MAX + 1], ages[NET_SERVERS_MAX + 1];
+
+/* Starts an ensemble and returns its leader. */
+static unsigned start(unsigned voters, uint64_t seed)
+{
+    net_init(&net, &(struct net_options){.seed = seed, .voters = voters});
+    for (unsigned id = 1; id <= net.count; id++) {
+        net.servers[id].config.ticks_init_max = 20 * SECOND;
+        net.servers[id].config.ticks_disk_max = 10 * SECOND;
+        sync_ticks[id] = ages[id] = 0;
+    }
+    net_start_all(&net);
+    net_run_until(&net, net_all_serve, 100);
+    return net_leader(&net);
+}
+
+static void set_sync_time(unsigned id, uint32_t ticks)
+{
+    sync_ticks[id] = ticks;
+    net.servers[id].disk_held = ticks != 0;
+}
+
+static void set_all_sync_times(uint32_t ticks)
+{
+    for (unsigned id = 1; id <= net.count; id++) {
+        set_sync_time(id, ticks);
+    }
+}
+
+static void set_low(unsigned id, bool low)
+{
+    net_input(&net, id,
+              &(struct zab_input){.type = ZAB_IN_DISK_SPACE, .disk_low = low});
+}
+
+/* Runs the ensemble, with a write at the given interval unless that is 0. */
+static void run(unsigned ticks, unsigned write_every)
+{
+    for (unsigned tick = 0; tick < ticks; tick++) {
+        if (write_every != 0 && tick % write_every == 0 &&
+            net_leader(&net) != 0) {
+            (void)net_propose(&net, net_leader(&net));
+        }
+        net_run(&net, 1);
+        for (unsigned id = 1; id <= net.count; id++) {
+            struct net_server *server = &net.servers[id];
+
+            ages[id] = fake_disk_waiting(server->disk) > 0 ? ages[id] + 1 : 0;
+            if (server->disk_held && ages[id] >= sync_ticks[id]) {
+                ages[id] = 0;
+                server->disk_held = false;
+                net_settle(&net);
+                server->disk_held = true;
+            }
+        }
+    }
+}
+
+/* Checks that a write is committed without waiting for any slow disk. */
+static void expect_fast_write(void)
+{
+    unsigned leader = net_leader(&net);
+    zxid_t zxid;
+
+    cr_assert_neq(leader, 0);
+    zxid = net_propose(&net, leader);
+    net_settle(&net);
+    cr_assert(net_has_delivered(&net, leader, zxid));
+}
+
+static void finish(void)
+{
+    set_all_sync_times(0);
+    net_run_until(&net, net_all_equal, 5 * SECOND);
+    net_finish(&net);
+}
+
+Test(zab_health, the_estimate_includes_the_current_sync)
+{
+    unsigned id = start(1, 1);
+    const struct zab *zab = net.servers[id].zab;
+
+    run(SECOND, 1);
+    cr_expect_eq(zab_sync_latency_ms(zab), 0);
+    set_sync_time(id, 6);
+    run(20, 10);
+    cr_expect_eq(zab_sync_latency_ms(zab), 100);
+    cr_expect_not(zab_disk_is_slow(zab));
+    run(10, 10);
+    cr_expect(zab_disk_is_slow(zab));
+    run(61 * SECOND, 0);
+    cr_expect_eq(zab_sync_latency_ms(zab), 0);
+    cr_expect_not(zab_disk_is_slow(zab));
+    set_sync_time(id, FROZEN);
+    run(2 * SECOND + 1, 1);
+    cr_expect_eq(zab_sync_latency_ms(zab), 2000);
+    cr_expect(zab_disk_is_slow(zab));
+    finish();
+}
+
+Test(zab_health, one_slow_disk_moves_the_leader_at_most_once)
+{
+    static const uint32_t times[] = {3, 5, 45, SECOND + 5, 8 * SECOND, FROZEN};
+
+    for (unsigned i = 0; i < 6 * 3; i++) {
+        unsigned leader = start(3, i), slow = 1 + i % 3;
+
+        set_sync_time(slow, times[i / 3]);
+        run(7 * SECOND, 10);
+        expect_fast_write();
+        run(30 * SECOND, 10);
+        expect_fast_write();
+        cr_expect_eq(net.reigns_count, slow == leader ? 2 : 1);
+        finish();
+    }
+}
+
+Test(zab_health, a_frozen_leader_hands_over_without_further_writes)
+{
+    unsigned old = start(3, 1);
+    zxid_t zxid;
+
+    set_sync_time(old, FROZEN);
+    zxid = net_propose(&net, old);
+    run(4 * SECOND, 0);
+    cr_assert_neq(net_leader(&net), old);
+    cr_expect(net_has_delivered(&net, net_leader(&net), zxid));
+    cr_expect_eq(net_marks(&net, ZAB_MARK_SUCCESSOR), 1);
+    finish();
+}
+
+Test(zab_health, occasional_slow_syncs_do_not_move_the_leader)
+{
+    unsigned leader = start(3, 1);
+
+    for (unsigned i = 0; i < 5; i++) {
+        set_sync_time(leader, 2 * SECOND);
+        run(10 * SECOND, 10 * SECOND);
+        set_sync_time(leader, 0);
+        run(SECOND, SECOND);
+    }
+    cr_expect_eq(net.reigns_count, 1);
+    finish();
+}
+
+Test(zab_health, the_leader_stays_if_all_disks_are_slow)
+{
+    start(3, 1);
+    for (uint32_t ticks = 5; ticks <= 8 * SECOND; ticks *= 3) {
+        /* The leader's disk is the slowest, but not by much. */
+        for (unsigned id = 1; id <= 3; id++) {
+            set_sync_time(id, net_role(&net, id) == ZAB_LEADING ? 2 * ticks
+                                                                : ticks);
+        }
+        run(30 * SECOND, 10);
+        cr_assert(net_all_serve(&net));
+    }
+    set_all_sync_times(0);
+    run(10 * SECOND, 10);
+    cr_expect_eq(net.reigns_count, 1);
+    finish();
+}
+
+Test(zab_health, the_leader_stays_if_all_disks_freeze_after_the_acks)
+{
+    unsigned leader = start(3, 1);
+
+    set_sync_time(leader, FROZEN);
+    cr_assert_neq(net_propose(&net, leader), 0);
+    net_settle(&net);
+    set_all_sync_times(FROZEN);
+    run(60 * SECOND, 0);
+    cr_assert(net_all_serve(&net));
+    set_all_sync_times(0);
+    run(5 * SECOND, 0);
+    run(5 * SECOND, 10);
+    cr_expect_eq(net.reigns_count, 1);
+    finish();
+}
+
+Test(zab_health, the_leader_stays_if_the_faster_servers_are_no_quorum)
+{
+    unsigned leader = start(3, 1);
+
+    net_crash(&net, leader % 3 + 1);
+    set_sync_time(leader, FROZEN);
+    run(30 * SECOND, 10);
+    cr_expect_eq(net_role(&net, leader), ZAB_LEADING);
+    cr_expect_eq(net.reigns_count, 1);
+    finish();
+}
+
+Test(zab_health, a_leader_is_elected_although_all_disks_are_slow)
+{
+    unsigned old = start(3, 1);
+
+    set_all_sync_times(4 * SECOND);
+    run(5 * SECOND, 10);
+    net_crash(&net, old);
+    run(30 * SECOND, 0);
+    cr_expect(net_all_serve(&net));
+    finish();
+}
+
+Test(zab_health, transfers_back_off_if_every_leader_becomes_slow)
+{
+    start(3, 1);
+    for (unsigned i = 0; i < 300; i++) {
+        for (unsigned id = 1; id <= 3; id++) {
+            set_sync_time(id, net_role(&net, id) == ZAB_LEADING ? 10 : 0);
+        }
+        run(SECOND, SECOND / 2);
+    }
+    /* Without the backoff, there would be a transfer every few seconds. */
+    cr_expect_gt(net.reigns_count, 3);
+    cr_expect_lt(net.reigns_count, 22);
+    finish();
+}
+
+Test(zab_health, a_follower_with_a_frozen_disk_stops_serving)
+{
+    unsigned follower = start(3, 1) % 3 + 1;
+
+    set_sync_time(follower, FROZEN);
+    run(9 * SECOND, 10);
+    cr_expect(net_serving(&net, follower));
+    run(2 * SECOND, 10);
+    cr_expect_str_eq(zab_phase_name(net.servers[follower].zab), "election");
+    finish();
+}
+
+Test(zab_health, an_election_prefers_a_healthy_server)
+{
+    for (unsigned i = 0; i < 2 * SEEDS; i++) {
+        unsigned old = start(5, i), unhealthy = old == 5 ? 4 : 5;
+
+        if (i % 2 == 0) {
+            set_low(unhealthy, true);
+        } else {
+            set_sync_time(unhealthy, 5);
+        }
+        run(SECOND, 10);
+        net_crash(&net, old);
+        run(SECOND, 0);
+        cr_expect_eq(net.reigns_count, 2);
+        cr_expect_neq(net.reigns[1].leader, unhealthy);
+        finish();
+    }
+}
+
+/* Crashes the leader after a proposal that has reached only one follower. */
+static zxid_t crash_after_proposal(unsigned leader, unsigned follower)
+{
+    zxid_t zxid;
+
+    for (unsigned id = 1; id <= net.count; id++) {
+        if (id != leader && id != follower) {
+            net_hold(&net, leader, id, true);
+        }
+    }
+    zxid = net_propose(&net, leader);
+    net_settle(&net);
+    net_crash(&net, leader);
+    return zxid;
+}
+
+Test(zab_health, a_full_server_with_the_longest_log_wins_and_hands_over)
+{
+    for (unsigned seed = 0; seed < SEEDS; seed++) {
+        unsigned old = start(5, seed), low = old % 5 + 1;
+        zxid_t zxid;
+
+        set_low(low, true);
+        zxid = crash_after_proposal(old, low);
+        for (unsigned tick = 0; tick < SECOND; tick++) {
+            net_tick(&net);
+            while (net_step(&net)) {
+                cr_assert_not(zab_can_propose(net.servers[low].zab));
+            }
+        }
+        cr_assert_eq(net.reigns_count, 3);
+        cr_expect_eq(net.reigns[1].leader, low);
+        cr_expect(net_has_delivered(&net, net_leader(&net), zxid));
+        net_finish(&net);
+    }
+}
+
+Test(zab_health, a_frozen_server_with_the_longest_log_abstains)
+{
+    unsigned old = start(5, 1), frozen = old % 5 + 1;
+    zxid_t zxid;
+
+    expect_fast_write();
+    set_sync_time(frozen, FROZEN);
+    zxid = crash_after_proposal(old, frozen);
+    net_forget_events(&net);
+    run(5 * SECOND, 0);
+    cr_expect_gt(net_count(&net, NET_SAID, frozen, PEER_NEW_EPOCH), 0);
+    /* The server never votes for a candidate with an older history. */
+    for (size_t i = 0; i < net.events_count; i++) {
+        const struct net_event *event = &net.events[i];
+
+        if (event->what == NET_SAID && event->server == frozen &&
+            event->type == PEER_VOTE && event->zxid != 0) {
+            cr_expect_eq(event->zxid, zxid);
+        }
+    }
+    expect_fast_write();
+    finish();
+}
+
+Test(zab_health, a_full_leader_hands_over_only_to_a_quorum_with_space)
+{
+    unsigned old = start(3, 1), other = old % 3 + 1;
+
+    set_low(other, true);
+    net_settle(&net);
+    set_low(old, true);
+    run(10 * SECOND, 10);
+    cr_expect_eq(net.reigns_count, 1);
+    set_low(other, false);
+    run(10 * SECOND, 10);
+    cr_expect_eq(net.reigns_count, 2);
+    cr_expect_neq(net_leader(&net), old);
+    finish();
+}
