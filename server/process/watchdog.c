@@ -49,6 +49,7 @@ struct thread_state {
     bool known;    /* false if /proc cannot be read */
     bool runnable; /* the thread is running or is waiting for a CPU */
     int64_t cpu_ms;
+    bool in_io; /* the thread is in an uninterruptible wait, as for a disk */
 };
 
 /* How a thread has spent the time since its last progress. The times advance
@@ -63,6 +64,7 @@ struct stall {
 
 struct watched_thread {
     const char *name;
+    bool uses_disk; /* a stall is attributed to the disk */
     struct progress_sample seen;
     struct stall stall;
 };
@@ -122,6 +124,7 @@ static struct thread_state read_thread_state(int tid)
     at = strrchr(text, ')'); /* the state follows the thread's name */
     at = at != NULL ? strchr(at, ' ') : NULL;
     state.runnable = at != NULL && at[1] == 'R';
+    state.in_io = at != NULL && at[1] == 'D';
     for (int i = 0; at != NULL && i < STATE_TO_UTIME; i++) {
         at = strchr(at + 1, ' ');
     }
@@ -168,15 +171,19 @@ static const char *describe_stall(const struct stall *stall)
 static void report_stall(struct watchdog *watchdog,
                          struct watched_thread *watched)
 {
+    /* A restart does not cure a blocked disk, and all servers may share it. */
+    bool fatal =
+        watchdog->fatal && !watched->uses_disk && !watched->stall.last.in_io;
+
     if (watched == &watchdog->loop_watched) {
         crash_record_set_hung(true);
     }
-    log_event(watchdog->fatal ? LOG_ERROR : LOG_WARN, "stalled",
+    log_event(fatal ? LOG_ERROR : LOG_WARN, "stalled",
               "what=%s ms=%lld state=%s", watched->name,
               (long long)watchdog->limit_ms, describe_stall(&watched->stall));
     watched->stall = (struct stall){.reported = true};
     (void)atomic_fetch_add(&watchdog->stalls, 1);
-    if (watchdog->fatal) {
+    if (fatal) {
         log_flush();
         abort();
     }
@@ -340,7 +347,9 @@ struct watchdog *watchdog_start(struct disk *disk,
     watchdog->fatal = fatal;
     watchdog->loop_watched.name = "loop";
     watchdog->disk_watched[DISK_LOG].name = "disk";
+    watchdog->disk_watched[DISK_LOG].uses_disk = true;
     watchdog->disk_watched[DISK_CHECKPOINT].name = "checkpoint";
+    watchdog->disk_watched[DISK_CHECKPOINT].uses_disk = true;
     CHECK(pthread_mutex_init(&watchdog->mutex, NULL) == 0);
     CHECK(portable_cond_init_monotonic(&watchdog->stop) == 0);
     thread_start(&watchdog->thread, watchdog_thread_main, watchdog);

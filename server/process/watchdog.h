@@ -5,6 +5,8 @@
  * its sessions and links without doing any work. The watchdog therefore logs
  * the stall and calls abort(). No other server can take over from a standalone
  * server, so there the watchdog only logs the stall, once per timeout period.
+ * The same applies on every server to a thread that waits for the disk, because
+ * zab/ decides whether another server would do better.
  *
  * A thread is hung if it is blocked, or spins, for the whole timeout without
  * making progress. The event loop makes progress when it completes a wake-up or
@@ -32,9 +34,10 @@ struct disk;
 struct thread_pulse;
 
 /* Starts the watchdog. Call this function on the event loop thread. limit_ms is
- * the timeout and must be at least 10. If fatal is true, a stall aborts the
- * process. loop_work counts the work of the event loop, and must remain valid
- * until watchdog_stop(). disk may be NULL in tests. */
+ * the timeout and must be at least 10. If fatal is true, a stall that is not
+ * caused by the disk aborts the process. loop_work counts the work of the event
+ * loop, and must remain valid until watchdog_stop(). disk may be NULL in tests.
+ */
 struct watchdog *watchdog_start(struct disk *disk,
                                 const struct budget *loop_work,
                                 int64_t limit_ms, bool fatal);

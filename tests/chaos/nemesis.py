@@ -477,19 +477,12 @@ class Nemesis(member_faults.Members):
         yield max(fault.seconds, 2)
 
     def do_disk_hangs(self, fault, node):
-        """Behind 5 s corrald's watchdog ends it: test_links.py sees to that.
-        Here it does so only where this schedule came late to its next step."""
-        start = time.monotonic()
         node.disk.hold_syncs(True)
         yield min(fault.seconds, HANG_S_MAX)
         node.disk.hold_syncs(False)
-        held_s = time.monotonic() - start
-        yield STEP_S  # an end that has begun
+        yield STEP_S
         if not node.member.alive():
-            late = held_s > HANG_S_MAX + 0.5
-            yield from self.ended(
-                node, EXIT_S, 'after its disk hung for %.1f s' % held_s,
-                (-signal.SIGABRT, ) if late else ())
+            yield from self.ended(node, EXIT_S, 'after its disk hung', ())
             node.start()
 
     def do_disk_full(self, fault, node):

@@ -2,8 +2,9 @@
  * plain program, because Criterion cannot run under TSan.
  *
  * A blocked or spinning thread must abort an ensemble member, and must only be
- * logged on a standalone server. A busy or starved thread and a stopped process
- * must not be treated as hung, unless one wake-up never ends. */
+ * logged on a standalone server or if the thread waits for the disk. A busy or
+ * starved thread and a stopped process must not be treated as hung, unless one
+ * wake-up never ends. */
 #include <fcntl.h>
 #include <pthread.h>
 #include <sched.h>
@@ -160,11 +161,39 @@ static void begin(void *(*work)(void *), pthread_t *thread)
 /* What other threads write, such as the log, does not excuse it. */
 static void hang_on_the_disk(void)
 {
+    struct watchdog *watchdog;
     pthread_t thread, other;
 
     begin(hang, &thread);
     CHECK(pthread_create(&other, NULL, work_beside, NULL) == 0);
-    run_loop(start(true), 60000);
+    watchdog = start(true);
+    for (int64_t end = clock_monotonic_ms() + 60000;
+         watchdog_stall_count(watchdog) == 0;) {
+        CHECK(clock_monotonic_ms() < end);
+        run_loop(watchdog, LIMIT_MS / 10);
+    }
+    watchdog_stop(watchdog);
+}
+
+static int wait_for_stall(void *watchdog)
+{
+    for (int i = 0; i < 12000 && watchdog_stall_count(watchdog) == 0; i++) {
+        rest();
+    }
+    return 0;
+}
+
+/* A thread that waits for a CLONE_VFORK child is in the same uninterruptible
+ * state as a thread that waits for a disk. */
+static void block_the_loop_in_the_kernel(void)
+{
+    static _Alignas(16) char stack[256 * 1024];
+    struct watchdog *watchdog = start(true);
+
+    CHECK(clone(wait_for_stall, stack + sizeof(stack), CLONE_VM | CLONE_VFORK,
+                watchdog) > 0);
+    CHECK(watchdog_stall_count(watchdog) > 0);
+    watchdog_stop(watchdog);
 }
 
 static void busy_with(void *(*work)(void *))
@@ -175,6 +204,7 @@ static void busy_with(void *(*work)(void *))
     begin(work, &thread);
     watchdog = start(true);
     run_loop(watchdog, 4 * LIMIT_MS);
+    CHECK(watchdog_stall_count(watchdog) == 0);
     watchdog_stop(watchdog);
     done = true;
     CHECK(pthread_join(thread, NULL) == 0);
@@ -353,7 +383,8 @@ int main(void)
 {
     /* Forks come before any thread. */
     CHECK(ended_by(stand_still) == SIGABRT);
-    CHECK(ended_by(hang_on_the_disk) == SIGABRT);
+    CHECK(ended_by(hang_on_the_disk) == 0);
+    CHECK(ended_by(block_the_loop_in_the_kernel) == 0);
     CHECK(ended_by(go_on) == 0);
     CHECK(ended_by(write_slowly) == 0);
     CHECK(ended_by(compute_for_long) == 0);

@@ -75,7 +75,7 @@ def doubts_itself(server, shim):
     conn.close()
 
 
-def a_hanging_disk_ends_a_member():
+def a_member_with_a_hanging_disk_yields():
     with Ensemble(servers=3, config='tickTime=1000\nsyncLimit=5\n') as e:
         shims = {}
         for s in e.servers:
@@ -94,19 +94,42 @@ def a_hanging_disk_ends_a_member():
         led = time.monotonic() - began
         assert zkwire.open_session(new.address).ask(
             'setData', path='/x', data=b'2', version=-1).err == 0
-        status = old.wait_exit(4 * STALL_S)
-        ended = time.monotonic() - began
-        assert status == -signal.SIGABRT, status
+        old.wait_log('event=disk_slow_hand_over to=%d' % new.id)
+        assert 'disk_slow\t1\n' in old.word('hlth')
         # A periodic checkpoint can be the first to block in a sync.
-        assert re.search('event=stalled what=(disk|checkpoint)',
-                         old.log_text())
-        assert ended > STALL_S - 1, ended
+        wait_for(lambda: re.search('event=stalled what=(disk|checkpoint)',
+                                   old.log_text()), 'a warning', 60)
         shims[old.id].hold_syncs(False)
-        old.start()
         old.wait_serving()
+        assert e.leader() is new
         for shim in shims.values():
             shim.close()
-        return 'another led after %.1f s, it ended after %.1f s' % (led, ended)
+        return 'another led after %.1f s' % led
+
+
+def a_freeze_of_all_disks_keeps_the_leader():
+    with Ensemble(servers=3, config='tickTime=1000\nsyncLimit=5\n') as e:
+        shims = [ShimDisk(SHIM, s.data_dir, power=False) for s in e.servers]
+        for s, shim in zip(e.servers, shims):
+            s.env = shim.env
+        e.start()
+        e.wait_serving()
+        leader = e.leader()
+        conn = zkwire.open_session(leader.address)
+        conn.must('create', path='/x', data=b'')
+        role_changes = leader.log_text().count('event=role')
+        for shim in shims:
+            shim.hold_syncs(True)
+        conn.send_request(77, 'setData', path='/x', data=b'1', version=-1)
+        for s in e.servers:
+            s.wait_log('event=stalled', 60)
+        for shim in shims:
+            shim.hold_syncs(False)
+        assert conn.read_frame()
+        assert all(s.alive() for s in e.servers)
+        assert leader.log_text().count('event=role') == role_changes
+        for shim in shims:
+            shim.close()
 
 
 def a_hanging_disk_does_not_end_a_lone_server():
@@ -175,7 +198,8 @@ def a_second_signal_ends_at_once():
         return '%.0f ms' % (twice * 1000)
 
 
-TESTS = (thawed_leader_is_not_stale, a_hanging_disk_ends_a_member,
+TESTS = (thawed_leader_is_not_stale, a_member_with_a_hanging_disk_yields,
+         a_freeze_of_all_disks_keeps_the_leader,
          a_hanging_disk_does_not_end_a_lone_server,
          a_slow_disk_that_moves_ends_nobody,
          a_second_signal_ends_at_once)
