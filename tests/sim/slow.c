@@ -67,9 +67,10 @@ void slow_adjust_options(struct sim_options *options)
 
 void slow_adjust_config(struct replica_config *config)
 {
-    /* These are corrald's defaults. */
+    /* These values result from ZooKeeper's sample configuration. */
     config->zab.ticks_init_max = 1000;
-    config->zab.ticks_sync_max = 500;
+    config->zab.ticks_sync_max = 100;
+    config->zab.ticks_disk_max = 500;
     config->zab.ticks_restart_wait = 1000;
 }
 
