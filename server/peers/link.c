@@ -431,6 +431,10 @@ void peer_link_close(struct peer_conn *conn)
 {
     struct net_peer *net = conn->net;
 
+    if (conn->stage == PEER_UP && conn->link == PEER_LINK_ELECTION) {
+        prepare_reset(conn);
+        peer_link_set_stage(conn, PEER_BROKEN);
+    }
     if (conn->stage == PEER_BROKEN || conn->send_blocked) {
         peer_link_free(conn);
         return;

@@ -526,6 +526,17 @@ Test(net_peer, a_running_server_resets_a_failed_election_link)
     (void)close(fd);
 }
 
+Test(net_peer, dropping_an_election_link_is_no_evidence_of_an_exit)
+{
+    struct loop *one = serve(1), *two = serve(2);
+
+    RIG_UNTIL(&rig, rig_told(one, UP, PEER_LINK_ELECTION, 2) == 1 &&
+                        rig_told(two, UP, PEER_LINK_ELECTION, 1) == 1);
+    net_peer_drop(one->net, PEER_LINK_ELECTION, bit(2), "a test");
+    RIG_UNTIL(&rig, rig_told(two, DOWN, PEER_LINK_ELECTION, 1) == 1);
+    cr_assert_not(last(two)->closed_by_peer);
+}
+
 static void breaks_on(const void *bytes, size_t size)
 {
     struct loop *one = serve(1);
