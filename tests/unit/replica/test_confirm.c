@@ -3,6 +3,7 @@
 #include <criterion/criterion.h>
 
 #include "base/bytes.h"
+#include "replica/replica_internal.h"
 #include "tests/unit/replica/peers.h"
 
 #define ATTACHMENT UINT64_C(100)
