@@ -283,6 +283,23 @@ static bool connected_voters_hold_commits(const struct zab *zab,
     return quorum_reached(&zab->quorum, holders & connected);
 }
 
+/* Returns the peers that neither vote nor follow us, for example because their
+ * disks hang. These peers cannot help us to commit anything. */
+static uint64_t abstaining_peers(const struct zab *zab)
+{
+    uint64_t found = 0;
+
+    for (size_t i = 0; i < zab->peers_count; i++) {
+        const struct zab_peer *peer = &zab->peers[i];
+
+        if (peer->known && peer->vote.candidate == 0 &&
+            !peer->up[PEER_LINK_LEADER] && !peer->up[PEER_LINK_LEARNER]) {
+            found |= zab_bit(i);
+        }
+    }
+    return found;
+}
+
 /* Updates our witnesses, which are the voters that we can reach. A voter that
  * has disconnected remains a witness for as long as it may hold the only other
  * copy of a committed transaction. */
@@ -373,7 +390,7 @@ void restart_wait_update(struct zab *zab)
         zab->restart.expired = false;
         zab->restart.absent = 0;
     }
-    update_witnesses(zab, connected);
+    update_witnesses(zab, connected & ~abstaining_peers(zab));
     update_evidence(zab);
 }
 

@@ -202,6 +202,23 @@ Test(zab_restart_wait, a_restart_with_one_voter_down_does_not_wait)
     }
 }
 
+Test(zab_restart_wait, a_voter_whose_disk_hangs_is_as_good_as_down)
+{
+    begin(3);
+    net.servers[third].disk_held = true;
+    for (unsigned ticks = 0; net_serving(&net, third); ticks++) {
+        cr_assert_lt(ticks, 10 * WAIT);
+        (void)net_propose(&net, leader);
+        net_run(&net, 10);
+    }
+    stop(follower);
+    net_start(&net, follower);
+    net_run(&net, ELECTION);
+    cr_assert(net_serving(&net, follower));
+    net.servers[third].disk_held = false;
+    finish();
+}
+
 Test(zab_restart_wait, a_voter_that_kept_running_repairs_an_old_disk)
 {
     begin(3);
