@@ -262,10 +262,11 @@ static void handle_tick(struct replica *r, const struct replica_input *input)
     uint32_t missed = input->ticks_late + input->ticks_suspended;
 
     replica_step_zab(r,
-                     &(struct zab_input){.type = ZAB_IN_TICK,
-                                         .ticks_late = missed,
-                                         .ticks_round_trip =
-                                             input->round_trip_ms / TICK_MS});
+                     &(struct zab_input){
+                         .type = ZAB_IN_TICK,
+                         .ticks_late = missed,
+                         .checkpoint_blocked = input->checkpoint_blocked,
+                         .ticks_round_trip = input->round_trip_ms / TICK_MS});
     expire_extend_after_stall(r, input->ticks_late);
     local_sessions_tick(r, input->ticks_late);
     scheduler_tick(r);

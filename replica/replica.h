@@ -178,6 +178,7 @@ struct replica_input {
     /* For REPLICA_TICK, the longest round-trip time to a connected voter, or 0
      * if unknown. */
     uint32_t round_trip_ms;
+    bool checkpoint_blocked; /* For REPLICA_TICK, as in struct zab_input. */
     /* For REPLICA_PEER_UP of a learner, the host name by which it knows this
      * server, or absent. Borrowed. */
     struct slice called;

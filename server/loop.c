@@ -246,6 +246,7 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
     (void)what;
     detect_suspend(loop, now_ms);
     input.ticks_suspended = take_suspended_ticks(loop);
+    input.checkpoint_blocked = watchdog_checkpoint_is_blocked(loop->watchdog);
     input.round_trip_ms = net_peer_round_trip_ms(loop->peers);
     if (now_ms >= loop->suspend.tick_due_ms + TICK_MS) {
         input.ticks_late =

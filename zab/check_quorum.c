@@ -107,7 +107,7 @@ const char *leader_step_down_reason(struct zab *zab)
     }
     /* An established leader normally transfers leadership sooner. However, the
      * learners may be unable to synchronize from a disk that hangs. */
-    if (leads ? health_disk_has_failed(zab) : health_abandon_epoch(zab)) {
+    if (health_disk_has_failed(zab) || (!leads && health_abandon_epoch(zab))) {
         return "the local disk is not responding";
     }
     if (leads || waits_only_for_own_disk(zab)) {

@@ -34,12 +34,17 @@
 
 /* Returns the time for which the current sync has certainly been running, or 0
  * if the log is idle. The first tick does not count, because even the shortest
- * sync can span a tick. */
+ * sync can span a tick. A blocked checkpoint thread counts like a sync, because
+ * the server soon stops applying transactions without that thread. */
 static uint32_t current_sync_ms(const struct zab *zab)
 {
-    uint64_t ticks = zab->ticks - zab->disk.moved;
+    uint64_t ticks =
+        zab->disk.log_ops.count == 0 ? 0 : zab->ticks - zab->disk.moved;
 
-    if (zab->disk.log_ops.count == 0 || ticks == 0) {
+    if (ticks < zab->health.blocked_ticks) {
+        ticks = zab->health.blocked_ticks;
+    }
+    if (ticks == 0) {
         return 0;
     }
     return ticks > UINT32_MAX / TICK_MS ? UINT32_MAX
@@ -85,6 +90,11 @@ void health_on_sync(struct zab *zab)
 
 /* ---- Exchanging health with the peers */
 
+static bool is_much_faster(uint32_t ms, uint32_t than_ms)
+{
+    return than_ms >= SLOW_MS && ms <= than_ms / FASTER_FACTOR;
+}
+
 static void resend_vote(struct zab *zab)
 {
     for (size_t i = 0; i < zab->peers_count; i++) {
@@ -109,8 +119,10 @@ void health_report(struct zab *zab)
 bool health_on_vote(struct zab *zab, size_t peer, const struct peer_msg *msg)
 {
     struct zab_peer *from = &zab->peers[peer];
-    bool slows_down = msg->vote.sync_ms >= PROBE_MS &&
-                      msg->vote.sync_ms > from->health.sync_ms;
+    bool slows_down =
+        msg->vote.sync_ms >= PROBE_MS &&
+        msg->vote.sync_ms > from->health.sync_ms &&
+        is_much_faster(zab_sync_latency_ms(zab), msg->vote.sync_ms);
 
     from->health = (struct disk_health){.known = msg->vote.has_health,
                                         .slow = msg->vote.disk_slow,
@@ -131,13 +143,16 @@ unsigned health_rank(const struct zab *zab, uint64_t id)
     if (index == SIZE_MAX) {
         return 0;
     }
+    /* All voters must rank the candidates alike, including older releases. */
+    for (size_t i = 0; i < zab->peers_count; i++) {
+        const struct zab_peer *peer = &zab->peers[i];
+
+        if (peer->known && peer->voter && !peer->health.known) {
+            return 0;
+        }
+    }
     return (zab->peers[index].health.low ? 2U : 0U) +
            (zab->peers[index].health.slow ? 1U : 0U);
-}
-
-static bool is_much_faster(uint32_t ms, uint32_t than_ms)
-{
-    return than_ms >= SLOW_MS && ms <= than_ms / FASTER_FACTOR;
 }
 
 /* Returns true if the peer can vote and has reported its health. */
@@ -189,8 +204,14 @@ bool health_disk_is_stalled(const struct zab *zab)
 
 bool health_disk_has_failed(const struct zab *zab)
 {
-    return zab->ticks - zab->disk.moved > zab->config.ticks_disk_max &&
-           health_disk_is_stalled(zab);
+    const struct zab_log_op *oldest = ring_first(&zab->disk.log_ops);
+    /* Storing the epochs takes two syncs. */
+    unsigned syncs = oldest != NULL && oldest->type == STORE_EPOCHS ? 2 : 1;
+
+    /* After a freeze of all disks, one disk may recover slightly later. */
+    return current_sync_ms(zab) / TICK_MS / syncs >=
+               zab->config.ticks_disk_max &&
+           zab->health.stalled_ticks >= SLOWER_TICKS;
 }
 
 /* ---- Giving up leadership */
@@ -309,10 +330,13 @@ void health_on_disk_space(struct zab *zab, bool low)
     health_check_leader(zab);
 }
 
-void health_on_tick(struct zab *zab)
+void health_on_tick(struct zab *zab, bool checkpoint_blocked)
 {
     struct zab_health *health = &zab->health;
 
+    health->blocked_ticks = checkpoint_blocked ? health->blocked_ticks + 1 : 0;
+    health->stalled_ticks =
+        health_disk_is_stalled(zab) ? health->stalled_ticks + 1 : 0;
     if (zab->ticks - health->sampled > FORGET_TICKS) {
         health->sync_ms = 0;
         health->slow_syncs = 0;

@@ -142,10 +142,11 @@ void zab_destroy(struct zab *zab)
     mem_free(zab);
 }
 
-static void on_tick(struct zab *zab, struct zab_effects *effects)
+static void on_tick(struct zab *zab, const struct zab_input *input,
+                    struct zab_effects *effects)
 {
     zab->ticks++;
-    health_on_tick(zab);
+    health_on_tick(zab, input->checkpoint_blocked);
     if (zab->phase == ZAB_PHASE_NEW) {
         if (zab->refusal != NULL) {
             zab_fatal(zab, zab->refusal, effects);
@@ -444,7 +445,7 @@ static void dispatch_input(struct zab *zab, const struct zab_input *input,
         case ZAB_IN_TICK:
             restart_wait_on_late_tick(zab, input->ticks_late);
             zab->timeouts.round_trip = input->ticks_round_trip;
-            on_tick(zab, effects);
+            on_tick(zab, input, effects);
             break;
         case ZAB_IN_MESSAGE:
             on_message(zab, input, effects);

@@ -192,6 +192,9 @@ struct zab_input {
             /* ZAB_IN_TICK: the longest round-trip time to a connected voter, or
              * 0 if unknown. */
             uint32_t ticks_round_trip;
+            /* ZAB_IN_TICK: true if the thread that writes checkpoints and reads
+             * the log is stuck in a disk operation. */
+            bool checkpoint_blocked;
         };
     };
 };

@@ -185,7 +185,7 @@ zxid_t zab_deliverable_zxid(const struct zab *zab);
 /* Measures a sync. Must be called before the completed operation is removed
  * from the queue. */
 void health_on_sync(struct zab *zab);
-void health_on_tick(struct zab *zab);
+void health_on_tick(struct zab *zab, bool checkpoint_blocked);
 /* Includes the current health of our disk in the next VOTE. */
 void health_report(struct zab *zab);
 void health_on_disk_space(struct zab *zab, bool low);
@@ -193,7 +193,7 @@ void health_on_disk_space(struct zab *zab, bool low);
  * test its own disk with zab_probe_disk(). */
 bool health_on_vote(struct zab *zab, size_t peer, const struct peer_msg *msg);
 /* Returns a server's rank among servers with the same history. Lower is better,
- * and a server whose health is unknown ranks as healthy. */
+ * and all ranks are equal while the health of a connected voter is unknown. */
 unsigned health_rank(const struct zab *zab, uint64_t id);
 /* Returns true if our disk has not responded for seconds, while a quorum of
  * other voters is much faster. The server is then not a candidate. */

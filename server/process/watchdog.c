@@ -86,6 +86,7 @@ struct watchdog {
     pthread_cond_t stop;
     bool stopping; /* protected by the mutex */
     atomic_uint_fast64_t loop_moves, stalls;
+    atomic_bool checkpoint_blocked;
     /* Only the watchdog thread uses wakeup, loop_watched and
      * disk_watched. */
     struct stall wakeup; /* the event loop's current wake-up */
@@ -286,6 +287,9 @@ static void check_disk_thread(struct watchdog *watchdog,
         watched->seen = now;
         watched->stall = (struct stall){0};
     }
+    if (thread == DISK_CHECKPOINT) {
+        atomic_store(&watchdog->checkpoint_blocked, watched->stall.reported);
+    }
 }
 
 static void check_all_threads(struct watchdog *watchdog)
@@ -388,6 +392,11 @@ void watchdog_note_loop_progress(struct watchdog *watchdog)
         atomic_fetch_add_explicit(&watchdog->loop_moves, 1,
                                   memory_order_relaxed);
     }
+}
+
+bool watchdog_checkpoint_is_blocked(const struct watchdog *watchdog)
+{
+    return watchdog != NULL && atomic_load(&watchdog->checkpoint_blocked);
 }
 
 uint64_t watchdog_stall_count(const struct watchdog *watchdog)

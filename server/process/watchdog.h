@@ -49,6 +49,9 @@ void watchdog_add_client_thread(struct watchdog *watchdog,
                                 const struct thread_pulse *pulse);
 /* Records that the event loop has completed a wake-up. */
 void watchdog_note_loop_progress(struct watchdog *watchdog); /* accepts NULL */
+/* Returns true from a stall of the checkpoint thread until that thread makes
+ * progress again. watchdog may be NULL. */
+bool watchdog_checkpoint_is_blocked(const struct watchdog *watchdog);
 /* Returns the number of stalls that have been detected. */
 uint64_t watchdog_stall_count(const struct watchdog *watchdog);
 

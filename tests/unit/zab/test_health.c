@@ -189,6 +189,40 @@ Test(zab_health, the_leader_stays_if_all_disks_freeze_after_the_acks)
     finish();
 }
 
+Test(zab_health, the_leader_stays_if_its_disk_is_the_last_to_thaw)
+{
+    unsigned leader = start(3, 1);
+
+    set_all_sync_times(FROZEN);
+    run(30 * SECOND, 10);
+    set_all_sync_times(0);
+    set_sync_time(leader, FROZEN);
+    run(SECOND, 1);
+    set_sync_time(leader, 0);
+    run(10 * SECOND, 10);
+    cr_expect_eq(net.reigns_count, 1);
+    finish();
+}
+
+Test(zab_health, a_leader_with_a_blocked_checkpoint_thread_hands_over)
+{
+    unsigned old = start(3, 1);
+
+    /* Replace the ticks of the leader. */
+    for (unsigned tick = 0; tick < 5 * SECOND; tick++) {
+        net_input(&net, old,
+                  &(struct zab_input){.type = ZAB_IN_TICK,
+                                      .checkpoint_blocked = true});
+        net.servers[old].paused = true;
+        net_tick(&net);
+        net.servers[old].paused = false;
+        net_settle(&net);
+    }
+    cr_expect_neq(net_leader(&net), old);
+    expect_fast_write();
+    finish();
+}
+
 Test(zab_health, the_leader_stays_if_the_faster_servers_are_no_quorum)
 {
     unsigned leader = start(3, 1);
