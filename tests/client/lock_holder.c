@@ -60,7 +60,8 @@ struct contender {
 static struct {
     const char *hosts, *path;
     int id, life, check_ms, attempts;
-    bool keep, calm;
+    bool keep;
+    atomic_bool calm;
     struct event_base *base; /* NULL gives each client its own thread */
 } program = {.check_ms = 10};
 
@@ -128,6 +129,8 @@ static void on_acquired(void *arg, int code)
     struct contender *c = arg;
 
     if (code == CORRAL_OK) {
+        /* Decide first, so that a final "got" is logged after "calm". */
+        c->final = program.calm;
         log_event(c, "got", "\"token\":%" PRId64 ",\"timeout\":%d",
                   corral_claim_token(c->claim), corral_timeout_ms(c->client));
         atomic_store(&c->acquired, true);
@@ -242,7 +245,6 @@ static void step(struct contender *c)
         case WAITING:
             if (atomic_load(&c->acquired)) {
                 c->phase = HOLDING;
-                c->final = program.calm;
                 c->until_us =
                     now_us() + random_us(HOLD_TIMEOUTS_MIN * c->timeout_ms,
                                          HOLD_TIMEOUTS_MAX * c->timeout_ms);
