@@ -317,7 +317,7 @@ def test_forms_in_every_role():
 OWN = re.compile(r'zk_(corral_.*|op_count_.*|data_dir_bytes|log_dir_bytes|'
                  r'bytes_written|disk_.*|checkpoints|slow_steps|long_lists|'
                  r'client_memory_.*|audit_lines_lost|archive_.*|lost_writes|'
-                 r'version|server_state|peer_state)')
+                 r'tree_memory_.*|version|server_state|peer_state)')
 
 
 def compare_metrics(role, ours, theirs):
