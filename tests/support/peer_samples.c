@@ -66,7 +66,7 @@ static const struct sample samples[] = {
     {.msg = {.type = PEER_FOLLOWER_INFO,
              .epoch = MAX32,
              .zxid = MAX64,
-             .follower_info = {true, MAX32, MAX64, true, MAX64, 1}}},
+             .follower_info = {true, MAX32, MAX64, true, MAX64, 1, true}}},
     {.msg = {.type = PEER_NEW_EPOCH}},
     {.msg = {.type = PEER_NEW_EPOCH,
              .epoch = MAX32,
