@@ -86,8 +86,10 @@ static bool predict_rejection(struct replica *r, const struct conn *conn,
     prep_begin(r->prep, &request, &context, r->arena, &txn);
     rejected = prep_continue(r->prep, r->config.slice_units, &result) &&
                is_determined_by_tree(result.code);
+    /* Even a rejection leaves its zxid behind. A learner's next zxid can be
+     * lower, because the log changes while the learner synchronizes. */
+    prep_discard_all_pending(r->prep);
     if (!rejected) {
-        prep_discard_all_pending(r->prep);
         return false;
     }
     *rejection = (struct barrier){.code = result.code};

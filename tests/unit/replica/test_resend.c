@@ -465,6 +465,32 @@ Test(replica_resend, lost_replies_are_reconstructed_before_the_later_commit)
     cr_assert_eq(writes_sent(), 0);
 }
 
+/* The next zxid of a learner can decrease while the learner synchronizes. */
+Test(replica_resend, a_reconstruction_may_be_followed_by_one_at_a_lower_zxid)
+{
+    const struct client_request request = request_delete("/missing", -1);
+    struct replica *r;
+    struct prep_context context;
+    struct prep_result result;
+    struct txn txn;
+
+    follow();
+    send_create("/a/child");
+    txn = send_create("/a");
+    peers_propose(&peers, &txn);
+    rig_settle(rig);
+    peers_forget(&peers);
+    peers_change_leader(&peers, 3);
+    rig_expect(client, "1 create z1 -101\n2 create z2 /a\n");
+
+    r = rig->replica;
+    propose_init_context(r, &(struct origin){0}, &context);
+    context.zxid = 1;
+    prep_begin(r->prep, &request, &context, r->arena, &txn);
+    cr_assert(prep_continue(r->prep, r->config.slice_units, &result));
+    cr_assert_eq(result.code, ZK_NO_NODE);
+}
+
 /* NodeExists would reveal a child of a znode that the client may not access. */
 Test(replica_resend, a_reconstructed_reply_does_not_bypass_an_acl)
 {
