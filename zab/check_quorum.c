@@ -20,7 +20,7 @@ static bool learner_can_vote(const struct zab *zab,
 {
     return learner->sync.voting ||
            (learner->sync.restarted ? learner_is_confirmed(zab, learner)
-                                    : !zab_is_established(zab));
+                                    : zab->phase == ZAB_PHASE_DISCOVERY);
 }
 
 /* Returns true if the leader has recently heard from a quorum that can help it

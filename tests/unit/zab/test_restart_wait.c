@@ -613,6 +613,28 @@ Test(zab_restart_wait, a_confirmed_voter_keeps_the_leader_while_it_synchronizes)
     finish();
 }
 
+/* Neither the restarted nor the empty voter can help to establish the epoch, so
+ * the leader must start over. */
+Test(zab_restart_wait, a_restart_during_synchronization_causes_an_election)
+{
+    begin(3);
+    stop(third);
+    net_wipe(&net, third);
+    stop(follower);
+    net_run(&net, ELECTION);
+    net_start_all(&net);
+    for (unsigned ticks = 0; !is_in_phase(leader, "sync"); ticks++) {
+        cr_assert_lt(ticks, ELECTION);
+        net_tick(&net);
+        while (!is_in_phase(leader, "sync") && net_step(&net)) {
+        }
+    }
+    stop(follower);
+    net_start(&net, follower);
+    net_run_until(&net, net_all_serve, 2 * ELECTION);
+    finish();
+}
+
 /* A later leader may have made the observer a voter. */
 Test(zab_restart_wait, a_restarted_observer_waits_for_a_ping_round)
 {
