@@ -45,7 +45,7 @@ static uint64_t ranks_of(const struct zab *zab, uint64_t servers)
     return ranks;
 }
 
-/* Returns this server and the peers to which it has a link of any kind. */
+/* Returns this server and all peers that are connected by any link. */
 static uint64_t connected_servers(const struct zab *zab)
 {
     uint64_t found = zab_bit(zab->self);
@@ -58,7 +58,7 @@ static uint64_t connected_servers(const struct zab *zab)
     return found;
 }
 
-/* Returns the restarted servers, including this server if it is one. */
+/* Returns the restarted servers, which can include this server. */
 static uint64_t restarted_servers(const struct zab *zab)
 {
     uint64_t found = zab->restart.restarted ? zab_bit(zab->self) : 0;
@@ -94,7 +94,7 @@ static uint64_t supporters_of(const struct zab *zab, uint64_t candidate)
 
     for (size_t i = 0; i < zab->peers_count; i++) {
         const struct zab_peer *peer = &zab->peers[i];
-        /* A later record may have given the vote to the peer's new disk. */
+        /* A later record may have made the peer's new disk a voter. */
         bool has_vote =
             peer->electable || peer->vote.members > members_record_zxid(zab);
 
@@ -105,8 +105,8 @@ static uint64_t supporters_of(const struct zab *zab, uint64_t candidate)
     return found;
 }
 
-/* Returns true if the servers are a quorum of one member list, whichever
- * machines are using their IDs at present. */
+/* Returns true if the servers form a quorum of one member list, regardless of
+ * which disks currently use their IDs. */
 static bool is_quorum_of(const struct quorum_votes *list, uint64_t servers)
 {
     struct quorum quorum = {.now = *list};
@@ -115,10 +115,10 @@ static bool is_quorum_of(const struct quorum_votes *list, uint64_t servers)
     return list->voters != 0 && quorum_reached(&quorum, servers);
 }
 
-/* Returns true if one of the restarted voters forms a quorum of the list with
- * the absent voters. The voters are tried one at a time, because the rule
- * protects against one outdated disk. A voter that is a quorum by itself may
- * hold the only copy of a transaction, so no wait can protect its disk. */
+/* Returns true if a restarted voter and the absent voters form a quorum of the
+ * list. Checks each restarted voter separately, because the rule protects
+ * against only one outdated disk. Skips a voter that is a quorum alone, because
+ * no wait can recover a transaction that only this voter stored. */
 static bool list_depends_on(const struct quorum_votes *list, uint64_t restarted,
                             uint64_t absent)
 {
@@ -151,14 +151,14 @@ static uint64_t real_ticks(const struct zab *zab)
     return zab->ticks + zab->restart.ticks_missed;
 }
 
-/* Returns true shortly after a pause of this process. The inputs that queued up
- * during the pause may describe the distant past. */
+/* Returns true shortly after a pause of this process, while the queued inputs
+ * may be stale. */
 static bool was_just_paused(const struct zab *zab)
 {
     return zab->ticks < zab->restart.distrust_until;
 }
 
-/* Returns the time that is allowed for the delay of a peer's messages. */
+/* Returns the longest expected delay of a peer's message, in ticks. */
 static uint32_t message_delay_max(const struct zab *zab)
 {
     uint32_t ticks = zab->timeouts.round_trip * ZAB_SILENCE_ROUND_TRIPS;
@@ -168,8 +168,8 @@ static uint32_t message_delay_max(const struct zab *zab)
                : zab->config.ticks_leader_timeout;
 }
 
-/* Returns when the evidence about a peer expires if that peer begins its wait
- * now. */
+/* Returns the tick at which the evidence about a peer expires, assuming that
+ * the peer begins to wait now. */
 static uint64_t evidence_deadline(const struct zab *zab)
 {
     uint32_t wait = zab->config.ticks_restart_wait;
@@ -202,9 +202,9 @@ void restart_wait_on_closed(struct zab *zab, size_t peer)
                                     .members = from->vote.members};
 }
 
-/* Discards the evidence about peers that are running with confirmed data. Also
- * extends the evidence about a restarted peer that is still loading its data,
- * because that peer's wait has not begun. */
+/* Discards the evidence about peers that are running with confirmed data.
+ * Extends the evidence about restarted peers that are still loading data,
+ * because those peers have not begun to wait. */
 static void update_evidence(struct zab *zab)
 {
     for (size_t i = 0; i < zab->peers_count; i++) {
@@ -222,9 +222,9 @@ static void update_evidence(struct zab *zab)
     }
 }
 
-/* Returns the voters that have committed nothing without the trusted voters.
- * Such a voter exited while its witnesses, which are all trusted, held its
- * transactions. If it has restarted, its wait for them cannot be over yet. */
+/* Returns the voters that cannot have committed anything without the trusted
+ * voters. Such a voter named only trusted witnesses, including this server, and
+ * exited too recently to have restarted and completed the restart wait. */
 static uint64_t accounted_voters(const struct zab *zab, uint64_t trusted)
 {
     uint32_t epoch = zab->phase == ZAB_PHASE_ELECTION ? zab->election.vote.epoch
@@ -268,7 +268,8 @@ static bool can_end_wait(const struct zab *zab, uint64_t supporters)
 }
 
 /* Returns true if the connected voters hold every committed transaction that
- * this server has stored. For a follower, the leader holds them. */
+ * this server has stored. This is always true on a follower, because the leader
+ * holds those transactions. */
 static bool connected_voters_hold_commits(const struct zab *zab,
                                           uint64_t connected)
 {
@@ -283,8 +284,9 @@ static bool connected_voters_hold_commits(const struct zab *zab,
     return quorum_reached(&zab->quorum, holders & connected);
 }
 
-/* Returns the peers that neither vote nor follow us, for example because their
- * disks hang. These peers cannot help us to commit anything. */
+/* Returns the peers that have no candidate and no quorum link to this server,
+ * for example because their disks hang. Such peers cannot help this server to
+ * commit a transaction. */
 static uint64_t abstaining_peers(const struct zab *zab)
 {
     uint64_t found = 0;
@@ -300,8 +302,8 @@ static uint64_t abstaining_peers(const struct zab *zab)
     return found;
 }
 
-/* Updates our witnesses, which are the voters that we can reach. A voter that
- * has disconnected remains a witness for as long as it may hold the only other
+/* Updates the witnesses, which are the voters that this server can reach. A
+ * disconnected voter remains a witness while that voter may hold the only other
  * copy of a committed transaction. */
 static void update_witnesses(struct zab *zab, uint64_t connected)
 {
@@ -321,7 +323,7 @@ void restart_wait_fill_vote(const struct zab *zab, struct zab_vote *vote)
     }
     vote->restarted = zab->restart.restarted;
     /* Name no witnesses after losing the leader or the quorum, so that a peer
-     * does not take a link that we then close for the end of this process. */
+     * cannot mistake a closed link for the exit of this process. */
     if (!vote->restarted && zab->peers[zab->self].voter &&
         (zab->role != ZAB_LOOKING || zab->resigning)) {
         vote->witnesses = zab->restart.witness_ranks;
@@ -338,9 +340,9 @@ void restart_wait_fill_vote(const struct zab *zab, struct zab_vote *vote)
 
 /* ---- The wait */
 
-/* Returns true if this server could lead or follow if it did not have to wait.
- * Only such time counts as waiting, so that a voter that has been running alone
- * still waits when a second voter appears. */
+/* Returns true if this server could lead or follow, apart from the restart
+ * wait. The timer runs only in this state, so that a voter that has been
+ * running alone still waits when a second voter connects. */
 static bool could_have_leader(const struct zab *zab, uint64_t connected)
 {
     uint64_t voting = connected;
@@ -351,7 +353,7 @@ static bool could_have_leader(const struct zab *zab, uint64_t connected)
         if (peer->known && peer->vote.state >= PEER_LEADING) {
             return true;
         }
-        /* A candidate with other members may need fewer votes than we think. */
+        /* A candidate with a different record may need fewer votes. */
         if (members_peer_record_differs(zab, i) &&
             peer->vote.candidate == peer->id) {
             return true;
@@ -394,7 +396,7 @@ void restart_wait_update(struct zab *zab)
     update_evidence(zab);
 }
 
-/* Returns true if `ends_wait` in this VOTE applies to our present wait. */
+/* Returns true if `ends_wait` in the VOTE applies to the current wait. */
 static bool may_end_wait(const struct zab *zab, const struct zab_vote *vote,
                          uint64_t supporters)
 {
@@ -402,7 +404,7 @@ static bool may_end_wait(const struct zab *zab, const struct zab_vote *vote,
     if (zab->phase != ZAB_PHASE_DISCOVERY) {
         return vote->members >= members_record_zxid(zab);
     }
-    /* The sender's view of the voters that it trusts may be stale. */
+    /* Verify the sender's set of trusted voters, which may be stale. */
     return vote->state == PEER_FOLLOWING && vote->epoch == zab->epoch &&
            vote->candidate == zab->config.self_id &&
            vote->members == members_record_zxid(zab) &&
@@ -410,9 +412,10 @@ static bool may_end_wait(const struct zab *zab, const struct zab_vote *vote,
                0;
 }
 
-/* Returns true if the supporters that kept running can end the wait. Discovery
- * needs all of these voters, because a voter that exited may have rejoined
- * through one of its witnesses, unnoticed by the other witnesses. */
+/* Returns true if the supporters that kept running can end the wait. In
+ * discovery, all of these supporters must agree, because a voter that exited
+ * may have rejoined through one witness without the other witnesses
+ * noticing. */
 static bool supporters_end_wait(const struct zab *zab, uint64_t supporters)
 {
     uint64_t trusted = trusted_among(zab, supporters);
@@ -431,8 +434,9 @@ static bool supporters_end_wait(const struct zab *zab, uint64_t supporters)
                            (trusted & listed_voters(zab) & ~ending) == 0);
 }
 
-/* Returns true if the supporters of a leader are not sufficient yet, because of
- * the restarted voters among `suspects`. Starts the timer if necessary. */
+/* Returns true if the leader depends on a restarted voter in `suspects`, and
+ * the wait has neither ended early nor expired. Starts the timer if
+ * necessary. */
 static bool must_wait(struct zab *zab, uint64_t supporters, uint64_t suspects)
 {
     struct zab_restart *restart = &zab->restart;
@@ -470,13 +474,13 @@ bool restart_wait_delays_election(struct zab *zab)
 
 bool restart_wait_delays_discovery(struct zab *zab, uint64_t promises)
 {
-    /* An epoch change without an election continues with the same history. */
+    /* An in-place epoch change keeps the history, and so needs no wait. */
     return zab->role == ZAB_LOOKING && must_wait(zab, promises, UINT64_MAX);
 }
 
 bool restart_wait_delays_join(struct zab *zab, uint64_t leader)
 {
-    /* The other followers have already decided for themselves. */
+    /* Check only this server, because each follower applies the rule. */
     return must_wait(zab, supporters_of(zab, leader), zab_bit(zab->self));
 }
 
