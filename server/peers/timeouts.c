@@ -1,21 +1,21 @@
-/* Computes the timeouts of links (docs/internals/peer-protocol.md). Each
- * timeout has a minimum that suits a fast network. A longer leaderTimeoutMs, a
- * long round-trip time and failed attempts extend the timeout. */
+/* Computes the link timeouts (docs/internals/peer-protocol.md#timeouts). Each
+ * timeout has a minimum that suits a fast network, and grows with
+ * leaderTimeoutMs, the round-trip time or the number of failed attempts. */
 #include "base/clock.h"
 #include "io/socket.h"
 #include "server/config/config.h"
 #include "server/peers/peers_internal.h"
 
 #define SILENCE_MS_MIN 1500
-/* The time by which a link outlasts the leader timeout. A server thus gives up
- * its role before it closes a silent election link, as the restart wait
- * requires (docs/internals/zab.md#ending-the-wait-early). */
+/* The margin by which the silence timeout exceeds the leader timeout, so that a
+ * server gives up its role and withdraws its witnesses before closing a silent
+ * election link (docs/internals/zab.md#ending-the-wait-early). */
 #define SILENCE_MARGIN_MS 800
 #define CONNECT_MS_MIN 1300
 #define HANDSHAKE_MS_MIN 2000
 #define ATTEMPT_MS_MIN 4000
-/* The round trips allowed for a connect or a handshake. A handshake with TLS
- * and a shared secret needs up to four. */
+/* The number of round trips allowed for connecting or for a handshake. A
+ * handshake with TLS and a shared secret needs up to four. */
 #define ROUND_TRIPS 6
 #define DOUBLINGS_MAX 3
 
@@ -29,8 +29,8 @@ static int64_t shorter(int64_t a_ms, int64_t b_ms)
     return a_ms < b_ms ? a_ms : b_ms;
 }
 
-/* Uses only election links, because they carry too little data to build up
- * queues, while their keepalives keep the measurement current. */
+/* Measures only election links, because they carry too little data to build up
+ * queues, and their keepalives keep the kernel's estimate current. */
 void peer_measure_round_trip(struct net_peer *net)
 {
     net->round_trip_ms = 0;
@@ -57,9 +57,9 @@ int64_t peer_silence_timeout_ms(const struct peer_conn *conn)
     int64_t ms;
 
     if (conn->link == PEER_LINK_LEARNER) {
-        /* zab decides when to drop a learner. However, a learner that we cannot
-         * hear may still serve clients, which must move to another server
-         * before their sessions expire, however long leaderTimeoutMs is. */
+        /* Ignore leaderTimeoutMs, because a silent learner may still be serving
+         * clients, which must move to another server before their sessions
+         * expire. zab has a separate timeout for learners. */
         ms = config->session_timeout_ms_min / 2;
     } else {
         ms = SILENCE_MARGIN_MS + longer(config->leader_timeout_ms,
@@ -69,8 +69,9 @@ int64_t peer_silence_timeout_ms(const struct peer_conn *conn)
     return longer(ms, SILENCE_MS_MIN);
 }
 
-/* Extends a minimum timeout. initLimit bounds the effect of the round-trip
- * time, which an unauthenticated peer can influence. */
+/* Returns the longest of minimum_ms, leaderTimeoutMs and ROUND_TRIPS round
+ * trips. The round trips are capped at initLimit, because an unauthenticated
+ * peer can influence the measurement. */
 static int64_t extend(const struct net_peer *net, int64_t minimum_ms,
                       uint32_t round_trip_ms)
 {
@@ -101,7 +102,7 @@ bool peer_handshake_is_on_time(const struct peer_conn *conn)
 
 int64_t peer_attempt_timeout_ms(const struct peer_dial *dial)
 {
-    /* Leave time for further addresses after the first has timed out. */
+    /* Leave time to try other addresses if the first address times out. */
     return longer(ATTEMPT_MS_MIN, 3 * peer_connect_timeout_ms(dial));
 }
 
