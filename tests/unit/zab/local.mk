@@ -29,6 +29,8 @@ tests_unit_zab_SOURCES = \
 	tests/unit/zab/test_paper.c \
 	tests/unit/zab/test_paper_order.c \
 	tests/unit/zab/test_quorum.c \
+	tests/unit/zab/restart_fixture.h \
+	tests/unit/zab/test_restart_evidence.c \
 	tests/unit/zab/test_restart_wait.c \
 	tests/unit/zab/test_sync_leader.c \
 	tests/unit/zab/test_sync_learner.c \
