@@ -85,6 +85,15 @@ static bool other_leader_is_established(const struct zab *zab)
     return false;
 }
 
+/* Returns the time for each phase of an epoch change without an election. The
+ * time is short because clients are waiting, but a learner whose disk is as
+ * slow as the leader's disk needs two syncs after any sync in progress. */
+static uint64_t in_place_timeout(const struct zab *zab)
+{
+    return timeouts_attempt(zab) +
+           (uint64_t)3 * zab_sync_latency_ms(zab) / ZAB_TICK_MS;
+}
+
 const char *leader_step_down_reason(struct zab *zab)
 {
     uint64_t since = zab->ticks - zab->leader.began;
@@ -113,9 +122,7 @@ const char *leader_step_down_reason(struct zab *zab)
     if (leads || waits_only_for_own_disk(zab)) {
         return NULL;
     }
-    /* Use the shorter timeout if the leader is changing its epoch without an
-     * election, because clients are waiting. */
-    if (since > (zab->role == ZAB_LEADING ? timeouts_attempt(zab)
+    if (since > (zab->role == ZAB_LEADING ? in_place_timeout(zab)
                                           : timeouts_sync(zab))) {
         timeouts_grow(&zab->timeouts.sync_doublings);
         return "timed out waiting for a quorum to acknowledge the new epoch";

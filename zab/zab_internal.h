@@ -6,6 +6,8 @@
 
 #include "zab/zab_state.h"
 
+#define ZAB_TICK_MS 20U
+
 /* ---- state.c */
 
 /* Moves to the next phase. Aborts if the transition is not allowed. */

@@ -369,3 +369,19 @@ Test(zab_health, a_full_leader_hands_over_only_to_a_quorum_with_space)
     cr_expect_neq(net_leader(&net), old);
     finish();
 }
+
+Test(zab_health, the_leader_changes_its_epoch_in_place_if_all_disks_are_slow)
+{
+    unsigned leader = start(3, 1);
+    const struct zab *zab = net.servers[leader].zab;
+
+    set_all_sync_times(2 * SECOND);
+    run(5 * SECOND, 5 * SECOND);
+    net_raise(&net, leader, 100);
+    for (unsigned ticks = 0; ticks < 20 * SECOND; ticks++) {
+        run(1, 0);
+        cr_assert_eq(net_role(&net, leader), ZAB_LEADING);
+    }
+    cr_expect_gt(zab_epoch(zab), 100);
+    finish();
+}
