@@ -13,6 +13,11 @@
  * are indexed by rank because member indexes differ between servers. */
 #include "zab/zab_internal.h"
 
+/* A silent election link stays open for at most this long plus the longest
+ * message delay (docs/internals/peer-protocol.md#timeouts). Until then, the
+ * peer's last VOTE appears current. */
+#define SILENT_LINK_TICKS 75U
+
 void restart_wait_init(struct zab *zab)
 {
     zab->restart.restarted =
@@ -169,11 +174,10 @@ static uint32_t message_delay_max(const struct zab *zab)
 }
 
 /* Returns the tick at which the evidence about a peer expires, assuming that
- * the peer begins to wait now. */
-static uint64_t evidence_deadline(const struct zab *zab)
+ * the peer had not begun to wait `margin` ticks ago. */
+static uint64_t evidence_deadline(const struct zab *zab, uint32_t margin)
 {
     uint32_t wait = zab->config.ticks_restart_wait;
-    uint32_t margin = message_delay_max(zab);
 
     return real_ticks(zab) + (wait > margin ? wait - margin : 0);
 }
@@ -196,17 +200,25 @@ void restart_wait_on_closed(struct zab *zab, size_t peer)
             witnesses |= zab_bit(i);
         }
     }
-    from->exit = (struct peer_exit){.witnesses = witnesses,
-                                    .until = evidence_deadline(zab),
-                                    .epoch = zab->requested.current,
-                                    .members = from->vote.members};
+    /* After a restart, the peer may not have to wait for so few witnesses. */
+    if (!depends_on(zab, zab_bit(peer), witnesses)) {
+        return;
+    }
+    from->exit = (struct peer_exit){
+        .witnesses = witnesses,
+        .until = evidence_deadline(zab, message_delay_max(zab)),
+        .epoch = zab->requested.current,
+        .members = from->vote.members};
 }
 
 /* Discards the evidence about peers that are running with confirmed data.
  * Extends the evidence about restarted peers that are still loading data,
- * because those peers have not begun to wait. */
+ * because those peers have not begun an election or a wait. */
 static void update_evidence(struct zab *zab)
 {
+    uint64_t extended =
+        evidence_deadline(zab, 2 * message_delay_max(zab) + SILENT_LINK_TICKS);
+
     for (size_t i = 0; i < zab->peers_count; i++) {
         struct zab_peer *peer = &zab->peers[i];
 
@@ -215,9 +227,10 @@ static void update_evidence(struct zab *zab)
         }
         if (!peer->vote.restarted) {
             peer->exit = (struct peer_exit){0};
-        } else if (peer->vote.candidate == 0 && !was_just_paused(zab) &&
-                   real_ticks(zab) < peer->exit.until) {
-            peer->exit.until = evidence_deadline(zab);
+        } else if (peer->vote.round == 0 && !was_just_paused(zab) &&
+                   real_ticks(zab) < peer->exit.until &&
+                   peer->exit.until < extended) {
+            peer->exit.until = extended;
         }
     }
 }

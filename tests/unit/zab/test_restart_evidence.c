@@ -149,3 +149,41 @@ Test(zab_restart_wait, evidence_lasts_while_the_restarted_voter_loads_its_data)
     write_value();
     finish();
 }
+
+/* A voter with a stalled disk names no candidate either, but its wait is
+ * already running. */
+Test(zab_restart_wait, evidence_expires_while_the_restarted_voter_abstains)
+{
+    begin(3);
+    stop(third);
+    stop(follower);
+    net_start(&net, follower);
+    net.servers[follower].disk_held = true;
+    net.servers[follower].zab->election.round = 1;
+    net_run(&net, 2 * WAIT);
+    net.servers[follower].disk_held = false;
+    expect_wait(follower);
+    finish();
+}
+
+/* The leader is the only witness of two of five voters. After a restart, these
+ * voters can form a quorum with the two others and do not wait for it. */
+Test(zab_restart_wait, an_exit_with_too_few_witnesses_is_no_evidence)
+{
+    unsigned fourth, fifth;
+
+    begin(5);
+    fourth = third % 5 + 1;
+    fifth = fourth % 5 + 1;
+    stop(fourth);
+    stop(fifth);
+    net_cut(&net, follower, third);
+    net_run(&net, 2);
+    stop(follower);
+    stop(third);
+    net_join_all(&net);
+    net_start(&net, follower);
+    net_start(&net, fourth);
+    expect_wait(follower);
+    finish();
+}
