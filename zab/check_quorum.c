@@ -86,12 +86,21 @@ static bool other_leader_is_established(const struct zab *zab)
 }
 
 /* Returns the time for each phase of an epoch change without an election. The
- * time is short because clients are waiting, but a learner whose disk is as
- * slow as the leader's disk needs two syncs after any sync in progress. */
+ * time is short because clients are waiting, but a learner needs two syncs
+ * after any sync in progress. */
 static uint64_t in_place_timeout(const struct zab *zab)
 {
-    return timeouts_attempt(zab) +
-           (uint64_t)3 * zab_sync_latency_ms(zab) / ZAB_TICK_MS;
+    uint64_t slowest_ms = zab_sync_latency_ms(zab);
+
+    for (size_t i = 0; i < zab->peers_count; i++) {
+        const struct zab_peer *learner = &zab->peers[i];
+
+        if (learner->sync.in_place && learner->known &&
+            learner->health.sync_ms > slowest_ms) {
+            slowest_ms = learner->health.sync_ms;
+        }
+    }
+    return timeouts_attempt(zab) + 3 * slowest_ms / ZAB_TICK_MS;
 }
 
 const char *leader_step_down_reason(struct zab *zab)

@@ -370,18 +370,21 @@ Test(zab_health, a_full_leader_hands_over_only_to_a_quorum_with_space)
     finish();
 }
 
-Test(zab_health, the_leader_changes_its_epoch_in_place_if_all_disks_are_slow)
+Test(zab_health, slow_disks_do_not_turn_an_epoch_change_into_an_election)
 {
-    unsigned leader = start(3, 1);
-    const struct zab *zab = net.servers[leader].zab;
+    for (uint32_t own_ticks = 0; own_ticks <= 2 * SECOND;
+         own_ticks += 2 * SECOND) {
+        unsigned leader = start(3, 1);
 
-    set_all_sync_times(2 * SECOND);
-    run(5 * SECOND, 5 * SECOND);
-    net_raise(&net, leader, 100);
-    for (unsigned ticks = 0; ticks < 20 * SECOND; ticks++) {
-        run(1, 0);
-        cr_assert_eq(net_role(&net, leader), ZAB_LEADING);
+        set_all_sync_times(2 * SECOND);
+        set_sync_time(leader, own_ticks);
+        run(5 * SECOND, 5 * SECOND);
+        net_raise(&net, leader, 100);
+        for (unsigned ticks = 0; ticks < 20 * SECOND; ticks++) {
+            run(1, 0);
+            cr_assert_eq(net_role(&net, leader), ZAB_LEADING);
+        }
+        cr_expect_gt(zab_epoch(net.servers[leader].zab), 100);
+        finish();
     }
-    cr_expect_gt(zab_epoch(zab), 100);
-    finish();
 }
