@@ -8,6 +8,7 @@
 #define SLICE_UNITS 4000
 
 #define COST_FRAME 4         /* handles a small request */
+#define COST_RESUME 1        /* resumes a waiter, or skips a turn */
 #define COST_EVENT 1         /* sends a watch event */
 #define COST_DELIVERY 3      /* delivers a committed transaction */
 #define COST_WATCH 4         /* restores a watch for setWatches */

@@ -480,7 +480,6 @@ void inspect_unfreeze_state(struct replica *replica)
     CHECK(replica->server.inspections > 0);
     replica->server.inspections--;
     if (replica->server.inspections == 0) {
-        replica->conns.inboxes_wake = any_inbox_has_frames(replica);
         /* Schedule the work that arrived during the inspection. */
         replica->server.work_left = true;
     }

@@ -20,6 +20,7 @@ replica_libreplica_a_SOURCES = \
 	replica/write/deliver.c \
 	replica/ensemble/digests.c \
 	replica/effects.c \
+	replica/wait.c replica/wait.h \
 	replica/clients/prefetch.c \
 	replica/clients/expire.c \
 	replica/ensemble/observer_master.c \

@@ -82,6 +82,7 @@ static struct replica *create_replica(const struct replica_config *config,
     r->arena = arena_create(ARENA_SIZE);
     ring_init(&r->proposals.barriers, sizeof(struct barrier));
     ring_init(&r->ordered_replies, sizeof(struct ordered_reply));
+    waiting_init(r);
     route_init(r);
     write_timing_init(r);
     activity_init(r);
@@ -100,7 +101,7 @@ static struct replica *create_replica(const struct replica_config *config,
     confirm_init(r);
     conns_init(r, seed_from_entropy(config, 2));
     identities_init(r, seed_from_entropy(config, 2));
-    fair_queue_init(r);
+    waiter_init(&r->linear.waiter, WAITER_ROUND);
     /* Start request IDs at a random number in each process, so that an old log
      * record never matches a request that is pending now. */
     forwarded_init(r, (seed_from_entropy(config, 3) | 1) << 32);
@@ -283,7 +284,6 @@ static void handle_tick(struct replica *r, const struct replica_input *input)
     long_lists_tick(r);
     activity_tick(r);
     identities_tick(r);
-    r->conns.inboxes_wake = any_inbox_has_frames(r);
 }
 
 /* Handles a replica-level (non-zab) message. Only a leader and its synchronized
@@ -330,7 +330,6 @@ static void handle_peer_input(struct replica *r,
     if (input->type == REPLICA_PEER_MESSAGE &&
         peer_msg_is_for_replica(input->message->type)) {
         handle_replica_message(r, input);
-        r->conns.inboxes_wake = any_inbox_has_frames(r);
         return;
     }
     if (input->type == REPLICA_PEER_MESSAGE) {
@@ -374,7 +373,6 @@ static void handle_peer_input(struct replica *r,
             members_set_own_host(r, input->called);
         }
     }
-    r->conns.inboxes_wake = any_inbox_has_frames(r);
 }
 
 static void handle_own_store_result(struct replica *r,
@@ -461,7 +459,6 @@ static void handle_store_result(struct replica *r,
         case STORE_READ_CLOSE:
             break;
     }
-    r->conns.inboxes_wake = any_inbox_has_frames(r);
 }
 
 static void dispatch_input(struct replica *r, const struct replica_input *input)
@@ -483,7 +480,7 @@ static void dispatch_input(struct replica *r, const struct replica_input *input)
             handle_tick(r, input);
             break;
         case REPLICA_CONTINUE:
-            admit_queued_reads(r);
+            scheduler_begin_round(r);
             break;
         case REPLICA_CLIENT_OPENED:
             conn_handle_opened(r, input);

@@ -20,8 +20,8 @@
  *
  * A frame that must wait is copied to its connection's inbox, and the
  * connection is paused, so waiting frames are limited to the data that the
- * server has already read. Frames can also wait because of fair queuing
- * (tenants/fair_queue.h). */
+ * server has already read. wait.h describes how waiting work is resumed. Frames
+ * can also wait because of fair queuing (tenants/fair_queue.h). */
 #ifndef CORRAL_REPLICA_INTERNAL_H
 #define CORRAL_REPLICA_INTERNAL_H
 
@@ -130,6 +130,7 @@ struct replica {
 
     /* The scheduler, and the queues of work that is waiting to run. */
     struct scheduler scheduler;
+    struct wait_lists waiting;
     struct route route;
     struct delivery delivery;
     struct job job;
@@ -169,14 +170,25 @@ static inline bool may_read_after_removal(const struct replica *r)
     return r->members.removed && !r->load.active && !r->load.tree_outdated;
 }
 
-/* Returns true if all client frames must wait, because a transaction is
- * partially applied, an inspection is in progress, or the server is not
- * serving. */
+/* Returns true if a transaction is partially applied or an inspection is in
+ * progress. No request may access the tree in the meantime. */
+static inline bool tree_is_busy(const struct replica *r)
+{
+    return r->delivery.active || r->server.inspections > 0;
+}
+
+/* Returns true if all client frames must wait, because the tree is busy or the
+ * server is not serving. */
 static inline bool frames_must_wait(const struct replica *r)
 {
-    return r->delivery.active || r->server.inspections > 0 ||
-           !(r->service.serving || r->service.read_only ||
-             may_read_after_removal(r));
+    return tree_is_busy(r) || !(r->service.serving || r->service.read_only ||
+                                may_read_after_removal(r));
+}
+
+/* Returns what a request must wait for if to_leader_can_send() is false. */
+static inline enum wait_kind leader_wait_kind(const struct replica *r)
+{
+    return r->resend.phase == RESEND_IDLE ? WAIT_CAPACITY : WAIT_SERVING;
 }
 
 /* Returns true if the connection has been sent a watch event of a transaction
@@ -215,14 +227,6 @@ static inline bool disk_lacks_space(const struct replica *r, uint64_t bytes)
     return r->server.disk.low ||
            (bytes > 0 && r->server.disk.reserve_bytes > 0 &&
             r->server.disk.free_bytes < r->server.disk.reserve_bytes + bytes);
-}
-
-/* Returns true if any connection has frames waiting in its inbox. */
-static inline bool any_inbox_has_frames(const struct replica *r)
-{
-    return !list_empty(&r->conns.inboxes) || !list_empty(&r->conns.writers) ||
-           !list_empty(&r->fair_queue.queues[QUEUE_READS]) ||
-           !list_empty(&r->fair_queue.queues[QUEUE_WRITES]);
 }
 
 /* Returns true if fair queuing is active because several identities are using

@@ -2,20 +2,155 @@
 #include "base/check.h"
 #include "replica/replica_internal.h"
 
+#define TURNS_COUNT (TASKS_COUNT + RESOURCES_COUNT)
+
+/* ---- Resources ---- */
+
+static bool resource_is_available(const struct replica *r,
+                                  enum wait_kind resource)
+{
+    switch ((int)resource) {
+        case WAIT_CPU:
+            return !tree_is_busy(r);
+        case WAIT_CAPACITY:
+            return !tree_is_busy(r) && to_leader_has_capacity(r);
+        case WAIT_JOB:
+            return job_may_begin(r);
+        case WAIT_MEMORY:
+            return r->conns.reply_memory.holder == NULL;
+        case WAIT_ADMIN:
+            return admin_query_allowed(r);
+        default:
+            UNREACHABLE();
+    }
+}
+
+/* Returns true if a resource has work for this round or the next. */
+static bool any_resource_has_work(const struct replica *r)
+{
+    for (unsigned i = 0; i < RESOURCES_COUNT; i++) {
+        if (!list_empty(&r->waiting.lists[i]) && resource_is_available(r, i)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns the queue whose turn can begin now, or NULL. A queue moves to the
+ * back when it is served. If the first queue has reached its limit for this
+ * round, every other queue has therefore been served too, or is new. */
+static struct wait_queue *next_queue(const struct replica *r,
+                                     enum wait_kind resource)
+{
+    const struct list *queues = &r->waiting.lists[resource];
+    struct wait_queue *queue;
+
+    if (list_empty(queues) || !resource_is_available(r, resource)) {
+        return NULL;
+    }
+    queue = LIST_ENTRY(queues->next, struct wait_queue, link);
+    return round_usage_below_limit(r, &queue->usage) ? queue : NULL;
+}
+
+static void resume_reads(struct replica *r, struct conn *conn,
+                         enum wait_kind resource)
+{
+    if (resource == WAIT_ADMIN) {
+        admin_query_begin(r);
+        replies_flush(r, conn);
+        admin_query_end(r);
+    } else if (resource == WAIT_MEMORY && conn->measured_reply > 0) {
+        reply_memory_allocate(r, conn);
+    } else {
+        replies_flush(r, conn);
+    }
+}
+
+static void resume(struct replica *r, struct waiter *waiter,
+                   enum wait_kind resource)
+{
+    list_remove(&waiter->link);
+    budget_charge(&r->budget, COST_RESUME);
+    switch (waiter->type) {
+        case WAITER_FRAMES:
+            admit_waiting_frames(r, LIST_ENTRY(waiter, struct conn, frames));
+            break;
+        case WAITER_READS:
+            resume_reads(r, LIST_ENTRY(waiter, struct conn, reads), resource);
+            break;
+        case WAITER_FORWARDER:
+            from_learners_resume(r,
+                                 LIST_ENTRY(waiter, struct forwarder, waiter));
+            break;
+        case WAITER_ROUND:
+            linear_begin_round(r);
+            break;
+    }
+}
+
+/* Resumes the waiters of one queue. The queue is freed during its turn if the
+ * last connection of an identity authenticates as another identity. */
+static void serve_queue(struct replica *r, struct wait_queue *queue,
+                        enum wait_kind resource)
+{
+    r->waiting.current = queue;
+    while (r->waiting.current != NULL && !list_empty(&queue->waiters) &&
+           !queue->suspended && round_usage_below_limit(r, &queue->usage) &&
+           resource_is_available(r, resource) &&
+           !budget_exhausted(&r->budget)) {
+        resume(r, LIST_ENTRY(queue->waiters.next, struct waiter, link),
+               resource);
+    }
+}
+
+/* Serves the sources of a resource by deficit round-robin. */
+static void serve_resource(struct replica *r, enum wait_kind resource)
+{
+    uint64_t quantum = r->config.slice_units;
+    struct wait_queue *queue;
+    bool skipped = false;
+
+    while (!skipped && !budget_exhausted(&r->budget) &&
+           (queue = next_queue(r, resource)) != NULL) {
+        uint64_t before = budget_spent(&r->budget);
+
+        skipped = queue->deficit >= quantum;
+        if (skipped) {
+            budget_charge(&r->budget, COST_RESUME);
+        } else {
+            serve_queue(r, queue, resource);
+            if (r->waiting.current == NULL) {
+                continue;
+            }
+            r->waiting.current = NULL;
+            queue->deficit += budget_spent(&r->budget) - before;
+        }
+        queue->deficit -= min_size(queue->deficit, quantum);
+        list_remove(&queue->link);
+        wait_queue_schedule(r, queue, resource);
+    }
+}
+
+void scheduler_begin_round(struct replica *r)
+{
+    uint64_t left = budget_left(&r->budget);
+
+    serve_resource(r, WAIT_CPU);
+    budget_grant(&r->budget, left);
+}
+
+/* ---- The server's own tasks ---- */
+
 bool scheduler_has_work(const struct replica *r)
 {
     return r->route.queue.count > 0 || r->delivery.active || r->multi.active ||
-           r->job.type != JOB_NONE || r->conns.inboxes_wake ||
+           r->job.type != JOB_NONE || any_resource_has_work(r) ||
            (r->ordered_replies.count > 0 && from_leader_reply_due(r)) ||
-           (r->learners.requests.count > 0 &&
-            from_learners_queue_is_ready(r)) ||
            (r->resend.phase != RESEND_IDLE && resend_is_due(r)) ||
            role_can_begin(r) || members_change_needs_finalizing(r) ||
            r->role.restoring || r->conns.unwatched.count > 0 ||
-           !list_empty(&r->conns.job_waiters) ||
-           !list_empty(&r->conns.read_waiters) || linear_round_due(r) ||
            reply_memory_has_work(&r->conns.reply_memory) ||
-           admin_query_due(r) || r->scheduler.cleanup_due ||
+           r->scheduler.cleanup_due ||
            (r->checkpoint.dirty_since_ms != 0 && checkpoint_due(r));
 }
 
@@ -99,6 +234,7 @@ static void run_committed_work(struct replica *r)
     } else {
         process_queued_effect(r);
     }
+    wake(r, WAIT_PROGRESS);
 }
 
 static bool is_caught_up(const struct replica *r)
@@ -121,6 +257,7 @@ void scheduler_tick(struct replica *r)
     } else {
         run_periodic_cleanup(r);
     }
+    wake(r, WAIT_PROGRESS);
 }
 
 static bool task_is_ready(const struct replica *r, enum task task)
@@ -140,50 +277,26 @@ static bool task_is_ready(const struct replica *r, enum task task)
             return restore_proposal_due(r);
         case TASK_CLEANUP:
             return r->scheduler.cleanup_due;
-        case TASK_LEARNERS:
-            return from_learners_queue_is_ready(r) &&
-                   !(r->scheduler.inboxes_first && r->conns.inboxes_wake);
-        case TASK_READS:
-            return !list_empty(&r->conns.read_waiters);
-        case TASK_NEXT_JOB:
-            return !list_empty(&r->conns.job_waiters) && job_may_begin(r);
         case TASK_MEMORY:
             return reply_memory_has_work(&r->conns.reply_memory);
-        case TASK_INBOXES:
-            return r->conns.inboxes_wake;
-        case TASK_LINEAR:
-            return linear_round_due(r);
         case TASK_UNWATCH:
             return r->conns.unwatched.count > 0;
-        case TASK_QUESTIONS:
-            return admin_query_due(r);
         case TASKS_COUNT:
             break;
     }
     UNREACHABLE();
 }
 
-/* Handles forwarded requests, and decides who is served next if they use up the
- * leader's capacity. A forwarded large multi ends the learners' priority. */
-static void serve_learners(struct replica *r)
+/* Continues the job, and charges a long read to its identity. */
+static void continue_job(struct replica *r)
 {
-    size_t *first = &r->scheduler.learners_first;
-    size_t queued = r->learners.requests.count;
+    const struct conn *conn = r->job.conn;
+    uint64_t before = budget_spent(&r->budget);
 
-    from_learners_process_queue(r);
-    *first -= min_size(*first, queued - r->learners.requests.count);
-    if (r->multi.active || r->learners.requests.count == 0) {
-        *first = 0;
-    }
-    r->scheduler.inboxes_first = *first == 0 && !propose_accepts_requests(r);
-}
-
-static void prepare_reply_memory(struct replica *r)
-{
-    struct conn *ready = reply_memory_continue(r);
-
-    if (ready != NULL) {
-        conn_wait_for_job(r, ready);
+    replies_continue_job(r);
+    if (conn != NULL) {
+        source_charge(r, conn_source(r, conn), WAIT_JOB,
+                      budget_spent(&r->budget) - before);
     }
 }
 
@@ -191,7 +304,7 @@ static void run_task(struct replica *r, enum task task)
 {
     switch (task) {
         case TASK_JOB:
-            replies_continue_job(r);
+            continue_job(r);
             break;
         case TASK_COMMITTED:
             run_committed_work(r);
@@ -211,116 +324,79 @@ static void run_task(struct replica *r, enum task task)
         case TASK_CLEANUP:
             run_periodic_cleanup(r);
             break;
-        case TASK_LEARNERS:
-            serve_learners(r);
-            break;
-        case TASK_READS:
-            replies_resume_deferred_reads(r);
-            break;
-        case TASK_NEXT_JOB:
-            replies_resume_next_conn(r);
-            break;
         case TASK_MEMORY:
-            prepare_reply_memory(r);
-            break;
-        case TASK_INBOXES:
-            if (r->scheduler.inboxes_first && propose_accepts_requests(r)) {
-                r->scheduler.inboxes_first = false;
-            }
-            admit_waiting_frames(r);
-            break;
-        case TASK_LINEAR:
-            linear_begin_round(r);
+            reply_memory_continue(r);
             break;
         case TASK_UNWATCH:
             conns_remove_stale_watches(r);
-            break;
-        case TASK_QUESTIONS:
-            replies_flush(r, admin_query_begin(r));
-            admin_query_end(r);
             break;
         case TASKS_COUNT:
             UNREACHABLE();
     }
 }
 
-static void advance_to_next_task(struct scheduler *scheduler)
-{
-    scheduler->turn_over = false;
-    scheduler->task =
-        scheduler->task + 1 == TASKS_COUNT ? TASK_JOB : scheduler->task + 1;
-}
+/* ---- Turns ---- */
 
-/* Advances to the next task that is ready. Returns false if no task is
- * ready. */
-static bool find_ready_task(struct replica *r)
+/* Runs the task or resource whose turn it is, or the next one that is ready.
+ * Returns false if none is ready. */
+static bool run_next_turn(struct replica *r)
 {
-    if (r->scheduler.turn_over) {
-        advance_to_next_task(&r->scheduler);
-    }
-    for (int i = 0; i < TASKS_COUNT; i++) {
-        if (task_is_ready(r, r->scheduler.task)) {
+    struct scheduler *s = &r->scheduler;
+    unsigned turn = s->turn + (s->turn_over ? 1 : 0);
+
+    for (unsigned i = 0; i < TURNS_COUNT; i++, turn++) {
+        s->turn = turn % TURNS_COUNT;
+        s->turn_over = s->turn >= TASKS_COUNT;
+        if (s->turn < TASKS_COUNT && task_is_ready(r, s->turn)) {
+            run_task(r, s->turn);
             return true;
         }
-        advance_to_next_task(&r->scheduler);
+        if (s->turn_over && next_queue(r, s->turn - TASKS_COUNT) != NULL) {
+            serve_resource(r, s->turn - TASKS_COUNT);
+            return true;
+        }
     }
-    r->scheduler.task = TASK_JOB;
+    s->turn = TASK_JOB;
+    s->turn_over = false;
     return false;
 }
 
-/* Begins a round of linearizable reads that has waited for capacity. Only such
- * a round has priority, so rounds and writes take turns at the limit. */
-static void begin_delayed_round(struct replica *r)
+/* Charges work on a write to the identity or the server that sent it. */
+static void charge_write(struct replica *r, uint64_t server_id,
+                         uint64_t request, uint64_t units)
 {
-    if (r->linear.out || list_empty(&r->linear.waiters)) {
-        r->scheduler.round_first = false;
-    } else if (!to_leader_can_send(r)) {
-        r->scheduler.round_first = true;
-    } else if (r->scheduler.round_first && !r->delivery.active) {
-        r->scheduler.round_first = false;
-        linear_begin_round(r);
+    const struct forwarded_request *own =
+        server_id == r->self_id ? forwarded_find(r, request) : NULL;
+    const struct conn *conn = own == NULL ? NULL : conn_find(r, own->conn_id);
+
+    if (conn != NULL) {
+        source_charge(r, conn_source(r, conn), WAIT_CAPACITY, units);
+    } else if (server_id != r->self_id && r->role.leading) {
+        learner_queue_charge(r, server_id, units);
     }
 }
 
-/* Prepares more of the large multi, and updates credit and learners_first. */
-static void continue_large_multi(struct replica *r)
+/* Continues the multi or the transaction. The last slice of a transaction is
+ * not charged, so that ordinary writes need no lookup. */
+static void continue_atomic_work(struct replica *r)
 {
     uint64_t before = budget_spent(&r->budget);
 
-    large_multi_continue(r);
-    r->scheduler.credit += budget_spent(&r->budget) - before;
-    if (r->multi.origin.id == r->self_id) {
-        r->scheduler.learners_first = r->learners.requests.count;
+    if (!r->delivery.active) {
+        large_multi_continue(r);
+        charge_write(r, r->multi.origin.id, r->multi.origin.request,
+                     budget_spent(&r->budget) - before);
+    } else if (!deliver_continue(r)) {
+        charge_write(r, r->delivery.txn.origin_id,
+                     r->delivery.txn.origin_request,
+                     budget_spent(&r->budget) - before);
     }
-}
-
-/* Spends the credit on committed transactions, or on a job that is blocking
- * them. Discards the credit if neither is ready. */
-static void spend_credit(struct replica *r)
-{
-    uint64_t *credit = &r->scheduler.credit;
-    uint64_t before = budget_spent(&r->budget), spent;
-
-    if (r->delivery.active) {
-        deliver_continue(r);
-    } else if (task_is_ready(r, TASK_COMMITTED)) {
-        run_task(r, TASK_COMMITTED);
-    } else if (r->route.queue.count > 0 && task_is_ready(r, TASK_JOB)) {
-        run_task(r, TASK_JOB);
-    } else {
-        *credit = 0;
-    }
-    spent = budget_spent(&r->budget) - before;
-    *credit -= spent < *credit ? spent : *credit;
 }
 
 void scheduler_run(struct replica *r)
 {
     r->server.work_left = false;
     while (!r->server.fatal && r->server.inspections == 0) {
-        /* Begin the round even if the budget is exhausted, because a new write
-         * could take the capacity before the scheduler runs again. */
-        begin_delayed_round(r);
         if (r->delivery.active && checkpoint_waits_for_disk(r)) {
             return; /* The next result from the disk resumes the restore. */
         }
@@ -328,16 +404,10 @@ void scheduler_run(struct replica *r)
             r->server.work_left = true;
             return;
         }
-        if (!r->delivery.active && large_multi_can_continue(r)) {
-            continue_large_multi(r);
-        } else if (r->scheduler.credit > 0) {
-            spend_credit(r);
-        } else if (r->delivery.active) {
-            deliver_continue(r);
-        } else if (find_ready_task(r)) {
-            run_task(r, r->scheduler.task);
-        } else {
-            r->server.work_left = fair_queue_has_work(r);
+        if (r->delivery.active || large_multi_can_continue(r)) {
+            continue_atomic_work(r);
+        } else if (!run_next_turn(r)) {
+            r->server.work_left = any_resource_has_work(r);
             return;
         }
         r->scheduler.turn_over |= budget_exhausted(&r->budget);

@@ -1,22 +1,22 @@
 /* The scheduler, which runs the work that is waiting inside the replica.
  *
- * Each kind of work is a task, and the tasks run in round-robin order, so that
- * no task can starve another. A task keeps its turn until it has nothing more
- * to do or until the budget of the step is exhausted. In the second case, the
- * next step begins with the next task.
+ * The server's own tasks and the shared resources (wait.h) take turns. A turn
+ * lasts until there is nothing more to do or the budget of the step is
+ * exhausted. During the turn of a resource, its sources are served by deficit
+ * round-robin, with the budget of one step as the quantum.
  *
- * Applying a transaction and preparing a multi are atomic, although each may
- * take many steps. The current task keeps its turn until such work is complete,
- * and no other task runs in the meantime. After work on a large multi,
- * committed transactions and a job that blocks them have priority for the same
- * amount of work. Otherwise, a stream of large multis would starve a long read
- * and the committed transactions that wait for it. */
+ * A long read, a large multi or a large transaction outlasts the turn in which
+ * it began. Such work is added to the deficit of its source, which then skips
+ * one turn for each quantum. A skipped turn also ends the turn of the resource,
+ * so that the server's own tasks catch up too. If no other work is waiting, the
+ * deficit therefore disappears at once.
+ *
+ * Applying a transaction and preparing a multi are atomic. No other task runs
+ * until such work is complete. */
 #ifndef CORRAL_REPLICA_SCHEDULER_H
 #define CORRAL_REPLICA_SCHEDULER_H
 
 #include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
 
 struct replica;
 
@@ -28,47 +28,27 @@ enum task {
     TASK_MEMBERS,   /* completes a membership change */
     TASK_PARTS,     /* proposes the parts of a restore */
     TASK_CLEANUP,   /* expires sessions and deletes containers */
-    TASK_LEARNERS,  /* handles requests that other servers have forwarded */
-    TASK_READS,     /* resumes reads that had to wait */
-    TASK_NEXT_JOB,  /* begins a long read that had to wait */
     TASK_MEMORY,    /* prepares the memory for a large reply */
-    TASK_INBOXES,   /* handles frames that had to wait */
-    TASK_LINEAR,    /* begins a round of linearizable reads */
     TASK_UNWATCH,   /* removes the watches of closed connections */
-    TASK_QUESTIONS, /* answers an operator's query */
     TASKS_COUNT
 };
 
 struct scheduler {
-    enum task task; /* the task that is currently being served */
-    /* True if the current task has exhausted a step's budget and must yield to
-     * the next task. */
+    /* The task whose turn it is, or TASKS_COUNT plus the resource. */
+    unsigned turn;
     bool turn_over;
-    /* The units of work for which TASK_COMMITTED and TASK_JOB have priority,
-     * because a large multi has delayed them. */
-    uint64_t credit;
     /* True if a tick arrived while a transaction was being applied or a multi
      * prepared. TASK_CLEANUP must then run the periodic cleanup later, because
      * the cleanup proposes transactions. */
     bool cleanup_due;
-    /* True if forwarded requests have filled the leader's capacity for
-     * proposals. The leader's own clients are then served first when there is
-     * capacity again. Otherwise they could wait forever, because TASK_COMMITTED
-     * frees the capacity and TASK_LEARNERS precedes TASK_INBOXES. */
-    bool inboxes_first;
-    /* The number of forwarded requests that have waited for a large multi from
-     * one of the leader's own clients. Serving these requests does not set
-     * inboxes_first, because each would then wait for another such multi. */
-    size_t learners_first;
-    /* True if a round of linearizable reads has had to wait because the leader
-     * could accept no more requests. The round then begins as soon as there is
-     * capacity, before any task can use that capacity for a write. */
-    bool round_first;
 };
 
 /* Returns true if any task may have work. The check is cheap enough to follow
  * every client frame. */
 bool scheduler_has_work(const struct replica *r);
+/* Gives WAIT_CPU a turn with a separate budget, once per round of the event
+ * loop. Short reads therefore also proceed while a multi is being prepared. */
+void scheduler_begin_round(struct replica *r);
 /* Runs tasks until none is ready or the budget of the step is exhausted. */
 void scheduler_run(struct replica *r);
 /* Runs the leader's periodic cleanup now, or defers it to TASK_CLEANUP. */

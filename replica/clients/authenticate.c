@@ -65,7 +65,7 @@ bool auth_check_frame(struct replica *r, struct conn *conn,
                       enum frame_outcome *taken)
 {
     if (conn->sasl == SASL_CHECKING) {
-        *taken = FRAME_DEFERRED;
+        *taken = conn_wait(r, conn, WAIT_CONNECTION);
         return false;
     }
     if (has_required_auth(r, conn)) {
@@ -87,7 +87,7 @@ bool auth_check_frame(struct replica *r, struct conn *conn,
  * have changed. */
 static void on_credentials_changed(struct replica *r, struct conn *conn)
 {
-    conn_reset_cached_identity(r, conn);
+    conn_update_identity(r, conn);
     r->conns.held -= conn->auth_bytes;
     conn->auth_bytes = auth_list_bytes(&conn->auth);
     r->conns.held += conn->auth_bytes;
@@ -179,7 +179,7 @@ void auth_handle_sasl_result(struct replica *r,
     if (conn == NULL || conn->sasl != SASL_CHECKING) {
         return; /* The client has disconnected. */
     }
-    r->conns.inboxes_wake |= !list_empty(&conn->inbox);
+    conn_wake(r, conn);
     switch (input->authenticated.outcome) {
         case REPLICA_SASL_CONTINUE:
             conn->sasl = SASL_ONGOING;

@@ -10,13 +10,7 @@ void conns_init(struct replica *r, uint64_t seed)
     map_init(&r->conns.by_id, seed);
     ring_init(&r->conns.unwatched, sizeof(uint64_t));
     list_init(&r->conns.inboxes);
-    list_init(&r->conns.writers);
     list_init(&r->conns.paused);
-    list_init(&r->conns.read_waiters);
-    list_init(&r->conns.job_waiters);
-    list_init(&r->conns.reply_memory.waiters);
-    list_init(&r->linear.waiters);
-    list_init(&r->admin_queries.waiters);
     list_init(&r->conns.gone);
 }
 
@@ -38,7 +32,8 @@ void conn_handle_opened(struct replica *r, const struct replica_input *input)
     list_init(&conn->inbox);
     list_init(&conn->in_inboxes);
     list_init(&conn->in_paused);
-    list_init(&conn->in_waiters);
+    waiter_init(&conn->frames, WAITER_FRAMES);
+    waiter_init(&conn->reads, WAITER_READS);
     conn->state = CONN_NEW;
     conn->port = input->opened.port;
     conn->internal = input->opened.internal;
@@ -51,6 +46,7 @@ void conn_handle_opened(struct replica *r, const struct replica_input *input)
         auth_add_certificate(&conn->auth, input->opened.tls_id,
                              r->config.x509_super);
     }
+    conn_update_identity(r, conn);
 }
 
 void conn_resume(struct replica *r, struct conn *conn, enum conn_pause why)
@@ -148,7 +144,8 @@ void conn_close(struct replica *r, struct conn *conn, const char *why)
     conn_clear_long_reads(r, conn);
     list_remove(&conn->in_inboxes);
     list_remove(&conn->in_paused);
-    list_remove(&conn->in_waiters);
+    list_remove(&conn->frames.link);
+    list_remove(&conn->reads.link);
     while (conn->outstanding > 0) {
         conn_dec_outstanding(r, conn);
     }
@@ -212,16 +209,20 @@ struct reply_queue *conn_reply_queue(struct replica *r, struct conn *conn)
     return conn->replies;
 }
 
-void conn_defer_reads(struct replica *r, struct conn *conn)
+enum frame_outcome conn_wait(struct replica *r, struct conn *conn,
+                             enum wait_kind reason)
 {
-    list_remove(&conn->in_waiters);
-    list_push_back(&r->conns.read_waiters, &conn->in_waiters);
+    if (conn->state != CONN_DISCONNECTED) {
+        wait_for(r, &conn->frames, reason);
+    }
+    return FRAME_DEFERRED;
 }
 
-void conn_wait_for_job(struct replica *r, struct conn *conn)
+void conn_wake(struct replica *r, struct conn *conn)
 {
-    list_remove(&conn->in_waiters);
-    list_push_back(&r->conns.job_waiters, &conn->in_waiters);
+    if (!list_empty(&conn->inbox) && list_empty(&conn->frames.link)) {
+        (void)conn_wait(r, conn, WAIT_CPU);
+    }
 }
 
 /* Counts a new outstanding request. If the server's total reaches
@@ -280,6 +281,8 @@ void conns_remove_stale_watches(struct replica *r)
 
 static void free_conn(struct replica *r, struct conn *conn)
 {
+    list_remove(&conn->frames.link);
+    list_remove(&conn->reads.link);
     inbox_drop_all_frames(r, conn);
     r->conns.held -= conn->auth_bytes;
     identity_unref(r, conn->identity);

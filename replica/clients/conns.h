@@ -14,6 +14,7 @@
 #include "proto/client.h"
 #include "proto/txn.h"
 #include "replica/replica.h"
+#include "replica/wait.h"
 #include "session/auth.h"
 #include "session/reply_queue.h"
 #include "session/session.h"
@@ -64,10 +65,11 @@ struct client_frame {
 /* The result of trying to process a client frame. */
 enum frame_outcome {
     FRAME_HANDLED,
-    /* The caller must keep the frame in the inbox and retry later. */
+    /* The handler has called conn_wait(), and the caller must keep the frame in
+     * the inbox. */
     FRAME_DEFERRED,
-    /* The caller must keep the frame in the inbox until fair queuing selects
-     * the connection (fair_queue.c). */
+    /* Like FRAME_DEFERRED, but only fair queuing (fair_queue.c) has delayed the
+     * frame, so the server keeps reading from the connection. */
     FRAME_THROTTLED
 };
 
@@ -109,22 +111,18 @@ struct conn_counts {
 struct conn {
     struct map_link by_id;
     struct list inbox; /* Frames waiting to be processed (struct held_frame). */
-    /* While the inbox is not empty, links the connection into conns.inboxes,
-     * conns.writers or one of its identity's fair queues. */
+    /* Links the connection into conns.inboxes while the inbox is not empty. */
     struct list in_inboxes;
     /* Links the connection into conns.paused while PAUSE_OUTSTANDING is set. */
     struct list in_paused;
-    /* Links the connection into conns.read_waiters, conns.job_waiters,
-     * conns.reply_memory.waiters, linear.waiters or admin_queries.waiters while
-     * its next read is waiting. */
-    struct list in_waiters;
+    /* The positions at which the first frame of the inbox and the first read of
+     * the reply queue are waiting. */
+    struct waiter frames, reads;
     struct reply_queue *replies; /* NULL until the first reply is queued. */
     /* The client's session, valid in state CONN_OPEN. If attachment is 0, it is
      * a local session in replica->locals. */
     struct session *session;
-    /* The identity used for fair queuing. NULL until the first request after
-     * authentication. */
-    struct client_identity *identity;
+    struct client_identity *identity; /* The identity for fair queuing. */
     uint64_t session_id;
     /* The request ID of the connection's handshake. Together with this server's
      * ID, it identifies the connection to the leader. It is 0 if the leader
@@ -280,16 +278,13 @@ struct forwarded_requests {
  * which the leader confirms that this server is up to date. At most one round
  * is in flight at a time. */
 struct linear {
-    /* Connections whose next read is waiting for the leader's confirmation. */
-    struct list waiters;
+    struct waiter waiter; /* Waits for the capacity to begin a round. */
     uint64_t begun, done;
     bool out;
 };
 
 /* The rate limiter for administrative queries (admin_budget.c). */
 struct admin_queries {
-    /* Connections whose next request is an administrative query. */
-    struct list waiters;
     bool turn; /* True if one administrative query may run now. */
     /* The units of work that administrative queries could still use at the time
      * counted_ms. The value is negative if they have used more than their
@@ -312,35 +307,21 @@ struct handshakes {
 struct reply_memory {
     struct conn *holder; /* NULL if no memory is allocated. */
     struct buf bytes;    /* The length is that of the touched part. */
-    struct list waiters;
 };
 
 /* Returns true if reply_memory_continue() must be called. */
 static inline bool reply_memory_has_work(const struct reply_memory *memory)
 {
-    return memory->holder != NULL
-               ? memory->bytes.len < memory->holder->measured_reply
-               : !list_empty(&memory->waiters);
+    return memory->holder != NULL &&
+           memory->bytes.len < memory->holder->measured_reply;
 }
 
-/* All client connections, and the lists in which they wait (conn.c,
- * admission.c). */
+/* All client connections (conn.c). */
 struct conns {
     struct map by_id;
     struct list inboxes; /* Connections that have frames in their inbox. */
-    /* Connections whose first inbox frame is waiting for the leader to accept
-     * writes. */
-    struct list writers;
-    struct list paused; /* connections with PAUSE_OUTSTANDING */
-    /* Connections whose next read had to wait for a transaction, for the leader
-     * or for the budget of the next step. They do not wait for the job. */
-    struct list read_waiters;
-    /* Connections whose next read is long, and must wait to become the job. */
-    struct list job_waiters;
+    struct list paused;  /* connections with PAUSE_OUTSTANDING */
     struct reply_memory reply_memory;
-    /* The connection from job_waiters whose reads are being resumed, or
-     * NULL. */
-    const struct conn *resumed;
     size_t long_readers; /* the number of connections with long_reads > 0 */
     /* Closed connections, linked by in_inboxes, which are freed at the end of
      * the step. */
@@ -351,11 +332,6 @@ struct conns {
     /* The total bytes used by the inboxes, queued replies and credentials of
      * all connections. */
     size_t held;
-    /* True if the inboxes should be retried, because a waiting frame may now be
-     * able to proceed. */
-    bool inboxes_wake;
-    /* The group of inboxes that admit_waiting_frames() serves first. */
-    unsigned first_inbox_group;
     struct handshakes handshakes;
 };
 
@@ -468,11 +444,12 @@ static inline bool conn_reply_queue_is_empty(const struct conn *conn)
 {
     return conn->replies == NULL || reply_queue_empty(conn->replies);
 }
-/* Makes the scheduler resume the connection's queued reads. */
-void conn_defer_reads(struct replica *r, struct conn *conn);
-/* Makes the scheduler resume the connection's queued reads when no job (a long
- * read or a checkpoint) is running. */
-void conn_wait_for_job(struct replica *r, struct conn *conn);
+/* Makes the connection's frames wait, and returns FRAME_DEFERRED. The scheduler
+ * later passes the current frame to its handler again. */
+enum frame_outcome conn_wait(struct replica *r, struct conn *conn,
+                             enum wait_kind reason);
+/* Resumes the connection's frames if they are waiting for WAIT_CONNECTION. */
+void conn_wake(struct replica *r, struct conn *conn);
 void conn_clear_long_reads(struct replica *r, struct conn *conn);
 void conn_inc_outstanding(struct replica *r, struct conn *conn);
 void conn_dec_outstanding(struct replica *r, struct conn *conn);
@@ -500,14 +477,12 @@ static inline bool is_admin_query(const struct client_frame *frame)
 {
     return frame->op != NULL && frame->op->cost == ZK_READ_ADMIN;
 }
-/* Queues a connection whose next request is an administrative query until the
- * rate limit allows the query to run. */
-void admin_query_enqueue(struct replica *r, struct conn *conn);
-bool admin_query_due(const struct replica *r);
-/* Dequeues and returns the next connection that may run an administrative
- * query. The caller must then call admin_query_end(), which charges the work to
- * the query budget and ends the step. */
-struct conn *admin_query_begin(struct replica *r);
+/* Returns true if the rate limit allows an administrative query to run. */
+bool admin_query_allowed(const struct replica *r);
+/* Allows one administrative query to run. The caller must then call
+ * admin_query_end(), which charges the work to the query budget and ends the
+ * step. */
+void admin_query_begin(struct replica *r);
 void admin_query_end(struct replica *r);
 
 /* ---- history_query.c */
@@ -549,7 +524,7 @@ uint64_t linear_required_round(const struct replica *r,
 /* Queues the connection until the leader has confirmed that this server is up
  * to date for the connection's next read. */
 void linear_enqueue_waiter(struct replica *r, struct conn *conn);
-bool linear_round_due(const struct replica *r);
+/* Begins a round if reads are waiting for one, or waits for capacity. */
 void linear_begin_round(struct replica *r);
 void linear_end_round(struct replica *r, bool confirmed);
 /* Abandons the pending round of confirmation for linearizable reads, because
@@ -590,10 +565,6 @@ void replies_flush(struct replica *r, struct conn *conn);
 /* Returns true if the connection may not write until its queued reads have been
  * answered. */
 bool replies_must_delay_write(const struct replica *r, const struct conn *conn);
-/* Resumes the reads of the first connection in read_waiters. */
-void replies_resume_deferred_reads(struct replica *r);
-/* Resumes the reads of the first connection in job_waiters. */
-void replies_resume_next_conn(struct replica *r);
 /* Resumes a connection after its client has consumed the pending output. */
 void replies_on_output_drained(struct replica *r, struct conn *conn);
 /* Runs the reads that a client sent before the write that is about to be
@@ -706,11 +677,7 @@ void admit_frame(struct replica *r, const struct replica_input *input);
 /* Processes the queued frames of a client that has disconnected, as far as
  * possible, so that a final closeSession is not lost. */
 void admit_frames_after_disconnect(struct replica *r, struct conn *conn);
-/* Processes waiting frames until the budget is exhausted. */
-void admit_waiting_frames(struct replica *r);
-/* Runs the reads that fair queuing has delayed, up to each identity's limit for
- * this round (fair_queue.h). The work is not deducted from the scheduler's
- * budget for this step. */
-void admit_queued_reads(struct replica *r);
+/* Processes the frames of an inbox until one must wait. */
+void admit_waiting_frames(struct replica *r, struct conn *conn);
 
 #endif

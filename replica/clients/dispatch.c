@@ -96,7 +96,7 @@ enum frame_outcome client_dispatch_request(struct replica *r, struct conn *conn,
         return FRAME_HANDLED; /* Ignore frames that follow closeSession. */
     }
     if (conn->history_in_flight) {
-        return FRAME_DEFERRED;
+        return conn_wait(r, conn, WAIT_CONNECTION);
     }
     if (conn->guarded && !auth_check_frame(r, conn, frame, &taken)) {
         return taken;

@@ -33,7 +33,7 @@ static void complete_session_open(struct replica *r, struct conn *conn,
     response.password = slice_make(password, sizeof(password));
     send_connect_response(r, conn, &response, false);
     count_reply(r, conn, ZK_OP_CREATE_SESSION, 0, received_ms);
-    r->conns.inboxes_wake |= !list_empty(&conn->inbox);
+    conn_wake(r, conn);
 }
 
 /* Opens a local session, which does not involve the leader. */
@@ -167,7 +167,7 @@ static void accept_read_only_conn(struct replica *r, struct conn *conn,
     conn->read_only_ms = response.timeout;
     conn->touched_ms = r->now_ms;
     send_connect_response(r, conn, &response, true);
-    r->conns.inboxes_wake |= !list_empty(&conn->inbox);
+    conn_wake(r, conn);
 }
 
 /* Accepts a connection in read-only mode, unless it resumes a global session.
@@ -245,13 +245,16 @@ enum frame_outcome handshake_handle_connect(struct replica *r,
         open_local_session(r, conn, &connect, frame->received_ms);
         return FRAME_HANDLED;
     }
-    local = session_find(r->locals, connect.request.session_id);
     if (!to_leader_can_send(r) ||
-        (local != NULL
-             ? session_closing(local)
-             : r->role.leading && connect.request.session_id != 0 &&
-                   session_may_be_unapplied(r, connect.request.session_id))) {
-        return FRAME_DEFERRED;
+        !source_may_use(r, conn_source(r, conn), WAIT_CAPACITY)) {
+        return conn_wait(r, conn, leader_wait_kind(r));
+    }
+    local = session_find(r->locals, connect.request.session_id);
+    if (local != NULL
+            ? session_closing(local)
+            : r->role.leading && connect.request.session_id != 0 &&
+                  session_may_be_unapplied(r, connect.request.session_id)) {
+        return conn_wait(r, conn, WAIT_PROGRESS);
     }
     conn->state = CONN_HANDSHAKE;
     conn->has_read_only = connect.has_read_only;

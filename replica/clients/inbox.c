@@ -55,6 +55,9 @@ void inbox_add(struct replica *r, struct conn *conn,
             memcpy(held->bytes, frame->bytes.ptr, len);
         }
     }
+    if (list_empty(&conn->in_inboxes)) {
+        list_push_back(&r->conns.inboxes, &conn->in_inboxes);
+    }
     list_push_back(&conn->inbox, &held->link);
     conn->inbox_bytes += sizeof(*held) + len;
     r->conns.held += sizeof(*held) + len;

@@ -124,6 +124,7 @@ void local_session_finish_upgrade(struct replica *r, const struct txn *txn,
         session_set_negotiated_timeout(session, session_timeout_ms(local));
         conn->session = session;
         conn->attachment = txn->origin_request;
+        conn_wake(r, conn);
     }
     session_remove(r->locals, local);
 }

@@ -79,14 +79,13 @@ static struct client_frame decode_queued_read(const struct blob *held)
 }
 
 /* Returns true if the connection may begin a job for a long read. The job must
- * not overtake other waiting work, unless the connection has already waited in
- * job_waiters and is now being resumed. */
+ * not overtake other waiting work, unless it is the turn of its identity. */
 static bool may_begin_job(const struct replica *r, const struct conn *conn)
 {
     return job_may_begin(r) &&
-           (r->conns.resumed == conn ||
-            (list_empty(&r->conns.job_waiters) && r->route.queue.count == 0 &&
-             r->ordered_replies.count == 0));
+           (r->waiting.current == &conn->identity->source.queues[WAIT_JOB] ||
+            (list_empty(&r->waiting.lists[WAIT_JOB]) &&
+             r->route.queue.count == 0 && r->ordered_replies.count == 0));
 }
 
 /* Runs the read at the head of the reply queue. Returns false if the read must
@@ -117,14 +116,13 @@ static bool run_queued_read(struct replica *r, struct conn *conn,
     /* Defer the read if necessary. A reply from the disk can resume reads at
      * any time, but a read must not see a partially applied transaction or
      * interfere with an inspection. */
-    if (budget_exhausted(&r->budget) || r->delivery.active ||
-        r->server.inspections > 0) {
-        conn_defer_reads(r, conn);
+    if (budget_exhausted(&r->budget) || tree_is_busy(r)) {
+        wait_for(r, &conn->reads, WAIT_CPU);
         return false;
     }
     if (is_admin_query(&frame)) {
         if (!r->admin_queries.turn) {
-            admin_query_enqueue(r, conn);
+            wait_for(r, &conn->reads, WAIT_ADMIN);
             return false;
         }
         r->admin_queries.turn = false;
@@ -139,7 +137,7 @@ static bool run_queued_read(struct replica *r, struct conn *conn,
     if (may_begin_job(r, conn)) {
         read_job_begin(r, conn, &frame, held);
     } else {
-        conn_wait_for_job(r, conn);
+        wait_for(r, &conn->reads, WAIT_JOB);
     }
     return false;
 }
@@ -158,7 +156,7 @@ void replies_flush(struct replica *r, struct conn *conn)
         return;
     }
     if (conn_awaits_events(r, conn)) {
-        conn_defer_reads(r, conn);
+        wait_for(r, &conn->reads, WAIT_CPU);
         return;
     }
     while (reply_queue_head(conn->replies, &head) &&
@@ -170,9 +168,9 @@ void replies_flush(struct replica *r, struct conn *conn)
         }
         reply_queue_pop(conn->replies);
     }
-    if (conn->long_reads > 0 && reply_queue_read_count(conn->replies) == 0) {
+    if (reply_queue_read_count(conn->replies) == 0) {
         conn_clear_long_reads(r, conn);
-        r->conns.inboxes_wake |= !list_empty(&conn->inbox);
+        conn_wake(r, conn);
     }
     if (reply_queue_read_count(conn->replies) <= r->config.reads_held_max / 2 &&
         reply_queue_bytes(conn->replies) <= HELD_BYTES_MAX) {
@@ -181,26 +179,6 @@ void replies_flush(struct replica *r, struct conn *conn)
     if (conn->state == CONN_CLOSING && reply_queue_empty(conn->replies)) {
         conn_close(r, conn, "session closed by its client");
     }
-}
-
-void replies_resume_deferred_reads(struct replica *r)
-{
-    struct conn *conn =
-        LIST_ENTRY(r->conns.read_waiters.next, struct conn, in_waiters);
-
-    list_remove(&conn->in_waiters);
-    replies_flush(r, conn);
-}
-
-void replies_resume_next_conn(struct replica *r)
-{
-    struct conn *conn =
-        LIST_ENTRY(r->conns.job_waiters.next, struct conn, in_waiters);
-
-    list_remove(&conn->in_waiters);
-    r->conns.resumed = conn;
-    replies_flush(r, conn);
-    r->conns.resumed = NULL;
 }
 
 /* Saves the result of the multi that replicates a redaction, so that
@@ -217,7 +195,7 @@ static void save_redaction_result(struct replica *r, struct conn *conn,
     conn->redaction->code = code;
     reply_queue_pop(conn->replies);
     conn_dec_outstanding(r, conn);
-    r->conns.inboxes_wake = true;
+    conn_wake(r, conn);
 }
 
 void replies_complete_request(struct replica *r, uint64_t origin_request,
@@ -405,7 +383,7 @@ void replies_continue_job(struct replica *r)
 void replies_on_output_drained(struct replica *r, struct conn *conn)
 {
     conn->output = 0;
-    r->conns.inboxes_wake |= !list_empty(&conn->inbox);
+    conn_wake(r, conn);
     /* Treat the consumption of output as a sign of life, because the server did
      * not read the client's pings while the output was backed up. */
     conn_touch(r, conn);
@@ -415,7 +393,7 @@ void replies_on_output_drained(struct replica *r, struct conn *conn)
     if (frames_must_wait(r)) {
         /* Defer the reads, because they could see a partially applied
          * transaction. */
-        conn_defer_reads(r, conn);
+        wait_for(r, &conn->reads, WAIT_CPU);
     } else {
         replies_flush(r, conn);
     }

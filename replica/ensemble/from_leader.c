@@ -80,8 +80,6 @@ static void complete_barrier_request(struct replica *r,
     if (!forwarded_take_request(r, barrier->origin_request, &wait)) {
         return;
     }
-    /* Other requests may be waiting for the capacity that is now free. */
-    r->conns.inboxes_wake |= any_inbox_has_frames(r);
     switch (wait.kind) {
         case WAIT_RESUME:
         case WAIT_END:

@@ -1,9 +1,8 @@
 /* Handles, on the leader, the requests that learners forward for their clients.
- * Requests are processed in arrival order, and are queued while a transaction
- * is partially applied, an inspection is in progress or nothing can be
- * proposed. Each request is answered exactly once, by its transaction or by a
- * barrier. Learners validate their clients' frames, so a malformed request
- * closes the learner's link. */
+ * Each server's requests are processed in arrival order, and are queued while
+ * the tree is busy or nothing can be proposed. Each request is answered exactly
+ * once, by its transaction or by a barrier. Learners validate their clients'
+ * frames, so a malformed request closes the learner's link. */
 #include "base/bytes.h"
 #include "base/check.h"
 #include "replica/replica_internal.h"
@@ -20,10 +19,11 @@ static bool is_request_message(enum peer_msg_type type)
            type == PEER_RECLAIM;
 }
 
-static bool can_process_requests(const struct replica *r)
+static bool can_process_requests(const struct replica *r,
+                                 const struct forwarder *forwarder)
 {
-    return propose_accepts_requests(r) && !r->delivery.active &&
-           r->server.inspections == 0;
+    return propose_accepts_requests(r) && !tree_is_busy(r) &&
+           source_may_use(r, &forwarder->source, WAIT_CAPACITY);
 }
 
 /* Returns true if the request comes from a session that is local to the
@@ -82,17 +82,18 @@ static void drop_learner_link(struct replica *r, uint64_t via, const char *why)
 /* Queues a request for later. Drops the link if the learner exceeds its limit,
  * which is the maximum number of outstanding client requests plus one
  * RECLAIM. */
-static void queue_learner_request(struct replica *r, uint64_t server_id,
-                                  uint64_t via, const struct peer_msg *msg)
+static void queue_learner_request(struct replica *r,
+                                  struct forwarder *forwarder, uint64_t via,
+                                  const struct peer_msg *msg)
 {
-    if (r->learners.counts[server_id] > r->config.outstanding_max ||
-        r->learners.bytes[server_id] > REMOTE_BYTES_MAX) {
+    if (forwarder->requests.count > r->config.outstanding_max ||
+        forwarder->bytes > REMOTE_BYTES_MAX) {
         drop_learner_link(
             r, via, "the learner exceeded the limit on outstanding requests");
         return;
     }
-    owner_touch_sessions(r, server_id, msg);
-    learner_queue_add(r, server_id, via, msg);
+    owner_touch_sessions(r, forwarder->server_id, msg);
+    learner_queue_add(r, forwarder, via, msg);
 }
 
 static bool is_voter(const struct replica *r, uint64_t id)
@@ -267,6 +268,19 @@ static void dispatch_learner_request(struct replica *r, uint64_t server_id,
     fair_queue_count_shared_work(r);
 }
 
+static void admit_learner_request(struct replica *r, uint64_t server_id,
+                                  uint64_t via, const struct peer_msg *msg)
+{
+    struct forwarder *forwarder = learner_queue_forwarder(r, server_id);
+
+    if (forwarder->requests.count == 0 && can_process_requests(r, forwarder) &&
+        fair_queue_allows_shared_work(r) && session_state_is_known(r, msg)) {
+        dispatch_learner_request(r, server_id, via, msg);
+    } else {
+        queue_learner_request(r, forwarder, via, msg);
+    }
+}
+
 void from_learner_handle_message(struct replica *r, uint64_t via,
                                  const struct peer_msg *msg)
 {
@@ -282,14 +296,8 @@ void from_learner_handle_message(struct replica *r, uint64_t via,
     } else if (msg->observer != 0 && is_voter(r, msg->observer)) {
         drop_learner_link(
             r, via, "the learner forwarded a message on behalf of a voter");
-    } else if (is_stale_request(r, server_id, msg)) {
-        return;
-    } else if (r->learners.requests.count == 0 && can_process_requests(r) &&
-               fair_queue_allows_shared_work(r) &&
-               session_state_is_known(r, msg)) {
-        dispatch_learner_request(r, server_id, via, msg);
-    } else {
-        queue_learner_request(r, server_id, via, msg);
+    } else if (!is_stale_request(r, server_id, msg)) {
+        admit_learner_request(r, server_id, via, msg);
     }
 }
 
@@ -302,31 +310,27 @@ static void attach_payload(struct learner_request *request)
     }
 }
 
-bool from_learners_queue_is_ready(const struct replica *r)
+void from_learners_resume(struct replica *r, struct forwarder *forwarder)
 {
-    struct learner_request first;
+    while (forwarder->requests.count > 0) {
+        struct learner_request first =
+            *(struct learner_request *)ring_at(&forwarder->requests, 0);
 
-    if (r->learners.requests.count == 0 || !can_process_requests(r)) {
-        return false;
-    }
-    first = *(struct learner_request *)ring_at(&r->learners.requests, 0);
-    attach_payload(&first);
-    return first.server_id == 0 || r->zxid_delivered >= first.zxid_committed ||
-           session_state_is_known(r, &first.msg);
-}
-
-void from_learners_process_queue(struct replica *r)
-{
-    while (!budget_exhausted(&r->budget) && from_learners_queue_is_ready(r)) {
-        struct learner_request remote;
-
-        learner_queue_pop(r, &remote);
-        if (remote.server_id != 0) {
-            budget_charge(&r->budget, COST_FRAME);
-            attach_payload(&remote);
-            dispatch_learner_request(r, remote.server_id, remote.via,
-                                     &remote.msg);
+        if (budget_exhausted(&r->budget) ||
+            !can_process_requests(r, forwarder)) {
+            wait_for(r, &forwarder->waiter, WAIT_CAPACITY);
+            return;
         }
-        learner_request_free(&remote);
+        attach_payload(&first);
+        if (r->zxid_delivered < first.zxid_committed &&
+            !session_state_is_known(r, &first.msg)) {
+            wait_for(r, &forwarder->waiter, WAIT_PROGRESS);
+            return;
+        }
+        (void)learner_queue_pop(forwarder);
+        budget_charge(&r->budget, COST_FRAME);
+        dispatch_learner_request(r, forwarder->server_id, first.via,
+                                 &first.msg);
+        learner_request_free(&first);
     }
 }

@@ -40,9 +40,6 @@ struct barrier {
 /* A forwarded request that is waiting in the leader's queue
  * (learner_queue.c). */
 struct learner_request {
-    /* The originating server, or 0 if the request was discarded because its
-     * link was closed. */
-    uint64_t server_id;
     uint64_t via;         /* The learner on whose link the request arrived. */
     struct peer_msg msg;  /* The message, without its payloads. */
     struct blob *payload; /* An owned reference to the payload, or NULL. */
@@ -54,12 +51,17 @@ struct learner_request {
      * initial history, which the leader applies before it handles requests. */
     zxid_t zxid_committed;
 };
-struct learner_queue {
+/* A server that has forwarded requests to this leader. */
+struct forwarder {
+    uint64_t server_id;
     struct ring requests; /* Waiting requests (struct learner_request). */
-    /* The number and total size of the queued requests, indexed by server
-     * ID. */
-    uint32_t counts[SERVER_ID_MAX + 1];
-    size_t bytes[SERVER_ID_MAX + 1];
+    size_t bytes;         /* The total size of the waiting requests. */
+    struct waiter waiter;
+    struct source source;
+};
+struct learner_queue {
+    /* Indexed by server ID. An entry is NULL until it is needed. */
+    struct forwarder *forwarders[SERVER_ID_MAX + 1];
     struct ring barriers; /* Incomplete barriers (struct barrier). */
     /* For each server ID, the learner on whose link that server's last request
      * arrived. This is the server itself or its observer master. */
@@ -187,11 +189,16 @@ struct large_multi {
 /* ---- learner_queue.c */
 void learner_queue_init(struct replica *r);
 void learner_queue_deinit(struct replica *r);
-void learner_queue_add(struct replica *r, uint64_t server_id, uint64_t via,
-                       const struct peer_msg *msg);
-/* Removes the oldest request and copies it to *remote. The caller must free it
- * with learner_request_free(). */
-void learner_queue_pop(struct replica *r, struct learner_request *remote);
+struct forwarder *learner_queue_forwarder(struct replica *r,
+                                          uint64_t server_id);
+/* Charges work on a transaction to the server that has forwarded it, if any. */
+void learner_queue_charge(struct replica *r, uint64_t server_id,
+                          uint64_t units);
+void learner_queue_add(struct replica *r, struct forwarder *forwarder,
+                       uint64_t via, const struct peer_msg *msg);
+/* Removes and returns the oldest request. The caller must free it with
+ * learner_request_free(). */
+struct learner_request learner_queue_pop(struct forwarder *forwarder);
 void learner_request_free(struct learner_request *remote);
 /* Discards the requests and barriers that arrived on a learner's link, after
  * the link has closed. */
@@ -412,8 +419,8 @@ void role_set_serving(struct replica *r, bool serving);
  * message arrived. msg is borrowed. */
 void from_learner_handle_message(struct replica *r, uint64_t via,
                                  const struct peer_msg *msg);
-bool from_learners_queue_is_ready(const struct replica *r);
-void from_learners_process_queue(struct replica *r);
+/* Handles the queued requests of a server until one must wait. */
+void from_learners_resume(struct replica *r, struct forwarder *forwarder);
 
 /* ---- expire.c, containers.c, long_lists.c */
 void expire_extend_after_stall(struct replica *r, uint32_t ticks_late);

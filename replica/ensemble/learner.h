@@ -155,9 +155,12 @@ void leader_handle_request(struct replica *r, const struct origin *origin,
 /* Returns true if this server is the leader and accepts requests, or has a
  * working link to the leader. */
 bool to_leader_is_ready(const struct replica *r);
-/* Returns true if a new request can be submitted now. The leader must be ready,
- * the pending requests must be within their limits, and no retained request may
- * be waiting to be resent, because the new request would overtake it. */
+/* Returns true if the leader is ready and the pending requests are within their
+ * limits. */
+bool to_leader_has_capacity(const struct replica *r);
+/* Returns true if a new request can be submitted now. In addition to capacity,
+ * this requires that no retained request is waiting to be resent, because the
+ * new request would overtake it. */
 bool to_leader_can_send(const struct replica *r);
 /* Returns false if a request frame is too large for the link to the leader. */
 bool leader_accepts_frame_size(const struct replica *r, size_t size);

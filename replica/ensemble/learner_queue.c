@@ -5,7 +5,6 @@
 
 void learner_queue_init(struct replica *r)
 {
-    ring_init(&r->learners.requests, sizeof(struct learner_request));
     ring_init(&r->learners.barriers, sizeof(struct barrier));
 }
 
@@ -15,21 +14,90 @@ void learner_request_free(struct learner_request *remote)
     mem_free(remote->auth);
 }
 
+struct forwarder *learner_queue_forwarder(struct replica *r, uint64_t server_id)
+{
+    struct forwarder **slot = &r->learners.forwarders[server_id];
+
+    if (*slot == NULL) {
+        *slot = MEM_NEW(struct forwarder);
+        (*slot)->server_id = server_id;
+        ring_init(&(*slot)->requests, sizeof(struct learner_request));
+        waiter_init(&(*slot)->waiter, WAITER_FORWARDER);
+        source_init(&(*slot)->source);
+    }
+    return *slot;
+}
+
+void learner_queue_charge(struct replica *r, uint64_t server_id, uint64_t units)
+{
+    if (server_id <= SERVER_ID_MAX &&
+        r->learners.forwarders[server_id] != NULL) {
+        source_charge(r, &r->learners.forwarders[server_id]->source,
+                      WAIT_CAPACITY, units);
+    }
+}
+
+static size_t request_size(const struct learner_request *remote)
+{
+    return remote->payload == NULL ? 0 : blob_bytes(remote->payload).len;
+}
+
+struct learner_request learner_queue_pop(struct forwarder *forwarder)
+{
+    struct learner_request remote =
+        *(struct learner_request *)ring_at(&forwarder->requests, 0);
+
+    ring_pop(&forwarder->requests);
+    forwarder->bytes -= request_size(&remote);
+    return remote;
+}
+
+static void push_request(struct forwarder *forwarder,
+                         const struct learner_request *remote)
+{
+    *(struct learner_request *)ring_push(&forwarder->requests) = *remote;
+    forwarder->bytes += request_size(remote);
+}
+
+/* Discards the requests that arrived on a learner's link, or all requests if
+ * via is 0. */
+static void discard_requests(struct replica *r, uint64_t via)
+{
+    for (size_t id = 0; id <= SERVER_ID_MAX; id++) {
+        struct forwarder *forwarder = r->learners.forwarders[id];
+
+        for (size_t n = forwarder == NULL ? 0 : forwarder->requests.count;
+             n > 0; n--) {
+            struct learner_request remote = learner_queue_pop(forwarder);
+
+            if (via == 0 || remote.via == via) {
+                learner_request_free(&remote);
+            } else {
+                push_request(forwarder, &remote);
+            }
+        }
+    }
+}
+
 void learner_queue_clear(struct replica *r)
 {
-    while (r->learners.requests.count > 0) {
-        learner_request_free(ring_at(&r->learners.requests, 0));
-        ring_pop(&r->learners.requests);
-    }
+    discard_requests(r, 0);
     ring_clear(&r->learners.barriers);
-    memset(r->learners.counts, 0, sizeof(r->learners.counts));
-    memset(r->learners.bytes, 0, sizeof(r->learners.bytes));
 }
 
 void learner_queue_deinit(struct replica *r)
 {
     learner_queue_clear(r);
-    ring_deinit(&r->learners.requests);
+    for (size_t id = 0; id <= SERVER_ID_MAX; id++) {
+        struct forwarder *forwarder = r->learners.forwarders[id];
+
+        if (forwarder != NULL) {
+            list_remove(&forwarder->waiter.link);
+            source_deinit(r, &forwarder->source);
+            ring_deinit(&forwarder->requests);
+            mem_free(forwarder);
+        }
+    }
     ring_deinit(&r->learners.barriers);
 }
 
@@ -64,61 +132,32 @@ static struct zk_auth *duplicate_auth(const struct zk_auth *auth, size_t count)
     return kept;
 }
 
-void learner_queue_add(struct replica *r, uint64_t server_id, uint64_t via,
-                       const struct peer_msg *msg)
+void learner_queue_add(struct replica *r, struct forwarder *forwarder,
+                       uint64_t via, const struct peer_msg *msg)
 {
-    struct learner_request *remote = ring_push(&r->learners.requests);
+    struct learner_request remote = {
+        .via = via, .zxid_committed = r->route.zxid, .msg = *msg};
 
-    *remote = (struct learner_request){.server_id = server_id,
-                                       .via = via,
-                                       .zxid_committed = r->route.zxid,
-                                       .msg = *msg};
-    remote->msg.payloads = NULL;
-    remote->msg.payloads_count = 0;
-    r->learners.counts[server_id]++;
+    remote.msg.payloads = NULL;
+    remote.msg.payloads_count = 0;
     if (msg->payloads_count > 0) {
-        remote->payload = blob_ref(msg->payloads[0]);
-        r->learners.bytes[server_id] += blob_bytes(remote->payload).len;
+        remote.payload = blob_ref(msg->payloads[0]);
     }
     if (msg->type == PEER_REQUEST) {
-        remote->auth =
+        remote.auth =
             duplicate_auth(msg->request.auth, msg->request.auth_count);
-        remote->msg.request.auth = remote->auth;
+        remote.msg.request.auth = remote.auth;
     }
-}
-
-static void subtract_from_totals(struct replica *r,
-                                 const struct learner_request *remote)
-{
-    r->learners.counts[remote->server_id]--;
-    if (remote->payload != NULL) {
-        r->learners.bytes[remote->server_id] -= blob_bytes(remote->payload).len;
-    }
-}
-
-void learner_queue_pop(struct replica *r, struct learner_request *remote)
-{
-    *remote = *(struct learner_request *)ring_at(&r->learners.requests, 0);
-    ring_pop(&r->learners.requests);
-    if (remote->server_id != 0) {
-        subtract_from_totals(r, remote);
+    push_request(forwarder, &remote);
+    if (list_empty(&forwarder->waiter.link)) {
+        wait_for(r, &forwarder->waiter, WAIT_CAPACITY);
     }
 }
 
 void learner_queue_discard_link(struct replica *r, uint64_t via)
 {
     r->multi.abandoned |= r->multi.active && r->multi.via == via;
-    for (size_t i = 0; i < r->learners.requests.count; i++) {
-        struct learner_request *remote = ring_at(&r->learners.requests, i);
-
-        if (remote->server_id != 0 && remote->via == via) {
-            /* Free the request now, because the learner may reconnect many
-             * times before this entry reaches the head of the queue. */
-            subtract_from_totals(r, remote);
-            learner_request_free(remote);
-            *remote = (struct learner_request){0};
-        }
-    }
+    discard_requests(r, via);
     for (size_t i = 0; i < r->learners.barriers.count; i++) {
         struct barrier *barrier = ring_at(&r->learners.barriers, i);
 

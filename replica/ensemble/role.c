@@ -47,7 +47,7 @@ void role_set_serving(struct replica *r, bool serving)
         .leader_contact_ms = serving ? r->now_ms : r->service.leader_contact_ms,
     };
     effect_push(r, REPLICA_SERVING)->serving = serving;
-    r->conns.inboxes_wake = serving && any_inbox_has_frames(r);
+    wake(r, WAIT_SERVING);
 }
 
 /* Disconnects the clients of a leader that does not serve clients
@@ -192,9 +192,11 @@ void role_end(struct replica *r)
     role_set_serving(r, false);
 }
 
-static void close_stalled_handshakes_in(struct replica *r, struct list *waiting)
+/* Closes connections whose handshake has waited too long for a leader, so that
+ * their clients try another server. */
+static void close_stalled_handshakes(struct replica *r)
 {
-    LIST_EACH (waiting, at, after) {
+    LIST_EACH (&r->conns.inboxes, at, after) {
         struct conn *conn = LIST_ENTRY(at, struct conn, in_inboxes);
         const struct held_frame *held =
             LIST_ENTRY(conn->inbox.next, struct held_frame, link);
@@ -208,14 +210,6 @@ static void close_stalled_handshakes_in(struct replica *r, struct list *waiting)
                            : "cannot create a session without a leader");
         }
     }
-}
-
-/* Closes connections whose handshake has waited too long for a leader, so that
- * their clients try another server. */
-static void close_stalled_handshakes(struct replica *r)
-{
-    close_stalled_handshakes_in(r, &r->conns.inboxes);
-    close_stalled_handshakes_in(r, &r->conns.writers);
 }
 
 /* Returns how long a connection stays open without contact with a leader. Most

@@ -91,31 +91,14 @@ static void keep_alive_if_stalled(struct replica *r, struct conn *conn)
     }
 }
 
-static void keep_alive_conn_list(struct replica *r, const struct list *conns)
-{
-    LIST_EACH (conns, at, after) {
-        keep_alive_if_stalled(r, LIST_ENTRY(at, struct conn, in_inboxes));
-    }
-}
-
-static void keep_alive_fair_queues(struct replica *r, const struct list *queues)
-{
-    LIST_EACH (queues, at, after) {
-        keep_alive_conn_list(
-            r, &LIST_ENTRY(at, struct identity_queue, link)->conns);
-    }
-}
-
 /* Marks as alive the clients whose pings are not being read because they are
  * waiting for a frame in their inbox, for their own request, or for the global
  * request limit. */
 static void keep_alive_stalled_conns(struct replica *r)
 {
-    keep_alive_conn_list(r, &r->conns.inboxes);
-    keep_alive_conn_list(r, &r->conns.writers);
-    keep_alive_fair_queues(r, &r->fair_queue.queues[QUEUE_READS]);
-    keep_alive_fair_queues(r, &r->fair_queue.queues[QUEUE_WRITES]);
-    keep_alive_fair_queues(r, &r->fair_queue.full);
+    LIST_EACH (&r->conns.inboxes, at, after) {
+        keep_alive_if_stalled(r, LIST_ENTRY(at, struct conn, in_inboxes));
+    }
     LIST_EACH (&r->conns.paused, at, after) {
         keep_alive_if_stalled(r, LIST_ENTRY(at, struct conn, in_paused));
     }

@@ -16,13 +16,18 @@ bool to_leader_is_ready(const struct replica *r)
 
 /* A learner limits the number of its outstanding requests, because the leader
  * drops the link of a learner that has too many. */
-bool to_leader_can_send(const struct replica *r)
+bool to_leader_has_capacity(const struct replica *r)
 {
-    return r->resend.phase == RESEND_IDLE && r->waits.bytes < WAITS_BYTES_MAX &&
+    return r->waits.bytes < WAITS_BYTES_MAX &&
            r->waits.removals < WAITS_REMOVALS_MAX &&
            (r->role.leading ||
             r->waits.entries.count < r->config.outstanding_max) &&
            to_leader_is_ready(r);
+}
+
+bool to_leader_can_send(const struct replica *r)
+{
+    return r->resend.phase == RESEND_IDLE && to_leader_has_capacity(r);
 }
 
 bool leader_accepts_frame_size(const struct replica *r, size_t size)

@@ -38,7 +38,10 @@ static enum frame_outcome finish_redaction(struct replica *r, struct conn *conn,
     CHECK(client_reply_decode(slice_after(packet, sizeof(int32_t)),
                               ZK_OP_HISTORY, r->arena, &reply) == 0);
     if (!redaction_replicate(r, conn, &request.history, &reply)) {
-        return FRAME_DEFERRED;
+        /* The reply queue is empty if the multi could not be sent. */
+        return conn_wait(r, conn,
+                         conn_reply_queue_is_empty(conn) ? leader_wait_kind(r)
+                                                         : WAIT_CONNECTION);
     }
     conn->redaction = NULL;
     reply.op = ZK_OP_HISTORY;
@@ -63,7 +66,7 @@ enum frame_outcome history_query_start(struct replica *r, struct conn *conn,
 
     if (!conn_reply_queue_is_empty(conn) ||
         conn->output >= r->config.output_mark) {
-        return FRAME_DEFERRED;
+        return conn_wait(r, conn, WAIT_CONNECTION);
     }
     if (conn->redaction != NULL) {
         return finish_redaction(r, conn, frame);
@@ -97,7 +100,7 @@ enum frame_outcome history_query_start(struct replica *r, struct conn *conn,
     }
     conn->redaction = MEM_NEW(struct conn_redaction);
     conn->redaction->now = r->zxid_delivered;
-    return FRAME_DEFERRED;
+    return conn_wait(r, conn, WAIT_CONNECTION);
 }
 
 /* Sends the reply to a query, or queues it until the connection has been sent
@@ -107,7 +110,7 @@ static void send_or_queue_reply(struct replica *r, struct conn *conn,
 {
     if (conn_awaits_events(r, conn)) {
         reply_queue_push_reply(conn_reply_queue(r, conn), blob_copy(packet));
-        conn_defer_reads(r, conn);
+        wait_for(r, &conn->reads, WAIT_CPU);
     } else {
         reply_send_packet(r, conn, packet);
     }
@@ -121,7 +124,7 @@ void history_query_complete(struct replica *r, struct conn *conn,
                                  .zxid = r->zxid_delivered};
 
     conn->history_in_flight = false;
-    r->conns.inboxes_wake = any_inbox_has_frames(r);
+    conn_wake(r, conn);
     if (conn->redaction != NULL) {
         conn->redaction->reply = blob_copy(packet);
         return;

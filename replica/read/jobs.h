@@ -300,9 +300,11 @@ bool multi_read_may_be_large(const struct replica *r, const struct conn *conn,
 /* Returns true if the connection's next read must wait for the memory of the
  * reply that was measured. The scheduler then resumes the read. */
 bool reply_memory_wait(struct replica *r, struct conn *conn);
-/* Prepares more of the memory. Returns the connection that holds the memory if
- * the memory is ready, and otherwise NULL. */
-struct conn *reply_memory_continue(struct replica *r);
+/* Makes the connection the holder of the memory, which must be free. */
+void reply_memory_allocate(struct replica *r, struct conn *conn);
+/* Prepares more of the memory. When the memory is ready, the read of its holder
+ * waits to become the job. */
+void reply_memory_continue(struct replica *r);
 /* Stops the connection from waiting and returns the reply memory. The result is
  * empty unless the connection holds that memory. The caller must free the
  * result. */

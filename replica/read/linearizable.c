@@ -13,32 +13,36 @@ uint64_t linear_required_round(const struct replica *r, const struct conn *conn)
     return r->linear.begun + 1;
 }
 
-void linear_enqueue_waiter(struct replica *r, struct conn *conn)
+/* Queues the next round, if reads are waiting for one. */
+static void request_round(struct replica *r)
 {
-    list_remove(&conn->in_waiters);
-    list_push_back(&r->linear.waiters, &conn->in_waiters);
+    if (!r->linear.out && !list_empty(&r->waiting.lists[WAIT_ROUND]) &&
+        list_empty(&r->linear.waiter.link)) {
+        wait_for(r, &r->linear.waiter, WAIT_CAPACITY);
+    }
 }
 
-bool linear_round_due(const struct replica *r)
+void linear_enqueue_waiter(struct replica *r, struct conn *conn)
 {
-    return !r->linear.out && !list_empty(&r->linear.waiters) &&
-           to_leader_can_send(r);
+    wait_for(r, &conn->reads, WAIT_ROUND);
+    request_round(r);
 }
 
 /* Returns the first waiting connection that is open, or NULL. Connections whose
  * session has closed stop waiting and need no confirmation from the leader,
  * because their closeSession followed their reads and has already been
  * applied. */
-static const struct conn *first_open_waiter(struct replica *r)
+static struct conn *first_open_waiter(struct replica *r)
 {
-    while (!list_empty(&r->linear.waiters)) {
-        struct conn *conn =
-            LIST_ENTRY(r->linear.waiters.next, struct conn, in_waiters);
+    const struct list *waiters = &r->waiting.lists[WAIT_ROUND];
+
+    while (!list_empty(waiters)) {
+        struct conn *conn = LIST_ENTRY(waiters->next, struct conn, reads.link);
 
         if (conn->state == CONN_OPEN) {
             return conn;
         }
-        conn_defer_reads(r, conn);
+        wait_for(r, &conn->reads, WAIT_CPU);
     }
     return NULL;
 }
@@ -49,6 +53,10 @@ void linear_begin_round(struct replica *r)
     struct origin origin;
 
     if (conn == NULL) {
+        return;
+    }
+    if (!to_leader_can_send(r)) {
+        wait_for(r, &r->linear.waiter, leader_wait_kind(r));
         return;
     }
     origin = conn_request_origin(r, conn);
@@ -66,23 +74,19 @@ void linear_begin_round(struct replica *r)
  * the queue and another connection sends the next sync. */
 void linear_end_round(struct replica *r, bool confirmed)
 {
+    struct conn *sender;
+
     r->linear.out = false;
-    if (list_empty(&r->linear.waiters)) {
-        return;
-    }
-    if (!confirmed) {
-        linear_enqueue_waiter(
-            r, LIST_ENTRY(r->linear.waiters.next, struct conn, in_waiters));
-        return;
-    }
-    r->linear.done = r->linear.begun;
-    while (!list_empty(&r->linear.waiters)) {
-        conn_defer_reads(
-            r, LIST_ENTRY(r->linear.waiters.next, struct conn, in_waiters));
+    if (confirmed) {
+        r->linear.done = r->linear.begun;
+        wake(r, WAIT_ROUND);
+    } else if ((sender = first_open_waiter(r)) != NULL) {
+        linear_enqueue_waiter(r, sender);
     }
 }
 
 void linear_abandon_round(struct replica *r)
 {
     r->linear.out = false;
+    request_round(r);
 }

@@ -37,7 +37,7 @@ void read_only_tick(struct replica *r)
         close_timed_out_conns(r);
     } else if (can_enter_read_only(r)) {
         r->service.read_only = true;
-        r->conns.inboxes_wake = any_inbox_has_frames(r);
+        wake(r, WAIT_SERVING);
         effect_push(r, REPLICA_SERVING)->serving = true;
         replica_log(r, REPLICA_WARN, "read_only_begins", "zxid=0x%llx",
                     (unsigned long long)r->zxid_delivered);

@@ -23,16 +23,15 @@ bool reply_memory_wait(struct replica *r, struct conn *conn)
     if (memory->holder == conn) {
         return reply_memory_has_work(memory);
     }
-    if (conn->measured_reply > 0 && list_empty(&conn->in_waiters)) {
-        list_push_back(&memory->waiters, &conn->in_waiters);
+    if (conn->measured_reply > 0 && list_empty(&conn->reads.link)) {
+        wait_for(r, &conn->reads, WAIT_MEMORY);
     }
     return conn->measured_reply > 0;
 }
 
-/* Makes the connection the holder. The spare capacity allows for data that
- * grows before the second job. If the data grows even more, that job measures
- * the reply again. */
-static void allocate(struct replica *r, struct conn *conn)
+/* The spare capacity allows for data that grows before the second job. If the
+ * data grows even more, that job measures the reply again. */
+void reply_memory_allocate(struct replica *r, struct conn *conn)
 {
     struct reply_memory *memory = &r->conns.reply_memory;
 
@@ -54,26 +53,17 @@ static void touch_pages(uint8_t *bytes, size_t size)
     memset(bytes, 0, size);
 }
 
-struct conn *reply_memory_continue(struct replica *r)
+void reply_memory_continue(struct replica *r)
 {
     struct reply_memory *memory = &r->conns.reply_memory;
-    size_t size;
+    size_t size = min_size(memory->holder->measured_reply - memory->bytes.len,
+                           max_bytes_per_step(r) / PAGE_FAULT_FACTOR);
 
-    if (memory->holder == NULL) {
-        struct conn *next =
-            LIST_ENTRY(memory->waiters.next, struct conn, in_waiters);
-
-        list_remove(&next->in_waiters);
-        if (next->measured_reply == 0) {
-            return NULL; /* The wait has already ended. */
-        }
-        allocate(r, next);
-    }
-    size = min_size(memory->holder->measured_reply - memory->bytes.len,
-                    max_bytes_per_step(r) / PAGE_FAULT_FACTOR);
     touch_pages(buf_extend(&memory->bytes, size), size);
     budget_charge_bytes(&r->budget, size * PAGE_FAULT_FACTOR);
-    return reply_memory_has_work(memory) ? NULL : memory->holder;
+    if (!reply_memory_has_work(memory)) {
+        wait_for(r, &memory->holder->reads, WAIT_JOB);
+    }
 }
 
 struct buf reply_memory_take(struct replica *r, struct conn *conn)

@@ -124,7 +124,7 @@ enum frame_outcome backup_handle_request(struct replica *r, struct conn *conn,
                                        r->checkpoint.zxid < conn->zxid_seen)) {
         /* Wait for a newer checkpoint, because the backup must include
          * everything that the client has seen. */
-        return FRAME_DEFERRED;
+        return conn_wait(r, conn, WAIT_PROGRESS);
     }
     code = find_or_start_backup(r, conn, &request.backup, &backup);
     if (code != ZK_OK) {

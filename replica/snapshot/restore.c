@@ -89,7 +89,6 @@ static void end_restore(struct replica *r)
     discard_records(restore);
     *restore = (struct restore){.tree = restore->tree, .parts = restore->parts};
     r->role.restoring = false;
-    r->conns.inboxes_wake |= any_inbox_has_frames(r);
 }
 
 /* Returns the reason why the ensemble cannot complete a restore, or ZK_OK. */
@@ -291,7 +290,7 @@ static enum frame_outcome begin_proposing(struct replica *r, struct conn *conn,
          * fencing tokens. */
         replica_step_zab(
             r, &(struct zab_input){.type = ZAB_IN_RAISE, .epoch = skipped});
-        return FRAME_DEFERRED;
+        return conn_wait(r, conn, WAIT_PROGRESS);
     }
     restore->request = disk_add_pending_request(r, conn, frame);
     r->role.restoring = true;
@@ -443,7 +442,7 @@ enum frame_outcome restore_handle_request(struct replica *r, struct conn *conn,
     if (!can_propose_txn(r)) {
         /* Wait, because another restore may be about to replace the tree, or
          * this server may have lost leadership. */
-        return FRAME_DEFERRED;
+        return conn_wait(r, conn, WAIT_CAPACITY);
     }
     if (request.restore.step == ZK_RESTORE_BEGIN) {
         code = begin_restore(r, conn);

@@ -10,12 +10,6 @@
  * cover the event loop iterations that its request and reply cause. */
 #define COST_PART 50
 
-void admin_query_enqueue(struct replica *r, struct conn *conn)
-{
-    list_remove(&conn->in_waiters);
-    list_push_back(&r->admin_queries.waiters, &conn->in_waiters);
-}
-
 /* Returns the budget that is currently available for queries. Up to one tick's
  * worth can accumulate, because an idle server wakes up only once per tick. */
 static int64_t available_query_budget(const struct replica *r)
@@ -27,23 +21,17 @@ static int64_t available_query_budget(const struct replica *r)
     return saved < per_ms * TICK_MS ? saved : per_ms * TICK_MS;
 }
 
-bool admin_query_due(const struct replica *r)
+bool admin_query_allowed(const struct replica *r)
 {
-    return !list_empty(&r->admin_queries.waiters) &&
-           available_query_budget(r) > 0;
+    return available_query_budget(r) > 0;
 }
 
-struct conn *admin_query_begin(struct replica *r)
+void admin_query_begin(struct replica *r)
 {
-    struct conn *conn =
-        LIST_ENTRY(r->admin_queries.waiters.next, struct conn, in_waiters);
-
-    list_remove(&conn->in_waiters);
     r->admin_queries.budget = available_query_budget(r);
     r->admin_queries.spent_before = budget_spent(&r->budget);
     r->admin_queries.counted_ms = r->now_ms;
     r->admin_queries.turn = true;
-    return conn;
 }
 
 void admin_query_end(struct replica *r)

@@ -1,6 +1,6 @@
 /* Fair queuing keeps a busy client identity from delaying other clients.
- * Identities are served in round-robin order, and so are the connections of
- * each identity.
+ * Each identity is a source of work (wait.h), so the scheduler serves the
+ * identities in turn, and the connections of each identity in order of arrival.
  *
  * A lightly loaded client gets low latency only if the wake-ups of the event
  * loop are short. While several identities are active, each may therefore do
@@ -29,46 +29,21 @@
 #define IDENTITY_NONE UINT64_C(0)
 #define IDENTITY_SEVERAL UINT64_C(1)
 
-/* Reads and writes are queued separately, so that reads can proceed while
- * writes wait for the leader. A sync counts as a write. */
-enum queue_kind { QUEUE_READS, QUEUE_WRITES, QUEUE_KINDS };
-
-/* The work that an identity has caused in the latest round of fair queuing in
- * which it was active, in budget units. */
-struct round_usage {
-    uint64_t round;
-    uint64_t conn_id; /* The connection that sent the latest request. */
-    size_t units;
-};
-
-/* A queue of one identity's connections whose next waiting frame is of the same
- * kind (read or write). */
-struct identity_queue {
-    struct list conns; /* The connections, linked by conn.in_inboxes. */
-    /* While the queue has connections, links it into fair_queue.queues or
-     * fair_queue.full. */
-    struct list link;
-    struct round_usage usage;
-    /* The connection that was served last, and the work in budget units that it
-     * has caused since another connection was served. */
-    uint64_t run_conn_id;
-    size_t run_units;
-    /* True while the queue is in fair_queue.full, because its identity has too
-     * many writes in flight. */
-    bool full;
-};
-
 struct client_identity {
     /* Keyed by the hash of the identity's name, which is the same on all
      * servers. */
     struct map_link by_hash;
-    struct identity_queue queues[QUEUE_KINDS];
+    struct source source;
+    /* The connection whose writes were served last, and the work in budget
+     * units that it has caused since another connection was served. */
+    uint64_t run_conn_id;
+    size_t run_units;
     /* The work spent on replying to this identity's writes. */
     struct round_usage answers;
     /* The total weight of this identity's writes in flight. A write weighs at
      * least 1, and more if it is large. */
     uint32_t in_flight;
-    /* References held by connections, pending requests and the current turn. */
+    /* References held by connections and pending requests. */
     uint32_t refs;
     /* The number of reads in the period that expires at reads_until_ms. */
     uint32_t reads;
@@ -117,19 +92,9 @@ struct effect_batch {
     bool extended;
 };
 
-/* The state of the round-robin scheduling (fair_queue.c). */
+/* The state of the current round and batch (fair_queue.c). */
 struct fair_queue {
-    /* The waiting queues of each kind, in the order in which they will be
-     * served. */
-    struct list queues[QUEUE_KINDS];
-    /* Write queues whose identity has reached its limit of writes in flight. */
-    struct list full;
     uint64_t round;
-    /* The identity, connection and queue being served. identity is NULL between
-     * turns. */
-    struct client_identity *identity;
-    const struct conn *conn;
-    enum queue_kind kind;
     /* The number of forwarded requests and committed transactions that were
      * handled in the round shared_round. */
     unsigned shared_count;
@@ -143,11 +108,9 @@ void identities_init(struct replica *r, uint64_t seed);
  * first. */
 void identities_deinit(struct replica *r);
 void identities_tick(struct replica *r);
-/* Records that the connection's identity has sent this request, and returns
- * the identity. */
-struct client_identity *identity_mark_active(struct replica *r,
-                                             struct conn *conn,
-                                             const struct client_frame *frame);
+/* Records that the identity has sent this request. */
+void identity_mark_active(struct replica *r, struct client_identity *identity,
+                          const struct client_frame *frame);
 /* Adds the identities that were active since identities_reset_status() to a
  * STATUS message. */
 void identities_fill_status(const struct replica *r, struct peer_msg *msg);
@@ -161,9 +124,8 @@ void identities_on_digest(struct replica *r, const struct peer_msg *msg);
 /* Returns true if fair queuing is active, but at most one identity has recently
  * written or read frequently. */
 bool identities_have_sole_writer(const struct replica *r);
-/* Clears the connection's cached identity, which may have changed because the
- * client has authenticated. */
-void conn_reset_cached_identity(struct replica *r, struct conn *conn);
+/* Derives the connection's identity from its current credentials. */
+void conn_update_identity(struct replica *r, struct conn *conn);
 /* Releases a reference to identity, which may be NULL. */
 void identity_unref(struct replica *r, struct client_identity *identity);
 /* Returns true if the work done in this round is within the per-identity
@@ -171,11 +133,13 @@ void identity_unref(struct replica *r, struct client_identity *identity);
 bool round_usage_below_limit(const struct replica *r,
                              const struct round_usage *spent);
 /* Adds a request to an identity's usage for this round. The amount is the fixed
- * cost of a read or write plus `units`. */
+ * cost of a read (WAIT_CPU) or a write (WAIT_CAPACITY) plus `units`. */
 void round_usage_add(struct replica *r, struct round_usage *spent,
-                     uint64_t conn_id, enum queue_kind kind, size_t units);
-bool identity_may_write(const struct replica *r,
-                        const struct client_identity *identity);
+                     uint64_t conn_id, enum wait_kind resource, size_t units);
+/* Suspends or resumes the identity's queue of writes, according to its limit on
+ * writes in flight. */
+void identity_update_write_limit(struct replica *r,
+                                 struct client_identity *identity);
 /* Counts a write toward its identity's in-flight limit until
  * identity_write_ended() is called. */
 void identity_write_sent(struct replica *r, const struct conn *conn,
@@ -184,25 +148,11 @@ void identity_write_ended(struct replica *r,
                           const struct forwarded_request *wait);
 
 /* ---- fair_queue.c */
-void fair_queue_init(struct replica *r);
 /* Processes a frame with client_dispatch_request() if fair queuing allows it.
- * Otherwise, returns FRAME_THROTTLED. */
+ * Otherwise, makes the connection wait. */
 enum frame_outcome fair_queue_process_frame(struct replica *r,
                                             struct conn *conn,
                                             const struct client_frame *frame);
-/* Adds the connection to its identity's queue after the first frame in its
- * inbox returned FRAME_THROTTLED. */
-void fair_queue_enqueue_conn(struct replica *r, struct conn *conn);
-/* Returns true if queued requests can be served in the next round. */
-bool fair_queue_has_work(const struct replica *r);
-/* Starts the turn of the next identity that has queued requests of this kind.
- * Returns false if no turn can start in this round. Otherwise,
- * fair_queue_next_conn() returns the identity's connections one at a time, and
- * NULL when the turn is over. The caller must remove each connection from its
- * queue, and finally call fair_queue_end_turn(). */
-bool fair_queue_begin_turn(struct replica *r, enum queue_kind kind);
-struct conn *fair_queue_next_conn(struct replica *r);
-void fair_queue_end_turn(struct replica *r);
 /* Counts a forwarded request or a committed transaction, and makes the step
  * yield if the round has handled enough of them. This keeps rounds short on
  * every server while a single writer is allowed many writes in flight. */

@@ -101,10 +101,7 @@ static struct client_identity *find_or_create_identity(struct replica *r,
     }
     identity = MEM_NEW(struct client_identity);
     map_add_number(&r->identities.by_hash, &identity->by_hash, hash);
-    for (size_t i = 0; i < QUEUE_KINDS; i++) {
-        list_init(&identity->queues[i].conns);
-        list_init(&identity->queues[i].link);
-    }
+    source_init(&identity->source);
     return identity;
 }
 
@@ -113,10 +110,7 @@ void identity_unref(struct replica *r, struct client_identity *identity)
     if (identity == NULL || --identity->refs > 0) {
         return;
     }
-    for (size_t i = 0; i < QUEUE_KINDS; i++) {
-        CHECK(list_empty(&identity->queues[i].conns));
-        list_remove(&identity->queues[i].link);
-    }
+    source_deinit(r, &identity->source);
     if (r->identities.sole_identity == identity) {
         r->identities.sole_identity = NULL;
     }
@@ -182,26 +176,19 @@ static bool counts_as_write(const struct replica *r,
             frame->op->kind == ZK_OP_SYNC_KIND || r->config.linearizable_reads);
 }
 
-struct client_identity *identity_mark_active(struct replica *r,
-                                             struct conn *conn,
-                                             const struct client_frame *frame)
+void identity_mark_active(struct replica *r, struct client_identity *identity,
+                          const struct client_frame *frame)
 {
     struct identities *all = &r->identities;
-    uint64_t hash;
+    uint64_t hash = identity->by_hash.key.number;
 
-    if (conn->identity == NULL) {
-        conn->identity = find_or_create_identity(r, hash_conn_identity(conn));
-        conn->identity->refs++;
-    }
-    hash = conn->identity->by_hash.key.number;
     record_local_activity(r, &all->requests, hash);
-    if (counts_as_write(r, frame) || count_read(r, conn->identity)) {
+    if (counts_as_write(r, frame) || count_read(r, identity)) {
         record_local_activity(r, &all->writes, hash);
     }
     if (!fair_queue_active(r)) {
-        all->sole_identity = conn->identity;
+        all->sole_identity = identity;
     }
-    return conn->identity;
 }
 
 bool identities_have_sole_writer(const struct replica *r)
@@ -254,17 +241,20 @@ void identities_on_digest(struct replica *r, const struct peer_msg *msg)
     }
 }
 
-void conn_reset_cached_identity(struct replica *r, struct conn *conn)
+void conn_update_identity(struct replica *r, struct conn *conn)
 {
-    /* Move the connection out of its old identity's queue. It may be linked
-     * there even if this frame was the last in its inbox. */
-    if (conn->state != CONN_DISCONNECTED && !list_empty(&conn->in_inboxes)) {
-        list_remove(&conn->in_inboxes);
-        list_push_back(&r->conns.inboxes, &conn->in_inboxes);
-        r->conns.inboxes_wake = true;
+    struct client_identity *previous = conn->identity;
+
+    conn->identity = find_or_create_identity(r, hash_conn_identity(conn));
+    conn->identity->refs++;
+    /* Move waiting work out of the previous identity's queues. */
+    if (!list_empty(&conn->frames.link)) {
+        wait_for(r, &conn->frames, WAIT_CPU);
     }
-    identity_unref(r, conn->identity);
-    conn->identity = NULL;
+    if (!list_empty(&conn->reads.link)) {
+        wait_for(r, &conn->reads, WAIT_CPU);
+    }
+    identity_unref(r, previous);
 }
 
 /* ---- Per-identity limits ---- */
@@ -277,12 +267,12 @@ bool round_usage_below_limit(const struct replica *r,
 }
 
 void round_usage_add(struct replica *r, struct round_usage *spent,
-                     uint64_t conn_id, enum queue_kind kind, size_t units)
+                     uint64_t conn_id, enum wait_kind resource, size_t units)
 {
     struct effect_batch *batch = &r->fair_queue.batch;
 
-    batch->urgent |= kind == QUEUE_READS || !identities_have_sole_writer(r);
-    units += kind == QUEUE_READS ? COST_READ : COST_WRITE;
+    batch->urgent |= resource == WAIT_CPU || !identities_have_sole_writer(r);
+    units += resource == WAIT_CPU ? COST_READ : COST_WRITE;
     if (batch->extended && !batch->urgent) {
         units /= EXTENDED_ROUND_FACTOR;
     }
@@ -297,8 +287,8 @@ void round_usage_add(struct replica *r, struct round_usage *spent,
 /* Returns true if the identity is below its limit of writes in flight. The
  * limit leaves part of globalOutstandingLimit for other identities: a half
  * while they compete, and otherwise an eighth for their first writes. */
-bool identity_may_write(const struct replica *r,
-                        const struct client_identity *identity)
+static bool identity_may_write(const struct replica *r,
+                               const struct client_identity *identity)
 {
     uint64_t times = 1 + (uint64_t)r->identities.fastest_ms / FLIGHT_MS;
     uint32_t total = r->config.outstanding_max;
@@ -314,6 +304,15 @@ bool identity_may_write(const struct replica *r,
            identity->in_flight < (uint64_t)total * 7 / 8;
 }
 
+void identity_update_write_limit(struct replica *r,
+                                 struct client_identity *identity)
+{
+    struct wait_queue *queue = &identity->source.queues[WAIT_CAPACITY];
+
+    queue->suspended = !identity_may_write(r, identity);
+    wait_queue_schedule(r, queue, WAIT_CAPACITY);
+}
+
 void identity_write_sent(struct replica *r, const struct conn *conn,
                          struct forwarded_request *wait)
 {
@@ -324,6 +323,7 @@ void identity_write_sent(struct replica *r, const struct conn *conn,
                    (conn->outstanding == 0 ? FLIGHT_SOCKET : 0);
     conn->identity->refs++;
     conn->identity->in_flight += wait->weight;
+    identity_update_write_limit(r, conn->identity);
 }
 
 static void record_write_latency(struct identities *all, uint32_t took_ms)
@@ -343,17 +343,11 @@ void identity_write_ended(struct replica *r,
                           const struct forwarded_request *wait)
 {
     struct client_identity *identity = wait->identity;
-    struct identity_queue *queue = &identity->queues[QUEUE_WRITES];
 
     identity->in_flight -= wait->weight;
     record_write_latency(&r->identities, (uint32_t)r->now_ms - wait->sent_ms);
-    if (queue->full && identity_may_write(r, identity)) {
-        queue->full = false;
-        list_remove(&queue->link);
-        list_push_back(&r->fair_queue.queues[QUEUE_WRITES], &queue->link);
-        r->conns.inboxes_wake = true;
-    }
-    round_usage_add(r, &identity->answers, wait->conn_id, QUEUE_WRITES,
+    identity_update_write_limit(r, identity);
+    round_usage_add(r, &identity->answers, wait->conn_id, WAIT_CAPACITY,
                     wait->bytes / BYTES_PER_UNIT);
     if (!round_usage_below_limit(r, &identity->answers)) {
         budget_yield(&r->budget);

@@ -351,7 +351,6 @@ static void complete_delivery(struct replica *r)
     }
     /* The transaction is fully applied, so requests may be processed again. */
     d->active = false;
-    r->conns.inboxes_wake |= any_inbox_has_frames(r);
     owner_on_txn_applied(r, &d->txn);
     if (d->txn.op == ZK_OP_CLOSE_SESSION) {
         close_session(r, &d->txn);

@@ -63,7 +63,6 @@ static void end_large_multi(struct replica *r)
     r->multi.active = false;
     r->multi.preparing = false;
     arena_reset(r->multi.arena);
-    r->conns.inboxes_wake |= any_inbox_has_frames(r);
 }
 
 void large_multi_continue(struct replica *r)

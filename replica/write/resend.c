@@ -57,6 +57,12 @@ static bool is_orphan(const struct replica *r,
     return conn == NULL || conn->state == CONN_CLOSING;
 }
 
+static void finish_resending(struct replica *r)
+{
+    r->resend.phase = RESEND_IDLE;
+    wake(r, WAIT_SERVING);
+}
+
 void resend_discard_orphans(struct replica *r)
 {
     uint64_t end = forwarded_next_id(r);
@@ -72,7 +78,7 @@ void resend_discard_orphans(struct replica *r)
         }
     }
     if (r->waits.entries.count == 0) {
-        r->resend.phase = RESEND_IDLE;
+        finish_resending(r);
     }
 }
 
@@ -120,12 +126,6 @@ bool resend_is_due(const struct replica *r)
     return false;
 }
 
-static void finish_resending(struct replica *r)
-{
-    r->resend.phase = RESEND_IDLE;
-    r->conns.inboxes_wake |= any_inbox_has_frames(r);
-}
-
 /* Sends the barrier as a sync on behalf of the oldest retained request's
  * connection, because leaders before protocol version 3 require a session. It
  * does not matter if that session has moved or expired, because a rejection is
@@ -138,7 +138,6 @@ static void send_barrier(struct replica *r)
     budget_charge(&r->budget, r->waits.entries.count * COST_EVENT);
     resend_discard_orphans(r);
     if (r->resend.phase == RESEND_IDLE) {
-        finish_resending(r);
         return;
     }
     conn = find_open_conn(r, forwarded_find(r, r->waits.first));

@@ -125,8 +125,11 @@ enum frame_outcome write_handle_request(struct replica *r, struct conn *conn,
     struct blob *copy;
     bool changes_rules;
 
-    if (!to_leader_can_send(r) || replies_must_delay_write(r, conn)) {
-        return FRAME_DEFERRED;
+    if (replies_must_delay_write(r, conn)) {
+        return conn_wait(r, conn, WAIT_CONNECTION);
+    }
+    if (!to_leader_can_send(r)) {
+        return conn_wait(r, conn, leader_wait_kind(r));
     }
     if (!decode_write(r, conn, frame, &request) ||
         !leader_accepts_frame_size(r, frame->bytes.len)) {
@@ -140,7 +143,7 @@ enum frame_outcome write_handle_request(struct replica *r, struct conn *conn,
         prep_may_change_rules(r->tree, &request, r->config.administrators,
                               conn->auth.items, conn->auth.count);
     if (changes_rules && !forwarded_rule_change_allowed(r)) {
-        return FRAME_DEFERRED;
+        return conn_wait(r, conn, WAIT_PROGRESS);
     }
     if (request.op == ZK_OP_END_SESSION &&
         handle_end_local_session(r, conn, frame, &request)) {
@@ -149,7 +152,7 @@ enum frame_outcome write_handle_request(struct replica *r, struct conn *conn,
     if (request.op == ZK_OP_END_SESSION && r->role.leading &&
         session_may_be_unapplied(r, request.session.session_id) &&
         access_is_admin(r, conn->auth.items, conn->auth.count)) {
-        return FRAME_DEFERRED;
+        return conn_wait(r, conn, WAIT_PROGRESS);
     }
     if (!leader_supports_request(r, &request)) {
         replies_send_error(r, conn, frame, ZK_UNIMPLEMENTED);
@@ -161,7 +164,7 @@ enum frame_outcome write_handle_request(struct replica *r, struct conn *conn,
             return FRAME_HANDLED;
         }
         if (local_session_start_upgrade(r, conn, &request)) {
-            return FRAME_DEFERRED;
+            return conn_wait(r, conn, WAIT_CONNECTION);
         }
     } else if (r->role.leading &&
                !owner_check_request(r, conn->session, &origin)) {
@@ -185,7 +188,7 @@ enum frame_outcome sync_handle_request(struct replica *r, struct conn *conn,
     struct origin origin = conn_request_origin(r, conn);
 
     if (!to_leader_can_send(r)) {
-        return FRAME_DEFERRED;
+        return conn_wait(r, conn, leader_wait_kind(r));
     }
     if (client_request_decode(frame->bytes, r->arena, &request) != 0) {
         reply_malformed_request(r, conn, frame);

@@ -226,7 +226,9 @@ static size_t queued_bytes(const struct replica *r)
     size_t bytes = min_size(r->waits.bytes, requests_max);
 
     for (size_t id = 0; id <= SERVER_ID_MAX; id++) {
-        bytes += min_size(r->learners.bytes[id], requests_max);
+        const struct forwarder *from = r->learners.forwarders[id];
+
+        bytes += from == NULL ? 0 : min_size(from->bytes, requests_max);
     }
     for (size_t i = cache->count; i > 0; i--) {
         const struct proposal *proposal = proposal_cache_at(cache, i - 1);
@@ -246,13 +248,17 @@ static size_t queued_credential_bytes(const struct replica *r)
 {
     size_t bytes = 0;
 
-    for (size_t i = 0; i < r->learners.requests.count; i++) {
-        const struct learner_request *queued =
-            ring_at(&r->learners.requests, i);
+    for (size_t id = 0; id <= SERVER_ID_MAX; id++) {
+        const struct forwarder *from = r->learners.forwarders[id];
 
-        for (uint32_t k = 0;
-             queued->auth != NULL && k < queued->msg.request.auth_count; k++) {
-            bytes += RECORD_BYTES + queued->auth[k].id.len;
+        for (size_t i = 0; from != NULL && i < from->requests.count; i++) {
+            const struct learner_request *queued = ring_at(&from->requests, i);
+
+            for (uint32_t k = 0;
+                 queued->auth != NULL && k < queued->msg.request.auth_count;
+                 k++) {
+                bytes += RECORD_BYTES + queued->auth[k].id.len;
+            }
         }
     }
     return min_size(bytes, (r->zab->peers_count - 1) * (WAITS_BYTES_MAX + MB));

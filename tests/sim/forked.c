@@ -66,7 +66,7 @@ static void fill_report(const struct sim *sim, struct report *report)
 
 /* Waits for a run or a branch, and reports a crash as a finding. Returns the
  * CPU time that the process and its own branches have used. */
-static uint64_t wait_for(pid_t pid, struct report *report)
+static uint64_t wait_for_child(pid_t pid, struct report *report)
 {
     struct rusage usage;
     int status;
@@ -128,7 +128,7 @@ static void fork_branches(struct run *run)
             become_branch(run);
             return;
         }
-        (void)wait_for(pid, &shared->report);
+        (void)wait_for_child(pid, &shared->report);
         if (shared->report.finding[0] != '\0') {
             _exit(EXIT_SUCCESS);
         }
@@ -317,7 +317,7 @@ enum outcome forked_run(struct plan *plan, struct shared *shared)
         child(plan, shared, dir);
         exit(EXIT_SUCCESS); // NOLINT(concurrency-mt-unsafe)
     }
-    shared->report.cpu_us = wait_for(pid, &shared->report);
+    shared->report.cpu_us = wait_for_child(pid, &shared->report);
     if (plan->history) {
         remove_tree(dir);
     }

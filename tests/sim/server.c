@@ -465,7 +465,7 @@ void server_change(struct sim *sim, struct server *server,
     server_call(sim, server, begin_change, &copy);
 }
 
-static void wake(struct sim *sim, struct server *server)
+static void wake_server(struct sim *sim, struct server *server)
 {
     uint64_t incarnation = server->incarnation;
 
@@ -756,7 +756,7 @@ void server_event(struct sim *sim, const struct event *event)
         tick(sim, server);
     } else if (event->kind == EVENT_WAKE) {
         server->wake_scheduled = false;
-        wake(sim, server);
+        wake_server(sim, server);
     } else if (event->kind == EVENT_DUE) {
         server_input(sim, server,
                      &(struct replica_input){.type = REPLICA_CONTINUE});

@@ -318,7 +318,7 @@ static bool unknown_session_waits(const char *administrators, int32_t code)
     peers_by_hand(&peers);
     last = commit_unapplied_session(&peers);
     peers_request(&peers, 1, remote, 100, 200, request);
-    while (r->learners.requests.count > 0) {
+    while (r->learners.forwarders[1]->requests.count > 0) {
         cr_assert(replica_has_work(r));
         rig_step(&peers.rig, &(struct replica_input){.type = REPLICA_CONTINUE});
     }
@@ -367,8 +367,8 @@ static void check_wait_is_bounded(bool resume)
     }
     peers_say(&peers, 1, &(struct peer_msg){.type = PEER_ACK, .zxid = last});
     cr_assert_eq(r->route.zxid, last);
-    cr_assert_eq(r->learners.requests.count, 1);
-    while (r->learners.requests.count > 0) {
+    cr_assert_eq(r->learners.forwarders[1]->requests.count, 1);
+    while (r->learners.forwarders[1]->requests.count > 0) {
         cr_assert(replica_has_work(r));
         rig_step(&peers.rig, &(struct replica_input){.type = REPLICA_CONTINUE});
     }

@@ -318,7 +318,7 @@ Test(replica_keeper_reads, large_replies_get_their_memory_one_at_a_time)
     begin_large_read(first);
     rig_send(&rig, reader,
              repeated(request_watch(ZK_OP_GET_DATA, "/p", false), 2000));
-    while (list_empty(&rig.replica->conns.reply_memory.waiters)) {
+    while (list_empty(&rig.replica->waiting.lists[WAIT_MEMORY])) {
         cr_assert_gt(first->asked_count, 0);
         rig_continue(&rig);
     }

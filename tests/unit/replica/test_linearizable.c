@@ -305,8 +305,8 @@ Test(replica_linear, writes_and_rounds_take_turns_at_the_outstanding_limit)
     writer = peers_connect(&peers, 9);
     rig_send(rig, writer, request_create("/a", "", ZK_PERSISTENT));
     txn = peers_create(&peers, "/a");
-    rig_send(rig, writer, request_create("/b", "", ZK_PERSISTENT));
     rig_send(rig, reader, exists("/a"));
+    rig_send(rig, writer, request_create("/b", "", ZK_PERSISTENT));
     expect_rounds(0);
     peers_deliver(&peers, &txn);
     expect_rounds(1);

@@ -217,14 +217,98 @@ static zxid_t forwarded_between_multis(bool large)
     return second - first - 1;
 }
 
-Test(replica_scheduler, only_writes_that_waited_for_a_large_multi_go_first)
+/* The multi costs more than all 20 writes. */
+Test(replica_scheduler, forwarded_writes_get_as_much_work_as_a_large_multi)
 {
-    cr_expect_eq(forwarded_between_multis(false), 4);
+    cr_expect_eq(forwarded_between_multis(false), 20);
 }
 
 Test(replica_scheduler, local_and_forwarded_large_multis_alternate)
 {
     cr_expect_eq(forwarded_between_multis(true), 1);
+}
+
+Test(replica_scheduler, forwarding_servers_take_turns)
+{
+    static struct peers peers;
+    const struct tree *tree;
+    uint64_t busy, quiet;
+
+    peers_init(&peers, 1, 3, 0);
+    peers.rig.config.zab.proposals_inflight_max = 1;
+    peers_lead(&peers);
+    busy = peers_session(&peers, 2, 1);
+    quiet = peers_session(&peers, 3, 1);
+    peers_by_hand(&peers);
+    for (unsigned i = 0; i < 20; i++) {
+        peers_request(&peers, 2, busy, 1, 2 + i, request_set("/", "", -1));
+    }
+    peers_request(&peers, 3, quiet, 1, 2,
+                  request_create("/quiet", "", ZK_PERSISTENT));
+    peers_settle(&peers);
+    tree = peers.rig.replica->tree;
+    cr_expect_lt(znode_czxid(tree_find(tree, SLICE_LITERAL("/quiet"))) + 15,
+                 znode_mzxid(tree_find(tree, SLICE_LITERAL("/"))));
+    peers_finish(&peers);
+}
+
+/* Keeps 20 connections of one identity busy with a request. Returns how many of
+ * these requests complete while another identity's request is waiting. */
+static size_t answers_before(struct client_request busy,
+                             struct client_request quiet)
+{
+    struct test_client *clients[20];
+    size_t answers = 0;
+
+    rig_send(&rig, writer, request_auth("digest", "quiet:secret"));
+    for (size_t i = 0; i < 20; i++) {
+        clients[i] = rig_connect(&rig);
+    }
+    for (size_t i = 0; i < 20; i++) {
+        keep_busy(clients[i], 1, busy);
+    }
+    keep_busy(writer, 1, quiet);
+    for (int steps = 0; writer->asked_count > 0; steps++) {
+        one_step();
+        cr_assert_lt(steps, STEPS_MAX);
+    }
+    for (size_t i = 0; i < 20; i++) {
+        answers += clients[i]->asked_count == 0;
+    }
+    rig_settle(&rig);
+    return answers;
+}
+
+Test(replica_scheduler, a_long_read_passes_the_long_reads_of_another_identity)
+{
+    cr_expect_leq(answers_before(list("/p"), list("/p")), 1);
+}
+
+Test(replica_scheduler, a_write_passes_the_large_multis_of_another_identity)
+{
+    cr_expect_leq(answers_before(large_multi(request_set("/p", "", -1)),
+                                 request_set("/n000", "", -1)),
+                  1);
+}
+
+Test(replica_scheduler, identities_share_the_job_by_work_and_not_by_reads)
+{
+    rig_send(&rig, writer, request_auth("digest", "other:secret"));
+    rig_make(&rig, writer, "/q", "");
+    for (int i = 0; i < CHILDREN / 4; i++) {
+        rig_ask(&rig, writer,
+                request_create("/q/", "", ZK_PERSISTENT_SEQUENTIAL));
+    }
+    keep_busy(writer, 60, list("/q"));
+    keep_busy(readers[0], 60, list("/p"));
+    for (int steps = 0; writer->asked_count > 0; steps++) {
+        one_step();
+        cr_assert_lt(steps, STEPS_MAX);
+    }
+    /* Each list of /p is four times as long as a list of /q. */
+    cr_expect_geq(readers[0]->asked_count, 30);
+    cr_expect_leq(readers[0]->asked_count, 52);
+    rig_settle(&rig);
 }
 
 Test(replica_scheduler, a_waiting_read_leaves_the_budget_to_the_running_job)
@@ -271,6 +355,7 @@ static int steps_for_multi_read(size_t multis)
     for (size_t i = 0; i < 2000; i++) {
         parts[i] = request_watch(ZK_OP_GET_DATA, "/p", false);
     }
+    rig_settle(&rig); /* An idle server forgets the deficit of a read. */
     keep_busy(readers[0], 1, request_multi(ZK_OP_MULTI_READ, parts, 2000));
     keep_busy(writer, multis, write);
     while (readers[0]->asked_count > 0) {
