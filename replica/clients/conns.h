@@ -102,8 +102,8 @@ struct conn_counts {
  * limit is needed because a client's earlier reads must run before its write is
  * applied, and the whole server waits for them. */
 #define LONG_READS_MAX 2
-/* If more than this many connections have queued long reads, the writes of each
- * such connection are delayed until its reads have been answered. */
+/* If more than this many connections have queued long reads, or if fair queuing
+ * is active, even one long read delays the writes of its connection. */
 #define LONG_READERS_MAX 4
 
 /* A client connection. Keep this struct small, because a server may have a very

@@ -145,7 +145,8 @@ static bool run_queued_read(struct replica *r, struct conn *conn,
 bool replies_must_delay_write(const struct replica *r, const struct conn *conn)
 {
     return conn->long_reads == LONG_READS_MAX ||
-           (conn->long_reads > 0 && r->conns.long_readers > LONG_READERS_MAX);
+           (conn->long_reads > 0 &&
+            (r->conns.long_readers > LONG_READERS_MAX || fair_queue_active(r)));
 }
 
 void replies_flush(struct replica *r, struct conn *conn)

@@ -291,6 +291,26 @@ Test(replica_scheduler, a_write_passes_the_large_multis_of_another_identity)
                   1);
 }
 
+/* If the write were committed first, applying it would have to finish the list,
+ * and no other request could run in the meantime. */
+Test(replica_scheduler, a_list_before_a_write_does_not_delay_another_identity)
+{
+    const struct client_request get = request_watch(ZK_OP_EXISTS, "/", false);
+
+    rig_send(&rig, writer, request_auth("digest", "quiet:secret"));
+    rig_ask(&rig, readers[0], get);
+    rig_ask(&rig, writer, get);
+    keep_busy(readers[0], 1, list("/p"));
+    rig_send(&rig, readers[0], request_set("/n000", "", -1));
+    one_step();
+    one_step();
+    rig_send(&rig, writer, get);
+    cr_expect_eq(writer->asked_count, 0);
+    cr_expect_eq(readers[0]->asked_count, 2);
+    rig_settle(&rig);
+    cr_expect_eq(readers[0]->asked_count, 0);
+}
+
 Test(replica_scheduler, identities_share_the_job_by_work_and_not_by_reads)
 {
     rig_send(&rig, writer, request_auth("digest", "other:secret"));
