@@ -3,6 +3,8 @@
 #include "replica/replica_internal.h"
 
 #define TURNS_COUNT (TASKS_COUNT + RESOURCES_COUNT)
+/* The turn at the start of a round may use this fraction of a step's budget. */
+#define ROUND_START_PART 4
 
 /* ---- Resources ---- */
 
@@ -135,6 +137,7 @@ void scheduler_begin_round(struct replica *r)
 {
     uint64_t left = budget_left(&r->budget);
 
+    budget_grant(&r->budget, r->config.slice_units / ROUND_START_PART);
     serve_resource(r, WAIT_CPU);
     budget_grant(&r->budget, left);
 }

@@ -46,7 +46,7 @@ struct scheduler {
 /* Returns true if any task may have work. The check is cheap enough to follow
  * every client frame. */
 bool scheduler_has_work(const struct replica *r);
-/* Gives WAIT_CPU a turn with a separate budget, once per round of the event
+/* Gives WAIT_CPU a turn with a small extra budget, once per round of the event
  * loop. Short reads therefore also proceed while a multi is being prepared. */
 void scheduler_begin_round(struct replica *r);
 /* Runs tasks until none is ready or the budget of the step is exhausted. */

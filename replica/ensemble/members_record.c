@@ -48,6 +48,9 @@ void members_record_set(struct replica *r, zxid_t zxid, struct blob *payload)
         r->members.removed = !is_static && !r->members.joint &&
                              members_find(&members.now, r->self_id) == NULL;
     }
+    if (r->members.removed) {
+        wake(r, WAIT_SERVING); /* See may_read_after_removal(). */
+    }
 }
 
 int members_record_load(struct replica *r, const struct record_entry *entry)

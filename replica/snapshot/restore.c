@@ -239,7 +239,7 @@ static enum zk_code append_restore_data(struct replica *r, struct slice bytes)
     restore->rest.len -= complete.len;
     memmove(restore->rest.data, restore->rest.data + complete.len,
             restore->rest.len);
-    /* Handle only one request per step, as load.c does with chunks. */
+    /* End the turn after one request, as load.c does with chunks. */
     budget_yield(&r->budget);
     return ZK_OK;
 }

@@ -18,7 +18,8 @@
  * consecutive rounds form one batch. A read causes the batch to be flushed, so
  * the reply to the read is not deferred.
  *
- * No limits apply while only one identity is active in the ensemble. */
+ * These limits do not apply while only one identity is active in the ensemble.
+ */
 #ifndef CORRAL_REPLICA_TENANTS_FAIR_QUEUE_H
 #define CORRAL_REPLICA_TENANTS_FAIR_QUEUE_H
 
