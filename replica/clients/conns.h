@@ -218,29 +218,32 @@ struct origin {
 /* The kinds of request that can be waiting for a result from the leader or the
  * disk (see forwarded.c). */
 enum forwarded_kind {
-    WAIT_NONE, /* The request was answered, or its connection was closed. */
-    WAIT_WRITE,
-    WAIT_SYNC,
+    FORWARDED_NONE, /* The request was answered, or its connection was closed.
+                     */
+    FORWARDED_WRITE,
+    FORWARDED_SYNC,
     /* A barrier shared by the linearizable reads of many connections
      * (linearizable.c). */
-    WAIT_READS,
+    FORWARDED_READS,
     /* The barrier that precedes the resending of requests (resend.c). */
-    WAIT_RESEND,
-    WAIT_NEW_SESSION,
-    WAIT_UPGRADE, /* The upgrade of a local session to a global one. */
-    WAIT_RESUME,
-    WAIT_END,  /* The closing of a session that its client tried to resume. */
-    WAIT_DISK, /* A disk read for backup.c, or the commit of a restore. */
+    FORWARDED_RESEND,
+    FORWARDED_NEW_SESSION,
+    FORWARDED_UPGRADE, /* The upgrade of a local session to a global one. */
+    FORWARDED_RESUME,
+    FORWARDED_END,  /* The closing of a session that its client tried to resume.
+                     */
+    FORWARDED_DISK, /* A disk read for backup.c, or the commit of a restore. */
 };
 /* A request that is waiting for its result from the leader or the disk. */
 struct forwarded_request {
     uint64_t conn_id;
     int64_t received_ms;
-    /* For WAIT_RESUME, the highest zxid that the client has seen. */
+    /* For FORWARDED_RESUME, the highest zxid that the client has seen. */
     zxid_t zxid_seen;
     /* The frame of a write or sync, or NULL if no client sent the frame. */
     struct blob *frame;
-    /* For WAIT_WRITE with auditing enabled, the result of audit_save_request().
+    /* For FORWARDED_WRITE with auditing enabled, the result of
+     * audit_save_request().
      */
     struct blob *audit;
     /* The client identity whose limit on writes in flight (fair_queue.h) this

@@ -205,7 +205,7 @@ enum frame_outcome handshake_handle_connect(struct replica *r,
     struct forwarded_request wait = {.conn_id = conn_id(conn),
                                      .received_ms = frame->received_ms,
                                      .op = ZK_OP_CREATE_SESSION,
-                                     .kind = WAIT_NEW_SESSION};
+                                     .kind = FORWARDED_NEW_SESSION};
     struct session *local;
 
     if (keeper_reject_handshake(r, conn, frame->bytes)) {
@@ -261,7 +261,7 @@ enum frame_outcome handshake_handle_connect(struct replica *r,
     conn->session_id = connect.request.session_id;
     if (conn->session_id != 0) {
         r->counts.traffic.resumes++;
-        wait.kind = WAIT_RESUME;
+        wait.kind = FORWARDED_RESUME;
         wait.zxid_seen = connect.request.last_zxid_seen;
     }
     /* The leader identifies a connection by the request ID of its handshake. */
@@ -330,7 +330,7 @@ close_session_of_ahead_client(struct replica *r, struct conn *conn,
         r, &(struct forwarded_request){.conn_id = conn_id(conn),
                                        .received_ms = resume->received_ms,
                                        .op = ZK_OP_CLOSE_SESSION,
-                                       .kind = WAIT_END});
+                                       .kind = FORWARDED_END});
     buf_clear(&r->scratch);
     client_request_encode(&request, &r->scratch);
     frame = blob_copy(slice_after(buf_bytes(&r->scratch), 4));
@@ -394,7 +394,7 @@ void handshake_on_resume_reply(struct replica *r, const struct peer_msg *msg)
     struct conn *conn;
     struct forwarded_request wait;
 
-    if (entry != NULL && entry->kind != WAIT_RESUME) {
+    if (entry != NULL && entry->kind != FORWARDED_RESUME) {
         peer_drop_link(r, PEER_LINK_LEADER, r->role.leader_id,
                        "session resume reply does not match the request");
     } else if (forwarded_take_request(r, origin_request, &wait)) {

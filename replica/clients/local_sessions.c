@@ -86,11 +86,11 @@ static void send_upgrade_request(struct replica *r, struct conn *conn)
     struct peer_msg msg = {.type = PEER_OPEN_SESSION,
                            .zxid = r->zxid_delivered};
 
-    msg.open_session.origin_request =
-        forwarded_add(r, &(struct forwarded_request){.conn_id = conn_id(conn),
-                                                     .received_ms = r->now_ms,
-                                                     .op = ZK_OP_CREATE_SESSION,
-                                                     .kind = WAIT_UPGRADE});
+    msg.open_session.origin_request = forwarded_add(
+        r, &(struct forwarded_request){.conn_id = conn_id(conn),
+                                       .received_ms = r->now_ms,
+                                       .op = ZK_OP_CREATE_SESSION,
+                                       .kind = FORWARDED_UPGRADE});
     msg.open_session.timeout_ms = session_timeout_ms(conn->session);
     msg.open_session.session_id = conn->session_id;
     session_password_copy(conn->session, msg.open_session.password);

@@ -81,12 +81,12 @@ static void complete_barrier_request(struct replica *r,
         return;
     }
     switch (wait.kind) {
-        case WAIT_RESUME:
-        case WAIT_END:
+        case FORWARDED_RESUME:
+        case FORWARDED_END:
             handshake_complete(r, &wait, 0);
             break;
-        case WAIT_SYNC:
-        case WAIT_WRITE:
+        case FORWARDED_SYNC:
+        case FORWARDED_WRITE:
             if (barrier->kind == BARRIER_SYNC) {
                 replies_complete_sync(r, barrier->origin_request, &wait);
             } else {
@@ -94,16 +94,16 @@ static void complete_barrier_request(struct replica *r,
                                            barrier);
             }
             break;
-        case WAIT_READS:
+        case FORWARDED_READS:
             linear_end_round(r, barrier->kind == BARRIER_SYNC);
             break;
-        case WAIT_RESEND:
+        case FORWARDED_RESEND:
             resend_on_barrier_done(r);
             break;
-        case WAIT_NEW_SESSION:
-        case WAIT_UPGRADE:
-        case WAIT_NONE:
-        case WAIT_DISK:
+        case FORWARDED_NEW_SESSION:
+        case FORWARDED_UPGRADE:
+        case FORWARDED_NONE:
+        case FORWARDED_DISK:
             UNREACHABLE();
     }
     blob_unref(wait.frame);
@@ -126,9 +126,9 @@ static void handle_refused_msg(struct replica *r, const struct peer_msg *msg)
     if (wait == NULL) {
         return;
     }
-    if (wait->kind == WAIT_NEW_SESSION || wait->kind == WAIT_UPGRADE ||
-        wait->kind == WAIT_RESUME || wait->kind == WAIT_DISK ||
-        msg->refused.code > 0 ||
+    if (wait->kind == FORWARDED_NEW_SESSION ||
+        wait->kind == FORWARDED_UPGRADE || wait->kind == FORWARDED_RESUME ||
+        wait->kind == FORWARDED_DISK || msg->refused.code > 0 ||
         (msg->refused.code == 0 && wait->op != ZK_OP_END_SESSION)) {
         drop_leader_link(r,
                          "the leader sent an invalid rejection of a request");
@@ -151,8 +151,8 @@ static void handle_sync_reply(struct replica *r, const struct peer_msg *msg)
     if (wait == NULL) {
         return;
     }
-    if (wait->kind != WAIT_SYNC && wait->kind != WAIT_READS &&
-        wait->kind != WAIT_RESEND && wait->kind != WAIT_RESUME) {
+    if (wait->kind != FORWARDED_SYNC && wait->kind != FORWARDED_READS &&
+        wait->kind != FORWARDED_RESEND && wait->kind != FORWARDED_RESUME) {
         drop_leader_link(
             r, "the leader sent a sync reply to a request of another type");
         return;

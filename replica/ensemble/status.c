@@ -106,7 +106,7 @@ static void keep_alive_stalled_conns(struct replica *r)
         const struct forwarded_request *wait = ring_at(&r->waits.entries, i);
         struct conn *conn = NULL;
 
-        if (wait->kind != WAIT_NONE) {
+        if (wait->kind != FORWARDED_NONE) {
             conn = conn_find(r, wait->conn_id);
         }
         if (conn != NULL) {

@@ -62,9 +62,10 @@ void linear_begin_round(struct replica *r)
     origin = conn_request_origin(r, conn);
     r->linear.begun++;
     r->linear.out = true;
-    origin.request = forwarded_add(
-        r, &(struct forwarded_request){
-               .received_ms = r->now_ms, .op = ZK_OP_SYNC, .kind = WAIT_READS});
+    origin.request =
+        forwarded_add(r, &(struct forwarded_request){.received_ms = r->now_ms,
+                                                     .op = ZK_OP_SYNC,
+                                                     .kind = FORWARDED_READS});
     to_leader_send_sync(r, &origin);
 }
 

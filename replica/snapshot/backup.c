@@ -43,7 +43,7 @@ uint64_t disk_add_pending_request(struct replica *r, struct conn *conn,
                .xid = frame->header.xid,
                .bytes = (uint32_t)frame->bytes.len,
                .op = frame->op->op,
-               .kind = WAIT_DISK,
+               .kind = FORWARDED_DISK,
                .audit =
                    audited ? audit_save_request(r, conn, frame->bytes) : NULL});
 

@@ -80,7 +80,7 @@ static bool answer_earlier_requests(struct replica *r, const struct txn *txn)
         return false;
     }
     entry = forwarded_find(r, txn->origin_request);
-    if (entry != NULL && entry->kind == WAIT_WRITE) {
+    if (entry != NULL && entry->kind == FORWARDED_WRITE) {
         conn = conn_find(r, entry->conn_id);
     }
     return conn == NULL || replies_run_earlier_reads(r, conn);
@@ -236,8 +236,9 @@ static bool take_pending_request(struct replica *r, const struct txn *txn,
     }
     entry = forwarded_find(r, txn->origin_request);
     if (entry == NULL || !txn_answers_op(entry->op, txn->request_op) ||
-        (entry->kind != WAIT_WRITE && entry->kind != WAIT_NEW_SESSION &&
-         entry->kind != WAIT_UPGRADE && entry->kind != WAIT_END)) {
+        (entry->kind != FORWARDED_WRITE &&
+         entry->kind != FORWARDED_NEW_SESSION &&
+         entry->kind != FORWARDED_UPGRADE && entry->kind != FORWARDED_END)) {
         return false;
     }
     return forwarded_take_request(r, txn->origin_request, wait);
@@ -271,12 +272,13 @@ static void reply_to_client(struct replica *r, const struct txn *txn)
     struct forwarded_request wait;
     struct client_reply reply;
 
-    if (!take_pending_request(r, txn, &wait) || wait.kind == WAIT_UPGRADE) {
+    if (!take_pending_request(r, txn, &wait) ||
+        wait.kind == FORWARDED_UPGRADE) {
         return;
     }
-    if (wait.kind == WAIT_NEW_SESSION || wait.kind == WAIT_END) {
+    if (wait.kind == FORWARDED_NEW_SESSION || wait.kind == FORWARDED_END) {
         handshake_complete(r, &wait,
-                           wait.kind == WAIT_END ? 0 : txn->session_id);
+                           wait.kind == FORWARDED_END ? 0 : txn->session_id);
         return;
     }
     txn_reply_build(r, &wait, &reply);

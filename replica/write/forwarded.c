@@ -42,7 +42,7 @@ const struct forwarded_request *forwarded_find(const struct replica *r,
     }
     entry =
         ring_at(&r->waits.entries, (size_t)(origin_request - r->waits.first));
-    return entry->kind == WAIT_NONE ? NULL : entry;
+    return entry->kind == FORWARDED_NONE ? NULL : entry;
 }
 
 struct blob *forwarded_take_audit(struct replica *r, uint64_t origin_request)
@@ -74,7 +74,7 @@ static void pop_completed_requests(struct replica *r)
     while (r->waits.entries.count > 0) {
         const struct forwarded_request *entry = ring_at(&r->waits.entries, 0);
 
-        if (entry->kind != WAIT_NONE) {
+        if (entry->kind != FORWARDED_NONE) {
             return;
         }
         ring_pop(&r->waits.entries);
@@ -127,7 +127,7 @@ bool forwarded_take_request(struct replica *r, uint64_t origin_request,
     if (origin_request == r->waits.rules_request) {
         delay_next_rule_change(r);
     }
-    entry->kind = WAIT_NONE;
+    entry->kind = FORWARDED_NONE;
     entry->frame = NULL;
     entry->audit = NULL;
     pop_completed_requests(r);
@@ -141,7 +141,7 @@ uint64_t forwarded_renumber(struct replica *r, uint64_t origin_request)
     struct forwarded_request moved = *entry;
     uint64_t id = forwarded_next_id(r);
 
-    *entry = (struct forwarded_request){.kind = WAIT_NONE};
+    *entry = (struct forwarded_request){.kind = FORWARDED_NONE};
     pop_completed_requests(r);
     *(struct forwarded_request *)ring_push(&r->waits.entries) = moved;
     if (origin_request == r->waits.rules_request) {
@@ -169,7 +169,7 @@ void forwarded_deinit(struct replica *r)
     for (; r->waits.entries.count > 0; ring_pop(&r->waits.entries)) {
         struct forwarded_request *entry = ring_at(&r->waits.entries, 0);
 
-        if (entry->kind != WAIT_NONE && entry->identity != NULL) {
+        if (entry->kind != FORWARDED_NONE && entry->identity != NULL) {
             identity_write_ended(r, entry);
         }
         blob_unref(entry->frame);

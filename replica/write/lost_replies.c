@@ -109,12 +109,12 @@ static bool reconstruct_reply(struct replica *r, const struct conn *conn,
     struct forwarded_request wait = *forwarded_find(r, id);
     struct barrier rejection = {0};
 
-    if (wait.kind == WAIT_WRITE &&
+    if (wait.kind == FORWARDED_WRITE &&
         !predict_rejection(r, conn, &wait, &rejection)) {
         return false;
     }
     CHECK(forwarded_take_request(r, id, &wait));
-    if (wait.kind == WAIT_SYNC) {
+    if (wait.kind == FORWARDED_SYNC) {
         replies_complete_sync(r, id, &wait);
     } else {
         replies_complete_rejection(r, id, &wait, &rejection);

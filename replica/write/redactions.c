@@ -174,7 +174,7 @@ static void send_multi(struct replica *r, struct conn *conn,
         r, &(struct forwarded_request){.conn_id = conn_id(conn),
                                        .bytes = (uint32_t)frame.len,
                                        .op = ZK_OP_MULTI,
-                                       .kind = WAIT_WRITE});
+                                       .kind = FORWARDED_WRITE});
     reply_queue_push_placeholder(conn_reply_queue(r, conn), origin.request);
     conn_inc_outstanding(r, conn);
     conn->redaction->attempts++;

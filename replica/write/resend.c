@@ -146,7 +146,7 @@ static void send_barrier(struct replica *r)
     origin.request =
         forwarded_add(r, &(struct forwarded_request){.received_ms = r->now_ms,
                                                      .op = ZK_OP_SYNC,
-                                                     .kind = WAIT_RESEND});
+                                                     .kind = FORWARDED_RESEND});
     r->resend.phase = RESEND_BARRIER_SENT;
     to_leader_send_sync(r, &origin);
 }
@@ -238,7 +238,7 @@ static void resend_request(struct replica *r, uint64_t id)
     }
     r->resend.marks[RESEND_MARK_RESENT]++;
     forwarded_count_resend(r, id);
-    if (wait->kind == WAIT_SYNC) {
+    if (wait->kind == FORWARDED_SYNC) {
         to_leader_send_sync(r, &origin);
     } else {
         resend_write(r, conn, wait, &origin);

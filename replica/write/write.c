@@ -69,7 +69,7 @@ static struct blob *register_pending_request(
     const struct client_request *request, struct origin *origin)
 {
     enum forwarded_kind kind =
-        request->op == ZK_OP_SYNC ? WAIT_SYNC : WAIT_WRITE;
+        request->op == ZK_OP_SYNC ? FORWARDED_SYNC : FORWARDED_WRITE;
     struct forwarded_request wait = {.conn_id = conn_id(conn),
                                      .received_ms = frame->received_ms,
                                      .frame = blob_copy(frame->bytes),
@@ -82,13 +82,13 @@ static struct blob *register_pending_request(
     /* A forwarded write carries a copy of the connection's credentials. The
      * leader counts them too, because it forwards the write after a leader
      * change. */
-    if (kind == WAIT_WRITE) {
+    if (kind == FORWARDED_WRITE) {
         wait.bytes += (uint32_t)conn->auth_bytes;
     }
-    if (kind == WAIT_WRITE && !r->role.leading) {
+    if (kind == FORWARDED_WRITE && !r->role.leading) {
         budget_charge_bytes(&r->budget, conn->auth_bytes);
     }
-    if (kind == WAIT_WRITE && !slice_is_absent(r->config.audit_user)) {
+    if (kind == FORWARDED_WRITE && !slice_is_absent(r->config.audit_user)) {
         wait.audit = audit_save_request(r, conn, frame->bytes);
     }
     record_translated_ops(request, &wait);
