@@ -19,7 +19,6 @@ from harness import shim_disk
 STEP_S = 0.02
 BACK_S = 60      # mended and not all back in service: a finding
 EXIT_S = 20
-HANG_S_MAX = 4
 TARGET_S = 10    # a fault waits so long for servers that others work on
 CONDITION_S = 15  # what a fault waits for before it gives up
 VOTE_S = 3       # longer than a dead leader counts as one (Node.serves())
@@ -82,7 +81,9 @@ KINDS = collections.OrderedDict([
     ('demoted', (4, ('members',))),   # an observer for a while
     ('leads', (4, ('members',))),     # is made the leader
 ])
-LONG = {'pause': 12, 'isolated': 12, 'halves': 12, 'bridge': 12}
+# A server stops serving after its disk has hung for about 5 seconds.
+LONG = {'pause': 12, 'isolated': 12, 'halves': 12, 'bridge': 12,
+        'disk-hangs': 12}
 
 
 def draw_round(seed, number, ids, able):
@@ -220,7 +221,7 @@ class Nemesis(member_faults.Members):
                 raise Skipped('who it is for is busy')
             mine = {node.index for node in nodes}
             self.busy |= mine
-            if fault.kind in ('sync-fails', 'disk-hangs', 'disk-full'):
+            if fault.kind in ('sync-fails', 'disk-full'):
                 self.may_end |= mine
             self.say('do %s: %s' % (fault, ' '.join(
                 str(node.id) for node in nodes)))
@@ -478,12 +479,7 @@ class Nemesis(member_faults.Members):
 
     def do_disk_hangs(self, fault, node):
         node.disk.hold_syncs(True)
-        yield min(fault.seconds, HANG_S_MAX)
-        node.disk.hold_syncs(False)
-        yield STEP_S
-        if not node.member.alive():
-            yield from self.ended(node, EXIT_S, 'after its disk hung', ())
-            node.start()
+        yield fault.seconds
 
     def do_disk_full(self, fault, node):
         """A server with no room at all may end, and starts when there is."""
