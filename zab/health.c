@@ -116,22 +116,33 @@ void health_report(struct zab *zab)
     own->slow = slow;
 }
 
+/* Returns true if a handover may depend on an outdated estimate of this
+ * server's idle disk. Other tests of the disk would only delay writes. */
+static bool needs_probe(const struct zab *zab, uint32_t leader_ms)
+{
+    /* An idle disk looks fast even if it is frozen together with the leader's
+     * disk. The leader would then hand over to a server that cannot lead. */
+    if (is_much_faster(zab_sync_latency_ms(zab), leader_ms)) {
+        return leader_ms >= PROBE_MS;
+    }
+    /* A disk that has recovered looks slow until it syncs again, but a leader
+     * that is still frozen sends nothing to sync. */
+    return leader_ms / TICK_MS >= zab->config.ticks_disk_max &&
+           zab->ticks - zab->health.sampled >= REPORT_TICKS;
+}
+
 bool health_on_vote(struct zab *zab, size_t peer, const struct peer_msg *msg)
 {
     struct zab_peer *from = &zab->peers[peer];
-    bool slows_down =
-        msg->vote.sync_ms >= PROBE_MS &&
-        msg->vote.sync_ms > from->health.sync_ms &&
-        is_much_faster(zab_sync_latency_ms(zab), msg->vote.sync_ms);
+    bool slows_down = msg->vote.sync_ms > from->health.sync_ms;
 
     from->health = (struct disk_health){.known = msg->vote.has_health,
                                         .slow = msg->vote.disk_slow,
                                         .low = msg->vote.disk_low,
                                         .sync_ms = msg->vote.sync_ms};
-    /* An idle disk looks fast even if it is frozen together with the leader's
-     * disk. The leader would then hand over to a server that cannot lead. */
     return slows_down && from->id == zab->leader_id &&
-           zab->role == ZAB_FOLLOWING && zab->disk.log_ops.count == 0;
+           zab->role == ZAB_FOLLOWING && zab->disk.log_ops.count == 0 &&
+           needs_probe(zab, msg->vote.sync_ms);
 }
 
 /* ---- Comparing servers */

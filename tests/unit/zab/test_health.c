@@ -204,6 +204,21 @@ Test(zab_health, the_leader_stays_if_its_disk_is_the_last_to_thaw)
     finish();
 }
 
+Test(zab_health, the_leader_hands_over_if_only_the_other_disks_thaw)
+{
+    unsigned old = start(3, 1);
+
+    set_all_sync_times(FROZEN);
+    cr_assert_neq(net_propose(&net, old), 0);
+    run(30 * SECOND, 0);
+    set_all_sync_times(0);
+    set_sync_time(old, FROZEN);
+    run(6 * SECOND, 0);
+    cr_assert_neq(net_leader(&net), old);
+    expect_fast_write();
+    finish();
+}
+
 Test(zab_health, a_leader_with_a_blocked_checkpoint_thread_hands_over)
 {
     unsigned old = start(3, 1);
