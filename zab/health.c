@@ -213,6 +213,14 @@ bool health_disk_is_stalled(const struct zab *zab)
            quorum_reached(&zab->quorum, faster_voters(zab, ms));
 }
 
+bool zab_disk_hangs(const struct zab *zab)
+{
+    uint32_t ms = current_sync_ms(zab);
+
+    return ms >= STALLED_MS && (faster_voters(zab, ms) != 0 ||
+                                ms / TICK_MS >= zab->config.ticks_disk_max);
+}
+
 bool health_disk_has_failed(const struct zab *zab)
 {
     const struct zab_log_op *oldest = ring_first(&zab->disk.log_ops);

@@ -369,6 +369,9 @@ bool zab_is_quorum(const struct zab *zab, uint64_t members);
 uint32_t zab_sync_latency_ms(const struct zab *zab);
 /* Returns true if the recent syncs of the log have been slow. */
 bool zab_disk_is_slow(const struct zab *zab);
+/* Returns true if the current sync has lasted for seconds while another voter
+ * is much faster, or for ticks_disk_max regardless of the other voters. */
+bool zab_disk_hangs(const struct zab *zab);
 
 /* The latest leadership transfer that this server began because of its disk. */
 struct zab_handover {

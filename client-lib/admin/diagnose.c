@@ -153,6 +153,7 @@ static void parse_health_fields(struct server_state *state, const char *hlth)
     state->limits_open = parse_number_field(hlth, "limits_open\t") == 1;
     state->sync_ms = parse_number_field(hlth, "sync_ms\t");
     state->disk_slow = parse_number_field(hlth, "disk_slow\t");
+    state->disk_hangs = parse_number_field(hlth, "disk_hangs\t") == 1;
     state->disk_sync_latency_ms =
         parse_number_field(hlth, "disk_sync_latency_ms\t");
     state->looks = parse_number_field(hlth, "looks\t");
@@ -359,7 +360,14 @@ static void diagnose_problem(struct server_state *state,
     if (state->problem[0] != '\0') {
         return;
     }
-    if (state->role[0] == '\0' || strcmp(state->role, "looking") == 0) {
+    if (state->disk_hangs) {
+        /* This is also the reason why such a server does not serve. */
+        set_problem(state,
+                    state == leader || strcmp(state->role, "standalone") == 0
+                        ? "the disk is not responding: writes are blocked"
+                        : "the disk is not responding",
+                    "check the disk's load and health (iostat -x, smartctl)");
+    } else if (state->role[0] == '\0' || strcmp(state->role, "looking") == 0) {
         set_problem(state,
                     state->wait_message[0] != '\0' ? state->wait_message
                                                    : "not serving clients",

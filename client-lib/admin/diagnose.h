@@ -77,7 +77,8 @@ struct server_state {
     /* The server's own verdict on its disk (0 or 1), and its latency estimate,
      * which includes a sync in progress. Release 0.4.0 reports neither. */
     int64_t disk_slow, disk_sync_latency_ms;
-    int64_t looks; /* leader elections in the last ten minutes */
+    bool disk_hangs; /* True if the server reports that a sync is overdue. */
+    int64_t looks;   /* leader elections in the last ten minutes */
     /* rejoins counts the leader elections after which the epoch was unchanged,
      * and leader_changes counts those that started a new epoch. Servers of
      * release 0.3.0 do not report these two fields, uptime_ms or

@@ -12,11 +12,6 @@
     "repair the network between the voters, including the election ports; " \
     "event=peer_refused in their logs shows rejected connections"
 
-/* A disk hangs if a sync takes this long, and FASTER_FACTOR times as long as on
- * another voter. The servers use the same values in elections. */
-#define STALLED_MS 3000
-#define FASTER_FACTOR 4
-
 static bool has_id(const struct server_ids *ids, uint64_t id)
 {
     for (size_t i = 0; i < ids->count; i++) {
@@ -188,26 +183,6 @@ static void check_certificate(struct server_state *state)
     }
 }
 
-/* Records a problem and returns true if the voter's disk hangs, so that writes
- * would stop if a quorum had to rely on this voter. */
-static bool check_disk_hangs(struct server_state *state,
-                             const struct server_state *states, size_t count)
-{
-    for (size_t i = 0; i < count && state->disk_sync_latency_ms >= STALLED_MS;
-         i++) {
-        int64_t other_ms = states[i].disk_sync_latency_ms;
-
-        if (diagnose_serves_as_voter(&states[i]) && other_ms != STATE_UNKNOWN &&
-            other_ms <= state->disk_sync_latency_ms / FASTER_FACTOR) {
-            report_problem(
-                state, "the disk is not responding",
-                "check the disk's load and health (iostat -x, smartctl)");
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Removes voters from `up` until all remaining voters are connected to each
  * other, starting with the voter that lacks the most links. Returns the number
  * of voters removed. */
@@ -253,7 +228,7 @@ static bool check_voter(struct server_state *state, const struct server_ids *up,
                        "if the problem persists, look for the reason in the "
                        "logs of this server and of the leader");
     }
-    return !lacks_links && state->disk_low <= 0 &&
+    return !lacks_links && state->disk_low <= 0 && !state->disk_hangs &&
            (!state->certificate_ended || state->quorum_certificate_ended == 0);
 }
 
@@ -274,8 +249,7 @@ struct failover failover_assess(struct server_state *states, size_t count,
             check_certificate(state);
         }
         if (diagnose_serves_as_voter(state) &&
-            (check_disk_hangs(state, states, count) ||
-             !check_voter(state, &up, &verdict, members))) {
+            !check_voter(state, &up, &verdict, members)) {
             unreliable += remove_id(&reliable, state->number);
         }
     }

@@ -284,6 +284,7 @@ bool admin_health(struct admin_job *job, struct buf *out)
     print_number_field(job, out, "disk_free_bytes", job->view.disk_free_bytes);
     print_number_field(job, out, "disk_low", server.disk_low ? 1 : 0);
     print_number_field(job, out, "disk_slow", server.disk_slow ? 1 : 0);
+    print_number_field(job, out, "disk_hangs", server.disk_hangs ? 1 : 0);
     print_number_field(job, out, "disk_sync_latency_ms",
                        server.disk_sync_latency_ms);
     print_number_field(job, out, "memory_low",

@@ -202,6 +202,18 @@ Test(server_state, an_expired_certificate_is_why_a_server_waits)
     cr_expect_not_null(strstr(state.advice, "renew the certificate"));
 }
 
+Test(server_state, a_disk_that_hangs_explains_why_a_server_does_not_serve)
+{
+    struct server_state state;
+
+    diagnose_parse_replies(
+        &state, "This ZooKeeper instance is not currently serving\n", NULL,
+        "wait_code\telecting\nwait_message\tleader election in progress\n"
+        "disk_hangs\t1\n");
+    cr_expect_not(diagnose_ensemble(&state, 1));
+    cr_expect_str_eq(state.problem, "the disk is not responding");
+}
+
 Test(server_state, a_slow_or_restless_server_is_told)
 {
     static const char *const cases[][2] = {

@@ -12,6 +12,7 @@
 #define LEADER_OF_5                                                    \
     ALL_OF_5 "synced_voters\t1, 2, 3, 4, 5\nvoters\t5\nvoters_up\t5\n" \
              "tolerated_failures\t2\n"
+#define HANGS "disk_hangs\t1\n"
 #define EXPIRED "certificate_days\t0\ncertificate_ended\t1\n"
 
 static struct server_state states[5];
@@ -127,6 +128,24 @@ Test(failover, a_full_disk_costs_one_failure)
     cr_expect_eq(ASSESS(LEADER_OF_3, ALL_OF_3 "disk_low\t1\n", ALL_OF_3)
                      .tolerated_failures,
                  0);
+}
+
+Test(failover, no_voter_can_be_stopped_while_all_disks_hang)
+{
+    cr_expect_eq(ASSESS(LEADER_OF_3 HANGS, ALL_OF_3 HANGS, ALL_OF_3 HANGS)
+                     .tolerated_failures,
+                 0);
+    cr_expect(has_problem(1, "writes are blocked"));
+    cr_expect_str_eq(states[1].problem, "the disk is not responding");
+}
+
+Test(failover, a_disk_that_has_recovered_is_not_a_problem)
+{
+    cr_expect_eq(ASSESS(LEADER_OF_3 "disk_sync_latency_ms\t0\n",
+                        ALL_OF_3 "disk_sync_latency_ms\t9000\n", ALL_OF_3)
+                     .tolerated_failures,
+                 1);
+    cr_expect_str_empty(states[1].problem);
 }
 
 Test(failover, a_voter_with_two_faults_is_subtracted_once)

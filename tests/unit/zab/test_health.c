@@ -109,6 +109,25 @@ Test(zab_health, the_estimate_includes_the_current_sync)
     finish();
 }
 
+Test(zab_health, a_disk_hangs_sooner_if_another_disk_is_fast)
+{
+    unsigned follower = start(3, 1) % 3 + 1;
+    const struct zab *zab = net.servers[follower].zab;
+
+    set_sync_time(follower, FROZEN);
+    run(4 * SECOND, 10);
+    cr_expect(zab_disk_hangs(zab));
+    set_sync_time(follower, 0);
+    run(1, 0);
+    cr_expect_not(zab_disk_hangs(zab));
+    set_all_sync_times(FROZEN);
+    run(9 * SECOND, 10);
+    cr_expect_not(zab_disk_hangs(zab));
+    run(2 * SECOND, 10);
+    cr_expect(zab_disk_hangs(zab));
+    finish();
+}
+
 Test(zab_health, one_slow_disk_moves_the_leader_at_most_once)
 {
     static const uint32_t times[] = {3, 5, 45, SECOND + 5, 8 * SECOND, FROZEN};
