@@ -598,6 +598,9 @@ static void set_serving(struct loop *loop, bool on)
     if (loop->migrate != NULL) {
         return; /* During a migration, ZooKeeper still serves the clients. */
     }
+    if (on && !server.read_only) {
+        members_file_reconcile(loop->members_file, loop->replica, loop->config);
+    }
     if (on) {
         net_client_start_accepting(loop->clients);
     }

@@ -44,6 +44,13 @@ struct members_file *members_file_open(const struct config *config);
 void members_file_write(struct members_file *file,
                         const struct replica *replica,
                         const struct config *config);
+/* Treats the files as outdated if their version is higher than the replica's,
+ * which happens when a recovery has started a new history. Call this function
+ * only when the server has caught up with a leader, because until then the
+ * files may be ahead of the log. */
+void members_file_reconcile(struct members_file *file,
+                            const struct replica *replica,
+                            const struct config *config);
 /* Waits for any write in progress and frees the writer. */
 void members_file_close(struct members_file *file); /* accepts NULL */
 

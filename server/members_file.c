@@ -419,6 +419,20 @@ void members_file_write(struct members_file *file,
     submit_write_job(file, job);
 }
 
+void members_file_reconcile(struct members_file *file,
+                            const struct replica *replica,
+                            const struct config *config)
+{
+    struct slice text;
+    zxid_t zxid;
+
+    if (file != NULL && (!inspect_last_members_change(replica, &zxid, &text) ||
+                         zxid < file->zxid)) {
+        file->zxid = 0;
+        members_file_write(file, replica, config);
+    }
+}
+
 void members_file_close(struct members_file *file)
 {
     if (file == NULL) {

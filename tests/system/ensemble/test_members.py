@@ -441,6 +441,29 @@ def test_a_mistyped_id_changes_nothing() -> None:
         one.corral('server', 'add', '--wait', '20s', e.line(four))
 
 
+def test_a_lower_version_replaces_the_files_of_a_lost_ensemble() -> None:
+    with Growing(servers=2, args=['--bootstrap']) as e:
+        one, two = e.servers
+        lost = one.config_path + '.dynamic.900000001'
+        with open(lost, 'w') as out:
+            out.write('server.%s\n' % e.line(one))
+        one.config += 'dynamicConfigFile=%s\n' % lost
+        one.start().wait_serving()
+        two.args = []
+        two.start().wait_log('not a member yet')
+        one.corral('server', 'add', e.line(two))
+
+        def is_replaced() -> bool:
+            with open(one.config_path) as config:
+                return '.dynamic.1000000' in config.read()
+
+        wait_for(is_replaced, 'the new version after a change')
+        one.stop()
+        one.args = []
+        one.start()  # The harness writes the outdated zoo.cfg again.
+        wait_for(is_replaced, 'the new version after a restart')
+
+
 def test_a_server_joins_a_single_server() -> None:
     add_joiner(1)
 
