@@ -40,6 +40,9 @@ struct replica_config {
     /* The total size of unapplied transactions, in bytes, above which
      * replica_is_backlogged() returns true. */
     uint64_t backlog_max;
+    /* The memory that the trees and the records of a restore may use together,
+     * in bytes. 0 means that there is no limit. */
+    uint64_t restore_memory_max;
     /* Random bytes from the kernel, used for the cluster ID and for hash
      * seeds. */
     uint8_t entropy[32];

@@ -31,6 +31,8 @@
 #define BACKLOG_SHARE 8
 /* By default, the tree may use up to 1/TREE_SHARE of the usable memory. */
 #define TREE_SHARE 2
+/* A restore may use up to this many quarters of the usable memory. */
+#define RESTORE_QUARTERS 3
 #define INITIALIZE_FILE "initialize" /* see must_wait_for_data() */
 
 /* A learner lets the leader delay its commit messages only after none of the
@@ -216,6 +218,7 @@ static void fill_replica_config(const struct config *config,
 #include "proto/config_keys.def"
     replica->multi_read = net_multi_read_limits(config);
     replica->backlog_max = memory_usable() / BACKLOG_SHARE;
+    replica->restore_memory_max = memory_usable() / 4 * RESTORE_QUARTERS;
     if (replica->tree_memory_max == 0) {
         replica->tree_memory_max = memory_usable() / TREE_SHARE;
     }

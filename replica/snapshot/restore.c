@@ -232,7 +232,8 @@ static enum zk_code append_restore_data(struct replica *r, struct slice bytes)
     if (!add_records(r, complete)) {
         return ZK_BAD_ARGUMENTS;
     }
-    if (status_disk_low(r) || space_tree_is_full(r, restore->tree) ||
+    if (status_disk_low(r) ||
+        !space_restore_fits(r, restore->tree, restore->bytes) ||
         disk_lacks_space(r, DISK_FACTOR * restore->bytes)) {
         return ZK_QUOTA_EXCEEDED;
     }

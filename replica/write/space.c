@@ -33,6 +33,23 @@ bool space_tree_is_full(const struct replica *r, const struct tree *tree)
     return r->space.limit != 0 && tree_memory(tree) >= r->space.limit;
 }
 
+/* Every server holds the current tree and the records, and the leader also
+ * holds the restored tree. The leader does not know how much memory another
+ * voter has, and assumes that a lower limit is half of that memory, as it is by
+ * default. */
+bool space_restore_fits(const struct replica *r, const struct tree *restored,
+                        uint64_t records_bytes)
+{
+    const struct space *space = &r->space;
+    uint64_t max = r->config.restore_memory_max;
+    uint64_t on_learner = tree_memory(r->tree) + records_bytes;
+
+    return !space_tree_is_full(r, restored) &&
+           (max == 0 || on_learner + tree_memory(restored) <= max) &&
+           (space->limit == r->config.tree_memory_max ||
+            on_learner <= space->limit + space->limit / 2);
+}
+
 void space_log_rejection(struct replica *r)
 {
     struct space *space = &r->space;

@@ -22,6 +22,10 @@ struct space {
 void space_update_limit(struct replica *r);
 /* Returns true if the tree has reached the limit that is in effect. */
 bool space_tree_is_full(const struct replica *r, const struct tree *tree);
+/* Returns true if the voters have enough memory for a restore that has produced
+ * the tree `restored` from records_bytes of records. */
+bool space_restore_fits(const struct replica *r, const struct tree *restored,
+                        uint64_t records_bytes);
 /* Logs that a write was rejected, if the cause is the memory limit. The message
  * is rate-limited. */
 void space_log_rejection(struct replica *r);

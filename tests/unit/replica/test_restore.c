@@ -448,6 +448,46 @@ Test(replica_restore, a_backup_that_exceeds_the_memory_limit_is_rejected)
     cr_assert_str_eq(answer(restore(ZK_RESTORE_RECORDS)), " -125");
 }
 
+/* Returns a path that makes a znode and its record about 10 kB large. */
+static const char *long_path(void)
+{
+    static char path[10000] = "/";
+
+    memset(path + 1, 'x', sizeof(path) - 2);
+    return path;
+}
+
+/* Begins to restore a backup of 10 kB, and returns the reply to its records. */
+static const char *upload_small_backup(void)
+{
+    buf_clear(&records);
+    put(long_path(), 1, 0);
+    cr_assert_str_eq(answer(restore(ZK_RESTORE_BEGIN)), "");
+    return answer(restore(ZK_RESTORE_RECORDS));
+}
+
+Test(replica_restore, the_leader_needs_memory_for_both_trees_and_the_records)
+{
+    struct replica_config *config = &rig.replica->config;
+
+    rig_make(&rig, client, long_path(), "");
+    config->tree_memory_max = 15000;
+    rig_pass(&rig, 20);
+    config->restore_memory_max = 30000;
+    cr_assert_str_eq(upload_small_backup(), " -125");
+    config->restore_memory_max = 35000;
+    cr_assert_str_eq(upload_small_backup(), "");
+}
+
+Test(replica_restore, a_smaller_voter_needs_memory_for_a_tree_and_the_records)
+{
+    rig_make(&rig, client, long_path(), "");
+    rig.replica->space.limit = 13000;
+    cr_assert_str_eq(upload_small_backup(), " -125");
+    rig.replica->space.limit = 15000;
+    cr_assert_str_eq(upload_small_backup(), "");
+}
+
 Test(replica_restore, a_disk_that_fills_up_aborts_the_restore)
 {
     send_large_backup();

@@ -207,8 +207,11 @@ static int send_restore_step(struct cli *cli, struct restore *restore,
         case CORRAL_QUOTA_EXCEEDED:
             return cli_error(cli, CLI_FAILED,
                              "restore: not enough disk space on the leader or "
-                             "on a majority of the servers, or the backup "
-                             "exceeds a server's treeMemoryMax");
+                             "on a majority of the servers, or not enough "
+                             "memory; nothing was replaced (the backup must "
+                             "fit into treeMemoryMax, and the leader needs "
+                             "memory for the current znodes and two copies of "
+                             "the backup)");
         case CORRAL_UNIMPLEMENTED:
             return cli_error(
                 cli, CLI_FAILED,
