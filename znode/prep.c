@@ -426,7 +426,7 @@ static enum zk_code prepare_set_acl(struct prep_work *work,
     }
     if (work->context->memory_low &&
         acl_stored_bytes(txn->set_acl.acl, txn->set_acl.acl_count) >
-            SMALL_ACL_BYTES) {
+            (work->context->memory_exhausted ? 0 : SMALL_ACL_BYTES)) {
         work->context->no_space = true;
         return ZK_QUOTA_EXCEEDED;
     }

@@ -30,6 +30,9 @@ struct prep_context {
     /* True if the tree has reached its memory limit. Creating a znode or
      * setting a large ACL then fails with ZK_QUOTA_EXCEEDED. */
     bool memory_low;
+    /* True if the tree is far above its memory limit. An ACL can then be set
+     * only to a single entry for world:anyone. */
+    bool memory_exhausted;
     bool ttl_nodes, hard_quotas, skip_acl;
     /* True if every server runs a release that supports subtree ACLs. */
     bool fences_known;

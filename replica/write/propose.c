@@ -369,7 +369,8 @@ bool propose_request(struct replica *r, const struct origin *origin,
     }
     exempt = is_exempt_from_limits(r, origin, request);
     disk_low = status_disk_low(r) && !exempt;
-    memory_low = space_tree_is_full(r, r->tree) && !exempt;
+    memory_low =
+        exempt ? space_ceiling_is_reached(r) : space_tree_is_full(r, r->tree);
     if (disk_low || memory_low) {
         size_t failed = first_op_adding_data(request);
 
@@ -384,6 +385,7 @@ bool propose_request(struct replica *r, const struct origin *origin,
     /* Whether createIfNotExists adds data depends on the tree. */
     context.disk_low = disk_low;
     context.memory_low = memory_low;
+    context.memory_exhausted = memory_low && space_ceiling_is_reached(r);
     prep_begin(r->prep, request, &context, r->arena, &txn);
     if (!prep_continue(r->prep, r->config.slice_units, &result)) {
         prep_cancel(r->prep);

@@ -6,6 +6,10 @@
 #include "replica/replica_internal.h"
 
 #define MEMORY_LOG_MS 10000
+/* Exempt writes may exceed the limit by 1/CEILING_SHARE of the limit, plus
+ * CEILING_EXTRA_BYTES. */
+#define CEILING_SHARE 8
+#define CEILING_EXTRA_BYTES ((uint64_t)1024 * 1024)
 
 /* A server that runs out of memory is killed and cannot load the tree again, so
  * the lowest limit among the connected voters takes effect. An observer must
@@ -31,6 +35,14 @@ void space_update_limit(struct replica *r)
 bool space_tree_is_full(const struct replica *r, const struct tree *tree)
 {
     return r->space.limit != 0 && tree_memory(tree) >= r->space.limit;
+}
+
+bool space_ceiling_is_reached(const struct replica *r)
+{
+    uint64_t limit = r->space.limit;
+
+    return limit != 0 && tree_memory(r->tree) >= limit + limit / CEILING_SHARE +
+                                                     CEILING_EXTRA_BYTES;
 }
 
 /* Every server holds the current tree and the records, and the leader also

@@ -22,6 +22,9 @@ struct space {
 void space_update_limit(struct replica *r);
 /* Returns true if the tree has reached the limit that is in effect. */
 bool space_tree_is_full(const struct replica *r, const struct tree *tree);
+/* Returns true if the tree is so far above the limit that the writes that are
+ * normally exempt (small ACLs and locks of queue items) must fail too. */
+bool space_ceiling_is_reached(const struct replica *r);
 /* Returns true if the voters have enough memory for a restore that has produced
  * the tree `restored` from records_bytes of records. */
 bool space_restore_fits(const struct replica *r, const struct tree *restored,

@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
+#include "replica/replica_internal.h"
 #include "tests/unit/replica/rig.h"
 
 static struct rig rig;
@@ -382,6 +383,30 @@ Test(replica_limits, acls_count_toward_the_memory_limit)
     cr_assert(set_root_acl(client, 2));
     cr_assert_lt(rig_view(&rig).tree_memory, 10000);
     cr_assert(set_root_acl(client, 200));
+}
+
+Test(replica_limits, exemptions_end_far_above_the_memory_limit)
+{
+    static char data[600000];
+    struct test_client *client;
+
+    memset(data, 'x', sizeof(data) - 1);
+    client = serve();
+    rig_make(&rig, client, "/q", "");
+    rig_make(&rig, client, "/q/taken", "");
+    rig_make(&rig, client, "/q/entries", "");
+    rig_make(&rig, client, "/q/entries/a", data);
+    rig_make(&rig, client, "/q/entries/b", data);
+    rig.replica->config.tree_memory_max = 1;
+    rig_pass(&rig, 20);
+    cr_assert_not(set_root_acl(client, 2));
+    cr_assert(set_root_acl(client, 0));
+    rig_ask(&rig, client, request_create("/q/taken/a", "", ZK_EPHEMERAL));
+    cr_assert_eq(rig_view(&rig).ephemerals, 0);
+    rig_ask(&rig, client, request_delete("/q/entries/b", -1));
+    cr_assert(set_root_acl(client, 2));
+    rig_ask(&rig, client, request_create("/q/taken/a", "", ZK_EPHEMERAL));
+    cr_assert_eq(rig_view(&rig).ephemerals, 1);
 }
 
 Test(replica_limits, a_list_that_grows_too_long_is_warned_of_once)
