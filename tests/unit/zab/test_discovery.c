@@ -498,6 +498,7 @@ Test(zab_discovery, in_place_without_a_quorum_steps_down_soon)
     fixture_lead(&f, BIT(2) | BIT(3));
     come(&f, 4, 7);
     cr_assert(fixture_in_phase(&f, "discovery"));
+    fixture_write_all(&f); /* A slow disk would extend the timeout. */
     fixture_heartbeats(&f, 35, BIT(2) | BIT(3) | BIT(4));
     cr_assert(fixture_in_phase(&f, "discovery"));
     fixture_heartbeats(&f, 1, 0);
