@@ -7,14 +7,13 @@
  * between equal histories, abstaining, resigning and disconnecting. */
 #include "zab/zab_internal.h"
 
-#define TICK_MS 20U
 /* A disk is slow after SLOW_SYNCS consecutive syncs of at least SLOW_MS, or
  * after one sync of at least VERY_SLOW_MS. */
 #define SLOW_MS 40U
 #define SLOW_SYNCS 3U
 #define VERY_SLOW_MS 1000U
 /* The time after which the measurements of an idle disk are discarded. */
-#define FORGET_TICKS (60000U / TICK_MS)
+#define FORGET_TICKS (60000U / ZAB_TICK_MS)
 /* The interval at which a change of the latency is reported to the peers. */
 #define REPORT_TICKS 10U
 /* The leader's latency from which idle followers test their own disks. */
@@ -22,12 +21,12 @@
 /* A leader hands over if a quorum has been FASTER_FACTOR times as fast for
  * SLOWER_TICKS. */
 #define FASTER_FACTOR 4U
-#define SLOWER_TICKS (2000U / TICK_MS)
+#define SLOWER_TICKS (2000U / ZAB_TICK_MS)
 /* The age of a sync from which a server no longer tries to become leader. */
 #define STALLED_MS 3000U
 /* After a server has yielded, it keeps any new leadership for a period that
  * doubles each time. The period is reset after BACKOFF_MAX_TICKS of quiet. */
-#define BACKOFF_MIN_TICKS (5000U / TICK_MS)
+#define BACKOFF_MIN_TICKS (5000U / ZAB_TICK_MS)
 #define BACKOFF_MAX_TICKS (UINT64_C(32) * BACKOFF_MIN_TICKS)
 
 /* ---- Measuring the local disk */
@@ -47,8 +46,9 @@ static uint32_t current_sync_ms(const struct zab *zab)
     if (ticks == 0) {
         return 0;
     }
-    return ticks > UINT32_MAX / TICK_MS ? UINT32_MAX
-                                        : (uint32_t)(ticks - 1) * TICK_MS;
+    return ticks > UINT32_MAX / ZAB_TICK_MS
+               ? UINT32_MAX
+               : (uint32_t)(ticks - 1) * ZAB_TICK_MS;
 }
 
 uint32_t zab_sync_latency_ms(const struct zab *zab)
@@ -127,7 +127,7 @@ static bool needs_probe(const struct zab *zab, uint32_t leader_ms)
     }
     /* A disk that has recovered looks slow until it syncs again, but a leader
      * that is still frozen sends nothing to sync. */
-    return leader_ms / TICK_MS >= zab->config.ticks_disk_max &&
+    return leader_ms / ZAB_TICK_MS >= zab->config.ticks_disk_max &&
            zab->ticks - zab->health.sampled >= REPORT_TICKS;
 }
 
@@ -218,17 +218,21 @@ bool zab_disk_hangs(const struct zab *zab)
     uint32_t ms = current_sync_ms(zab);
 
     return ms >= STALLED_MS && (faster_voters(zab, ms) != 0 ||
-                                ms / TICK_MS >= zab->config.ticks_disk_max);
+                                ms / ZAB_TICK_MS >= zab->config.ticks_disk_max);
 }
 
 bool health_disk_has_failed(const struct zab *zab)
 {
     const struct zab_log_op *oldest = ring_first(&zab->disk.log_ops);
-    /* Storing the epochs takes two syncs. */
+    /* Storing the epochs takes two syncs. A learner that is synchronizing can
+     * append to its log in the same batch. */
     unsigned syncs = oldest != NULL && oldest->type == STORE_EPOCHS ? 2 : 1;
 
+    if (zab->phase == ZAB_PHASE_SYNCING) {
+        syncs = 3;
+    }
     /* After a freeze of all disks, one disk may recover slightly later. */
-    return current_sync_ms(zab) / TICK_MS / syncs >=
+    return current_sync_ms(zab) / ZAB_TICK_MS / syncs >=
                zab->config.ticks_disk_max &&
            zab->health.stalled_ticks >= SLOWER_TICKS;
 }

@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 
 #include "tests/unit/zab/net_internal.h"
+#include "zab/zab_internal.h"
 
 #define SECOND 50U /* in ticks */
 #define FROZEN UINT32_MAX
@@ -421,4 +422,26 @@ Test(zab_health, slow_disks_do_not_turn_an_epoch_change_into_an_election)
         cr_expect_gt(zab_epoch(net.servers[leader].zab), 100);
         finish();
     }
+}
+
+/* Here, 12 seconds stand for a batch of three syncs of 4 seconds each. */
+Test(zab_health, a_slow_follower_rejoins_while_writes_continue)
+{
+    unsigned follower = start(3, 1) % 3 + 1;
+
+    net_crash(&net, follower);
+    run(SECOND, 10);
+    net_start(&net, follower);
+    while (net.servers[follower].zab->phase != ZAB_PHASE_SYNCING) {
+        if (!net_step(&net)) {
+            net_tick(&net);
+        }
+    }
+    set_sync_time(follower, 12 * SECOND);
+    for (unsigned ticks = 0; !net_serving(&net, follower); ticks += 10) {
+        cr_assert_lt(ticks, 15 * SECOND);
+        cr_assert_eq(net.servers[follower].zab->phase, ZAB_PHASE_SYNCING);
+        run(10, 10);
+    }
+    finish();
 }
