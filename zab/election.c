@@ -244,6 +244,20 @@ static bool is_valid_candidate(const struct zab *zab, uint64_t candidate)
            !candidate_is_in_backoff(zab, index);
 }
 
+/* Returns true if all connected voters can rank the candidates by health. An
+ * election would not converge if older releases ranked them differently. */
+static bool all_voters_report_health(const struct zab *zab)
+{
+    for (size_t i = 0; i < zab->peers_count; i++) {
+        const struct zab_peer *peer = &zab->peers[i];
+
+        if (peer->known && peer->voter && !peer->health.known) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* Returns true if vote a beats vote b, comparing the epoch, zxid, health and
  * server ID of the candidates in that order. */
 static bool vote_is_better(const struct zab *zab, const struct zab_vote *a,
@@ -261,7 +275,9 @@ static bool vote_is_better(const struct zab *zab, const struct zab_vote *a,
     if (a->zxid != b->zxid) {
         return a->zxid > b->zxid;
     }
-    return a_rank != b_rank ? a_rank < b_rank : a->candidate > b->candidate;
+    return a_rank != b_rank && all_voters_report_health(zab)
+               ? a_rank < b_rank
+               : a->candidate > b->candidate;
 }
 
 /* Updates our vote to the best candidate of this round, which may be this

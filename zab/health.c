@@ -154,14 +154,6 @@ unsigned health_rank(const struct zab *zab, uint64_t id)
     if (index == SIZE_MAX) {
         return 0;
     }
-    /* All voters must rank the candidates alike, including older releases. */
-    for (size_t i = 0; i < zab->peers_count; i++) {
-        const struct zab_peer *peer = &zab->peers[i];
-
-        if (peer->known && peer->voter && !peer->health.known) {
-            return 0;
-        }
-    }
     return (zab->peers[index].health.low ? 2U : 0U) +
            (zab->peers[index].health.slow ? 1U : 0U);
 }
