@@ -213,6 +213,7 @@ void handshake_finish(struct corral *client)
         atomic_store(&client->alive_since_ms, link->handshake_ms);
     }
     conn->phase = CONN_UP;
+    search->slow_handshakes = 0;
     link->up_since_ms = link->heard_ms = link->sent_ms = now_ms;
     search->warned = NULL;
     search->succeeded = true;

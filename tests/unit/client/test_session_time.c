@@ -249,6 +249,23 @@ Test(time, without_a_session_nothing_is_lost)
 }
 
 /* Where there are others, an idle client has found one of them by then. */
+Test(time, a_slow_server_gets_more_time_to_create_a_session)
+{
+    struct fake fake;
+
+    fake_init(&fake);
+    fake_open(&fake, (struct corral_options){.timeout_ms = 20000});
+    (void)fake_accept(&fake);
+    skipped_ms += 11000;
+    (void)fake_accept(&fake);
+    skipped_ms += 11000;
+    fake_turn(&fake, 0);
+    fake_welcome(&fake, 20000);
+    fake_until(&fake, CORRAL_STATE_CONNECTED);
+    cr_assert_eq(fake.accepted, 2);
+    fake_finish(&fake);
+}
+
 Test(time, a_silent_server_is_left_before_the_session_is_lost)
 {
     struct fake silent, other;
