@@ -28,6 +28,13 @@ bool inspect_conn_has_job(const struct replica *replica, uint64_t id)
            (holder != NULL && conn_id(holder) == id);
 }
 
+uint64_t inspect_conn_identity(const struct replica *replica, uint64_t conn_id)
+{
+    const struct conn *conn = conn_find(replica, conn_id);
+
+    return conn == NULL ? IDENTITY_NONE : conn->identity->by_hash.key.number;
+}
+
 size_t inspect_client_memory(const struct replica *replica)
 {
     return replica->conns.held + watch_bytes(replica->watches) +

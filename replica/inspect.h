@@ -119,6 +119,9 @@ size_t inspect_conn_memory(const struct replica *replica, uint64_t conn_id);
  * and are cheap enough to call on every tick. */
 uint64_t inspect_tree_memory(const struct replica *replica);
 uint64_t inspect_tree_memory_max(const struct replica *replica);
+/* Returns the hash of the connection's identity for fair queuing, or 0 if the
+ * connection does not exist. */
+uint64_t inspect_conn_identity(const struct replica *replica, uint64_t conn_id);
 /* Returns true if a long read of the connection is running. */
 bool inspect_conn_has_job(const struct replica *replica, uint64_t id);
 

@@ -388,6 +388,19 @@ static bool can_defer_effects(const struct loop *loop)
            loop->shutdown.started_ms == 0;
 }
 
+/* Reads from the clients with a new time limit, because polling thousands of
+ * sockets or reading from other servers may have used up the old limit. */
+static void read_from_clients(struct loop *loop)
+{
+    if (loop->wakeup.fresh) {
+        end_timed_section(loop);
+    }
+    read_clocks(loop);
+    loop->wakeup.half_full = false;
+    loop->wakeup.full = false;
+    net_client_read(loop->clients);
+}
+
 /* Runs one wake-up of the event loop: passes all pending inputs to the replica,
  * and then runs all resulting effects, unless fair queuing combines them with
  * the effects of the next wake-up. */
@@ -414,6 +427,9 @@ static void run_one_wakeup(struct loop *loop)
                loop->disk, replica_can_defer_append_results(loop->replica));
     CHECK(event_base_loop(loop->base,
                           EVLOOP_ONCE | (busy ? EVLOOP_NONBLOCK : 0)) >= 0);
+    if (net_client_has_input(loop->clients)) {
+        read_from_clients(loop);
+    }
     disk_collect_results(loop->disk);
     if (deferred_timer_consume(&loop->deferred_timer) ||
         replica_has_work(loop->replica)) {
@@ -738,6 +754,11 @@ size_t loop_total_client_memory(const struct loop *loop)
 size_t loop_client_memory(const struct loop *loop, uint64_t conn_id)
 {
     return inspect_conn_memory(loop->replica, conn_id);
+}
+
+uint64_t loop_client_identity(const struct loop *loop, uint64_t conn_id)
+{
+    return inspect_conn_identity(loop->replica, conn_id);
 }
 
 bool loop_client_has_job(const struct loop *loop, uint64_t conn_id)

@@ -71,6 +71,8 @@ void loop_join_cluster(struct loop *loop, const uint8_t *id);
  * this memory. */
 size_t loop_total_client_memory(const struct loop *loop);
 size_t loop_client_memory(const struct loop *loop, uint64_t conn_id);
+/* Returns the hash of a client's identity, or 0 if the connection is closed. */
+uint64_t loop_client_identity(const struct loop *loop, uint64_t conn_id);
 /* Returns true if a long read of the connection is running. */
 bool loop_client_has_job(const struct loop *loop, uint64_t conn_id);
 

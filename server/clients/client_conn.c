@@ -131,7 +131,7 @@ static void update_input_flow(struct net_client *net, struct client_conn *conn)
 
     list_remove(&conn->work);
     if (waits && may_deliver_frames(conn)) {
-        list_push_back(&net->work, &conn->work);
+        round_robin_push(&net->work, conn->identity, &conn->work);
     }
     if (input_paused != conn->input_paused) {
         conn->input_paused = input_paused;
@@ -150,6 +150,25 @@ void client_conn_close_after_output(struct client_conn *conn, const char *why)
                      &(struct message){.type = SOCKET_FINISH, .why = why});
 }
 
+/* Looks up the client's identity once for each run of frames to a connection.
+ * Every change of identity is followed by a reply, to either a handshake or an
+ * authentication request. */
+static void refresh_identity(struct net_client *net, struct client_conn *conn)
+{
+    uint64_t identity;
+
+    if (net->last_recipient == conn->id) {
+        return;
+    }
+    net->last_recipient = conn->id;
+    identity = loop_client_identity(net->loop, conn->id);
+    if (identity != conn->identity) {
+        conn->identity = identity;
+        atomic_store_explicit(&conn->sock->identity, identity,
+                              memory_order_relaxed);
+    }
+}
+
 void net_client_send(struct net_client *net, uint64_t conn_id,
                      struct slice frame)
 {
@@ -159,6 +178,7 @@ void net_client_send(struct net_client *net, uint64_t conn_id,
     if (conn == NULL || conn->closing) {
         return;
     }
+    refresh_identity(net, conn);
     /* Transfer the memory of a large reply, because the socket would otherwise
      * copy whatever it cannot send immediately. */
     if (frame.len > COPIED_REPLY_MAX &&
@@ -334,32 +354,16 @@ static void deliver_buffered_frames(struct net_client *net,
     update_input_flow(net, conn);
 }
 
-/* Processes the buffered frames of each waiting connection once. Uses at most
- * half of the work budget of this event loop wake-up, so that the other half
- * remains for readable sockets. */
+/* Uses at most half of the work budget of this event loop wake-up, so that the
+ * other half remains for readable sockets. */
 void client_conns_work(struct net_client *net)
 {
-    struct list turn;
+    struct list *link;
 
-    if (list_empty(&net->work)) {
-        return;
-    }
-    /* Detach the list, so that a connection with frames left over waits for the
-     * next round. */
-    turn = net->work;
-    turn.next->prev = &turn;
-    turn.prev->next = &turn;
-    list_init(&net->work);
-    while (!list_empty(&turn) && !loop_budget_half_used(net->loop)) {
-        deliver_buffered_frames(
-            net, LIST_ENTRY(turn.next, struct client_conn, work));
-    }
-    /* Connections that were not served go first in the next round. */
-    while (!list_empty(&turn)) {
-        struct list *last = turn.prev;
-
-        list_remove(last);
-        list_push_front(&net->work, last);
+    while (!loop_budget_half_used(net->loop) &&
+           (link = round_robin_pop(&net->work)) != NULL) {
+        deliver_buffered_frames(net,
+                                LIST_ENTRY(link, struct client_conn, work));
     }
 }
 

@@ -26,6 +26,10 @@
 #define SHORT_TIMEOUT_MS 1000 /* handshake timeout while the server is full */
 /* Maximum number of sockets closed per sweep, to keep each step short. */
 #define SWEEP_CLOSES_MAX 200
+/* The bytes that one wake-up may read, which takes a few milliseconds. Each
+ * read counts as READ_OVERHEAD additional bytes. */
+#define READ_BYTES_MAX ((size_t)4 * 1024 * 1024)
+#define READ_OVERHEAD 2048
 
 /* Returns the current handshake timeout. It is shortened while the server is
  * full, so that silent clients cannot lock out other clients. */
@@ -56,9 +60,9 @@ static void expire_handshakes(struct client_sockets *sockets, int64_t now_ms)
         if (timeout_ms == 0 || now_ms - sock->since_ms < timeout_ms) {
             return;
         }
-        /* A blocked socket is waiting for the server rather than for the
+        /* A readable socket is waiting for the server rather than for the
          * client, so restart its handshake timeout. */
-        if (!list_empty(&sock->blocked)) {
+        if (!list_empty(&sock->ready)) {
             sock->since_ms = now_ms;
             list_remove(&sock->timed);
             list_push_back(&sockets->silent, &sock->timed);
@@ -117,18 +121,17 @@ static void on_timeout_check(evutil_socket_t fd, short what, void *arg)
     expire_handshakes(sockets, now_ms);
     expire_stalled_output(sockets, now_ms);
     client_sockets_free_closed(sockets);
-    client_sockets_unblock(sockets);
 }
 
-void client_sockets_init(struct client_sockets *sockets)
+void client_sockets_init(struct client_sockets *sockets, uint64_t hash_seed)
 {
     static const struct timeval every = {0, SWEEP_MS * 1000L};
 
     list_init(&sockets->silent);
     list_init(&sockets->stuck);
     list_init(&sockets->dirty);
-    list_init(&sockets->late);
-    list_init(&sockets->blocked);
+    round_robin_init(&sockets->late, hash_seed);
+    round_robin_init(&sockets->readable, hash_seed);
     list_init(&sockets->ended);
     list_init(&sockets->handshaking);
     list_init(&sockets->waiting);
@@ -144,6 +147,8 @@ void client_sockets_deinit(struct client_sockets *sockets)
 {
     client_sockets_free_closed(sockets);
     (void)event_del(&sockets->sweep);
+    round_robin_deinit(&sockets->late);
+    round_robin_deinit(&sockets->readable);
     mem_free(sockets->items);
     mem_free(sockets->buffer);
     CHECK(pthread_mutex_destroy(&sockets->awake) == 0);
@@ -174,7 +179,7 @@ struct client_socket *client_socket_create(int fd)
     sock->stream.fd = fd;
     list_init(&sock->timed);
     list_init(&sock->dirty);
-    list_init(&sock->blocked);
+    list_init(&sock->ready);
     list_init(&sock->unfinished);
     return sock;
 }
@@ -189,7 +194,7 @@ void client_socket_detach(struct client_socket *sock)
     }
     list_remove(&sock->timed);
     list_remove(&sock->dirty);
-    list_remove(&sock->blocked);
+    list_remove(&sock->ready);
 }
 
 void client_socket_sub_memory(struct client_socket *sock, size_t size)
@@ -221,6 +226,26 @@ void client_socket_free(struct client_socket *sock)
     mem_free(sock);
 }
 
+static void enforce_memory_limit(struct client_sockets *sockets)
+{
+    if (sockets->deliver != NULL && client_memory_exceeded(sockets->total)) {
+        sockets->deliver(sockets->arg, &(struct message){.type = CONN_MEMORY});
+    }
+}
+
+/* Queues a readable socket. The read event is disabled only if it fires again
+ * before the socket's turn, so a socket that is read in time costs no system
+ * call, and a socket that must wait is not polled in every wake-up. */
+static void queue_for_reading(struct client_socket *sock)
+{
+    if (client_socket_may_read(sock) && list_empty(&sock->ready)) {
+        round_robin_push(&sock->sockets->readable, client_socket_identity(sock),
+                         &sock->ready);
+    } else {
+        client_socket_update_events(sock);
+    }
+}
+
 static void on_socket_ready(evutil_socket_t fd, short what, void *arg)
 {
     struct client_socket *sock = arg;
@@ -229,28 +254,26 @@ static void on_socket_ready(evutil_socket_t fd, short what, void *arg)
     (void)fd;
     client_sockets_lock(sockets);
     if (!sock->opened) {
-        if (list_empty(&sock->blocked)) {
+        if (list_empty(&sock->ready)) {
             list_push_back(sock->stream.tls != NULL ? &sockets->handshaking
                                                     : &sockets->waiting,
-                           &sock->blocked);
+                           &sock->ready);
         }
         client_socket_update_events(sock);
         return;
     }
     if ((what & EV_WRITE) != 0) {
         client_socket_write(sock);
+        enforce_memory_limit(sockets);
     }
     if ((what & EV_READ) != 0 && sock->stream.fd >= 0) {
-        client_socket_read(sock);
-    }
-    if (sockets->deliver != NULL && client_memory_exceeded(sockets->total)) {
-        sockets->deliver(sockets->arg, &(struct message){.type = CONN_MEMORY});
+        queue_for_reading(sock);
     }
 }
 
 void client_socket_update_events(struct client_socket *sock)
 {
-    bool reads = client_socket_may_read(sock) && list_empty(&sock->blocked);
+    bool reads = client_socket_may_read(sock) && list_empty(&sock->ready);
     bool writes = sock->output.unsent > 0 || stream_has_output(&sock->stream);
     short what =
         (short)(EV_PERSIST | (reads ? EV_READ : 0) | (writes ? EV_WRITE : 0));
@@ -270,6 +293,41 @@ void client_socket_update_events(struct client_socket *sock)
     }
     if (reads && stream_has_input(&sock->stream)) {
         event_active(&sock->event, EV_READ, 0);
+    }
+}
+
+/* A client thread stops reading until the loop has caught up with the thread's
+ * earlier input and has enforced the client memory limit. */
+bool client_sockets_can_read(struct client_sockets *sockets)
+{
+    if (round_robin_is_idle(&sockets->readable)) {
+        return false;
+    }
+    return sockets->loop != NULL ? !loop_budget_exhausted(sockets->loop)
+                                 : !channel_full(sockets->up) &&
+                                       !client_memory_exceeded(sockets->total);
+}
+
+void client_sockets_read(struct client_sockets *sockets)
+{
+    size_t bytes = 0;
+
+    while (bytes < READ_BYTES_MAX && client_sockets_can_read(sockets)) {
+        struct list *link = round_robin_pop(&sockets->readable);
+        struct client_socket *sock;
+
+        if (link == NULL) {
+            return;
+        }
+        sock = LIST_ENTRY(link, struct client_socket, ready);
+        if (client_socket_may_read(sock)) {
+            bytes += READ_OVERHEAD + client_socket_read(sock);
+        }
+        if (sock->stream.fd >= 0 &&
+            (!sock->reads || stream_has_input(&sock->stream))) {
+            client_socket_update_events(sock);
+        }
+        enforce_memory_limit(sockets);
     }
 }
 
@@ -382,8 +440,8 @@ static void handle_message(struct client_socket *sock,
             client_socket_queue(sock, message->bytes);
             break;
         case SOCKET_PAUSE:
-            /* Only set the flag here. The next client_socket_read() disables
-             * the read event. */
+            /* Only set the flag here. The read event is disabled when it
+             * next fires. */
             sock->held = true;
             break;
         case SOCKET_RESUME:
@@ -434,7 +492,8 @@ void client_sockets_handle_message(struct client_sockets *sockets,
 
 bool client_sockets_have_work(const struct client_sockets *sockets)
 {
-    return !list_empty(&sockets->dirty) || !list_empty(&sockets->late) ||
+    return !list_empty(&sockets->dirty) ||
+           !round_robin_is_idle(&sockets->late) ||
            !list_empty(&sockets->ended) || !list_empty(&sockets->handshaking) ||
            !list_empty(&sockets->waiting);
 }

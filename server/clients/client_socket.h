@@ -20,6 +20,7 @@
 #include "base/map.h"
 #include "io/stream.h"
 #include "server/clients/channel.h"
+#include "server/clients/round_robin.h"
 
 struct config;
 struct loop;
@@ -125,7 +126,7 @@ struct client_socket {
     char *id;
     struct list timed; /* in sockets->silent or sockets->stuck */
     struct list dirty; /* in sockets->dirty, sockets->late or sockets->ended */
-    struct list blocked;    /* in sockets->blocked, handshaking or waiting */
+    struct list ready; /* in sockets->readable, handshaking or waiting */
     struct list unfinished; /* in sockets->unfinished */
     struct buf input;       /* an incomplete frame or four-letter command */
     uint32_t skipped; /* bytes of a rejected frame still to be discarded */
@@ -152,7 +153,14 @@ struct client_socket {
     /* These fields are atomic because the loop thread also reads them. */
     atomic_size_t memory; /* bytes allocated for input and output buffers */
     atomic_int_least64_t last_io_ms; /* when bytes were last received or sent */
+    /* A copy of client_conn.identity, which the loop thread writes. */
+    atomic_uint_least64_t identity;
 };
+
+static inline uint64_t client_socket_identity(const struct client_socket *sock)
+{
+    return atomic_load_explicit(&sock->identity, memory_order_relaxed);
+}
 
 struct client_sockets {
     /* A client thread holds this mutex while it is awake. While that thread
@@ -179,12 +187,8 @@ struct client_sockets {
     struct list dirty;  /* sockets to write at the end of this wake-up */
     /* Sockets that the last flush had no time to write. Their queued frames
      * have been copied into their output buffers. */
-    struct list late;
-    /* Readable sockets that are not read until the event loop has caught up
-     * with earlier input and the client memory limit is no longer exceeded. A
-     * socket of the loop thread itself is listed only if no further read event
-     * would fire for it. */
-    struct list blocked;
+    struct round_robin late;
+    struct round_robin readable; /* sockets that are waiting to be read */
     struct list ended; /* closed sockets to free at the end of this wake-up */
     /* Readable sockets whose TLS handshake is in progress (handshaking) or has
      * not started (waiting). */
@@ -202,7 +206,7 @@ struct client_sockets {
 
 /* ---- client_socket.c: per-thread state and socket lifecycle ---- */
 
-void client_sockets_init(struct client_sockets *sockets);
+void client_sockets_init(struct client_sockets *sockets, uint64_t hash_seed);
 /* Frees the per-thread state. All sockets must already have been freed. */
 void client_sockets_deinit(struct client_sockets *sockets);
 /* Handles a SOCKET_* message from a connection. */
@@ -216,6 +220,11 @@ void client_sockets_unlock(struct client_sockets *sockets);
  * own thread is awake. */
 bool client_sockets_borrow(struct client_sockets *sockets);
 void client_sockets_end_borrow(struct client_sockets *sockets);
+/* Reads from the readable sockets, until the limits of one wake-up are reached.
+ * Call this after polling. */
+void client_sockets_read(struct client_sockets *sockets);
+/* Returns true if sockets are waiting to be read, and may be read now. */
+bool client_sockets_can_read(struct client_sockets *sockets);
 /* Advances pending TLS handshakes for a limited time. */
 void client_sockets_handshake(struct client_sockets *sockets);
 void client_socket_end_handshake(struct client_socket *sock);
@@ -278,9 +287,8 @@ static inline bool client_socket_may_read(const struct client_socket *sock)
     return !sock->held && !sock->got_command && !sock->closing &&
            !sock->output_full;
 }
-void client_socket_read(struct client_socket *sock);
-/* Resumes reading from the blocked sockets if the loop has caught up. */
-void client_sockets_unblock(struct client_sockets *sockets);
+/* Reads once from the socket, and returns the number of bytes received. */
+size_t client_socket_read(struct client_socket *sock);
 void client_socket_free_input(struct client_socket *sock);
 
 /* ---- socket_output.c ---- */

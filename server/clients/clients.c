@@ -17,7 +17,6 @@ int net_client_listen(struct event_base *base, const struct config *config,
 {
     struct net_client *made = MEM_NEW(struct net_client);
     bool secure = config->client_port_unified || config->secure_port != 0;
-    uint64_t seed;
     int err;
 
     made->base = base;
@@ -27,9 +26,10 @@ int net_client_listen(struct event_base *base, const struct config *config,
         min_size(descriptors_get_limits(config).clients, NET_SLOTS_MAX);
     net_memory_init(made);
     made->random.used = sizeof(made->random.bytes);
-    CHECK(getrandom(&seed, sizeof(seed), 0) == sizeof(seed));
-    map_init(&made->addresses, seed);
-    list_init(&made->work);
+    CHECK(getrandom(&made->hash_seed, sizeof(made->hash_seed), 0) ==
+          sizeof(made->hash_seed));
+    map_init(&made->addresses, made->hash_seed);
+    round_robin_init(&made->work, made->hash_seed);
     list_init(&made->words);
     list_init(&made->dumps);
     err = net_open_listeners(made);
@@ -40,6 +40,7 @@ int net_client_listen(struct event_base *base, const struct config *config,
         net_certificates_close(made);
         net_close_listeners(made);
         map_deinit(&made->addresses);
+        round_robin_deinit(&made->work);
         mem_free(made);
         *net = NULL;
         return err;
@@ -64,6 +65,7 @@ void net_client_close(struct net_client *net)
     net_certificates_close(net);
     net_close_listeners(net);
     map_deinit(&net->addresses);
+    round_robin_deinit(&net->work);
     buf_deinit(&net->text);
     mem_free(net->slots.conns);
     mem_free(net->slots.free);
@@ -77,19 +79,28 @@ uint16_t net_client_port(const struct net_client *net)
 
 void net_client_flush(struct net_client *net, struct arena **bytes)
 {
+    net->last_recipient = 0;
     io_threads_flush(net, bytes);
+}
+
+bool net_client_has_input(const struct net_client *net)
+{
+    return !round_robin_is_idle(&net->io_threads[0]->sockets.readable);
+}
+
+void net_client_read(struct net_client *net)
+{
+    client_sockets_read(&net->io_threads[0]->sockets);
 }
 
 bool net_client_has_work(const struct net_client *net)
 {
-    return !list_empty(&net->work) ||
-           !list_empty(&net->io_threads[0]->sockets.blocked) ||
+    return !round_robin_is_idle(&net->work) || net_client_has_input(net) ||
            four_letter_has_work(net) || io_threads_have_work(net);
 }
 
 void net_client_work(struct net_client *net)
 {
-    client_sockets_unblock(&net->io_threads[0]->sockets);
     io_threads_work(net);
     client_conns_work(net);
     four_letter_work(net);

@@ -63,6 +63,10 @@ void net_client_pause(struct net_client *net, uint64_t conn_id, bool pause);
  * the frames. If a client thread needs that arena, *bytes is replaced with an
  * empty one. */
 void net_client_flush(struct net_client *net, struct arena **bytes);
+/* Polling only queues the readable sockets of the loop thread. After each poll,
+ * the caller must call net_client_read() if net_client_has_input() is true. */
+bool net_client_has_input(const struct net_client *net);
+void net_client_read(struct net_client *net);
 /* Returns true if received frames were postponed because of unsent output or
  * lack of time. The caller must then call net_client_work() in the next
  * wake-up. */

@@ -25,6 +25,9 @@ struct net_word {
 
 struct client_conn {
     uint64_t id; /* serial << NET_SLOT_BITS | slot */
+    /* The hash of the client's identity as of the last reply, or 0 before the
+     * first reply. */
+    uint64_t identity;
     struct client_socket *sock;
     struct io_thread *io_thread; /* the thread that owns the socket */
     struct net_address *address;
@@ -121,12 +124,14 @@ struct net_client {
 
     bool serving; /* connections are being accepted */
 
-    uint64_t serial;
+    uint64_t serial, hash_seed;
+    /* The connection of the last frame queued since the last flush, or 0. */
+    uint64_t last_recipient;
     struct conn_slots slots;
     size_t count, count_max;
     struct map addresses;
     /* connections with buffered frames ready for the replica */
-    struct list work;
+    struct round_robin work;
     struct list words;
     struct list dumps; /* four-letter commands waiting to start a dump */
     struct net_total total;

@@ -1,8 +1,8 @@
 /* Runs the client threads and the TLS handshake threads. Each thread serves its
  * own sockets and exchanges batches of messages with the event loop.
  *
- * In each wake-up, a thread reads its readable sockets, handles the loop's
- * messages, sends the received frames to the loop, and then writes. Neither
+ * In each wake-up, a thread handles the loop's messages, reads its readable
+ * sockets, sends the received frames to the loop, and then writes. Neither
  * side blocks on the other. If the loop falls behind, the thread stops reading
  * its sockets. If the thread falls behind with writing, the loop stops
  * processing that thread's frames. Messages without a payload are never held
@@ -82,12 +82,15 @@ static void on_messages_from_loop(evutil_socket_t fd, short what, void *arg)
 }
 
 /* Finishes a wake-up. Sends the received frames to the loop before writing
- * packets, so that the loop can work in parallel. */
-static void end_wake_up(struct net_thread *thread)
+ * packets, so that the loop can work in parallel. Returns true if work remains
+ * for the next wake-up. */
+static bool end_wake_up(struct net_thread *thread)
 {
     struct client_sockets *sockets = &thread->io_thread->sockets;
+    bool busy;
 
     client_sockets_lock(sockets);
+    client_sockets_read(sockets);
     send_to_loop(sockets);
     client_sockets_flush(sockets);
     client_sockets_handshake(sockets);
@@ -97,19 +100,21 @@ static void end_wake_up(struct net_thread *thread)
         thread->taken = batch->next;
         channel_return_batch(&thread->io_thread->down, batch);
     }
-    client_sockets_unblock(sockets);
     if (client_memory_exceeded(sockets->total)) {
         *channel_add(sockets->up, 0) = (struct message){.type = CONN_MEMORY};
     }
     send_to_loop(sockets);
+    busy =
+        client_sockets_have_work(sockets) || client_sockets_can_read(sockets);
     client_sockets_unlock(sockets);
+    return busy;
 }
 
 static void *io_thread_main(void *arg)
 {
     struct net_thread *thread = arg;
     struct client_sockets *sockets = &thread->io_thread->sockets;
-    bool stopping = false;
+    bool stopping = false, busy = false;
 
     (void)pthread_setname_np(pthread_self(), thread->io_thread->handshakes_only
                                                  ? "handshakes"
@@ -123,12 +128,10 @@ static void *io_thread_main(void *arg)
         /* Read the stop flag before running the iteration, so that the last
          * iteration writes everything that was sent before the stop request. */
         stopping = atomic_load(&thread->stopping);
-        CHECK(event_base_loop(sockets->base,
-                              EVLOOP_ONCE |
-                                  (stopping || client_sockets_have_work(sockets)
-                                       ? EVLOOP_NONBLOCK
-                                       : 0)) >= 0);
-        end_wake_up(thread);
+        CHECK(event_base_loop(
+                  sockets->base,
+                  EVLOOP_ONCE | (stopping || busy ? EVLOOP_NONBLOCK : 0)) >= 0);
+        busy = end_wake_up(thread);
         atomic_fetch_add(&thread->pulse.moves, 1);
     }
     return NULL;
@@ -166,7 +169,7 @@ static void start_client_thread(struct net_client *net, bool handshakes_only)
     thread->fd = make_eventfd();
     channel_init(&io_thread->up, thread->fd, net->messages_fd, UP_MAX);
     channel_init(&io_thread->down, net->messages_fd, thread->fd, DOWN_MAX);
-    client_sockets_init(&io_thread->sockets);
+    client_sockets_init(&io_thread->sockets, net->hash_seed);
     thread_start(&thread->thread, io_thread_main, thread);
 }
 
@@ -303,7 +306,7 @@ void io_threads_open(struct net_client *net, bool secure)
     own->sockets.arg = net;
     channel_init(&own->up, net->messages_fd, net->messages_fd, UP_MAX);
     channel_init(&own->down, net->messages_fd, net->messages_fd, DOWN_MAX);
-    client_sockets_init(&own->sockets);
+    client_sockets_init(&own->sockets, net->hash_seed);
     CHECK(event_assign(&net->check_timer, net->base, -1, EV_PERSIST,
                        on_check_timer, net) == 0);
     for (size_t i = 0; i < threads; i++) {

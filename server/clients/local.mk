@@ -10,6 +10,7 @@ server_clients_sources = \
 	server/clients/machine_memory.c server/clients/machine_memory.h \
 	server/clients/memory.c \
 	server/clients/refusals.c \
+	server/clients/round_robin.c server/clients/round_robin.h \
 	server/clients/socket_io.c \
 	server/clients/io_threads.c \
 	server/clients/client_socket.c server/clients/client_socket.h \

@@ -383,66 +383,21 @@ static bool detect_four_letter_command(struct client_socket *sock,
     return false;
 }
 
-/* Returns true if reading must be postponed because the loop has not caught up
- * or the memory limit is exceeded. */
-static bool postpone_read_if_busy(struct client_socket *sock)
+size_t client_socket_read(struct client_socket *sock)
 {
-    struct client_sockets *sockets = sock->sockets;
+    ssize_t got =
+        stream_recv(&sock->stream, sock->sockets->buffer, SOCKETS_BUFFER);
 
-    if (sockets->loop != NULL) {
-        if (!loop_budget_exhausted(sockets->loop)) {
-            return false;
-        }
-        if (!stream_has_input(&sock->stream)) {
-            /* The read event will fire again in the next wake-up. */
-            return true;
-        }
-    } else if (!channel_full(sockets->up) &&
-               !client_memory_exceeded(sockets->total)) {
-        return false;
-    }
-    list_remove(&sock->blocked);
-    list_push_back(&sockets->blocked, &sock->blocked);
-    client_socket_update_events(sock);
-    return true;
-}
-
-void client_sockets_unblock(struct client_sockets *sockets)
-{
-    while (!list_empty(&sockets->blocked) && !channel_full(sockets->up) &&
-           !client_memory_exceeded(sockets->total)) {
-        struct client_socket *sock =
-            LIST_ENTRY(sockets->blocked.next, struct client_socket, blocked);
-
-        list_remove(&sock->blocked);
-        client_socket_update_events(sock);
-    }
-}
-
-void client_socket_read(struct client_socket *sock)
-{
-    ssize_t got;
-
-    if (!client_socket_may_read(sock)) {
-        /* Disable the read event until SOCKET_RESUME or a write enables it
-         * again. */
-        client_socket_update_events(sock);
-        return;
-    }
-    if (postpone_read_if_busy(sock)) {
-        return;
-    }
-    got = stream_recv(&sock->stream, sock->sockets->buffer, SOCKETS_BUFFER);
     if (got > 0) {
         struct slice bytes = slice_make(sock->sockets->buffer, (size_t)got);
 
         if (sock->speaks_frames || detect_four_letter_command(sock, bytes)) {
             handle_input(sock, bytes);
         }
-        if (sock->stream.fd >= 0 && stream_has_input(&sock->stream)) {
-            client_socket_update_events(sock);
-        }
-    } else if (got == 0 || (errno != EAGAIN && errno != EINTR)) {
+        return bytes.len;
+    }
+    if (got == 0 || (errno != EAGAIN && errno != EINTR)) {
         client_socket_close(sock, NULL);
     }
+    return 0;
 }

@@ -169,7 +169,7 @@ void client_sockets_handshake(struct client_sockets *sockets)
             return;
         }
         list_remove(next);
-        continue_handshake(LIST_ENTRY(next, struct client_socket, blocked));
+        continue_handshake(LIST_ENTRY(next, struct client_socket, ready));
     }
 }
 

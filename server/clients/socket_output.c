@@ -440,44 +440,48 @@ static void flush_socket(struct client_socket *sock)
     update_state_after_write(sock);
 }
 
-/* Writes the sockets in a list until the write count or the time limit for this
- * wake-up is reached. */
-static void flush_list(struct list *list, int *writes, int64_t *until_us)
+/* Tracks the limits of one flush. */
+struct flush_budget {
+    int writes;
+    int64_t until_us;
+};
+
+static void flush_within_budget(struct list *link, struct flush_budget *budget)
 {
-    while (!list_empty(list) && *writes < WRITES_MAX) {
-        struct client_socket *sock =
-            LIST_ENTRY(list->next, struct client_socket, dirty);
+    flush_socket(LIST_ENTRY(link, struct client_socket, dirty));
+    if (++budget->writes % CLOCK_CHECK_WRITES == 0) {
+        int64_t now_us = clock_monotonic_us();
 
-        list_remove(&sock->dirty);
-        flush_socket(sock);
-        if (++*writes % CLOCK_CHECK_WRITES == 0) {
-            int64_t now_us = clock_monotonic_us();
-
-            if (*until_us == 0) {
-                *until_us = now_us + FLUSH_US;
-            } else if (now_us > *until_us) {
-                *writes = WRITES_MAX;
-            }
+        if (budget->until_us == 0) {
+            budget->until_us = now_us + FLUSH_US;
+        } else if (now_us > budget->until_us) {
+            budget->writes = WRITES_MAX;
         }
     }
 }
 
 void client_sockets_flush(struct client_sockets *sockets)
 {
-    int64_t until_us = 0;
-    int writes = 0;
+    struct flush_budget budget = {0};
+    struct list *link;
 
-    flush_list(&sockets->late, &writes, &until_us);
-    flush_list(&sockets->dirty, &writes, &until_us);
-    /* The packets become invalid after this call, so copy the unwritten ones.
-     * Their sockets are written first in the next wake-up. */
     while (!list_empty(&sockets->dirty)) {
         struct client_socket *sock =
             LIST_ENTRY(sockets->dirty.next, struct client_socket, dirty);
 
         list_remove(&sock->dirty);
-        list_push_back(&sockets->late, &sock->dirty);
-        buffer_queued_frames(sock, 0);
+        if (budget.writes < WRITES_MAX && round_robin_is_idle(&sockets->late)) {
+            flush_within_budget(&sock->dirty, &budget);
+        } else {
+            /* Copy the packets, which become invalid after this call. */
+            buffer_queued_frames(sock, 0);
+            round_robin_push(&sockets->late, client_socket_identity(sock),
+                             &sock->dirty);
+        }
+    }
+    while (budget.writes < WRITES_MAX &&
+           (link = round_robin_pop(&sockets->late)) != NULL) {
+        flush_within_budget(link, &budget);
     }
     sockets->items_count = 0;
     client_sockets_free_closed(sockets);

@@ -11,6 +11,7 @@ tests_unit_server_net_SOURCES = \
 	tests/unit/server/test_deferred_timer.c \
 	tests/unit/server/test_event_log.c \
 	tests/unit/server/test_net.c \
+	tests/unit/server/test_net_fairness.c \
 	tests/unit/server/test_net_listen.c
 tests_unit_server_net_CFLAGS = $(test_cflags) $(EVENT_CFLAGS) -DRIG_THREADS=0
 tests_unit_server_net_LDADD = $(server_net_libs)

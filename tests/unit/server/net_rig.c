@@ -103,6 +103,11 @@ size_t loop_total_client_memory(const struct loop *loop)
     return loop->held_each * net_client_count(loop->net);
 }
 
+uint64_t loop_client_identity(const struct loop *loop, uint64_t conn_id)
+{
+    return conn_id == loop->quiet_id ? 2 : 1;
+}
+
 bool loop_client_has_job(const struct loop *loop, uint64_t conn_id)
 {
     (void)loop;
@@ -231,6 +236,7 @@ void rig_turn(struct loop *loop)
     }
     cr_assert_geq(event_base_loop(loop->base, EVLOOP_ONCE | EVLOOP_NONBLOCK),
                   0);
+    net_client_read(loop->net);
     for (size_t i = 0; i < loop->replies_count; i++) {
         net_client_send(loop->net, loop->reply_to[i], loop->replies[i]);
         if (loop->drop_after_frame) {

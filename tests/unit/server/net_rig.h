@@ -27,6 +27,7 @@ struct loop {
     struct buf received; /* the contents of all frames */
     /* What to do. */
     bool echo;
+    uint64_t quiet_id;     /* the only connection of a second identity */
     size_t held_each;      /* by the replica for each client */
     size_t reply_size;     /* of an echo; 0: as long as the frame */
     size_t pause_after;    /* frames; 0: never */

@@ -1,0 +1,107 @@
+/* Tests that waiting sockets are served in turn by client identity. */
+#include <criterion/criterion.h>
+#include <poll.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "net_rig.h"
+
+/* Connects clients of one identity, followed by a client of another identity.
+ * Each receives a reply, which makes its identity known. */
+static void connect_two_identities(struct loop *loop, int *fds, uint64_t *ids,
+                                   size_t count)
+{
+    char reply[5];
+
+    for (size_t i = 0; i < count; i++) {
+        fds[i] = rig_connect(loop);
+        RIG_UNTIL(loop, loop->opened == i + 1);
+        ids[i] = loop->last_id;
+        loop->quiet_id = i == count - 1 ? ids[i] : 0;
+        rig_write_frame(fds[i], "x");
+        cr_assert_eq(rig_read(loop, fds[i], reply, 5), 5);
+    }
+    buf_clear(&loop->received);
+}
+
+static void close_all(struct loop *loop, const int *fds, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        (void)close(fds[i]);
+    }
+    rig_destroy(loop);
+}
+
+static int count_polled_events(struct loop *loop)
+{
+    return event_base_get_num_events(loop->base, EVENT_BASE_COUNT_ADDED);
+}
+
+Test(net_fairness, readable_sockets_wait_unpolled_and_are_read_by_identity)
+{
+    enum { CONNS = 20 };
+    struct loop *loop = rig_create();
+    int fds[CONNS], polled;
+    uint64_t ids[CONNS];
+
+    connect_two_identities(loop, fds, ids, CONNS);
+    polled = count_polled_events(loop);
+    loop->frames_max = 2;
+    for (size_t i = 0; i < CONNS; i++) {
+        rig_write_frame(fds[i], i == CONNS - 1 ? "q" : "b");
+    }
+    RIG_UNTIL(loop, loop->received.len >= 2);
+    cr_assert_arr_eq(loop->received.data, "bq", 2);
+    cr_assert_eq(count_polled_events(loop), polled);
+    rig_turn(loop);
+    cr_assert_eq(count_polled_events(loop), polled - (CONNS - 4));
+    RIG_UNTIL(loop, loop->received.len == CONNS);
+    cr_assert_eq(count_polled_events(loop), polled);
+    close_all(loop, fds, CONNS);
+}
+
+Test(net_fairness, buffered_frames_are_delivered_by_identity)
+{
+    enum { CONNS = 5 };
+    struct loop *loop = rig_create();
+    int fds[CONNS];
+    uint64_t ids[CONNS];
+
+    connect_two_identities(loop, fds, ids, CONNS);
+    loop->pause_after = 1;
+    for (size_t i = 0; i < CONNS; i++) {
+        rig_write(fds[i],
+                  i == CONNS - 1 ? "\0\0\0\1x\0\0\0\1q" : "\0\0\0\1x\0\0\0\1b",
+                  10);
+    }
+    RIG_UNTIL(loop, loop->received.len == CONNS);
+    buf_clear(&loop->received);
+    for (size_t i = 0; i < CONNS; i++) {
+        net_client_pause(loop->net, ids[i], false);
+    }
+    RIG_UNTIL(loop, loop->received.len == CONNS);
+    cr_assert_arr_eq(loop->received.data, "bqbbb", CONNS);
+    close_all(loop, fds, CONNS);
+}
+
+Test(net_fairness, a_backlog_of_replies_is_written_by_identity)
+{
+    enum { CONNS = 2100 }; /* more than one flush can write */
+    static int fds[CONNS];
+    static uint64_t ids[CONNS];
+    struct loop *loop = rig_create();
+    struct pollfd quiet = {.events = POLLIN};
+
+    connect_two_identities(loop, fds, ids, CONNS);
+    /* Only the second flush includes a reply to the quiet client. */
+    for (size_t count = CONNS - 1; count <= CONNS; count++) {
+        for (size_t i = 0; i < count; i++) {
+            net_client_send(loop->net, ids[i], SLICE_LITERAL("\0\0\0\1x"));
+        }
+        net_client_flush(loop->net, &loop->bytes);
+    }
+    cr_assert(net_client_has_work(loop->net));
+    quiet.fd = fds[CONNS - 1];
+    cr_assert_eq(poll(&quiet, 1, 5000), 1);
+    close_all(loop, fds, CONNS);
+}
