@@ -47,17 +47,24 @@ enum {
     LARGE_QUERY_BYTES = 8 << 10,
 };
 
-enum message_type { MESSAGE_QUERY, MESSAGE_NOTIFY, MESSAGE_STOP };
+enum message_type {
+    MESSAGE_QUERY,
+    MESSAGE_NOTIFY,
+    MESSAGE_MEMORY,
+    MESSAGE_UNSUBSCRIBE,
+    MESSAGE_STOP
+};
 
 /* A message between the event loop and the history thread. A query's message is
  * sent back to the event loop with the reply filled in. */
 struct history_message {
     struct list link;
     enum message_type type;
-    struct history_client_query question; /* MESSAGE_NOTIFY uses only conn_id */
+    struct history_client_query question; /* other types use only conn_id */
     struct arena *arena;                  /* owns the memory of the query */
     /* The number of bytes counted in pending_bytes. */
     size_t size;
+    size_t subscription_bytes; /* for MESSAGE_MEMORY */
     int64_t submitted_ms;
     struct history_progress progress; /* as of the query's last attempt */
     struct buf bytes; /* the reply, or the path for MESSAGE_NOTIFY */
@@ -65,6 +72,7 @@ struct history_message {
 
 struct history_thread {
     history_input_fn *input;
+    history_charge_fn *charge;
     struct loop *loop;
     /* owned by the history thread; NULL if the history is disabled */
     struct history *history;
@@ -121,7 +129,8 @@ static void refuse_as_busy(struct history_thread *thread,
 static bool refuse_if_overdue(struct history_thread *thread,
                               struct history_message *message, int64_t now_ms)
 {
-    if (now_ms - message->submitted_ms < QUERY_TIMEOUT_MS) {
+    if (message->type != MESSAGE_QUERY ||
+        now_ms - message->submitted_ms < QUERY_TIMEOUT_MS) {
         return false;
     }
     refuse_as_busy(thread, &message->question, message);
@@ -137,6 +146,16 @@ static void queue_notification(void *arg, uint64_t conn_id, struct slice path)
 
     message->question.conn_id = conn_id;
     buf_append(&message->bytes, path);
+    mailbox_put(&thread->replies, &message->link);
+}
+
+static void queue_memory_report(void *arg, uint64_t conn_id, size_t bytes)
+{
+    struct history_thread *thread = arg;
+    struct history_message *message = message_create(MESSAGE_MEMORY);
+
+    message->question.conn_id = conn_id;
+    message->subscription_bytes = bytes;
     mailbox_put(&thread->replies, &message->link);
 }
 
@@ -209,6 +228,11 @@ static void *history_thread_main(void *arg)
             message_destroy(message);
             return NULL;
         }
+        if (message != NULL && message->type == MESSAGE_UNSUBSCRIBE) {
+            history_unsubscribe(thread->history, message->question.conn_id);
+            message_destroy(message);
+            continue;
+        }
         now_ms = advance_history(thread);
         if (now_ms - notified_ms >= NOTIFY_INTERVAL_MS) {
             notified_ms = now_ms;
@@ -238,6 +262,14 @@ static void *history_thread_main(void *arg)
 
 /* ---- functions that run on the event loop thread ---- */
 
+void history_thread_unsubscribe(struct history_thread *thread, uint64_t conn_id)
+{
+    struct history_message *message = message_create(MESSAGE_UNSUBSCRIBE);
+
+    message->question.conn_id = conn_id;
+    mailbox_put(&thread->queries, &message->link);
+}
+
 /* Passes replies and notifications from the history thread to the replica. Any
  * remaining messages keep the descriptor readable, so the callback runs
  * again. */
@@ -256,7 +288,12 @@ static void on_replies(evutil_socket_t fd, short what, void *arg)
                                       .frame = buf_bytes(&message->bytes)};
         bool is_page = message->type == MESSAGE_QUERY;
 
-        thread->input(thread->loop, &input);
+        if (message->type != MESSAGE_MEMORY) {
+            thread->input(thread->loop, &input);
+        } else if (!thread->charge(thread->loop, input.conn_id,
+                                   message->subscription_bytes)) {
+            history_thread_unsubscribe(thread, input.conn_id);
+        }
         thread->pending_bytes -= message->size;
         message_destroy(message);
         if (is_page) {
@@ -300,11 +337,10 @@ static void on_timeout_check(evutil_socket_t fd, short what, void *arg)
     schedule_timeout_check(thread);
 }
 
-struct history_thread *history_thread_start(struct event_base *base,
-                                            const struct config *config,
-                                            struct store *store,
-                                            history_input_fn *input,
-                                            struct loop *loop)
+struct history_thread *
+history_thread_start(struct event_base *base, const struct config *config,
+                     struct store *store, history_input_fn *input,
+                     history_charge_fn *charge, struct loop *loop)
 {
     struct history_thread *thread = MEM_NEW(struct history_thread);
     struct history_options options = {
@@ -314,11 +350,14 @@ struct history_thread *history_thread_start(struct event_base *base,
         .bytes_max = config->history_bytes,
         .days_max = config->history_days,
         .index_in_advance = config->history_index_in_advance,
+        .report_memory = queue_memory_report,
+        .report_arg = thread,
         .sync = config->force_sync,
         .skip_acl = config->skip_acl,
         .has_archive = config->archive_dir != NULL};
 
     thread->input = input;
+    thread->charge = charge;
     thread->loop = loop;
     thread->store = options.store;
     thread->status.reason =

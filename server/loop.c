@@ -280,6 +280,11 @@ static void on_disk_done(void *arg, struct store_result *results, size_t count)
     }
 }
 
+static bool charge_subscriptions(struct loop *loop, uint64_t id, size_t bytes)
+{
+    return net_client_charge_subscriptions(loop->clients, id, bytes);
+}
+
 int loop_create(struct config *config, struct restart_state *restart_state,
                 struct loop **loop)
 {
@@ -303,8 +308,8 @@ int loop_create(struct config *config, struct restart_state *restart_state,
     err = boot_open(config, restart_state, &store, &made->replica);
     if (err == 0) {
         made->disk = disk_start(made->base, store, on_disk_done, made);
-        made->history =
-            history_thread_start(made->base, config, store, loop_input, made);
+        made->history = history_thread_start(
+            made->base, config, store, loop_input, charge_subscriptions, made);
         disk_set_slow_threshold(made->disk, config->sync_warning_ms);
         if (config->follows_sources) {
             made->migrate = migrate_open(made->base, config, made);
@@ -764,6 +769,11 @@ uint64_t loop_client_identity(const struct loop *loop, uint64_t conn_id)
 bool loop_client_has_job(const struct loop *loop, uint64_t conn_id)
 {
     return inspect_conn_has_job(loop->replica, conn_id);
+}
+
+void loop_end_subscriptions(struct loop *loop, uint64_t conn_id)
+{
+    history_thread_unsubscribe(loop->history, conn_id);
 }
 
 void loop_close_client(struct loop *loop, uint64_t conn_id, const char *why)

@@ -24,6 +24,8 @@ void loop_fail(struct loop *loop, int err);
 /* Closes a client connection on the server's initiative, leaving its session
  * open. why is a static string for the log. An unknown conn_id is ignored. */
 void loop_close_client(struct loop *loop, uint64_t conn_id, const char *why);
+/* Ends the change feed subscriptions of a closed connection. */
+void loop_end_subscriptions(struct loop *loop, uint64_t conn_id);
 /* Returns the arena for data that is sent to clients. Allocations remain valid
  * until the effects of the current wake-up have run. */
 struct arena *loop_output_arena(struct loop *loop);

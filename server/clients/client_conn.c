@@ -441,6 +441,11 @@ static void close_conn(struct net_client *net, struct client_conn *conn)
     struct message last = {.type = SOCKET_FREE};
 
     notify_replica(net, conn, REPLICA_CLIENT_CLOSED);
+    if (conn->subscription_bytes > 0) {
+        (void)atomic_fetch_sub_explicit(
+            &net->total.held, conn->subscription_bytes, memory_order_relaxed);
+        loop_end_subscriptions(net->loop, conn->id);
+    }
     client_conn_send(conn, &last);
     free_conn(net, conn);
 }

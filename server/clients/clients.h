@@ -58,6 +58,12 @@ void net_client_stop(struct net_client *net, uint64_t conn_id);
  * the log. */
 void net_client_drop(struct net_client *net, uint64_t conn_id, const char *why);
 void net_client_pause(struct net_client *net, uint64_t conn_id, bool pause);
+/* Records the memory that a connection's change feed subscriptions now use, and
+ * enforces the memory limit. If bytes is not 0, loop_end_subscriptions() will
+ * be called when the connection closes. Returns false if it is already closed.
+ */
+bool net_client_charge_subscriptions(struct net_client *net, uint64_t conn_id,
+                                     size_t bytes);
 /* Writes the frames queued by net_client_send(), or hands them to the client
  * threads. Call this at the end of a wake-up. *bytes is the arena that holds
  * the frames. If a client thread needs that arena, *bytes is replaced with an

@@ -35,6 +35,7 @@ struct client_conn {
     struct buf input; /* buffered complete frames, or a four-letter command */
     size_t input_at;  /* bytes of input already passed to the replica */
     struct net_word *word;
+    size_t subscription_bytes; /* memory of its change feed subscriptions */
     /* Memory that the connection held when it was closed because of the memory
      * limit. */
     size_t closing_bytes;

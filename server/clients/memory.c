@@ -1,7 +1,7 @@
 /* Limits the memory that the server holds on behalf of clients: incomplete
- * requests, buffered frames, and unread replies and watch events. When the
- * limit is exceeded, the connections that hold the most memory are closed, with
- * a preference for idle ones. */
+ * requests, buffered frames, subscriptions, and unread replies and watch
+ * events. When the limit is exceeded, the connections that hold the most memory
+ * are closed, with a preference for idle ones. */
 #include "base/clock.h"
 #include "server/clients/clients_internal.h"
 #include "server/clients/machine_memory.h"
@@ -33,7 +33,8 @@ static size_t connection_memory(const struct net_client *net,
                                 const struct client_conn *conn)
 {
     return atomic_load_explicit(&conn->sock->memory, memory_order_relaxed) +
-           conn->input.capacity + loop_client_memory(net->loop, conn->id);
+           conn->input.capacity + conn->subscription_bytes +
+           loop_client_memory(net->loop, conn->id);
 }
 
 static unsigned size_class(const struct net_client *net,
@@ -187,4 +188,21 @@ void net_memory_enforce_limit(struct net_client *net)
             }
         }
     }
+}
+
+bool net_client_charge_subscriptions(struct net_client *net, uint64_t conn_id,
+                                     size_t bytes)
+{
+    struct client_conn *conn = client_conn_find(net, conn_id);
+
+    if (conn == NULL) {
+        return false;
+    }
+    /* The difference wraps around if the memory has shrunk. */
+    (void)atomic_fetch_add_explicit(&net->total.held,
+                                    bytes - conn->subscription_bytes,
+                                    memory_order_relaxed);
+    conn->subscription_bytes = bytes;
+    net_memory_enforce_limit(net);
+    return true;
 }

@@ -34,7 +34,7 @@ struct history *history_open(const struct history_options *options)
     retention_init(&sources->retention, options);
     redactor_init(&sources->redactor, options);
     redactor_load(&sources->redactor, &sources->retention);
-    subscribers_init(&history->subscribers, options->hash_seed);
+    subscribers_init(&history->subscribers, options);
     sources->indexing = (struct indexing_context){
         .segments = &sources->retention.segments,
         .store = options->store,
@@ -410,6 +410,11 @@ bool history_notify_subscribers(struct history *history,
 {
     return subscribers_notify(&history->subscribers, &history->sources, notify,
                               arg);
+}
+
+void history_unsubscribe(struct history *history, uint64_t conn_id)
+{
+    subscribers_remove_conn(&history->subscribers, conn_id);
 }
 
 /* Returns true if the part of the path before `end` ends with `suffix`. */

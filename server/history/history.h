@@ -20,6 +20,9 @@ struct history;
  * but at most 1 GB. */
 #define HISTORY_BYTES_DEFAULT UINT64_MAX
 
+/* Reports the memory that a connection's subscriptions now use, in bytes. */
+typedef void history_memory_fn(void *arg, uint64_t conn_id, size_t bytes);
+
 struct history_options {
     /* The store's directories. The strings are copied. */
     const char *data_dir, *log_dir;
@@ -28,6 +31,9 @@ struct history_options {
     uint64_t bytes_max;
     uint32_t days_max; /* The maximum age in days, or 0 for no limit. */
     uint64_t hash_seed;
+    /* Called when a subscription is added or expires. May be NULL. */
+    history_memory_fn *report_memory;
+    void *report_arg;
     bool sync; /* False skips all syncs (forceSync=no). */
     bool skip_acl;
     bool has_archive;
@@ -88,6 +94,9 @@ typedef void history_notify_fn(void *arg, uint64_t conn_id, struct slice path);
  * is still waiting. */
 bool history_notify_subscribers(struct history *history,
                                 history_notify_fn *notify, void *arg);
+/* Removes the subscriptions of a closed connection, without reporting their
+ * memory. */
+void history_unsubscribe(struct history *history, uint64_t conn_id);
 
 /* Handles a SIGBUS in a memory-mapped file, and may be called from a signal
  * handler. If the file is a LevelDB table of an index, marks all open indexes

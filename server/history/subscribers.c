@@ -7,8 +7,10 @@
 #include "base/mem.h"
 #include "proto/path.h"
 
-/* The memory limit, which is enough for roughly ten thousand subscribers. */
-#define BYTES_MAX ((size_t)16 << 20)
+/* The memory limit of one connection, which is enough for roughly ten thousand
+ * subscriptions. It also limits the work that the connection adds to each
+ * notification round. */
+#define CONN_BYTES_MAX ((size_t)16 << 20)
 /* STEPS_MAX is the number of changes that one subscribers_notify() call may
  * examine. Starting to read a subscriber's change feed counts as STEPS_PER_FEED
  * changes. */
@@ -28,8 +30,16 @@ struct subscribed_path {
     uint8_t path[];
 };
 
+struct subscribed_conn {
+    struct map_link link;
+    struct list subscribers;
+    size_t bytes, reported_bytes;
+};
+
 struct subscriber {
     struct map_link link;
+    struct list in_conn;
+    struct subscribed_conn *conn;
     /* Owns the subscriber's memory, including this struct. */
     struct arena *arena;
     struct subscribed_path *path;
@@ -41,11 +51,15 @@ struct subscriber {
     bool notified;
 };
 
-void subscribers_init(struct subscribers *subscribers, uint64_t hash_seed)
+void subscribers_init(struct subscribers *subscribers,
+                      const struct history_options *options)
 {
-    *subscribers = (struct subscribers){.round = 1};
-    map_init(&subscribers->by_key, hash_seed);
-    map_init(&subscribers->paths, hash_seed);
+    *subscribers = (struct subscribers){.report_memory = options->report_memory,
+                                        .report_arg = options->report_arg,
+                                        .round = 1};
+    map_init(&subscribers->by_key, options->hash_seed);
+    map_init(&subscribers->paths, options->hash_seed);
+    map_init(&subscribers->conns, options->hash_seed);
 }
 
 static struct subscriber *subscriber_from_link(struct map_link *link)
@@ -62,7 +76,8 @@ static size_t subscriber_memory_size(const struct subscriber *subscriber)
 static void remove_subscriber(struct subscribers *subscribers,
                               struct subscriber *subscriber)
 {
-    subscribers->bytes -= subscriber_memory_size(subscriber);
+    subscriber->conn->bytes -= subscriber_memory_size(subscriber);
+    list_remove(&subscriber->in_conn);
     if (--subscriber->path->subscribers == 0) {
         map_remove(&subscribers->paths, &subscriber->path->link);
         mem_free(subscriber->path);
@@ -71,12 +86,58 @@ static void remove_subscriber(struct subscribers *subscribers,
     arena_destroy(subscriber->arena);
 }
 
+static struct subscribed_conn *
+find_or_create_conn(struct subscribers *subscribers, uint64_t conn_id)
+{
+    struct map_link *link = map_find_number(&subscribers->conns, conn_id);
+    struct subscribed_conn *conn;
+
+    if (link != NULL) {
+        return MAP_ENTRY(link, struct subscribed_conn, link);
+    }
+    conn = MEM_NEW(struct subscribed_conn);
+    list_init(&conn->subscribers);
+    map_add_number(&subscribers->conns, &conn->link, conn_id);
+    return conn;
+}
+
+void subscribers_remove_conn(struct subscribers *subscribers, uint64_t conn_id)
+{
+    struct subscribed_conn *conn = find_or_create_conn(subscribers, conn_id);
+
+    LIST_EACH (&conn->subscribers, at, after) {
+        remove_subscriber(subscribers,
+                          LIST_ENTRY(at, struct subscriber, in_conn));
+    }
+    map_remove(&subscribers->conns, &conn->link);
+    mem_free(conn);
+}
+
+/* Reports the connection's memory if it has changed. Frees conn if it has no
+ * subscribers left. */
+static void report_conn_memory(struct subscribers *subscribers,
+                               struct subscribed_conn *conn)
+{
+    uint64_t conn_id = conn->link.key.number;
+
+    if (conn->bytes != conn->reported_bytes &&
+        subscribers->report_memory != NULL) {
+        conn->reported_bytes = conn->bytes;
+        subscribers->report_memory(subscribers->report_arg, conn_id,
+                                   conn->bytes);
+    }
+    if (list_empty(&conn->subscribers)) {
+        subscribers_remove_conn(subscribers, conn_id);
+    }
+}
+
 void subscribers_deinit(struct subscribers *subscribers)
 {
-    while (map_count(&subscribers->by_key) > 0) {
-        remove_subscriber(
-            subscribers, subscriber_from_link(map_first(&subscribers->by_key)));
+    while (map_count(&subscribers->conns) > 0) {
+        subscribers_remove_conn(subscribers,
+                                map_first(&subscribers->conns)->key.number);
     }
+    map_deinit(&subscribers->conns);
     map_deinit(&subscribers->by_key);
     map_deinit(&subscribers->paths);
     buf_deinit(&subscribers->key);
@@ -170,6 +231,8 @@ bool subscribers_add(struct subscribers *subscribers,
                      const struct query_context *query)
 {
     struct subscriber *subscriber = find_subscriber(subscribers, query);
+    struct subscribed_conn *conn =
+        find_or_create_conn(subscribers, query->question->conn_id);
     struct slice path = query->request.path;
     zxid_t from = query->response.zxid;
     struct subscribed_path *subscribed;
@@ -182,7 +245,8 @@ bool subscribers_add(struct subscribers *subscribers,
                    : from;
         remove_subscriber(subscribers, subscriber);
     }
-    if (subscribers->bytes > BYTES_MAX) {
+    if (conn->bytes > CONN_BYTES_MAX) {
+        report_conn_memory(subscribers, conn);
         return false;
     }
     subscribed = find_subscribed_path(subscribers, path);
@@ -197,6 +261,7 @@ bool subscribers_add(struct subscribers *subscribers,
     arena = arena_create(ARENA_SIZE);
     subscriber = ARENA_NEW(arena, struct subscriber, 1);
     *subscriber = (struct subscriber){
+        .conn = conn,
         .arena = arena,
         .path = subscribed,
         .from = from,
@@ -206,7 +271,9 @@ bool subscribers_add(struct subscribers *subscribers,
     build_probe_query(subscriber, query);
     map_add_bytes(&subscribers->by_key, &subscriber->link,
                   arena_copy(arena, buf_bytes(&subscribers->key)));
-    subscribers->bytes += subscriber_memory_size(subscriber);
+    list_push_back(&conn->subscribers, &subscriber->in_conn);
+    conn->bytes += subscriber_memory_size(subscriber);
+    report_conn_memory(subscribers, conn);
     return true;
 }
 
@@ -262,7 +329,10 @@ bool subscribers_notify(struct subscribers *subscribers,
 
         link = map_next(&subscribers->by_key, link);
         if (retention->now.monotonic_ms >= subscriber->expires_ms) {
+            struct subscribed_conn *conn = subscriber->conn;
+
             remove_subscriber(subscribers, subscriber);
+            report_conn_memory(subscribers, conn);
             continue;
         }
         if (subscriber->notified || subscriber->round == subscribers->round ||

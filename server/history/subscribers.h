@@ -1,8 +1,8 @@
 /* Tracks the clients that are waiting for new changes in the change feed
  * (ZK_HISTORY_WATCH). The indexer records which subscribed paths have changed,
  * and only the feeds of the affected subscribers are read. A subscriber is
- * notified only of changes that it may read. Closed connections are not
- * reported to this module, so their subscriptions simply expire. */
+ * notified only of changes that it may read. The memory of each connection's
+ * subscriptions is reported to the caller, which limits the total. */
 #ifndef CORRAL_SERVER_HISTORY_SUBSCRIBERS_H
 #define CORRAL_SERVER_HISTORY_SUBSCRIBERS_H
 
@@ -13,7 +13,9 @@ struct subscribers {
     /* The subscribers, keyed by connection, depth and path. */
     struct map by_key;
     struct map paths;
-    size_t bytes;
+    struct map conns; /* The connections that have subscribers. */
+    history_memory_fn *report_memory;
+    void *report_arg;
     /* The zxid of the last change that may affect any path. */
     zxid_t all_changed;
     struct buf key;
@@ -22,7 +24,8 @@ struct subscribers {
     uint64_t round;
 };
 
-void subscribers_init(struct subscribers *subscribers, uint64_t hash_seed);
+void subscribers_init(struct subscribers *subscribers,
+                      const struct history_options *options);
 void subscribers_deinit(struct subscribers *subscribers);
 /* Records a change to path. This is a change_listener callback, and arg points
  * to the set of subscribers. */
@@ -33,9 +36,11 @@ void subscribers_record_change(void *arg, struct slice path, zxid_t zxid);
 zxid_t subscribers_unchanged_until(struct subscribers *subscribers,
                                    const struct query_context *query);
 /* Subscribes the client of a query that has reached the last page of the feed.
- * Returns false if there are too many subscribers. */
+ * Returns false if the connection has too many subscriptions. */
 bool subscribers_add(struct subscribers *subscribers,
                      const struct query_context *query);
+/* Implements history_unsubscribe(). */
+void subscribers_remove_conn(struct subscribers *subscribers, uint64_t conn_id);
 /* Implements history_notify_subscribers(). */
 bool subscribers_notify(struct subscribers *subscribers,
                         struct query_sources *sources,

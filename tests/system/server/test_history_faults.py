@@ -14,7 +14,8 @@ from harness import named_tests, zkwire
 from harness.checks import wait_for
 from harness.corral_server import CorralServer
 from harness.history_wire import (ANSWERED, BUSY, CHANGES, CHAPTERS, FORGET,
-                                  LOG, STATE, VALUES, WATCH)
+                                  LOG, NOW, STATE, VALUES, WATCH, WATCHING,
+                                  Wire)
 
 CONFIG = 'forceSync=no\nmaxClientCnxns=0\n'
 
@@ -164,6 +165,29 @@ def test_large_queries_do_not_pile_up_while_the_disk_hangs() -> None:
                  ANSWERED, 'the history to recover', 20)
         assert values(conn, '/a') == [b'value']
         os.close(writer)
+
+
+def test_subscriptions_are_limited_and_charged_per_connection() -> None:
+    def subscribe(wire: Wire, path: str) -> bool:
+        page = wire.query(CHANGES, path, zxid=NOW, options=WATCH)
+        return bool(page['notes'] & WATCHING)
+
+    def client_memory() -> int:
+        return int(server.metrics()['zk_client_memory_bytes'])
+
+    with CorralServer('4lw.commands.whitelist=mntr') as server, \
+            Wire(server.address) as other:
+        other.must('create', path='/a')
+        with Wire(server.address) as greedy:
+            accepted = [subscribe(greedy, '/%d%s' % (n, 'x' * 900000))
+                        for n in range(10)]
+            assert accepted[0] and not accepted[-1], accepted
+            assert client_memory() > 16 << 20
+            assert subscribe(other, '/a')
+        wait_for(lambda: client_memory() < 1 << 20, 'the memory to be freed')
+        other.must('setData', path='/a', data=b'new')
+        wait_for(lambda: other.each([('exists', {'path': '/a'})]) and
+                 other.events, 'the notification')
 
 
 if __name__ == '__main__':

@@ -222,6 +222,21 @@ static int rings(void)
     return count;
 }
 
+Test(history_rights, a_closed_connection_is_not_notified)
+{
+    struct zk_history_request request = about(ZK_HISTORY_CHANGES, "/a", 1);
+
+    change("create /a");
+    request.options = ZK_HISTORY_WATCH;
+    for (past.conn_id = 1; past.conn_id <= 2; past.conn_id++) {
+        expect_text(ask(request), "");
+    }
+    history_unsubscribe(past.history, 1);
+    past.conn_id = 2;
+    change("create /a/new");
+    cr_expect_eq(rings(), 1);
+}
+
 Test(history_rights, a_follower_is_rung_once_and_only_for_what_it_may_read)
 {
     struct zk_history_request request = about(ZK_HISTORY_CHANGES, "/a", 1);

@@ -108,6 +108,11 @@ uint64_t loop_client_identity(const struct loop *loop, uint64_t conn_id)
     return conn_id == loop->quiet_id ? 2 : 1;
 }
 
+void loop_end_subscriptions(struct loop *loop, uint64_t conn_id)
+{
+    loop->unsubscribed_id = conn_id;
+}
+
 bool loop_client_has_job(const struct loop *loop, uint64_t conn_id)
 {
     (void)loop;

@@ -22,7 +22,7 @@ struct loop {
     /* What was told. */
     size_t opened, frames, closed, drained;
     size_t frames_in_blobs;
-    uint64_t last_id;
+    uint64_t last_id, unsubscribed_id;
     char address[64];
     struct buf received; /* the contents of all frames */
     /* What to do. */

@@ -1,4 +1,5 @@
-/* Tests that waiting sockets are served in turn by client identity. */
+/* Tests that waiting sockets are served in turn by client identity, and that
+ * subscriptions are charged to their connection. */
 #include <criterion/criterion.h>
 #include <poll.h>
 #include <unistd.h>
@@ -21,6 +22,8 @@ static void connect_two_identities(struct loop *loop, int *fds, uint64_t *ids,
         rig_write_frame(fds[i], "x");
         cr_assert_eq(rig_read(loop, fds[i], reply, 5), 5);
     }
+    rig_turn(
+        loop); /* The kernel lists a socket as ready until the next poll. */
     buf_clear(&loop->received);
 }
 
@@ -104,4 +107,27 @@ Test(net_fairness, a_backlog_of_replies_is_written_by_identity)
     quiet.fd = fds[CONNS - 1];
     cr_assert_eq(poll(&quiet, 1, 5000), 1);
     close_all(loop, fds, CONNS);
+}
+
+Test(net_fairness, subscriptions_count_as_memory_and_end_with_the_connection)
+{
+    struct loop *loop = rig_new();
+    struct net_memory memory;
+    int fds[2];
+    uint64_t ids[2];
+
+    loop->config.client_memory_max = 4 << 20;
+    cr_assert_eq(rig_listen(loop), 0);
+    connect_two_identities(loop, fds, ids, 2);
+    cr_assert(net_client_charge_subscriptions(loop->net, ids[0], 3 << 20));
+    cr_assert(net_client_charge_subscriptions(loop->net, ids[0], 1000));
+    cr_assert(net_client_charge_subscriptions(loop->net, ids[1], 3 << 20));
+    cr_assert_eq(loop->closed, 0);
+    cr_assert(net_client_charge_subscriptions(loop->net, ids[1], 4 << 20));
+    cr_assert(rig_at_end(loop, fds[1]));
+    cr_assert_eq(loop->unsubscribed_id, ids[1]);
+    cr_assert_not(net_client_charge_subscriptions(loop->net, ids[1], 1));
+    net_client_get_memory_usage(loop->net, &memory);
+    cr_assert_eq(memory.held, 1000);
+    close_all(loop, fds, 2);
 }
