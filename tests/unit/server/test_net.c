@@ -561,12 +561,16 @@ Test(server_net, who_holds_most_of_too_much_is_closed)
     large = begin_request(loop, 1000000);
     cr_assert_eq(loop->closed, 0);
     RIG_UNTIL(loop, memory_of(loop).held >= 1300000);
-    while (loop->closed == 0) {
+    while (memory_of(loop).closed == 0) {
+        size_t wanted = memory_of(loop).held + 300000;
+
         cr_assert_lt(count, 20);
         fds[count++] = begin_request(loop, 300000);
+        RIG_UNTIL(loop,
+                  memory_of(loop).held >= wanted || memory_of(loop).closed > 0);
     }
     cr_assert(rig_at_end(loop, large));
-    cr_assert_eq(loop->closed, 1);
+    RIG_UNTIL(loop, loop->closed == 1);
     cr_assert_eq(memory_of(loop).closed, 1);
     cr_assert_leq(memory_of(loop).held, 5 << 20);
     (void)close(large);
