@@ -29,7 +29,9 @@
 /* The bytes that one wake-up may read, which takes a few milliseconds. Each
  * read counts as READ_OVERHEAD additional bytes. */
 #define READ_BYTES_MAX ((size_t)4 * 1024 * 1024)
-#define READ_OVERHEAD 2048
+#define READ_OVERHEAD 4096
+/* Disabling and enabling a read event costs more than this many polls. */
+#define REPEATED_POLLS_MAX 4
 
 /* Returns the current handshake timeout. It is shortened while the server is
  * full, so that silent clients cannot lock out other clients. */
@@ -233,15 +235,17 @@ static void enforce_memory_limit(struct client_sockets *sockets)
     }
 }
 
-/* Queues a readable socket. The read event is disabled only if it fires again
- * before the socket's turn, so a socket that is read in time costs no system
- * call, and a socket that must wait is not polled in every wake-up. */
+/* Queues a readable socket. A short wait in the queue costs no system call. The
+ * read event of a socket that waits longer is disabled, so that the cost of
+ * polling does not grow with the length of the wait. */
 static void queue_for_reading(struct client_socket *sock)
 {
     if (client_socket_may_read(sock) && list_empty(&sock->ready)) {
+        sock->repeated_polls = 0;
         round_robin_push(&sock->sockets->readable, client_socket_identity(sock),
                          &sock->ready);
-    } else {
+    } else if (!client_socket_may_read(sock) ||
+               ++sock->repeated_polls >= REPEATED_POLLS_MAX) {
         client_socket_update_events(sock);
     }
 }

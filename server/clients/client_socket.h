@@ -138,7 +138,8 @@ struct client_socket {
     int64_t since_ms;
     const char *why; /* reason for closing, for the log */
     enum client_socket_protocol protocol;
-    bool opened : 1; /* CONN_OPENED was sent */
+    uint8_t repeated_polls; /* read events since it joined sockets->readable */
+    bool opened : 1;        /* CONN_OPENED was sent */
     /* the client sends frames, not a four-letter command */
     bool speaks_frames : 1;
     bool established : 1; /* the first complete frame or command has arrived */

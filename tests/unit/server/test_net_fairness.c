@@ -56,8 +56,8 @@ Test(net_fairness, readable_sockets_wait_unpolled_and_are_read_by_identity)
     RIG_UNTIL(loop, loop->received.len >= 2);
     cr_assert_arr_eq(loop->received.data, "bq", 2);
     cr_assert_eq(count_polled_events(loop), polled);
-    rig_turn(loop);
-    cr_assert_eq(count_polled_events(loop), polled - (CONNS - 4));
+    RIG_UNTIL(loop, loop->received.len >= CONNS / 2);
+    cr_assert_eq(count_polled_events(loop), polled - CONNS / 2);
     RIG_UNTIL(loop, loop->received.len == CONNS);
     cr_assert_eq(count_polled_events(loop), polled);
     close_all(loop, fds, CONNS);
