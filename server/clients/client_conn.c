@@ -362,8 +362,10 @@ void client_conns_work(struct net_client *net)
 
     while (!loop_budget_half_used(net->loop) &&
            (link = round_robin_pop(&net->work)) != NULL) {
-        deliver_buffered_frames(net,
-                                LIST_ENTRY(link, struct client_conn, work));
+        struct client_conn *conn = LIST_ENTRY(link, struct client_conn, work);
+
+        round_robin_charge(&net->work, conn->input.len - conn->input_at);
+        deliver_buffered_frames(net, conn);
     }
 }
 

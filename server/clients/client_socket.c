@@ -325,7 +325,10 @@ void client_sockets_read(struct client_sockets *sockets)
         }
         sock = LIST_ENTRY(link, struct client_socket, ready);
         if (client_socket_may_read(sock)) {
-            bytes += READ_OVERHEAD + client_socket_read(sock);
+            size_t received = client_socket_read(sock);
+
+            round_robin_charge(&sockets->readable, received);
+            bytes += READ_OVERHEAD + received;
         }
         if (sock->stream.fd >= 0 &&
             (!sock->reads || stream_has_input(&sock->stream))) {

@@ -3,6 +3,11 @@
 
 #include "base/mem.h"
 
+/* A turn ends after this many bytes, where each element counts as ELEMENT_BYTES
+ * in addition to its data. */
+#define TURN_BYTES ((size_t)16 * 1024)
+#define ELEMENT_BYTES 256
+
 /* The waiting elements of one identity. */
 struct group {
     struct map_link by_identity;
@@ -14,6 +19,7 @@ void round_robin_init(struct round_robin *queue, uint64_t hash_seed)
 {
     map_init(&queue->by_identity, hash_seed);
     list_init(&queue->groups);
+    queue->turn_bytes = 0;
 }
 
 void round_robin_push(struct round_robin *queue, uint64_t identity,
@@ -35,16 +41,18 @@ void round_robin_push(struct round_robin *queue, uint64_t identity,
 
 struct list *round_robin_pop(struct round_robin *queue)
 {
-    struct list *element = NULL;
-
-    while (element == NULL && !list_empty(&queue->groups)) {
+    while (!list_empty(&queue->groups)) {
         struct group *group =
             LIST_ENTRY(queue->groups.next, struct group, turn);
 
-        if (!list_empty(&group->elements)) {
-            element = group->elements.next;
+        if (!list_empty(&group->elements) && queue->turn_bytes < TURN_BYTES) {
+            struct list *element = group->elements.next;
+
             list_remove(element);
+            queue->turn_bytes += ELEMENT_BYTES;
+            return element;
         }
+        queue->turn_bytes = 0;
         list_remove(&group->turn);
         if (list_empty(&group->elements)) {
             map_remove(&queue->by_identity, &group->by_identity);
@@ -53,7 +61,7 @@ struct list *round_robin_pop(struct round_robin *queue)
             list_push_back(&queue->groups, &group->turn);
         }
     }
-    return element;
+    return NULL;
 }
 
 void round_robin_deinit(struct round_robin *queue)

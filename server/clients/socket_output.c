@@ -481,6 +481,9 @@ void client_sockets_flush(struct client_sockets *sockets)
     }
     while (budget.writes < WRITES_MAX &&
            (link = round_robin_pop(&sockets->late)) != NULL) {
+        round_robin_charge(
+            &sockets->late,
+            LIST_ENTRY(link, struct client_socket, dirty)->output.unsent);
         flush_within_budget(link, &budget);
     }
     sockets->items_count = 0;

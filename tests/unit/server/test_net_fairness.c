@@ -2,10 +2,16 @@
  * subscriptions are charged to their connection. */
 #include <criterion/criterion.h>
 #include <poll.h>
+#include <string.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "base/clock.h"
 #include "net_rig.h"
+#include "server/clients/round_robin.h"
+
+/* The most sockets with little data that one turn covers. */
+#define TURN 64
 
 /* Connects clients of one identity, followed by a client of another identity.
  * Each receives a reply, which makes its identity known. */
@@ -42,7 +48,7 @@ static int count_polled_events(struct loop *loop)
 
 Test(net_fairness, readable_sockets_wait_unpolled_and_are_read_by_identity)
 {
-    enum { CONNS = 20 };
+    enum { CONNS = 200 };
     struct loop *loop = rig_create();
     int fds[CONNS], polled;
     uint64_t ids[CONNS];
@@ -54,18 +60,41 @@ Test(net_fairness, readable_sockets_wait_unpolled_and_are_read_by_identity)
         rig_write_frame(fds[i], i == CONNS - 1 ? "q" : "b");
     }
     RIG_UNTIL(loop, loop->received.len >= 2);
-    cr_assert_arr_eq(loop->received.data, "bq", 2);
     cr_assert_eq(count_polled_events(loop), polled);
     RIG_UNTIL(loop, loop->received.len >= CONNS / 2);
     cr_assert_eq(count_polled_events(loop), polled - CONNS / 2);
+    cr_assert_not_null(memchr(loop->received.data, 'q', TURN + 1));
     RIG_UNTIL(loop, loop->received.len == CONNS);
     cr_assert_eq(count_polled_events(loop), polled);
     close_all(loop, fds, CONNS);
 }
 
+Test(net_fairness, many_pings_share_a_turn_but_large_reads_do_not)
+{
+    enum { PINGS = 3 * TURN };
+    struct list pipeline, pings[PINGS], *next;
+    struct round_robin queue;
+    size_t pipeline_turns = 0;
+
+    round_robin_init(&queue, 1);
+    round_robin_push(&queue, 1, &pipeline);
+    for (size_t i = 0; i < PINGS; i++) {
+        round_robin_push(&queue, 2, &pings[i]);
+    }
+    while ((next = round_robin_pop(&queue)) != &pings[PINGS - 1]) {
+        if (next == &pipeline) {
+            round_robin_charge(&queue, 65536);
+            round_robin_push(&queue, 1, &pipeline);
+            pipeline_turns++;
+        }
+    }
+    cr_expect_eq(pipeline_turns, 3);
+    round_robin_deinit(&queue);
+}
+
 Test(net_fairness, buffered_frames_are_delivered_by_identity)
 {
-    enum { CONNS = 5 };
+    enum { CONNS = 2 * TURN };
     struct loop *loop = rig_create();
     int fds[CONNS];
     uint64_t ids[CONNS];
@@ -83,7 +112,7 @@ Test(net_fairness, buffered_frames_are_delivered_by_identity)
         net_client_pause(loop->net, ids[i], false);
     }
     RIG_UNTIL(loop, loop->received.len == CONNS);
-    cr_assert_arr_eq(loop->received.data, "bqbbb", CONNS);
+    cr_assert_not_null(memchr(loop->received.data, 'q', TURN + 1));
     close_all(loop, fds, CONNS);
 }
 
@@ -92,9 +121,14 @@ Test(net_fairness, a_backlog_of_replies_is_written_by_identity)
     enum { CONNS = 2100 }; /* more than one flush can write */
     static int fds[CONNS];
     static uint64_t ids[CONNS];
-    struct loop *loop = rig_create();
+    struct loop *loop;
     struct pollfd quiet = {.events = POLLIN};
+    struct rlimit files;
 
+    cr_assert_eq(getrlimit(RLIMIT_NOFILE, &files), 0);
+    files.rlim_cur = files.rlim_max;
+    cr_assert_eq(setrlimit(RLIMIT_NOFILE, &files), 0);
+    loop = rig_create();
     connect_two_identities(loop, fds, ids, CONNS);
     /* Only the second flush includes a reply to the quiet client. */
     for (size_t count = CONNS - 1; count <= CONNS; count++) {
