@@ -235,9 +235,10 @@ static void *history_thread_main(void *arg)
         }
         now_ms = advance_history(thread);
         if (now_ms - notified_ms >= NOTIFY_INTERVAL_MS) {
-            notified_ms = now_ms;
             has_subscribers = history_notify_subscribers(
                 thread->history, queue_notification, thread);
+            /* Leave time for queries, however many subscribers there are. */
+            notified_ms = clock_monotonic_ms();
             publish_status(thread);
         }
         if (message != NULL) {
