@@ -216,11 +216,11 @@ bool zab_disk_hangs(const struct zab *zab)
 bool health_disk_has_failed(const struct zab *zab)
 {
     const struct zab_log_op *oldest = ring_first(&zab->disk.log_ops);
-    /* Storing the epochs takes two syncs. A learner that is synchronizing can
-     * append to its log in the same batch. */
+    /* Storing the epochs takes two syncs. A learner that is entering an epoch
+     * can append to its log in the same batch. */
     unsigned syncs = oldest != NULL && oldest->type == STORE_EPOCHS ? 2 : 1;
 
-    if (zab->phase == ZAB_PHASE_SYNCING) {
+    if (zab->phase == ZAB_PHASE_PROMISING || zab->phase == ZAB_PHASE_SYNCING) {
         syncs = 3;
     }
     /* After a freeze of all disks, one disk may recover slightly later. */
