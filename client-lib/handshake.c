@@ -154,6 +154,13 @@ void handshake_begin(struct corral *client, int64_t now_ms)
     }
     conn->phase = CONN_HANDSHAKE;
     link->handshake_ms = now_ms;
+    /* Creating a session requires a commit, which takes seconds if all disks
+     * are slow. After more than two thirds of the timeout, the new session
+     * would already count as lost. */
+    if (conn->search.slow_handshake && !session->seen_writable &&
+        link->attempt_until_ms < now_ms + corral_timeout_ms(client) / 2) {
+        link->attempt_until_ms = now_ms + corral_timeout_ms(client) / 2;
+    }
     client_connect_encode(&connect, &link->urgent);
 }
 
@@ -213,7 +220,7 @@ void handshake_finish(struct corral *client)
         atomic_store(&client->alive_since_ms, link->handshake_ms);
     }
     conn->phase = CONN_UP;
-    search->slow_handshakes = 0;
+    search->slow_handshake = false;
     link->up_since_ms = link->heard_ms = link->sent_ms = now_ms;
     search->warned = NULL;
     search->succeeded = true;
