@@ -32,7 +32,8 @@ EXTRA_DIST = LICENSE README.md CONTRIBUTING.md SECURITY.md quickstart runtests \
 	scripts/cli_docs.py \
 	scripts/screenshots.py \
 	scripts/requirements scripts/same_code scripts/testbuild.sh \
-	Dockerfile .dockerignore compose.yaml .clang-format .clang-tidy
+	Dockerfile .dockerignore compose.yaml .clang-format .clang-tidy \
+	.git-blame-ignore-revs
 noinst_LIBRARIES =
 noinst_LTLIBRARIES =
 lib_LTLIBRARIES =
