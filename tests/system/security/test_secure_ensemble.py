@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""An ensemble that serves gets a shared secret and goes from plain connections
-between its servers to mutual TLS, by restarting one server after the other. No
-session is lost, and strangers get no link.
+"""Uses rolling restarts to give a running ensemble a shared secret and to move
+its servers from plaintext connections to mutual TLS. No session may be lost,
+and unauthenticated peers must be rejected.
 
     test_secure_ensemble.py [--old CORRALD]
 
@@ -27,7 +27,7 @@ SECRET = 'the secret of this ensemble'
 
 
 def steps(place: str) -> List[str]:
-    """What is in each server's zoo.cfg, one after the other."""
+    """Returns the zoo.cfg settings for each successive rolling restart."""
     authority = Authority(place)
     secret = os.path.join(place, 'secret')
     with open(secret, 'w') as out:
@@ -44,7 +44,7 @@ def steps(place: str) -> List[str]:
 
 
 def roll(e: Any, config: str) -> None:
-    """Followers first, the leader last."""
+    """Restarts the followers and then the leader with the given settings."""
     leader = e.leader()
     for member in [m for m in e.servers if m is not leader] + [leader]:
         assert member.stop() == 0, member.log_text()[-2000:]
@@ -55,13 +55,14 @@ def roll(e: Any, config: str) -> None:
 
 
 def links(member: Member) -> List[str]:
-    """The lines about links since its last start that are up."""
+    """Returns the peer_up log lines since the server's last start."""
     text = member.log_text().rpartition('event=starting')[2]
     return re.findall('event=peer_up .*', text)
 
 
 def strangers_are_refused(member: Member) -> None:
-    """Someone without TLS, and one with it but without a certificate."""
+    """Checks that the server rejects a peer without TLS, and a peer that uses
+    TLS but has no certificate."""
     address = (member.host, member.quorum_port)
     before = len(member.log_text())
     with socket.create_connection(address, 20) as s:

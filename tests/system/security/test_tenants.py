@@ -1,6 +1,7 @@
 #!/usr/bin/python3
-"""Quotas and fences on an ensemble of three, by bytes on the wire: they hold
-against pipelined requests, on each server, and after all were killed."""
+"""Tests quotas and subtree ACLs on three servers with a raw protocol client.
+They must be enforced for pipelined requests, on every server, and after all
+servers have been killed."""
 
 from typing import Any, Iterator, List
 
@@ -13,7 +14,7 @@ from harness.zkwire import NO_AUTH, NO_NODE, QUOTA_EXCEEDED
 SEQUENTIAL = 2
 FENCES = '/zookeeper/fences'
 
-ENSEMBLE: Ensemble = named_tests.UNSET  # of all tests
+ENSEMBLE: Ensemble = named_tests.UNSET  # shared by all tests
 
 
 class Client:
@@ -57,7 +58,7 @@ def test_pipelined_creates_stop_at_the_limit() -> None:
     assert [client.children('/three') for client in clients] == [2, 2, 2]
 
 
-def test_a_multi_of_500_is_refused_whole() -> None:
+def test_multi_that_exceeds_the_quota_fails_atomically() -> None:
     limit('/multi', 3)
     client = Client(ENSEMBLE.followers()[0])
     body = client.conn.ask('multi', ops=[
@@ -68,7 +69,7 @@ def test_a_multi_of_500_is_refused_whole() -> None:
     assert client.children('/multi') == 0
 
 
-def test_a_limit_counts_for_requests_right_behind_it() -> None:
+def test_new_quota_applies_to_requests_pipelined_after_it() -> None:
     client = operator(ENSEMBLE.followers()[0])
     client.create('/late')
     client.create('/zookeeper/quota/late')
@@ -93,7 +94,7 @@ def assert_fenced(member: Member) -> None:
         'delete', '/zookeeper/quota/shop/zookeeper_limits') == NO_AUTH
 
 
-def test_a_fence_holds_after_a_crash_and_on_a_new_disk() -> None:
+def test_subtree_acl_survives_a_crash_and_a_wiped_disk() -> None:
     limit('/shop', 2)
     boss = operator(ENSEMBLE.followers()[0])
     boss.create('/shop/a')

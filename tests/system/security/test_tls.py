@@ -1,6 +1,7 @@
 #!/usr/bin/python3
-"""TLS for clients: real clients, unmodified; who they are by their
-certificates; strangers; certificates that change under connected clients.
+"""Tests TLS for clients: compatibility with unmodified clients, authentication
+by certificate, rejection of untrusted clients, and certificate rotation while
+clients are connected.
 
     ./runtests tests/system/security/test_tls.py [name...]"""
 
@@ -28,18 +29,19 @@ from kazoo.security import make_acl
 
 DEADLINE_S = 60
 CLIENTS = 100
-HANDSHAKES = 2  # ten times as many may be unfinished
+HANDSHAKES = 2  # Ten times as many handshakes may be incomplete.
 PASSWORD = 'never-shown'
 ALICE = 'CN=alice,O=Acme\\, Inc.,C=DE'
 
 
 class Scene:
-    """One server for all tests: clientPort takes TLS and plain."""
+    """The server that all tests share. Its clientPort accepts both TLS and
+    plaintext connections."""
 
     server: CorralServer
     directory: str
     authority: Authority
-    certificate: str  # the server's
+    certificate: str  # the server's certificate
     alice: str
     secure_port: int
 
@@ -70,7 +72,7 @@ def start(scene: Scene, directory: str) -> None:
 
 
 class TlsClient(zkwire.Conn):
-    """The protocol by hand, over TLS."""
+    """A raw protocol client that uses TLS."""
 
     def __init__(self, certificate: Optional[str] = None, port: int = 0,
                  resume: 'Optional[TlsClient]' = None) -> None:
@@ -89,7 +91,7 @@ class TlsClient(zkwire.Conn):
         assert self.call(-2, 'ping')[0].xid == -2
 
     def who(self) -> bytes:
-        """The answer to whoAmI."""
+        """Returns the body of the reply to whoAmI."""
         self.send_request(1, 'whoAmI')
         answer: bytes = self.read_raw_reply().body
         return answer
@@ -99,7 +101,8 @@ scene = Scene()
 
 
 def kazoo(name: Optional[str], **more: Any) -> Kazoo:
-    """A started client, with this certificate; None: without TLS."""
+    """Returns a started client that uses the named certificate, or no TLS if
+    name is None."""
     files: Dict[str, Any] = {} if name is None else {
         'use_ssl': True, 'ca': scene.authority.file,
         'certfile': scene.authority.path(name + '.crt'),
@@ -107,8 +110,8 @@ def kazoo(name: Optional[str], **more: Any) -> Kazoo:
     return Kazoo(scene.server.hosts, timeout=20, **files, **more)
 
 
-def test_apaches_client() -> None:
-    """zkCli.sh, which speaks TLS by Netty."""
+def test_zkcli_authenticates_with_a_certificate() -> None:
+    """zkCli.sh uses Netty for TLS."""
     path = '/usr/share/zookeeper/bin/zkCli.sh'
     if not apache_server.available() or not os.path.exists(path):
         raise named_tests.Skip("Apache ZooKeeper is not installed")
@@ -126,13 +129,13 @@ def test_apaches_client() -> None:
         input='create /java x auth::cdrwa\ngetAcl /java\nwhoami\nquit\n',
         env=dict(os.environ, CLIENT_JVMFLAGS=' '.join(flags)),
         timeout=DEADLINE_S)
-    # As Apache's server has it, on which this was tried first.
+    # The expected output was first verified against Apache's server.
     assert 'Created /java' in ran.stdout, ran.stdout
     assert "'x509,'CN=alice%2CO=Acme\\%2C Inc.%2CC=DE\n: cdrwa" in ran.stdout
     assert 'x509: %s\n' % ALICE in ran.stdout, ran.stdout
 
 
-def test_ids_are_users() -> None:
+def test_x509_acls_are_enforced_and_validated() -> None:
     alice, root, plain = kazoo('alice'), kazoo('root'), kazoo(None)
     try:
         acl = [make_acl('x509', ALICE, all=True)]
@@ -154,7 +157,7 @@ def test_ids_are_users() -> None:
             client.disconnect()
 
 
-def test_a_resumed_connection_is_the_same_user() -> None:
+def test_resumed_tls_session_keeps_the_client_identity() -> None:
     with TlsClient(scene.alice) as first:
         assert first.handshake(timeout=10000)
         assert ALICE.encode() in first.who()
@@ -164,7 +167,7 @@ def test_a_resumed_connection_is_the_same_user() -> None:
             assert ALICE.encode() in second.who()
 
 
-def test_passwords_are_shown_nowhere() -> None:
+def test_key_store_password_is_not_in_the_log_conf_or_envi() -> None:
     with TlsClient(scene.alice) as client:
         assert client.handshake(timeout=10000)
     scene.server.wait_log('event=client_gone')
@@ -178,8 +181,8 @@ def refused_lines() -> List[str]:
             if 'event=client_refused' in line]
 
 
-def test_strangers_are_refused_with_one_line() -> None:
-    """They disturb nobody: somebody else's session goes on beside them."""
+def test_rejected_certificate_is_logged_once_with_the_reason() -> None:
+    """Also checks that the rejections do not disturb another session."""
     stranger = Authority(scene.directory, 'stranger')
     cases = {
         'certificate': None,
@@ -202,7 +205,7 @@ def test_strangers_are_refused_with_one_line() -> None:
             assert len(lines) == 1 and reason in lines[0], lines
 
 
-def test_who_does_not_speak_tls_is_named() -> None:
+def test_non_tls_protocol_on_the_tls_port_is_named_in_the_log() -> None:
     for said, reason in ((b'PROXY TCP4 10.0.0.1 10.0.0.2 5000 2281\r\n',
                           'PROXY protocol'),
                          (b'GET / HTTP/1.1\r\n\r\n', 'an HTTP request'),
@@ -215,8 +218,8 @@ def test_who_does_not_speak_tls_is_named() -> None:
         assert reason in refused_lines()[-1], refused_lines()
 
 
-def test_silent_clients_hold_nobody_up() -> None:
-    """They stop in their handshakes; the oldest make room for others."""
+def test_stalled_handshakes_do_not_block_other_clients() -> None:
+    """The server closes the oldest stalled connections to accept new ones."""
     silent = []
     for _ in range(100):
         silent.append(socket.create_connection(scene.server.address,
@@ -244,8 +247,8 @@ def keytool(*args: str) -> None:
                    stderr=subprocess.STDOUT)
 
 
-def test_javas_key_stores_are_read() -> None:
-    """JKS, which tools for ZooKeeper write: of its key and of its trust."""
+def test_jks_key_store_and_trust_store_are_supported() -> None:
+    """Tools for ZooKeeper write their stores in Java's JKS format."""
     wallet, own, trust = [os.path.join(scene.directory, name) for name in
                           ('server.p12', 'server.jks', 'trust.jks')]
     subprocess.run(['openssl', 'pkcs12', '-export', '-in', scene.certificate,
@@ -273,9 +276,9 @@ def is_served(certificate: str, port: int) -> bool:
         return False
 
 
-def test_java_trusts_no_chain_of_a_key() -> None:
-    """One file for both stores: a key with its chain, whose authority has
-    other customers, and the authority that the clients must have."""
+def test_ca_in_a_key_entry_chain_is_not_trusted() -> None:
+    """One file serves as both stores. It contains the CA that clients must
+    use, and a key whose chain ends in a CA that also certifies others."""
     clients = Authority(scene.directory, 'clients')
     bob = clients.issue('bob')
     wallet = os.path.join(scene.directory, 'chain.p12')
@@ -299,8 +302,9 @@ def test_java_trusts_no_chain_of_a_key() -> None:
             assert not is_served(scene.alice, server.port), form
 
 
-def test_a_key_with_a_password_of_its_own_is_named() -> None:
-    """Java cannot read it either, and its users blame the store's."""
+def test_separate_key_password_is_diagnosed_by_check_config() -> None:
+    """Java cannot read such a key either, and users tend to suspect the
+    store's password."""
     store = os.path.join(scene.directory, 'own-password.jks')
     keytool('-genkeypair', '-alias', 'a', '-keyalg', 'EC', '-dname', 'CN=a',
             '-keystore', store, '-storetype', 'JKS', '-keypass', 'different')
@@ -315,7 +319,7 @@ def test_a_key_with_a_password_of_its_own_is_named() -> None:
     assert ran.returncode != 0 and 'keytool -keypasswd' in ran.stdout, ran
 
 
-def test_words_are_answered_inside_tls() -> None:
+def test_four_letter_commands_on_the_tls_port_require_tls() -> None:
     with TlsClient(scene.alice, scene.secure_port) as client:
         client.send(b'srvr')
         assert client.sock.recv(10000).startswith(b'Zookeeper version')
@@ -329,8 +333,8 @@ def serial(client: TlsClient) -> str:
     return str(client.sock.getpeercert()['serialNumber'])
 
 
-def test_certificates_change_under_connected_clients() -> None:
-    """Nobody notices, and new clients see the new certificate."""
+def test_certificate_rotation_keeps_clients_connected() -> None:
+    """Also checks that new clients receive the new certificate."""
     clients = []
     for _ in range(CLIENTS):
         clients.append(TlsClient(scene.alice))
@@ -339,7 +343,7 @@ def test_certificates_change_under_connected_clients() -> None:
     assert re.search('zk_certificate_days_left\t[12]\n',
                      scene.server.word('mntr'))
     good = Path(scene.certificate).read_text()
-    # A broken one is one line, and the old one stays.
+    # The server logs an invalid certificate and keeps using the old one.
     Path(scene.certificate).write_text(good[:300])
     scene.server.wait_log('event=certificates_failed')
     with TlsClient(scene.alice) as client:
@@ -375,7 +379,7 @@ def test_status_without_tls_options_suggests_them() -> None:
     assert '--tls-ca' in said and 'server replace' not in said, said
 
 
-def test_whose_certificate_has_expired() -> None:
+def test_status_reports_which_side_has_an_expired_certificate() -> None:
     good = Path(scene.certificate).read_text()
     old = scene.authority.issue('old', days=-1)
     try:
@@ -393,7 +397,7 @@ def test_whose_certificate_has_expired() -> None:
              'the good certificate')
 
 
-def test_the_page() -> None:
+def test_mutual_tls_example_in_the_manual_works() -> None:
     """Runs the mutual TLS example of the security page on a free port."""
     page = os.path.join(SOURCE, 'docs', 'operate/security.md')
     text = Path(page).read_text().split('\n## TLS for clients\n')[1]

@@ -46,7 +46,7 @@ def tls_server(threads: int = 0) -> Iterator[Tuple[int, Authority]]:
             yield port, authority
 
 
-def test_kazoo() -> None:
+def test_kazoo_receives_every_reply_and_watch_event() -> None:
     with tls_server() as (port, authority):
         with Kazoo('127.0.0.1:%d' % port, timeout=TIMEOUT_MS / 1000,
                    use_ssl=True, ca=authority.file,
@@ -63,7 +63,7 @@ def test_kazoo() -> None:
                 assert read.get(timeout=DEADLINE_S)[0] == b'x'
 
 
-def test_java_client() -> None:
+def test_java_client_receives_every_reply_and_watch_event() -> None:
     if not apache_server.available() or shutil.which('javac') is None:
         raise named_tests.Skip("ZooKeeper's jars or javac are not installed")
     with tls_server() as (port, authority):
@@ -86,7 +86,7 @@ def test_java_client() -> None:
             client.close()
 
 
-def test_apache_c_client() -> None:
+def test_apache_c_client_receives_every_reply_and_watch_event() -> None:
     with tempfile.TemporaryDirectory(prefix='apache-c-') as directory:
         program = apache_c_client.build(
             os.path.join(SOURCE, 'tests', 'client', 'tls_event.c'), directory)
@@ -149,7 +149,7 @@ def check_backlog(threads: int, version: ssl.TLSVersion) -> None:
                 assert frame[16:-68] == sized(b'x' * size)
 
 
-def test_replies_that_wait_for_a_slow_reader() -> None:
+def test_queued_replies_never_share_a_tls_record() -> None:
     """The replies exceed the socket's buffers, so the server queues them in
     chunks whose boundaries are unrelated to those of the frames."""
     check_backlog(0, ssl.TLSVersion.TLSv1_3)

@@ -56,7 +56,7 @@ def test_exit_handler_can_connect() -> None:
     run('connect-at-exit')
 
 
-def test_handshake_during_the_cleanup_of_openssl() -> None:
+def test_handshake_during_openssl_cleanup_is_safe() -> None:
     run('connecting-at-cleanup', times=5)
 
 

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""Clients that come by TLS and SASL: corral, corral-bench, libcorral with its
-own thread and on an event loop, and both drop-ins, on Apache's server with
-Netty and on ours. One of each for all."""
+"""Tests TLS and SASL in corral, corral-bench, libcorral (with its own thread
+and on an event loop) and both drop-in libraries. All tests share one Apache
+server, which uses Netty, and one Corral server."""
 
 import contextlib
 import os
@@ -27,7 +27,7 @@ def run(*command: str, **env: str) -> Tuple[int, str, str]:
 
 
 class Place:
-    """Certificates and a server that wants them."""
+    """A set of certificates and the servers that require them."""
 
     def __init__(self) -> None:
         self.dir = tempfile.mkdtemp(prefix='corral-access-')
@@ -90,13 +90,13 @@ def place() -> Iterator[Place]:
         yield made
 
 
-def test_corral_by_tls() -> None:
+def test_cli_authenticates_with_a_client_certificate() -> None:
     here = place()
     status, out, err = here.corral('-s', here.hosts, 'whoami', *here.tls)
     assert (status, out) == (0, 'x509:CN=me\nip:127.0.0.1\n'), (out, err)
 
 
-def test_passwords_as_editors_and_shells_leave_them() -> None:
+def test_passwords_may_have_a_bom_or_trailing_newlines() -> None:
     here = place()
     ours, plain = here.both[1]
     tls = ['--tls-cert', here.path('me.crt'), '--tls-key',
@@ -124,7 +124,7 @@ def test_passwords_as_editors_and_shells_leave_them() -> None:
     assert (status, 'sasl:bob' in out) == (0, True), (out, err)
 
 
-def test_corral_by_the_environment() -> None:
+def test_cli_reads_tls_and_sasl_settings_from_the_environment() -> None:
     here = place()
     env: Dict[str, str] = {
         'CORRAL_TLS_CA': here.path('ca.pem'),
@@ -140,7 +140,7 @@ def test_corral_by_the_environment() -> None:
     assert status == 6 and 'SASL authentication failed' in err, err
 
 
-def test_corral_names_what_is_wrong() -> None:
+def test_cli_explains_invalid_tls_and_sasl_options() -> None:
     here = place()
     for words, wanted in (
             (['--tls-ca', '/none'], 'TLS: /none: '),
@@ -151,11 +151,11 @@ def test_corral_names_what_is_wrong() -> None:
         assert status == 2 and wanted in err, (status, err)
 
 
-def test_a_certificate_that_will_not_do_ends_the_wait() -> None:
+def test_cli_fails_fast_on_a_certificate_error() -> None:
     here = place()
     for hosts, _ in here.both:
         for words, wanted in (
-                (['--tls'], 'certificate'),  # of no authority here
+                (['--tls'], 'certificate'),  # unknown CA
                 (['--tls-ca', here.path('ca.pem')], 'certificate')):
             began = time.monotonic()
             status, _, err = here.corral(*words, '-s', hosts, 'whoami')
@@ -163,7 +163,7 @@ def test_a_certificate_that_will_not_do_ends_the_wait() -> None:
             assert wanted in err and time.monotonic() - began < 5, err
 
 
-def test_corral_asks_for_a_password() -> None:
+def test_cli_prompts_for_the_sasl_password_without_echo() -> None:
     here = place()
     terminal = corral_cli.Terminal(
         corral_cli.Cli(here.plain), '-s', here.plain, '--sasl',
@@ -174,7 +174,7 @@ def test_corral_asks_for_a_password() -> None:
     assert terminal.end() == 0
 
 
-def test_bench() -> None:
+def test_bench_runs_with_tls_and_sasl() -> None:
     here = place()
     loads: List[List[str]] = [[], ['--depth', '20', '--size', '20000']]
     for load in loads:
@@ -186,7 +186,7 @@ def test_bench() -> None:
         assert status == 0 and ' 0 errors' in out, (out, err)
 
 
-def test_libcorral_with_each_driver() -> None:
+def test_libcorral_supports_tls_and_sasl_with_each_driver() -> None:
     here = place()
     for driver in ('thread', 'base'):
         for hosts, _ in here.both:
@@ -197,7 +197,7 @@ def test_libcorral_with_each_driver() -> None:
             assert 'sasl:bob\n' in out and out.endswith('the same\n'), out
 
 
-def test_dropins() -> None:
+def test_drop_in_libraries_support_tls_and_sasl() -> None:
     here = place()
     files = ','.join(here.path(name)
                      for name in ('ca.pem', 'me.crt', 'locked.key'))
