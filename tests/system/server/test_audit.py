@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""The audit log: its lines for each kind of change, as Apache's server writes
-them (but for the documented differences), a file that is moved, and a
-reader that stops reading."""
+"""Tests the audit log: the record for each kind of change, which matches
+Apache's except for the documented differences, log rotation, and a reader that
+stops reading."""
 
 import os
 import re
@@ -16,7 +16,8 @@ from harness.programs import CORRALD
 
 LONG = 'x' * 1000
 
-# Made by the calls of changes(): session, user without the address, the rest.
+# The records that changes() produces. Each line has the session, the user
+# without the address, and the remaining fields.
 EXPECTED = r'''
 1 - create znode=/a znode_type=persistent success
 1 alice create znode=/a znode_type=persistent failure
@@ -47,7 +48,7 @@ EXPECTED = r'''
 
 
 def changes(address: tuple[str, int]) -> list[int]:
-    """Gives the sessions."""
+    """Makes every kind of change, and returns the session IDs."""
     conns = [zkwire.Conn(address), zkwire.Conn(address)]
     for conn in conns:
         assert conn.handshake()
@@ -114,7 +115,7 @@ def read(path: str) -> list[str]:
         return file.read().splitlines()
 
 
-def test_lines_say_who_changed_what() -> None:
+def test_audit_log_records_each_change_and_its_user() -> None:
     server = CorralServer('extendedTypesEnabled=true\naudit.enable=true\n'
                           'audit.file=./audit.log\n', start=False)
     path = os.path.join(server.directory, 'audit.log')
@@ -137,7 +138,7 @@ def test_lines_say_who_changed_what() -> None:
         server.close()
 
 
-def test_a_reader_that_stops_holds_nobody() -> None:
+def test_blocked_audit_log_drops_records_and_counts_them() -> None:
     server = CorralServer('4lw.commands.whitelist=*\naudit.enable=true\n',
                           start=False)
     path = os.path.join(server.directory, 'pipe')
@@ -178,7 +179,7 @@ def test_a_reader_that_stops_holds_nobody() -> None:
         server.close()
 
 
-def test_a_file_that_cannot_be_opened_stops_the_start() -> None:
+def test_startup_fails_if_the_audit_file_cannot_be_opened() -> None:
     server = CorralServer('audit.enable=true\naudit.file=/nowhere/audit\n',
                           start=False)
     config = os.path.join(server.directory, 'zoo.cfg')

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""Lists with data, and multiRead requests of the sizes that ClickHouse
-sends."""
+"""Tests child listings that include data, and multiRead requests of the sizes
+that ClickHouse sends."""
 
 import contextlib
 from typing import Any, Dict, List, Tuple
@@ -57,7 +57,7 @@ def test_a_table_scan_may_exceed_jute_maxbuffer() -> None:
         equal(results, [(zkwire.OPS['getData'], zkwire.NO_NODE, {})] * 65408)
 
 
-def test_large_requests_wait_in_order() -> None:
+def test_large_multireads_stay_in_order_with_writes() -> None:
     """The requests arrive while the writes are pending or held back."""
     ops = [('getData', {'path': path})
            for path in ['/' + 'x' * 30000] * 69 + ['/v']]

@@ -1,10 +1,12 @@
 #!/usr/bin/python3
-"""Crowds of clients that never read, never finish or never leave, by each way
-into a server with little memory and few descriptors: it lives, serves others
-and answers /livez and /readyz within a second. Each crowd stays while the next
-ones come.
+"""Floods each listener of a server that has little memory and few file
+descriptors with clients that never read, never finish a request or never
+disconnect. The server must survive, serve other clients, and answer /livez and
+/readyz within a second. Each crowd of clients stays connected while the later
+crowds arrive.
 
-With LONG=yes, 2,000 clients of each kind meet 1,024 descriptors and 1 GB."""
+With LONG=yes, there are 2,000 clients of each kind, and the server is limited
+to 1,024 descriptors and 1 GB."""
 
 import base64
 import http.client
@@ -33,7 +35,7 @@ HOST = b' HTTP/1.1\r\nHost: localhost\r\n'
 def limit() -> None:
     resource.setrlimit(resource.RLIMIT_NOFILE, (FILES, FILES))
     with open(CORRALD, 'rb') as program:
-        if b'__asan_init' not in program.read():  # which takes terabytes
+        if b'__asan_init' not in program.read():  # ASan reserves terabytes.
             resource.setrlimit(resource.RLIMIT_AS, (MEMORY, MEMORY))
 
 
@@ -70,7 +72,7 @@ def script_fixture() -> Iterator[None]:
 
 
 def write(count: int, size: int) -> None:
-    """Nodes, by the client that was there before the crowds."""
+    """Creates znodes through the client that connected before the crowds."""
     global written
     for i in range(written, written + count):
         other.send_request(i, 'create', data=b'x' * size,
@@ -82,14 +84,14 @@ def write(count: int, size: int) -> None:
 
 
 def is_gone(one: socket.socket) -> bool:
-    """The server has turned it away."""
+    """Returns true if the server has closed the connection."""
     poll = select.poll()
     poll.register(one, select.POLLRDHUP)
     return bool(poll.poll(0))
 
 
 def is_healthy() -> None:
-    """It says so within a second."""
+    """Checks that each health probe succeeds within a second."""
     for page in ('/livez', '/readyz'):
         began = time.monotonic()
         link = http.client.HTTPConnection('127.0.0.1', web_port, timeout=20)
@@ -101,7 +103,8 @@ def is_healthy() -> None:
 
 
 def come(port: int, data: bytes, secure: bool = False) -> None:
-    """A crowd that says this. Then others are served all the same."""
+    """Connects a crowd of clients that each send data, and checks that the
+    server still serves other clients."""
     for i in range(COUNT):
         if i % 100 == 0:
             other.must('exists', path='/')
@@ -122,11 +125,11 @@ def come(port: int, data: bytes, secure: bool = False) -> None:
         crowd.remove(one)
         one.close()
     is_healthy()
-    write(100, 2000)  # it needs new files of the log and of the checkpoint
+    write(100, 2000)  # This requires new log and checkpoint files.
 
 
 def get_in() -> bool:
-    """An ordinary client comes, which may have to try again."""
+    """Returns true if a new client can open a session. Callers may retry."""
     try:
         late = zkwire.Conn(server.address)
         came = late.handshake()
@@ -145,7 +148,7 @@ def reads_a_node() -> bool:
 
 
 def finds() -> bool:
-    """Searches nodes, while others have begun to and do not go on."""
+    """Returns true if a search completes while other searches are stalled."""
     walk, code = 0, 0
     while code == 0:
         reply = other.ask('find', path='/', walk=walk, name='no such')
@@ -161,67 +164,67 @@ def gets() -> bytes:
                     for xid in range(1, 20))
 
 
-def test_http_that_never_finishes_a_head() -> None:
+def test_server_survives_incomplete_http_headers() -> None:
     come(web_port, b'GET /v1/wat')
 
 
-def test_http_that_never_finishes_a_body() -> None:
+def test_server_survives_incomplete_http_bodies() -> None:
     come(web_port, b'PUT /v1/node/big' + HOST +
          b'Content-Length: 200000\r\n\r\n' + b'x' * 100000)
 
 
-def test_http_that_never_reads() -> None:
+def test_server_survives_http_clients_that_never_read() -> None:
     for path in (b'export/', b'tree/', b'node/big', b'children/?stat&limit=9'):
         come(web_port, b'GET /v1/' + path + HOST + b'\r\n')
 
 
-def test_questions_by_http() -> None:
+def test_server_survives_a_flood_of_http_queries() -> None:
     for path in (b'sessions', b'load?history', b'find/', b'du/', b'ensemble'):
         come(web_port, b'GET /v1/' + path + HOST + b'\r\n')
         come(web_port, b'GET /v1/' + path + HOST + login + b'\r\n')
     wait_for(reads_a_node, 'an answer of the API')
 
 
-def test_http_that_never_leaves() -> None:
+def test_server_survives_idle_http_connections() -> None:
     come(web_port, b'GET /livez' + HOST + b'\r\n')
     come(web_port, b'POST /v1/session' + HOST + b'Content-Length: 0\r\n\r\n')
     wait_for(reads_a_node, 'an answer of the API')
 
 
-def test_http_with_names_that_nobody_knows() -> None:
+def test_server_survives_http_logins_with_invalid_credentials() -> None:
     for login in (b'digest', b'sasl'):
         come(web_port, b'GET /v1/whoami' + HOST + b'Corral-Login: ' + login +
              b'\r\nAuthorization: Basic eDoxNUMBER\r\n\r\n')
 
 
-def test_events_that_nobody_reads() -> None:
+def test_server_survives_unread_http_event_streams() -> None:
     come(web_port, b'GET /v1/watch?tree=/' + HOST + b'\r\n')
     wait_for(get_in, 'another client to get in')
 
 
-def test_clients_that_never_finish() -> None:
+def test_server_survives_incomplete_connect_requests() -> None:
     come(server.port, HELLO[:9])
     wait_for(get_in, 'another client to get in')
 
 
-def test_tls_that_never_finishes() -> None:
+def test_server_survives_incomplete_tls_handshakes() -> None:
     come(tls_port, b'\x16\x03\x01\x02\x00')
     wait_for(get_in, 'another client to get in')
 
 
-def test_sasl_that_never_finishes() -> None:
+def test_server_survives_incomplete_sasl_exchanges() -> None:
     come(server.port, HELLO + zkwire.request(1, 'sasl', token=b''))
 
 
-def test_clients_that_never_read() -> None:
+def test_server_survives_clients_that_never_read() -> None:
     come(server.port, HELLO + gets())
 
 
-def test_tls_that_never_reads() -> None:
+def test_server_survives_tls_clients_that_never_read() -> None:
     come(tls_port, HELLO + gets(), secure=True)
 
 
-def test_questions() -> None:
+def test_server_survives_a_flood_of_find_and_admin_queries() -> None:
     come(server.port, HELLO + zkwire.request(1, 'find', path='/'))
     come(server.port, HELLO + b''.join(
         zkwire.request(xid, 'load', query='history') +
@@ -230,12 +233,12 @@ def test_questions() -> None:
     wait_for(finds, 'a search to end')
 
 
-def test_clients_that_never_leave() -> None:
+def test_server_survives_idle_sessions() -> None:
     come(server.port, HELLO)
     come(tls_port, HELLO, secure=True)
 
 
-def test_all_is_well_when_they_have_left() -> None:
+def test_server_recovers_after_the_flood_and_stops_cleanly() -> None:
     while crowd:
         crowd.pop().close()
     wait_for(get_in, 'another client to get in')

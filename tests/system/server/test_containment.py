@@ -175,7 +175,7 @@ def test_crashes_in_other_threads_are_not_diagnosed() -> None:
         equal(diagnoses(server), [])
 
 
-def test_an_unusable_record_does_not_prevent_startup() -> None:
+def test_unusable_crash_record_does_not_prevent_startup() -> None:
     for disk, warning in (('full', 'No space left'), ('sigbus', None),
                           ('read-only', 'Read-only file system')):
         with standalone('', POISON_DISK=disk) as (server, _):
@@ -188,7 +188,7 @@ def test_an_unusable_record_does_not_prevent_startup() -> None:
             assert found and warning in found[0] if warning else not found
 
 
-def test_invalid_records_are_ignored() -> None:
+def test_invalid_crash_records_are_ignored() -> None:
     with standalone('check') as (server, _):
         send_poison(server)
         server.wait_exit()
@@ -217,7 +217,7 @@ def wait_for_new_keepalive(manager: Manager) -> None:
     manager.wait_for('WATCHDOG=1')
 
 
-def test_a_busy_loop_is_not_hung() -> None:
+def test_busy_event_loop_is_not_reported_as_stalled() -> None:
     """One step takes eight seconds, and does counted work throughout."""
     with Manager(watchdog_us=30000000) as manager, \
             standalone('slow', **manager.env) as (server, _):
@@ -279,7 +279,7 @@ def check_recovered(victim: Any) -> None:
     equal(victim.corral('get', '/poison').strip(), 'harmless')
 
 
-def test_recovery_of_one_server() -> None:
+def test_quarantine_recovers_a_crash_looping_follower() -> None:
     with Ensemble(servers=3, config=SMALL + WATCHDOG).running() as ensemble:
         victim = crash_one_follower(ensemble, 'block', signal.SIGABRT)
         assert 'level=error event=stalled what=loop ms=5000 state=blocked' \
@@ -300,7 +300,7 @@ def test_recovery_of_one_server() -> None:
         equal(len(diagnoses(victim)), 1)
 
 
-def test_recovery_of_one_server_in_a_new_ensemble() -> None:
+def test_restore_recovers_a_crashing_follower_of_a_new_ensemble() -> None:
     """The leader still has its whole log, so only a restore makes it send a
     snapshot."""
     with Ensemble(servers=3, config=SMALL).running() as ensemble:
@@ -312,7 +312,7 @@ def test_recovery_of_one_server_in_a_new_ensemble() -> None:
         check_recovered(victim)
 
 
-def test_recovery_of_all_servers() -> None:
+def test_backup_recovers_an_ensemble_in_a_crash_loop() -> None:
     """No server can apply the transaction, so a backup is restored."""
     with Ensemble(servers=3, config=SMALL,
                   env=poisoned('check')).running() as ensemble:

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""corrald --ephemeral, as test suites start it."""
+"""Tests corrald --ephemeral in the ways that test suites start it."""
 
 import os
 import signal
@@ -21,7 +21,7 @@ COMMAND = [CORRALD, '--ephemeral']
 
 
 def directory_of(pid: int) -> str:
-    """Where its data are: what it has open there."""
+    """Returns the server's data directory, found through its open files."""
     for fd in os.listdir('/proc/%d/fd' % pid):
         path = os.readlink('/proc/%d/fd/%s' % (pid, fd))
         if os.path.basename(path).startswith('corral-ephemeral.'):
@@ -39,7 +39,7 @@ def first_line(process: 'subprocess.Popen[str]') -> str:
     return process.stdout.readline().rstrip('\n')
 
 
-def test_two_at_once_know_nothing_of_each_other() -> None:
+def test_concurrent_servers_are_isolated_and_remove_their_data() -> None:
     with start([]) as one, start([]) as other:
         clients = [KazooClient(hosts=first_line(p)) for p in (one, other)]
         for client in clients:
@@ -55,7 +55,7 @@ def test_two_at_once_know_nothing_of_each_other() -> None:
     assert not any(os.path.exists(d) for d in directories), directories
 
 
-def test_sessions_expire_as_quickly_as_tests_want() -> None:
+def test_session_timeout_of_200_ms_is_accepted() -> None:
     with start([]) as process:
         client = Kazoo(first_line(process), timeout=0.2)
         assert client._session_timeout == 200  # pylint: disable=W0212
@@ -64,7 +64,7 @@ def test_sessions_expire_as_quickly_as_tests_want() -> None:
         process.terminate()
 
 
-def test_its_history_takes_little_memory() -> None:
+def test_history_is_limited_to_16_mb() -> None:
     with start([]) as process:
         client = Kazoo(first_line(process))
         metrics = client.command(b'mntr')
@@ -74,7 +74,7 @@ def test_its_history_takes_little_memory() -> None:
     assert 'history_max_bytes\t%d\n' % (16 << 20) in metrics, metrics
 
 
-def test_what_a_killed_server_leaves_goes_with_the_next_start() -> None:
+def test_next_start_removes_the_directory_of_a_killed_server() -> None:
     with start([]) as killed:
         first_line(killed)
         left = directory_of(killed.pid)
@@ -90,13 +90,13 @@ def test_what_a_killed_server_leaves_goes_with_the_next_start() -> None:
 
 
 def started_by_a_shell(script: str) -> int:
-    """The pid of a server whose starter has ended."""
+    """Returns the PID of a server whose parent shell has exited."""
     done = subprocess.run(['sh', '-c', script], check=True, text=True,
                           stdout=subprocess.PIPE)
     return int(done.stdout)
 
 
-def test_it_ends_with_the_program_that_reads_its_address() -> None:
+def test_server_exits_when_the_reader_of_its_stdout_pipe_exits() -> None:
     with tempfile.TemporaryDirectory() as place:
         pipe = os.path.join(place, 'pipe')
         os.mkfifo(pipe)
@@ -106,8 +106,8 @@ def test_it_ends_with_the_program_that_reads_its_address() -> None:
         wait_for(lambda: not lives(pid), 'its end')
 
 
-def test_it_ends_with_a_program_that_reads_from_a_socket() -> None:
-    """As Node makes them in the place of pipes."""
+def test_server_exits_when_the_peer_of_its_stdout_socket_exits() -> None:
+    """Node.js connects child processes with socket pairs instead of pipes."""
     script = ('import socket, subprocess, sys\n'
               'ours, theirs = socket.socketpair()\n'
               'server = subprocess.Popen(sys.argv[1:], stdout=theirs)\n'
@@ -118,7 +118,7 @@ def test_it_ends_with_a_program_that_reads_from_a_socket() -> None:
     wait_for(lambda: not lives(int(done.stdout)), 'its end')
 
 
-def test_it_outlives_a_shell_that_wrote_its_address_to_a_file() -> None:
+def test_server_outlives_its_parent_if_stdout_is_a_file() -> None:
     with tempfile.TemporaryDirectory() as place:
         address = os.path.join(place, 'address')
         pid = started_by_a_shell('%s --ephemeral >%s & echo $!' % (
@@ -133,8 +133,8 @@ def test_it_outlives_a_shell_that_wrote_its_address_to_a_file() -> None:
             os.kill(pid, signal.SIGTERM)
 
 
-def test_suites_that_call_java_get_corral() -> None:
-    """As kazoo.testing calls it. Other programs of Java are left alone."""
+def test_java_wrapper_starts_corral_instead_of_zookeeper() -> None:
+    """Calls java as kazoo.testing does. Other Java programs are unaffected."""
     ours = os.path.join(SOURCE, 'contrib/test-suites')
     with tempfile.TemporaryDirectory() as place:
         config, jaas = [os.path.join(place, name) for name in
@@ -173,7 +173,7 @@ def refused(arguments: List[str]) -> str:
     return done.stderr
 
 
-def test_what_cannot_be_meant_is_refused() -> None:
+def test_data_dir_option_and_config_file_are_rejected() -> None:
     assert 'cannot be used with --ephemeral' in refused(
         ['--data-dir', '/tmp/data'])
     assert 'does not accept a configuration file' in refused(['/etc/zoo.cfg'])

@@ -14,13 +14,14 @@ from harness.ensemble import Ensemble, Member
 from harness.programs import CORRALD, uses_asan
 from harness.zkwire import MARSHALLING_ERROR
 
-# Their replies can exceed replySizeMax, or their transactions the frame limit.
+# The replies to these operations can exceed replySizeMax, or their
+# transactions can exceed the frame limit.
 MAY_BE_TOO_LARGE = {'getChildren', 'getChildren2', 'getEphemerals', 'multi',
                     'restoreZnode'}
 
 
 def start_writer(address: table.Address) -> Background:
-    """Another user, who writes until it is stopped or until a write fails."""
+    """Starts another client, which writes until it is stopped or fails."""
     client = table.Client(address, logins=0)
     return Background(
         lambda: client.must([table.request('setData', path='/')]), 0.005)
@@ -54,7 +55,7 @@ def run_row(name: str, member: Member, writers: List[Background]) -> None:
     table.disconnect(name, client)
 
 
-def test_every_operation_has_a_row() -> None:
+def test_every_operation_has_a_worst_case_request() -> None:
     assert set(table.ROWS) == set(table.NUMBERS)
 
 
@@ -77,7 +78,7 @@ def test_servers_survive_every_operation() -> None:
         follower.start().wait_serving()
 
 
-def test_a_list_of_watches_that_does_not_fit_is_refused() -> None:
+def test_wchc_fails_if_its_output_exceeds_the_memory_limit() -> None:
     # Under AddressSanitizer, the server has no memory limit from which it
     # could derive this default.
     config = 'clientMemoryMax=%d\n' % (table.MEMORY_LIMIT // 4) \

@@ -89,7 +89,7 @@ def test_an_export_keeps_the_myid_of_another_server() -> None:
         assert path in errors, errors
 
 
-def test_setting_data_aside_moves_only_the_servers_files() -> None:
+def test_quarantine_moves_only_the_servers_files() -> None:
     with Ensemble(config=SMALL).running() as ensemble:
         member = ensemble.followers()[0]
         member.stop()

@@ -58,27 +58,27 @@ def test_the_default_build_uses_every_flag() -> None:
         assert flag in flags, (flag, flags)
 
 
-def test_full_relro() -> None:
+def test_binaries_use_full_relro() -> None:
     require('CORRAL_HARDEN_LDFLAGS', '-Wl,-z,relro -Wl,-z,now')
     for path in built_files():
         assert 'GNU_RELRO' in readelf('--segments', path), path
         assert 'BIND_NOW' in readelf('--dynamic', path), path
 
 
-def test_stack_protector() -> None:
+def test_binaries_use_the_stack_protector() -> None:
     require('CORRAL_HARDEN_CFLAGS', '-fstack-protector-strong')
     for path in built_files():
         assert '__stack_chk_fail' in readelf('--dyn-syms', path), path
 
 
-def test_fortified_functions() -> None:
+def test_binaries_use_fortified_libc_functions() -> None:
     require('CORRAL_FORTIFY', '-D_FORTIFY_SOURCE')
     require('host_os', 'gnu')
     for path in built_files():
         assert re.search(r'__\w+_chk@', readelf('--dyn-syms', path)), path
 
 
-def test_stack_clash_protection() -> None:
+def test_corrald_has_stack_clash_protection() -> None:
     """check_failed() has a frame of 16 kB, which it must allocate one page at
     a time."""
     require('CORRAL_HARDEN_CFLAGS', '-fstack-clash-protection')
@@ -86,7 +86,7 @@ def test_stack_clash_protection() -> None:
     assert re.search(r'sub +\$0x1000,%rsp', disassemble('check_failed'))
 
 
-def test_control_flow_protection() -> None:
+def test_corrald_has_control_flow_protection() -> None:
     require('CORRAL_HARDEN_CFLAGS', '-fcf-protection')
     assert 'endbr64' in disassemble('main')
 

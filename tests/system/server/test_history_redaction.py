@@ -63,7 +63,7 @@ def return_by_snapshot(ensemble: Ensemble, member: Member) -> None:
     assert 'event=copy_taken' in member.log_text()
 
 
-def test_one_request_reaches_running_stopped_and_emptied_servers() -> None:
+def test_redaction_reaches_running_stopped_and_wiped_servers() -> None:
     with Ensemble(3, observers=1, config=CONFIG).running() as ensemble:
         leader, (stopped, asked) = ensemble.leader(), ensemble.followers()[:2]
         observer, = ensemble.observers
@@ -79,7 +79,7 @@ def test_one_request_reaches_running_stopped_and_emptied_servers() -> None:
             equal(values(member.address, '/key'), [None, b'public'])
 
 
-def test_a_server_that_returns_by_snapshot_redacts_its_old_chapters() -> None:
+def test_server_redacts_its_history_after_a_snapshot_sync() -> None:
     with Ensemble(3, config=CONFIG).running() as ensemble:
         leader, away = ensemble.leader(), ensemble.followers()[0]
         for path in '/key', '/other', '/last':
@@ -92,7 +92,7 @@ def test_a_server_that_returns_by_snapshot_redacts_its_old_chapters() -> None:
         equal(values(away.address, '/other'), [b'secret', b'public'])
 
 
-def test_concurrent_redactions_go_on_beyond_what_the_tree_keeps() -> None:
+def test_redactions_continue_after_old_records_are_pruned() -> None:
     with Ensemble(3,
                   config=CONFIG + 'preAllocSize=1024\n').running() as ensemble:
         leader, (away, other) = ensemble.leader(), ensemble.followers()
@@ -147,7 +147,7 @@ def test_a_backup_with_redactions_restores_into_another_ensemble() -> None:
             assert 'redactions' not in cli('ls', '/zookeeper')
 
 
-def test_a_redaction_survives_a_server_without_a_history() -> None:
+def test_redaction_is_recorded_while_the_history_is_disabled() -> None:
     with CorralServer(CONFIG + 'historyBytes=0\n') as server:
         leak(server.address, '/key')
         redact(server.address, '/key')
@@ -208,7 +208,7 @@ def test_a_recursive_acl_change_skips_the_redactions() -> None:
         equal(root('getacl', PARENT + '/0000000000'), before)
 
 
-def test_a_rolling_upgrade_from_the_last_release_and_back() -> None:
+def test_redactions_work_during_a_rolling_upgrade_and_rollback() -> None:
     released = os.environ.get('CORRALD_RELEASED')
     if not released:
         raise named_tests.Skip('CORRALD_RELEASED is not set')

@@ -108,7 +108,7 @@ def test_a_file_named_history_survives() -> None:
         equal(os.path.getsize(server.data_dir + '/history'), 6)
 
 
-def test_a_burst_drops_only_the_oldest_chapters() -> None:
+def test_write_burst_drops_only_the_oldest_history() -> None:
     with CorralServer('historyBytes=16M\npreAllocSize=1024\n') as server, \
             h.Wire(server.address) as wire:
         wire.must('create', path='/a')
@@ -122,7 +122,7 @@ def test_a_burst_drops_only_the_oldest_chapters() -> None:
         equal(wire.page(h.STATE, '/a', zxid=zxid)['outcome'], h.ANSWERED)
 
 
-def test_a_tree_that_is_too_large_for_a_while_erases_nothing() -> None:
+def test_temporarily_oversized_tree_does_not_erase_the_history() -> None:
     with CorralServer('historyBytes=4M\nforceSync=no\n') as server, \
             h.Wire(server.address) as wire:
         zxid = wire.must('create', path='/a', data=b'old').zxid
@@ -137,7 +137,7 @@ def test_a_tree_that_is_too_large_for_a_while_erases_nothing() -> None:
         equal([entry['data'] for entry in page['entries']], [b'old'])
 
 
-def test_the_history_gives_way_when_another_program_fills_the_disk() -> None:
+def test_history_shrinks_when_another_program_fills_the_disk() -> None:
     config = 'historyBytes=1G\ndiskReserve=2M\npreAllocSize=1024\n'
     with SmallDiskServer(96, config) as server, h.Wire(server.address) as wire:
         wire.must('create', path='/a')
@@ -164,7 +164,7 @@ def overwrite_in_step(server: SmallDiskServer, wire: h.Wire,
                  'a checkpoint')
 
 
-def test_no_write_is_refused_on_disks_of_any_size() -> None:
+def test_history_does_not_cause_write_failures_on_small_disks() -> None:
     config = 'historyBytes=1G\ndiskReserve=1M\npreAllocSize=1024\n'
     for megabytes in 16, 32, 64:
         with SmallDiskServer(megabytes, config) as server, \

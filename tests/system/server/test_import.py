@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""corrald --import and --export, from directories that ZooKeeper wrote and
-back. Every field of every node is compared through the client protocol."""
+"""Tests corrald --import and --export with ZooKeeper's data directories. Every
+field of every znode is compared through the client protocol."""
 
 import base64
 import fcntl
@@ -44,7 +44,7 @@ def corrald(*args: str, status: int = 0) -> str:
 
 
 class Place:
-    """A zoo.cfg and an empty place for its data; removed at the end."""
+    """A temporary zoo.cfg with a location for its data. Removed on exit."""
 
     def __init__(self, lines: str = '') -> None:
         self.dir = tempfile.mkdtemp(prefix='corral-import-')
@@ -61,13 +61,14 @@ class Place:
         shutil.rmtree(self.dir)
 
     def serve(self, **more: Any) -> CorralServer:
-        """A server with these data, whose sessions ZooKeeper will know."""
+        """Starts a server on this data, with session passwords that ZooKeeper
+        accepts."""
         return CorralServer('%s=%s\nsessionPasswords=zookeeper\n' %
                             (SUPER, SUPER_ID), directory=self.dir, **more)
 
 
 class Caller:
-    """Calls that must succeed, as the superuser."""
+    """Sends requests as the superuser, and checks that they succeed."""
 
     def __init__(self, address: Tuple[str, int], **session: Any) -> None:
         self.conn = zkwire.open_session(address, 'super:test', **session)
@@ -83,7 +84,7 @@ class Caller:
 
 
 def tree_of(address: Tuple[str, int], **session: Any) -> Tree:
-    """All nodes with all that clients see of them."""
+    """Returns the stat, data and ACL of every znode."""
     call = Caller(address, **session)
     tree = {}
     for path, stat in call.walk():
@@ -104,8 +105,8 @@ def same(left: Tree, right: Tree) -> None:
         assert node == right[path], (path, node, right[path])
 
 
-def test_samples() -> None:
-    """Directories of ZooKeeper's own tests, with what ZooKeeper shows."""
+def test_imported_samples_match_what_zookeeper_serves() -> None:
+    """The samples are data directories from ZooKeeper's own tests."""
     samples = glob.glob(os.path.join(SAMPLES, '*/expected.json.xz'))
     if not samples:
         raise named_tests.Skip('%s is not here' % SAMPLES)
@@ -120,7 +121,7 @@ def test_samples() -> None:
             == {path for path in expected if not path.startswith('/zookeeper')}
         for path, node in found.items():
             if path.startswith('/zookeeper'):
-                continue  # from 3.5 on these differ
+                continue  # These znodes differ since ZooKeeper 3.5.
             want = expected[path]
             assert node['stat'] == want['stat'], (path, node, want)
             assert (node['data'] or b'') == base64.b64decode(want['data'])
@@ -128,9 +129,9 @@ def test_samples() -> None:
                 == want['acl'], (path, node, want)
 
 
-def test_places() -> None:
-    """ZooKeeper's own zoo.cfg serves Corral: the same dataDir and dataLogDir.
-    An import that was interrupted stops the start, and is done again."""
+def test_import_works_in_zookeepers_own_directories() -> None:
+    """Corral can use ZooKeeper's zoo.cfg with the same dataDir and dataLogDir.
+    An interrupted import prevents startup and can be repeated."""
     sample = os.path.join(SAMPLES, 'invalidsnap/version-2')
     if not os.path.exists(sample):
         raise named_tests.Skip('%s is not here' % SAMPLES)
@@ -145,7 +146,7 @@ def test_places() -> None:
                 logs if name.startswith('log') else place.data, 'version-2'))
         said = corrald(place.config, status=1)
         assert "corrald --import %s'" % place.data in said, said
-        # The newest snapshot is torn, and nothing has what it had.
+        # The newest snapshot is torn, and without the logs its data is lost.
         said = corrald('--import', place.data, '--import-log', place.data,
                        place.config, status=1)
         assert 'no ZooKeeper transaction logs found' in said, said
@@ -165,14 +166,14 @@ def test_places() -> None:
         with CorralServer(directory=place.dir,
                           config='dataLogDir=%s\n' % logs) as server:
             assert len(tree_of(server.address)) > 2000
-            # Nobody takes the data from under a server.
+            # An export must not use the data of a running server.
             said = corrald('--export', place.dir + '/back', place.config,
                            status=1)
             assert 'in use by another server' in said, said
 
 
 def zookeepers(place: Place, node: bytes) -> None:
-    """The place has ZooKeeper's data, with this node."""
+    """Gives the place a ZooKeeper data directory that contains the znode."""
     with Place() as before:
         with before.serve() as server:
             Caller(server.address)('create', path=node)
@@ -183,9 +184,8 @@ def zookeepers(place: Place, node: bytes) -> None:
         log.write(struct.pack('>4siq', b'ZKLG', 2, 0))
 
 
-def test_first_start() -> None:
-    """--import-first takes ZooKeeper's data over once: what is there after
-    Corral has run is old."""
+def test_import_first_imports_only_once() -> None:
+    """After Corral has run, the ZooKeeper data in the directory is stale."""
     with Place() as place:
         zookeepers(place, b'/a')
         with place.serve(args=['--import-first']) as server:
@@ -200,9 +200,9 @@ def test_first_start() -> None:
         assert 'would see an empty tree' in said, said
 
 
-def test_zookeeper_has_run_since() -> None:
-    """Somebody went back to it for a while: neither's changes are lost in
-    silence."""
+def test_startup_fails_if_zookeeper_has_run_since_the_import() -> None:
+    """After a temporary rollback to ZooKeeper, neither system's changes may be
+    lost silently."""
     with Place() as place:
         zookeepers(place, b'/a')
         with place.serve(args=['--import-first']) as server:
@@ -221,8 +221,8 @@ def test_zookeeper_has_run_since() -> None:
             assert '/a' in tree and '/b' not in tree, tree
 
 
-def test_never_used() -> None:
-    """Without a client ZooKeeper has written no log."""
+def test_snapshot_of_an_unused_zookeeper_is_imported() -> None:
+    """ZooKeeper writes no transaction log until a client connects."""
     sample = os.path.join(SAMPLES, 'invalidsnap/version-2/snapshot.0')
     if not os.path.exists(sample):
         raise named_tests.Skip('%s is not here' % SAMPLES)
@@ -233,9 +233,9 @@ def test_never_used() -> None:
             assert '/zookeeper' in tree_of(server.address)
 
 
-def test_set_aside() -> None:
-    """A member whose data were set aside has none: not the old ones either,
-    with which it would vote as if it had kept its promises."""
+def test_zookeeper_data_is_ignored_after_a_quarantine() -> None:
+    """A server whose data was quarantined must not fall back on ZooKeeper's
+    old data, because it would then vote as if it had lost no writes."""
     with Place('initLimit=5\nsyncLimit=2\n' + ''.join(
             'server.%d=127.0.0.1:%d:%d\n' % (n, 9 + n, 19 + n)
             for n in (1, 2, 3))) as place:
@@ -247,8 +247,7 @@ def test_set_aside() -> None:
         assert 'ZooKeeper' not in said, said
 
 
-def test_two_at_once() -> None:
-    """An import that ends after another one leaves the data there alone."""
+def test_slower_of_two_concurrent_imports_changes_nothing() -> None:
     sample = os.path.join(SAMPLES, 'invalidsnap/version-2')
     if not os.path.exists(sample):
         raise named_tests.Skip('%s is not here' % SAMPLES)
@@ -256,7 +255,7 @@ def test_two_at_once() -> None:
         slow = os.path.join(place.dir, 'slow')
         shutil.copytree(sample, slow)
         log = os.path.join(slow, 'log.ffffff')
-        os.mkfifo(log)  # has no end until we say so
+        os.mkfifo(log)  # Reading blocks until the test closes the pipe.
         writers: List[int] = []
 
         def is_read() -> bool:
@@ -280,7 +279,7 @@ def test_two_at_once() -> None:
 
 
 def fill(call: Caller) -> None:
-    """Every kind of node, and some that are changed and deleted again."""
+    """Creates every kind of znode, and changes or deletes some of them."""
     def create(path: str, op: str = 'create', **fields: Any) -> None:
         call(op, path=path.encode(), **fields)
 
@@ -328,8 +327,8 @@ def resume(call: Caller) -> Dict[str, Any]:
     return {'session': call.conn.session, 'password': call.conn.password}
 
 
-def test_there_and_back() -> None:
-    """From ZooKeeper to Corral and back to ZooKeeper, with an open session."""
+def test_import_and_export_preserve_znodes_and_sessions() -> None:
+    """Migrates from ZooKeeper to Corral and back, with an open session."""
     apache_server.require()
     old = apache('gz')
     with Place() as place:
@@ -370,7 +369,7 @@ def back(place: Place, there: Tree, session: Dict[str, Any]) -> None:
         new.start()
         same(there, tree_of(new.address, **session))
         new.kill()
-        # It has written the same again, compressed.
+        # ZooKeeper has written the same data to a compressed snapshot.
         for path in glob.glob(os.path.join(data, 'version-2/snapshot.*')):
             if not path.endswith('.snappy'):
                 os.remove(path)
@@ -382,7 +381,7 @@ def back(place: Place, there: Tree, session: Dict[str, Any]) -> None:
 
 
 def kill_export(out: str, config: str) -> None:
-    """While it writes the snapshot, into a pipe that nobody reads."""
+    """Kills an export while it writes the snapshot to an unread pipe."""
     unfinished = os.path.join(out, '1', 'snapshot.unfinished')
     os.mkdir(os.path.dirname(unfinished))
     os.mkfifo(unfinished)
@@ -398,7 +397,8 @@ def kill_export(out: str, config: str) -> None:
 
 
 class WithDynamicFiles(ensemble.Ensemble):
-    """The members stand in the file that ZooKeeper writes since 3.5."""
+    """An ensemble whose servers are listed in a dynamic configuration file,
+    which ZooKeeper has written since 3.5."""
 
     def config_text(self, member: ensemble.Member) -> str:
         path = os.path.join(member.directory, 'zoo.cfg.dynamic.100000000')
@@ -409,7 +409,8 @@ class WithDynamicFiles(ensemble.Ensemble):
 
 
 def three(wrote: str, before: Tree, session: Dict[str, Any]) -> None:
-    """An ensemble: each server imports its own directory, one is behind."""
+    """Imports a separate directory into each of three servers. One of the
+    directories lacks the latest transactions."""
     with WithDynamicFiles(3, config='%s=%s\n' % (SUPER, SUPER_ID)) as servers:
         for member in servers.servers:
             member.write_files()
@@ -451,8 +452,7 @@ def three(wrote: str, before: Tree, session: Dict[str, Any]) -> None:
                 same(before, tree_of(server.address, **session))
 
 
-def test_ensembles() -> None:
-    """From three servers of Corral to three of ZooKeeper and back."""
+def test_ensemble_migrates_to_zookeeper_and_back() -> None:
     apache_server.require()
     if not os.environ.get('LONG'):
         raise named_tests.Skip('only with LONG=yes in the environment')
@@ -486,7 +486,7 @@ def test_ensembles() -> None:
 
 
 def damage(wrote: str) -> None:
-    """What machines do to files is named, or changes nothing."""
+    """Checks that each kind of file corruption is reported or harmless."""
     with Place() as place:
         copy = os.path.join(place.dir, 'copy')
         whole = look(wrote, place)
@@ -556,7 +556,7 @@ def flipped_log(directory: str) -> Optional[str]:
 
 
 def missing_log(directory: str) -> Optional[str]:
-    """Without the newest snapshot the log before the last is needed, too."""
+    """Removes the newest snapshot and the older log that is then needed."""
     os.remove(newest(directory, 'snapshot'))
     os.remove(newest(directory, 'log', 2))
     return newest(directory, 'log')

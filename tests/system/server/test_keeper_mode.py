@@ -23,7 +23,7 @@ def uses_keeper_encoding(conn: zkwire.Conn) -> bool:
     return kind != -1
 
 
-def test_authentication_and_pings_may_come_first() -> None:
+def test_keeper_mode_can_start_after_authentication_and_pings() -> None:
     with CorralServer('clientMemoryMax=256M\n') as server, \
             zkwire.open_session(server.address, 'user:secret') as conn:
         conn.call(-2, 'ping')
@@ -33,7 +33,7 @@ def test_authentication_and_pings_may_come_first() -> None:
         equal(conn.must('getChildren', path='/').body['names'], [b'zookeeper'])
 
 
-def test_required_authentication_applies_to_the_flags() -> None:
+def test_feature_flags_require_authentication_if_it_is_enforced() -> None:
     config = 'enforce.auth.enabled=true\nenforce.auth.schemes=digest\n'
     with CorralServer(config) as server:
         with zkwire.open_session(server.address) as conn:

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""An ensemble with the jute.maxbuffer of Apache Pulsar's servers, 10 MiB:
-znodes up to that limit are written, replicated and copied whole, and survive
-restarts, a backup, and the way to ZooKeeper's files and back.
+"""Tests an ensemble with the jute.maxbuffer that Apache Pulsar uses, 10 MiB.
+Znodes up to that size can be written, replicated and sent in a snapshot. They
+survive restarts, a backup, and an export to ZooKeeper's format and back.
 
 Run with ./runtests tests/system/server/test_large_nodes.py
 """
@@ -21,12 +21,12 @@ from harness.programs import CORRALD
 from harness.zkwire import MARSHALLING_ERROR
 
 LIMIT = 10485760
-AROUND = 200  # of the data in a request
+AROUND = 200  # bytes allowed for the rest of a request
 CONFIG = 'jute.maxbuffer=%d\n' % LIMIT
 
 
 def call(member: Member, op: str, **fields: Any) -> Tuple[int, Dict[str, Any]]:
-    """In a session of its own: the error and the body."""
+    """Sends a request in a new session. Returns the error and the body."""
     conn = zkwire.open_session(member.address, timeout=10000)
     reply = conn.ask(op, **fields)
     conn.ask('closeSession')
@@ -48,14 +48,14 @@ def everywhere(e: Ensemble, path: str, version: int, data: bytes) -> None:
 
 
 def emptied(member: Member) -> None:
-    """It gets a whole copy."""
+    """Wipes the server's data, so that it resynchronizes from a snapshot."""
     assert member.stop() == 0
     member.wipe()
     member.start()
     member.wait_serving()
 
 
-def test_up_to_the_limit() -> None:
+def test_largest_znode_survives_restore_resync_and_export() -> None:
     data = b'x' * (LIMIT - AROUND)
     with Ensemble(config=CONFIG) as e, tempfile.TemporaryDirectory() as place:
         e.start()
@@ -94,7 +94,7 @@ def export_and_import(e: Ensemble, wrote: str) -> None:
     e.wait_serving()
 
 
-def test_an_import_names_what_nobody_could_read() -> None:
+def test_import_rejects_a_znode_larger_than_jute_maxbuffer() -> None:
     big = 'jute.maxbuffer=%d\n' % (2 * LIMIT)
     with CorralServer(big) as server, tempfile.TemporaryDirectory() as place:
         conn = zkwire.open_session(server.address)
@@ -115,7 +115,7 @@ def test_an_import_names_what_nobody_could_read() -> None:
             assert ('/a has 16777216 bytes' in said.stderr) == bool(status)
 
 
-def test_by_http() -> None:
+def test_http_api_accepts_values_up_to_jute_maxbuffer() -> None:
     with CorralServer('admin.serverPort=0\n' + CONFIG) as server:
         api = http.client.HTTPConnection('127.0.0.1', server.http_port(), 30)
 
@@ -131,9 +131,9 @@ def test_by_http() -> None:
         api.close()
 
 
-def test_older_releases_are_spared() -> None:
-    """A record that one of them could not read is refused, while it is there
-    and while it is away. CORRALD_RELEASED must be release 0.2.0 or older."""
+def test_write_too_large_for_an_older_server_is_rejected() -> None:
+    """The write is rejected both while the older server is running and while
+    it is down. CORRALD_RELEASED must be release 0.2.0 or older."""
     long, short = b'x' * (5 << 20), b'x' * (1 << 20)
     with Ensemble(config=CONFIG) as e:
         old = e.servers[0]

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""What is too much for one server: lists that no reply has room for, requests
-that are too long, clients that hold its memory. Each ends for whoever asked
-too much alone, and says why."""
+"""Tests a server's limits: child lists that do not fit into a reply, oversized
+requests, and clients that use too much memory. Only the offending client is
+affected, and the reason is reported."""
 
 import json
 import struct
@@ -13,7 +13,8 @@ from harness.corral_cli import Cli
 from harness.corral_server import CorralServer
 
 HELD_MAX = 24 << 20
-ARRIVING = 1 << 16  # threads count what they read before somebody is closed
+# Threads count the bytes that they read before a connection is closed.
+ARRIVING = 1 << 16
 CONFIG = ('maxClientCnxns=0\nreplySizeMax=4096\noutputMark=1M\n'
           'clientMemoryMax=24M\njute.maxbuffer=2000000\n'
           '4lw.commands.whitelist=*\n')
@@ -61,7 +62,7 @@ def test_lists_that_are_too_long_are_read_in_pages() -> None:
     assert CLI('ls', '/').splitlines() == ['zookeeper']
 
 
-def test_what_may_not_be_read_hides_nothing_else() -> None:
+def test_unreadable_znode_does_not_stop_a_recursive_listing() -> None:
     CLI('create', '-p', '/app/b/c')
     CLI('-a', 'digest:bob:pw', 'create', '/app/a', 'x', 'creator')
     status, out, err = CLI.result('tree', '/app')
@@ -74,7 +75,7 @@ def test_what_may_not_be_read_hides_nothing_else() -> None:
     CLI('-a', 'digest:bob:pw', 'deleteall', '/app')
 
 
-def test_a_request_that_is_too_long_is_answered() -> None:
+def test_oversized_request_gets_an_error_with_the_limit() -> None:
     CLI('create', '/big', '-f', '-', stdin=b'x' * 1900000)
     CLI('delete', '/big')
     status, _, err = CLI.result('create', '/big', '-f', '-',
@@ -92,12 +93,12 @@ def test_a_request_that_is_too_long_is_answered() -> None:
 
 
 def read_some(other: zkwire.Conn, xid: int) -> None:
-    """An ordinary client is served whatever the others do."""
+    """Checks that a well-behaved client is still served."""
     reply, _ = other.call(xid, 'getData', path='/')
     assert reply is not None
 
 
-def test_half_requests_end_no_server() -> None:
+def test_partial_requests_cannot_exceed_the_client_memory_limit() -> None:
     other = zkwire.open_session(SERVER.address)
     closed = metric('client_memory_closed')
     half = struct.pack('>i', 1048000) + b'\0' * 1000000
@@ -117,7 +118,7 @@ def test_half_requests_end_no_server() -> None:
     other.close()
 
 
-def test_events_that_nobody_reads_end_no_server() -> None:
+def test_unread_events_cannot_exceed_the_client_memory_limit() -> None:
     other = zkwire.open_session(SERVER.address)
     closed = metric('client_memory_closed')
     path = '/' + 'n' * 20000

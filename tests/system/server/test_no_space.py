@@ -90,7 +90,7 @@ def test_clients_survive_low_memory() -> None:
         check_clients(server, kazoo, b'the memory of server')
 
 
-def test_the_smallest_voter_sets_the_limit() -> None:
+def test_voter_with_the_least_memory_limits_the_ensemble() -> None:
     """Also checks that the client's own server selects the error code."""
     with Ensemble() as ensemble:
         ensemble.start()

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""corrald as a process that others start, signal and read: its log, its
-signals, its children."""
+"""Tests how corrald behaves as a process: its log file, its handling of
+signals, and the child processes that it inherits."""
 
 import os
 import signal
@@ -15,7 +15,8 @@ from harness.corral_server import CorralServer
 
 
 def leave_children() -> None:
-    """In the process that becomes corrald: one dies at once, one later."""
+    """Forks two children of the process that will become corrald. One exits
+    immediately and the other later."""
     for seconds in (0, 0.5):
         if os.fork() == 0:
             time.sleep(seconds)
@@ -40,7 +41,7 @@ def log_of(name: str = LOG) -> str:
         return ''
 
 
-def test_the_log_begins_with_what_runs_here() -> None:
+def test_first_log_line_has_the_version_config_and_data_dir() -> None:
     first = log_of().splitlines()[0]
     for word in ('event=starting version=', 'config=%s/zoo.cfg ' %
                  server.directory, 'data_dir=%s ' % server.data_dir):
@@ -48,7 +49,7 @@ def test_the_log_begins_with_what_runs_here() -> None:
     assert server.log_text() == '', 'a line went past the log file'
 
 
-def test_no_process_is_left_dead() -> None:
+def test_inherited_child_processes_are_reaped() -> None:
     children = '/proc/%d/task/%d/children' % (server.pid, server.pid)
 
     def none_left() -> bool:
@@ -57,7 +58,7 @@ def test_no_process_is_left_dead() -> None:
     wait_for(none_left, 'the dead children to go')
 
 
-def test_hangup_opens_the_log_anew() -> None:
+def test_sighup_reopens_the_log_file() -> None:
     path = os.path.join(server.directory, LOG)
     os.rename(path, path + '.1')
     os.kill(server.pid, signal.SIGHUP)
@@ -65,7 +66,7 @@ def test_hangup_opens_the_log_anew() -> None:
     assert 'event=serving' in log_of(LOG + '.1')
 
 
-def test_a_log_that_does_not_open_is_not_called_reloaded() -> None:
+def test_failure_to_reopen_the_log_is_not_logged_as_a_reload() -> None:
     path = os.path.join(server.directory, LOG)
     before = log_of().count('event=reloaded')
     os.rename(path, path + '.2')
@@ -79,7 +80,7 @@ def test_a_log_that_does_not_open_is_not_called_reloaded() -> None:
     assert log_of(LOG + '.2').count('event=reloaded') == before
 
 
-def test_signals_of_other_servers_end_nothing() -> None:
+def test_unused_signals_do_not_stop_the_server() -> None:
     for number in (signal.SIGUSR1, signal.SIGUSR2, signal.SIGQUIT,
                    signal.SIGPIPE, signal.SIGXFSZ, signal.SIGCHLD):
         os.kill(server.pid, number)
@@ -89,12 +90,12 @@ def test_signals_of_other_servers_end_nothing() -> None:
     assert 'Mode: standalone' in server.word('srvr')
 
 
-def test_the_end_is_in_the_log() -> None:
+def test_shutdown_is_logged() -> None:
     assert server.stop() == 0
     assert log_of().endswith('event=stopped reason=signal\n'), log_of()
 
 
-def test_a_start_that_fails_says_where_it_says_why() -> None:
+def test_failed_startup_refers_to_the_log_file() -> None:
     server.stop()
     server.args = ['--log-file', LOG, '--data-dir', '/dev/null/data']
     server.start(wait=False)
@@ -104,7 +105,7 @@ def test_a_start_that_fails_says_where_it_says_why() -> None:
     assert 'event=start_failed' in log_of().splitlines()[-1]
 
 
-def test_it_serves_and_ends_though_nobody_reads_what_it_prints() -> None:
+def test_server_runs_and_stops_while_its_output_is_blocked() -> None:
     server.stop()
     server.args = []
     reader, writer = os.pipe()

@@ -1,7 +1,7 @@
-"""Prometheus scrapes an ensemble, and every expression of contrib/ is asked:
-each panel of the dashboard shows something, alerts are quiet, and speak when a
-server is gone. Needs Debian's package prometheus; without it only the names of
-the metrics are looked at."""
+"""Has Prometheus scrape an ensemble and evaluate every expression in contrib/.
+Each dashboard panel must have data, and alerts must fire only when a server is
+down. Without Debian's prometheus package, only the metric names are
+checked."""
 
 import json
 import os
@@ -23,12 +23,12 @@ from harness.server_process import free_port
 
 CONTRIB = os.path.join(SOURCE, 'contrib')
 ALERTS = os.path.join(CONTRIB, 'prometheus', 'alerts.yml')
-# What looks like a metric in an expression.
+# Identifiers in expressions that look like metric names but are not.
 FUNCTIONS = {'histogram_quantile', 'predict_linear', 'le', 'instance'}
 
 
 def alerts() -> Dict[str, str]:
-    """Expressions by name; the file is written so that this is enough."""
+    """Returns the alert expressions by name. Relies on the file's layout."""
     found = {}
     with open(ALERTS) as file:
         for rule in file.read().split('- alert: ')[1:]:
@@ -58,7 +58,8 @@ def names_in(expr: str) -> Iterator[str]:
 
 
 class Prometheus:
-    """One that scrapes these ports, with the alerts, in a fresh directory."""
+    """A Prometheus server that scrapes the given ports and loads the alerts.
+    It runs in a new directory."""
 
     def __init__(self, ports: List[int]) -> None:
         self.directory = tempfile.mkdtemp(prefix='prometheus-')
@@ -92,7 +93,7 @@ scrape_configs:
         shutil.rmtree(self.directory, ignore_errors=True)
 
     def query(self, expr: str) -> List[Dict[str, Any]]:
-        """[] also while it starts."""
+        """Returns the result, or [] while Prometheus is starting."""
         try:
             answer = ask(self.port, '/api/v1/query?query=' +
                          urllib.parse.quote(expr))
@@ -107,8 +108,8 @@ scrape_configs:
         return result
 
 
-def test_every_name_is_served() -> None:
-    """Some only with TLS."""
+def test_every_metric_in_the_dashboard_and_alerts_is_exported() -> None:
+    """Some metrics are exported only if TLS is enabled."""
     with tempfile.TemporaryDirectory(prefix='prometheus-') as directory:
         certificate = Authority(directory).issue('server')
         text = served_by_a_leader(
@@ -127,7 +128,7 @@ def served_by_a_leader(config: str) -> str:
         return ask(ensemble.leader().http_port(), '/metrics').text
 
 
-def test_rules_with_promtool() -> None:
+def test_every_alert_has_a_passing_promtool_test() -> None:
     tests = os.path.join(os.path.dirname(ALERTS), 'alerts-test.yml')
     with open(tests) as file:
         tested = set(re.findall(r'alertname="(\w+)"', file.read()))
@@ -138,7 +139,7 @@ def test_rules_with_promtool() -> None:
                    timeout=300)
 
 
-def test_expressions_of_contrib() -> None:
+def test_panels_have_data_and_alerts_fire_only_after_a_failure() -> None:
     if shutil.which('prometheus') is None:
         raise named_tests.Skip('Debian: apt install prometheus')
     subprocess.run(['promtool', 'check', 'rules', ALERTS], check=True,

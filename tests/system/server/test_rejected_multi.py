@@ -28,25 +28,25 @@ def check_codes(hosts: str, multis: List[str], codes: List[int]) -> None:
     equal(done.stdout.splitlines(), ['%d %d' % (code, code) for code in codes])
 
 
-def test_too_many_operations() -> None:
+def test_multi_with_too_many_operations_returns_unimplemented() -> None:
     """The limit applies only while the leader uses an older protocol."""
     with Ensemble(config='peerProtocolVersion=5').running() as e:
         check_codes(e.followers()[0].hosts, ['10001:0'], [UNIMPLEMENTED])
 
 
-def test_many_operations() -> None:
+def test_multi_with_10001_operations_succeeds() -> None:
     with CorralServer() as server:
         Cli(server.hosts)('multi', stdin=b''.join(
             b'create /%d\n' % number for number in range(10001)))
         check_codes(server.hosts, ['10001:0'], [OK])
 
 
-def test_oversized_request() -> None:
+def test_oversized_multi_returns_bad_arguments() -> None:
     with CorralServer() as server:
         check_codes(server.hosts, ['2:600000'], [BAD_ARGUMENTS])
 
 
-def test_too_expensive() -> None:
+def test_too_expensive_multi_returns_bad_arguments() -> None:
     """The last multi shows that the session is still usable."""
     with CorralServer() as server:
         conn = zkwire.open_session(server.address)
@@ -59,7 +59,7 @@ def test_too_expensive() -> None:
         check_codes(server.hosts, ['40:0', '2:0'], [BAD_ARGUMENTS, OK])
 
 
-def test_read_only_server() -> None:
+def test_multi_on_a_read_only_server_returns_not_read_only() -> None:
     with Ensemble(
             config='readonlymode.enabled=true\ntickTime=200\n').running() as e:
         survivor = e.servers[0]

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""What corrald tells a service manager, and that the unit's filter of system
-calls lets it work. The test has the manager's socket."""
+"""Tests corrald's notifications to a service manager, and that corrald works
+under the unit's system call filter. The test owns the notification socket."""
 
 import contextlib
 import ctypes
@@ -25,7 +25,7 @@ UNIT = os.path.join(SOURCE, 'contrib', 'systemd', 'corral.service.in')
 PORTS = os.path.join(SOURCE, 'contrib', 'systemd', 'corral-ports')
 
 
-def test_a_server_alone() -> None:
+def test_standalone_server_notifies_systemd_of_each_state() -> None:
     with Manager(watchdog_us=30000000) as manager, \
             CorralServer(env=manager.env) as server:
         manager.wait_for('READY=1')
@@ -39,7 +39,7 @@ def test_a_server_alone() -> None:
         manager.wait_for('STOPPING=1')
 
 
-def test_a_manager_that_was_busy_hears_all() -> None:
+def test_notifications_are_retried_if_the_socket_is_full() -> None:
     with Manager() as manager:
         others = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
         others.setblocking(False)
@@ -66,7 +66,7 @@ def test_a_manager_that_was_busy_hears_all() -> None:
         others.close()
 
 
-def test_the_first_of_three_is_ready_before_the_others_come() -> None:
+def test_server_reports_ready_before_a_quorum_exists() -> None:
     with Manager() as manager, Ensemble(servers=3) as ensemble:
         ensemble.servers[0].env = manager.env
         ensemble.servers[0].start()
@@ -80,7 +80,7 @@ def test_the_first_of_three_is_ready_before_the_others_come() -> None:
         assert re.match('STATUS=(leader|follower of server [23])$', status)
 
 
-def test_systemd_takes_the_unit() -> None:
+def test_unit_file_passes_systemd_analyze() -> None:
     with tempfile.TemporaryDirectory(prefix='corral-unit-') as place:
         path = os.path.join(place, 'corral.service')
         with open(UNIT) as template, open(path, 'w') as unit:
@@ -88,16 +88,16 @@ def test_systemd_takes_the_unit() -> None:
                 '@bindir@/corrald', CORRALD
             ).replace('@pkglibexecdir@/corral-ports', PORTS))
         for command in (['verify', '--man=no'],
-                        # Its exposure: at most 2.0 of 10.
+                        # The exposure score must be at most 2.0 out of 10.
                         ['security', '--offline=true', '--threshold=20']):
             done = capture(['systemd-analyze', *command, path], status=0,
                            merge=True)
             assert command[0] != 'verify' or not done.stdout, done.stdout
 
 
-def test_it_leaves_ports_to_zookeeper() -> None:
-    """The unit's ExecCondition, on a machine whose ZooKeeper is started with
-    it, or not."""
+def test_unit_does_not_start_on_ports_that_zookeeper_uses() -> None:
+    """Runs the unit's ExecCondition with and without an enabled
+    zookeeper.service."""
     with tempfile.TemporaryDirectory(prefix='corral-ports-') as place, \
             socket.socket() as listener:
         listener.bind(('127.0.0.1', 0))
@@ -121,7 +121,7 @@ def test_it_leaves_ports_to_zookeeper() -> None:
         for lines in local + str(port), 'clientPort=%d' % port:
             ok, said = starts(lines)
             assert not ok and 'in use by another program' in said, said
-        # The other program is only to be replaced, or has another address.
+        # The other program is about to be replaced, or uses another address.
         assert starts('clientPort=%d\nserver.1=a:1:2\nserver.2=b:1:2\n'
                       'initLimit=5\nsyncLimit=5\n'
                       'migrateFrom.server.1=a:3:4' % port) == (True, '')
@@ -130,7 +130,7 @@ def test_it_leaves_ports_to_zookeeper() -> None:
         open(os.path.join(wants, 'zookeeper.service'), 'w').close()
         ok, said = starts(local + '2181', '--net')
         assert not ok and '2181 is reserved for ZooKeeper' in said, said
-        # After an upgrade it serves where it has served before.
+        # After an upgrade, the server keeps the port that it used before.
         open(os.path.join(place, 'state.0'), 'w').close()
         assert starts(local + '2181\nadmin.serverPort=8090',
                       '--net') == (True, '')
@@ -141,7 +141,7 @@ def test_it_leaves_ports_to_zookeeper() -> None:
 
 
 def allowed_calls() -> typing.Set[str]:
-    """What is left of the unit's SystemCallFilter= lines."""
+    """Returns the calls that the unit's SystemCallFilter= lines allow."""
     calls: typing.Set[str] = set()
 
     def members(group: str) -> typing.Set[str]:
@@ -165,14 +165,14 @@ def allowed_calls() -> typing.Set[str]:
 
 
 def filtered(calls: typing.Set[str]) -> typing.Callable[[], None]:
-    """For the child before corrald: any other call ends it."""
+    """Returns a preexec function that makes any other system call fatal."""
     seccomp = ctypes.CDLL('libseccomp.so.2')
     seccomp.seccomp_init.restype = ctypes.c_void_p
     kill_process, allow = 0x80000000, 0x7fff0000
     context = ctypes.c_void_p(seccomp.seccomp_init(kill_process))
     for name in calls:
         number = seccomp.seccomp_syscall_resolve_name(name.encode())
-        if number >= 0:  # one of this machine's
+        if number >= 0:  # The call exists on this machine.
             assert seccomp.seccomp_rule_add(context, allow, number, 0) == 0
 
     def load() -> None:
@@ -181,7 +181,7 @@ def filtered(calls: typing.Set[str]) -> typing.Callable[[], None]:
     return load
 
 
-def test_the_units_filter_lets_it_work() -> None:
+def test_server_works_under_the_units_system_call_filter() -> None:
     calls = allowed_calls()
     assert 'fdatasync' in calls and 'chown' not in calls, sorted(calls)
     if uses_asan(CORRALD):
@@ -195,8 +195,8 @@ def test_the_units_filter_lets_it_work() -> None:
             server.start()
 
 
-def test_a_pod_with_a_misspelt_number_begins_nothing() -> None:
-    """Else each of them would begin an ensemble of its own."""
+def test_pod_script_rejects_an_invalid_name_or_replica_count() -> None:
+    """Otherwise, each pod would start a separate ensemble."""
     script = os.path.join(SOURCE, 'contrib', 'kubernetes', 'corral-pod')
     with tempfile.TemporaryDirectory() as data:
         for pod, replicas, named in (('corral-0', 'three', 'REPLICAS'),

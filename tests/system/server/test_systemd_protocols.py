@@ -98,7 +98,7 @@ def line_of(process: 'subprocess.Popen[bytes]') -> str:
     return str(next_line(process, 'a line of the command').decode().strip())
 
 
-def test_guard_sends_the_notifications_as_its_own() -> None:
+def test_guard_forwards_notifications_with_its_own_pid() -> None:
     command = '''import os, socket, sys
 assert "WATCHDOG_PID" not in os.environ and os.environ["WATCHDOG_USEC"]
 out = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
@@ -188,7 +188,7 @@ def test_second_signal_does_not_duplicate_sigterm() -> None:
                 equal(main.communicate(timeout=60)[0], b'')
 
 
-def test_death_by_sigterm_is_reported_as_such() -> None:
+def test_wrappers_propagate_death_by_sigterm_inside_a_unit() -> None:
     """systemd counts exit status 143 as a failure, and SIGTERM as a stop."""
     with CorralServer() as server:
         for wrapper in 'guard', 'lock':

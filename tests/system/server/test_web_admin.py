@@ -1,6 +1,6 @@
-"""HTTP of corrald: /commands as ZooKeeper has them, health, metrics. Where
-Apache ZooKeeper is installed with what its AdminServer needs, the fields of
-each command are compared with what it answers."""
+"""Tests corrald's HTTP endpoints: ZooKeeper's /commands, the health checks and
+the metrics. If Apache ZooKeeper and the dependencies of its AdminServer are
+installed, the fields of each command are compared with Apache's."""
 
 import http.client
 import json
@@ -26,15 +26,15 @@ from harness.programs import CORRAL
 from harness.server_process import free_port
 
 WORDS = '4lw.commands.whitelist=*\n'
-# What only Apache's process has, and what its answer holds by accident: the
-# state of a Java object.
+# Matches the fields that are specific to Apache's process, or that its replies
+# contain by accident because they are the state of a Java object.
 NOT_OURS = re.compile(
     r'environment\.(java|jvm|os|user|zookeeper|host)\.|system_properties\.|'
     r'monitor\.|.*reachable|.*wildcard_addresses')
 
 
 def fields(value: Any, path: str) -> Iterator[str]:
-    """Names of all fields below, those of maps by ids and paths as *."""
+    """Yields the names of all nested fields. IDs and paths appear as *."""
     if isinstance(value, dict):
         for key, item in value.items():
             name = '*' if re.fullmatch(r'\d+|/.*', key) else key
@@ -65,13 +65,13 @@ def all_fields(port: int) -> Set[str]:
 def with_clients(hosts: str, port: int) -> Set[str]:
     with Kazoo(hosts, timeout=20) as client:
         client.create('/a', b'', ephemeral=True)
-        for _ in range(130):  # for a digest
+        for _ in range(130):  # enough writes to produce a digest
             client.set('/a', b'')
         client.get('/a', watch=lambda event: None)
         return all_fields(port)
 
 
-def test_fields_are_apaches() -> None:
+def test_commands_return_the_fields_that_apache_returns() -> None:
     apache_server.require()
     port = free_port()
     with apache_server.ApacheServer(config=(
@@ -90,7 +90,7 @@ def test_fields_are_apaches() -> None:
         assert name in ours and name in theirs, name
 
 
-def test_commands_that_change_something() -> None:
+def test_shed_connections_needs_an_admin_and_stmk_sets_the_mask() -> None:
     with CorralServer(ADMIN + WORDS +
                       'administrators=ip:127.0.0.1\n') as server:
         port = server.http_port()
@@ -122,8 +122,9 @@ def test_commands_that_change_something() -> None:
         client.disconnect()
 
 
-def test_pages_of_other_sites_change_nothing() -> None:
-    """By GET, as an image's address; a link that somebody follows may."""
+def test_cross_site_requests_cannot_change_state() -> None:
+    """Another site can send a GET through an image's URL. A link that the user
+    opens directly is allowed."""
     changes = ('stat_reset', 'crst', 'orst', 'stmk?traceMask=7')
     with CorralServer(ADMIN + WORDS) as server:
         port = server.http_port()
@@ -165,7 +166,7 @@ def ask_tls(port: int, authority: Authority,
         connection.close()
 
 
-def test_tls() -> None:
+def test_https_supports_client_certificates_and_reloading() -> None:
     with tempfile.TemporaryDirectory() as directory:
         authority = Authority(directory)
         alice = authority.issue('alice')
@@ -197,7 +198,7 @@ def test_tls() -> None:
                     pass
 
 
-def test_taken_port_is_no_reason_not_to_serve() -> None:
+def test_server_starts_even_if_the_admin_port_is_in_use() -> None:
     with socket.socket() as taken:
         taken.bind(('127.0.0.1', 0))
         taken.listen()
@@ -209,7 +210,7 @@ def test_taken_port_is_no_reason_not_to_serve() -> None:
             assert len(server.stdout_lines) == 1
 
 
-def test_dump_for_a_slow_reader_is_whole() -> None:
+def test_slow_reader_receives_a_complete_watch_dump() -> None:
     count = 8000
     name = 'x' * 1000
     with CorralServer(ADMIN + 'jute.maxbuffer=16777216\n') as server, \
@@ -228,8 +229,8 @@ def test_dump_for_a_slow_reader_is_whole() -> None:
         answers = []
         thread = threading.Thread(daemon=True, target=lambda: answers.append(
             ask(port, '/commands/wchp')))
-        thread.start()  # waits for the one before
-        client.set('/', b'')  # requests go on beside both
+        thread.start()  # This request waits for the previous one.
+        client.set('/', b'')  # Other requests are served in the meantime.
         paths = json.loads(slow.getresponse().read())['path_to_session_ids']
         assert len(paths) == count
         thread.join(60)
@@ -249,7 +250,7 @@ def check_metrics(text: str) -> None:
 
 
 class SecureServer(CorralServer):
-    """Without a plain port."""
+    """A server without a plaintext client port."""
 
     def command(self) -> List[str]:
         command: List[str] = super().command()
@@ -260,7 +261,7 @@ class SecureServer(CorralServer):
         return command
 
 
-def test_how_servers_are_that_speak_tls_alone() -> None:
+def test_http_api_works_on_a_server_with_only_a_tls_port() -> None:
     with tempfile.TemporaryDirectory() as directory:
         authority = Authority(directory)
         store = os.path.join(directory, 'server.p12')
@@ -289,7 +290,7 @@ def corral_status(hosts: str) -> Tuple[int, Dict[str, Any]]:
     return done.returncode, json.loads(done.stdout)
 
 
-def test_pages_and_status_of_an_ensemble() -> None:
+def test_endpoints_and_status_track_the_loss_of_a_quorum() -> None:
     with Ensemble(3, config=ADMIN) as ensemble:
         ensemble.start()
         leader = ensemble.leader()
@@ -321,7 +322,8 @@ def test_pages_and_status_of_an_ensemble() -> None:
         assert status == 1 and told['serves'] and not told['whole'], told
         assert sorted(s['role'] or '-' for s in told['servers']) == \
             ['-', 'follower', 'leader'], told
-        # Alone it knows how many others there are, but not where.
+        # A single follower knows the number of other servers, but not their
+        # addresses.
         status, told = corral_status(followers[1].hosts)
         assert (status, told['whole'], told['missing']) == (1, False, 2), told
         told = ask(ports[followers[1].id], '/v1/ensemble').json
@@ -341,7 +343,7 @@ def test_pages_and_status_of_an_ensemble() -> None:
                               timeout=60).stdout.partition('\nU')[0]
         assert len(wide.splitlines()) > 4, wide
         assert max(len(line) for line in wide.splitlines()) <= 120, wide
-        # Without a quorum it says what helps; the API does, too.
+        # Without a quorum, both the command and the API suggest a remedy.
         status, told = corral_status(hosts)
         api = ask(port, '/v1/ensemble').json
         assert status == 7, told
