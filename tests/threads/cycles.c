@@ -1,10 +1,10 @@
-/* Clients that come and go: neither memory nor descriptors may be left.
+/* Checks that opening and closing clients leaks no memory or descriptors.
  *
  *     client-cycles [COUNT [HOSTS]]
  *
- * COUNT is 2,000 when none is given; without HOSTS the server is one in this
- * process. Prints what the process holds before and after, exit status 1 when
- * that has grown. */
+ * COUNT defaults to 2,000. Without HOSTS, the program uses an in-process
+ * server. It prints its resource usage before and after, and exits with status
+ * 1 if the usage has grown. */
 #include <corral/corral.h>
 #include <dirent.h>
 #include <event2/event.h>
@@ -19,7 +19,7 @@
 #include "tests/support/fake_server.h"
 
 #define COUNT 2000
-/* Sanitizers keep what was freed, and find leaks themselves. */
+/* Sanitizers retain freed memory, and detect leaks themselves. */
 #if defined(__has_feature)
 #if __has_feature(address_sanitizer) || __has_feature(thread_sanitizer)
 #define SANITIZED
@@ -94,7 +94,7 @@ static void on_base(struct corral_options *options)
     (void)sem_destroy(&closed);
 }
 
-/* One client's life, of several kinds. */
+/* Opens and closes one client. The number selects the scenario. */
 static void cycle(const char *hosts, long number)
 {
     struct corral_options options = {
@@ -150,7 +150,7 @@ int main(int argc, char **argv)
         }
         cycle(hosts, i);
     }
-    /* The server in this process may still have its end of the last one. */
+    /* The in-process server may not have closed the last connection yet. */
     settled_ms = clock_monotonic_ms() + SETTLE_MS;
     do {
         after = held();

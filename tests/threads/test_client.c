@@ -1,9 +1,9 @@
-/* Many threads and one client, against a server in this process. A plain
- * program: Criterion cannot run under TSan.
+/* Tests one client that many threads share, against an in-process server. This
+ * is a plain program, because Criterion cannot run under TSan.
  *
- * What is claimed: whatever is asked, from whichever thread, while connections
- * break and while the client closes, is called back exactly once; watches are
- * released exactly once; closing never hangs. */
+ * The callback of every request must run exactly once, whichever thread sent
+ * the request, even while connections break or the client closes. Watches must
+ * be released exactly once, and closing must never hang. */
 #include <corral/corral.h>
 #include <pthread.h>
 #include <semaphore.h>
@@ -79,7 +79,8 @@ static struct mark *mark_of(struct job *job, int number)
     return mark;
 }
 
-/* Asks for one of several kinds; false: the client takes no more. */
+/* Sends one of several kinds of request. Returns false if the client is
+ * closing. */
 static bool ask(struct job *job, int number)
 {
     struct mark *mark = mark_of(job, number);
@@ -159,7 +160,7 @@ static void ask_from_threads(struct job *job)
     CHECK(job->asked == THREADS * EACH);
 }
 
-/* Until count is reached. */
+/* Waits until *count reaches wanted. */
 static void wait_for(const _Atomic int *count, int wanted)
 {
     int64_t until_ms = clock_monotonic_ms() + 30000;
@@ -197,7 +198,7 @@ static void every_answer_comes_once(void)
 static enum fake_does drop_sometimes(void *arg,
                                      const struct client_request *request)
 {
-    int *count = arg; /* the fake's thread alone */
+    int *count = arg; /* used only by the fake server's thread */
 
     (void)request;
     return ++*count % 997 == 0 ? FAKE_HANGS_UP : FAKE_ANSWERS;
@@ -224,7 +225,7 @@ static enum fake_does keep_silent(void *arg,
     return request->op == ZK_OP_SET_DATA ? FAKE_KEEPS_SILENT : FAKE_ANSWERS;
 }
 
-/* All sorts of ends: answered until then, outstanding, never sent. */
+/* Closes the client with answered, outstanding and unsent requests. */
 static void also_when_the_client_closes(void)
 {
     struct fake_hooks hooks = {.asked = keep_silent};
@@ -354,7 +355,7 @@ static void *listen_and_wait(void *arg)
                   CORRAL_OK);
         }
         corral_unlisten(job->client, listener);
-        /* Nobody writes to it any more. */
+        /* The listener can no longer write to the counter. */
         mem_free(count);
     }
     return NULL;

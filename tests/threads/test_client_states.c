@@ -1,7 +1,8 @@
-/* What becomes of a session whose server hangs, refuses, lies or goes, against
- * a server in this process. A plain program: Criterion cannot run under TSan.
+/* Tests a session whose in-process server hangs, rejects requests, sends
+ * invalid replies or disappears. This is a plain program, because Criterion
+ * cannot run under TSan.
  *
- * What is claimed is the name of each function. */
+ * The name of each test function states the expected behavior. */
 #include <corral/corral.h>
 #include <event2/event.h>
 #include <pthread.h>
@@ -21,8 +22,8 @@
 
 #define TIMEOUT_MS 1200
 
-/* A suspended machine: the clock of boot time goes on, and its timers are due
- * when it wakes; everything else stands still. */
+/* Simulates a suspended machine. CLOCK_BOOTTIME advances and its timers expire
+ * on resume, while all other clocks stand still. */
 static _Atomic int slept_s, boot_timer = -1;
 
 int clock_gettime(clockid_t id, struct timespec *time)
@@ -55,10 +56,12 @@ static void suspend(int seconds)
     }
 }
 
-/* What the test tells the fake, and what it saw. */
+/* The behavior that the test requires of the fake server, and what the server
+ * observed. */
 struct play {
     _Atomic int greeting, answering; /* enum fake_does */
-    _Atomic int only_op;             /* that answering is for; 0: all */
+    /* The op that answering applies to; 0: all. */
+    _Atomic int only_op;
     _Atomic int greetings, asked[128], asked_set_watches2;
     _Atomic int set_watches_first; /* before anything but auth */
     _Atomic int64_t session;
@@ -184,7 +187,7 @@ static void a_refused_session_has_expired(void)
     struct corral_options options = {.resume = &session};
 
     begin_with(&play, &options);
-    /* Asked before or after the refusal: the same. */
+    /* The request may be made before or after the rejection. */
     int code = corral_get(play.client, "/", NULL, on_answer, &play);
 
     CHECK(corral_connect_wait(play.client, 5000) == CORRAL_SESSION_EXPIRED);
@@ -228,12 +231,12 @@ static void a_session_outlives_its_connection(void)
     CHECK(corral_add_watch_wait(play.client, "/w", CORRAL_WATCH_PERSISTENT,
                                 &watch) == CORRAL_OK);
     CHECK(corral_get_wait(play.client, "/x", &watch, NULL) == CORRAL_OK);
-    /* The connection dies of the request. */
+    /* The server closes the connection when it receives this request. */
     play.only_op = ZK_OP_SYNC;
     play.answering = FAKE_HANGS_UP;
     CHECK(corral_sync_wait(play.client, "/") == CORRAL_CONNECTION_LOSS);
-    /* What is asked now waits for the next one, and comes behind what is said
-     * again. */
+    /* This request waits for the next connection, and is sent after the
+     * credentials and watches have been restored. */
     CHECK(corral_delete_wait(play.client, "/y", -1) == CORRAL_OK);
     CHECK(play.session == session.id);
     CHECK(corral_session(play.client).id == session.id);
@@ -264,7 +267,7 @@ static void watches_are_set_again_in_pieces(void)
     fake_drop_all(play.fake);
     wait_for(&play.states[CORRAL_STATE_CONNECTED], 2);
     CHECK(corral_sync_wait(play.client, "/") == CORRAL_OK);
-    /* 400 kB of paths, at most 128 kB in each. */
+    /* The paths total 400 kB, and each request holds at most 128 kB. */
     CHECK(play.asked[ZK_OP_SET_WATCHES] >= 4);
     end(&play);
 }
@@ -282,12 +285,12 @@ static void a_silent_server_loses_the_session_in_time(void)
     begun_ms = clock_monotonic_ms();
     CHECK(corral_get(play.client, "/", NULL, on_answer, &play) == CORRAL_OK);
     wait_for(&play.states[CORRAL_STATE_LOST], 1);
-    /* The connect was answered just before. */
+    /* The server's last reply was the connect response just before. */
     CHECK(clock_monotonic_ms() - begun_ms <= TIMEOUT_MS * 2 / 3 + 200);
     CHECK(clock_monotonic_ms() - begun_ms >= TIMEOUT_MS * 2 / 3 - 100);
     CHECK(play.code == CORRAL_CONNECTION_LOSS);
     CHECK(corral_time_left_ms(play.client) == 0);
-    /* It left the server before that. */
+    /* The client disconnected before it reported LOST. */
     CHECK(play.states[CORRAL_STATE_CONNECTING] == 1);
     play.answering = FAKE_ANSWERS;
     play.greeting = FAKE_ANSWERS;
@@ -344,7 +347,7 @@ static void what_waits_for_a_server_waits_no_longer_than_the_time_out(void)
     CHECK(clock_monotonic_ms() - begun_ms >= TIMEOUT_MS - 50);
     CHECK(corral_add_auth_wait(play.client, "digest", "secret", 6) ==
           CORRAL_CONNECTION_LOSS);
-    /* Kept all the same. */
+    /* The client keeps the credentials despite the error. */
     play.greeting = FAKE_ANSWERS;
     CHECK(corral_sync_wait(play.client, "/") == CORRAL_OK);
     CHECK(play.asked[ZK_OP_AUTH] == 1);
@@ -362,7 +365,7 @@ static void failing_fast_does_not_wait(void)
     end(&play);
 }
 
-/* ---- lies ---------------------------------------------------------------- */
+/* ---- invalid replies ----------------------------------------------------- */
 
 static void a_lie_costs_the_connection(enum fake_does lie, const char *reason)
 {
@@ -439,7 +442,7 @@ static void too_much_outstanding_is_busy(void)
     wait_for(&play.answers, 10);
     CHECK(play.code == CORRAL_CONNECTION_LOSS);
     play.answering = FAKE_ANSWERS;
-    /* All places are free again, those of credentials, too. */
+    /* All request slots are free again, and auth requests release theirs. */
     for (int i = 0; i < 20; i++) {
         CHECK(corral_add_auth_wait(play.client, "digest", "secret", 6) ==
               CORRAL_OK);
@@ -468,7 +471,7 @@ static void a_read_only_server_is_taken_only_when_asked_for(void)
     CHECK(corral_state(play.client) == CORRAL_STATE_READ_ONLY);
     CHECK(play.read_only == 1);
     CHECK(corral_time_left_ms(play.client) == 0);
-    /* Its session is nobody else's: the next server gives a new one. */
+    /* No other server knows this session, so the client requests a new one. */
     play.greeting = FAKE_ANSWERS;
     fake_drop_all(play.fake);
     wait_for(&play.states[CORRAL_STATE_CONNECTED], 1);
@@ -517,7 +520,7 @@ static void it_is_left_for_one_that_takes_writes(void)
     fake_stop(writable);
 }
 
-/* ---- who removes a watch ------------------------------------------------- */
+/* ---- removing watches ---------------------------------------------------- */
 
 static void the_servers_watch_stays_while_others_need_it(void)
 {
@@ -528,7 +531,7 @@ static void the_servers_watch_stays_while_others_need_it(void)
     begin(&play);
     memset(&other, 0, sizeof(other));
     CHECK(corral_get_wait(play.client, "/a", &mine, NULL) == CORRAL_OK);
-    /* One that has no answer yet needs it as well. */
+    /* A request that has no reply yet also needs the server's watch. */
     play.only_op = ZK_OP_GET_DATA;
     CHECK(corral_get(play.client, "/a", &theirs, NULL, NULL) == CORRAL_OK);
     CHECK(corral_remove_watches_wait(play.client, "/a", CORRAL_WATCHES_DATA,

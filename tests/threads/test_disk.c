@@ -1,13 +1,13 @@
-/* The disk thread under the thread sanitizer, over a store that only writes
- * down what it is asked. A plain program: Criterion cannot run under TSan.
+/* Tests the disk thread under TSan, with a store that only records its calls.
+ * This is a plain program, because Criterion cannot run under TSan.
  *
- * What is claimed: answers come in order and once each; everything queued goes
- * as one batch; the log lane goes first, a slow op waits 50 ms at most, and one
- * of the checkpoint runs beside the log, which does not wait for it; a fence
- * waits for both lanes and holds both; an idle disk is told so; damage is
- * marked behind all else; a failed write ends the process before anything else
- * is answered; a deferred append does not wake the event loop.
- */
+ * Results arrive in order and exactly once. All queued appends form one batch.
+ * The log queue has priority, but a slow operation waits at most 50 ms. A
+ * checkpoint operation runs concurrently with the log and does not delay it. A
+ * barrier waits for both queues and blocks both. Idle tasks run when the disk
+ * is idle. Corruption is marked after all other operations. A failed write
+ * terminates the process before any other result is delivered. A deferred
+ * append does not wake the event loop. */
 #include <event2/event.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -27,21 +27,21 @@
 struct call {
     enum store_op_type type;
     uint64_t seq;
-    size_t batch; /* of how many it was one */
+    size_t batch; /* the size of the call's batch */
 };
 
 struct store {
     pthread_mutex_t mutex;
     pthread_cond_t go;
-    bool held;        /* store_run() waits inside */
-    bool inside;      /* it does */
-    bool beside_held; /* store_run_checkpoint() waits inside */
-    bool beside;      /* it does */
+    bool held;        /* store_run() must block */
+    bool inside;      /* store_run() is running */
+    bool beside_held; /* store_run_checkpoint() must block */
+    bool beside;      /* a checkpoint operation is running */
     uint64_t fail_seq;
     struct call calls[100000];
     size_t count;
     size_t idles, tidied;
-    size_t marked_behind; /* so many calls; 0: not */
+    size_t marked_behind; /* calls before the corruption mark; 0: no mark */
 };
 
 static void write_down(struct store *store, const struct store_op *ops,
@@ -59,7 +59,7 @@ static void write_down(struct store *store, const struct store_op *ops,
         if (ops[i].type == STORE_READ_SNAP) {
             results[i].payload = blob_copy(SLICE_LITERAL("chunk"));
         }
-        if (ops[i].payload != NULL) { /* the bytes may be read over here */
+        if (ops[i].payload != NULL) { /* This thread may read the payload. */
             CHECK(blob_bytes(ops[i].payload).len == 3);
         }
     }
@@ -115,7 +115,7 @@ int store_run_idle_tasks(struct store *store)
     return 0;
 }
 
-/* Also under load, but never while an op runs beside. */
+/* Runs even under load, but never during a checkpoint operation. */
 int store_do_maintenance(struct store *store)
 {
     CHECK(pthread_mutex_lock(&store->mutex) == 0);
@@ -208,7 +208,7 @@ struct rig {
     struct store *store;
     struct disk *disk;
     size_t answers;
-    uint64_t log_seq, slow_seq; /* of the last answer of each lane */
+    uint64_t log_seq, slow_seq; /* of the last result from each queue */
 };
 
 static bool is_log(enum store_op_type type)
@@ -225,7 +225,7 @@ static void on_done(void *arg, struct store_result *results, size_t count)
         uint64_t *last =
             is_log(results[i].type) ? &rig->log_seq : &rig->slow_seq;
 
-        /* An append stands for those before it. */
+        /* The result of an append also covers the earlier appends. */
         CHECK(results[i].seq == *last + 1 ||
               (results[i].type == STORE_APPEND && results[i].seq > *last));
         rig->answers += results[i].seq - *last;
@@ -257,7 +257,7 @@ static void submit(struct rig *rig, enum store_op_type type, uint64_t seq)
     disk_submit(rig->disk, &op, 1);
 }
 
-/* One round of the loop. */
+/* Runs one iteration of the event loop. */
 static void run_round(struct rig *rig)
 {
     bool sleeps = disk_prepare_loop_sleep(rig->disk, false);
@@ -281,7 +281,7 @@ static void run_until(struct rig *rig, size_t answers)
     CHECK(disk_queued(rig->disk) == 0);
 }
 
-/* ---- the claims ---- */
+/* ---- the tests ---- */
 
 static void answers_come_in_order_under_load(void)
 {
@@ -351,8 +351,8 @@ static void the_log_goes_before_the_slow_lane(void)
     rig_finish(&rig);
 }
 
-/* The checkpoint may take as long as it likes; what is asked of it goes in
- * order, and a fence waits for it. */
+/* A checkpoint may take arbitrarily long. Checkpoint operations run in order,
+ * and a barrier waits for them. */
 static void the_log_does_not_wait_for_the_checkpoint(void)
 {
     struct rig rig;
@@ -384,7 +384,7 @@ static void the_log_does_not_wait_for_the_checkpoint(void)
     rig_finish(&rig);
 }
 
-/* Each answer brings the next append, so that the log lane is never empty. */
+/* Each result triggers the next append, so the log queue is never empty. */
 static void a_slow_op_is_not_starved(void)
 {
     struct rig rig;
@@ -412,8 +412,8 @@ static void a_fence_waits_for_both_lanes_and_holds_both(void)
 {
     static const enum store_op_type expected[] = {
         STORE_APPEND, /* held */
-        STORE_APPEND, /* before the fence: the log first */
-        STORE_PURGE,  /* then the slow lane */
+        STORE_APPEND, /* before the barrier: the log queue first */
+        STORE_PURGE,  /* then the slow queue */
         STORE_TRUNCATE,   STORE_APPEND, STORE_PURGE,
         STORE_SNAP_BEGIN, STORE_APPEND, STORE_READ_LOG};
     struct rig rig;
@@ -530,7 +530,7 @@ static void a_failed_write_ends_the_process(void)
         run_until(&rig, 1);
         submit(&rig, STORE_APPEND, 2);
         run_until(&rig, 2);
-        _exit(77); /* it was answered */
+        _exit(77); /* The failed write returned a result. */
     }
     CHECK(waitpid(child, &status, 0) == child);
     CHECK(WIFEXITED(status));

@@ -1,12 +1,13 @@
-/* Messages between threads. A plain program: Criterion cannot run under TSan.
+/* Tests the passing of messages between threads. This is a plain program,
+ * because Criterion cannot run under TSan.
  *
- * Of a channel: messages arrive once, in their order, with their bytes; the
- * bytes stay as they are until the batch is given back, and are used again
- * then; channel_full() stops a sender with too many bytes in flight, which
- * wakes up when some are back.
+ * A channel delivers messages exactly once, in order and with their bytes. The
+ * bytes stay unchanged until the batch is returned, and are then reused.
+ * channel_full() stops a sender that has too many bytes in flight, and the
+ * sender wakes up when some of them are returned.
  *
- * Of a mailbox: the messages of each sender arrive once and in their order, and
- * the receiver sleeps only while there are none. */
+ * A mailbox delivers the messages of each sender exactly once and in order, and
+ * the receiver sleeps only while the mailbox is empty. */
 #include <poll.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -30,11 +31,11 @@ static void sleep_until_woken(int fd)
     struct pollfd woken = {.fd = fd, .events = POLLIN};
     uint64_t times;
 
-    CHECK(poll(&woken, 1, 60000) == 1); /* else nobody wakes us */
+    CHECK(poll(&woken, 1, 60000) == 1); /* A timeout means a lost wake-up. */
     CHECK(read(fd, &times, sizeof(times)) == sizeof(times));
 }
 
-/* Of the message with this number. */
+/* Returns the size of the message with this number. */
 static size_t size_of(unsigned number)
 {
     return 1 + number * 7 % 300;
@@ -162,7 +163,7 @@ int main(void)
     CHECK(pthread_join(receiver, NULL) == 0);
     channel_reclaim(&channel);
     CHECK(channel.in_flight == 0);
-    CHECK(free_blocks < 1000); /* of some 6,000 that were written on */
+    CHECK(free_blocks < 1000); /* About 6,000 blocks were filled. */
     channel_deinit(&channel);
     message_blocks_free(&free_list);
     (void)close(to_receiver);

@@ -1,8 +1,9 @@
-/* The thread that checks logins, under the thread sanitizer. A plain program:
- * Criterion cannot run under TSan.
+/* Tests the SASL authentication thread under TSan. This is a plain program,
+ * because Criterion cannot run under TSan.
  *
- * What is claimed: many clients log in at once and each gets its own answers;
- * who hangs up is forgotten; an end in the midst of it loses no memory. */
+ * Many clients authenticate concurrently, and each must receive its own
+ * replies. The state of a client that disconnects must be discarded, and
+ * stopping the thread during authentication must not leak memory. */
 #include <event2/event.h>
 #include <gsasl.h>
 #include <stdio.h>
@@ -72,7 +73,7 @@ void loop_input(struct loop *loop, struct replica_input *input)
 
     CHECK(input->type == REPLICA_AUTHENTICATED);
     if (client->state == GONE) {
-        return; /* the answer was on its way */
+        return; /* The reply was already in flight. */
     }
     CHECK(client->state == WAITS);
     switch (input->authenticated.outcome) {
@@ -102,7 +103,7 @@ void loop_client_address(const struct loop *loop, uint64_t conn_id, char *text,
 
 /* ---- the test ---- */
 
-/* until: so many have an outcome. */
+/* Authenticates the clients, and stops when until of them have finished. */
 static void log_in(Gsasl *gsasl, int until)
 {
     static struct loop loop;

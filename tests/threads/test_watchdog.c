@@ -29,7 +29,7 @@
 
 static struct budget loop_work;
 static atomic_bool disk_busy;
-static atomic_int disk_tid; /* of the thread that plays it */
+static atomic_int disk_tid; /* of the simulated disk thread */
 
 void disk_get_progress(struct disk *disk, enum disk_thread thread,
                        struct disk_progress *pulse)
@@ -46,7 +46,7 @@ static void rest(void)
     (void)nanosleep(&some, NULL);
 }
 
-/* The loop moves on for so long. */
+/* Reports progress of the event loop for ms milliseconds. */
 static void run_loop(struct watchdog *watchdog, int64_t ms)
 {
     int64_t until_ms = clock_monotonic_ms() + ms;
@@ -59,14 +59,16 @@ static void run_loop(struct watchdog *watchdog, int64_t ms)
 
 static struct watchdog *start(bool fatal)
 {
-    /* Never looked into: disk_get_progress() is ours. */
+    /* The pointer is never dereferenced, because disk_get_progress() is a
+     * stub. */
     static char disk;
 
     return watchdog_start((struct disk *)(void *)&disk, &loop_work, LIMIT_MS,
                           fatal);
 }
 
-/* The signal that ended a child which did this; 0: it went on. */
+/* Runs what() in a child process. Returns the signal that killed the child, or
+ * 0 if the child exited normally. */
 static int ended_by(void (*what)(void))
 {
     int status;
@@ -158,7 +160,7 @@ static void begin(void *(*work)(void *), pthread_t *thread)
     disk_busy = true;
 }
 
-/* What other threads write, such as the log, does not excuse it. */
+/* Writes by other threads, such as the log's, must not count as progress. */
 static void hang_on_the_disk(void)
 {
     struct watchdog *watchdog;
@@ -234,8 +236,8 @@ static void a_stopped_process_does_not_hang(void)
         struct watchdog *watchdog = start(true);
 
         run_loop(watchdog, LIMIT_MS / 2);
-        /* It stands still when it is stopped, and is seen to before and
-         * after. */
+        /* Make no progress just before and after the stop, so that the watchdog
+         * observes an idle loop on both sides of it. */
         for (int i = 0; i < 24; i++) {
             rest();
             CHECK(i != 12 || write(started[1], &byte, 1) == 1);
