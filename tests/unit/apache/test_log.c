@@ -1,4 +1,4 @@
-/* Log files: whole, torn, damaged. */
+/* Tests the reading of complete, torn and corrupt ZooKeeper log files. */
 #include <criterion/criterion.h>
 
 #include "base/err.h"
@@ -55,7 +55,7 @@ static struct outcome read_log(struct slice bytes, size_t piece)
     return out;
 }
 
-Test(apache_log, a_whole_log_may_be_padded)
+Test(apache_log, complete_log_is_read_with_or_without_padding)
 {
     struct buf file = {0};
     uint64_t end;
@@ -76,7 +76,7 @@ Test(apache_log, a_whole_log_may_be_padded)
     buf_deinit(&file);
 }
 
-Test(apache_log, a_cut_last_record_is_a_torn_tail)
+Test(apache_log, truncated_last_record_is_reported_as_a_torn_write)
 {
     struct buf file = {0};
     struct outcome whole, out;
@@ -93,7 +93,7 @@ Test(apache_log, a_cut_last_record_is_a_torn_tail)
         cr_assert_eq(out.offset, last);
     }
     cr_assert_eq(out.end, APACHE_LOG_TORN);
-    /* The same in a file that was padded before. */
+    /* A torn record in a preallocated file has the same result. */
     memset(file.data + last + 40, 0, file.len - last - 40);
     memset(buf_extend(&file, PADDING), 0, PADDING);
     out = read_log(buf_bytes(&file), 64);
@@ -103,7 +103,7 @@ Test(apache_log, a_cut_last_record_is_a_torn_tail)
     buf_deinit(&file);
 }
 
-Test(apache_log, damage_before_whole_records_is_named)
+Test(apache_log, corruption_before_the_last_record_is_an_error)
 {
     struct buf file = {0};
     size_t last;
@@ -117,7 +117,7 @@ Test(apache_log, damage_before_whole_records_is_named)
         out = read_log(buf_bytes(&file), 1000);
         file.data[i] ^= 0x10;
         if (i >= 8 && i < HEADER_SIZE) {
-            continue; /* the database's id, which nobody uses */
+            continue; /* The database ID is unused. */
         }
         cr_assert_eq(out.err, ERR_MALFORMED, "byte %zu", i);
         cr_assert_leq(out.error.offset, i);
@@ -125,7 +125,7 @@ Test(apache_log, damage_before_whole_records_is_named)
     buf_deinit(&file);
 }
 
-Test(apache_log, an_empty_file_was_about_to_be_written)
+Test(apache_log, empty_file_is_a_complete_log_without_records)
 {
     struct outcome out = read_log((struct slice){0}, 1);
 

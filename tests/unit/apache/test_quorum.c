@@ -1,4 +1,5 @@
-/* Packets between ZooKeeper's servers: whole, in pieces, broken. */
+/* Tests the decoding of complete, partial and malformed packets of ZooKeeper's
+ * quorum protocol. */
 #include <criterion/criterion.h>
 
 #include "base/bytes.h"
@@ -23,7 +24,7 @@ static void is_same(const struct quorum_packet *got,
     cr_assert_eq(slice_is_absent(got->data), slice_is_absent(wanted->data));
 }
 
-Test(quorum, packets_follow_one_another)
+Test(quorum, consecutive_packets_round_trip)
 {
     struct buf bytes = {0};
     struct slice left;
@@ -41,7 +42,7 @@ Test(quorum, packets_follow_one_another)
     buf_deinit(&bytes);
 }
 
-Test(quorum, a_packet_that_is_not_whole_is_left)
+Test(quorum, incomplete_packet_is_not_consumed)
 {
     struct buf bytes = {0};
     struct quorum_packet packet;
@@ -57,8 +58,8 @@ Test(quorum, a_packet_that_is_not_whole_is_left)
     buf_deinit(&bytes);
 }
 
-/* Of a client's request, which an observer gets from nobody. */
-Test(quorum, ids_are_skipped)
+/* Only client requests carry auth IDs, and an observer never receives those. */
+Test(quorum, auth_ids_in_a_packet_are_skipped)
 {
     static const uint8_t ids[] = {0, 0, 0, 1, 0,   0,   0,   2,   'i', 'p',
                                   0, 0, 0, 3, ':', ':', '1', 'x', 'x'};
@@ -100,7 +101,7 @@ Test(quorum, impossible_lengths_are_refused)
     cr_assert_eq(with_number(COUNT_AT, 1U << 20), ERR_MALFORMED);
 }
 
-Test(quorum, an_observer_knows_no_configuration)
+Test(quorum, learner_info_has_config_version_zero)
 {
     struct buf info = {0};
 
@@ -112,7 +113,7 @@ Test(quorum, an_observer_knows_no_configuration)
     buf_deinit(&info);
 }
 
-Test(quorum, tokens_of_sasl_are_whole_or_left)
+Test(quorum, sasl_token_is_decoded_only_if_complete_and_valid)
 {
     struct buf bytes = {0};
     struct slice part, token;
@@ -129,7 +130,7 @@ Test(quorum, tokens_of_sasl_are_whole_or_left)
     cr_assert_eq(status, QUORUM_AUTH_DONE);
     cr_assert(slice_equal_text(token, "a token"));
     cr_assert_eq(part.len, 0);
-    bytes.data[0]++; /* what a server says that wants none */
+    bytes.data[0]++; /* as if the server did not use SASL */
     part = buf_bytes(&bytes);
     cr_assert_eq(quorum_auth_decode(&part, &status, &token), ERR_MALFORMED);
     buf_deinit(&bytes);

@@ -1,4 +1,5 @@
-/* Snapshots are read in pieces of any size, and what we write can be read. */
+/* Tests that ZooKeeper snapshots written by Corral can be read back, in chunks
+ * of any size. */
 #include <criterion/criterion.h>
 
 #include "base/err.h"
@@ -90,8 +91,8 @@ static void check_item(const struct apache_item *item, size_t i)
     cr_assert(slice_equal(item->node.acl->id.id, record.acl->id.id));
 }
 
-/* Feeds pieces of so many bytes; returns the number of items before the end, or
- * the error. */
+/* Feeds the bytes in chunks of the given size. Returns the number of items
+ * before the end, or the error. */
 static int read_all(struct apache_snapshot *snapshot, struct slice bytes,
                     size_t piece, struct apache_item *last,
                     struct apache_error *error)
@@ -131,7 +132,7 @@ static int read_file(struct slice bytes, size_t piece, struct apache_item *last,
     return items;
 }
 
-Test(apache_snapshot, what_is_written_is_read_in_pieces_of_any_size)
+Test(apache_snapshot, snapshot_round_trips_in_chunks_of_any_size)
 {
     struct apache_error error = {0};
     struct apache_item last;
@@ -146,7 +147,7 @@ Test(apache_snapshot, what_is_written_is_read_in_pieces_of_any_size)
     buf_deinit(&file);
 }
 
-Test(apache_snapshot, each_flipped_or_missing_byte_is_found)
+Test(apache_snapshot, any_bit_flip_or_truncation_is_detected)
 {
     struct apache_error error = {0};
     struct apache_snapshot *snapshot;
@@ -173,7 +174,7 @@ Test(apache_snapshot, each_flipped_or_missing_byte_is_found)
     buf_deinit(&file);
 }
 
-/* Appends a record and the seal that ZooKeeper puts behind it. */
+/* Appends a record and the seal that ZooKeeper writes after it. */
 static void put_sealed(struct buf *file, struct slice bytes)
 {
     struct buf record = {0};
@@ -185,7 +186,7 @@ static void put_sealed(struct buf *file, struct slice bytes)
     buf_deinit(&record);
 }
 
-Test(apache_snapshot, digest_and_zxid_may_follow)
+Test(apache_snapshot, optional_digest_and_zxid_trailers_are_read)
 {
     struct apache_error error = {0};
     struct apache_item last;
@@ -210,7 +211,7 @@ Test(apache_snapshot, digest_and_zxid_may_follow)
     buf_deinit(&zxid);
 }
 
-Test(apache_snapshot, a_leaders_copy_ends_with_its_signature)
+Test(apache_snapshot, snapshot_from_a_leader_ends_at_its_signature)
 {
     enum { HEADER = 16, SEAL = 13 };
     struct apache_error error = {0};

@@ -1,4 +1,4 @@
-/* Transactions of Apache's ZooKeeper become ours. */
+/* Tests the conversion of ZooKeeper's transactions to Corral's. */
 #include <criterion/criterion.h>
 
 #include "base/err.h"
@@ -50,7 +50,7 @@ static void refuse(const char *why)
 
 TestSuite(apache_txn, .init = begin, .fini = end);
 
-Test(apache_txn, creates_have_all_kinds_of_owners)
+Test(apache_txn, creates_decode_to_the_right_ephemeral_owner)
 {
     static const uint64_t owners[] = {0, 0, 7, ZK_OWNER_CONTAINER,
                                       UINT64_C(0xff00000000001388)};
@@ -74,7 +74,7 @@ Test(apache_txn, creates_have_all_kinds_of_owners)
     cr_assert_eq(txn.digest_version, 0);
 }
 
-Test(apache_txn, changes_keep_their_versions)
+Test(apache_txn, deletes_and_updates_decode_with_their_versions)
 {
     decode_sample(5);
     cr_assert_eq(txn.txn.op, ZK_OP_DELETE);
@@ -94,7 +94,7 @@ Test(apache_txn, changes_keep_their_versions)
     cr_assert(slice_equal_text(txn.txn.set_acl.acl->id.id, "me"));
 }
 
-Test(apache_txn, sessions_have_javas_passwords)
+Test(apache_txn, session_passwords_match_those_of_zookeeper)
 {
     /* new Random(0x100000000000001L ^ 0xB3415C00L).nextBytes() */
     static const uint8_t password[16] = {0x05, 0x4c, 0xc7, 0x4a, 0x37, 0x32,
@@ -111,7 +111,7 @@ Test(apache_txn, sessions_have_javas_passwords)
     cr_assert_arr_eq(made, txn.txn.create_session.password, sizeof(made));
 }
 
-Test(apache_txn, a_closed_session_names_its_ephemerals_from_3_6_on)
+Test(apache_txn, close_session_decodes_with_or_without_ephemeral_paths)
 {
     decode_sample(11);
     cr_assert_eq(txn.txn.op, ZK_OP_CLOSE_SESSION);
@@ -121,7 +121,7 @@ Test(apache_txn, a_closed_session_names_its_ephemerals_from_3_6_on)
     cr_assert_eq(txn.paths_count, 2);
     cr_assert(slice_equal_text(txn.paths[1], "/a/e"));
     cr_assert_eq(txn.digest, 98);
-    /* A digest alone is no list of paths. */
+    /* A digest without a path list must not be mistaken for one. */
     buf_clear(&bytes);
     apache_put(&bytes, "hil", -11, INT64_C(5), 2, INT64_C(97));
     decode();
@@ -129,7 +129,7 @@ Test(apache_txn, a_closed_session_names_its_ephemerals_from_3_6_on)
     cr_assert_eq(txn.digest, 97);
 }
 
-Test(apache_txn, errors_change_nothing)
+Test(apache_txn, failed_transactions_decode_to_an_empty_multi)
 {
     decode_sample(13);
     cr_assert_eq(txn.txn.op, ZK_OP_MULTI);
@@ -142,7 +142,7 @@ Test(apache_txn, errors_change_nothing)
     cr_assert_eq(txn.txn.multi.count, 0);
 }
 
-Test(apache_txn, a_multi_has_its_parts)
+Test(apache_txn, multi_decodes_to_its_operations)
 {
     decode_sample(14);
     cr_assert_eq(txn.txn.multi.count, 3);
@@ -152,7 +152,7 @@ Test(apache_txn, a_multi_has_its_parts)
     cr_assert_eq(txn.txn.multi.ops[2].op, ZK_OP_DELETE);
 }
 
-Test(apache_txn, what_is_decoded_can_be_logged_by_us)
+Test(apache_txn, decoded_transactions_round_trip_in_corrals_format)
 {
     for (size_t i = 0; i < APACHE_SAMPLES; i++) {
         struct buf ours = {0};
@@ -166,7 +166,7 @@ Test(apache_txn, what_is_decoded_can_be_logged_by_us)
     }
 }
 
-Test(apache_txn, what_is_not_one_is_refused_with_the_reason)
+Test(apache_txn, malformed_transaction_is_rejected_with_a_reason)
 {
     apache_put(&bytes, "l", INT64_C(1));
     refuse("transaction of 8 bytes is too short to contain a header");
@@ -184,7 +184,7 @@ Test(apache_txn, what_is_not_one_is_refused_with_the_reason)
     refuse("transaction (multi) is truncated");
 }
 
-Test(apache_txn, a_cut_transaction_is_refused_or_an_older_one)
+Test(apache_txn, truncated_transactions_do_not_crash_the_decoder)
 {
     for (size_t i = 0; i < APACHE_SAMPLES; i++) {
         buf_clear(&bytes);
