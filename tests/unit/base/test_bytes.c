@@ -11,7 +11,7 @@
 #include "base/mem.h"
 #include "base/slice.h"
 
-Test(base_slice, absent_is_not_empty_but_equal_in_bytes)
+Test(base_slice, null_slice_is_distinct_from_empty_but_compares_equal)
 {
     struct slice absent = {NULL, 0};
     struct slice empty = slice_make("", 0);
@@ -21,7 +21,7 @@ Test(base_slice, absent_is_not_empty_but_equal_in_bytes)
     cr_assert(slice_equal(absent, empty));
 }
 
-Test(base_slice, blanks_around_it_can_be_left_out)
+Test(base_slice, trim_removes_surrounding_whitespace)
 {
     cr_assert(slice_equal_text(slice_trim(SLICE_LITERAL(" \ta b\r\n")), "a b"));
     cr_assert_eq(slice_trim(SLICE_LITERAL(" \n")).len, 0);
@@ -39,7 +39,7 @@ Test(base_slice, order_is_bytewise_and_shorter_first)
     cr_assert(!slice_ends_with(SLICE_LITERAL("b"), SLICE_LITERAL("/b")));
 }
 
-Test(base_bytes, big_endian_at_odd_addresses)
+Test(base_bytes, big_endian_access_works_at_unaligned_addresses)
 {
     uint8_t place[16] = {0};
 
@@ -52,7 +52,7 @@ Test(base_bytes, big_endian_at_odd_addresses)
 }
 
 /* RFC 3720, appendix B.4. */
-Test(base_crc32c, knows_the_published_vectors)
+Test(base_crc32c, matches_the_published_test_vectors)
 {
     uint8_t bytes[32];
 
@@ -66,7 +66,7 @@ Test(base_crc32c, knows_the_published_vectors)
     cr_assert_eq(crc32c(0, slice_make(bytes, 32)), 0x46dd794e);
 }
 
-Test(base_crc32c, goes_on_where_it_stopped)
+Test(base_crc32c, checksum_can_be_continued_at_any_offset)
 {
     struct slice whole = SLICE_LITERAL("a proposal and what follows it");
 
@@ -77,8 +77,8 @@ Test(base_crc32c, goes_on_where_it_stopped)
     }
 }
 
-/* Long runs are computed in another way than short pieces. */
-Test(base_crc32c, is_the_same_in_pieces_and_as_a_whole)
+/* Long inputs use a different code path than short ones. */
+Test(base_crc32c, chunked_and_one_shot_checksums_of_long_input_match)
 {
     enum { PIECES = 20, PIECE = 1001 };
     uint8_t bytes[PIECES * PIECE];
@@ -93,7 +93,7 @@ Test(base_crc32c, is_the_same_in_pieces_and_as_a_whole)
     }
 }
 
-Test(base_blob, copies_and_counts)
+Test(base_blob, blob_copies_its_data_and_is_reference_counted)
 {
     char text[] = "bytes";
     struct blob *blob = blob_copy(slice_make(text, 5));
@@ -107,7 +107,7 @@ Test(base_blob, copies_and_counts)
     blob_unref(NULL);
 }
 
-Test(base_buf, grows_and_keeps_what_is_in_it)
+Test(base_buf, buffer_keeps_its_contents_while_growing)
 {
     struct buf buf;
 
@@ -124,7 +124,7 @@ Test(base_buf, grows_and_keeps_what_is_in_it)
     cr_assert_eq(buf.capacity, 0);
 }
 
-Test(base_arena, things_are_aligned_apart_and_stay_put)
+Test(base_arena, allocations_are_aligned_disjoint_and_never_move)
 {
     struct arena *arena = arena_create(64);
     uint64_t *first = ARENA_NEW(arena, uint64_t, 4);
@@ -152,7 +152,7 @@ Test(base_arena, things_are_aligned_apart_and_stay_put)
     arena_destroy(arena);
 }
 
-Test(base_arena, reset_gives_big_chunks_back_and_works_on)
+Test(base_arena, arena_is_reusable_after_resetting_large_allocations)
 {
     struct arena *arena = arena_create(128);
 
@@ -169,8 +169,8 @@ Test(base_arena, reset_gives_big_chunks_back_and_works_on)
     arena_destroy(NULL);
 }
 
-/* ASan tells what is not freed, or freed twice. */
-Test(base_arena, memory_that_was_taken_goes_with_the_objects)
+/* ASan reports any leak or double free. */
+Test(base_arena, adopted_memory_is_freed_on_reset_and_destroy)
 {
     struct arena *arena = arena_create(16);
     uint8_t *first = mem_zalloc(1000);
@@ -199,7 +199,7 @@ Test(base_arena, released_memory_outlives_the_arena)
     mem_free(memory);
 }
 
-Test(base_arena, copies_keep_absent_absent)
+Test(base_arena, copy_preserves_null_and_empty_slices)
 {
     struct arena *arena = arena_create(16);
     struct slice absent = {NULL, 0};
@@ -210,14 +210,14 @@ Test(base_arena, copies_keep_absent_absent)
     arena_destroy(arena);
 }
 
-Test(base_err, every_code_has_its_text)
+Test(base_err, err_text_describes_known_and_unknown_codes)
 {
     cr_assert_str_eq(err_text(0), "ok");
     cr_assert_str_eq(err_text(ERR_CORRUPT), "data is corrupt");
     cr_assert_str_eq(err_text(-9999), "unknown error");
 }
 
-Test(base_mem, grow_doubles_until_it_fits)
+Test(base_mem, grow_doubles_the_capacity_until_the_items_fit)
 {
     size_t capacity = 0;
     int *items = mem_grow(NULL, &capacity, 3, sizeof(int));

@@ -20,7 +20,7 @@ Test(edit_distance, counts_a_transposition_once_on_request)
     cr_expect_eq(edit_distance("gte", "get", true), 1);
 }
 
-Test(edit_distance, limits_only_the_second_name)
+Test(edit_distance, length_limit_applies_only_to_the_second_string)
 {
     char name[EDIT_DISTANCE_LEN_MAX + 2] = "";
 

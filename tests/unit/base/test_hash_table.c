@@ -1,11 +1,11 @@
-/* The hash table of the tree and the watches. */
+/* Tests the hash table that the tree and the watches use. */
 #include <criterion/criterion.h>
 
 #include "base/hash_table.h"
 #include "base/mem.h"
 #include "base/prng.h"
 
-#define COUNT 200000 /* in more than one segment */
+#define COUNT 200000 /* enough for more than one segment */
 
 struct item {
     struct hash_link link; /* the first member */
@@ -34,8 +34,8 @@ static void teardown(void)
 
 TestSuite(znode_hash_table, .init = setup, .fini = teardown);
 
-/* Only a few buckets come or go with one element, so that no call takes long.
- */
+/* Adds or removes an item, and checks that only a few buckets are added or
+ * removed with it, so that no call takes long. */
 static void change(struct item *item)
 {
     size_t before = table.buckets_count;
@@ -75,7 +75,7 @@ static void check_all(void)
     cr_assert_eq(table.count, added);
 }
 
-Test(znode_hash_table, buckets_follow_the_elements)
+Test(znode_hash_table, table_grows_and_shrinks_incrementally)
 {
     struct prng prng;
     struct hash_link *links[100];

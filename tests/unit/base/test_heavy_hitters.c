@@ -1,4 +1,4 @@
-/* Tests of the keys that cause most of a stream, against exact counts. */
+/* Tests the tracking of a stream's most frequent keys against exact counts. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
@@ -42,7 +42,7 @@ Test(base_heavy_hitters, few_keys_are_counted_exactly)
     cr_expect(has_key(&items[0], "key-31"));
 }
 
-/* 100,000 keys; three of them cause half of the stream. */
+/* Three of the 100,000 keys account for half of the stream. */
 Test(base_heavy_hitters, the_heaviest_of_many_keys_are_found)
 {
     struct heavy_hitters hitters = {0};
@@ -75,7 +75,7 @@ Test(base_heavy_hitters, the_heaviest_of_many_keys_are_found)
     }
 }
 
-Test(base_heavy_hitters, few_large_requests_weigh_like_many_small_ones)
+Test(base_heavy_hitters, one_huge_request_outranks_many_small_ones)
 {
     struct heavy_hitters hitters = {0};
     struct heavy_hitter items[HEAVY_HITTERS_MAX];
@@ -90,7 +90,7 @@ Test(base_heavy_hitters, few_large_requests_weigh_like_many_small_ones)
     cr_expect_eq(items[0].bytes, 50000000);
 }
 
-Test(base_heavy_hitters, streams_are_added_up)
+Test(base_heavy_hitters, merge_adds_up_the_counts_of_each_key)
 {
     struct heavy_hitters a = {0}, b = {0};
     const struct heavy_hitters *const both[] = {&a, &b};
@@ -107,7 +107,7 @@ Test(base_heavy_hitters, streams_are_added_up)
     cr_assert_eq(heavy_hitters_merge(both, 0, items, 2), 0);
 }
 
-Test(base_heavy_hitters, long_keys_are_cut)
+Test(base_heavy_hitters, long_keys_are_truncated)
 {
     struct heavy_hitters hitters = {0};
     uint8_t key[HEAVY_HITTER_KEY_MAX + 10] = {0};

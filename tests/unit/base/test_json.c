@@ -1,11 +1,11 @@
-/* JSON and the text in it. */
+/* Tests the JSON writer and its escaping of strings. */
 #include <criterion/criterion.h>
 #include <math.h>
 
 #include "base/json.h"
 #include "base/utf8.h"
 
-Test(json, puts_commas_and_brackets)
+Test(json, writer_produces_compact_nested_output)
 {
     struct buf out = {0};
     struct json json = {.out = &out};
@@ -27,7 +27,7 @@ Test(json, puts_commas_and_brackets)
     buf_deinit(&out);
 }
 
-Test(json, spaced_is_as_zookeeper_writes_it)
+Test(json, pretty_output_matches_zookeepers_format)
 {
     struct buf out = {0};
     struct json json = {.out = &out, .spaced = true};
@@ -52,7 +52,7 @@ Test(json, spaced_is_as_zookeeper_writes_it)
     buf_deinit(&out);
 }
 
-Test(json, keeps_text_text)
+Test(json, strings_are_escaped_and_invalid_utf8_is_replaced)
 {
     static const struct {
         struct slice text;

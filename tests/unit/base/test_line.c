@@ -4,7 +4,7 @@
 
 #include "base/line.h"
 
-Test(base_line, pieces_stand_behind_one_another)
+Test(base_line, successive_writes_are_appended)
 {
     char text[32];
     struct line line = {.text = text, .size = sizeof(text)};
@@ -15,8 +15,8 @@ Test(base_line, pieces_stand_behind_one_another)
     cr_expect_eq(line.len, strlen(text));
 }
 
-/* As snprintf(): the caller learns how much room it takes. */
-Test(base_line, what_has_no_room_is_counted_and_not_written)
+/* As with snprintf(), the caller learns how much space the text needs. */
+Test(base_line, overflow_is_truncated_but_counted_in_the_length)
 {
     char text[8] = "xxxxxxx";
     struct line line = {.text = text, .size = 5};
@@ -29,7 +29,7 @@ Test(base_line, what_has_no_room_is_counted_and_not_written)
     cr_expect_eq(line.len, 9);
 }
 
-Test(base_line, without_room_at_all_nothing_is_touched)
+Test(base_line, zero_size_buffer_only_counts_the_length)
 {
     struct line line = {0};
 

@@ -1,4 +1,4 @@
-/* Tests of the log: which lines are left out, and how they are counted. */
+/* Tests which lines the log's rate limit suppresses, and how it counts them. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <string.h>
@@ -8,9 +8,9 @@
 
 #include "base/log.h"
 
-static time_t later_s; /* than it is */
+static time_t later_s; /* offset that is added to the real time */
 
-/* In place of the C library's, for the log. */
+/* Overrides the C library's function, so that tests can advance the clock. */
 int clock_gettime(clockid_t id, struct timespec *time)
 {
     int result = (int)syscall(SYS_clock_gettime, id, time);
@@ -50,8 +50,8 @@ static void set_up(void)
 
 TestSuite(base_log_flood, .init = set_up);
 
-/* A line that only says how many were left out is none of them. */
-Test(base_log_flood, lines_that_come_by_the_thousand_are_counted)
+/* The summary line is subtracted, because it is not one of the 3,000 lines. */
+Test(base_log_flood, excess_lines_are_suppressed_and_counted)
 {
     static const enum log_level levels[] = {LOG_ERROR, LOG_WARN, LOG_INFO};
     struct count count = {0};
@@ -69,7 +69,7 @@ Test(base_log_flood, lines_that_come_by_the_thousand_are_counted)
     cr_assert_eq(count.lines - 1 + count.suppressed, 3000);
 }
 
-Test(base_log_flood, an_event_that_goes_on_costs_ever_fewer_lines)
+Test(base_log_flood, sustained_event_is_logged_at_a_decreasing_rate)
 {
     struct count count = {0};
     size_t minute, hour;
@@ -84,12 +84,12 @@ Test(base_log_flood, an_event_that_goes_on_costs_ever_fewer_lines)
     cr_assert_leq(minute, LOG_BURST_LINES + 10);
     cr_assert_leq(hour, LOG_BURST_LINES + 10 + 3600000 / LOG_LINE_MS_MAX);
     later_s += LOG_LINE_MS_MAX / 1000;
-    log_report_suppressed(); /* it has ended */
+    log_report_suppressed(); /* The flood has ended. */
     cr_assert_eq(count.lines, hour + 1);
     cr_assert_eq(count.lines - 1 + count.suppressed, 36000);
 }
 
-Test(base_log_flood, one_event_is_no_reason_to_leave_out_another)
+Test(base_log_flood, each_event_has_its_own_rate_limit)
 {
     struct count count = {0};
 
@@ -102,7 +102,7 @@ Test(base_log_flood, one_event_is_no_reason_to_leave_out_another)
     cr_assert_eq(count.suppressed, 0);
 }
 
-Test(base_log_flood, nor_is_one_reason_for_another)
+Test(base_log_flood, each_reason_has_its_own_rate_limit)
 {
     struct count count = {0};
 
@@ -134,7 +134,7 @@ static void check_quotes(void *arg, struct slice line)
     ++*lines;
 }
 
-Test(base_log_flood, reasons_of_lines_left_out_are_whole)
+Test(base_log_flood, suppression_summaries_have_balanced_quotes)
 {
     static const char long_one[] =
         "a reason that is longer than what is kept of the names of events that "
@@ -157,7 +157,7 @@ Test(base_log_flood, reasons_of_lines_left_out_are_whole)
     cr_assert_eq(lines, 3);
 }
 
-Test(base_log_flood, at_debug_level_each_line_is_there)
+Test(base_log_flood, debug_lines_are_not_rate_limited)
 {
     struct count count = {0};
 
@@ -168,8 +168,8 @@ Test(base_log_flood, at_debug_level_each_line_is_there)
     cr_assert_eq(count.lines, 1000);
 }
 
-/* Before log_enable_rate_limit(): here a suite without it. */
-Test(base_log_start, while_a_program_starts_each_line_is_there)
+/* This suite does not call log_enable_rate_limit(). */
+Test(base_log_start, nothing_is_suppressed_until_the_limit_is_enabled)
 {
     struct count count = {0};
 
@@ -189,7 +189,7 @@ static void drop_line(void *arg, struct slice line)
     (void)line;
 }
 
-Test(base_log_flood, a_sink_is_told_to_write_what_it_kept)
+Test(base_log_flood, flush_calls_the_hook_until_the_sink_is_replaced)
 {
     bool flushed = false;
 

@@ -9,7 +9,7 @@ struct item {
     uint64_t value;
 };
 
-Test(base_map, finds_all_while_growing_and_walks_in_order)
+Test(base_map, lookups_survive_growth_and_iteration_is_in_insertion_order)
 {
     enum { COUNT = 5000 };
     struct item *items = MEM_ARRAY(struct item, COUNT);

@@ -1,4 +1,4 @@
-/* Blocks of a pool, and its regions. */
+/* Tests the pool allocator's blocks and regions. */
 #include <criterion/criterion.h>
 #include <malloc.h>
 #include <sys/mman.h>
@@ -48,8 +48,8 @@ static void drop(struct item *item)
     item->block = NULL;
 }
 
-/* Sizes from one byte to those that come from malloc(). */
-Test(base_pool, blocks_keep_what_is_in_them)
+/* The sizes range from one byte to sizes that the pool passes to malloc(). */
+Test(base_pool, blocks_keep_their_contents_under_random_use)
 {
     struct item *items = MEM_ARRAY(struct item, COUNT);
 
@@ -78,7 +78,7 @@ static size_t in_use(void)
     return info.uordblks + info.hblkhd;
 }
 
-Test(base_pool, a_region_goes_with_its_last_block)
+Test(base_pool, region_is_released_when_its_last_block_is_freed)
 {
     struct item *items = MEM_ARRAY(struct item, COUNT), last;
     size_t before = in_use();
@@ -95,8 +95,9 @@ Test(base_pool, a_region_goes_with_its_last_block)
     mem_free(items);
 }
 
-/* qemu takes the advice without following it, and with pages larger than 4 kB
- * mem_populate()'s addresses are refused. */
+/* Returns true if the system can prefault pages. QEMU accepts the advice but
+ * ignores it, and with pages larger than 4 kB, the kernel rejects the addresses
+ * that mem_populate() uses. */
 static bool system_populates(void)
 {
     void *page = mmap(NULL, 4096, PROT_READ | PROT_WRITE,
@@ -110,8 +111,8 @@ static bool system_populates(void)
     return (resident & 1) == 1 && sysconf(_SC_PAGESIZE) == 4096;
 }
 
-/* Built for a sanitizer, there are no regions, and nothing is seen here. */
-Test(base_pool, later_regions_get_their_pages_at_once)
+/* Sanitizer builds have no regions, so this test checks nothing there. */
+Test(base_pool, later_regions_are_prefaulted)
 {
     enum { SIZE = 400, PAGE = 4096, AHEAD = 512 * 1024, REGIONS = 20 };
     enum { BLOCKS = 100000 };

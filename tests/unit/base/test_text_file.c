@@ -1,4 +1,4 @@
-/* Tests of small texts as people save them. */
+/* Tests the reading of small text files in the encodings that editors use. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "base/text_file.h"
 
-/* wrong: what is said of the bytes; NULL: nothing. */
+/* Checks the decoded text. wrong is the expected error message, or NULL. */
 static void decodes(struct slice bytes, const char *text, const char *wrong)
 {
     struct buf got = {0};
@@ -22,7 +22,7 @@ static void decodes(struct slice bytes, const char *text, const char *wrong)
     buf_deinit(&got);
 }
 
-Test(base_text_file, marks_and_codings_are_no_part_of_the_text)
+Test(base_text_file, boms_are_removed_and_utf16_is_converted)
 {
     decodes(SLICE_LITERAL(""), "", NULL);
     decodes(SLICE_LITERAL("a\r\n"), "a\r\n", NULL);
@@ -41,7 +41,7 @@ Test(base_text_file, marks_and_codings_are_no_part_of_the_text)
     decodes(SLICE_LITERAL("\0a\0b"), "ab", NULL);
 }
 
-Test(base_text_file, what_is_no_text_is_said_and_where)
+Test(base_text_file, nul_bytes_and_invalid_utf16_are_reported)
 {
     decodes(SLICE_LITERAL("ab\0c"), "ab", "file contains a NUL byte");
     decodes(SLICE_LITERAL("\xff\xfe"
@@ -59,7 +59,7 @@ Test(base_text_file, what_is_no_text_is_said_and_where)
             "a", "file contains invalid UTF-16");
 }
 
-Test(base_text_file, lines_end_in_three_ways)
+Test(base_text_file, lines_may_end_in_lf_cr_or_crlf)
 {
     struct slice text = SLICE_LITERAL("a\r\n\rb \n\n\r\nc"), line;
     struct buf all = {0};
@@ -91,7 +91,7 @@ static void first_line_is(struct slice bytes, const char *wanted, int wrong)
     (void)unlink(path);
 }
 
-Test(base_text_file, a_password_keeps_all_that_can_belong_to_it)
+Test(base_text_file, first_line_is_read_verbatim_without_bom_or_newline)
 {
     static char much[70000];
 
@@ -107,7 +107,7 @@ Test(base_text_file, a_password_keeps_all_that_can_belong_to_it)
     first_line_is(slice_make(much, sizeof(much)), "", ERR_TOO_BIG);
 }
 
-Test(base_text_file, variables_come_from_files_too)
+Test(base_text_file, environment_values_lose_bom_and_trailing_newlines)
 {
     static const char *const values[][2] = {
         {"p", "p"},     {"p\n", "p"},     {"\xef\xbb\xbfp\r\n\n", "p"},

@@ -8,7 +8,7 @@
 #include "base/prng.h"
 #include "base/ring.h"
 
-Test(base_ring, order_is_kept_while_it_turns_and_grows)
+Test(base_ring, order_is_preserved_across_wraparound_and_growth)
 {
     struct ring ring;
     int in = 0;
@@ -76,7 +76,7 @@ Test(base_ring, clearing_frees_only_a_large_buffer)
     check_retained_buffer(ring_clear);
 }
 
-Test(base_list, the_body_may_remove_where_it_stands)
+Test(base_list, current_item_can_be_removed_during_iteration)
 {
     struct list head;
     struct list items[4];
@@ -99,7 +99,7 @@ Test(base_list, the_body_may_remove_where_it_stands)
     cr_assert_eq(head.next, &items[0]);
 }
 
-Test(base_histogram, bucket_ends_at_a_power_of_two_and_holds_it)
+Test(base_histogram, bucket_bounds_are_inclusive_powers_of_two)
 {
     static const struct {
         uint64_t value;
@@ -115,7 +115,7 @@ Test(base_histogram, bucket_ends_at_a_power_of_two_and_holds_it)
     }
 }
 
-Test(base_histogram, quantiles_lie_in_their_buckets_and_forget_the_past)
+Test(base_histogram, quantiles_are_estimated_for_totals_and_intervals)
 {
     struct histogram all = {0}, older, since;
 
@@ -134,7 +134,7 @@ Test(base_histogram, quantiles_lie_in_their_buckets_and_forget_the_past)
     cr_expect_eq(histogram_quantile(&since, 1), 4);
 }
 
-Test(base_prng, a_seed_fixes_the_numbers_and_bounds_hold)
+Test(base_prng, numbers_are_reproducible_bounded_and_uniform)
 {
     struct prng a;
     struct prng b;
@@ -192,7 +192,7 @@ Test(base_log, input_cannot_forge_a_line)
     cr_assert_eq(strchr(sink.text, '\n'), sink.text + sink.len - 1);
 }
 
-Test(base_log, long_lines_are_cut_and_quiet_levels_cost_nothing)
+Test(base_log, long_lines_are_truncated_and_disabled_levels_are_skipped)
 {
     struct sink sink = {0};
     struct log_line line;
