@@ -1,4 +1,4 @@
-/* A scripted server, and a client that the test drives by hand. */
+/* A scripted server, and a client that the test drives step by step. */
 #include "tests/unit/client/fake.h"
 
 #include <criterion/criterion.h>
@@ -153,7 +153,7 @@ void fake_turn(struct fake *fake, int wait_ms)
             (void)tls_flush(fake->tls);
         }
     }
-    /* One at a time. */
+    /* Accept only one connection at a time. */
     if (polled[2].revents != 0) {
         take_connection(fake);
     }
@@ -167,7 +167,7 @@ static bool next_frame(struct fake *fake, struct slice *frame)
     size_t used;
     struct slice bytes = slice_after(buf_bytes(&fake->in), fake->in_at);
 
-    /* A client of a read-only server looks for others beside it. */
+    /* A client of a read-only server uses isro to look for a writable one. */
     if (fake->in_at == 0 && slice_starts_with(bytes, SLICE_LITERAL("isro"))) {
         hang_up(fake);
         fake->accepted--;
@@ -230,7 +230,7 @@ void fake_send(struct fake *fake, const void *bytes, size_t len)
             continue;
         }
         if (errno != EAGAIN) {
-            return; /* the client has left */
+            return; /* The client has disconnected. */
         }
         cr_assert_lt(clock_monotonic_ms(), until, "the client reads nothing");
         fake_turn(fake, 10);

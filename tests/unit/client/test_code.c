@@ -6,7 +6,7 @@
 
 #include "proto/client_op.h"
 
-Test(code, every_code_has_its_name_and_text)
+Test(code, error_codes_have_names_and_descriptions)
 {
     cr_assert_str_eq(corral_code_name(CORRAL_NO_NODE), "CORRAL_NO_NODE");
     cr_assert_str_eq(corral_code_text(CORRAL_NO_NODE), "no node");
@@ -14,15 +14,15 @@ Test(code, every_code_has_its_name_and_text)
     cr_assert_str_eq(corral_code_text(CORRAL_LOST), "lost ownership");
 }
 
-Test(code, other_numbers_are_unknown)
+Test(code, undefined_codes_are_described_as_unknown)
 {
     cr_assert_str_eq(corral_code_text(1), "unknown error code");
     cr_assert_str_eq(corral_code_text(INT32_MIN), "unknown error code");
     cr_assert_str_eq(corral_code_name(-117), "unknown");
 }
 
-/* What a server says is handed on as a number: the two lists must agree. */
-Test(code, all_that_a_server_says_is_known_by_the_same_number)
+/* The client passes a server's code on unchanged, so the lists must agree. */
+Test(code, client_codes_match_the_protocols_error_codes)
 {
     static const struct {
         int ours, theirs;
@@ -45,8 +45,8 @@ Test(code, all_that_a_server_says_is_known_by_the_same_number)
 #undef X
 }
 
-/* configure.ac has the release's number, too. */
-Test(code, header_and_library_have_one_version)
+/* configure.ac also contains the version number. */
+Test(code, header_and_library_versions_match)
 {
     char text[32];
 
@@ -66,7 +66,7 @@ Test(code, states_and_events_have_texts)
     cr_assert_str_eq(corral_event_text((enum corral_event_type)77), "unknown");
 }
 
-Test(code, acls_for_all_occasions)
+Test(code, predefined_acls_have_the_expected_entries)
 {
     cr_assert_eq(corral_acl_open.count, 1);
     cr_assert_eq(corral_acl_open.items[0].perms, CORRAL_PERM_ALL);

@@ -1,4 +1,4 @@
-/* Questions about the history, and what becomes of their answers. */
+/* Tests the client's history queries and its handling of the replies. */
 #include <corral/history.h>
 #include <criterion/criterion.h>
 #include <stdio.h>
@@ -31,7 +31,8 @@ static void ask(struct fake *fake, const struct corral_history_options *options,
                  CORRAL_OK);
 }
 
-/* Returns the question, which is valid until the next one. */
+/* Answers the next query and returns it. The result is valid until the next
+ * query. */
 static struct zk_history_request answer(struct fake *fake,
                                         struct zk_history_response response)
 {
@@ -53,7 +54,7 @@ static void ends_with(struct fake *fake, struct asked *asked, int code,
     corral_page_free(asked->page);
 }
 
-Test(history, a_server_without_it_is_not_asked)
+Test(history, query_is_not_sent_to_a_server_without_history_support)
 {
     struct fake fake;
     struct asked asked;
@@ -66,7 +67,7 @@ Test(history, a_server_without_it_is_not_asked)
     fake_finish(&fake);
 }
 
-Test(history, each_connection_has_one_probe)
+Test(history, server_support_is_probed_once_per_connection)
 {
     struct fake fake;
     struct asked asked;
@@ -89,7 +90,7 @@ Test(history, each_connection_has_one_probe)
     fake_finish(&fake);
 }
 
-Test(history, busy_is_repeated_and_other_outcomes_have_their_reason)
+Test(history, busy_replies_are_retried_and_failures_have_a_reason)
 {
     const struct zk_history_response busy = {.outcome = ZK_HISTORY_BUSY,
                                              .reason = slice_from_text("late")};
@@ -114,7 +115,7 @@ Test(history, busy_is_repeated_and_other_outcomes_have_their_reason)
     fake_finish(&fake);
 }
 
-Test(history, a_page_below_a_chroot_leads_to_the_next)
+Test(history, paging_works_under_a_chroot)
 {
     const struct zk_history_entry sent = {
         .kind = ZK_HISTORY_SET,

@@ -1,4 +1,4 @@
-/* Tests of connect strings and of looking up names. */
+/* Tests the parsing of connect strings and the resolution of host names. */
 #include <criterion/criterion.h>
 
 #include <arpa/inet.h>
@@ -53,7 +53,7 @@ static void chroot_is(const char *text, const char *chroot)
     hosts_destroy(hosts);
 }
 
-Test(hosts, names_and_ports)
+Test(hosts, names_and_ports_are_parsed_with_default_port_2181)
 {
     struct hosts *hosts = parsed("a:2182,b.example,127.0.0.1:1,h:65535");
     size_t count;
@@ -68,7 +68,7 @@ Test(hosts, names_and_ports)
     hosts_destroy(hosts);
 }
 
-Test(hosts, ipv6_goes_in_brackets)
+Test(hosts, bracketed_ipv6_addresses_are_parsed)
 {
     struct hosts *hosts =
         parsed("[::1]:2182,[fe80::1%eth0],[::ffff:1.2.3.4]:9");
@@ -79,7 +79,7 @@ Test(hosts, ipv6_goes_in_brackets)
     hosts_destroy(hosts);
 }
 
-Test(hosts, blanks_and_commas_too_many_are_taken)
+Test(hosts, extra_whitespace_and_commas_are_ignored)
 {
     struct hosts *hosts = parsed(" a:1 ,, b:2 ,/x ");
     size_t count;
@@ -92,7 +92,7 @@ Test(hosts, blanks_and_commas_too_many_are_taken)
     hosts_destroy(hosts);
 }
 
-Test(hosts, chroots)
+Test(hosts, chroot_is_parsed_from_the_connect_string)
 {
     chroot_is("a:1", "");
     chroot_is("a:1/", "");
@@ -107,7 +107,7 @@ Test(hosts, chroots)
     chroot_is("a:1,b:2/app;v=2/x", "/app;v=2/x");
 }
 
-Test(hosts, mistakes_are_named)
+Test(hosts, invalid_connect_strings_are_rejected_with_a_reason)
 {
     refused("", "no servers specified");
     refused(" , ,", "no servers specified");
@@ -186,8 +186,8 @@ Test(hosts, numeric_addresses_resolve_to_themselves)
     hosts_destroy(hosts);
 }
 
-/* No network is asked: a name with an empty label is none for any resolver. */
-Test(hosts, a_name_that_is_not_there_is_an_error)
+/* Every resolver rejects an empty label without using the network. */
+Test(hosts, unresolvable_name_is_an_error)
 {
     struct host_name name = {.name = "no..name", .port = 1};
     struct host_address found;
@@ -197,7 +197,7 @@ Test(hosts, a_name_that_is_not_there_is_an_error)
     cr_assert_neq(error, 0);
 }
 
-Test(hosts, texts_of_addresses_fit_or_are_cut)
+Test(hosts, formatted_address_is_truncated_to_fit_the_buffer)
 {
     struct sockaddr_in four = {.sin_family = AF_INET, .sin_port = htons(2181)};
     struct sockaddr other = {.sa_family = AF_UNIX};

@@ -39,7 +39,7 @@ static void begin(struct hosts *hosts, uint16_t count)
     hosts_begin_round(hosts, addresses, count);
 }
 
-/* The port of the next, 0: the round is over. */
+/* Returns the port of the next address, or 0 at the end of the round. */
 static int next(struct hosts *hosts)
 {
     const struct host_address *found = hosts_next_address(hosts);
@@ -56,7 +56,7 @@ static void end_round(struct hosts *hosts)
     }
 }
 
-Test(hosts_rounds, keep_order_keeps_it)
+Test(hosts_rounds, keep_order_tries_addresses_in_the_given_order)
 {
     struct hosts *hosts = made(true, 7);
 
@@ -69,7 +69,7 @@ Test(hosts_rounds, keep_order_keeps_it)
     hosts_destroy(hosts);
 }
 
-Test(hosts_rounds, without_a_round_there_is_none)
+Test(hosts_rounds, no_address_is_returned_before_the_first_round)
 {
     struct hosts *hosts = made(false, 7);
 
@@ -78,7 +78,7 @@ Test(hosts_rounds, without_a_round_there_is_none)
     hosts_destroy(hosts);
 }
 
-Test(hosts_rounds, each_comes_once_and_doubles_are_dropped)
+Test(hosts_rounds, duplicate_addresses_are_tried_only_once)
 {
     struct hosts *hosts = made(false, 7);
     struct host_address twice[4] = {address(1), address(2), address(1),
@@ -95,7 +95,7 @@ Test(hosts_rounds, each_comes_once_and_doubles_are_dropped)
     hosts_destroy(hosts);
 }
 
-Test(hosts_rounds, every_address_is_first_for_some_client)
+Test(hosts_rounds, first_address_is_uniformly_random)
 {
     int firsts[MANY + 1] = {0};
 
@@ -113,7 +113,7 @@ Test(hosts_rounds, every_address_is_first_for_some_client)
     }
 }
 
-Test(hosts_rounds, the_one_that_was_lost_comes_last)
+Test(hosts_rounds, last_connected_server_is_tried_last)
 {
     for (uint64_t seed = 0; seed < 50; seed++) {
         struct hosts *hosts = made(false, seed);
@@ -133,7 +133,7 @@ Test(hosts_rounds, the_one_that_was_lost_comes_last)
     }
 }
 
-Test(hosts_rounds, in_a_kept_order_too)
+Test(hosts_rounds, last_connected_server_is_tried_last_with_keep_order)
 {
     struct hosts *hosts = made(true, 7);
 
@@ -147,7 +147,7 @@ Test(hosts_rounds, in_a_kept_order_too)
     hosts_destroy(hosts);
 }
 
-Test(hosts_rounds, the_lost_one_may_be_gone)
+Test(hosts_rounds, previous_server_may_be_missing_from_the_next_round)
 {
     struct hosts *hosts = made(true, 7);
 
@@ -160,7 +160,7 @@ Test(hosts_rounds, the_lost_one_may_be_gone)
     hosts_destroy(hosts);
 }
 
-Test(hosts_rounds, no_pause_before_a_whole_round_failed)
+Test(hosts_rounds, backoff_starts_only_after_every_address_has_failed)
 {
     struct hosts *hosts = made(false, 7);
 
@@ -174,7 +174,7 @@ Test(hosts_rounds, no_pause_before_a_whole_round_failed)
     hosts_destroy(hosts);
 }
 
-Test(hosts_rounds, a_round_of_nobody_is_a_failed_one)
+Test(hosts_rounds, empty_address_list_starts_the_backoff)
 {
     struct hosts *hosts = made(false, 7);
 
@@ -184,7 +184,7 @@ Test(hosts_rounds, a_round_of_nobody_is_a_failed_one)
     hosts_destroy(hosts);
 }
 
-Test(hosts_rounds, pauses_double_within_their_bounds)
+Test(hosts_rounds, backoff_doubles_up_to_the_maximum)
 {
     for (uint64_t seed = 0; seed < 100; seed++) {
         struct hosts *hosts = made(false, seed);
@@ -202,7 +202,7 @@ Test(hosts_rounds, pauses_double_within_their_bounds)
     }
 }
 
-Test(hosts_rounds, asking_twice_changes_no_pause)
+Test(hosts_rounds, polling_an_exhausted_round_keeps_the_same_backoff)
 {
     struct hosts *hosts = made(false, 7);
     int pause;
@@ -216,7 +216,7 @@ Test(hosts_rounds, asking_twice_changes_no_pause)
     hosts_destroy(hosts);
 }
 
-Test(hosts_rounds, a_success_ends_the_pauses)
+Test(hosts_rounds, successful_connection_resets_the_backoff)
 {
     struct hosts *hosts = made(false, 7);
 
@@ -234,8 +234,8 @@ Test(hosts_rounds, a_success_ends_the_pauses)
     hosts_destroy(hosts);
 }
 
-/* A thousand clients whose servers went away together. */
-Test(hosts_rounds, clients_do_not_come_back_together)
+/* Simulates 1,000 clients whose servers failed at the same time. */
+Test(hosts_rounds, jitter_spreads_out_reconnecting_clients)
 {
     int buckets[5] = {0};
 
@@ -256,7 +256,7 @@ Test(hosts_rounds, clients_do_not_come_back_together)
     }
 }
 
-Test(hosts_rounds, contains_goes_by_address_and_port)
+Test(hosts_rounds, contains_compares_only_the_address_and_port)
 {
     struct hosts *hosts = made(false, 7);
     struct host_address inside = address(2), outside = address(9);

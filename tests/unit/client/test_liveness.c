@@ -51,7 +51,7 @@ static int64_t reply_to_sync(int32_t code)
         (struct slice){NULL, 0}, 99000, &timeout_ms);
 }
 
-Test(liveness, a_confirmation_counts_from_the_sending_of_its_ping)
+Test(liveness, confirmation_is_dated_from_when_its_ping_was_sent)
 {
     cr_assert_eq(ask(1000), ZK_OP_PING);
     cr_assert_eq(liveness_due_ms(&liveness, 1000, TIMEOUT_MS), INT64_MAX);
@@ -68,7 +68,7 @@ Test(liveness, an_unrequested_confirmation_allows_for_a_fast_server_clock)
     cr_assert_eq(confirm(900000, false, 9500), 9500);
 }
 
-Test(liveness, a_ping_that_was_read_late_keeps_the_reference_point)
+Test(liveness, delayed_ping_does_not_replace_the_clock_reference)
 {
     ask(1000);
     confirm(0, true, 1010);
@@ -76,7 +76,7 @@ Test(liveness, a_ping_that_was_read_late_keeps_the_reference_point)
     cr_assert_eq(confirm(6400, true, 7500), 1000 + 6000 - 1);
 }
 
-Test(liveness, a_refusal_is_followed_by_one_sync)
+Test(liveness, refused_confirmation_falls_back_to_one_sync)
 {
     ask(1000);
     cr_assert_eq(receive(NULL, 1010), 0);
@@ -87,7 +87,7 @@ Test(liveness, a_refusal_is_followed_by_one_sync)
     cr_assert_eq(ask(4010), ZK_OP_PING);
 }
 
-Test(liveness, an_old_server_gets_only_syncs)
+Test(liveness, server_without_confirmations_is_checked_with_syncs)
 {
     ask(1000);
     liveness_on_plain_ping_reply(&liveness);

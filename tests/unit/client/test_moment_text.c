@@ -1,4 +1,4 @@
-/* Tests of moments as people write them. */
+/* Tests the parsing of points in time that users enter. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,8 +18,8 @@ static void in_berlin(void)
 
 TestSuite(client_moment, .init = in_berlin);
 
-/* The C library would take it as UTC. */
-Test(client_moment, a_zone_that_is_not_installed_gives_no_local_times)
+/* The C library would silently treat an unknown time zone as UTC. */
+Test(client_moment, local_times_are_rejected_if_the_time_zone_is_unknown)
 {
     static const char *const zones[] = {"Europe/Berln", ":Etc/GMT+99", "MEZ"};
     struct moment moment;
@@ -35,7 +35,7 @@ Test(client_moment, a_zone_that_is_not_installed_gives_no_local_times)
     cr_expect_null(parse_point_in_time("12:59", NOON, &moment));
 }
 
-Test(client_moment, times_are_read_as_people_write_them)
+Test(client_moment, relative_and_absolute_time_formats_are_parsed)
 {
     static const struct {
         const char *text;
@@ -76,7 +76,7 @@ Test(client_moment, times_are_read_as_people_write_them)
     }
 }
 
-Test(client_moment, zxids_and_words)
+Test(client_moment, zxids_and_the_keywords_now_and_start_are_parsed)
 {
     struct moment moment;
 
@@ -88,7 +88,7 @@ Test(client_moment, zxids_and_words)
     cr_assert(moment.kind == CORRAL_AT_START && moment.at == 0);
 }
 
-Test(client_moment, nothing_is_guessed)
+Test(client_moment, invalid_or_ambiguous_times_are_rejected)
 {
     static const char *const cases[][2] = {
         {"", "expected a point in time"},

@@ -1,5 +1,5 @@
-/* Names that a resolver is slow with, cannot look up, or knows no more. This
- * program has a resolver of its own for those that end with ".test". */
+/* Tests host names whose lookup is slow, fails, or stops succeeding. This
+ * program has its own resolver for names that end in ".test". */
 #include <criterion/criterion.h>
 
 #include <dlfcn.h>
@@ -22,10 +22,11 @@ static _Noreturn void wait_for_ever(void)
     }
 }
 
-/* "silent.test" is never answered; "once-N.test" is 127.0.0.1 the first time,
- * then error -N, as netdb.h has them; "never-N.test" is that error always;
- * "moves.test" is 127.0.0.1, then 127.0.0.2. None but "both.test" has an IPv6
- * address; for that of "four.test" there is no answer. */
+/* Simulates these names. A lookup of "silent.test" never returns. "once-N.test"
+ * resolves to 127.0.0.1 once, and then fails with the netdb.h error -N.
+ * "never-N.test" always fails with that error. "moves.test" resolves to
+ * 127.0.0.1 once, and then to 127.0.0.2. Only "both.test" has an IPv6 address,
+ * and the IPv6 lookup of "four.test" never returns. */
 int getaddrinfo(const char *name, const char *service,
                 const struct addrinfo *hints, struct addrinfo **found)
 {
@@ -80,7 +81,8 @@ static void up(struct fake *fake)
     fake_until(fake, CORRAL_STATE_CONNECTED);
 }
 
-/* Until the resolver was asked so often, and the client knows its answer. */
+/* Waits until the resolver has been called the given number of times, and the
+ * client has processed the result. */
 static void until_asked(struct fake *fake, int times)
 {
     int64_t until = clock_monotonic_ms() + DEADLINE_MS;
@@ -100,7 +102,7 @@ static void set_hosts(struct fake *fake, const char *name)
     cr_assert_eq(corral_set_hosts(fake->client, hosts), CORRAL_OK);
 }
 
-Test(names, a_silent_resolver_of_one_holds_up_none_of_the_others)
+Test(names, hanging_lookup_does_not_delay_other_hosts)
 {
     struct fake fake;
     int64_t began = clock_monotonic_ms();
@@ -111,7 +113,7 @@ Test(names, a_silent_resolver_of_one_holds_up_none_of_the_others)
     fake_finish(&fake);
 }
 
-Test(names, more_than_there_are_threads_take_turns)
+Test(names, more_names_than_resolver_threads_are_all_looked_up)
 {
     char format[1024] = "";
     struct fake fake;
@@ -130,7 +132,7 @@ Test(names, more_than_there_are_threads_take_turns)
     fake_finish(&fake);
 }
 
-Test(names, what_is_known_stays_while_nobody_can_be_asked)
+Test(names, cached_address_is_used_during_a_temporary_dns_failure)
 {
     struct fake fake;
     char format[64];
@@ -144,7 +146,7 @@ Test(names, what_is_known_stays_while_nobody_can_be_asked)
     fake_finish(&fake);
 }
 
-Test(names, the_address_of_a_name_that_is_no_more_is_not_dialed)
+Test(names, cached_address_is_dropped_when_the_name_no_longer_exists)
 {
     struct fake fake;
     char format[64];
@@ -156,14 +158,14 @@ Test(names, the_address_of_a_name_that_is_no_more_is_not_dialed)
     fake_hang_up(&fake);
     until_asked(&fake, 4);
     before = fake.accepted;
-    cr_assert_leq(before, 2); /* once, while the lookup was under way */
+    cr_assert_leq(before, 2); /* one reconnect during the lookup */
     until_asked(&fake, 6);
     cr_assert_eq(fake.accepted, before);
     cr_assert(fake.fd < 0 || fake.gone);
     fake_finish(&fake);
 }
 
-Test(names, who_moved_is_found_while_the_old_address_is_silent)
+Test(names, new_address_is_tried_while_the_old_one_is_unresponsive)
 {
     struct fake fake;
     struct sockaddr_in there = {.sin_family = AF_INET,
@@ -193,7 +195,7 @@ Test(names, who_moved_is_found_while_the_old_address_is_silent)
     fake_finish(&fake);
 }
 
-Test(names, an_answer_for_one_family_is_enough)
+Test(names, hanging_ipv6_lookup_does_not_block_an_ipv4_connection)
 {
     struct fake fake;
 
@@ -202,7 +204,7 @@ Test(names, an_answer_for_one_family_is_enough)
     fake_finish(&fake);
 }
 
-Test(names, a_round_without_an_address_is_an_attempt_that_failed)
+Test(names, failed_lookup_counts_as_a_failed_connection_attempt)
 {
     struct fake fake;
     struct call get = {.count = 0}, auth = {.count = 0};
@@ -225,7 +227,7 @@ Test(names, a_round_without_an_address_is_an_attempt_that_failed)
     fake_finish(&fake);
 }
 
-Test(names, a_server_is_left_only_when_it_surely_is_not_among_the_new_ones)
+Test(names, set_hosts_disconnects_only_if_the_server_is_definitely_removed)
 {
     struct fake fake;
     char name[64];
@@ -240,10 +242,10 @@ Test(names, a_server_is_left_only_when_it_surely_is_not_among_the_new_ones)
     fake_finish(&fake);
 }
 
-/* As "localhost" does, where the server has only one of its families. */
-Test(names, a_family_that_the_server_does_not_have_loses_no_request)
+/* "localhost" behaves like this if the server listens on only one family. */
+Test(names, unreachable_address_family_does_not_fail_requests)
 {
-    for (int i = 0; i < 8; i++) { /* which one comes first is drawn */
+    for (int i = 0; i < 8; i++) { /* The address order is random. */
         struct fake fake;
         struct call get = {.count = 0};
         char hosts[64];

@@ -1,4 +1,5 @@
-/* Tests of what callers get of the server's replies. */
+/* Tests the conversion of server replies to the results that callers
+ * receive. */
 #include <criterion/criterion.h>
 
 #include "client-lib/find_nodes.h"
@@ -34,7 +35,8 @@ static void stat_is_right(const struct corral_stat *seen)
     cr_assert_eq(seen->pzxid, 12);
 }
 
-/* A copy of what the reply gives: both ways of a result at once. Gives. */
+/* Converts the reply and copies the result, which tests both functions. The
+ * caller must free the copy. */
 static struct corral_result *seen(const struct client_reply *reply,
                                   size_t chroot_len)
 {
@@ -47,7 +49,7 @@ static struct corral_result *seen(const struct client_reply *reply,
     return copy;
 }
 
-Test(result, of_get)
+Test(result, get_data_result_has_the_data_and_stat)
 {
     uint8_t bytes[] = {'d', 0, 'x'};
     struct client_reply reply = {
@@ -69,7 +71,7 @@ Test(result, of_get)
     corral_result_free(result);
 }
 
-Test(result, no_data_at_all_and_none_of_it_differ)
+Test(result, null_data_and_empty_data_are_distinct)
 {
     uint8_t byte = 0;
     struct client_reply none = {.op = ZK_OP_GET_DATA};
@@ -85,7 +87,7 @@ Test(result, no_data_at_all_and_none_of_it_differ)
     corral_result_free(result);
 }
 
-Test(result, an_error_has_no_body)
+Test(result, error_result_has_only_a_code)
 {
     struct client_reply reply = {.op = ZK_OP_CREATE2, .code = ZK_NO_NODE};
     struct corral_result *result;
@@ -96,7 +98,7 @@ Test(result, an_error_has_no_body)
     cr_assert_null(result->path);
     cr_assert_null(result->stat);
     corral_result_free(result);
-    reply.code = 12345; /* a code nobody knows is handed on */
+    reply.code = 12345; /* Unknown codes are passed through. */
     result = seen(&reply, 3);
     cr_assert_eq(result->code, 12345);
     corral_result_free(result);
@@ -114,14 +116,14 @@ static void created(const char *path, size_t chroot_len, const char *expected)
     corral_result_free(result);
 }
 
-Test(result, paths_lose_the_chroot)
+Test(result, chroot_is_stripped_from_paths)
 {
     created("/a/b", 0, "/a/b");
     created("/a/b", 2, "/b");
     created("/a", 2, "/");
 }
 
-Test(result, paths_that_are_not_below_the_chroot_stay)
+Test(result, paths_outside_the_chroot_are_unchanged)
 {
     created("/", 2, "/");
     created("", 2, "");
@@ -129,7 +131,7 @@ Test(result, paths_that_are_not_below_the_chroot_stay)
     created("/a", 0, "/a");
 }
 
-Test(result, of_the_rest_that_give_a_stat_or_a_path)
+Test(result, set_data_returns_a_stat_and_sync_returns_a_path)
 {
     struct client_reply set = {.op = ZK_OP_SET_DATA, .stat = stat};
     struct client_reply sync = {.op = ZK_OP_SYNC,
@@ -144,7 +146,7 @@ Test(result, of_the_rest_that_give_a_stat_or_a_path)
     corral_result_free(result);
 }
 
-Test(result, of_children)
+Test(result, get_children_result_has_the_names_and_stat)
 {
     struct slice names[] = {slice_from_text("x"), slice_from_text(""),
                             slice_from_text("yz")};
@@ -165,7 +167,7 @@ Test(result, of_children)
     corral_result_free(result);
 }
 
-Test(result, of_a_page_says_how_many_follow)
+Test(result, children_page_reports_the_number_of_remaining_children)
 {
     struct slice names[] = {slice_from_text("x"), slice_from_text("yz")};
     struct client_reply reply = {
@@ -180,7 +182,7 @@ Test(result, of_a_page_says_how_many_follow)
     corral_result_free(result);
 }
 
-Test(result, of_find_has_the_nodes_and_their_sums)
+Test(result, find_result_has_the_znodes_and_their_subtree_totals)
 {
     struct zk_found nodes[] = {{.path = slice_from_text("/a/x"),
                                 .kind = ZK_FIND_TTL,
@@ -225,7 +227,7 @@ Test(result, ephemerals_outside_the_chroot_are_left_out)
     corral_result_free(result);
 }
 
-Test(result, of_acls_and_of_who_one_is)
+Test(result, get_acl_and_whoami_results_have_acl_entries)
 {
     struct zk_acl acl[] = {
         {.perms = 31,
@@ -254,7 +256,7 @@ Test(result, of_acls_and_of_who_one_is)
     corral_result_free(result);
 }
 
-Test(result, of_a_count)
+Test(result, get_all_children_number_result_has_the_count)
 {
     struct client_reply reply = {.op = ZK_OP_GET_ALL_CHILDREN_NUMBER,
                                  .value.value = 42};
@@ -264,7 +266,7 @@ Test(result, of_a_count)
     corral_result_free(result);
 }
 
-Test(result, of_a_multi_that_went_well)
+Test(result, successful_multi_has_a_result_for_each_operation)
 {
     struct client_reply parts[] = {
         {.op = ZK_OP_CREATE2,
@@ -302,7 +304,7 @@ Test(result, a_multi_that_failed_has_the_code_of_the_failing_part)
     corral_result_free(result);
 }
 
-Test(result, of_reads_each_has_its_own_code)
+Test(result, multi_read_has_a_separate_code_for_each_operation)
 {
     struct slice name = slice_from_text("x");
     struct client_reply parts[] = {

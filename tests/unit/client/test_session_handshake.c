@@ -1,4 +1,5 @@
-/* The handshake in all its forms, good and bad. */
+/* Tests the client's side of the connect handshake, with valid and invalid
+ * responses. */
 #include <criterion/criterion.h>
 
 #include <stdio.h>
@@ -31,7 +32,7 @@ static void opened(struct fake *fake)
     fake_open(fake, (struct corral_options){.timeout_ms = FAKE_TIMEOUT_MS});
 }
 
-Test(greet, a_new_session_is_asked_for)
+Test(greet, first_connect_request_asks_for_a_new_session)
 {
     struct fake fake;
     struct client_connect connect;
@@ -50,7 +51,7 @@ Test(greet, a_new_session_is_asked_for)
     fake_finish(&fake);
 }
 
-Test(greet, ten_seconds_are_asked_for_when_nobody_says)
+Test(greet, session_timeout_defaults_to_ten_seconds)
 {
     struct fake fake;
 
@@ -69,7 +70,7 @@ static void connected_by(bool with_read_only)
     opened(&fake);
     (void)fake_accept(&fake);
     corral_server(fake.client, server, sizeof(server));
-    cr_assert_str_eq(server, ""); /* no session, no server */
+    cr_assert_str_eq(server, ""); /* empty until there is a session */
     answer(&fake, &yes, with_read_only, false);
     fake_until(&fake, CORRAL_STATE_CONNECTED);
     cr_assert_eq(corral_timeout_ms(fake.client), 20000);
@@ -82,17 +83,17 @@ static void connected_by(bool with_read_only)
     fake_finish(&fake);
 }
 
-Test(greet, with_the_read_only_byte)
+Test(greet, connect_response_with_the_read_only_flag_is_accepted)
 {
     connected_by(true);
 }
 
-Test(greet, without_the_read_only_byte)
+Test(greet, connect_response_without_the_read_only_flag_is_accepted)
 {
     connected_by(false);
 }
 
-Test(greet, an_answer_byte_by_byte)
+Test(greet, connect_response_may_arrive_byte_by_byte)
 {
     struct fake fake;
     struct zk_connect_response yes = response();
@@ -111,7 +112,7 @@ Test(greet, an_answer_byte_by_byte)
     fake_finish(&fake);
 }
 
-Test(greet, an_answer_and_a_reply_in_one_piece)
+Test(greet, connect_response_and_a_watch_event_may_arrive_together)
 {
     struct fake fake;
     struct zk_connect_response yes = response();
@@ -131,8 +132,8 @@ Test(greet, an_answer_and_a_reply_in_one_piece)
     fake_finish(&fake);
 }
 
-/* At each byte of the answer, with a request that waits. */
-Test(greet, a_server_that_leaves_in_the_middle_is_asked_again)
+/* Cuts the response at each byte, while a request is queued. */
+Test(greet, client_reconnects_after_a_truncated_connect_response)
 {
     for (size_t cut = 0; cut < 41; cut++) {
         struct fake fake;
@@ -177,7 +178,7 @@ static void nonsense(const char *what, const void *bytes, size_t len)
     fake_finish(&fake);
 }
 
-Test(greet, nonsense_is_left_and_another_connection_tried)
+Test(greet, client_reconnects_after_a_malformed_connect_response)
 {
     nonsense("an empty frame", "\0\0\0\0", 4);
     nonsense("a short frame", "\0\0\0\x04zzzz", 8);
@@ -189,7 +190,8 @@ Test(greet, nonsense_is_left_and_another_connection_tried)
              "\0\0\0\x14\0\0\0\0\0\0\x75\x30\0\0\0\0\0\0\0\1\x7f\0\0\0", 24);
 }
 
-/* protocol 0, a time-out, a session, a password of the length that is said */
+/* Sends a connect response with protocol version 0, a timeout, a session ID and
+ * a password of the given length. */
 static void bad_session(uint8_t timeout, uint8_t session, uint8_t password_len)
 {
     uint8_t bytes[4 + 4 + 4 + 8 + 4 + 16] = {0};
@@ -201,14 +203,14 @@ static void bad_session(uint8_t timeout, uint8_t session, uint8_t password_len)
     nonsense("a session that is none", bytes, 4U + bytes[3]);
 }
 
-Test(greet, a_session_needs_a_number_and_a_password)
+Test(greet, zero_session_id_or_short_password_is_rejected)
 {
     bad_session(0x75, 0, 16);
     bad_session(0x75, 1, 15);
     bad_session(0x75, 1, 0);
 }
 
-Test(greet, a_time_out_of_less_than_nothing_is_no_session)
+Test(greet, negative_timeout_means_that_the_session_expired)
 {
     struct fake fake;
     struct zk_connect_response no = response();
@@ -221,7 +223,7 @@ Test(greet, a_time_out_of_less_than_nothing_is_no_session)
     fake_finish(&fake);
 }
 
-Test(greet, a_time_out_may_be_as_long_as_an_int)
+Test(greet, timeout_of_int32_max_is_accepted)
 {
     struct fake fake;
     struct zk_connect_response yes = response();
@@ -237,8 +239,8 @@ Test(greet, a_time_out_may_be_as_long_as_an_int)
     fake_finish(&fake);
 }
 
-/* A time-out of zero to a resumed session is how servers say "expired". */
-Test(greet, the_end_of_the_session_ends_the_client)
+/* A server reports an expired session by responding with a timeout of zero. */
+Test(greet, expired_session_fails_all_requests_and_stops_reconnecting)
 {
     struct fake fake;
     struct zk_connect_response no = {
@@ -267,7 +269,7 @@ Test(greet, the_end_of_the_session_ends_the_client)
     cr_assert_eq(later.count, 1);
 }
 
-Test(greet, the_session_is_taken_up_again)
+Test(greet, reconnect_resumes_the_session_with_the_last_seen_zxid)
 {
     struct fake fake;
     struct call call = {.count = 0};
@@ -292,7 +294,7 @@ Test(greet, the_session_is_taken_up_again)
     fake_finish(&fake);
 }
 
-Test(greet, a_session_of_before_is_resumed)
+Test(greet, saved_session_is_resumed_on_open)
 {
     struct fake fake;
     struct corral_session before = {.id = 42};
@@ -302,7 +304,7 @@ Test(greet, a_session_of_before_is_resumed)
     memcpy(before.password, password, 16);
     fake_init(&fake);
     fake_open(&fake, (struct corral_options){.resume = &before});
-    memset(&before, 0, sizeof(before)); /* was borrowed */
+    memset(&before, 0, sizeof(before)); /* The client has its own copy. */
     connect = fake_accept(&fake);
     cr_assert_eq(connect.request.session_id, 42);
     cr_assert(slice_equal_text(connect.request.password, "0123456789abcdef"));
@@ -313,7 +315,7 @@ Test(greet, a_session_of_before_is_resumed)
     fake_finish(&fake);
 }
 
-Test(greet, a_session_of_before_may_be_gone)
+Test(greet, resuming_an_expired_session_reports_the_expiry)
 {
     struct fake fake;
     struct corral_session before = {.id = 42};
@@ -327,8 +329,9 @@ Test(greet, a_session_of_before_may_be_gone)
     fake_finish(&fake);
 }
 
-/* One that accepts and says nothing must not hold the client for ever. */
-Test(greet, a_server_that_never_answers_is_left)
+/* A server that accepts but never responds must not block the client
+ * forever. */
+Test(greet, client_reconnects_after_a_handshake_timeout)
 {
     struct fake fake;
     int64_t began = clock_monotonic_ms();
@@ -346,7 +349,7 @@ Test(greet, a_server_that_never_answers_is_left)
 
 /* ---- read-only ----------------------------------------------------------- */
 
-Test(greet, a_read_only_server_will_do_where_it_was_asked_for)
+Test(greet, read_only_server_is_accepted_if_read_only_is_enabled)
 {
     struct fake fake;
     struct zk_connect_response yes = response();
@@ -368,7 +371,7 @@ Test(greet, a_read_only_server_will_do_where_it_was_asked_for)
     fake_finish(&fake);
 }
 
-Test(greet, a_read_only_server_will_not_do_otherwise)
+Test(greet, read_only_server_is_rejected_by_default)
 {
     struct fake fake;
     struct zk_connect_response yes = response();
@@ -383,7 +386,7 @@ Test(greet, a_read_only_server_will_not_do_otherwise)
 
 /* ---- addresses ----------------------------------------------------------- */
 
-Test(greet, the_next_server_is_asked_when_one_is_not_there)
+Test(greet, next_server_is_tried_after_a_refused_connection)
 {
     struct fake fake, absent;
     char hosts[128];
@@ -391,7 +394,7 @@ Test(greet, the_next_server_is_asked_when_one_is_not_there)
     fake_init(&fake);
     fake_init(&absent);
     (void)snprintf(hosts, sizeof(hosts), "%s,%s", absent.hosts, fake.hosts);
-    fake_finish(&absent); /* nobody listens there any more */
+    fake_finish(&absent); /* Nothing listens on this port any more. */
     fake_open(&fake,
               (struct corral_options){.hosts = hosts, .keep_order = true});
     (void)fake_accept(&fake);
@@ -400,7 +403,7 @@ Test(greet, the_next_server_is_asked_when_one_is_not_there)
     fake_finish(&fake);
 }
 
-Test(greet, a_server_that_always_hangs_up_is_not_asked_all_the_time)
+Test(greet, client_backs_off_if_the_server_keeps_disconnecting)
 {
     struct fake fake;
     int64_t until;
@@ -428,7 +431,7 @@ static void until_warned(struct fake *fake, const char *warning)
     }
 }
 
-Test(greet, who_is_there_without_a_quorum_is_not_called_unreachable)
+Test(greet, warning_distinguishes_no_quorum_from_unreachable_servers)
 {
     struct fake fake, absent;
     char hosts[128];

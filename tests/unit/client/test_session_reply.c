@@ -1,4 +1,4 @@
-/* Answers, good and bad, on a connection that stands. */
+/* Tests valid and invalid replies on an established connection. */
 #include <criterion/criterion.h>
 
 #include "base/clock.h"
@@ -14,7 +14,7 @@ static void ask(struct fake *fake, struct call *call)
                  CORRAL_OK);
 }
 
-Test(reply, answers_come_in_order_and_once)
+Test(reply, callbacks_run_once_and_in_request_order)
 {
     struct fake fake;
     struct call calls[CALLS] = {{.count = 0}};
@@ -116,7 +116,7 @@ Test(reply, an_old_zookeeper_may_reject_a_request_ahead_of_earlier_replies)
     fake_finish(&fake);
 }
 
-Test(reply, a_queued_extension_is_judged_by_the_next_server)
+Test(reply, extension_support_is_probed_again_after_a_reconnect)
 {
     struct call withheld = {0}, sent = {0};
     struct fake fake;
@@ -158,7 +158,7 @@ Test(reply, a_probe_follows_credentials_and_is_repeated_after_a_refusal)
     fake_finish(&fake);
 }
 
-Test(reply, byte_by_byte)
+Test(reply, reply_may_arrive_byte_by_byte)
 {
     struct fake fake;
     struct call call = {.count = 0};
@@ -181,7 +181,7 @@ Test(reply, byte_by_byte)
     fake_finish(&fake);
 }
 
-Test(reply, a_server_may_leave_at_each_byte_of_it)
+Test(reply, reply_truncated_at_any_byte_causes_connection_loss)
 {
     struct client_reply reply = {.op = ZK_OP_GET_DATA,
                                  .data.data = slice_from_text("data")};
@@ -209,8 +209,8 @@ Test(reply, a_server_may_leave_at_each_byte_of_it)
     }
 }
 
-/* The server sends this to a client with two requests on the wire: both must
- * end once with CONNECTION_LOSS, the connection go, another come. */
+/* Sends the bytes to a client that has two requests in flight. Both requests
+ * must fail once with CONNECTION_LOSS, and the client must reconnect. */
 static void breaks(const char *what, const void *bytes, size_t len)
 {
     struct fake fake;
@@ -245,7 +245,7 @@ static void breaks_by_xid(int32_t xid)
     buf_deinit(&out);
 }
 
-Test(reply, frames_that_are_none_break_the_connection)
+Test(reply, invalid_frame_lengths_close_the_connection)
 {
     breaks("no frame at all", "\0\0\0\0", 4);
     breaks("shorter than a header",
@@ -266,12 +266,12 @@ Test(reply, wrong_xids_break_the_connection)
     breaks_by_xid(INT32_MAX);
 }
 
-Test(reply, an_answer_to_credentials_that_were_not_given_breaks_it)
+Test(reply, unsolicited_auth_reply_closes_the_connection)
 {
     breaks("auth", "\0\0\0\x10\xff\xff\xff\xfc\0\0\0\0\0\0\0\0\0\0\0\0", 20);
 }
 
-Test(reply, a_notification_that_does_not_parse_breaks_it)
+Test(reply, malformed_watch_event_closes_the_connection)
 {
     breaks("an event without a body",
            "\0\0\0\x10\xff\xff\xff\xff\0\0\0\0\0\0\0\0\0\0\0\0", 20);
@@ -281,7 +281,7 @@ Test(reply, a_notification_that_does_not_parse_breaks_it)
            32);
 }
 
-Test(reply, an_answer_to_the_second_before_the_first_breaks_it)
+Test(reply, out_of_order_reply_closes_the_connection)
 {
     struct fake fake;
     struct call first = {.count = 0}, second = {.count = 0};
@@ -298,7 +298,7 @@ Test(reply, an_answer_to_the_second_before_the_first_breaks_it)
     fake_finish(&fake);
 }
 
-Test(reply, one_that_nobody_asked_for_breaks_it)
+Test(reply, unsolicited_reply_closes_the_connection)
 {
     struct fake fake;
 
@@ -309,8 +309,8 @@ Test(reply, one_that_nobody_asked_for_breaks_it)
     fake_finish(&fake);
 }
 
-/* The frames are whole: the rest of the stream can still be trusted, or not;
- * either way each request ends once, and not well. */
+/* The framing is intact, so the client may or may not keep the connection. In
+ * both cases, each request must complete exactly once, with an error. */
 Test(reply, a_body_that_does_not_parse_is_an_error)
 {
     struct fake fake;
@@ -322,7 +322,7 @@ Test(reply, a_body_that_does_not_parse_is_an_error)
     ask(&fake, &first);
     ask(&fake, &second);
     xid = fake_expect(&fake, ZK_OP_GET_DATA).xid;
-    reply.xid = xid; /* ok, and then nothing of getData's */
+    reply.xid = xid; /* reports success, but lacks the getData body */
     fake_reply(&fake, &reply);
     fake_until_called(&fake, &first);
     cr_assert_neq(first.code, CORRAL_OK);
@@ -337,7 +337,7 @@ Test(reply, a_body_that_does_not_parse_is_an_error)
     corral_result_free(second.result);
 }
 
-Test(reply, codes_nobody_knows_are_handed_on)
+Test(reply, unknown_error_codes_are_passed_through)
 {
     struct fake fake;
     struct call call = {.count = 0};
@@ -351,7 +351,7 @@ Test(reply, codes_nobody_knows_are_handed_on)
     fake_finish(&fake);
 }
 
-Test(reply, notifications_of_what_nobody_watches_are_nothing)
+Test(reply, unexpected_events_and_ping_replies_are_ignored)
 {
     struct fake fake;
     struct call call = {.count = 0};
@@ -371,8 +371,8 @@ Test(reply, notifications_of_what_nobody_watches_are_nothing)
     fake_finish(&fake);
 }
 
-/* Closing with requests on the wire and in the inbox. */
-Test(reply, a_close_calls_back_what_is_not_answered)
+/* One request has been sent, and the other is still in the inbox. */
+Test(reply, close_fails_pending_requests_with_closing)
 {
     struct fake fake;
     struct call on_wire = {.count = 0}, in_inbox = {.count = 0};
@@ -394,7 +394,7 @@ Test(reply, a_close_calls_back_what_is_not_answered)
     cr_assert_eq(in_inbox.count, 1);
 }
 
-Test(reply, a_close_tells_the_server_and_goes_when_it_answers)
+Test(reply, close_completes_as_soon_as_close_session_is_answered)
 {
     struct fake fake;
     int64_t began;
@@ -429,7 +429,7 @@ Test(reply, a_close_waits_no_longer_than_a_second)
     fake_finish(&fake);
 }
 
-Test(reply, leaving_leaves_the_session)
+Test(reply, detaching_does_not_send_close_session)
 {
     struct fake fake;
 

@@ -1,4 +1,4 @@
-/* Who a client is by SASL: GNU SASL plays the server. */
+/* Tests the client's SASL authentication, with GNU SASL as the server. */
 #include <criterion/criterion.h>
 
 #include <gsasl.h>
@@ -6,7 +6,7 @@
 
 #include "tests/unit/client/fake.h"
 
-static const char *hashed; /* name, realm and password; NULL: "secret" */
+static const char *hashed; /* hash of user:realm:password; NULL: use "secret" */
 
 static int answer(Gsasl *context, Gsasl_session *session, Gsasl_property asked)
 {
@@ -56,7 +56,8 @@ static void send_token(struct fake *fake, int32_t xid, struct slice token)
 
 static char name_seen[32];
 
-/* GSASL_OK, or why the client was refused. */
+/* Runs the server's side of the exchange. Returns GSASL_OK, or the reason why
+ * the client was rejected. */
 static int log_in(struct fake *fake)
 {
     struct sasl_server server;
@@ -101,7 +102,7 @@ static void start(struct fake *fake, const char *password)
     start_as(fake, "bob", password);
 }
 
-Test(session_sasl, comes_before_requests_on_each_connection)
+Test(session_sasl, authentication_precedes_requests_on_each_connection)
 {
     struct fake fake;
     struct call calls[2] = {{.count = 0}};
@@ -124,8 +125,9 @@ Test(session_sasl, comes_before_requests_on_each_connection)
     fake_finish(&fake);
 }
 
-/* RFC 2831, 2.1.2.1: each is hashed in ISO 8859-1 if that has its letters. */
-Test(session_sasl, letters_are_hashed_as_java_does)
+/* RFC 2831, 2.1.2.1: the user name and the password are each hashed in ISO
+ * 8859-1 if that encoding can represent them. */
+Test(session_sasl, non_ascii_credentials_are_hashed_as_in_java)
 {
     static const char *const users[][3] = {
         {"j\u00fcrgen", "k\u00e4se", "a10acb2b93963638e3a4357fedabb07f"},
@@ -145,7 +147,7 @@ Test(session_sasl, letters_are_hashed_as_java_does)
     }
 }
 
-Test(session_sasl, a_wrong_password_ends_the_client)
+Test(session_sasl, wrong_password_causes_auth_failed)
 {
     struct fake fake;
     struct call call = {.count = 0};
@@ -160,7 +162,7 @@ Test(session_sasl, a_wrong_password_ends_the_client)
     fake_finish(&fake);
 }
 
-Test(session_sasl, a_server_without_sasl_ends_the_client)
+Test(session_sasl, server_without_sasl_causes_auth_failed)
 {
     struct fake fake;
 
@@ -172,8 +174,8 @@ Test(session_sasl, a_server_without_sasl_ends_the_client)
     fake_finish(&fake);
 }
 
-/* A server that only pretends to know the password is left. */
-Test(session_sasl, a_server_must_know_the_password_too)
+/* The server only pretends to know the password. */
+Test(session_sasl, client_disconnects_if_the_servers_proof_is_wrong)
 {
     static const char lie[] = "rspauth=00000000000000000000000000000000";
     struct sasl_server server;
@@ -197,8 +199,8 @@ Test(session_sasl, a_server_must_know_the_password_too)
     fake_finish(&fake);
 }
 
-/* GNU SASL would crash on its token. */
-Test(session_sasl, a_server_that_does_not_speak_it_is_left)
+/* GNU SASL would crash on this token. */
+Test(session_sasl, client_disconnects_after_a_malformed_challenge)
 {
     struct fake fake;
 
@@ -210,8 +212,8 @@ Test(session_sasl, a_server_that_does_not_speak_it_is_left)
     fake_finish(&fake);
 }
 
-/* The program has never heard of the session, so that another one will do. */
-Test(session_sasl, a_session_that_expires_before_it_is_done_is_replaced)
+/* The application has not seen the session yet, so a new one is equivalent. */
+Test(session_sasl, session_that_expires_during_sasl_is_replaced)
 {
     struct fake fake;
 
@@ -236,7 +238,7 @@ static void refuses(struct corral_options options, const char *reason)
     cr_assert_not_null(strstr(corral_reason(), reason), "%s", corral_reason());
 }
 
-Test(session_sasl, bad_options_are_named)
+Test(session_sasl, invalid_options_are_rejected_with_a_reason)
 {
     refuses((struct corral_options){.sasl = "PLAIN"}, "unsupported mechanism");
     refuses((struct corral_options){.sasl_user = "bob"},

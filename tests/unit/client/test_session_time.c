@@ -1,5 +1,6 @@
-/* Pings, the rule of LOST, and what waits for a connection. Times are short,
- * bounds are wide: what is tested is from when on they count. */
+/* Tests pings, the LOST state, and requests that wait for a connection. The
+ * timeouts are short and the tolerances are wide, because the tests check from
+ * which event each timeout is measured. */
 #include <criterion/criterion.h>
 
 #include <poll.h>
@@ -15,9 +16,9 @@
 
 #define SLACK_MS 400
 
-static int64_t skipped_ms; /* of the time that all clocks show */
-/* What clocks show that stand still: only skipped time passes, however slow the
- * machine is. */
+static int64_t skipped_ms; /* added to all clocks */
+/* The times at which clocks were stopped. On a stopped clock, only skipped time
+ * passes, however slow the machine is. */
 static struct timespec stopped_at[CLOCK_BOOTTIME + 1];
 
 int clock_gettime(clockid_t id, struct timespec *time)
@@ -34,7 +35,8 @@ int clock_gettime(clockid_t id, struct timespec *time)
     return result;
 }
 
-/* Takes longer than a server may be silent, while the second answer comes. */
+/* Blocks for longer than a server may be silent, while the second reply
+ * arrives. */
 static void slow_callback(void *arg, const struct corral_result *result)
 {
     struct fake *fake = arg;
@@ -44,7 +46,7 @@ static void slow_callback(void *arg, const struct corral_result *result)
     cr_assert_eq(poll(NULL, 0, 1650), 0);
 }
 
-/* Until the client is told LOST: ms since began. */
+/* Waits until the client reports LOST. Returns the milliseconds since began. */
 static int64_t lost_after(struct fake *fake, int64_t began)
 {
     while (fake_told(fake, CORRAL_STATE_LOST) == 0) {
@@ -60,7 +62,7 @@ static void between(int64_t ms, int64_t least)
     cr_assert_lt(ms, least + SLACK_MS, "only after %d ms", (int)ms);
 }
 
-Test(time, an_idle_client_pings_and_is_never_near_losing)
+Test(time, idle_client_keeps_its_session_alive_with_pings)
 {
     struct fake fake;
 
@@ -72,7 +74,7 @@ Test(time, an_idle_client_pings_and_is_never_near_losing)
     fake_finish(&fake);
 }
 
-Test(time, pings_come_at_a_third_of_the_time_out)
+Test(time, ping_is_sent_after_a_third_of_the_timeout)
 {
     struct fake fake;
     int64_t began;
@@ -87,7 +89,7 @@ Test(time, pings_come_at_a_third_of_the_time_out)
     fake_finish(&fake);
 }
 
-Test(time, a_silent_server_is_lost_at_two_thirds)
+Test(time, session_is_lost_after_two_thirds_of_the_timeout_without_replies)
 {
     struct fake fake;
     int64_t began = clock_monotonic_ms();
@@ -98,9 +100,9 @@ Test(time, a_silent_server_is_lost_at_two_thirds)
     fake_finish(&fake);
 }
 
-/* The answer comes late: what counts is when its request was sent, since from
- * then on the server may have heard nothing. */
-Test(time, an_answer_counts_from_the_sending_of_its_request)
+/* The reply is late. The server may have received nothing since the request was
+ * sent, so the deadline is measured from that time. */
+Test(time, loss_deadline_is_measured_from_when_the_request_was_sent)
 {
     struct fake fake;
     struct call call = {.count = 0};
@@ -119,7 +121,7 @@ Test(time, an_answer_counts_from_the_sending_of_its_request)
     fake_finish(&fake);
 }
 
-Test(time, a_pong_counts_from_the_sending_of_its_ping)
+Test(time, loss_deadline_is_measured_from_when_the_ping_was_sent)
 {
     struct fake fake;
     struct zk_request_header header;
@@ -138,9 +140,9 @@ Test(time, a_pong_counts_from_the_sending_of_its_ping)
     fake_finish(&fake);
 }
 
-/* Pings pass requests by: the request was sent before the ping, and its answer
- * says nothing that the pong has not said. */
-Test(time, an_older_answer_takes_nothing_away)
+/* Pings overtake requests. The request was sent before the ping, so its reply
+ * proves nothing that the ping's reply has not already proved. */
+Test(time, reply_to_an_older_request_does_not_shorten_the_loss_deadline)
 {
     struct fake fake;
     struct call call = {.count = 0};
@@ -165,8 +167,9 @@ Test(time, an_older_answer_takes_nothing_away)
     fake_finish(&fake);
 }
 
-/* Notifications are no answers: they may have been under way for long. */
-Test(time, notifications_do_not_count)
+/* A watch event proves nothing, because it may have been in transit for a long
+ * time. */
+Test(time, watch_events_do_not_extend_the_loss_deadline)
 {
     struct fake fake;
     int64_t began = clock_monotonic_ms();
@@ -182,7 +185,7 @@ Test(time, notifications_do_not_count)
     fake_finish(&fake);
 }
 
-Test(time, without_a_connection_it_is_lost_at_two_thirds_too)
+Test(time, disconnected_session_is_lost_after_two_thirds_of_the_timeout)
 {
     struct fake fake;
     int64_t began = clock_monotonic_ms();
@@ -199,7 +202,7 @@ Test(time, without_a_connection_it_is_lost_at_two_thirds_too)
     fake_finish(&fake);
 }
 
-Test(time, what_was_lost_may_come_back)
+Test(time, lost_session_can_be_resumed)
 {
     struct fake fake;
 
@@ -213,8 +216,9 @@ Test(time, what_was_lost_may_come_back)
     fake_finish(&fake);
 }
 
-/* A process that slept hears of the end before it looks at the clock. */
-Test(time, a_session_that_has_ended_is_not_lost_any_more)
+/* A process that was suspended learns of the expiry before it checks the
+ * clock. */
+Test(time, expired_session_is_not_reported_as_lost_afterwards)
 {
     static const uint8_t password[16];
     const struct zk_connect_response no = {
@@ -235,7 +239,7 @@ Test(time, a_session_that_has_ended_is_not_lost_any_more)
     buf_deinit(&bytes);
 }
 
-Test(time, without_a_session_nothing_is_lost)
+Test(time, client_without_a_session_never_reports_lost)
 {
     struct fake fake;
 
@@ -248,7 +252,6 @@ Test(time, without_a_session_nothing_is_lost)
     fake_finish(&fake);
 }
 
-/* Where there are others, an idle client has found one of them by then. */
 Test(time, a_slow_server_gets_more_time_to_create_a_session)
 {
     struct fake fake;
@@ -266,7 +269,7 @@ Test(time, a_slow_server_gets_more_time_to_create_a_session)
     fake_finish(&fake);
 }
 
-Test(time, a_silent_server_is_left_before_the_session_is_lost)
+Test(time, client_fails_over_from_a_silent_server_before_losing_the_session)
 {
     struct fake silent, other;
     char hosts[128];
@@ -281,7 +284,7 @@ Test(time, a_silent_server_is_left_before_the_session_is_lost)
     fake_welcome(&silent, 1500);
     fake_until_gone(&silent);
     cr_assert_eq(fake_told(&silent, CORRAL_STATE_LOST), 0);
-    other.client = silent.client; /* driven from here on with the other */
+    other.client = silent.client; /* The other fake now drives the client. */
     cr_assert_eq(fake_accept(&other).request.session_id, FAKE_SESSION);
     fake_welcome(&other, 1500);
     fake_until(&other, CORRAL_STATE_CONNECTED);
@@ -304,7 +307,8 @@ static void welcome_read_only(struct fake *fake, int timeout_ms)
     buf_deinit(&out);
 }
 
-/* Its answers say nothing of the servers that may end the session. */
+/* Replies from a read-only server prove nothing about the quorum, which can
+ * expire the session. */
 static void lost_while_read_only(int timeout_ms)
 {
     struct fake fake;
@@ -326,10 +330,10 @@ static void lost_while_read_only(int timeout_ms)
         fake_pong(&fake, 10);
     }
     between(clock_monotonic_ms() - began, 1000);
-    fake_until(&fake, CORRAL_STATE_READ_ONLY); /* it still serves reads */
+    fake_until(&fake, CORRAL_STATE_READ_ONLY); /* Reads are still served. */
     cr_assert_leq(corral_time_left_ms(fake.client), 0);
     cr_assert_eq(fake.accepted, 2);
-    /* What a probe finds is of no use at a later connection. */
+    /* A probe's result is useless on a later connection. */
     while (fake.client->conn.link.probe.job == NULL) {
         cr_assert_lt(clock_monotonic_ms() - began, DEADLINE_MS);
         fake_turn(&fake, 10);
@@ -340,7 +344,7 @@ static void lost_while_read_only(int timeout_ms)
     fake_finish(&fake);
 }
 
-Test(time, an_answer_behind_a_slow_callback_is_no_silence)
+Test(time, slow_callback_is_not_mistaken_for_a_silent_server)
 {
     struct fake fake;
     struct call call = {.count = 0};
@@ -364,19 +368,19 @@ struct busy {
     bool pinged; /* before the last callback */
 };
 
-/* Each takes 2 ms. */
+/* Simulates a callback that takes 2 ms. */
 static void busy(void *arg, const struct corral_result *result)
 {
     struct busy *busy = arg;
 
     cr_assert_eq(result->code, CORRAL_NO_NODE);
     skipped_ms += 2;
-    /* All requests were taken out of it. */
+    /* All requests have been consumed, so any remaining input is a ping. */
     busy->pinged = busy->fake->in_at < busy->fake->in.len;
     busy->called++;
 }
 
-/* All answers are there at once: the server must hear of us all the same. */
+/* All replies arrive at once, but the client must still send pings. */
 Test(time, pings_go_out_between_callbacks)
 {
     struct fake fake;
@@ -401,8 +405,8 @@ Test(time, pings_go_out_between_callbacks)
     fake_finish(&fake);
 }
 
-/* What they stand on counts as lost, but the answers are theirs; and what comes
- * behind them shows that the session lives. */
+/* The session is reported as LOST, but the callbacks still receive their
+ * replies. Later replies then prove that the session is alive. */
 Test(time, answers_that_wait_for_slow_callbacks_are_not_thrown_away)
 {
     struct fake fake;
@@ -429,18 +433,18 @@ Test(time, answers_that_wait_for_slow_callbacks_are_not_thrown_away)
     fake_finish(&fake);
 }
 
-Test(time, a_server_without_a_quorum_keeps_no_session_alive)
+Test(time, read_only_server_does_not_keep_the_session_alive)
 {
     lost_while_read_only(1500);
 }
 
-/* Nor does the time-out that it grants bind the others. */
-Test(time, a_server_without_a_quorum_does_not_lengthen_the_time_out)
+/* The timeout that a read-only server grants does not bind the quorum. */
+Test(time, read_only_server_cannot_extend_the_session_timeout)
 {
     lost_while_read_only(FAKE_TIMEOUT_MS);
 }
 
-Test(time, a_session_of_a_server_without_a_quorum_is_not_taken_elsewhere)
+Test(time, session_created_by_a_read_only_server_is_not_resumed)
 {
     struct fake fake;
 
@@ -457,8 +461,9 @@ Test(time, a_session_of_a_server_without_a_quorum_is_not_taken_elsewhere)
 
 /* ---- looking for a server ------------------------------------------------ */
 
-/* Dialing fails at once here: without a pause the step had no end. */
-Test(time, a_short_time_out_does_not_dial_without_a_pause, .timeout = 10)
+/* connect() fails immediately here, so a step without a backoff would never
+ * end. */
+Test(time, tiny_timeout_does_not_cause_a_reconnect_loop, .timeout = 10)
 {
     struct fake fake;
 
@@ -475,9 +480,9 @@ static void call_and_dawdle(void *arg, const struct corral_result *result)
     (void)usleep(300000);
 }
 
-/* A round begins and a callback is run in one step: the names are there before
- * it ends, and nobody would come to say so again. */
-Test(time, names_that_are_found_during_a_step_are_not_overlooked)
+/* One step starts a round of lookups and runs a slow callback. The lookups
+ * finish before the step does, and nothing would signal their result again. */
+Test(time, lookup_that_finishes_during_a_callback_wakes_the_client)
 {
     struct fake fake;
     struct call call = {.count = 0};
@@ -494,7 +499,7 @@ Test(time, names_that_are_found_during_a_step_are_not_overlooked)
     do {
         cr_assert_lt(clock_monotonic_ms(), until);
         fake_turn(&fake, 10);
-    } while (client_phase(fake.client) != CONN_IDLE); /* a round is over */
+    } while (client_phase(fake.client) != CONN_IDLE); /* until a round ends */
     cr_assert_eq(corral_get(fake.client, "/n", NULL, call_and_dawdle, &call),
                  0);
     drive_step(fake.client, false, false);
@@ -503,7 +508,7 @@ Test(time, names_that_are_found_during_a_step_are_not_overlooked)
         fake_turn(&fake, 10);
     }
     cr_assert_eq(call.count, 0);
-    (void)usleep(1100000); /* both the pause and the request's time */
+    (void)usleep(1100000); /* exceeds the backoff and the request's timeout */
     drive_step(fake.client, false, false);
     call_was(&call, CORRAL_CONNECTION_LOSS);
     if (client_phase(fake.client) == CONN_RESOLVING) {
@@ -517,7 +522,7 @@ Test(time, names_that_are_found_during_a_step_are_not_overlooked)
 
 /* ---- requests without a connection --------------------------------------- */
 
-Test(time, a_request_waits_for_a_connection_as_long_as_a_session_would)
+Test(time, request_waits_for_a_connection_for_one_session_timeout)
 {
     struct fake fake;
     struct call call = {.count = 0};
@@ -534,7 +539,7 @@ Test(time, a_request_waits_for_a_connection_as_long_as_a_session_would)
     fake_finish(&fake);
 }
 
-Test(time, a_request_that_may_not_wait_is_lost_with_the_attempt)
+Test(time, fail_fast_request_fails_with_the_connection_attempt)
 {
     struct fake fake;
     struct call call = {.count = 0};
@@ -551,7 +556,7 @@ Test(time, a_request_that_may_not_wait_is_lost_with_the_attempt)
     fake_finish(&fake);
 }
 
-Test(time, what_waited_is_sent_in_order_when_there_is_a_connection)
+Test(time, queued_requests_are_sent_in_order_after_connecting)
 {
     struct fake fake;
     struct call first = {.count = 0}, second = {.count = 0};
@@ -575,7 +580,7 @@ Test(time, what_waited_is_sent_in_order_when_there_is_a_connection)
 
 /* ---- limits -------------------------------------------------------------- */
 
-Test(time, only_so_much_may_be_outstanding)
+Test(time, requests_beyond_outstanding_max_return_busy)
 {
     struct fake fake;
     struct call calls[3] = {{.count = 0}};
@@ -601,7 +606,7 @@ Test(time, only_so_much_may_be_outstanding)
     call_was(&calls[2], CORRAL_CLOSING);
 }
 
-/* Sums of what is allowed alone. */
+/* Each path alone is allowed, but their total size is not. */
 Test(time, a_multi_of_long_paths_is_refused)
 {
     enum { LEN = 1000000, OPS = 2200 };
@@ -629,8 +634,8 @@ static void leave_for_others(void *arg, const struct corral_result *result)
     cr_assert_eq(corral_set_hosts(fake->client, "127.0.0.1:1"), CORRAL_OK);
 }
 
-/* The server goes in the same moment. */
-Test(time, a_connection_is_lost_once)
+/* The server disconnects at the same time as a callback changes the hosts. */
+Test(time, two_simultaneous_causes_report_only_one_disconnect)
 {
     struct fake fake;
 
@@ -645,7 +650,7 @@ Test(time, a_connection_is_lost_once)
     fake_finish(&fake);
 }
 
-Test(time, requests_over_the_servers_limit_are_refused_here)
+Test(time, oversized_requests_are_rejected_by_the_client)
 {
     struct fake fake;
     struct call call = {.count = 0};
@@ -675,7 +680,7 @@ static void keep_reason(void *arg, const struct corral_result *result)
     (void)snprintf(arg, 100, "%d %s", result->code, corral_reason());
 }
 
-/* Corral's servers say their limit; Apache's hang up. */
+/* Corral's servers report their limit, whereas Apache's disconnect. */
 Test(time, a_request_over_the_servers_limit_has_a_reason)
 {
     struct fake fake;

@@ -1,4 +1,4 @@
-/* A session over TLS, and whom it is refused. */
+/* Tests sessions over TLS, and the verification of certificates. */
 #include <criterion/criterion.h>
 
 #include <arpa/inet.h>
@@ -62,7 +62,7 @@ static void start(struct fake *fake, enum tls_peer peer,
     fake_until(fake, CORRAL_STATE_CONNECTED);
 }
 
-/* Waits until the client warns, and looks for text in that. */
+/* Waits until the client logs a warning, and checks that it contains text. */
 static void warns(struct fake *fake, const char *text)
 {
     for (int turns = 0; fake->warning[0] == '\0'; turns++) {
@@ -73,7 +73,7 @@ static void warns(struct fake *fake, const char *text)
     cr_assert_eq(corral_state(fake->client), CORRAL_STATE_CONNECTING);
 }
 
-Test(session_tls, long_answers_arrive_whole)
+Test(session_tls, large_replies_are_received_completely)
 {
     static const size_t sizes[] = {1,     100,    16383,  16384,  16385,
                                    65000, 131072, 600000, 999999, 1234567};
@@ -98,8 +98,9 @@ Test(session_tls, long_answers_arrive_whole)
     fake_finish(&fake);
 }
 
-/* More than the socket takes: the rest goes when it is writable. */
-Test(session_tls, long_requests_arrive_whole)
+/* The requests exceed the socket's buffer, so the client sends the rest when
+ * the socket becomes writable. */
+Test(session_tls, large_requests_are_sent_completely)
 {
     enum { COUNT = 8, SIZE = 1000000 };
     struct fake fake;
@@ -128,7 +129,7 @@ Test(session_tls, long_requests_arrive_whole)
     fake_finish(&fake);
 }
 
-Test(session_tls, shows_its_certificate)
+Test(session_tls, client_presents_its_certificate)
 {
     struct fake fake;
 
@@ -150,7 +151,7 @@ Test(session_tls, warns_when_the_server_wants_a_certificate)
     fake_finish(&fake);
 }
 
-Test(session_tls, takes_no_server_of_another_authority)
+Test(session_tls, server_certificate_from_an_untrusted_ca_is_rejected)
 {
     struct fake fake;
 
@@ -161,8 +162,9 @@ Test(session_tls, takes_no_server_of_another_authority)
     fake_finish(&fake);
 }
 
-/* The client's certificate is not one for 127.0.0.1. */
-Test(session_tls, takes_no_server_of_another_name)
+/* The server uses the client's certificate, which is not valid for
+ * 127.0.0.1. */
+Test(session_tls, server_certificate_for_another_host_is_rejected)
 {
     struct fake fake;
 
@@ -173,7 +175,7 @@ Test(session_tls, takes_no_server_of_another_name)
     fake_finish(&fake);
 }
 
-Test(session_tls, takes_any_name_where_that_was_asked_for)
+Test(session_tls, any_name_mode_skips_host_name_verification)
 {
     struct fake fake;
 
@@ -184,7 +186,7 @@ Test(session_tls, takes_any_name_where_that_was_asked_for)
     fake_finish(&fake);
 }
 
-Test(session_tls, insecure_takes_anybody)
+Test(session_tls, insecure_mode_skips_certificate_verification)
 {
     struct fake fake;
 
@@ -194,8 +196,8 @@ Test(session_tls, insecure_takes_anybody)
     fake_finish(&fake);
 }
 
-/* What short-lived certificates need. */
-Test(session_tls, reads_its_files_again_when_they_change)
+/* Short-lived certificates depend on this. */
+Test(session_tls, ca_file_is_reloaded_when_it_changes)
 {
     struct fake fake;
     char changing[] = "/tmp/corral-test-XXXXXX";
@@ -214,7 +216,7 @@ Test(session_tls, reads_its_files_again_when_they_change)
     fake_finish(&fake);
 }
 
-/* A server that says that it takes writes, until a client comes. */
+/* A server that answers isro with "rw" until a client connects. */
 struct writable {
     struct tls_context *context;
     int fd;
@@ -261,7 +263,7 @@ static uint16_t listen_anywhere(struct writable *writable)
     return ntohs(address.sin_port);
 }
 
-Test(session_tls, a_read_only_client_finds_a_server_that_takes_writes)
+Test(session_tls, read_only_client_finds_a_writable_server)
 {
     static const uint8_t password[16];
     struct zk_connect_response response = {.timeout = FAKE_TIMEOUT_MS,
@@ -310,7 +312,7 @@ static void refuses(struct corral_options options, const char *reason)
     cr_assert_not_null(strstr(corral_reason(), reason), "%s", corral_reason());
 }
 
-Test(session_tls, bad_options_are_named)
+Test(session_tls, invalid_options_are_rejected_with_a_reason)
 {
     refuses((struct corral_options){.tls_ca = authority.file},
             "TLS is disabled");

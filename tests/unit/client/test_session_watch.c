@@ -1,4 +1,5 @@
-/* Watches and credentials across connections. */
+/* Tests watches and credentials, including their restoration after a
+ * reconnect. */
 #include <criterion/criterion.h>
 
 #include <stdio.h>
@@ -60,7 +61,7 @@ static void again(struct fake *fake)
     fake_welcome(fake, FAKE_TIMEOUT_MS);
 }
 
-Test(watch, is_told_once_and_released)
+Test(watch, one_shot_watch_fires_once_and_is_released)
 {
     struct fake fake;
     struct watcher watcher = {.told = 0};
@@ -106,7 +107,7 @@ Test(watch, is_not_set_by_a_request_that_failed)
     get_fails(ZK_NO_AUTH);
 }
 
-Test(watch, exists_sets_it_on_what_is_not_there)
+Test(watch, exists_sets_a_watch_on_a_missing_znode)
 {
     struct fake fake;
     struct watcher watcher = {.told = 0};
@@ -127,7 +128,7 @@ Test(watch, exists_sets_it_on_what_is_not_there)
     fake_finish(&fake);
 }
 
-Test(watch, the_one_of_a_lost_request_is_released)
+Test(watch, watch_is_released_if_its_request_fails_with_connection_loss)
 {
     struct fake fake;
     struct watcher watcher = {.told = 0};
@@ -146,7 +147,7 @@ Test(watch, the_one_of_a_lost_request_is_released)
     cr_assert_eq(watcher.released, 1);
 }
 
-Test(watch, the_one_of_a_refused_call_is_the_callers)
+Test(watch, watch_of_an_invalid_call_is_not_released)
 {
     struct fake fake;
     struct watcher watcher = {.told = 0};
@@ -160,7 +161,7 @@ Test(watch, the_one_of_a_refused_call_is_the_callers)
     cr_assert_eq(watcher.told, 0);
 }
 
-Test(watch, a_close_releases_what_never_fired)
+Test(watch, close_releases_watches_that_never_fired)
 {
     struct fake fake;
     struct watcher watcher = {.told = 0};
@@ -172,7 +173,7 @@ Test(watch, a_close_releases_what_never_fired)
     cr_assert_eq(watcher.released, 1);
 }
 
-Test(watch, is_set_again_before_any_request)
+Test(watch, watches_are_restored_before_other_requests_on_reconnect)
 {
     struct fake fake;
     struct watcher watcher = {.told = 0};
@@ -190,7 +191,7 @@ Test(watch, is_set_again_before_any_request)
     cr_assert_eq(request.set_watches.relative_zxid, 7);
     cr_assert_eq(request.set_watches.data_count, 1);
     cr_assert(slice_equal_text(request.set_watches.data[0], "/n"));
-    fake_event(&fake, ZK_EVENT_DATA_CHANGED, "/n"); /* was missed */
+    fake_event(&fake, ZK_EVENT_DATA_CHANGED, "/n"); /* a missed event */
     fake_code(&fake, ZK_XID_SET_WATCHES, ZK_OK);
     fake_data(&fake, fake_expect(&fake, ZK_OP_GET_DATA).xid, "d");
     fake_until_called(&fake, &call);
@@ -201,7 +202,7 @@ Test(watch, is_set_again_before_any_request)
     fake_finish(&fake);
 }
 
-Test(watch, many_are_set_again_in_pieces)
+Test(watch, many_watches_are_restored_in_several_requests)
 {
     enum { WATCHES = 100, SIZE_MAX_ASKED = 2000 };
     struct fake fake;
@@ -233,7 +234,7 @@ Test(watch, many_are_set_again_in_pieces)
         cr_assert_leq(frame.len, SIZE_MAX_ASKED);
         paths += request.set_watches.data_count;
         frames++;
-        if (frames == 1) { /* a slow server has one at a time to do */
+        if (frames == 1) { /* Only one request is sent at a time. */
             fake_drive(&fake, 50);
             cr_assert_eq(fake.in_at, fake.in.len);
         }
@@ -251,7 +252,7 @@ Test(watch, many_are_set_again_in_pieces)
     }
 }
 
-Test(watch, persistent_ones_take_the_newer_request)
+Test(watch, persistent_watches_are_restored_with_set_watches2)
 {
     struct fake fake;
     struct watcher watcher = {.told = 0};
@@ -281,7 +282,7 @@ Test(watch, persistent_ones_take_the_newer_request)
     cr_assert_eq(watcher.released, 1);
 }
 
-Test(watch, without_reset_watches_go_with_the_connection)
+Test(watch, no_watch_reset_releases_watches_on_disconnect)
 {
     struct fake fake;
     struct watcher watcher = {.told = 0};
@@ -300,7 +301,7 @@ Test(watch, without_reset_watches_go_with_the_connection)
     cr_assert_eq(watcher.released, 1);
 }
 
-Test(watch, those_who_want_hear_of_the_session)
+Test(watch, watch_can_opt_in_to_session_events)
 {
     struct fake fake;
     struct watcher watcher = {.told = 0};
@@ -323,7 +324,7 @@ Test(watch, those_who_want_hear_of_the_session)
     cr_assert_eq(watcher.released, 1);
 }
 
-Test(watch, is_taken_away)
+Test(watch, removed_watch_is_notified_and_released)
 {
     struct fake fake;
     struct watcher watcher = {.told = 0};
@@ -348,7 +349,8 @@ Test(watch, is_taken_away)
     cr_assert_eq(corral_remove_watches(fake.client, "/n", CORRAL_WATCHES_DATA,
                                        &one, call_done, &none),
                  0);
-    fake_code(&fake, fake_request(&fake).xid, ZK_OK); /* of another client */
+    /* The server reports success, but the client has no such watch. */
+    fake_code(&fake, fake_request(&fake).xid, ZK_OK);
     fake_until_called(&fake, &none);
     call_was(&none, CORRAL_NO_WATCHER);
     fake_finish(&fake);
@@ -362,8 +364,8 @@ static void removal_comes(struct fake *fake, enum zk_op op)
     fake_code(fake, request.xid, ZK_OK);
 }
 
-/* Each of two sees the other one, for whom the server's watch must stay. */
-Test(watch, the_servers_goes_with_the_last_of_several)
+/* Each removal sees the other watch, which still needs the server's watch. */
+Test(watch, server_watch_is_removed_with_the_last_local_watch)
 {
     struct fake fake;
     struct watcher watchers[2] = {{.told = 0}, {.told = 0}};
@@ -391,7 +393,7 @@ Test(watch, the_servers_goes_with_the_last_of_several)
     fake_finish(&fake);
 }
 
-Test(watch, below_a_chroot_paths_are_the_callers)
+Test(watch, event_paths_are_relative_to_the_chroot)
 {
     struct fake fake;
     struct watcher watcher = {.told = 0};
@@ -436,7 +438,7 @@ static void give_auth(struct fake *fake, const char *cert, struct call *call)
     cr_assert(slice_equal_text(request.auth.auth, cert));
 }
 
-Test(auth, is_given_again_before_anything_else)
+Test(auth, credentials_are_resent_first_after_a_reconnect)
 {
     struct fake fake;
     struct watcher watcher = {.told = 0};
@@ -470,8 +472,9 @@ Test(auth, is_given_again_before_anything_else)
     call_was(&second, CORRAL_OK);
 }
 
-/* Who gives the same again each hour gives it once at each connect. */
-Test(auth, the_same_again_is_kept_once)
+/* An application may add the same credentials repeatedly, such as every
+ * hour. */
+Test(auth, duplicate_credentials_are_resent_only_once)
 {
     struct fake fake;
     struct call calls[3] = {{.count = 0}};
@@ -501,8 +504,8 @@ Test(auth, the_same_again_is_kept_once)
     fake_finish(&fake);
 }
 
-/* Servers answer credentials at once, before the requests in front of them. */
-Test(auth, answered_early_it_leaves_nothing_in_flight)
+/* Servers reply to an auth request immediately, ahead of earlier requests. */
+Test(auth, auth_reply_may_overtake_earlier_requests)
 {
     struct fake fake;
     struct call get = {.count = 0}, auth = {.count = 0};
@@ -521,7 +524,7 @@ Test(auth, answered_early_it_leaves_nothing_in_flight)
     fake_finish(&fake);
 }
 
-Test(auth, a_refusal_ends_the_client)
+Test(auth, rejected_credentials_fail_all_requests_permanently)
 {
     struct fake fake;
     struct call auth = {.count = 0}, waits = {.count = 0};
@@ -543,9 +546,9 @@ Test(auth, a_refusal_ends_the_client)
     cr_assert_eq(waits.count, 1);
 }
 
-/* The connection goes before the answer: asked again at the next one, and the
- * caller is told what that says. */
-Test(auth, an_answer_may_come_at_the_next_connection)
+/* The connection closes before the reply. The client resends the credentials on
+ * the next connection, and the callback receives that result. */
+Test(auth, pending_auth_completes_once_after_a_reconnect)
 {
     struct fake fake;
     struct call auth = {.count = 0};

@@ -1,4 +1,5 @@
-/* Programs know options that are shorter or longer than the library's. */
+/* Tests programs that were compiled with smaller or larger option structs than
+ * the library's. */
 #include <criterion/criterion.h>
 
 #include <corral/recipes.h>
@@ -7,13 +8,13 @@
 #include "client-lib/sized.h"
 #include "tests/unit/client/fake.h"
 
-/* As an older program has it: something else stands behind the struct. */
+/* Simulates an older program, in which unrelated data follows the struct. */
 static void cut(void *options, size_t known, size_t size)
 {
     memset((char *)options + known, 0xa5, size - known);
 }
 
-Test(sized, open_reads_what_the_program_knows)
+Test(sized, open_accepts_an_older_and_smaller_options_struct)
 {
     size_t known = SIZED_UNTIL(struct corral_options, request_size_max);
     struct corral_options options = {
@@ -29,7 +30,7 @@ Test(sized, open_reads_what_the_program_knows)
     corral_close(client);
 }
 
-Test(sized, create_reads_what_the_program_knows)
+Test(sized, create_accepts_an_older_and_smaller_options_struct)
 {
     size_t known = SIZED_UNTIL(struct corral_create_options, ttl_ms);
     struct corral_create_options options = {.kind = CORRAL_TTL, .ttl_ms = 9};
@@ -51,9 +52,9 @@ Test(sized, create_reads_what_the_program_knows)
     fake_finish(&fake);
 }
 
-Test(sized, a_multi_steps_over_structs_of_the_programs_size)
+Test(sized, multi_uses_the_callers_struct_size_as_the_array_stride)
 {
-    /* So large were they if create had ended with ttl_ms. */
+    /* This would be the struct's size if create ended with ttl_ms. */
     size_t known = SIZED_UNTIL(struct corral_op, create.ttl_ms);
     static const char *const paths[] = {"/a", "/b", "/c"};
     _Alignas(struct corral_op) char ops[3 * sizeof(struct corral_op)];
@@ -139,7 +140,7 @@ static int try(struct corral *client, int which, const struct later *later,
     }
 }
 
-Test(sized, what_a_later_program_sets_is_refused_and_its_zeros_are_not)
+Test(sized, newer_options_struct_is_accepted_only_if_unknown_fields_are_zero)
 {
     static const size_t sizes[] = {
         sizeof(struct corral_options), sizeof(struct corral_create_options),

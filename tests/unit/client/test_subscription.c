@@ -1,4 +1,5 @@
-/* A follower and a scripted server: what real servers seldom do. */
+/* Tests a change feed subscriber with a scripted server, in situations that are
+ * rare with real servers. */
 #include <corral/follow.h>
 #include <criterion/criterion.h>
 
@@ -38,7 +39,7 @@ static void hears(struct fixture *fixture, const char *wanted)
     buf_clear(&fixture->heard);
 }
 
-/* Returns the question. */
+/* Answers the next query and returns it. */
 static struct zk_history_request answer(struct fixture *fixture,
                                         struct zk_history_response response)
 {
@@ -66,7 +67,8 @@ static void answer_sync(struct fixture *fixture)
                    .path.path = slice_from_text("/")});
 }
 
-/* Up to the server's answer that its last zxid is 5. */
+/* Subscribes, and runs until the server has reported that its last zxid is
+ * 5. */
 static void begin(struct fixture *fixture, struct corral_follow_options options)
 {
     *fixture = (struct fixture){.pauses = false};
@@ -98,7 +100,7 @@ static void finish(struct fixture *fixture)
     buf_deinit(&fixture->heard);
 }
 
-Test(follower, waits_for_the_bell_also_if_it_overtakes_the_reply)
+Test(follower, notification_triggers_a_query_even_if_it_overtakes_a_reply)
 {
     struct client_request request;
     struct fixture fixture;
@@ -117,7 +119,7 @@ Test(follower, waits_for_the_bell_also_if_it_overtakes_the_reply)
     finish(&fixture);
 }
 
-Test(follower, asks_by_itself_if_the_server_does_not_watch)
+Test(follower, subscriber_polls_if_the_server_sets_no_watch)
 {
     struct fixture fixture;
 
@@ -127,7 +129,7 @@ Test(follower, asks_by_itself_if_the_server_does_not_watch)
     finish(&fixture);
 }
 
-Test(follower, marks_move_the_place_of_a_quiet_one_but_never_back)
+Test(follower, bookmarks_advance_an_idle_cursor_but_never_move_it_back)
 {
     struct fixture fixture;
 
@@ -141,7 +143,7 @@ Test(follower, marks_move_the_place_of_a_quiet_one_but_never_back)
     finish(&fixture);
 }
 
-Test(follower, a_transaction_whose_end_is_hidden_gets_a_mark)
+Test(follower, transaction_whose_last_change_is_hidden_gets_a_bookmark)
 {
     const struct zk_history_entry entries[] = {
         {.kind = ZK_HISTORY_SET, .zxid = 6, .path = slice_from_text("/a")},
@@ -205,7 +207,7 @@ Test(follower, a_cursor_that_is_ahead_even_after_the_sync_is_rejected)
     finish(&fixture);
 }
 
-Test(follower, a_paused_one_asks_nothing_but_hears_the_end_of_its_session)
+Test(follower, paused_subscriber_sends_no_queries_but_sees_the_session_end)
 {
     struct fixture fixture;
 

@@ -69,7 +69,7 @@ static void restart_and_stop_other(void *arg)
     client_timer_start(client, &timers[0], 5);
 }
 
-Test(timers, a_function_can_restart_its_timer_and_stop_a_due_timer)
+Test(timers, callback_can_restart_its_timer_and_stop_a_due_timer)
 {
     for (size_t i = 0; i < 2; i++) {
         timers[i].fn = restart_and_stop_other;

@@ -6,8 +6,8 @@
 
 #define TOLD_MAX 64
 
-/* Whatever watchers were told and released, in this order: 'a' for told the
- * watcher of that name, 'A' for released. */
+/* Records the callbacks in order: 'a' means that watcher a was notified, and
+ * 'A' that it was released. */
 static char diary[TOLD_MAX + 1];
 static struct corral_event last;
 
@@ -75,7 +75,7 @@ static void diary_is(const char *expected)
 
 static char a[] = "a", b[] = "b", c[] = "c", d[] = "d", e[] = "e";
 
-/* Which tables an event of the very path concerns. */
+/* Checks which kinds of watch fire for an event on the watched path itself. */
 static void concerns(enum corral_event_type type, const char *expected)
 {
     struct watches *watches = made();
@@ -90,7 +90,7 @@ static void concerns(enum corral_event_type type, const char *expected)
     watches_destroy(watches);
 }
 
-Test(watches, each_event_tells_its_tables)
+Test(watches, each_event_type_fires_the_matching_kinds_of_watch)
 {
     concerns(CORRAL_EVENT_CREATED, "aAbBde");
     concerns(CORRAL_EVENT_DATA, "aAbBde");
@@ -100,7 +100,7 @@ Test(watches, each_event_tells_its_tables)
     concerns((enum corral_event_type)99, "");
 }
 
-Test(watches, one_shot_ones_hear_once_and_persistent_ones_always)
+Test(watches, one_shot_watches_fire_once_and_persistent_watches_repeatedly)
 {
     struct watches *watches = made();
 
@@ -117,7 +117,7 @@ Test(watches, one_shot_ones_hear_once_and_persistent_ones_always)
     diary_is("B");
 }
 
-Test(watches, other_paths_are_told_nothing)
+Test(watches, events_for_other_paths_fire_no_watch)
 {
     struct watches *watches = made();
 
@@ -131,7 +131,7 @@ Test(watches, other_paths_are_told_nothing)
     watches_destroy(watches);
 }
 
-Test(watches, recursive_ones_hear_of_all_below)
+Test(watches, recursive_watches_fire_for_all_descendants)
 {
     struct watches *watches = made();
 
@@ -154,7 +154,7 @@ Test(watches, recursive_ones_hear_of_all_below)
     diary_is("ABC");
 }
 
-Test(watches, paths_of_a_hostile_server_are_nobodys)
+Test(watches, malformed_event_paths_fire_no_watch)
 {
     struct watches *watches = made();
     char deep[20000];
@@ -170,7 +170,7 @@ Test(watches, paths_of_a_hostile_server_are_nobodys)
     watches_destroy(watches);
 }
 
-Test(watches, the_same_in_one_table_is_one)
+Test(watches, duplicate_watch_is_merged_and_released)
 {
     struct watches *watches = made();
 
@@ -186,7 +186,7 @@ Test(watches, the_same_in_one_table_is_one)
     diary_is("A");
 }
 
-Test(watches, another_function_or_argument_is_another)
+Test(watches, watches_with_different_callbacks_or_arguments_are_distinct)
 {
     struct watches *watches = made();
     struct corral_watch other = watch(a);
@@ -201,7 +201,7 @@ Test(watches, another_function_or_argument_is_another)
     watches_destroy(watches);
 }
 
-Test(watches, the_same_in_many_tables_hears_once_and_is_released_of_each)
+Test(watches, watcher_of_several_kinds_fires_once_and_is_released_per_kind)
 {
     struct watches *watches = made();
 
@@ -218,7 +218,7 @@ Test(watches, the_same_in_many_tables_hears_once_and_is_released_of_each)
     diary_is("AA");
 }
 
-Test(watches, the_order_is_that_of_setting)
+Test(watches, watches_fire_in_registration_order)
 {
     struct watches *watches = made();
 
@@ -232,7 +232,7 @@ Test(watches, the_order_is_that_of_setting)
     watches_destroy(watches);
 }
 
-Test(watches, release_may_be_left_out)
+Test(watches, release_callback_is_optional)
 {
     struct watches *watches = made();
     struct corral_watch plain = {.fn = told, .arg = a};
@@ -244,7 +244,7 @@ Test(watches, release_may_be_left_out)
     watches_destroy(watches);
 }
 
-Test(watches, only_who_asked_hears_of_the_session)
+Test(watches, only_watches_that_opted_in_receive_session_events)
 {
     struct watches *watches = made();
     struct corral_watch asks = watch(b);
@@ -269,7 +269,7 @@ Test(watches, only_who_asked_hears_of_the_session)
     watches_destroy(watches);
 }
 
-Test(watches, one_of_two_that_are_one_may_ask_for_the_session)
+Test(watches, merged_duplicate_can_enable_session_events)
 {
     struct watches *watches = made();
     struct corral_watch asks = watch(a);
@@ -284,7 +284,7 @@ Test(watches, one_of_two_that_are_one_may_ask_for_the_session)
     watches_destroy(watches);
 }
 
-/* ---- while others are told ---------------------------------------------- */
+/* ---- changes during dispatch --------------------------------------------- */
 
 static struct watches *acted_on;
 
@@ -326,7 +326,7 @@ static struct watches *acted_on_by(corral_event_fn *fn)
     return acted_on;
 }
 
-Test(watches, what_is_added_in_a_round_is_told_in_the_next)
+Test(watches, watch_added_in_a_callback_fires_only_for_the_next_event)
 {
     struct watches *watches = acted_on_by(adds);
 
@@ -334,24 +334,25 @@ Test(watches, what_is_added_in_a_round_is_told_in_the_next)
     tell(watches, CORRAL_EVENT_DATA, "/n");
     diary_is("abB");
     tell(watches, CORRAL_EVENT_DELETED, "/n");
-    diary_is("aDcCd"); /* d is set twice, c is a new one */
+    diary_is("aDcCd"); /* d is a duplicate, and c is set anew */
     watches_destroy(watches);
 }
 
-/* One-shot ones of the round have fired: they are told; the rest is not. */
-Test(watches, what_is_removed_in_a_round_is_not_told_any_more)
+/* One-shot watches have already fired for this event, so they are still
+ * notified. Persistent watches are not. */
+Test(watches, persistent_watch_removed_in_a_callback_misses_the_event)
 {
     struct watches *watches = acted_on_by(removes);
 
     add(watches, WATCH_DATA, "/n", b);
     add(watches, WATCH_PERSISTENT, "/n", c);
     tell(watches, CORRAL_EVENT_DATA, "/n");
-    diary_is("aacAbBC"); /* the second a, and c, of the removal */
+    diary_is("aacAbBC"); /* The second a and the c are removal events. */
     cr_assert_eq(watches_count(watches), 0);
     watches_destroy(watches);
 }
 
-Test(watches, all_may_be_dropped_in_a_round)
+Test(watches, callback_can_drop_all_watches)
 {
     struct watches *watches = acted_on_by(drops);
 
@@ -365,7 +366,7 @@ Test(watches, all_may_be_dropped_in_a_round)
     diary_is("");
 }
 
-Test(watches, a_round_in_a_round)
+Test(watches, callback_can_dispatch_a_nested_event)
 {
     struct watches *watches = acted_on_by(tells);
 

@@ -1,4 +1,4 @@
-/* Taking watches away, and setting them again at a new connection. */
+/* Tests the removal of watches, and their restoration on a new connection. */
 #include <criterion/criterion.h>
 
 #include <stdio.h>
@@ -45,7 +45,8 @@ static void add(struct watches *watches, enum watch_table table,
     watches_add(watches, table, slice_from_text(path), &one);
 }
 
-/* b in each table of /n, a in DATA and RECURSIVE, too. */
+/* Creates watcher b in every table for /n, and watcher a in DATA and
+ * RECURSIVE. */
 static struct watches *made(void)
 {
     struct watches *watches = watches_create(1);
@@ -84,7 +85,7 @@ static void take(struct watches *watches, int kind, char *name)
                    name == NULL ? NULL : &one, CORRAL_STATE_CONNECTED, "/seen");
 }
 
-Test(watches_remove, has_goes_by_kind_path_and_watch)
+Test(watches_remove, has_matching_filters_by_kind_path_and_watcher)
 {
     struct watches *watches = made();
 
@@ -101,7 +102,7 @@ Test(watches_remove, has_goes_by_kind_path_and_watch)
     watches_destroy(watches);
 }
 
-Test(watches_remove, would_leave_tells_of_the_others)
+Test(watches_remove, others_remain_reports_watches_that_would_be_left)
 {
     struct watches *watches = made();
 
@@ -117,7 +118,7 @@ Test(watches_remove, would_leave_tells_of_the_others)
     watches_destroy(watches);
 }
 
-Test(watches_remove, one_watch_of_one_kind)
+Test(watches_remove, removes_only_the_given_watch_and_kind)
 {
     struct watches *watches = made();
 
@@ -133,7 +134,7 @@ Test(watches_remove, one_watch_of_one_kind)
     cr_assert_eq(events_count, 1);
 }
 
-Test(watches_remove, the_data_kind_has_those_of_exists)
+Test(watches_remove, removing_data_watches_includes_exists_watches)
 {
     struct watches *watches = made();
 
@@ -146,7 +147,7 @@ Test(watches_remove, the_data_kind_has_those_of_exists)
     watches_destroy(watches);
 }
 
-Test(watches_remove, all_of_a_path_at_once)
+Test(watches_remove, removing_any_kind_removes_all_watches_of_the_path)
 {
     struct watches *watches = made();
 
@@ -165,7 +166,7 @@ Test(watches_remove, all_of_a_path_at_once)
     watches_destroy(watches);
 }
 
-Test(watches_remove, of_what_is_not_there_nothing_happens)
+Test(watches_remove, removing_a_missing_watch_has_no_effect)
 {
     struct watches *watches = made();
 
@@ -178,7 +179,7 @@ Test(watches_remove, of_what_is_not_there_nothing_happens)
     watches_destroy(watches);
 }
 
-Test(watches_remove, drop_all_tells_nobody)
+Test(watches_remove, drop_all_releases_watches_without_events)
 {
     struct watches *watches = made();
 
@@ -213,7 +214,7 @@ static size_t encoded(const struct watches *watches, size_t bytes_max,
     return watches_encode_set_watches(watches, 77, bytes_max, &pieces->bytes);
 }
 
-/* The next frame; its length without the 4 bytes in front. */
+/* Decodes the next frame. Returns its length without the 4-byte prefix. */
 static size_t piece(struct pieces *pieces, struct client_request *request)
 {
     const uint8_t *at = pieces->bytes.data + pieces->at;
@@ -232,7 +233,7 @@ static size_t piece(struct pieces *pieces, struct client_request *request)
     return len;
 }
 
-Test(watches_set, none_is_no_frame)
+Test(watches_set, no_request_is_encoded_without_watches)
 {
     struct watches *watches = watches_create(1);
     struct pieces pieces;
@@ -243,7 +244,7 @@ Test(watches_set, none_is_no_frame)
     watches_destroy(watches);
 }
 
-Test(watches_set, each_path_is_in_the_list_of_its_table)
+Test(watches_set, each_path_is_listed_under_its_kind_of_watch)
 {
     struct watches *watches = made();
     struct pieces pieces;
@@ -265,8 +266,8 @@ Test(watches_set, each_path_is_in_the_list_of_its_table)
     watches_destroy(watches);
 }
 
-/* Servers before 3.6 know no setWatches2. */
-Test(watches_set, without_persistent_ones_the_old_request_will_do)
+/* Servers before 3.6 do not support setWatches2. */
+Test(watches_set, set_watches2_is_not_used_without_persistent_watches)
 {
     struct watches *watches = watches_create(1);
     struct pieces pieces;
@@ -283,7 +284,7 @@ Test(watches_set, without_persistent_ones_the_old_request_will_do)
     watches_destroy(watches);
 }
 
-Test(watches_set, pieces_keep_below_their_limit)
+Test(watches_set, requests_are_split_at_the_size_limit)
 {
     enum { PATHS = 500, LIMIT = 300 };
     struct watches *watches = watches_create(1);
@@ -304,7 +305,7 @@ Test(watches_set, pieces_keep_below_their_limit)
         struct client_request request;
         const struct zk_set_watches2_request *set = &request.set_watches;
 
-        /* header, zxid and five counts come on top */
+        /* The limit excludes the header, the zxid and five counts. */
         cr_assert_leq(piece(&pieces, &request), LIMIT + 8 + 8 + 5 * 4);
         paths += set->data_count + set->exist_count + set->child_count +
                  set->persistent_count + set->recursive_count;
@@ -315,7 +316,7 @@ Test(watches_set, pieces_keep_below_their_limit)
     watches_destroy(watches);
 }
 
-Test(watches_set, a_path_over_the_limit_goes_alone)
+Test(watches_set, oversized_path_is_sent_in_its_own_request)
 {
     struct watches *watches = watches_create(1);
     struct pieces pieces;
@@ -335,7 +336,7 @@ Test(watches_set, a_path_over_the_limit_goes_alone)
     watches_destroy(watches);
 }
 
-Test(watches_set, what_fired_is_not_set_again)
+Test(watches_set, fired_watch_is_not_restored)
 {
     struct watches *watches = watches_create(1);
     struct corral_event event = {.type = CORRAL_EVENT_DATA,
