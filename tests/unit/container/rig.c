@@ -1,4 +1,4 @@
-/* Reads an environment, and prints what came of it. */
+/* Parses an environment, and prints the resulting configuration. */
 #include "rig.h"
 
 #include <criterion/criterion.h>

@@ -1,11 +1,11 @@
-/* The variables of Bitnami's image. */
+/* Tests the environment variables of Bitnami's image. */
 #include <criterion/criterion.h>
 
 #include "rig.h"
 
 #define OPEN ((const char *const[]){"ALLOW_ANONYMOUS_LOGIN=yes", NULL})
 
-Test(container_bitnami, without_others)
+Test(container_bitnami, defaults_produce_the_expected_config)
 {
     rig_expect_all(OPEN, "dataDir=/bitnami/zookeeper/data\n"
                          "admin.serverAddress=127.0.0.1\nclientPort=2181\n"
@@ -16,7 +16,7 @@ Test(container_bitnami, without_others)
                          "myid=1\n");
 }
 
-Test(container_bitnami, variables)
+Test(container_bitnami, each_variable_is_translated_or_reported)
 {
     static const struct rig_row rows[] = {
         {"ZOO_SERVER_ID=3", "myid=3"},
@@ -59,7 +59,7 @@ Test(container_bitnami, variables)
     RIG_EXPECT(OPEN, rows);
 }
 
-Test(container_bitnami, servers)
+Test(container_bitnami, zoo_servers_is_translated_to_server_lines)
 {
     static const struct rig_row rows[] = {
         {"ZOO_SERVERS=a:2888:3888,0.0.0.0:2888:3888;c:2888:3888:observer",
@@ -87,7 +87,7 @@ Test(container_bitnami, servers)
                    "myid=1\n");
 }
 
-Test(container_bitnami, authentication_is_never_left_out_silently)
+Test(container_bitnami, missing_authentication_is_always_reported)
 {
     static const struct rig_row none[] = {
         {"ZOO_SERVER_ID=1",
@@ -136,9 +136,9 @@ Test(container_bitnami, authentication_is_never_left_out_silently)
         one);
 }
 
-/* sha256 of "corral quorum secret\n" and the password: the same on all servers
- * of all releases. */
-Test(container_bitnami, servers_prove_a_secret)
+/* The secret is the SHA-256 of "corral quorum secret\n" and the password. It
+ * must be the same on all servers and in all releases. */
+Test(container_bitnami, quorum_secret_is_derived_from_the_learner_password)
 {
     static const struct rig_row rows[] = {
         {"ZOO_QUORUM_LEARNER_PASSWORD=p",
@@ -154,7 +154,7 @@ Test(container_bitnami, servers_prove_a_secret)
                rows);
 }
 
-Test(container_bitnami, tls)
+Test(container_bitnami, tls_variables_are_translated_to_ssl_settings)
 {
     static const struct rig_row clients[] = {
         {"ZOO_TLS_CLIENT_KEYSTORE_FILE=/k", "ssl.keyStore.location=/k\n"

@@ -1,11 +1,11 @@
-/* The variables of Confluent's image. */
+/* Tests the environment variables of Confluent's image. */
 #include <criterion/criterion.h>
 
 #include "rig.h"
 
 #define PORT ((const char *const[]){"ZOOKEEPER_CLIENT_PORT=2181", NULL})
 
-Test(container_confluent, without_others)
+Test(container_confluent, defaults_produce_the_expected_config)
 {
     rig_expect_all(PORT, "dataDir=/var/lib/zookeeper/data\n"
                          "dataLogDir=/var/lib/zookeeper/log\n"
@@ -13,7 +13,7 @@ Test(container_confluent, without_others)
                          "myid=none\n");
 }
 
-Test(container_confluent, variables)
+Test(container_confluent, each_variable_is_translated_or_reported)
 {
     static const struct rig_row rows[] = {
         {"ZOOKEEPER_SERVER_ID=3", "myid=3"},
@@ -55,7 +55,7 @@ Test(container_confluent, variables)
     RIG_EXPECT(PORT, rows);
 }
 
-Test(container_confluent, tls)
+Test(container_confluent, tls_variables_are_translated_to_ssl_settings)
 {
     static const struct rig_row rows[] = {
         {"ZOOKEEPER_SECURE_CLIENT_PORT=2182", "secureClientPort=2182"},
@@ -75,7 +75,7 @@ Test(container_confluent, tls)
         rows);
 }
 
-Test(container_confluent, servers)
+Test(container_confluent, server_list_is_numbered_and_requires_a_server_id)
 {
     static const struct rig_row rows[] = {
         {"ZOOKEEPER_SERVER_ID=2",

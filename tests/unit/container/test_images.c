@@ -1,5 +1,5 @@
-/* Files with the variables of several images: which one were they written for?
- */
+/* Tests how the container decides which image a deployment was written for, if
+ * the deployment has the variables of several images. */
 #include <criterion/criterion.h>
 #include <string.h>
 
@@ -17,7 +17,7 @@ static void ignore(void *arg, bool error, const char *line)
     cr_expect_not(error, "%s", line);
 }
 
-/* variables: with blanks between them. */
+/* Checks the chosen dataDir. The variables are separated by spaces. */
 static void expect_dir(const char *variables, enum image mounted_for,
                        enum image filled_by, const char *data_dir)
 {
@@ -39,7 +39,7 @@ static void expect_dir(const char *variables, enum image mounted_for,
     mem_free(text);
 }
 
-Test(container_images, the_volumes_tell)
+Test(container_images, volumes_select_the_image_if_variables_are_ambiguous)
 {
     static const char all[] =
         "ZOO_MY_ID=1 ALLOW_ANONYMOUS_LOGIN=yes ZOOKEEPER_CLIENT_PORT=2181";
@@ -50,12 +50,12 @@ Test(container_images, the_volumes_tell)
     expect_dir(all, IMAGE_OFFICIAL, IMAGE_BITNAMI, BITNAMI);
 }
 
-Test(container_images, but_not_of_an_image_that_would_not_have_started)
+Test(container_images, volume_is_ignored_if_its_image_could_not_start)
 {
     expect_dir("ZOO_MY_ID=1", IMAGE_CONFLUENT, IMAGE_NONE, OFFICIAL);
 }
 
-Test(container_images, peers_ports_and_users_count_more_than_an_empty_volume)
+Test(container_images, server_port_and_user_variables_outrank_an_empty_volume)
 {
     expect_dir("ZOOKEEPER_CLIENT_PORT=32181", IMAGE_OFFICIAL, IMAGE_NONE,
                CONFLUENT);
@@ -70,13 +70,13 @@ Test(container_images, peers_ports_and_users_count_more_than_an_empty_volume)
                IMAGE_CONFLUENT, IMAGE_NONE, OFFICIAL);
 }
 
-Test(container_images, and_less_than_a_filled_one)
+Test(container_images, volume_with_data_outranks_the_variables)
 {
     expect_dir("ZOOKEEPER_CLIENT_PORT=32181", IMAGE_OFFICIAL, IMAGE_OFFICIAL,
                OFFICIAL);
 }
 
-Test(container_images, bitnami_needs_no_variable)
+Test(container_images, bitnami_is_detected_without_allow_anonymous_login)
 {
     expect_dir("", IMAGE_BITNAMI, IMAGE_NONE, BITNAMI);
     expect_dir("", IMAGE_NONE, IMAGE_BITNAMI, BITNAMI);

@@ -1,4 +1,4 @@
-/* The variables of the official image. */
+/* Tests the environment variables of the official image. */
 #include <criterion/criterion.h>
 
 #include "rig.h"
@@ -6,7 +6,7 @@
 
 #define NONE ((const char *const[]){NULL})
 
-Test(container_official, without_variables)
+Test(container_official, defaults_produce_the_expected_config)
 {
     rig_expect_all((const char *const[]){"PATH=/bin", "HOME=/", NULL},
                    "dataDir=/data\ndataLogDir=/datalog\ntickTime=2000\n"
@@ -15,7 +15,7 @@ Test(container_official, without_variables)
                    "clientPort=2181\nadmin.serverAddress=0.0.0.0\nmyid=1\n");
 }
 
-Test(container_official, variables)
+Test(container_official, each_variable_is_translated_or_reported)
 {
     static const struct rig_row rows[] = {
         {"ZOO_MY_ID=3", "myid=3"},
@@ -77,7 +77,7 @@ Test(container_official, variables)
     RIG_EXPECT(NONE, rows);
 }
 
-Test(container_official, servers)
+Test(container_official, zoo_servers_is_translated_to_server_lines)
 {
     rig_expect_all(
         (const char *const[]){
@@ -92,7 +92,7 @@ Test(container_official, servers)
         "server.3=zoo3:2888:3888;2181\nadmin.serverAddress=0.0.0.0\nmyid=2\n");
 }
 
-Test(container_official, servers_of_zookeeper_3_4_have_a_common_client_port)
+Test(container_official, zoo_servers_accepts_the_3_4_format_and_reports_errors)
 {
     static const struct rig_row rows[] = {
         {"ZOO_SERVERS=server.1=a:2888:3888 server.2=b:2888:3888 "
@@ -109,7 +109,7 @@ Test(container_official, servers_of_zookeeper_3_4_have_a_common_client_port)
     RIG_EXPECT(NONE, rows);
 }
 
-Test(container_official, services_of_kubernetes_are_no_variables)
+Test(container_official, kubernetes_service_variables_are_ignored)
 {
     rig_expect_all(
         (const char *const[]){"ZOOKEEPER_CLIENT_PORT=tcp://10.0.0.1:2181",
@@ -123,7 +123,7 @@ Test(container_official, services_of_kubernetes_are_no_variables)
         "clientPort=2181\nadmin.serverAddress=0.0.0.0\nmyid=1\n");
 }
 
-Test(container_official, variables_of_others_do_not_count)
+Test(container_official, variables_of_other_images_are_ignored)
 {
     static const struct rig_row rows[] = {
         {"ALLOW_ANONYMOUS_LOGIN=yes", "dataDir=/data\nmyid=2"},
@@ -133,7 +133,7 @@ Test(container_official, variables_of_others_do_not_count)
     RIG_EXPECT(((const char *const[]){"ZOO_MY_ID=2", NULL}), rows);
 }
 
-Test(container_official, contradictions)
+Test(container_official, conflicting_server_ids_are_rejected)
 {
     static const struct rig_row rows[] = {
         {"ZOO_SERVER_ID=2", "E conflicting server IDs: 2 and 1 (from "
@@ -143,8 +143,8 @@ Test(container_official, contradictions)
     RIG_EXPECT(((const char *const[]){"ZOO_MY_ID=1", NULL}), rows);
 }
 
-/* After a change of the members corrald has put these lines into the file. */
-Test(container_official, changed_members_stay)
+/* corrald writes these lines to the file after a membership change. */
+Test(container_official, dynamic_config_file_overrides_zoo_servers)
 {
     static char *environment[] = {"ZOO_SERVERS=server.1=0.0.0.0:2888:3888;2181 "
                                   "server.2=b:2888:3888;2181",
