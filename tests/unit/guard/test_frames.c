@@ -1,4 +1,4 @@
-/* Frames of a stream that arrives in pieces. */
+/* Tests the detection of frames in a stream that arrives in chunks. */
 #include <criterion/criterion.h>
 
 #include "base/buf.h"
@@ -15,7 +15,7 @@ static void add_frame(struct buf *stream, uint32_t len, uint8_t first)
     memset(to + 4, first, len);
 }
 
-Test(guard_frames, are_found_in_pieces_of_any_size)
+Test(guard_frames, frames_are_found_in_chunks_of_any_size)
 {
     static const uint32_t sizes[] = {37, 0, 60, 61, 8, 200, 1, 59};
     const size_t count = sizeof(sizes) / sizeof(sizes[0]);
@@ -48,7 +48,7 @@ Test(guard_frames, are_found_in_pieces_of_any_size)
     buf_deinit(&stream);
 }
 
-Test(guard_frames, are_open_until_their_last_byte)
+Test(guard_frames, frame_boundary_is_reached_only_after_the_last_byte)
 {
     struct buf stream = {0};
     struct frames frames = {0};
