@@ -171,7 +171,7 @@ static void parse_part(char *text, struct txn *txn)
     txn->request_op = txn->op;
 }
 
-/* Appends its encoding. */
+/* Applies the change to the tree, and appends its encoding to payload. */
 static void apply(char *text, struct buf *payload)
 {
     struct txn *parts = MEM_ARRAY(struct txn, PARTS_MAX);

@@ -1,9 +1,9 @@
-/* A tree, its store and its history in a fresh directory, driven by hand.
+/* A tree with its store and history in a new directory, driven by the test.
  *
- * Transactions get the zxids 1, 2, 3 and so on. A change is written as
- * "create /a DATA", "set /a DATA", "delete /a", "acl /a", "ephemeral /a DATA"
- * or "close"; "; " joins the parts of a multi. An ACL is "@NAME" at the end:
- * all permissions for the digest NAME:hash. */
+ * Transactions get the zxids 1, 2, 3 and so on. A change is written as "create
+ * /a DATA", "set /a DATA", "delete /a", "acl /a", "ephemeral /a DATA" or
+ * "close", and "; " joins the parts of a multi. A trailing "@NAME" sets an ACL
+ * that grants all permissions to the digest NAME:hash. */
 #ifndef CORRAL_TESTS_UNIT_HISTORY_FIXTURE_H
 #define CORRAL_TESTS_UNIT_HISTORY_FIXTURE_H
 
@@ -20,50 +20,53 @@ struct past {
     struct history_options options;
     struct history_now now;
     struct buf log; /* what was logged */
-    /* Of the next transactions. */
+    /* These fields apply to subsequent transactions. */
     uint64_t session_id;
-    int64_t time_ms; /* rises by 10 with each */
+    int64_t time_ms; /* increases by 10 with each transaction */
     const char *who;
-    /* Of the next questions. */
-    const char *user; /* NULL: nobody; "super" */
+    /* These fields apply to subsequent queries. */
+    const char *user; /* NULL: anonymous; "super": the superuser */
     bool administers;
     uint64_t conn_id;
     /* The last reply. */
     struct buf packet, text;
     struct arena *arena;
     struct client_reply reply;
-    int tries; /* before the one that gave it */
+    int tries; /* attempts before the one that produced the reply */
 };
 
 extern struct past past;
 
 void past_init(void);
 void past_finish(void);
-/* Closes and opens the history; meanwhile runs damage, unless NULL. */
+/* Closes and reopens the history. Calls damage in between, unless it is
+ * NULL. */
 void past_reopen(void (*damage)(void));
 void restart_store(void); /* for past_reopen() */
 
 zxid_t change(const char *format, ...) __attribute__((format(printf, 1, 2)));
-/* Sets the node until this many segments are finished and purged. */
+/* Writes to the znode until count segments have been finished and purged. */
 void fill_segments(const char *path, int count);
-/* Lets store and history do all that is due, some seconds later. */
+/* Advances the time by a few seconds, and lets the store and the history do all
+ * pending work. */
 void settle(void);
 void begin_chapter(void);
-/* The tree comes as a copy, after transactions that the log never gets. */
+/* Resynchronizes from a snapshot that includes the missed change, which never
+ * reaches the log. */
 void take_copy(const char *missed);
 /* Restores a backup that differs from the tree by this change. Unless
  * begins_chapter is true, the store begins no chapter, as after a crash. */
 void restore_tree(const char *missed, bool begins_chapter);
 
-/* One page. Gives its entries as "KIND PATH=DATA@ZXID", without what they do
- * not have, or the code or outcome in their place. */
+/* Queries one page. Returns its entries as "KIND PATH=DATA@ZXID", omitting
+ * absent parts, or else the error code or the outcome. */
 const char *ask(struct zk_history_request request);
-/* All pages, with values. */
+/* Like ask(), but queries all pages and includes the values. */
 const char *ask_all(struct zk_history_request request);
 struct zk_history_request about(enum zk_history_question question,
                                 const char *path, zxid_t zxid);
 
-/* Paths below past.dir that match the pattern, with blanks between them. */
+/* Returns the matching paths below past.dir, separated by spaces. */
 const char *files(const char *pattern);
 bool files_contain(const char *dir, const char *text);
 void flip_byte(const char *pattern, long offset);

@@ -1,4 +1,4 @@
-/* Chapters and their limits, damaged files, forgetting. */
+/* Tests history chapters and their limits, corrupt files, and redaction. */
 #include <glob.h>
 #include <linux/capability.h>
 #include <stdio.h>
@@ -54,7 +54,7 @@ Test(history_files, finished_segments_can_be_indexed_in_advance)
     expect_text(state_of("/a", 1), "/a=first");
 }
 
-Test(history_files, the_end_of_a_replaced_log_is_known_if_it_was_applied)
+Test(history_files, snapshot_sync_keeps_the_old_log_as_far_as_it_was_applied)
 {
     change("create /a 1");
     change("set /a 2");
@@ -69,7 +69,7 @@ Test(history_files, the_end_of_a_replaced_log_is_known_if_it_was_applied)
     expect_text(state_of("/a", ZK_HISTORY_START), "/a=4");
 }
 
-Test(history_files, a_replaced_log_also_ends_behind_an_empty_chapter)
+Test(history_files, snapshot_sync_after_an_empty_chapter_leaves_a_gap)
 {
     change("create /a 1");
     begin_chapter();
@@ -104,7 +104,7 @@ Test(history_files, a_restore_without_a_new_chapter_leaves_a_gap_too)
     expect_text(changes_of("/a", 1), "unknown");
 }
 
-Test(history_files, old_chapters_give_way_to_history_bytes)
+Test(history_files, oldest_chapters_are_deleted_at_the_size_limit)
 {
     past.options.bytes_max = 1 << 20;
     past_reopen(NULL);
@@ -122,7 +122,7 @@ Test(history_files, old_chapters_give_way_to_history_bytes)
     cr_expect_eq(past.reply.history.zxid, past.now.zxid);
 }
 
-Test(history_files, old_chapters_give_way_to_history_days)
+Test(history_files, oldest_chapters_are_deleted_at_the_age_limit)
 {
     past.options.days_max = 4;
     past_reopen(NULL);
@@ -138,7 +138,7 @@ Test(history_files, old_chapters_give_way_to_history_days)
     expect_text(state_of("/a", 2), "/a=2");
 }
 
-Test(history_files, it_pauses_while_the_disk_is_short_of_space)
+Test(history_files, history_pauses_while_disk_space_is_low)
 {
     struct chapters *store = store_chapters(past.store);
     uint64_t least = store->log_free_min;
@@ -157,7 +157,7 @@ Test(history_files, it_pauses_while_the_disk_is_short_of_space)
     expect_text(log_of("/a"), "set /a=again@34, gap /a@33");
 }
 
-Test(history_files, it_pauses_for_a_tree_that_does_not_fit)
+Test(history_files, history_pauses_if_the_tree_exceeds_the_size_limit)
 {
     past.options.bytes_max = 20000;
     past_reopen(NULL);
@@ -187,7 +187,7 @@ static void flip_log(void)
     flip_byte("history/1/index/*.log", 1500);
 }
 
-Test(history_files, an_index_with_a_bad_byte_in_its_log_is_built_again)
+Test(history_files, index_with_a_corrupt_leveldb_log_is_rebuilt)
 {
     three_batches();
     past_reopen(flip_log);
@@ -199,11 +199,11 @@ static void flip_table(void)
     flip_byte("history/1/index/*.ldb", 100);
 }
 
-Test(history_files, an_index_with_a_bad_block_is_built_again)
+Test(history_files, index_with_a_corrupt_table_block_is_rebuilt)
 {
     three_batches();
     past_reopen(NULL);
-    (void)log_of("/"); /* LevelDB makes a table of its log */
+    (void)log_of("/"); /* LevelDB converts its log into a table. */
     past_reopen(flip_table);
     expect_rebuilt();
 }
@@ -220,8 +220,8 @@ static void flip_changes(void)
     flip_byte("history/1/index/*.ldb", st.st_size * 2 / 3);
 }
 
-/* An iterator goes on behind a bad block. */
-Test(history_files, a_walk_that_meets_a_bad_block_leaves_nothing_out)
+/* A LevelDB iterator would skip a corrupt block and continue. */
+Test(history_files, scan_over_a_corrupt_index_block_returns_all_changes)
 {
     change("create /a x");
     for (int i = 0; i < 500; i++) {
@@ -243,14 +243,14 @@ static leveldb_t *open_first_index(void)
     leveldb_t *db;
 
     (void)snprintf(path, sizeof(path), "%s/history/1/index", past.dir);
-    leveldb_options_set_max_file_size(options, 1 << 20); /* the least */
+    leveldb_options_set_max_file_size(options, 1 << 20); /* the minimum */
     db = leveldb_open(options, path, &error);
     cr_assert_null(error);
     leveldb_options_destroy(options);
     return db;
 }
 
-/* What is left if the second batch is lost: the first one's key. */
+/* Simulates the loss of the second batch, which leaves the first one's key. */
 static void lose_batch(void)
 {
     leveldb_writeoptions_t *writing = leveldb_writeoptions_create();
@@ -265,7 +265,7 @@ static void lose_batch(void)
     leveldb_writeoptions_destroy(writing);
 }
 
-Test(history_files, an_index_that_has_lost_a_batch_is_built_again)
+Test(history_files, index_with_a_missing_batch_is_rebuilt)
 {
     three_batches();
     past_reopen(lose_batch);
@@ -273,7 +273,7 @@ Test(history_files, an_index_that_has_lost_a_batch_is_built_again)
     cr_expect(logged("a batch is missing"));
 }
 
-/* Random letters fill tables although these are compressed. */
+/* Returns a path of random letters, which fills tables despite compression. */
 static const char *long_path(uint64_t number)
 {
     static char path[4000] = "/";
@@ -294,8 +294,8 @@ static void make_small_tables(void)
     leveldb_close(db);
 }
 
-/* For leveldb_get() the keys of such a table just do not exist. */
-Test(history_files, a_table_that_is_removed_from_an_open_index_hides_no_node)
+/* leveldb_get() reports the keys of a deleted table as nonexistent. */
+Test(history_files, index_is_rebuilt_if_its_tables_are_deleted_while_open)
 {
     enum { NODES = 600 }; /* they fit into the write buffer */
     char pattern[256];
@@ -321,7 +321,7 @@ Test(history_files, a_table_that_is_removed_from_an_open_index_hides_no_node)
     cr_expect_eq(status().rebuilds, 1);
 }
 
-Test(history_files, a_damaged_value_is_named_as_lost)
+Test(history_files, corrupt_value_is_reported_as_lost)
 {
     change("create /a %01000d", 1);
     fill_segments("/a", 1);
@@ -331,7 +331,7 @@ Test(history_files, a_damaged_value_is_named_as_lost)
     expect_text(state_of("/a", 1), "/a lost");
 }
 
-Test(history_files, a_missing_segment_is_a_gap)
+Test(history_files, missing_log_segment_is_reported_as_a_gap)
 {
     change("create /a 1; create /b");
     fill_segments("/b", 3);
@@ -344,7 +344,7 @@ Test(history_files, a_missing_segment_is_a_gap)
     cr_expect(logged("event=history_gap"));
 }
 
-Test(history_files, the_chapter_before_a_damaged_base_takes_its_place)
+Test(history_files, previous_chapter_replaces_one_whose_snapshot_is_missing)
 {
     change("create /a 1");
     begin_chapter();
@@ -384,18 +384,18 @@ Test(history_files, a_chapter_begins_after_a_release_that_kept_no_segments)
                  buf_text(&past.text));
 }
 
-Test(history_files, it_begins_again_when_somebody_removes_its_directory)
+Test(history_files, history_restarts_after_its_directory_is_deleted)
 {
     change("create /a 1");
     expect_text(log_of("/a"), "created /a=1@1");
     remove_file("history");
     settle();
     change("set /a 2");
-    past.now.monotonic_ms += 60000; /* its index is closed */
+    past.now.monotonic_ms += 60000; /* This closes the idle index. */
     expect_text(log_of("/a"), "set /a=2@2, gap /a@1");
 }
 
-/* From here on it counts for root, too. */
+/* Changes the mode, and drops all capabilities so that it applies to root. */
 static void set_mode(const char *name, mode_t mode)
 {
     struct __user_cap_header_struct header = {_LINUX_CAPABILITY_VERSION_3, 0};
@@ -412,7 +412,7 @@ static void close_index(void)
     set_mode("history/1/index", 0500);
 }
 
-Test(history_files, an_index_that_cannot_be_removed_is_not_tried_without_end)
+Test(history_files, read_only_index_disables_queries_until_it_is_writable)
 {
     three_batches();
     past_reopen(close_index);
@@ -428,7 +428,7 @@ static void close_chapter(void)
     restart_store();
 }
 
-Test(history_files, a_chapter_that_cannot_be_read_does_not_stop_the_next)
+Test(history_files, unreadable_chapter_does_not_stop_recording)
 {
     change("create /a 1");
     past_reopen(close_chapter);
@@ -537,7 +537,7 @@ static void close_segment(void)
     set_mode("history/log.1.1", 0);
 }
 
-Test(history_files, a_replaced_log_that_cannot_be_read_keeps_its_chapter)
+Test(history_files, unreadable_log_from_before_a_snapshot_sync_is_kept)
 {
     change("create /a 1");
     change("set /a 2");
@@ -568,7 +568,7 @@ static const char *forget(const char *path, zxid_t zxid)
     return ask(about(ZK_HISTORY_FORGET, path, zxid));
 }
 
-Test(history_files, redacted_values_leave_the_parts_of_a_later_restore)
+Test(history_files, redaction_erases_values_from_later_restore_records)
 {
     change("create /key hunter2; create /b");
     fill_segments("/b", 1);
@@ -580,7 +580,7 @@ Test(history_files, redacted_values_leave_the_parts_of_a_later_restore)
     cr_expect(files_contain("history", "restored"));
 }
 
-Test(history_files, forgotten_values_leave_segments_and_bases)
+Test(history_files, redaction_erases_values_from_segments_and_snapshots)
 {
     change("create /a kept; create /s; create /s/key hunter2; create /b");
     begin_chapter();
@@ -602,7 +602,7 @@ Test(history_files, forgotten_values_leave_segments_and_bases)
     expect_text(log_of("/a"), "set /a=too@2, created /a=kept@1");
 }
 
-Test(history_files, a_value_in_the_live_log_is_hidden_now_and_erased_later)
+Test(history_files, redacted_value_in_the_live_log_is_hidden_then_erased)
 {
     change("create /key hunter2; create /b");
     change("set /key good");
@@ -638,7 +638,7 @@ static void forget_and_damage(void (*damage)(void))
     cr_expect_not_null(strstr(status().reason, "history/forgotten"));
 }
 
-Test(history_files, nothing_is_told_until_damaged_orders_are_removed)
+Test(history_files, corrupt_redaction_file_pauses_the_history_until_removed)
 {
     forget_and_damage(flip_orders);
     remove_file("history/forgotten");
@@ -647,7 +647,7 @@ Test(history_files, nothing_is_told_until_damaged_orders_are_removed)
     expect_text(state_of("/key", 2), "/key=good");
 }
 
-Test(history_files, orders_that_could_not_be_read_count_when_they_can)
+Test(history_files, redactions_apply_once_their_file_is_readable_again)
 {
     forget_and_damage(close_orders);
     set_mode("history/forgotten", 0600);
@@ -655,7 +655,7 @@ Test(history_files, orders_that_could_not_be_read_count_when_they_can)
     expect_text(state_of("/key", 1), "/key forgotten");
 }
 
-Test(history_files, nothing_is_forgotten_for_a_moment_that_was_not_meant)
+Test(history_files, redaction_for_another_ensemble_or_at_start_is_rejected)
 {
     struct zk_history_request request = about(ZK_HISTORY_FORGET, "/a", 1);
 
@@ -667,7 +667,7 @@ Test(history_files, nothing_is_forgotten_for_a_moment_that_was_not_meant)
     cr_expect_not(history_request_valid(&request));
 }
 
-Test(history_files, forgetting_takes_steps_and_repeats_none)
+Test(history_files, redaction_runs_in_steps_and_does_not_repeat_work)
 {
     change("create /key hunter2; create /b");
     fill_segments("/b", 6);

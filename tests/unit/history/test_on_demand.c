@@ -51,7 +51,7 @@ static void set_many_times(const char *path, int count)
     buf_deinit(&text);
 }
 
-Test(history_on_demand, nothing_is_indexed_before_or_after_a_query)
+Test(history_on_demand, indexing_happens_only_during_a_query)
 {
     zxid_t indexed;
 

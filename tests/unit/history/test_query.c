@@ -1,4 +1,5 @@
-/* Logs, states, times and the feed, for a client that may read everything. */
+/* Tests log, state, time and change feed queries by a client that may read
+ * everything. */
 #include <stdio.h>
 
 #include "base/clock.h"
@@ -31,7 +32,7 @@ Test(history_answers, a_delete_and_a_create_in_one_multi_are_two_changes)
     expect_text(state_of("/a", 2), "/a=newer");
 }
 
-Test(history_answers, the_end_of_a_session_names_its_nodes_by_path)
+Test(history_answers, session_close_lists_its_ephemerals_in_path_order)
 {
     change("ephemeral /z 1");
     change("ephemeral /gone 2");
@@ -44,7 +45,7 @@ Test(history_answers, the_end_of_a_session_names_its_nodes_by_path)
     expect_text(state_of("/gone", 6), "/gone=stays");
 }
 
-Test(history_answers, stats_are_those_of_the_tree)
+Test(history_answers, historical_stats_match_those_of_the_live_tree)
 {
     struct zk_stat then[6];
 
@@ -106,7 +107,7 @@ Test(history_answers, pages_of_any_size_give_the_same_answer)
     }
 }
 
-Test(history_answers, only_a_transactions_last_entry_ends_it)
+Test(history_answers, only_the_last_entry_of_a_transaction_has_the_end_flag)
 {
     struct zk_history_request request = about(ZK_HISTORY_CHANGES, "/a", 0);
     const struct zk_history_response *response = &past.reply.history;
@@ -122,8 +123,9 @@ Test(history_answers, only_a_transactions_last_entry_ends_it)
     cr_expect_eq(response->zxid, 1);
 }
 
-/* Long paths fill the changes in memory, of which the older half then goes. */
-Test(history_answers, recent_changes_and_older_ones_make_one_feed)
+/* Long paths fill the in-memory cache of changes, which then evicts its older
+ * half. */
+Test(history_answers, index_scan_spans_cached_and_evicted_changes)
 {
     enum { NAME_LEN = 30000, COUNT = 700 };
     struct index *index;
@@ -171,7 +173,7 @@ Test(history_answers, quota_usage_is_not_recorded)
     expect_text(state_of("/q", 4), "/q, /q/zookeeper_stats=plain");
 }
 
-Test(history_answers, a_follower_that_is_ahead_keeps_its_place)
+Test(history_answers, cursor_ahead_of_the_server_is_returned_unchanged)
 {
     change("create /a");
     expect_text(changes_of("/", 9), "");
@@ -180,7 +182,7 @@ Test(history_answers, a_follower_that_is_ahead_keeps_its_place)
     cr_expect_eq(past.reply.history.zxid, 1);
 }
 
-Test(history_answers, a_zxid_between_two_epochs_has_a_note)
+Test(history_answers, nonexistent_zxid_between_epochs_is_flagged)
 {
     change("create /a 1");
     past.now.zxid = 9;
@@ -209,7 +211,7 @@ static const char *at_time(int64_t time_ms)
     return ask_all(request);
 }
 
-Test(history_answers, a_time_means_the_first_pass_of_the_clock)
+Test(history_answers, repeated_clock_time_resolves_to_its_first_occurrence)
 {
     change("create /a 1010");
     change("set /a 1020");
@@ -259,7 +261,7 @@ Test(history_answers, a_corrected_clock_does_not_affect_other_times)
     expect_text(at_time(1095), "/a=1090");
 }
 
-Test(history_answers, a_corrected_clock_does_not_extend_a_log)
+Test(history_answers, since_filter_ignores_a_corrected_clock_jump)
 {
     struct zk_history_request request =
         about(ZK_HISTORY_LOG, "/a", ZK_HISTORY_NOW);
@@ -273,7 +275,7 @@ Test(history_answers, a_corrected_clock_does_not_extend_a_log)
 }
 
 /* In this fixture, every chapter begins far later than any transaction. */
-Test(history_answers, a_log_ignores_a_jump_during_which_a_chapter_began)
+Test(history_answers, since_filter_ignores_a_clock_jump_across_chapters)
 {
     struct zk_history_request request =
         about(ZK_HISTORY_LOG, "/a", ZK_HISTORY_NOW);
@@ -288,7 +290,7 @@ Test(history_answers, a_log_ignores_a_jump_during_which_a_chapter_began)
     expect_text(ask(request), "set /a@5");
 }
 
-Test(history_answers, a_log_begins_at_the_first_pass_in_an_older_chapter)
+Test(history_answers, since_filter_uses_the_first_occurrence_of_the_time)
 {
     struct zk_history_request request =
         about(ZK_HISTORY_LOG, "/a", ZK_HISTORY_NOW);
@@ -303,7 +305,7 @@ Test(history_answers, a_log_begins_at_the_first_pass_in_an_older_chapter)
     expect_text(ask(request), "set /a@3, set /a@2");
 }
 
-Test(history_answers, the_oldest_chapter_may_have_begun_during_a_jump)
+Test(history_answers, time_resolves_if_the_history_starts_in_a_clock_jump)
 {
     past.options.days_max = 4;
     past_reopen(NULL);
@@ -332,7 +334,7 @@ Test(history_answers, a_time_in_a_gap_is_unknown)
     expect_text(at_time(clock_wall_ms()), "/a=1030");
 }
 
-Test(history_answers, a_log_takes_conditions)
+Test(history_answers, log_can_be_filtered_by_zxid_time_and_deletion)
 {
     struct zk_history_request all = about(ZK_HISTORY_LOG, "/", ZK_HISTORY_NOW);
     struct zk_history_request request = all;
@@ -352,7 +354,7 @@ Test(history_answers, a_log_takes_conditions)
     expect_text(ask(request), "deleted /a@2");
 }
 
-Test(history_answers, who_holds_for_a_session_within_its_window)
+Test(history_answers, session_author_applies_only_within_its_zxid_window)
 {
     struct zk_history_request request =
         about(ZK_HISTORY_LOG, "/a", ZK_HISTORY_NOW);

@@ -1,5 +1,5 @@
-/* No call of the history takes time or memory without a bound, as all clients
- * share its thread. */
+/* Tests that every call into the history uses bounded time and memory, because
+ * all clients share the history's thread. */
 #include <linux/capability.h>
 #include <malloc.h>
 #include <sys/resource.h>
@@ -27,7 +27,7 @@ static void come_and_go(const char *verb, const char *prefix, int thousands)
     buf_deinit(&text);
 }
 
-Test(history_steps, the_deleted_children_of_a_queue_are_passed_in_steps)
+Test(history_steps, state_query_skips_many_deleted_children_in_steps)
 {
     change("create /q; create /q/a; create /q/z; create /r");
     come_and_go("create", "/q/item", 11);
@@ -47,7 +47,7 @@ static size_t memory(void)
     return info.uordblks + info.hblkhd;
 }
 
-Test(history_steps, the_end_of_a_session_reads_only_its_living_nodes)
+Test(history_steps, session_close_does_not_load_already_deleted_ephemerals)
 {
     size_t before;
 
@@ -64,8 +64,8 @@ Test(history_steps, the_end_of_a_session_reads_only_its_living_nodes)
 }
 
 /* A page ends when it has used its share of work, or when it has to examine a
- * fence. A single page therefore shows that the query was cheap. */
-Test(history_steps, fences_of_other_subtrees_cost_nothing)
+ * subtree ACL. A single page therefore shows that the query was cheap. */
+Test(history_steps, unrelated_subtree_acls_do_not_make_a_query_expensive)
 {
     change("create /mine; create " FENCES_PATH);
     change("create " FENCES_PATH "/%%2Fmine @anna");
@@ -80,7 +80,7 @@ Test(history_steps, fences_of_other_subtrees_cost_nothing)
     cr_expect(slice_is_absent(past.reply.history.next));
 }
 
-Test(history_steps, long_paths_shorten_a_page_without_entries)
+Test(history_steps, scanning_long_unrelated_paths_ends_a_page_early)
 {
     enum { COUNT = 400, NAME_LEN = 100000 };
 
@@ -152,7 +152,7 @@ static void create_chain(struct buf *path, int depth, int name_len)
     }
 }
 
-Test(history_steps, a_state_returns_to_a_deep_path_in_several_attempts)
+Test(history_steps, state_query_resumes_at_a_deep_path_in_several_steps)
 {
     struct zk_history_request request =
         about(ZK_HISTORY_STATE, "/", ZK_HISTORY_NOW);
@@ -180,7 +180,7 @@ Test(history_steps, a_state_returns_to_a_deep_path_in_several_attempts)
     buf_deinit(&path);
 }
 
-Test(history_steps, a_state_checks_each_ancestor_for_a_subtree_acl_only_once)
+Test(history_steps, state_query_checks_each_ancestors_subtree_acl_once)
 {
     struct zk_history_request request =
         about(ZK_HISTORY_STATE, "/0", ZK_HISTORY_NOW);
@@ -272,7 +272,7 @@ static void count_ring(void *arg, uint64_t conn_id, struct slice path)
     ++*(int *)arg;
 }
 
-Test(history_steps, followers_that_may_not_read_much_take_turns)
+Test(history_steps, subscriber_notifications_are_spread_over_several_steps)
 {
     enum { FOLLOWERS = 40 };
     struct zk_history_request request = about(ZK_HISTORY_CHANGES, "/a", 1);
@@ -294,7 +294,7 @@ Test(history_steps, followers_that_may_not_read_much_take_turns)
     cr_expect_eq(rung, FOLLOWERS);
 }
 
-Test(history_steps, a_value_is_not_lost_for_want_of_a_descriptor)
+Test(history_steps, query_is_deferred_if_no_file_descriptor_is_free)
 {
     struct zk_history_request request = about(ZK_HISTORY_STATE, "/a", 1);
     struct history_client_query question = {.now = change("create /a 1")};
@@ -317,7 +317,7 @@ Test(history_steps, a_value_is_not_lost_for_want_of_a_descriptor)
     buf_deinit(&frame);
 }
 
-Test(history_steps, no_page_of_changes_begins_in_the_base)
+Test(history_steps, change_cursor_inside_the_base_snapshot_is_rejected)
 {
     struct zk_history_request request = about(ZK_HISTORY_CHANGES, "/", 1);
     uint8_t next[12] = {0};
