@@ -1,4 +1,4 @@
-/* A listener on a free port, and plain sockets that talk to it. */
+/* Plain socket clients for testing an HTTP listener on a free port. */
 #include "fixture.h"
 
 #include <arpa/inet.h>
@@ -35,7 +35,7 @@ void talk_send(int fd, const char *bytes)
     cr_assert_eq(send(fd, bytes, len, MSG_NOSIGNAL), (ssize_t)len);
 }
 
-/* False: the other end closed. */
+/* Returns false if the peer has closed the connection. */
 static bool read_more(int fd)
 {
     size_t before = got.len;

@@ -1,4 +1,4 @@
-/* What status makes of the answers of servers. */
+/* Tests how corral status diagnoses servers from their replies. */
 #include <criterion/criterion.h>
 
 #include "base/array_size.h"
@@ -9,7 +9,7 @@
     "built on 2024-10-17 23:21 UTC\nLatency min/avg/max: 0/0.5/3\n"       \
     "Received: 9\nSent: 8\nConnections: 3\nOutstanding: 1\n"
 
-Test(server_state, apaches_answers_are_read)
+Test(server_state, apache_srvr_and_mntr_replies_are_parsed)
 {
     struct server_state state;
 
@@ -28,7 +28,7 @@ Test(server_state, apaches_answers_are_read)
     cr_expect_str_eq(state.problem, "1 of 2 followers are synced");
 }
 
-Test(server_state, a_leader_is_well_while_those_it_misses_are_known)
+Test(server_state, leader_is_not_blamed_for_a_follower_known_to_be_down)
 {
     struct server_state states[3];
     const char *leader = "zk_quorum_size\t3\nzk_synced_followers\t1\n";
@@ -64,7 +64,7 @@ Test(server_state, extreme_follower_counts_do_not_overflow)
     }
 }
 
-Test(server_state, problems_are_told)
+Test(server_state, each_unhealthy_server_gets_a_problem_description)
 {
     struct server_state states[6];
 
@@ -110,7 +110,7 @@ static bool refuses_writes(const char *leader, const char *one,
     return diagnose_are_writes_refused(states, 3);
 }
 
-Test(server_state, writes_need_room_on_a_quorum_of_disks_and_on_the_leaders)
+Test(server_state, writes_need_disk_space_on_the_leader_and_on_a_quorum)
 {
     const char *leader = "zk_quorum_size\t3\nzk_disk_low\t0\n";
     const char *room = "zk_disk_low\t0\n", *full = "zk_disk_low\t1\n";
@@ -121,7 +121,7 @@ Test(server_state, writes_need_room_on_a_quorum_of_disks_and_on_the_leaders)
     cr_expect(refuses_writes(full, room, room));
 }
 
-Test(server_state, old_data_are_a_problem)
+Test(server_state, lagging_follower_is_reported_as_a_problem)
 {
     struct server_state states[2];
 
@@ -134,7 +134,7 @@ Test(server_state, old_data_are_a_problem)
                      "lagging behind the leader: reads return stale data");
 }
 
-Test(server_state, a_server_that_waits_says_why_and_what_helps)
+Test(server_state, no_quorum_quarantine_and_certificate_expiry_are_reported)
 {
     struct server_state states[3];
 
@@ -163,7 +163,7 @@ Test(server_state, a_server_that_waits_says_why_and_what_helps)
     cr_expect_not_null(states[2].advice);
 }
 
-Test(server_state, certificates_that_end_are_told_in_time)
+Test(server_state, certificate_expiry_warning_states_the_remaining_days)
 {
     static const char *const cases[][2] = {
         {"certificate_days\t9\ncertificate_ended\t0\n",
@@ -186,8 +186,8 @@ Test(server_state, certificates_that_end_are_told_in_time)
     }
 }
 
-/* After a black-out the others refuse its links. */
-Test(server_state, an_expired_certificate_is_why_a_server_waits)
+/* After a power outage, the other servers reject this server's connections. */
+Test(server_state, expired_certificate_is_reported_as_the_cause_of_no_quorum)
 {
     struct server_state state;
 
@@ -214,7 +214,7 @@ Test(server_state, a_disk_that_hangs_explains_why_a_server_does_not_serve)
     cr_expect_str_eq(state.problem, "the disk is not responding");
 }
 
-Test(server_state, a_slow_or_restless_server_is_told)
+Test(server_state, slow_disk_and_frequent_elections_cause_warnings)
 {
     static const char *const cases[][2] = {
         {"sync_ms\t250\nlooks\t4\n", ""},
@@ -242,8 +242,9 @@ Test(server_state, a_slow_or_restless_server_is_told)
     }
 }
 
-/* From packages to an ensemble: one machine has been in use. */
-Test(server_state, the_one_server_with_data_has_to_act)
+/* Packaged servers are being joined into an ensemble, and one already has
+ * data. */
+Test(server_state, only_the_server_with_data_is_advised_to_use_new_ensemble)
 {
     static const char lost[] =
         "waits\ttoo many voters have lost their data: "
@@ -268,8 +269,9 @@ Test(server_state, the_one_server_with_data_has_to_act)
         strstr(states[1].advice, "Recovering from the loss of a majority"));
 }
 
-/* From packages to an ensemble: one machine is not restarted yet. */
-Test(server_state, a_standalone_server_does_not_serve_for_an_ensemble)
+/* Packaged servers are being joined into an ensemble, and one has not been
+ * restarted yet. */
+Test(server_state, standalone_server_among_ensemble_members_is_a_problem)
 {
     struct server_state states[2];
 
@@ -295,7 +297,7 @@ Test(server_state, a_standalone_server_does_not_serve_for_an_ensemble)
     cr_expect_str_empty(states[1].problem);
 }
 
-Test(server_state, the_wait_code_decides_and_the_message_is_only_shown)
+Test(server_state, advice_depends_on_the_wait_code_and_not_on_the_message)
 {
     struct server_state state;
 
@@ -350,7 +352,7 @@ Test(server_state, recovery_is_not_recommended_while_a_quorum_exists)
 }
 
 /* The command may be on the same side of a partition as the isolated server. */
-Test(server_state, unreachable_voters_are_no_reason_for_recovery)
+Test(server_state, recovery_is_not_recommended_for_unreachable_voters)
 {
     struct server_state state;
 

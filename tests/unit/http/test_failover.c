@@ -86,7 +86,7 @@ Test(failover, a_follower_whose_vote_does_not_count_is_a_problem)
     cr_expect(has_problem(3, "does not count this server's vote"));
 }
 
-Test(failover, a_missing_link_costs_one_failure)
+Test(failover, missing_peer_link_reduces_the_fault_tolerance_by_one)
 {
     const char *leader = LEADER_OF_5, *cut = "connected_voters\t1, 2, 4, 5\n";
     struct failover verdict =
@@ -98,7 +98,7 @@ Test(failover, a_missing_link_costs_one_failure)
     cr_expect(has_problem(4, "running voters: 3"));
 }
 
-Test(failover, links_to_a_stopped_voter_are_not_missed)
+Test(failover, missing_link_to_a_stopped_voter_is_not_a_problem)
 {
     const char *connected = "connected_voters\t1, 2\nmembers_absent\t1\n";
 
@@ -111,7 +111,7 @@ Test(failover, links_to_a_stopped_voter_are_not_missed)
     cr_expect_str_empty(states[1].problem);
 }
 
-Test(failover, older_servers_report_missing_links_by_their_number)
+Test(failover, missing_links_of_older_servers_are_inferred_from_a_count)
 {
     const char *replies[] = {"members_absent\t0\n", "members_absent\t1\n",
                              "members_absent\t1\n"};
@@ -123,7 +123,7 @@ Test(failover, older_servers_report_missing_links_by_their_number)
     cr_expect_str_empty(states[1].problem);
 }
 
-Test(failover, a_full_disk_costs_one_failure)
+Test(failover, full_disk_reduces_the_fault_tolerance_by_one)
 {
     cr_expect_eq(ASSESS(LEADER_OF_3, ALL_OF_3 "disk_low\t1\n", ALL_OF_3)
                      .tolerated_failures,

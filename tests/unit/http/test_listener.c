@@ -1,4 +1,4 @@
-/* The listener over real sockets. */
+/* Tests the HTTP listener over real sockets. */
 #include <criterion/criterion.h>
 #include <errno.h>
 #include <event2/event.h>
@@ -24,7 +24,7 @@ static struct http *http;
 static struct http_request *kept; /* by /later */
 static sem_t happened;
 
-/* Says what it was asked. */
+/* Responds with a description of the request. */
 static void echo(void *arg, struct http_request *request)
 {
     struct buf text = {0};
@@ -71,7 +71,7 @@ static void answer_kept(void *arg)
     http_answer(kept, 200, "text/plain", slice_from_text(arg));
 }
 
-/* Writes ten million bytes, as quickly as they are read. */
+/* Writes ten million bytes as fast as the client reads them. */
 static size_t written;
 static void write_much(void *arg)
 {
@@ -98,7 +98,8 @@ static void stream(void *arg, struct http_request *request)
     write_much(request);
 }
 
-/* Keeps as many bytes as q says, for an answer that never comes. */
+/* Claims as many bytes of handler memory as q specifies, and does not
+ * respond. */
 static void hoard(void *arg, struct http_request *request)
 {
     (void)arg;
@@ -118,7 +119,8 @@ static void last(void *arg, struct http_request *request)
     }
 }
 
-/* Much work for many answers, each piece an event of its own. */
+/* Simulates the work for many responses, with a separate event for each
+ * piece. */
 enum { PIECES = 400 };
 static atomic_int pieces_done;
 static void work(evutil_socket_t fd, short what, void *arg)
@@ -180,7 +182,7 @@ static bool says(const char *answer, const char *what)
     return strstr(answer, what) != NULL;
 }
 
-Test(listener, answers_requests_one_after_another)
+Test(listener, keep_alive_and_pipelined_requests_are_answered_in_order)
 {
     int fd = talk_connect(http);
     const char *answer;
@@ -192,7 +194,7 @@ Test(listener, answers_requests_one_after_another)
     cr_expect(says(answer, "nosniff"));
     cr_expect(says(answer, "X-Value: a\r\n"));
     cr_expect_not(says(answer, "Set-Cookie"));
-    /* Two at once, the second in pieces. */
+    /* Send two requests at once, of which the second is incomplete. */
     talk_send(fd, "POST /open/b HTTP/1.1\r\n" HOST
                   "Content-Length: 3\r\n\r\nxyzHEAD /c HTTP/1.1\r\nHo");
     answer = talk_read(fd);
@@ -218,7 +220,7 @@ Test(listener, new_requests_do_not_wait_for_the_work_of_others)
     close(busy);
 }
 
-Test(listener, takes_bodies_in_chunks)
+Test(listener, chunked_request_bodies_are_accepted)
 {
     int fd = talk_connect(http);
 
@@ -230,7 +232,7 @@ Test(listener, takes_bodies_in_chunks)
     cr_expect(says(talk_read_all(fd), " abc"));
 }
 
-Test(listener, refuses_with_a_reason)
+Test(listener, invalid_and_cross_site_requests_get_the_right_error)
 {
     static const struct {
         const char *status, *request;
@@ -239,7 +241,7 @@ Test(listener, refuses_with_a_reason)
         {" 413 ", "PUT / HTTP/1.1\r\n" HOST "Content-Length: 3000000\r\n\r\n"},
         {"PROXY protocol", "PROXY TCP4 10.0.0.1 10.0.0.2 5000 8080\r\n"
                            "GET / HTTP/1.1\r\n" LAST "\r\n"},
-        {"PROXY protocol", "\r\n\r\n"}, /* as version 2 begins */
+        {"PROXY protocol", "\r\n\r\n"}, /* PROXY version 2 starts like this. */
         {" 421 ", "GET / HTTP/1.1\r\nHost: evil.example\r\n"
                   "Connection: close\r\n\r\n"},
         {" 200 ", "GET /open HTTP/1.1\r\nHost: evil.example\r\n"
@@ -274,8 +276,8 @@ Test(listener, refuses_with_a_reason)
     buf_deinit(&head);
 }
 
-/* The Host header is the proxy's own for this listener. */
-Test(listener, takes_writes_of_its_pages_behind_a_proxy)
+/* The proxy sets the Host header to its own name for this listener. */
+Test(listener, same_origin_writes_are_accepted_behind_a_proxy)
 {
     static const struct {
         const char *answer, *headers;
@@ -291,7 +293,7 @@ Test(listener, takes_writes_of_its_pages_behind_a_proxy)
          "Origin: http://localhost:81\r\n"
          "Sec-Fetch-Site: same-site\r\n",
          true},
-        /* Somebody's name for the proxy's address. */
+        /* A third party's name that resolves to the proxy's address. */
         {"\"CROSS_SITE\"",
          "Origin: http://evil.example\r\n"
          "Sec-Fetch-Site: same-origin\r\n",
@@ -315,12 +317,12 @@ Test(listener, takes_writes_of_its_pages_behind_a_proxy)
     }
 }
 
-Test(listener, answers_when_another_thread_has_the_answer)
+Test(listener, response_can_be_posted_from_another_thread)
 {
     int fd = talk_connect(http);
 
     talk_send(fd, "GET /later HTTP/1.1\r\n" LAST "\r\n");
-    /* A client that sends nothing more is still there. */
+    /* A half-closed connection must still receive its response. */
     cr_assert_eq(shutdown(fd, SHUT_WR), 0);
     cr_assert_eq(sem_wait(&happened), 0);
     http_post(http, answer_kept, "at last");
@@ -343,7 +345,7 @@ static void end_kept(void *arg)
     sem_post(&happened);
 }
 
-Test(listener, says_when_the_client_of_a_stream_has_gone)
+Test(listener, handler_is_notified_when_a_streaming_client_disconnects)
 {
     int fd = talk_connect(http);
 
@@ -352,12 +354,12 @@ Test(listener, says_when_the_client_of_a_stream_has_gone)
     http_post(http, begin_kept, NULL);
     (void)talk_read_until(fd, ": hello\n\n\r\n");
     (void)close(fd);
-    cr_assert_eq(sem_wait(&happened), 0); /* gone */
+    cr_assert_eq(sem_wait(&happened), 0); /* the disconnect callback */
     http_post(http, end_kept, NULL);
     cr_assert_eq(sem_wait(&happened), 0);
 }
 
-Test(listener, writes_no_faster_than_the_client_reads)
+Test(listener, large_stream_is_delivered_completely_with_backpressure)
 {
     const char *body,
         *answer = talk(http, "GET /much HTTP/1.0\r\n" HOST "\r\n");
@@ -367,7 +369,7 @@ Test(listener, writes_no_faster_than_the_client_reads)
     cr_expect_eq(body[strlen(body) - 1], 'a' + 199 % 26);
 }
 
-Test(listener, stops_with_requests_that_nobody_has_answered)
+Test(listener, stop_disconnects_unanswered_requests)
 {
     int fd = talk_connect(http);
 
@@ -375,11 +377,11 @@ Test(listener, stops_with_requests_that_nobody_has_answered)
     cr_assert_eq(sem_wait(&happened), 0);
     http_stop(http);
     http = NULL;
-    cr_expect_eq(sem_trywait(&happened), 0); /* told that it is gone */
+    cr_expect_eq(sem_trywait(&happened), 0); /* the disconnect callback */
     cr_expect_str_eq(talk_read_all(fd), "");
 }
 
-Test(listener, says_why_it_cannot_listen)
+Test(listener, open_reports_that_the_address_is_in_use)
 {
     struct http_settings settings = {.address = "127.0.0.1",
                                      .port = http_port(http)};
@@ -391,7 +393,7 @@ Test(listener, says_why_it_cannot_listen)
     buf_deinit(&why);
 }
 
-Test(limits, waiting_connections_make_room, .fini = teardown, .timeout = 60)
+Test(limits, oldest_idle_connection_is_evicted, .fini = teardown, .timeout = 60)
 {
     int idle[2], fd;
 
@@ -404,12 +406,12 @@ Test(limits, waiting_connections_make_room, .fini = teardown, .timeout = 60)
     fd = talk_connect(http);
     talk_send(fd, "GET / HTTP/1.1\r\n" LAST "\r\n");
     cr_expect(says(talk_read_all(fd), " 200 "));
-    cr_expect_str_eq(talk_read_all(idle[0]), ""); /* the oldest went */
+    cr_expect_str_eq(talk_read_all(idle[0]), ""); /* The oldest was closed. */
     (void)close(idle[1]);
 }
 
-/* The listener knows that somebody waits while a handler works for all. */
-Test(limits, answered_connections_make_room, .fini = teardown, .timeout = 60)
+/* A new client arrives while the only connection is waiting for its handler. */
+Test(limits, answered_connection_is_evicted, .fini = teardown, .timeout = 60)
 {
     int busy, fd;
 
@@ -419,7 +421,7 @@ Test(limits, answered_connections_make_room, .fini = teardown, .timeout = 60)
     cr_assert_eq(sem_wait(&happened), 0);
     fd = talk_connect(http);
     talk_send(fd, "GET / HTTP/1.1\r\n" LAST "\r\n");
-    for (int i = 0; i < 2; i++) { /* rounds of the listener's */
+    for (int i = 0; i < 2; i++) { /* two event loop iterations */
         http_post(http, on_event, NULL);
         cr_assert_eq(sem_wait(&happened), 0);
     }
@@ -429,7 +431,7 @@ Test(limits, answered_connections_make_room, .fini = teardown, .timeout = 60)
     (void)close(busy);
 }
 
-/* Also by a reset, as the listener may not have read all that was sent. */
+/* Also accepts a reset, because the listener may not have read all the data. */
 static void expect_closed(int fd)
 {
     char byte;
@@ -439,7 +441,7 @@ static void expect_closed(int fd)
               errno);
 }
 
-Test(limits, requests_that_never_end_make_room, .fini = teardown, .timeout = 60)
+Test(limits, incomplete_request_is_evicted, .fini = teardown, .timeout = 60)
 {
     static const char *const parts[] = {"GET / HTTP/1.1\r\nHo",
                                         "PUT / HTTP/1.1\r\n" HOST
@@ -455,7 +457,7 @@ Test(limits, requests_that_never_end_make_room, .fini = teardown, .timeout = 60)
     }
 }
 
-Test(limits, streams_leave_room_for_others, .fini = teardown, .timeout = 60)
+Test(limits, streams_get_half_of_the_slots, .fini = teardown, .timeout = 60)
 {
     int fds[3];
 
@@ -471,8 +473,9 @@ Test(limits, streams_leave_room_for_others, .fini = teardown, .timeout = 60)
     cr_expect(says(talk(http, "GET / HTTP/1.1\r\n" LAST "\r\n"), " 200 "));
 }
 
-/* Handlers have three of four connections; the last one is for health. */
-Test(limits, requests_leave_room_for_health, .fini = teardown, .timeout = 60)
+/* Handlers may use three of the four connections. The last one is reserved for
+ * health checks. */
+Test(limits, health_checks_have_a_spare_slot, .fini = teardown, .timeout = 60)
 {
     open_with((struct http_settings){.connections_max = 4});
     for (int i = 0; i < 3; i++) {
@@ -483,7 +486,7 @@ Test(limits, requests_leave_room_for_health, .fini = teardown, .timeout = 60)
     cr_expect(says(talk(http, "GET /open HTTP/1.1\r\n" LAST "\r\n"), " 200 "));
 }
 
-Test(limits, whoever_makes_the_listener_hold_most_goes, .fini = teardown,
+Test(limits, largest_memory_user_is_disconnected_at_the_limit, .fini = teardown,
      .timeout = 60)
 {
     struct http_request *hoarded;
@@ -498,7 +501,7 @@ Test(limits, whoever_makes_the_listener_hold_most_goes, .fini = teardown,
     talk_send(modest, "GET /hoard?q=200000 HTTP/1.1\r\n" HOST "\r\n");
     cr_assert_eq(sem_wait(&happened), 0);
     cr_expect_str_eq(talk_read_all(greedy), "");
-    /* Its memory is not free before its request is answered. */
+    /* The memory remains in use until the request has been answered. */
     cr_expect(says(talk(http, "GET / HTTP/1.1\r\n" LAST "\r\n"), " 503 "));
     cr_expect(says(talk(http, "GET /open HTTP/1.1\r\n" LAST "\r\n"), " 200 "));
     http_post(http, answer_kept, "modest");
@@ -508,7 +511,7 @@ Test(limits, whoever_makes_the_listener_hold_most_goes, .fini = teardown,
     cr_expect(says(talk(http, "GET / HTTP/1.1\r\n" LAST "\r\n"), " 200 "));
 }
 
-Test(limits, bodies_that_never_come_take_no_room, .fini = teardown,
+Test(limits, body_limit_counts_only_bytes_that_have_arrived, .fini = teardown,
      .timeout = 60)
 {
     int fd;
@@ -534,7 +537,8 @@ static void await_input(int fd)
                  1, "no answer");
 }
 
-/* What a client that shows this certificate is answered by TLS. */
+/* Sends a request over TLS with the given certificate, and stores the
+ * response. */
 static void ask_by_tls(const struct certificate *own,
                        const struct certificate *authority, struct buf *answer)
 {
@@ -573,7 +577,7 @@ static void ask_by_tls(const struct certificate *own,
     (void)close(fd);
 }
 
-Test(limits, one_port_speaks_plain_and_tls, .fini = teardown, .timeout = 60)
+Test(limits, one_port_serves_http_and_https, .fini = teardown, .timeout = 60)
 {
     struct certificate authority, server, client;
     struct tls_settings settings = {.server = true, .peer = TLS_PEER_MAY};
@@ -590,7 +594,8 @@ Test(limits, one_port_speaks_plain_and_tls, .fini = teardown, .timeout = 60)
     open_with((struct http_settings){.speaks = HTTP_EITHER, .tls = context});
     slow = talk_connect(http);
     cr_expect(says(talk(http, "GET /who HTTP/1.1\r\n" LAST "\r\n"), "plain -"));
-    /* Who stops in the middle of a record keeps nobody waiting. */
+    /* A client that stalls in the middle of a TLS record must not block
+     * others. */
     talk_send(slow, "\x16\x03\x01");
     ask_by_tls(&client, &authority, &answer);
     cr_expect(says((char *)answer.data, "tls CN=ada"), "%s",
@@ -603,7 +608,7 @@ Test(limits, one_port_speaks_plain_and_tls, .fini = teardown, .timeout = 60)
     (void)unlink(client.file);
 }
 
-Test(limits, an_idle_connection_ends, .fini = teardown, .timeout = 60)
+Test(limits, idle_connection_is_closed, .fini = teardown, .timeout = 60)
 {
     int fd;
 

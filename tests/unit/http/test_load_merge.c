@@ -1,12 +1,12 @@
-/* What is made of the figures of several servers. */
+/* Tests the merging of the load statistics of several servers. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
 #include "client-lib/admin/load_merge.h"
 
-static const char cannot[] = ""; /* answer of an older server */
+static const char cannot[] = ""; /* stands for an older server's reply */
 
-/* Answers of servers a:1, b:1 and so on; NULL: none. */
+/* Merges the replies of the servers a:1, b:1 and so on. NULL means no reply. */
 static const char *merged(const char *const *answers, size_t count)
 {
     static char text[8192];
@@ -50,7 +50,7 @@ static const char quiet[] =
     "\"operation\":\"setData\",\"path\":\"/\\u0001\"}],\"later\":[{\"x\":null},"
     "true]}\n";
 
-Test(load_merge, rates_are_added_up_and_the_loudest_is_named)
+Test(load_merge, rates_are_summed_and_the_busiest_client_is_named)
 {
     const char *const answers[] = {loud, quiet};
     const char *json = merged(answers, 2);
@@ -64,11 +64,11 @@ Test(load_merge, rates_are_added_up_and_the_loudest_is_named)
               "\"requests_per_second\":799,\"bytes_per_second\":10240},");
     HAS(json, "\"slowest\":[{\"server\":\"b:1\",\"ms\":9,"
               "\"operation\":\"setData\",\"path\":\"/\\u0001\"}]");
-    /* What later releases add goes through. */
+    /* Fields that later releases add are passed through. */
     HAS(json, "\"later\":[{\"x\":null},true]}]}");
 }
 
-Test(load_merge, shares_are_no_more_than_the_whole)
+Test(load_merge, client_shares_never_add_up_to_more_than_100_percent)
 {
     const char *const answers[] = {
         "{\"period_ms\":10000,\"requests\":50,\"loudest\":{\"addresses\":["
@@ -78,7 +78,7 @@ Test(load_merge, shares_are_no_more_than_the_whole)
     HAS(merged(answers, 1), "\"address\":\"b\",\"share\":0.25,");
 }
 
-Test(load_merge, a_server_without_figures_is_named)
+Test(load_merge, servers_without_statistics_are_listed)
 {
     const char *const answers[] = {quiet, NULL, "no JSON"};
     const char *json = merged(answers, 3);
@@ -89,7 +89,7 @@ Test(load_merge, a_server_without_figures_is_named)
               "valid JSON\"}");
 }
 
-Test(load_merge, an_older_server_is_not_called_ill)
+Test(load_merge, older_server_is_reported_as_unsupported_rather_than_down)
 {
     const char *const both[] = {quiet, cannot, NULL};
 
@@ -99,7 +99,7 @@ Test(load_merge, an_older_server_is_not_called_ill)
         "\"summary\":\"No statistics from b:1, c:1. Run 'corral ");
 }
 
-Test(load_merge, slow_writes_have_a_cause)
+Test(load_merge, summary_names_the_cause_of_slow_writes)
 {
     const char *const disk[] = {
         quiet, "{\"period_ms\":60000,\"requests\":60,\"writes\":{\"p99_ms\":150"
@@ -114,7 +114,7 @@ Test(load_merge, slow_writes_have_a_cause)
                          "waiting for the other servers' disks ");
 }
 
-Test(load_merge, where_writes_are_slow_the_heaviest_is_named)
+Test(load_merge, summary_names_the_busiest_subtree_and_client_on_overload)
 {
     const char *const answers[] = {
         quiet, "{\"period_ms\":10000,\"requests\":300,\"writes\":{"
@@ -130,7 +130,7 @@ Test(load_merge, where_writes_are_slow_the_heaviest_is_named)
         "10.0.0.9\",");
 }
 
-Test(load_merge, only_administrators_see_who_asks)
+Test(load_merge, summary_says_that_client_statistics_need_an_administrator)
 {
     const char *const answers[] = {
         "{\"period_ms\":0,\"requests\":0,\"loudest\":null,\"slowest\":[]}"};
@@ -152,7 +152,7 @@ Test(load_merge, arrays_in_place_of_objects_are_ignored)
     HAS(json, "\"slowest\":[{\"server\":\"b:1\"}]");
 }
 
-Test(load_merge, numbers_out_of_range_are_limited)
+Test(load_merge, out_of_range_numbers_are_clamped)
 {
     const char *const answers[] = {"{\"requests\":1e999}"};
 

@@ -1,4 +1,4 @@
-/* Heads and chunks of requests. */
+/* Tests the parsing of HTTP request heads and chunked bodies. */
 #include <criterion/criterion.h>
 
 #include "base/err.h"
@@ -8,7 +8,7 @@
 static struct http_head head;
 static char text[1024];
 
-/* Returns what http_head_parse() says of it. */
+/* Returns the status from http_head_parse(). */
 static int parse(const char *request)
 {
     const char *why = NULL;
@@ -21,7 +21,7 @@ static int parse(const char *request)
     return status;
 }
 
-Test(parse, takes_a_request_apart)
+Test(parse, method_path_query_and_headers_are_parsed)
 {
     cr_assert_eq(parse("POST /v1/a%2fb%C3%A4+c?x=1+2&flag&y=%26%3D HTTP/1.1\r\n"
                        "hOST: a:8080\r\nContent-Length:  12 \r\n\r\n"),
@@ -38,7 +38,7 @@ Test(parse, takes_a_request_apart)
     cr_expect(head.keep_alive);
 }
 
-Test(parse, knows_when_a_connection_ends)
+Test(parse, http_1_0_and_connection_close_disable_keep_alive)
 {
     cr_assert_eq(parse("GET / HTTP/1.0\r\n\r\n"), 0);
     cr_expect_not(head.keep_alive);
@@ -51,7 +51,7 @@ Test(parse, knows_when_a_connection_ends)
     cr_expect_str_eq(head.path, "/b");
 }
 
-Test(parse, refuses_what_can_be_read_in_two_ways)
+Test(parse, malformed_or_ambiguous_requests_are_rejected)
 {
     static const struct {
         int status;
@@ -87,7 +87,7 @@ Test(parse, refuses_what_can_be_read_in_two_ways)
     }
 }
 
-/* Takes the bytes in two parts, as they may arrive. */
+/* Decodes the bytes in two parts, as they might arrive from a socket. */
 static int take(const char *bytes, size_t first, struct buf *body)
 {
     struct http_chunks chunks = {0};
@@ -102,7 +102,7 @@ static int take(const char *bytes, size_t first, struct buf *body)
     return used < 0 ? (int)used : chunks.done;
 }
 
-Test(parse, puts_chunks_together_wherever_they_are_cut)
+Test(parse, chunked_body_is_decoded_when_split_at_any_byte)
 {
     static const char bytes[] =
         "5;x=y\r\nhello\r\nA \r\n, world, 1\r\n0\r\nTrailer: a\r\n\r\n";
@@ -116,7 +116,7 @@ Test(parse, puts_chunks_together_wherever_they_are_cut)
     buf_deinit(&body);
 }
 
-Test(parse, refuses_chunks_that_lie)
+Test(parse, malformed_chunks_are_rejected)
 {
     static const char *const cases[] = {
         "x\r\n", "\r\n", "1\r\nab\r\n", "1\r\na\n\n", "123456789\r\n", "-1\r\n",
