@@ -1,4 +1,4 @@
-/* Two ends of a TLS connection over a pair of sockets. */
+/* Tests the two ends of a TLS connection over a socket pair. */
 #include <criterion/criterion.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -32,7 +32,7 @@ static void open_ends(const char *host)
     ends[1] = tls_stream_create(contexts[1], fds[1], NULL);
 }
 
-/* Both ends take turns until neither is busy. */
+/* Runs the handshake at both ends in turn until neither is busy. */
 static void shake_hands(int results[2])
 {
     do {
@@ -65,7 +65,7 @@ static void teardown(void)
 
 TestSuite(stream, .init = setup, .fini = teardown);
 
-Test(stream, carries_more_than_the_socket_takes_at_once)
+Test(stream, transfers_more_data_than_the_socket_buffer_holds)
 {
     uint8_t *sent = mem_alloc(LONG_SIZE), *got = mem_alloc(LONG_SIZE);
     size_t in = 0, out = 0;
@@ -96,7 +96,7 @@ Test(stream, carries_more_than_the_socket_takes_at_once)
     mem_free(got);
 }
 
-Test(stream, knows_the_other_ends_names_and_a_secret_of_both)
+Test(stream, matches_peer_names_and_has_a_unique_channel_binding)
 {
     uint8_t bindings[2][TLS_BINDING_SIZE], other[TLS_BINDING_SIZE];
     int results[2];
@@ -123,8 +123,8 @@ Test(stream, knows_the_other_ends_names_and_a_secret_of_both)
     cr_assert_neq(memcmp(other, bindings[0], sizeof(other)), 0);
 }
 
-/* As a process does that was killed. */
-Test(stream, ends_like_a_socket_without_a_goodbye)
+/* A peer that is killed sends no close_notify alert. */
+Test(stream, shutdown_without_close_notify_is_reported_as_eof)
 {
     int results[2];
     uint8_t byte;
@@ -160,7 +160,7 @@ Test(stream, refuses_a_certificate_for_another_name)
     }
 }
 
-Test(stream, says_that_the_other_end_may_not_speak_tls)
+Test(stream, handshake_error_suggests_that_the_peer_does_not_use_tls)
 {
     static const char http[] = "HTTP/1.1 400 Bad Request\r\n\r\n";
 
@@ -180,8 +180,8 @@ Test(stream, says_that_the_other_end_may_not_speak_tls)
                      "the other end does not use TLS");
 }
 
-/* A name with the dot of the root, which spares the search list. */
-Test(stream, takes_the_dot_of_the_root_for_no_part_of_a_name)
+/* A trailing dot makes the resolver skip its search list. */
+Test(stream, trailing_dot_in_the_host_name_is_ignored)
 {
     int results[2];
 
@@ -190,7 +190,7 @@ Test(stream, takes_the_dot_of_the_root_for_no_part_of_a_name)
     cr_expect_eq(results[0], 0, "%s", tls_error_message(ends[0]));
 }
 
-/* Whoever waits for the rest would ask again and again. */
+/* Otherwise, a caller that waits for the rest of the record would busy-loop. */
 Test(stream, has_no_input_while_a_record_is_incomplete)
 {
     static const uint8_t beginning[] = {0x16, 0x03, 0x01};

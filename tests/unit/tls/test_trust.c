@@ -1,4 +1,4 @@
-/* Which clients a server takes. */
+/* Tests which client certificates a server accepts. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <sys/socket.h>
@@ -42,7 +42,8 @@ static void teardown(void)
 
 TestSuite(trust, .init = setup, .fini = teardown);
 
-/* Connects both. reason: why the server refuses; "": it does not. */
+/* Runs a handshake and expects the server to reject it with `reason`, or to
+ * accept it if `reason` is empty. */
 static void expect(const char *reason)
 {
     const struct tls_settings *const settings[] = {&connects, &accepts};
@@ -79,14 +80,14 @@ static void append(const struct certificate *to, const struct certificate *from)
     (void)fclose(out);
 }
 
-Test(trust, a_chain_may_stand_in_any_order)
+Test(trust, certificate_chain_is_accepted_in_any_order)
 {
     struct certificate file;
 
     expect("");
     connects.own.file = bob.file;
     expect("unable to get local issuer certificate");
-    /* The key's own certificate is the last. */
+    /* The certificate that matches the key comes last in the file. */
     certificate_make(&file, "unused", "unused.test", &authority);
     cr_assert_eq(truncate(file.file, 0), 0);
     append(&file, &authority);
@@ -98,9 +99,9 @@ Test(trust, a_chain_may_stand_in_any_order)
     (void)unlink(file.file);
 }
 
-Test(trust, each_trusted_certificate_counts_itself)
+Test(trust, any_trusted_certificate_is_a_trust_anchor)
 {
-    accepts.trust.file = between.file; /* no root is there */
+    accepts.trust.file = between.file; /* The root CA is not trusted. */
     connects.own.file = bob.file;
     expect("");
     connects.own.file = alice.file;
@@ -116,14 +117,14 @@ Test(trust, revoked_certificates_are_refused)
     expect("certificate revoked");
     connects.own.file = server.file;
     expect("");
-    /* The list of another authority is missing. */
+    /* The CRL of the intermediate CA is missing. */
     accepts.trust.file = between.file;
     connects.own.file = bob.file;
     expect("unable to get certificate CRL");
 }
 
-/* They begin a chain, and are not checked themselves. */
-Test(trust, trusted_authorities_need_no_list)
+/* A trust anchor begins a chain and is not itself checked. */
+Test(trust, trust_anchors_are_not_checked_for_revocation)
 {
     struct certificate lists, lists_of_between;
 
@@ -133,16 +134,16 @@ Test(trust, trusted_authorities_need_no_list)
     accepts.revoked.file = list.file;
     append(&bob, &between);
     connects.own.file = bob.file;
-    expect(""); /* between is checked by the authority's list */
+    expect(""); /* The intermediate CA is checked against the root's CRL. */
     accepts.trust.file = between.file;
     expect("");
     append(&between, &authority);
     expect("");
-    /* A client's certificate that is trusted itself. */
+    /* The client's own certificate is the trust anchor. */
     accepts.trust.file = alice.file;
     connects.own.file = alice.file;
     expect("");
-    /* What is revoked: the authority between, then bob. */
+    /* Revoke the intermediate CA first, and then bob's certificate. */
     certificate_list_make(&lists, &authority, &between, false);
     append(&lists, &lists_of_between);
     accepts.revoked.file = lists.file;
@@ -160,7 +161,7 @@ Test(trust, trusted_authorities_need_no_list)
     (void)unlink(lists_of_between.file);
 }
 
-Test(trust, trusted_authorities_have_no_end)
+Test(trust, expiry_of_a_trusted_ca_is_ignored)
 {
     struct certificate old, below, carol;
 
@@ -175,10 +176,10 @@ Test(trust, trusted_authorities_have_no_end)
     append(&carol, &below);
     connects.own.file = carol.file;
     accepts.trust.file = old.file;
-    expect("the other end's certificate has expired"); /* the one between */
+    expect("the other end's certificate has expired"); /* Intermediate CA. */
     accepts.trust.file = below.file;
     expect("");
-    /* A client's own certificate ends even if it is trusted. */
+    /* A client's own certificate expires even if it is trusted. */
     connects.own.file = below.file;
     expect("the other end's certificate has expired");
     (void)unlink(old.file);
@@ -186,7 +187,7 @@ Test(trust, trusted_authorities_have_no_end)
     (void)unlink(carol.file);
 }
 
-Test(trust, the_curve_of_a_certificate_decides_nothing)
+Test(trust, p384_and_p521_certificates_work_with_any_tls_settings)
 {
     static const char *const curves[] = {"P-384", "P-521"};
 
@@ -212,14 +213,14 @@ Test(trust, the_curve_of_a_certificate_decides_nothing)
     }
 }
 
-Test(trust, a_list_that_was_not_renewed_refuses_all)
+Test(trust, expired_crl_rejects_a_valid_client)
 {
     certificate_list_make(&list, &authority, NULL, true);
     accepts.revoked.file = list.file;
     expect("CRL has expired");
 }
 
-Test(trust, clients_without_a_certificate)
+Test(trust, client_without_certificate_is_accepted_only_if_optional)
 {
     connects.own.file = NULL;
     expect("peer did not return a certificate");
@@ -227,7 +228,7 @@ Test(trust, clients_without_a_certificate)
     expect("");
 }
 
-Test(trust, both_need_a_version_in_common)
+Test(trust, handshake_needs_a_common_version_and_cipher)
 {
     accepts.versions = TLS_1_3;
     connects.versions = TLS_1_2;
