@@ -1,4 +1,5 @@
-/* The one reader of backups: 'backup verify' and 'restore' refuse the same. */
+/* Tests the backup reader. 'backup verify' and 'restore' share this reader, so
+ * they reject the same files. */
 #include <criterion/criterion.h>
 #include <string.h>
 
@@ -21,7 +22,7 @@ static void put_znode(struct buf *records, const char *path, uint64_t owner)
                                             .acl_count = 1});
 }
 
-/* Reads a backup with these records after its marker, whose zxid is 5. */
+/* Reads a backup as of zxid 5 that contains the marker and then the records. */
 static int read_all(struct slice records, struct marker_record marker,
                     struct backup_contents *contents)
 {
@@ -53,7 +54,7 @@ static int read_all(struct slice records, struct marker_record marker,
     return status;
 }
 
-Test(cli_backup, all_that_is_in_it_is_checked_and_counted)
+Test(cli_backup, records_are_counted_and_verified_against_the_marker)
 {
     struct marker_record marker = {.zxid = 5, .znode_count = 3};
     struct backup_contents contents;
@@ -65,16 +66,17 @@ Test(cli_backup, all_that_is_in_it_is_checked_and_counted)
     cr_expect_eq(read_all(buf_bytes(&records), marker, &contents), CLI_OK);
     cr_expect_eq(contents.znodes, 3);
     cr_expect_eq(contents.ephemerals, 1);
-    marker.znode_count = 4; /* whole blocks, but not all records */
+    /* The blocks are intact, but a record is missing. */
+    marker.znode_count = 4;
     cr_expect_eq(read_all(buf_bytes(&records), marker, &contents), CLI_FAILED);
     marker.znode_count = 3;
     marker.session_count = 1;
     cr_expect_eq(read_all(buf_bytes(&records), marker, &contents), CLI_FAILED);
     marker.session_count = 0;
-    marker.zxid = 4; /* of another moment */
+    marker.zxid = 4; /* The marker's zxid differs from the header's. */
     cr_expect_eq(read_all(buf_bytes(&records), marker, &contents), CLI_FAILED);
     marker.zxid = 5;
-    records.data[records.len - 1] ^= 1; /* a record's own checksum */
+    records.data[records.len - 1] ^= 1; /* Corrupt a single record. */
     cr_expect_eq(read_all(buf_bytes(&records), marker, &contents), CLI_FAILED);
     buf_deinit(&records);
 }

@@ -1,4 +1,4 @@
-/* What corral writes and reads: lines of an export, data of quotas. */
+/* Tests the formats of export lines and of quota data. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
@@ -6,7 +6,7 @@
 #include "tools/corral/backup/export_format.h"
 #include "tools/corral/ensemble/quota.h"
 
-/* NULL, or what is wrong with it. */
+/* Parses an export line. Returns the error message, or NULL on success. */
 static const char *parse(const char *line, struct export_line *node)
 {
     static char text[256];
@@ -19,7 +19,7 @@ static const char *parse(const char *line, struct export_line *node)
     return err == 0 ? NULL : text;
 }
 
-Test(cli_copy, names_that_are_no_text_come_as_base64)
+Test(cli_copy, base64_paths_and_acl_ids_are_decoded_and_validated)
 {
     struct export_line node;
 
@@ -32,15 +32,15 @@ Test(cli_copy, names_that_are_no_text_come_as_base64)
     cr_expect_str_eq(node.acl.items[0].id, "\xff");
     cr_expect_eq(node.acl.items[0].perms, 0);
     export_line_deinit(&node);
-    /* No client can make it. */
+    /* No client can create a path that is not valid UTF-8. */
     cr_expect_not_null(
         parse("{\"path_base64\":\"L/8=\",\"data\":null}", &node));
-    /* A zero byte would cut the name short. */
+    /* A zero byte would truncate the path. */
     cr_expect_not_null(
         parse("{\"path_base64\":\"L2EAYg==\",\"data\":null}", &node));
 }
 
-Test(cli_copy, the_lines_of_an_export_are_taken_apart)
+Test(cli_copy, valid_export_lines_are_parsed)
 {
     struct export_line node;
 
@@ -85,7 +85,7 @@ Test(cli_copy, the_lines_of_an_export_are_taken_apart)
     export_line_deinit(&node);
 }
 
-Test(cli_copy, other_lines_are_refused)
+Test(cli_copy, malformed_export_lines_are_rejected)
 {
     static const char *const lines[] = {
         "",
@@ -110,7 +110,7 @@ Test(cli_copy, other_lines_are_refused)
         "{\"path\":\"/a\",\"data\":null,\"acl\":[{\"scheme\":\"a\"}]}",
         ("{\"path\":\"/a\",\"data\":null,\"acl\":[{\"scheme\":\"a\","
          "\"id\":\"b\",\"perms\":\"x\"}]}"),
-        /* It would be cut short without a word. */
+        /* The data would be silently truncated. */
         "{\"path\":\"/a\",\"data\":\"a\\u0000b\"}",
     };
 
@@ -125,8 +125,8 @@ Test(cli_copy, other_lines_are_refused)
     export_line_deinit(&node);
 }
 
-/* Without its ACL a node would be open to everybody. */
-Test(cli_copy, what_an_import_would_leave_out_is_named)
+/* Ignoring a misspelled ACL field would leave the znode open to everyone. */
+Test(cli_copy, parse_error_names_the_unknown_or_invalid_field)
 {
     static const char *const lines[][2] = {
         {"{\"path\":\"/a//b\",\"data\":null}", "\"path\""},
@@ -168,8 +168,8 @@ Test(cli_copy, what_an_import_would_leave_out_is_named)
     }
 }
 
-/* "corral --json get" and GET /v1/export?stat write it. */
-Test(cli_copy, lines_may_have_a_stat)
+/* "corral --json get" and GET /v1/export?stat write a stat field. */
+Test(cli_copy, export_line_may_contain_a_stat)
 {
     struct export_line node;
 
@@ -207,7 +207,7 @@ Test(cli_quota, unusual_limits_are_shown_as_the_server_enforces_them)
                 (struct quota){125, INT64_MAX, -1, -1});
 }
 
-Test(cli_quota, and_written_so)
+Test(cli_quota, quotas_are_written_in_zookeeper_format)
 {
     struct buf out = {0};
 

@@ -1,4 +1,4 @@
-/* Text files as people save them. */
+/* Tests reading text files with various encodings and line endings. */
 #include <criterion/criterion.h>
 
 #include "tools/corral/text_file.h"
@@ -33,27 +33,27 @@ Test(cli_lines, utf8_with_and_without_a_byte_order_mark)
                               "a\nb"),
                 "a|b|");
     check_lines(SLICE_LITERAL("\xef\xbb\xbf"), "");
-    check_lines(SLICE_LITERAL("\xef\xbc\x88\n"), "（|"); /* begins like one */
+    check_lines(SLICE_LITERAL("\xef\xbc\x88\n"), "（|"); /* Resembles a BOM. */
     check_lines(SLICE_LITERAL("a"), "a|");
     check_lines(SLICE_LITERAL("\n"), "|");
     check_lines(SLICE_LITERAL("\n\na\n\n"), "||a||");
 }
 
-Test(cli_lines, ends_of_lines_of_windows)
+Test(cli_lines, crlf_and_cr_line_endings_are_accepted)
 {
     check_lines(SLICE_LITERAL("a \r\n\r\nb\r\n"), "a ||b|");
     check_lines(SLICE_LITERAL("a\rb\r\rc"), "a|b||c|");
     check_lines(SLICE_LITERAL("a\n\rb\r\n\nc\r\n"), "a||b||c|");
 }
 
-Test(cli_lines, utf16_of_both_orders)
+Test(cli_lines, utf16_is_decoded_in_both_byte_orders)
 {
     check_lines(SLICE_LITERAL("\xff\xfe"
                               "a\0\r\0\n\0\xe4\0\n\0"),
                 "a|ä|");
     check_lines(SLICE_LITERAL("\xfe\xff\0a\0\n\x20\xac\0\r\0\n"), "a|€|");
-    /* Without a mark; a character beyond 16 bits; a byte that is \n but no end
-     * of a line. */
+    /* These inputs have no byte order mark, a surrogate pair, or a 0x0a byte
+     * that is not a line ending. */
     check_lines(SLICE_LITERAL("a\0\n\0"), "a|");
     check_lines(SLICE_LITERAL("\0a\0\n"), "a|");
     check_lines(SLICE_LITERAL("\xfe\0\n\0"), "þ|");
@@ -61,7 +61,7 @@ Test(cli_lines, utf16_of_both_orders)
     check_lines(SLICE_LITERAL("\xff\xfe\x0a\x01"), "Ċ|");
 }
 
-Test(cli_lines, what_is_no_text_ends_the_reading_with_its_reason)
+Test(cli_lines, nul_byte_or_invalid_utf16_stops_reading_with_an_error)
 {
     const struct slice texts[] = {
         SLICE_LITERAL("ab\nc\0d\n"),
@@ -92,7 +92,7 @@ Test(cli_lines, what_is_no_text_ends_the_reading_with_its_reason)
     }
 }
 
-Test(cli_lines, a_line_of_another_code_page_is_known)
+Test(cli_lines, first_line_with_invalid_utf8_is_recorded)
 {
     FILE *file = fmemopen((void *)(uintptr_t) "a\n\xe4\nb\n", 6, "r");
     struct cli_lines lines;

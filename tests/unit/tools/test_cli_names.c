@@ -1,11 +1,11 @@
-/* What people type who know zkCli.sh, or who mistype; members as text. */
+/* Tests zkCli.sh aliases, suggestions for typos, and member list parsing. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
 #include "client-lib/admin/members.h"
 #include "tools/corral/names.h"
 
-Test(cli_names, names_of_zkcli_are_known_in_any_case)
+Test(cli_names, zkcli_aliases_are_recognized_regardless_of_case)
 {
     cr_expect_str_eq(cli_alias_find("getAllChildrenNumber")->words, "count");
     cr_expect_str_eq(cli_alias_find("RMR")->words, "deleteall");
@@ -17,7 +17,7 @@ Test(cli_names, names_of_zkcli_are_known_in_any_case)
     cr_expect_not(cli_is_zkcli_option("--server"));
 }
 
-Test(cli_names, typing_errors_are_counted)
+Test(cli_names, edit_distance_counts_typing_errors)
 {
     static const struct {
         const char *a, *b;
@@ -38,7 +38,7 @@ Test(cli_names, typing_errors_are_counted)
                  SIZE_MAX);
 }
 
-Test(cli_names, only_what_is_near_is_suggested)
+Test(cli_names, only_similar_command_names_are_suggested)
 {
     cr_expect_lt(cli_suggestion_distance("gte", "get"),
                  cli_suggestion_distance("gte", "set"));
@@ -50,7 +50,7 @@ Test(cli_names, only_what_is_near_is_suggested)
     cr_expect_eq(cli_suggestion_distance("frobnicate", "reconfig"), SIZE_MAX);
 }
 
-Test(cli_members, lines_become_a_list)
+Test(cli_members, config_lines_are_converted_to_a_member_list)
 {
     char text[] =
         "# ours\n server.1 = a:1:2;3 \nversion=7\nServer.2=b:1:2\t\n"
@@ -61,8 +61,8 @@ Test(cli_members, lines_become_a_list)
                      "server.1=a:1:2;3,server.2=b:1:2,group.1=1:2,weight.2=3");
 }
 
-/* Who is not in the list is removed. */
-Test(cli_members, a_misspelt_line_is_not_left_out)
+/* A server that is missing from the list would be removed from the ensemble. */
+Test(cli_members, misspelled_member_line_is_reported)
 {
     static const char *const lines[] = {"sever.2=b:1:2", "server2=b:1:2",
                                         "server-2 = b:1:2", "gruop.1=1:2",
@@ -79,7 +79,7 @@ Test(cli_members, a_misspelt_line_is_not_left_out)
     }
 }
 
-Test(cli_members, clients_connect_to_their_ports)
+Test(cli_members, client_addresses_are_extracted_from_server_lines)
 {
     struct buf out = {0};
 
@@ -151,7 +151,7 @@ Test(cli_members, only_the_role_field_makes_a_server_an_observer)
     }
 }
 
-Test(cli_members, nobody_connects_to_any_address)
+Test(cli_members, wildcard_address_is_replaced_by_a_usable_host)
 {
     expect_clients("server.1=0.0.0.0:1:2;0.0.0.0:2181\nserver.2=b:1:2;2182\n",
                    "a", false, "a:2181,b:2182");
@@ -161,8 +161,8 @@ Test(cli_members, nobody_connects_to_any_address)
                    "[::1]:2182");
 }
 
-/* The zoo.cfg that most have: clientPort, and no port in the lines. */
-Test(cli_members, without_ports_of_their_own_they_have_the_given_ones)
+/* A typical zoo.cfg sets clientPort and has no client ports in server lines. */
+Test(cli_members, missing_client_ports_are_taken_from_the_connect_string)
 {
     const char *lines = "server.1=a:2888:3888\nserver.2=b:2888:3888\n"
                         "server.3=[::3]:2888:3888\n";
@@ -174,7 +174,7 @@ Test(cli_members, without_ports_of_their_own_they_have_the_given_ones)
     expect_clients(lines, "x:1,y:2,z:3", false, "x:1,y:2,z:3");
     expect_clients("server.1=a:3:4\nserver.2=c:1:2;2182\n", "a", false,
                    "a:2181,c:2182");
-    /* Their lines name plain ports, unless those are the given ones. */
+    /* The lines list only plaintext ports, so TLS uses the given port. */
     expect_clients(plain, "a:2281", true, "a:2281,b:2281");
     expect_clients(plain, "a:2181", true, "a:2181,b:2181");
     expect_clients("", "a:2181/app", false, "a:2181/app");

@@ -1,4 +1,4 @@
-/* The numbers of sequential nodes in an import. */
+/* Tests how an import handles the counters of sequential znodes. */
 #include <criterion/criterion.h>
 #include <inttypes.h>
 
@@ -6,20 +6,20 @@
 #include "client-lib/admin/json.h"
 #include "tools/corral/backup/parents.h"
 
-Test(cli_parents, the_next_number_is_known_by_the_stat)
+Test(cli_parents, next_sequence_number_is_derived_from_the_stat)
 {
     struct corral_stat stat = {.cversion = 9, .children_count = 3};
 
-    cr_expect_eq(next_sequence(&stat), 6); /* six creates, three deletes */
+    cr_expect_eq(next_sequence(&stat), 6); /* Six creates and three deletes. */
     stat = (struct corral_stat){.cversion = -1, .children_count = 1};
-    cr_expect_eq(next_sequence(&stat), 0); /* of "/" when it is new */
-    /* Both together have gone around. */
+    cr_expect_eq(next_sequence(&stat), 0); /* The stat of a new "/". */
+    /* The sum of creates and deletes has overflowed cversion. */
     stat = (struct corral_stat){.cversion = (int32_t)(4000000000U - 2),
                                 .children_count = 2};
     cr_expect_eq(next_sequence(&stat), 2000000000);
 }
 
-Test(cli_parents, numbers_are_ten_digits_at_the_end)
+Test(cli_parents, sequence_number_is_parsed_from_the_end_of_a_name)
 {
     static const struct {
         const char *name;
@@ -49,7 +49,7 @@ static void check_goal(const struct import_parents *parents, const char *path,
     cr_expect_eq(import_parent_exceeds_limit(parent), is_far, "%s", path);
 }
 
-Test(cli_parents, a_parent_goes_on_where_it_was)
+Test(cli_parents, target_counter_continues_the_exported_sequence)
 {
     struct import_parents parents;
 
@@ -62,7 +62,7 @@ Test(cli_parents, a_parent_goes_on_where_it_was)
     import_parents_add_node(&parents, "/old/n-0000000003", -1, true);
     import_parents_add_node(&parents, "/old/n-0000000007", -1, false);
     import_parents_add_node(&parents, "/busy", 9,
-                            true); /* as it was exported */
+                            true); /* The counter at export time. */
     import_parents_add_node(&parents, "/busy/n-0000000011", -1, true);
     import_parents_add_node(&parents, "/plain", -1, true);
     import_parents_add_node(&parents, "/plain/a", -1, true);
@@ -74,7 +74,7 @@ Test(cli_parents, a_parent_goes_on_where_it_was)
     check_goal(&parents, "/plain", 0, false);
     check_goal(&parents, "/empty", 2000000000, true);
     cr_expect_null(import_parents_find(&parents, "/plain/a"));
-    /* What a server has already is no way to go. */
+    /* Only the distance from the server's current counter is limited. */
     import_parents_find(&parents, "/empty")->present = 1999999990;
     check_goal(&parents, "/empty", 2000000000, false);
     import_parents_deinit(&parents);
@@ -106,7 +106,7 @@ static void check_rename(const struct import_parents *parents, const char *path,
     mem_free(renamed);
 }
 
-Test(cli_parents, new_numbers_keep_the_order)
+Test(cli_parents, renumbering_preserves_the_order_of_children)
 {
     struct import_parents parents;
 
@@ -127,7 +127,7 @@ Test(cli_parents, new_numbers_keep_the_order)
     check_rename(&parents, "/q/c-0000000017", "/q/c-0000000000");
     check_rename(&parents, "/q/a-1999999995/n-1999999995",
                  "/q/a-0000000002/n-1999999995");
-    /* No server had given that one yet. */
+    /* This number exceeds the counter, so no server has assigned it. */
     check_rename(&parents, "/q/a-2100000001", "/q/a-2100000001");
     check_rename(&parents, "/other/a-1999999995", "/other/a-1999999995");
     import_parents_deinit(&parents);

@@ -1,4 +1,4 @@
-/* What people type to corral, and what is shown to them. */
+/* Tests how the CLI parses input and formats output. */
 #include <criterion/criterion.h>
 #include <limits.h>
 
@@ -61,7 +61,7 @@ Test(cli_text, a_malformed_line_is_refused_with_its_reason)
     }
 }
 
-Test(cli_text, a_quoted_word_comes_back)
+Test(cli_text, quoted_word_is_parsed_back_unchanged)
 {
     static const char *const cases[] = {"a",   "", "a b", "#x", "it's \"so\"\\",
                                         "/ä/ö"};
@@ -76,7 +76,7 @@ Test(cli_text, a_quoted_word_comes_back)
     }
 }
 
-Test(cli_text, numbers_are_whole_and_in_range)
+Test(cli_text, integer_parser_rejects_malformed_and_out_of_range_input)
 {
     int64_t value = 77;
 
@@ -95,7 +95,7 @@ Test(cli_text, numbers_are_whole_and_in_range)
     cr_expect_eq(value, 77);
 }
 
-Test(cli_text, times_have_units)
+Test(cli_text, durations_accept_units_and_default_to_seconds)
 {
     int64_t ms;
 
@@ -148,7 +148,7 @@ Test(cli_text, durations_have_fractions_and_several_units)
     }
 }
 
-Test(cli_text, decimal_zxids_are_told_from_times)
+Test(cli_text, decimal_zxids_are_distinguished_from_timestamps)
 {
     int64_t zxid;
 
@@ -174,7 +174,7 @@ Test(cli_text, decimal_zxids_are_told_from_times)
 
 /* ---- ACLs ---------------------------------------------------------------- */
 
-Test(cli_text, acls_are_lists_of_entries)
+Test(cli_text, acl_text_is_parsed_into_entries)
 {
     struct cli_acl acl;
     const char *reason;
@@ -189,7 +189,7 @@ Test(cli_text, acls_are_lists_of_entries)
     cr_expect_eq(acl.list.items[1].perms, CORRAL_PERM_ALL);
     cli_acl_deinit(&acl);
 
-    /* Names of certificates have commas. */
+    /* Distinguished names in certificates contain commas. */
     cr_assert_eq(cli_acl_parse("x509:CN=a,O=b:rw,ip:::1:d", &acl, &reason), 0);
     cr_assert_eq(acl.list.count, 2);
     cr_expect_str_eq(acl.list.items[0].id, "CN=a,O=b");
@@ -201,7 +201,7 @@ Test(cli_text, acls_are_lists_of_entries)
     cli_acl_deinit(&acl);
 }
 
-Test(cli_text, what_is_no_acl_is_refused)
+Test(cli_text, malformed_acl_is_rejected)
 {
     static const char *const texts[] = {"",          "world",   "world:any",
                                         ":anyone:r", "a:b:",    "a:b:x",
@@ -217,7 +217,7 @@ Test(cli_text, what_is_no_acl_is_refused)
     }
 }
 
-Test(cli_text, permissions_have_one_order)
+Test(cli_text, permissions_are_formatted_in_cdrwa_order)
 {
     char text[6];
 
@@ -246,14 +246,15 @@ static void check_escape(struct slice bytes, enum cli_escape how,
     buf_deinit(&out);
 }
 
-Test(cli_text, nothing_reaches_a_terminal_that_acts_on_it)
+Test(cli_text, terminal_control_characters_are_escaped)
 {
     check_escape(SLICE_LITERAL("\033[2J\a\r\b"), CLI_ESCAPE_TEXT,
                  "\\x1b[2J\\x07\\x0d\\x08");
     check_escape(SLICE_LITERAL("a\nb\tc"), CLI_ESCAPE_LINE, "a\\nb\\tc");
     check_escape(SLICE_LITERAL("a\nb\tc"), CLI_ESCAPE_TEXT, "a\nb\tc");
     check_escape(SLICE_LITERAL("\x7f\0x"), CLI_ESCAPE_LINE, "\\x7f\\x00x");
-    /* C1 as UTF-8 and as bare bytes, overlong, surrogate, cut off. */
+    /* Check C1 controls in UTF-8 and as raw bytes, and then overlong,
+     * surrogate, out-of-range and truncated sequences. */
     check_escape(SLICE_LITERAL("\xc2\x9b"
                                "1m"),
                  CLI_ESCAPE_LINE, "\\x9b1m");
@@ -266,7 +267,7 @@ Test(cli_text, nothing_reaches_a_terminal_that_acts_on_it)
     check_escape(SLICE_LITERAL("\xf4\x90\x80\x80"), CLI_ESCAPE_LINE,
                  "\\xf4\\x90\\x80\\x80");
     check_escape(SLICE_LITERAL("\xe2\x82"), CLI_ESCAPE_LINE, "\\xe2\\x82");
-    /* What turns the direction of writing, and what is not seen. */
+    /* Check bidirectional overrides and invisible characters. */
     check_escape(SLICE_LITERAL("\xe2\x80\xae\xe2\x80\x8b"), CLI_ESCAPE_LINE,
                  "\\u{202e}\\u{200b}");
     check_escape(SLICE_LITERAL("grün \xf0\x9f\x90\x8e \\"), CLI_ESCAPE_LINE,
@@ -283,7 +284,7 @@ static void check_json(struct slice json, const char *wanted)
     buf_deinit(&out);
 }
 
-Test(cli_text, json_is_escaped_where_its_rules_do_not)
+Test(cli_text, terminal_control_characters_are_escaped_in_json)
 {
     check_json(SLICE_LITERAL("{\"a\":\"\\u001b\\\\ x\"}"),
                "{\"a\":\"\\u001b\\\\ x\"}");
@@ -295,7 +296,7 @@ Test(cli_text, json_is_escaped_where_its_rules_do_not)
     check_json(SLICE_LITERAL("grün \xf0\x9f\x90\x8e"), "grün \xf0\x9f\x90\x8e");
 }
 
-Test(cli_text, text_is_utf8_without_zero)
+Test(cli_text, only_valid_utf8_without_nul_is_text)
 {
     cr_expect(utf8_is_text(SLICE_LITERAL("")));
     cr_expect(utf8_is_text(SLICE_LITERAL("ä\n\033")));
@@ -304,7 +305,7 @@ Test(cli_text, text_is_utf8_without_zero)
     cr_expect_not(utf8_is_text(SLICE_LITERAL("ab\xc3")));
 }
 
-Test(cli_text, base64_goes_there_and_back)
+Test(cli_text, base64_round_trips)
 {
     uint8_t bytes[256];
 
@@ -323,7 +324,7 @@ Test(cli_text, base64_goes_there_and_back)
     }
 }
 
-Test(cli_text, what_is_not_base64_is_refused)
+Test(cli_text, invalid_base64_is_rejected)
 {
     static const char *const texts[] = {
         "a", "ab", "abc", "ab=", "a===", "ab=c", "ab*d", "abcd=", "===="};
@@ -359,7 +360,7 @@ Test(cli_text, hex_is_read_and_dumped)
 
 /* ---- paths --------------------------------------------------------------- */
 
-Test(cli_text, parents_stand_before_their_children_and_siblings)
+Test(cli_text, paths_sort_in_depth_first_order)
 {
     static const char *const order[] = {"/",    "/a",   "/a/b", "/a/b/c",
                                         "/a/c", "/a b", "/a!",  "/b"};
@@ -384,7 +385,7 @@ static void check_move(const char *path, const char *from, const char *to,
     mem_free(moved);
 }
 
-Test(cli_text, a_path_moves_from_one_root_to_another)
+Test(cli_text, path_is_rebased_from_one_root_to_another)
 {
     check_move("/a/b", "/a", "/x", "/x/b");
     check_move("/a", "/a", "/x", "/x");
@@ -395,7 +396,7 @@ Test(cli_text, a_path_moves_from_one_root_to_another)
     check_move("/", "/", "/", "/");
 }
 
-Test(cli_text, ages_are_short_and_exact_enough)
+Test(cli_text, ages_are_formatted_in_a_suitable_unit)
 {
     static const struct {
         int64_t ms;

@@ -25,7 +25,7 @@ Test(tools_hist, percentiles_are_within_a_percent)
     mem_free(hist);
 }
 
-Test(tools_hist, one_slow_one_shows_at_the_end_only)
+Test(tools_hist, single_outlier_affects_only_the_maximum)
 {
     struct bench_hist *hist = MEM_NEW(struct bench_hist);
 
@@ -41,7 +41,7 @@ Test(tools_hist, one_slow_one_shows_at_the_end_only)
     mem_free(hist);
 }
 
-Test(tools_hist, takes_any_value_and_nothing)
+Test(tools_hist, handles_extreme_values_and_an_empty_histogram)
 {
     struct bench_hist *hist = MEM_NEW(struct bench_hist);
 

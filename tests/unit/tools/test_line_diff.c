@@ -19,7 +19,7 @@ static void expect(const char *before, const char *after, const char *wanted)
     buf_deinit(&out);
 }
 
-Test(line_diff, only_changes_and_their_neighbours_are_shown)
+Test(line_diff, only_changed_lines_and_their_context_are_shown)
 {
     expect("a\n", "a\n", "");
     expect("", "a", "+a");
@@ -37,7 +37,7 @@ static void count(void *counts, char sign, struct slice line)
     ((int *)counts)[sign == '-' ? 0 : sign == '+' ? 1 : 2]++;
 }
 
-Test(line_diff, long_texts_are_replaced_between_their_changes)
+Test(line_diff, very_long_changed_range_is_shown_as_fully_replaced)
 {
     struct buf before = {0}, after = {0};
     int counts[3] = {0};

@@ -1,6 +1,7 @@
-/* 'corral migrate' and what the power does meanwhile: whatever is interrupted,
- * in whichever order, ZooKeeper's ensemble or ours can serve, never both. The
- * commands run on servers that this file plays. */
+/* Tests 'corral migrate' under interruptions and power failures. Whichever
+ * commands are interrupted, in any order, the ZooKeeper ensemble and the Corral
+ * ensemble must never both be able to serve. The commands run against servers
+ * that this file simulates. */
 #include <criterion/criterion.h>
 
 #include <inttypes.h>
@@ -18,29 +19,29 @@
 #define SERVERS_MAX 5
 #define LAST_ZXID 100
 
-/* What happens at an order. */
+/* Events that can occur when a command sends a request to a server. */
 enum event {
-    COMMAND_DIES,     /* before it sends the order */
-    ANSWER_IS_LOST,   /* the server has done it, the command dies */
-    POWER_FAILS,      /* the server's, before it has done it */
-    POWER_FAILS_THEN, /* after it */
+    COMMAND_DIES,     /* The command dies before sending the request. */
+    ANSWER_IS_LOST,   /* The command dies after the request takes effect. */
+    POWER_FAILS,      /* The server loses power before the request. */
+    POWER_FAILS_THEN, /* The server loses power after the request. */
     ALL_POWER_FAILS,
-    ABORTED_MEANWHILE,  /* by another command */
-    FINISHED_MEANWHILE, /* likewise */
+    ABORTED_MEANWHILE,  /* A concurrent command aborts the migration. */
+    FINISHED_MEANWHILE, /* A concurrent command finishes the migration. */
     EVENTS
 };
 
 static struct {
     size_t count;
-    uint8_t ids[SERVERS_MAX][PEER_CLUSTER_ID_SIZE]; /* on their disks */
+    uint8_t ids[SERVERS_MAX][PEER_CLUSTER_ID_SIZE]; /* Stored cluster IDs. */
     bool up[SERVERS_MAX];
     bool zk_runs[3], zk_away[3];
-    uint32_t zk_attempt[3]; /* of the command that stopped it last */
-    bool overtaken; /* a finish runs while an abort starts the servers */
-    bool zk_elects; /* ours do not know its leader yet */
-    bool logs_fail; /* ZooKeeper's cannot be read */
-    bool old;       /* ours are of release 0.2.0 */
-    bool dead;      /* the command that runs */
+    uint32_t zk_attempt[3]; /* The attempt that last stopped each server. */
+    bool overtaken; /* A finish runs while an abort restarts ZooKeeper. */
+    bool zk_elects; /* Corral does not know ZooKeeper's leader yet. */
+    bool logs_fail; /* ZooKeeper's logs cannot be read. */
+    bool old;       /* The Corral servers run release 0.2.0. */
+    bool dead;      /* The running command has died. */
     int orders, event_at;
     enum event event;
     int64_t now_ms;
@@ -61,7 +62,7 @@ static bool knows_leader(void)
     return count_zookeeper() * 2 > 3 && !world.zk_elects;
 }
 
-/* How many have joined the ensemble of this one. */
+/* Counts the servers that have joined the same ensemble as `server`. */
 static size_t count_joined(size_t server, bool up)
 {
     size_t count = 0;
@@ -85,14 +86,15 @@ static bool has_taken_over(void)
     return false;
 }
 
-/* Ours can serve as soon as it has power. */
+/* Asserts that at most one ensemble can serve. Corral servers that are down are
+ * included, because they can serve as soon as they have power again. */
 static void check(void)
 {
     cr_assert(!(has_taken_over() && count_zookeeper() * 2 > 3),
               "both ensembles can serve");
 }
 
-/* ---- the rest of corral -------------------------------------------------- */
+/* ---- Stubs for the rest of the CLI --------------------------------------- */
 
 int cli_error(const struct cli *cli, int status, const char *format, ...)
 {
@@ -131,7 +133,7 @@ void cli_print_json(struct json *json)
 {
     buf_deinit(json->out);
 }
-/* --run is the first option; the others are not given. */
+/* Returns a value only for --run, which is the first option. */
 const char *cli_opt_value(const struct cli_args *args, int id)
 {
     (void)args;
@@ -159,8 +161,7 @@ static int command(const char *name)
     return found->run(&cli, &args);
 }
 
-/* ---- our servers: server/migrate/command.c ---------------------------------
- */
+/* ---- Simulated Corral servers (see server/migrate/command.c) ------------- */
 
 static bool read_id(const char *text, uint8_t id[PEER_CLUSTER_ID_SIZE])
 {
@@ -299,11 +300,11 @@ void migration_poll_servers(struct migration *move)
 
 int64_t migration_sleep(int ms)
 {
-    world.now_ms += ms > 0 ? 1000 : 0; /* nothing changes meanwhile */
+    world.now_ms += ms > 0 ? 1000 : 0; /* Nothing changes while sleeping. */
     return world.now_ms;
 }
 
-/* ---- ZooKeeper's machines ------------------------------------------------ */
+/* ---- Simulated ZooKeeper hosts ------------------------------------------- */
 
 void migration_check_hosts(struct migration *move)
 {
@@ -380,7 +381,8 @@ static void begin(size_t count)
     }
 }
 
-/* All is back, but for one of ours (SERVERS_MAX: none). */
+/* Repairs all faults, but leaves the Corral server `off` down. Pass SERVERS_MAX
+ * to start all servers. */
 static void recover(size_t off)
 {
     world.dead = false;
@@ -391,8 +393,8 @@ static void recover(size_t off)
     }
 }
 
-/* Whatever was: the next 'finish' of a whole ensemble, or the one after it,
- * ends with all of ours in one ensemble. */
+/* Asserts that, with all servers up, at most two runs of 'finish' bring all
+ * Corral servers into one ensemble, whatever has happened before. */
 static void finish_at_last(const char *what)
 {
     recover(SERVERS_MAX);
@@ -404,7 +406,7 @@ static void finish_at_last(const char *what)
     cr_assert_neq(command("migrate abort"), CLI_OK, "%s", what);
 }
 
-Test(migrate, whatever_is_interrupted_one_ensemble_serves)
+Test(migrate, interrupted_commands_never_let_both_ensembles_serve)
 {
     static const char *const names[] = {"migrate finish", "migrate abort"};
     char what[128];
@@ -444,7 +446,7 @@ Test(migrate, whatever_is_interrupted_one_ensemble_serves)
     cr_assert_gt(cases, 1000);
 }
 
-Test(migrate, drawn_sequences_of_commands_and_failures)
+Test(migrate, random_commands_and_failures_never_cause_split_brain)
 {
     unsigned state = 1;
 
@@ -470,8 +472,8 @@ Test(migrate, drawn_sequences_of_commands_and_failures)
     }
 }
 
-/* The operator does not wait for the end of one, and begins the other. */
-Test(migrate, a_finish_overtakes_an_abort)
+/* The operator starts a finish without waiting for the abort to complete. */
+Test(migrate, finish_during_an_abort_wins_and_the_abort_fails)
 {
     begin(3);
     world.logs_fail = true;
@@ -483,7 +485,7 @@ Test(migrate, a_finish_overtakes_an_abort)
     cr_expect_eq(count_zookeeper(), 0);
 }
 
-Test(migrate, servers_of_the_last_release)
+Test(migrate, finish_and_abort_work_with_servers_of_an_older_release)
 {
     begin(3);
     world.old = true;
@@ -498,7 +500,7 @@ Test(migrate, servers_of_the_last_release)
     cr_expect_eq(count_joined(0, true), 3);
 }
 
-Test(migrate, ids_of_the_first_release_go_on)
+Test(migrate, cluster_ids_stay_compatible_with_the_first_release)
 {
     uint8_t follower[PEER_CLUSTER_ID_SIZE], id[] = "xxxx123456789012";
 
@@ -512,14 +514,14 @@ Test(migrate, ids_of_the_first_release_go_on)
     cr_expect_eq(cluster_attempt(follower), 7);
     cr_expect_not(cluster_may_join(follower, id, false));
     cr_expect(cluster_may_join(follower, id, true));
-    /* An operator makes an ensemble of it: ZooKeeper's machines are lost. */
+    /* The ZooKeeper hosts are lost, so an operator forces a new ensemble. */
     cluster_id_advance(follower, 5);
     cr_expect_not(cluster_is_following(follower));
 }
 
-/* An ensemble of an earlier attempt, whose last transaction is the same, must
- * not look like the successor of the one that serves, nor the other way. */
-Test(migrate, ensembles_of_two_attempts_are_strangers)
+/* The ensembles of two attempts can have the same last transaction. Neither may
+ * be mistaken for the successor of the other. */
+Test(migrate, cluster_ids_of_different_attempts_are_unrelated)
 {
     uint8_t ids[2][PEER_CLUSTER_ID_SIZE];
 
