@@ -1,4 +1,4 @@
-/* Drawn schedules of faults for a net, with calm between them. */
+/* Runs random fault schedules on a test network, with recovery periods. */
 #include "tests/unit/zab/fault_schedule.h"
 
 #include <criterion/criterion.h>
@@ -8,7 +8,7 @@
 
 #define RUNS 24
 
-/* How often what happens, in an event, per thousand. */
+/* The probability of each action per event, in thousandths. */
 struct fault_rates {
     unsigned tick, propose, barrier, crash, start, cut, join, hold, release,
         pause, go_on, resign, diverge, wipe, strike, blackout;
@@ -99,8 +99,8 @@ static void disturb(struct net *net, const struct fault_rates *rates)
     }
 }
 
-/* Hits a leader or candidate when it hurts most: with proposals that nobody or
- * few have, or in the middle of discovery. */
+/* Crashes or partitions a leader or candidate at the worst time: while few or
+ * no servers have its latest proposals, or during discovery. */
 static void strike(struct net *net, unsigned id)
 {
     struct net_server *server = &net->servers[id];
@@ -134,7 +134,7 @@ static void strike(struct net *net, unsigned id)
     }
 }
 
-/* All lose power; most have it back at once. */
+/* Cuts the power of all servers, and restarts most of them immediately. */
 static void black_out(struct net *net)
 {
     for (unsigned id = 1; id <= net->count; id++) {
@@ -147,7 +147,7 @@ static void black_out(struct net *net)
     }
 }
 
-/* What takes votes away for a while. */
+/* Injects resignations, and faults that temporarily disable a server's vote. */
 static void lose(struct net *net, const struct fault_rates *rates)
 {
     unsigned id = drawn_server(net);

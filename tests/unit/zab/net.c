@@ -1,4 +1,4 @@
-/* Up to eight servers' zabs over links and disks in memory. */
+/* Runs up to eight ZAB state machines on in-memory links and disks. */
 #include "tests/unit/zab/net.h"
 
 #include <criterion/criterion.h>
@@ -12,7 +12,7 @@
 #include "tests/support/zab_text.h"
 #include "tests/unit/zab/net_internal.h"
 
-/* More without a tick in between is a loop. */
+/* More events than this between two ticks indicate an infinite loop. */
 #define EVENTS_MAX 200000
 
 void net_init(struct net *net, const struct net_options *options)
@@ -140,7 +140,7 @@ void net_wipe(struct net *net, unsigned id)
     cr_assert_null(server->zab);
     fake_disk_destroy(server->disk);
     server->disk = fake_disk_create();
-    server->promised = 0; /* with its disk its life ends */
+    server->promised = 0; /* Its promises are lost with its disk. */
     server->checkpointed = 0;
 }
 
@@ -224,7 +224,8 @@ static bool disk_ready(const struct net_server *server)
            fake_disk_waiting(server->disk) > 0;
 }
 
-/* Some of what waits. The log lane answers for many at once. */
+/* Completes a random number of pending disk operations. Consecutive log
+ * operations are reported in a single input. */
 static void run_disk(struct net *net, unsigned id)
 {
     struct net_server *server = &net->servers[id];

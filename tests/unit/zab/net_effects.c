@@ -1,5 +1,4 @@
-/* What a step of a zab wants is done, and must not break what the protocol
- * promises. */
+/* Executes the effects of a ZAB step and checks the protocol's invariants. */
 #include <criterion/criterion.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -69,7 +68,7 @@ static void on_store(struct net *net, unsigned id, struct store_op *op)
     fake_disk_submit(net->servers[id].disk, op);
 }
 
-/* What stands here in this server's tree stands there in all. */
+/* Checks that all servers deliver the same value at this position. */
 static void agree(struct net *net, unsigned id, size_t at)
 {
     const struct net_value *value = &net->servers[id].tree[at];
@@ -110,7 +109,7 @@ static void append_to_tree(struct net *net, unsigned id, zxid_t zxid,
     }
 }
 
-/* "NUMBER " and what fills it up. */
+/* Parses the number in a payload, which consists of "NUMBER " and padding. */
 static unsigned number_of(struct slice payload)
 {
     unsigned number = 0;
@@ -139,7 +138,7 @@ static void on_delivered(struct net *net, unsigned id, zxid_t zxid,
     append_to_tree(net, id, zxid, number);
 }
 
-/* Records come in the order of their keys, which is that of zxids. */
+/* Records arrive in key order, which is also zxid order here. */
 static void on_tree_chunk(struct net *net, unsigned id, struct blob *payload)
 {
     struct slice list = blob_bytes(payload);

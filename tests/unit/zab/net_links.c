@@ -1,5 +1,5 @@
-/* Links: queues of what the receiver has not heard yet, in order. A link that
- * breaks loses the end of what was on its way. */
+/* Simulates links as ordered queues of the items that the receiver has not
+ * received yet. A link that breaks loses a random suffix of its queue. */
 #include <string.h>
 
 #include "base/check.h"
@@ -12,7 +12,7 @@ enum item_type { ITEM_UP, ITEM_MESSAGE, ITEM_DOWN, ITEM_CLOSED };
 struct item {
     struct list queue;
     enum item_type type;
-    struct peer_msg msg; /* its arrays are the item's */
+    struct peer_msg msg; /* The item owns the message's arrays. */
 };
 
 void links_init(struct net *net)
@@ -39,7 +39,7 @@ static enum peer_link other_end(enum peer_link link)
     return PEER_LINK_ELECTION;
 }
 
-/* Is this end of the link, and so the link, up? */
+/* Returns the flag that says whether the link is up. Both ends share it. */
 static bool *state_of(struct net *net, unsigned id, enum peer_link link,
                       unsigned peer)
 {
@@ -237,7 +237,7 @@ void links_mesh(struct net *net)
     }
 }
 
-/* The queue of this number among those with something to deliver. */
+/* Returns the ready queue with the index `which`, or NULL. */
 static struct list *ready(const struct net *net, size_t which,
                           enum peer_link *link, unsigned *from, unsigned *to)
 {

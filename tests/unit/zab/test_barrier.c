@@ -1,6 +1,5 @@
-/* A barrier is a place between the proposals before it and those
- * after it, on every schedule of proposals, barriers and answers of the disk.
- */
+/* Tests that a barrier completes after the earlier proposals and before the
+ * later ones, in every interleaving of proposals, barriers and disk results. */
 #include <criterion/criterion.h>
 
 #include "tests/unit/zab/fixture_leader.h"
@@ -13,7 +12,7 @@ struct expected {
     unsigned proposals, barriers;
 };
 
-/* The first round was the discovery's. */
+/* Discovery has used the first PING round. */
 #define ROUND(n) ((uint64_t)(n) + 1)
 
 static uint64_t done(const struct fixture *f)
@@ -51,8 +50,8 @@ static void check_places(const struct fixture *f,
     cr_assert_eq(done, expected->barriers);
 }
 
-/* Bit i of kinds: input i is a barrier; of stores: the oldest write is done
- * after input i; of twice: and one more. */
+/* Runs one schedule. If bit i of `kinds` is set, input i is a barrier. Bit i of
+ * `stores` and bit i of `twice` each complete one write after input i. */
 static void run(unsigned kinds, unsigned stores, unsigned twice)
 {
     struct fixture f;
@@ -83,7 +82,7 @@ static void run(unsigned kinds, unsigned stores, unsigned twice)
     fixture_finish(&f);
 }
 
-Test(zab_barrier, keeps_its_place_on_every_schedule)
+Test(zab_barrier, is_ordered_with_proposals_in_every_interleaving)
 {
     for (unsigned kinds = 0; kinds < 1U << INPUTS; kinds++) {
         for (unsigned stores = 0; stores < 1U << INPUTS; stores++) {
@@ -94,7 +93,7 @@ Test(zab_barrier, keeps_its_place_on_every_schedule)
     }
 }
 
-Test(zab_barrier, with_nothing_before_it_is_done_at_once)
+Test(zab_barrier, completes_immediately_without_pending_proposals)
 {
     struct fixture f;
 
@@ -107,8 +106,8 @@ Test(zab_barrier, with_nothing_before_it_is_done_at_once)
     fixture_finish(&f);
 }
 
-/* Done up to a number: any number of them between two proposals is one. */
-Test(zab_barrier, many_at_one_place_need_no_room)
+/* A completion covers all lower numbers, so adjacent barriers are merged. */
+Test(zab_barrier, consecutive_barriers_complete_in_a_single_effect)
 {
     struct fixture f;
 
@@ -125,7 +124,7 @@ Test(zab_barrier, many_at_one_place_need_no_room)
     fixture_finish(&f);
 }
 
-Test(zab_barrier, one_at_every_place_of_a_full_window)
+Test(zab_barrier, can_follow_each_proposal_of_a_full_window)
 {
     struct fixture f;
 
@@ -144,7 +143,7 @@ Test(zab_barrier, one_at_every_place_of_a_full_window)
     fixture_finish(&f);
 }
 
-/* ---- among many */
+/* ---- Ensembles */
 
 static void lead(struct fixture *f, unsigned voters, unsigned observers,
                  uint64_t learners)
@@ -154,7 +153,7 @@ static void lead(struct fixture *f, unsigned voters, unsigned observers,
     fixture_lead(f, learners);
 }
 
-Test(zab_barrier, a_quorum_is_asked)
+Test(zab_barrier, completes_when_a_quorum_answers_the_ping)
 {
     struct fixture f;
 
@@ -164,7 +163,7 @@ Test(zab_barrier, a_quorum_is_asked)
     cr_assert_eq(fixture_sent(&f, PEER_PING, 2)->msg.ping.number, ROUND(1));
     cr_assert_eq(fixture_sent(&f, PEER_PING, 2)->peers,
                  BIT(1) | BIT(2) | BIT(3));
-    peer_pong(&f, 2, 0); /* of a heartbeat before */
+    peer_pong(&f, 2, 0); /* A reply to an earlier heartbeat. */
     peer_pong(&f, 2, ROUND(1));
     cr_assert_eq(done(&f), 0);
     peer_pong(&f, 2, ROUND(1));
@@ -175,26 +174,27 @@ Test(zab_barrier, a_quorum_is_asked)
     fixture_finish(&f);
 }
 
-/* raft #397: an answer to what was asked before it says nothing about it. */
-Test(zab_barrier, a_round_that_began_before_it_is_no_proof)
+/* A reply to a PING that predates a barrier proves nothing (raft #397). */
+Test(zab_barrier, is_not_confirmed_by_an_earlier_ping_round)
 {
     struct fixture f;
 
     lead(&f, 3, 0, BIT(2) | BIT(3));
     fixture_next_barrier(&f);
     fixture_next_barrier(&f);
-    cr_assert_eq(fixture_sent_count(&f, PEER_PING, 2), 1); /* one at a time */
+    /* Only one round is in flight at a time. */
+    cr_assert_eq(fixture_sent_count(&f, PEER_PING, 2), 1);
     peer_pong(&f, 2, ROUND(1));
     cr_assert_eq(done(&f), 1);
     cr_assert_eq(fixture_sent(&f, PEER_PING, 2)->msg.ping.number, ROUND(2));
-    peer_pong(&f, 3, ROUND(1)); /* late */
+    peer_pong(&f, 3, ROUND(1)); /* This reply is late. */
     cr_assert_eq(done(&f), 1);
     peer_pong(&f, 3, ROUND(2));
     cr_assert_eq(done(&f), 2);
     fixture_finish(&f);
 }
 
-Test(zab_barrier, however_many_come_each_is_done)
+Test(zab_barrier, continuous_stream_of_barriers_does_not_starve_any)
 {
     struct fixture f;
 
@@ -209,15 +209,15 @@ Test(zab_barrier, however_many_come_each_is_done)
     fixture_finish(&f);
 }
 
-Test(zab_barrier, a_later_proposal_says_it_too)
+Test(zab_barrier, is_confirmed_by_the_commit_of_a_later_proposal)
 {
     struct fixture f;
     size_t commit, at;
 
     lead(&f, 3, 0, BIT(2) | BIT(3));
     fixture_propose(&f, 10);
-    fixture_next_barrier(&f); /* a round is out, its answers are lost */
-    fixture_next_barrier(&f); /* and the next one waits for it */
+    fixture_next_barrier(&f); /* The replies to this round are lost. */
+    fixture_next_barrier(&f); /* This barrier waits for the next round. */
     fixture_propose(&f, 10);
     fixture_write_all(&f);
     fixture_clear(&f);
@@ -225,7 +225,7 @@ Test(zab_barrier, a_later_proposal_says_it_too)
     cr_assert_eq(done(&f), 2);
     cr_assert_eq(fixture_mark(&f, ZAB_MARK_BARRIER_BY_ACK), 2);
     cr_assert_null(fixture_sent(&f, PEER_PING, 2));
-    /* Deliver and commit 4.1, done, deliver and commit 4.2. */
+    /* The barriers complete between the commits of 4.1 and 4.2. */
     at = fixture_find(&f, ZAB_BARRIER_DONE, 0);
     commit = fixture_find_sent(&f, PEER_COMMIT, 3, 0);
     cr_assert_lt(commit, at);
@@ -239,8 +239,8 @@ Test(zab_barrier, a_later_proposal_says_it_too)
     fixture_finish(&f);
 }
 
-/* One answered, another one acknowledged what came later. */
-Test(zab_barrier, answers_and_acks_are_counted_together)
+/* One follower answers the PING, and another acknowledges a later proposal. */
+Test(zab_barrier, pongs_and_acks_count_toward_the_same_quorum)
 {
     struct fixture f;
 
@@ -254,7 +254,7 @@ Test(zab_barrier, answers_and_acks_are_counted_together)
     fixture_finish(&f);
 }
 
-Test(zab_barrier, waits_for_what_was_proposed_before_it)
+Test(zab_barrier, waits_for_earlier_proposals_to_commit)
 {
     struct fixture f;
 
@@ -272,8 +272,7 @@ Test(zab_barrier, waits_for_what_was_proposed_before_it)
     fixture_finish(&f);
 }
 
-/* No learner answers the PING; one that comes later gets a PING, too. */
-Test(zab_barrier, a_learner_that_comes_back_is_asked_again)
+Test(zab_barrier, learner_that_joins_later_receives_the_pending_ping)
 {
     struct fixture f;
 
@@ -287,8 +286,8 @@ Test(zab_barrier, a_learner_that_comes_back_is_asked_again)
     fixture_finish(&f);
 }
 
-/* It had answered, but what stands before the barrier was not committed yet. */
-Test(zab_barrier, an_answer_that_went_with_its_learner_is_asked_for_again)
+/* The learner replies and disconnects before the earlier proposal commits. */
+Test(zab_barrier, ping_is_repeated_if_the_confirming_learner_disconnects)
 {
     struct fixture f;
 
@@ -298,7 +297,7 @@ Test(zab_barrier, an_answer_that_went_with_its_learner_is_asked_for_again)
     fixture_next_barrier(&f);
     peer_pong(&f, 2, ROUND(1));
     peer_connect(&f, 2, false);
-    fixture_join(&f, 3); /* and with it a quorum has the proposal */
+    fixture_join(&f, 3); /* Now a quorum has the proposal. */
     cr_assert_eq(done(&f), 0);
     cr_assert_eq(fixture_sent(&f, PEER_PING, 3)->msg.ping.number, ROUND(2));
     peer_pong(&f, 3, ROUND(2));
@@ -306,8 +305,8 @@ Test(zab_barrier, an_answer_that_went_with_its_learner_is_asked_for_again)
     fixture_finish(&f);
 }
 
-/* It may have promised a later epoch before it came here. */
-Test(zab_barrier, who_has_not_taken_up_our_epoch_is_no_proof)
+/* The learner may have promised a later epoch before it connected. */
+Test(zab_barrier, learner_is_not_pinged_before_ack_new_leader)
 {
     struct fixture f;
     struct learner_history has;
@@ -323,12 +322,12 @@ Test(zab_barrier, who_has_not_taken_up_our_epoch_is_no_proof)
     cr_assert_eq(done(&f), 0);
     peer_ack_new_leader(&f, 4, Z(3, 5));
     cr_assert_eq(done(&f), 0);
-    peer_pong(&f, 4, ROUND(1)); /* now it was asked */
+    peer_pong(&f, 4, ROUND(1)); /* The learner has now been pinged. */
     cr_assert_eq(done(&f), 1);
     fixture_finish(&f);
 }
 
-Test(zab_barrier, is_void_when_leadership_ends)
+Test(zab_barrier, is_discarded_when_leadership_ends)
 {
     struct fixture f;
 
@@ -341,8 +340,8 @@ Test(zab_barrier, is_void_when_leadership_ends)
     fixture_finish(&f);
 }
 
-/* A new epoch in place is a matter of ours: what waits goes on waiting. */
-Test(zab_barrier, lives_through_an_epoch_in_place)
+/* The server remains the leader, so pending barriers keep waiting. */
+Test(zab_barrier, survives_an_epoch_change_without_an_election)
 {
     struct fixture f;
     struct learner_history has;
@@ -360,14 +359,15 @@ Test(zab_barrier, lives_through_an_epoch_in_place)
     peer_ack_new_leader(&f, 2, Z(3, 5));
     fixture_write_all(&f);
     cr_assert(fixture_in_phase(&f, "leading"));
-    /* The discovery's round has begun behind both. */
+    /* The PING round of discovery began after both barriers. */
     cr_assert_eq(done(&f), 2);
     cr_assert_eq(fixture_mark(&f, ZAB_MARK_BARRIER_VOID), 0);
     fixture_finish(&f);
 }
 
-/* Rounds are answered, and our disk does nothing: each place keeps its own. */
-Test(zab_barrier, room_is_found_for_round_upon_round)
+/* Many PING rounds complete while the leader's disk is stalled. Each barrier
+ * must keep its position among the proposals. */
+Test(zab_barrier, keeps_its_order_across_many_rounds_with_a_stalled_disk)
 {
     struct fixture f;
     uint64_t round = 0, last_of[3] = {0};

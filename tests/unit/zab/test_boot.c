@@ -38,9 +38,10 @@ static void change_epochs(struct fixture *f, uint32_t accepted,
     f->durable.zxid_committed = committed;
 }
 
-/* What is known committed is delivered before the election, the rest when the
- * epoch is taken up; nothing is proposed before all of it is delivered. */
-Test(zab_boot, tree_then_committed_log_then_election_then_the_rest)
+/* Transactions that are known to be committed are delivered before the
+ * election, and the rest when the new epoch becomes current. Nothing is
+ * proposed until all of them have been delivered. */
+Test(zab_boot, only_committed_records_are_delivered_before_the_election)
 {
     struct fixture f;
 
@@ -54,7 +55,7 @@ Test(zab_boot, tree_then_committed_log_then_election_then_the_rest)
         fixture_read(&f);
     }
     cr_assert_eq(fixture_op_count(&f, STORE_READ_CLOSE),
-                 1); /* a chunk had been asked ahead */
+                 1); /* One chunk had been read ahead. */
     cr_assert_eq(zab_committed(f.zab), zxid_make(2, 1));
     while (fixture_pending_reads(&f) > 0) {
         cr_assert_eq(fixture_pending_writes(&f), 0);
@@ -72,15 +73,14 @@ Test(zab_boot, tree_then_committed_log_then_election_then_the_rest)
     cr_assert_eq(f.delivered, zxid_make(2, 3));
     cr_assert(zab_can_propose(f.zab));
     cr_assert_eq(zab_next_zxid(f.zab), zxid_make(3, 1));
-    /* The barrier's place is behind the whole log. */
+    /* The barrier completes after the whole log has been delivered. */
     cr_assert_eq(fixture_completions(&f), 6);
     cr_assert(fixture_completion(&f, 5)->type == ZAB_BARRIER_DONE);
     cr_assert_eq(disk_model_durable(f.disk)->cluster_id[0], 9);
     fixture_finish(&f);
 }
 
-/* However the log is cut into chunks, and whatever was known committed. */
-Test(zab_boot, every_chunk_size_and_committed_zxid)
+Test(zab_boot, log_is_replayed_for_any_chunk_size_and_committed_zxid)
 {
     for (size_t chunk = 1; chunk <= 8; chunk++) {
         for (size_t known = 0; known <= 7; known++) {
@@ -97,7 +97,7 @@ Test(zab_boot, every_chunk_size_and_committed_zxid)
     }
 }
 
-Test(zab_boot, a_checkpoint_without_a_log)
+Test(zab_boot, starts_from_a_checkpoint_without_a_log)
 {
     struct fixture f;
 
@@ -109,8 +109,8 @@ Test(zab_boot, a_checkpoint_without_a_log)
     fixture_finish(&f);
 }
 
-/* A batch header may name what was torn off behind it. */
-Test(zab_boot, committed_behind_the_torn_end_is_cut_to_it)
+/* A batch header may refer to a record that was lost in the torn tail. */
+Test(zab_boot, committed_zxid_beyond_a_torn_tail_is_clamped)
 {
     struct fixture f;
 
@@ -121,7 +121,7 @@ Test(zab_boot, committed_behind_the_torn_end_is_cut_to_it)
     fixture_finish(&f);
 }
 
-Test(zab_boot, epoch_accepted_without_being_taken_up_is_not_used_again)
+Test(zab_boot, accepted_epoch_that_never_became_current_is_not_reused)
 {
     struct fixture f;
 
@@ -150,7 +150,7 @@ static bool boot_to_end(struct fixture *f, const char *why)
     }
     cr_assert_str_eq(f->fatal_reason, why);
     corrupt = f->corrupt;
-    /* Nothing more comes of it. */
+    /* The failed server produces no further effects. */
     buf_clear(&f->trace);
     fixture_tick(f, 1);
     fixture_expect_trace(f, "> tick\n");
@@ -164,7 +164,7 @@ static void boot_to_damage(struct fixture *f, const char *why)
     cr_assert(boot_to_end(f, why));
 }
 
-Test(zab_boot, a_gap_in_the_log_is_damage)
+Test(zab_boot, gap_in_the_log_is_reported_as_corruption)
 {
     static const zxid_t gap_at_new_epoch[] = {Z(1, 3), Z(1, 4), Z(1, 5),
                                               Z(1, 6), Z(2, 2), Z(2, 3)};
@@ -177,7 +177,7 @@ Test(zab_boot, a_gap_in_the_log_is_damage)
     boot_to_damage(&f, "the transaction log has a gap");
 }
 
-Test(zab_boot, a_log_that_misses_what_is_committed_is_damage)
+Test(zab_boot, missing_committed_records_are_reported_as_corruption)
 {
     struct fixture f;
 
@@ -187,9 +187,9 @@ Test(zab_boot, a_log_that_misses_what_is_committed_is_damage)
                    "committed records are missing from the transaction log");
 }
 
-/* What it promised is not known: as one that recovers it would be asked for
- * that too soon. */
-Test(zab_boot, a_log_later_than_the_state_files_is_the_end)
+/* The server refuses to start instead of quarantining the log, because it is
+ * unknown which epochs the server has promised. */
+Test(zab_boot, log_newer_than_the_state_files_is_fatal)
 {
     struct fixture f;
 
@@ -201,7 +201,7 @@ Test(zab_boot, a_log_later_than_the_state_files_is_the_end)
                         "restored from a backup without the matching log)"));
 }
 
-Test(zab_boot, the_last_epoch_is_the_end)
+Test(zab_boot, reaching_the_maximum_epoch_is_fatal)
 {
     struct fixture f;
 
@@ -212,7 +212,7 @@ Test(zab_boot, the_last_epoch_is_the_end)
         "cannot start a new epoch: the maximum epoch number has been reached"));
 }
 
-/* What the disk says in answer to the first read. */
+/* Answers the first read with `answer` and expects a fatal error. */
 static void boot_with_answer(struct store_result answer, const char *why,
                              bool damage)
 {
@@ -244,7 +244,7 @@ static void boot_with_answer(struct store_result answer, const char *why,
     fixture_finish(&f);
 }
 
-Test(zab_boot, answers_of_the_disk_that_cannot_be)
+Test(zab_boot, failed_or_inconsistent_disk_reads_are_fatal)
 {
     struct store_result snap = {.type = STORE_READ_SNAP, .last = true};
     struct store_result log = {.type = STORE_READ_LOG, .last = true};
@@ -256,7 +256,7 @@ Test(zab_boot, answers_of_the_disk_that_cannot_be)
                      true);
     snap.err = ERR_CORRUPT;
     boot_with_answer(snap, "cannot read the checkpoint", false);
-    snap.err = ERR_NOT_FOUND; /* there is one */
+    snap.err = ERR_NOT_FOUND; /* The checkpoint is known to exist. */
     boot_with_answer(snap, "cannot read the checkpoint", false);
 
     boot_with_answer(

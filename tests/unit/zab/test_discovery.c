@@ -1,9 +1,9 @@
-/* A new epoch, as its leader sees it: the peers are the test. */
+/* Tests how a leader establishes a new epoch. The test acts as its peers. */
 #include <criterion/criterion.h>
 
 #include "tests/unit/zab/fixture_leader.h"
 
-/* Asks on a new link. */
+/* Connects a learner and sends its FOLLOWER_INFO. */
 static void come(struct fixture *f, uint64_t id, uint32_t accepted)
 {
     peer_connect(f, id, true);
@@ -28,7 +28,7 @@ static void expect_drop(const struct peer_msg *msg)
     fixture_finish(&f);
 }
 
-Test(zab_discovery, the_epoch_is_above_all_that_was_promised)
+Test(zab_discovery, new_epoch_exceeds_all_accepted_epochs)
 {
     struct fixture f;
 
@@ -42,7 +42,7 @@ Test(zab_discovery, the_epoch_is_above_all_that_was_promised)
     fixture_finish(&f);
 }
 
-Test(zab_discovery, no_epoch_before_a_quorum_has_asked)
+Test(zab_discovery, new_epoch_waits_for_follower_info_from_a_quorum)
 {
     struct fixture f;
 
@@ -50,19 +50,19 @@ Test(zab_discovery, no_epoch_before_a_quorum_has_asked)
     fixture_add_epoch(&f, 3, 5);
     fixture_elect(&f);
     come(&f, 2, 3);
-    come(&f, 6, 3); /* an observer */
+    come(&f, 6, 3); /* Server 6 is an observer. */
     cr_assert_null(fixture_sent(&f, PEER_NEW_EPOCH, 2));
     cr_assert_eq(fixture_pending_writes(&f), 0);
     come(&f, 3, 3);
-    /* One message for all. */
+    /* A single message goes to all learners. */
     cr_assert_eq(fixture_sent(&f, PEER_NEW_EPOCH, 2)->peers,
                  BIT(1) | BIT(2) | BIT(5));
-    come(&f, 4, 3); /* and those that come later have it at once */
+    come(&f, 4, 3); /* A later learner gets the epoch immediately. */
     cr_assert_eq(fixture_sent(&f, PEER_NEW_EPOCH, 4)->msg.epoch, 4);
     fixture_finish(&f);
 }
 
-Test(zab_discovery, our_own_promise_counts_when_it_is_durable)
+Test(zab_discovery, leader_waits_until_its_accepted_epoch_is_durable)
 {
     struct fixture f;
     struct learner_history has;
@@ -83,7 +83,7 @@ Test(zab_discovery, our_own_promise_counts_when_it_is_durable)
     fixture_finish(&f);
 }
 
-Test(zab_discovery, a_promise_that_does_not_count_is_none)
+Test(zab_discovery, uncounted_and_observer_ack_epochs_form_no_quorum)
 {
     struct fixture f;
     struct learner_history has;
@@ -97,7 +97,7 @@ Test(zab_discovery, a_promise_that_does_not_count_is_none)
     }
     fixture_write_all(&f);
     peer_ack_epoch(&f, 2, &has);
-    peer_ack_epoch(&f, 6, &has); /* an observer says it counts */
+    peer_ack_epoch(&f, 6, &has); /* An observer claims to be counted. */
     has.counted = false;
     peer_ack_epoch(&f, 3, &has);
     cr_assert(fixture_in_phase(&f, "discovery"));
@@ -107,7 +107,7 @@ Test(zab_discovery, a_promise_that_does_not_count_is_none)
     fixture_finish(&f);
 }
 
-Test(zab_discovery, a_recovering_voter_is_in_no_quorum)
+Test(zab_discovery, recovering_voter_does_not_count_toward_the_quorum)
 {
     struct fixture f;
     struct learner_history has;
@@ -131,7 +131,7 @@ Test(zab_discovery, a_recovering_voter_is_in_no_quorum)
     fixture_finish(&f);
 }
 
-Test(zab_discovery, who_asks_before_our_election_is_over_is_remembered)
+Test(zab_discovery, follower_info_received_during_the_election_is_kept)
 {
     struct fixture f;
 
@@ -143,7 +143,7 @@ Test(zab_discovery, who_asks_before_our_election_is_over_is_remembered)
     fixture_finish(&f);
 }
 
-Test(zab_discovery, an_epoch_that_was_promised_elsewhere_is_left)
+Test(zab_discovery, epoch_is_raised_if_a_voter_has_already_accepted_it)
 {
     struct fixture f;
     struct learner_history has;
@@ -156,13 +156,13 @@ Test(zab_discovery, an_epoch_that_was_promised_elsewhere_is_left)
     come(&f, 3, 3);
     cr_assert_eq(f.epoch, 4);
     peer_ack_epoch(&f, 2, &has);
-    come(&f, 4, 4); /* the same, promised to another one */
+    come(&f, 4, 4); /* It has promised epoch 4 to another leader. */
     cr_assert_eq(fixture_sent(&f, PEER_NEW_EPOCH, 2)->msg.epoch, 5);
     cr_assert_eq(fixture_sent(&f, PEER_NEW_EPOCH, 4)->msg.epoch, 5);
     cr_assert_eq(fixture_op(&f, STORE_EPOCHS)->epoch_accepted, 5);
     cr_assert_eq(fixture_mark(&f, ZAB_MARK_EPOCH_RACE), 1);
     fixture_write_all(&f);
-    /* Promises of the one before are late, not wrong, and count nothing. */
+    /* A late promise for the previous epoch is ignored without an error. */
     f.epoch = 4;
     peer_ack_epoch(&f, 3, &has);
     cr_assert_null(fixture_dropped(&f, 3));
@@ -174,7 +174,7 @@ Test(zab_discovery, an_epoch_that_was_promised_elsewhere_is_left)
     fixture_finish(&f);
 }
 
-Test(zab_discovery, a_later_history_makes_us_step_down)
+Test(zab_discovery, leader_steps_down_if_a_follower_has_a_newer_history)
 {
     for (unsigned i = 0; i < 3; i++) {
         struct fixture f;
@@ -191,7 +191,7 @@ Test(zab_discovery, a_later_history_makes_us_step_down)
         } else if (i == 1) {
             has.epoch_current = 4;
         } else {
-            has.epoch_current = 2; /* longer, and not later */
+            has.epoch_current = 2; /* The log is longer but not newer. */
             has.last = has.ends[0] = Z(3, 6);
         }
         peer_ack_epoch(&f, 2, &has);
@@ -202,8 +202,8 @@ Test(zab_discovery, a_later_history_makes_us_step_down)
     }
 }
 
-/* With the quorum it is our history that counts. */
-Test(zab_discovery, behind_the_quorum_a_later_history_is_cut)
+/* Once a quorum has promised, the leader's history takes precedence. */
+Test(zab_discovery, longer_log_is_truncated_once_the_quorum_is_reached)
 {
     struct fixture f;
     struct learner_history has;
@@ -225,7 +225,7 @@ Test(zab_discovery, behind_the_quorum_a_later_history_is_cut)
     fixture_finish(&f);
 }
 
-Test(zab_discovery, nothing_is_above_the_last_epoch)
+Test(zab_discovery, maximum_epoch_is_fatal_locally_but_only_drops_a_peer)
 {
     struct fixture f;
 
@@ -240,14 +240,14 @@ Test(zab_discovery, nothing_is_above_the_last_epoch)
     fixture_init_leader(&f, 3, 0);
     fixture_add_epoch(&f, 3, 5);
     fixture_elect(&f);
-    come(&f, 2, UINT32_MAX); /* a peer's word is no reason to end */
+    come(&f, 2, UINT32_MAX); /* A peer's claim must not be fatal. */
     cr_assert_not_null(fixture_dropped(&f, 2));
     come(&f, 3, UINT32_MAX - 1);
     cr_assert_eq(f.epoch, UINT32_MAX);
     fixture_finish(&f);
 }
 
-Test(zab_discovery, a_first_leader_makes_the_cluster_id)
+Test(zab_discovery, leader_creates_a_cluster_id_only_if_it_has_none)
 {
     for (unsigned i = 0; i < 2; i++) {
         struct fixture f;
@@ -266,7 +266,7 @@ Test(zab_discovery, a_first_leader_makes_the_cluster_id)
     }
 }
 
-Test(zab_discovery, what_breaks_the_protocol_loses_its_link)
+Test(zab_discovery, protocol_violation_closes_the_learner_link)
 {
     static const zxid_t falling[] = {Z(3, 1), Z(2, 1)};
     static const zxid_t beyond[] = {Z(3, 6)};
@@ -302,7 +302,7 @@ Test(zab_discovery, what_breaks_the_protocol_loses_its_link)
     expect_drop(&msg);
 }
 
-Test(zab_discovery, a_promise_is_made_once)
+Test(zab_discovery, duplicate_ack_epoch_closes_the_link)
 {
     struct fixture f;
     struct learner_history has;
@@ -319,24 +319,25 @@ Test(zab_discovery, a_promise_is_made_once)
     fixture_finish(&f);
 }
 
-Test(zab_discovery, an_established_leader_gives_its_own_epoch)
+Test(zab_discovery, established_leader_sends_its_current_epoch)
 {
     struct fixture f;
 
     fixture_init_leader(&f, 3, 1);
     fixture_add_epoch(&f, 3, 5);
     fixture_lead(&f, BIT(2));
-    come(&f, 3, 4); /* ours, promised to us or to one that failed */
+    come(&f, 3, 4); /* It promised epoch 4 to this leader or a failed one. */
     cr_assert_eq(fixture_sent(&f, PEER_NEW_EPOCH, 3)->msg.epoch, 4);
-    come(&f, 4, 9); /* an observer's promise is nobody's matter */
+    come(&f, 4, 9); /* An observer's accepted epoch is irrelevant. */
     cr_assert_eq(fixture_sent(&f, PEER_NEW_EPOCH, 4)->msg.epoch, 4);
     cr_assert(fixture_in_phase(&f, "leading"));
     fixture_finish(&f);
 }
 
-/* While the epoch is being taken up, one that cannot follow it is no help: when
- * it is needed, we begin again; else it waits. */
-Test(zab_discovery, a_needed_voter_of_a_later_epoch_ends_an_epoch_not_taken_up)
+/* During synchronization, a voter with a higher epoch cannot follow the leader.
+ * If the quorum needs that voter, a new election begins. Otherwise, the voter
+ * waits. */
+Test(zab_discovery, sync_is_abandoned_if_a_needed_voter_has_a_higher_epoch)
 {
     struct fixture f;
     struct learner_history has;
@@ -358,9 +359,9 @@ Test(zab_discovery, a_needed_voter_of_a_later_epoch_ends_an_epoch_not_taken_up)
     fixture_finish(&f);
 }
 
-/* ---- in place */
+/* ---- Changing the epoch in place, without an election */
 
-Test(zab_discovery, a_voter_of_a_later_epoch_is_let_in_in_place)
+Test(zab_discovery, higher_voter_epoch_starts_a_new_epoch_without_election)
 {
     struct fixture f;
     struct learner_history has;
@@ -381,7 +382,7 @@ Test(zab_discovery, a_voter_of_a_later_epoch_is_let_in_in_place)
     has = fixture_history(&f);
     has.epoch_current = 4;
     peer_ack_epoch(&f, 2, &has);
-    /* No SYNC_DIFF: it goes on where it was. */
+    /* The follower is already synchronized, so it gets no SYNC_DIFF. */
     cr_assert_null(fixture_sent(&f, PEER_SYNC_DIFF, 2));
     cr_assert_eq(fixture_sent(&f, PEER_NEW_LEADER, 2)->msg.zxid, Z(3, 5));
     fixture_write_all(&f);
@@ -396,7 +397,7 @@ Test(zab_discovery, a_voter_of_a_later_epoch_is_let_in_in_place)
     fixture_finish(&f);
 }
 
-Test(zab_discovery, in_place_only_so_often)
+Test(zab_discovery, in_place_epoch_changes_are_rate_limited)
 {
     struct fixture f;
     struct learner_history has;
@@ -422,7 +423,7 @@ Test(zab_discovery, in_place_only_so_often)
     fixture_finish(&f);
 }
 
-Test(zab_discovery, in_place_when_all_is_delivered)
+Test(zab_discovery, in_place_epoch_change_waits_for_pending_proposals)
 {
     struct fixture f;
 
@@ -442,14 +443,14 @@ Test(zab_discovery, in_place_when_all_is_delivered)
     fixture_finish(&f);
 }
 
-Test(zab_discovery, in_place_drops_who_is_on_the_way)
+Test(zab_discovery, in_place_epoch_change_drops_unsynchronized_learners)
 {
     struct fixture f;
 
     fixture_init_leader(&f, 5, 0);
     fixture_add_epoch(&f, 3, 5);
     fixture_lead(&f, BIT(2) | BIT(3));
-    come(&f, 4, 3); /* NEW_EPOCH of the old one is on its way */
+    come(&f, 4, 3); /* Its NEW_EPOCH for the old epoch is in flight. */
     come(&f, 5, 7);
     cr_assert(fixture_in_phase(&f, "discovery"));
     cr_assert_not_null(fixture_dropped(&f, 4));
@@ -458,9 +459,9 @@ Test(zab_discovery, in_place_drops_who_is_on_the_way)
     fixture_finish(&f);
 }
 
-/* ACKs and PONGs of the epoch before cross NEW_EPOCH; a history other than what
- * was sent cannot be. */
-Test(zab_discovery, in_place_late_answers_are_not_wrong)
+/* ACKs and PONGs of the previous epoch may cross NEW_EPOCH. However, a history
+ * that differs from what the leader has sent is a protocol violation. */
+Test(zab_discovery, in_place_epoch_change_tolerates_late_acks_and_pongs)
 {
     struct fixture f;
     struct learner_history has;
@@ -484,12 +485,12 @@ Test(zab_discovery, in_place_late_answers_are_not_wrong)
     cr_assert_null(fixture_dropped(&f, 3));
     f.epoch = 8;
     has = fixture_history(&f);
-    peer_ack_epoch(&f, 2, &has); /* without 4.1 */
+    peer_ack_epoch(&f, 2, &has); /* This history lacks 4.1. */
     cr_assert_not_null(fixture_dropped(&f, 2));
     fixture_finish(&f);
 }
 
-Test(zab_discovery, in_place_without_a_quorum_steps_down_soon)
+Test(zab_discovery, in_place_epoch_change_times_out_without_a_quorum)
 {
     struct fixture f;
 
@@ -507,8 +508,7 @@ Test(zab_discovery, in_place_without_a_quorum_steps_down_soon)
     fixture_finish(&f);
 }
 
-/* It is not held up for ever by one that cannot stay. */
-Test(zab_discovery, who_comes_again_and_again_moves_nothing_on)
+Test(zab_discovery, reconnecting_learner_does_not_extend_the_timeout)
 {
     struct fixture f;
     unsigned ticks = 0;
@@ -525,9 +525,9 @@ Test(zab_discovery, who_comes_again_and_again_moves_nothing_on)
     fixture_finish(&f);
 }
 
-/* It may have lost its disk, and have come back to follow another leader, which
- * commits with it what we do not have: all while we slept. */
-Test(zab_discovery, a_promise_counts_as_long_as_it_stands)
+/* While the leader was paused, the learner may have lost its disk and followed
+ * another leader, which has committed transactions that this leader lacks. */
+Test(zab_discovery, ack_epoch_counts_only_after_a_pong_on_the_same_link)
 {
     struct fixture f;
     struct learner_history has;
@@ -543,9 +543,9 @@ Test(zab_discovery, a_promise_counts_as_long_as_it_stands)
     peer_ack_epoch(&f, 2, &has);
     cr_assert(fixture_in_phase(&f, "discovery"));
     cr_assert_eq(fixture_sent(&f, PEER_PING, 2)->msg.ping.number, 1);
-    peer_pong(&f, 2, 0); /* to a heartbeat before */
+    peer_pong(&f, 2, 0); /* A reply to an earlier heartbeat. */
     cr_assert(fixture_in_phase(&f, "discovery"));
-    peer_connect(&f, 2, true); /* another one: its new life's */
+    peer_connect(&f, 2, true); /* The restarted learner opens a new link. */
     peer_follower_info(&f, 2, 3);
     cr_assert(fixture_in_phase(&f, "discovery"));
     peer_ack_epoch(&f, 2, &has);
@@ -557,9 +557,9 @@ Test(zab_discovery, a_promise_counts_as_long_as_it_stands)
     fixture_finish(&f);
 }
 
-/* All of the quorum at one time: a learner that comes later is asked together
- * with the others, once more, if one of them is silent. */
-Test(zab_discovery, promises_stand_together)
+/* The promises of a quorum must hold at the same time. If one learner is
+ * silent, the leader pings a later learner together with all the others. */
+Test(zab_discovery, quorum_must_confirm_the_epoch_in_the_same_ping_round)
 {
     struct fixture f;
     struct learner_history has;
@@ -576,11 +576,12 @@ Test(zab_discovery, promises_stand_together)
     }
     fixture_write_all(&f);
     peer_ack_epoch(&f, 2, &has);
-    cr_assert_null(fixture_sent(&f, PEER_PING, 2)); /* no quorum yet */
+    /* There is no quorum yet. */
+    cr_assert_null(fixture_sent(&f, PEER_PING, 2));
     peer_ack_epoch(&f, 3, &has);
     cr_assert_eq(fixture_sent(&f, PEER_PING, 2)->peers, BIT(1) | BIT(2));
     peer_pong(&f, 2, 1);
-    peer_ack_epoch(&f, 4, &has); /* and 3 is silent */
+    peer_ack_epoch(&f, 4, &has); /* Server 3 stays silent. */
     cr_assert(fixture_in_phase(&f, "discovery"));
     fixture_tick(&f, 1);
     cr_assert_eq(fixture_sent(&f, PEER_PING, 4)->msg.ping.number, 2);
@@ -588,7 +589,7 @@ Test(zab_discovery, promises_stand_together)
                  BIT(1) | BIT(2) | BIT(3));
     peer_pong(&f, 4, 2);
     cr_assert(
-        fixture_in_phase(&f, "discovery")); /* 2 has not answered this one */
+        fixture_in_phase(&f, "discovery")); /* Server 2 has not answered yet. */
     peer_pong(&f, 2, 2);
     cr_assert(fixture_in_phase(&f, "sync"));
     fixture_finish(&f);

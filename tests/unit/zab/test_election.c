@@ -1,5 +1,5 @@
-/* Elections: one server among others that the test plays, on a disk that is as
- * quick as can be. */
+/* Tests the elections of one server. The test acts as the other servers, and
+ * disk operations complete without delay. */
 #include <criterion/criterion.h>
 
 #include "base/err.h"
@@ -16,20 +16,20 @@ struct fixture {
     struct durable_state durable;
     zxid_t ends[4];
     struct zab *zab;
-    uint64_t stored; /* log-lane ops to be reported */
+    uint64_t stored; /* The last log operation that is to be reported. */
 
-    /* What the last input brought, or several of them. */
-    struct peer_msg vote; /* the last VOTE, and its receivers */
+    /* The effects of the most recent inputs. */
+    struct peer_msg vote; /* The last VOTE and its receivers. */
     uint64_t vote_to;
     unsigned votes;
-    uint64_t connect; /* server id of the last CONNECT; 0: closed */
+    uint64_t connect; /* The server ID of the last CONNECT, or 0 for a close. */
     unsigned connects;
-    unsigned promises; /* EPOCHS asked: of a leader that has a quorum */
+    unsigned promises; /* Counts STORE_EPOCHS, which needs a quorum. */
     unsigned drops;
     enum peer_link dropped;
 };
 
-/* What a peer says. */
+/* The contents of a peer's VOTE. */
 struct say {
     uint64_t from, candidate;
     uint32_t epoch;
@@ -101,7 +101,8 @@ static void step(const struct zab_input *input)
     mem_free(effects.items);
 }
 
-/* Servers 1 .. voters, then observers; we are SELF, at 2.9 in epoch 2. */
+/* Numbers the voters from 1, followed by the observers. The server under test
+ * is SELF, which is at zxid 2.9 in epoch 2. */
 static void setup(unsigned voters, unsigned observers)
 {
     f = (struct fixture){.config.self_id = SELF};
@@ -136,7 +137,7 @@ static void boot(void)
     cr_assert_str_eq(zab_phase_name(f.zab), "election");
 }
 
-/* As a server that never was one. */
+/* Clears the durable state, as on a new server. */
 static void make_empty(void)
 {
     f.durable = (struct durable_state){0};
@@ -172,7 +173,7 @@ static void say(struct say say)
         .type = ZAB_IN_MESSAGE, .peer_id = say.from, .message = &msg});
 }
 
-/* Of our round, for itself, at a zxid of epoch 2. */
+/* Sends a peer's vote for itself in the current round, at a zxid of epoch 2. */
 static void wants_itself(uint64_t id, uint32_t counter)
 {
     say((struct say){id, id, 2, zxid_make(2, counter), 0, 0, false});
@@ -199,11 +200,11 @@ static void finish(void)
     zab_destroy(f.zab);
 }
 
-Test(zab_election, a_peer_is_told_when_its_link_comes_up_and_when_it_changes)
+Test(zab_election, vote_is_sent_when_a_link_opens_or_the_vote_changes)
 {
     setup(5, 0);
     boot();
-    cr_assert_eq(f.votes, 0); /* nobody is there */
+    cr_assert_eq(f.votes, 0); /* No peer is connected. */
     up(1);
     cr_assert_eq(f.votes, 1);
     cr_assert_eq(f.vote_to, 0x01);
@@ -214,8 +215,8 @@ Test(zab_election, a_peer_is_told_when_its_link_comes_up_and_when_it_changes)
     cr_assert_not(f.vote.vote.recovering);
     up(2);
     cr_assert_eq(f.votes, 2);
-    cr_assert_eq(f.vote_to, 0x02); /* 1 knows it */
-    wants_itself(2, 3);            /* worse than ours */
+    cr_assert_eq(f.vote_to, 0x02); /* Server 1 already has the vote. */
+    wants_itself(2, 3);            /* This vote is worse than our own. */
     tick(1);
     cr_assert_eq(f.votes, 2);
     wants_itself(1, 20);
@@ -223,7 +224,8 @@ Test(zab_election, a_peer_is_told_when_its_link_comes_up_and_when_it_changes)
     cr_assert_eq(f.vote_to, 0x03);
     expect_vote(1, PEER_LOOKING);
     cr_assert_eq(f.vote.zxid, zxid_make(2, 20));
-    up(1); /* another link: our VOTE is sent again, and the old VOTE is void */
+    /* A new link resends our VOTE and invalidates the peer's old VOTE. */
+    up(1);
     cr_assert_eq(f.vote_to, 0x03);
     expect_vote(SELF, PEER_LOOKING);
     finish();
@@ -239,14 +241,14 @@ Test(zab_election, votes_are_ordered_by_epoch_then_zxid_then_id)
         }
     }
     say((struct say){7, 7, 1, zxid_make(1, 99), 0, 0, false});
-    expect_vote(SELF, PEER_LOOKING); /* an older epoch */
+    expect_vote(SELF, PEER_LOOKING); /* Its epoch is older. */
     wants_itself(1, 9);
-    expect_vote(SELF, PEER_LOOKING); /* a lower id */
+    expect_vote(SELF, PEER_LOOKING); /* Its ID is lower. */
     wants_itself(4, 9);
     expect_vote(4, PEER_LOOKING);
     wants_itself(2, 10);
     expect_vote(2, PEER_LOOKING);
-    /* The epoch that was taken up decides, not the zxid. */
+    /* The current epoch takes precedence over the zxid. */
     say((struct say){6, 6, 3, zxid_make(1, 5), 0, 0, false});
     expect_vote(6, PEER_LOOKING);
     wants_itself(5, 99);
@@ -254,7 +256,7 @@ Test(zab_election, votes_are_ordered_by_epoch_then_zxid_then_id)
     finish();
 }
 
-Test(zab_election, decided_at_once_when_all_that_are_up_agree)
+Test(zab_election, ends_immediately_when_all_connected_voters_agree)
 {
     setup(5, 0);
     boot();
@@ -266,7 +268,7 @@ Test(zab_election, decided_at_once_when_all_that_are_up_agree)
     expect_phase("discovery");
     expect_vote(SELF, PEER_LEADING);
     cr_assert_eq(zab_leader_id(f.zab), SELF);
-    cr_assert_eq(zab_role(f.zab), ZAB_LOOKING); /* not before it leads */
+    cr_assert_eq(zab_role(f.zab), ZAB_LOOKING); /* It is not established yet. */
     finish();
 }
 
@@ -279,7 +281,7 @@ Test(zab_election, a_quorum_waits_five_ticks_for_the_others)
     up(4);
     votes_for(1, SELF, 9);
     tick(7);
-    votes_for(2, SELF, 9); /* the quorum; 4 says nothing */
+    votes_for(2, SELF, 9); /* This completes the quorum. Server 4 is silent. */
     tick(4);
     expect_phase("election");
     tick(1);
@@ -287,8 +289,8 @@ Test(zab_election, a_quorum_waits_five_ticks_for_the_others)
     finish();
 }
 
-/* It is heard of all the time, and says what it said before. */
-Test(zab_election, nobody_waits_for_the_leader_that_failed)
+/* The failed leader stays connected and does not change its vote. */
+Test(zab_election, election_does_not_wait_for_the_failed_leader)
 {
     setup(3, 0);
     boot();
@@ -297,15 +299,14 @@ Test(zab_election, nobody_waits_for_the_leader_that_failed)
     say((struct say){2, 2, 2, 0, 0, PEER_ESTABLISHED, false});
     expect_phase("connecting");
     quorum_link(ZAB_IN_PEER_UP, PEER_LINK_LEADER, 2);
-    tick(TICKS_TIMEOUT + 3); /* not a word from it */
+    tick(TICKS_TIMEOUT + 3); /* The leader stays silent. */
     expect_phase("election");
     votes_for(1, SELF, 9);
     expect_phase("discovery");
     finish();
 }
 
-/* The wait begins again with a better vote. */
-Test(zab_election, a_better_vote_in_time_is_taken)
+Test(zab_election, better_vote_is_adopted_and_restarts_the_wait)
 {
     setup(5, 0);
     boot();
@@ -318,7 +319,7 @@ Test(zab_election, a_better_vote_in_time_is_taken)
     wants_itself(4, 10);
     votes_for(1, 4, 10);
     tick(4);
-    expect_phase("election"); /* 2 has not heard */
+    expect_phase("election"); /* Server 2 has not seen the better vote. */
     votes_for(2, 4, 10);
     expect_phase("connecting");
     cr_assert_eq(f.connect, 4);
@@ -326,7 +327,7 @@ Test(zab_election, a_better_vote_in_time_is_taken)
     finish();
 }
 
-Test(zab_election, half_of_the_voters_decide_nothing)
+Test(zab_election, half_of_the_voters_cannot_elect_a_leader)
 {
     setup(4, 0);
     boot();
@@ -340,7 +341,7 @@ Test(zab_election, half_of_the_voters_decide_nothing)
     finish();
 }
 
-/* ZOOKEEPER-764: observers are asked nothing, and cannot be elected. */
+/* See ZOOKEEPER-764. */
 Test(zab_election, observers_are_neither_counted_nor_elected)
 {
     setup(3, 2);
@@ -359,7 +360,7 @@ Test(zab_election, observers_are_neither_counted_nor_elected)
     finish();
 }
 
-Test(zab_election, who_is_behind_takes_the_latest_round)
+Test(zab_election, server_in_an_older_round_adopts_the_latest_round)
 {
     setup(5, 0);
     boot();
@@ -367,8 +368,8 @@ Test(zab_election, who_is_behind_takes_the_latest_round)
     up(2);
     say((struct say){1, 1, 2, zxid_make(2, 4), 8, 0, false});
     cr_assert_eq(f.vote.vote.round, 8);
-    expect_vote(SELF, PEER_LOOKING); /* the better of the two */
-    /* A vote of an older round is none of this one. */
+    expect_vote(SELF, PEER_LOOKING); /* Our own vote is the better one. */
+    /* A vote from an older round does not count. */
     say((struct say){2, SELF, 2, zxid_make(2, 9), 7, 0, false});
     votes_for(1, SELF, 9);
     tick(10);
@@ -378,8 +379,7 @@ Test(zab_election, who_is_behind_takes_the_latest_round)
     finish();
 }
 
-/* A round in which we wanted another begins with ourselves again. */
-Test(zab_election, a_later_round_begins_anew)
+Test(zab_election, later_round_resets_the_vote_to_the_server_itself)
 {
     setup(5, 0);
     boot();
@@ -393,7 +393,7 @@ Test(zab_election, a_later_round_begins_anew)
     finish();
 }
 
-Test(zab_election, an_established_leader_is_joined_without_a_round)
+Test(zab_election, established_leader_is_joined_without_a_new_round)
 {
     uint64_t round;
 
@@ -409,10 +409,10 @@ Test(zab_election, an_established_leader_is_joined_without_a_round)
     finish();
 }
 
-Test(zab_election, the_server_with_the_number_0_is_followed)
+Test(zab_election, server_number_0_can_be_the_leader)
 {
     setup(4, 0);
-    f.members[3].id = 256; /* 0 is nobody */
+    f.members[3].id = 256; /* ID 256 stands for server number 0. */
     boot();
     up(256);
     say((struct say){256, 256, 2, 0, 99, PEER_ESTABLISHED, false});
@@ -420,7 +420,7 @@ Test(zab_election, the_server_with_the_number_0_is_followed)
     finish();
 }
 
-Test(zab_election, of_two_established_the_later_epoch_is_joined)
+Test(zab_election, established_leader_with_the_higher_epoch_is_joined)
 {
     setup(5, 0);
     f.zab = zab_create(&f.config, &f.durable);
@@ -433,7 +433,7 @@ Test(zab_election, of_two_established_the_later_epoch_is_joined)
     finish();
 }
 
-Test(zab_election, an_elected_one_is_joined_when_a_quorum_follows_it)
+Test(zab_election, unestablished_leader_is_joined_if_a_quorum_follows_it)
 {
     setup(5, 0);
     boot();
@@ -450,14 +450,13 @@ Test(zab_election, an_elected_one_is_joined_when_a_quorum_follows_it)
     finish();
 }
 
-/* The others decide sooner than we: their votes still count. */
-Test(zab_election, those_that_have_decided_are_counted)
+Test(zab_election, votes_of_peers_that_have_already_decided_still_count)
 {
     setup(3, 0);
     boot();
     up(2);
     wants_itself(2, 20);
-    cr_assert_eq(f.connect, 2); /* all that is up */
+    cr_assert_eq(f.connect, 2); /* All connected voters agree. */
     finish();
     setup(3, 0);
     boot();
@@ -466,15 +465,15 @@ Test(zab_election, those_that_have_decided_are_counted)
     wants_itself(2, 20);
     expect_phase("election");
     say((struct say){2, 2, 2, 0, 0, PEER_LEADING, false});
-    expect_vote(2, PEER_LOOKING); /* the vote stays */
+    expect_vote(2, PEER_LOOKING); /* The vote does not change. */
     votes_for(1, 2, 20);
     expect_phase("connecting");
     cr_assert_eq(f.connect, 2);
     finish();
 }
 
-/* Votes for one that nobody hears would elect it for ever. */
-Test(zab_election, only_who_is_heard_is_voted_for)
+/* Otherwise, relayed votes could elect an unreachable candidate forever. */
+Test(zab_election, only_a_connected_candidate_receives_the_vote)
 {
     setup(7, 0);
     boot();
@@ -489,7 +488,7 @@ Test(zab_election, only_who_is_heard_is_voted_for)
     finish();
 }
 
-Test(zab_election, observers_join_only)
+Test(zab_election, observer_never_votes_but_joins_an_established_leader)
 {
     setup(2, 1);
     boot();
@@ -507,7 +506,7 @@ Test(zab_election, observers_join_only)
     finish();
 }
 
-/* It may have lost what it acknowledged. */
+/* The server may have lost writes that it acknowledged. */
 Test(zab_election, a_recovering_server_does_not_vote)
 {
     setup(3, 0);
@@ -520,7 +519,7 @@ Test(zab_election, a_recovering_server_does_not_vote)
     cr_assert(f.vote.vote.recovering);
     cr_assert_not(f.vote.vote.no_log);
     wants_itself(1, 1);
-    /* Even when the others never had anything. */
+    /* The server abstains even if the other servers have never had data. */
     say((struct say){1, 0, 0, 0, 0, 0, true});
     say((struct say){2, 0, 0, 0, 0, 0, true});
     tick(200);
@@ -531,8 +530,8 @@ Test(zab_election, a_recovering_server_does_not_vote)
     finish();
 }
 
-/* A history without an epoch of its own: a copy that was not finished. */
-Test(zab_election, an_unfinished_copy_does_not_vote)
+/* Data without a current epoch is left by an unfinished synchronization. */
+Test(zab_election, server_with_an_unfinished_sync_does_not_vote)
 {
     setup(3, 0);
     f.durable.epoch_current = 0;
@@ -546,7 +545,7 @@ Test(zab_election, an_unfinished_copy_does_not_vote)
     finish();
 }
 
-Test(zab_election, the_first_vote_when_all_are_there_and_empty)
+Test(zab_election, first_election_needs_all_voters_present_and_empty)
 {
     setup(3, 1);
     make_empty();
@@ -555,17 +554,17 @@ Test(zab_election, the_first_vote_when_all_are_there_and_empty)
     cr_assert(f.vote.vote.no_log);
     say((struct say){1, 0, 0, 0, 0, 0, true});
     tick(200);
-    expect_vote(0, PEER_LOOKING); /* 2 may know of an ensemble */
+    expect_vote(0, PEER_LOOKING); /* Server 2 may know of an ensemble. */
     up(2);
     expect_vote(0, PEER_LOOKING);
     say((struct say){2, 0, 0, 0, 0, 0, true});
     expect_vote(SELF, PEER_LOOKING);
-    /* Its vote goes when one is lost. */
+    /* The vote is withdrawn when a voter disconnects. */
     down(1);
     expect_vote(0, PEER_LOOKING);
     up(1);
     say((struct say){1, SELF, 0, 0, 0, 0, true});
-    /* All of them: 2 may be about to lead those who have lost a disk. */
+    /* All must vote: server 2 may be about to lead servers that lost disks. */
     tick(10);
     expect_phase("election");
     say((struct say){2, SELF, 0, 0, 0, 0, true});
@@ -573,7 +572,7 @@ Test(zab_election, the_first_vote_when_all_are_there_and_empty)
     finish();
 }
 
-Test(zab_election, an_empty_server_among_others_does_not_vote)
+Test(zab_election, empty_server_does_not_vote_if_a_peer_has_data)
 {
     setup(3, 0);
     make_empty();
@@ -587,7 +586,7 @@ Test(zab_election, an_empty_server_among_others_does_not_vote)
     finish();
 }
 
-Test(zab_election, bootstrap_is_the_operators_word_for_empty_servers)
+Test(zab_election, bootstrap_option_lets_only_an_empty_server_vote)
 {
     setup(3, 0);
     make_empty();
@@ -616,7 +615,7 @@ Test(zab_election, the_only_voter_elects_itself)
     finish();
 }
 
-Test(zab_election, who_resigns_votes_for_others_only)
+Test(zab_election, resigned_server_votes_only_for_other_servers)
 {
     setup(3, 0);
     boot();
@@ -625,15 +624,14 @@ Test(zab_election, who_resigns_votes_for_others_only)
     expect_vote(SELF, PEER_LOOKING);
     step(&(struct zab_input){.type = ZAB_IN_RESIGN});
     expect_vote(0, PEER_LOOKING);
-    wants_itself(1, 2); /* worse than ours, and still */
+    wants_itself(1, 2); /* It gets our vote although it has less data. */
     expect_vote(1, PEER_LOOKING);
     votes_for(2, 1, 2);
     cr_assert_eq(f.connect, 1);
     finish();
 }
 
-/* A server that voted for it looks for another one. */
-Test(zab_election, a_candidate_that_does_not_want_is_left)
+Test(zab_election, vote_is_withdrawn_from_a_candidate_that_abstains)
 {
     setup(3, 0);
     boot();
@@ -657,8 +655,7 @@ Test(zab_election, a_candidate_that_does_not_want_is_left)
     finish();
 }
 
-/* It is dialled again, but not at once and not for ever. */
-Test(zab_election, a_leader_that_cannot_be_reached_is_shunned_for_a_while)
+Test(zab_election, unreachable_leader_is_retried_with_bounded_backoff)
 {
     unsigned waited = 0, longest = 0;
 
@@ -679,17 +676,18 @@ Test(zab_election, a_leader_that_cannot_be_reached_is_shunned_for_a_while)
         longest = waited > longest ? waited : longest;
     }
     cr_assert_gt(longest, 30);
-    /* Another one that leads is joined at once. */
+    /* A different leader is joined immediately. */
     quorum_link(ZAB_IN_PEER_DOWN, PEER_LINK_LEADER, 1);
     say((struct say){2, 2, 4, 0, 9, PEER_ESTABLISHED, false});
     cr_assert_eq(f.connect, 2);
     finish();
 }
 
-/* 5 voters of which 4 is not there, and 5, the best, is seen by us only: 1 and
- * 2 want us, we want 5, and nobody has three votes. It must end
+/* Of five voters, server 4 is down, and only this server can reach server 5,
+ * the best candidate. Servers 1 and 2 vote for this server, which votes for 5,
+ * so no candidate has three votes. The election must still end
  * (ZOOKEEPER-3109). */
-Test(zab_election, a_round_that_decides_nothing_ends_without_its_candidate)
+Test(zab_election, undecided_round_is_retried_without_its_candidate)
 {
     unsigned waited = 0;
     uint64_t round;
@@ -710,7 +708,7 @@ Test(zab_election, a_round_that_decides_nothing_ends_without_its_candidate)
         tick(1);
     }
     expect_vote(SELF, PEER_LOOKING);
-    wants_itself(5, 40); /* of our new round, and not now */
+    wants_itself(5, 40); /* This candidate is ignored in the new round. */
     votes_for(1, SELF, 9);
     votes_for(2, SELF, 9);
     tick(6);
@@ -718,11 +716,11 @@ Test(zab_election, a_round_that_decides_nothing_ends_without_its_candidate)
     finish();
 }
 
-Test(zab_election, in_every_phase_peers_are_heard_and_told)
+Test(zab_election, votes_are_exchanged_outside_the_election_phase_too)
 {
     setup(5, 0);
     f.zab = zab_create(&f.config, &f.durable);
-    up(1); /* before the first tick */
+    up(1); /* The first tick has not happened yet. */
     expect_vote(0, PEER_LOOKING);
     say((struct say){1, 1, 3, 0, 1, PEER_ESTABLISHED, false});
     tick(1);
@@ -731,13 +729,13 @@ Test(zab_election, in_every_phase_peers_are_heard_and_told)
     cr_assert_eq(f.vote_to, 0x02);
     expect_vote(1, PEER_FOLLOWING);
     say((struct say){2, 2, 4, 0, 2, PEER_ESTABLISHED, false});
-    cr_assert_eq(f.connect, 1); /* it has not failed us */
+    cr_assert_eq(f.connect, 1); /* Joining server 1 has not failed. */
     down(1);
-    expect_phase("connecting"); /* the mesh is not the quorum link */
+    expect_phase("connecting"); /* Only the election link was lost. */
     finish();
 }
 
-Test(zab_election, what_no_vote_can_be_costs_the_link)
+Test(zab_election, invalid_vote_closes_the_election_link)
 {
     struct peer_msg ping = {.type = PEER_PING};
 
@@ -749,7 +747,7 @@ Test(zab_election, what_no_vote_can_be_costs_the_link)
     up(1);
     say((struct say){1, 1, 2, 0, 1, (enum peer_state)9, false});
     cr_assert_eq(f.drops, 2);
-    wants_itself(1, 30); /* on a link that is no more */
+    wants_itself(1, 30); /* The link has already been closed. */
     expect_vote(SELF, PEER_LOOKING);
     up(1);
     step(&(struct zab_input){
@@ -759,8 +757,8 @@ Test(zab_election, what_no_vote_can_be_costs_the_link)
     finish();
 }
 
-/* One that says so must not keep the others from speaking with each other. */
-Test(zab_election, at_the_last_round_votes_still_meet)
+/* A peer that claims the maximum round must not prevent an election. */
+Test(zab_election, election_succeeds_at_the_maximum_round_number)
 {
     setup(3, 0);
     boot();
@@ -776,8 +774,9 @@ Test(zab_election, at_the_last_round_votes_still_meet)
     finish();
 }
 
-/* A learner that took us for the leader must not wait. */
-Test(zab_election, learners_are_let_go_when_another_is_elected)
+/* A learner that mistook this server for the leader must not be left
+ * waiting. */
+Test(zab_election, learners_are_disconnected_if_another_server_wins)
 {
     struct peer_msg info = {.type = PEER_FOLLOWER_INFO, .epoch = 2};
 
@@ -789,7 +788,7 @@ Test(zab_election, learners_are_let_go_when_another_is_elected)
                              .link = PEER_LINK_LEARNER,
                              .peer_id = 1,
                              .message = &info});
-    cr_assert_eq(f.drops, 0); /* kept until we know */
+    cr_assert_eq(f.drops, 0); /* The link is kept until the election ends. */
     up(2);
     wants_itself(2, 20);
     votes_for(1, 2, 20);

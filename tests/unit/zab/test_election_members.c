@@ -1,5 +1,5 @@
-/* Elections while members change: one observer or voter, and what it makes of
- * others' VOTEs. */
+/* Tests how one observer or voter handles the VOTEs of other servers while the
+ * membership changes. */
 #include <criterion/criterion.h>
 
 #include "base/mem.h"
@@ -10,7 +10,7 @@
 #define REPLACEMENT_DATA 7
 
 static struct zab *zab;
-static struct peer_msg vote; /* our latest */
+static struct peer_msg vote; /* The last VOTE that this server sent. */
 static zxid_t checkpoint;    /* The zxid that the fake store reports. */
 static uint32_t restart_wait;
 
@@ -103,9 +103,10 @@ static void says(uint64_t id, uint64_t candidate, uint64_t round, uint64_t data)
         .type = ZAB_IN_MESSAGE, .peer_id = id, .message = &msg});
 }
 
-/* By a record that we lack it may need our vote. It has started again since we
- * were in its rounds: ours is later, and nobody's. */
-Test(zab_election_members, who_is_asked_votes_in_the_round_of_who_asks)
+/* The candidate may need this observer's vote because of a membership record
+ * that the observer lacks. After the candidate restarts, the observer's round
+ * is higher, but no other server is in that round. */
+Test(zab_election_members, observer_votes_in_the_candidates_round)
 {
     begin(false, false);
     link_to(1, true);
@@ -121,7 +122,7 @@ Test(zab_election_members, who_is_asked_votes_in_the_round_of_who_asks)
 
 /* Server 1 has restarted without knowing that its demotion is committed. A
  * voter that supports server 1 would wait for this server indefinitely. */
-Test(zab_election_members, a_candidate_may_not_know_that_it_was_demoted)
+Test(zab_election_members, demoted_candidate_can_still_receive_a_vote)
 {
     struct member members[] = {{.id = 1, .weight = 0},
                                {.id = 2, .weight = 1, .data = 2},
@@ -257,8 +258,8 @@ Test(zab_election_members, a_waiting_voter_stays_with_its_elected_candidate)
     zab_destroy(zab);
 }
 
-/* It could not follow: its promises do not count. */
-Test(zab_election_members, the_vote_of_other_data_elects_nobody)
+/* Such a server could not follow, because its promises do not count. */
+Test(zab_election_members, vote_with_the_wrong_data_id_does_not_count)
 {
     for (uint64_t data = 1; data <= 7; data += 6) {
         begin(true, true);
@@ -352,7 +353,7 @@ static uint64_t first_vote(bool files_of_record, zxid_t peer_record)
 
 /* Checks the rule Founders. A membership record proves that the ensemble has
  * existed, so its empty voters must not start a new one. */
-Test(zab_election_members, a_known_record_prevents_a_first_election)
+Test(zab_election_members, membership_record_prevents_a_first_election)
 {
     cr_assert_eq(first_vote(false, 0), SELF);
     cr_assert_eq(first_vote(true, 0), 0);
@@ -395,7 +396,7 @@ static bool refuses_with_configured_voters(size_t count)
     return refuses;
 }
 
-Test(zab_election_members, an_old_record_does_not_stop_a_resynchronization)
+Test(zab_election_members, old_single_voter_record_does_not_block_a_resync)
 {
     cr_assert(refuses_with_configured_voters(1));
     cr_assert_not(refuses_with_configured_voters(2));

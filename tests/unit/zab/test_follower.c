@@ -24,7 +24,7 @@ Test(zab_follower, a_proposal_is_acknowledged_when_it_is_stored)
     fixture_finish(f);
 }
 
-Test(zab_follower, one_ack_stands_for_all_before_it)
+Test(zab_follower, one_ack_covers_all_earlier_proposals)
 {
     begin();
     leader_sends_records(f, PEER_PROPOSE, 5, Z(5, 1), 3);
@@ -35,7 +35,7 @@ Test(zab_follower, one_ack_stands_for_all_before_it)
     fixture_finish(f);
 }
 
-Test(zab_follower, a_hole_breaks_the_link)
+Test(zab_follower, out_of_order_proposal_closes_the_link)
 {
     static const zxid_t wrong[] = {Z(5, 2), Z(5, 4), Z(4, 1), Z(6, 1), 0};
 
@@ -70,9 +70,9 @@ Test(zab_follower, delivers_what_is_committed_and_stored)
     fixture_finish(f);
 }
 
-/* A quorum without us has it: so much the better, but a checkpoint must never
- * be ahead of the log. */
-Test(zab_follower, a_commit_ahead_of_its_disk_waits_for_it)
+/* A quorum can commit without this follower, but the follower's checkpoint must
+ * never be ahead of its log. */
+Test(zab_follower, committed_proposal_is_delivered_only_once_durable)
 {
     begin();
     leader_sends_records(f, PEER_PROPOSE, 5, Z(5, 1), 2);
@@ -86,8 +86,8 @@ Test(zab_follower, a_commit_ahead_of_its_disk_waits_for_it)
     fixture_finish(f);
 }
 
-/* The log goes from 5.2 to 6.1: there is no place for it. */
-Test(zab_follower, a_commit_of_what_was_not_sent_breaks_the_link)
+/* The log goes from 5.2 to 6.1 and contains none of these zxids. */
+Test(zab_follower, commit_of_an_unknown_zxid_closes_the_link)
 {
     static const zxid_t wrong[] = {Z(5, 3), Z(5, 9), Z(6, 0), Z(6, 2)};
 
@@ -109,7 +109,7 @@ Test(zab_follower, a_commit_of_what_was_not_sent_breaks_the_link)
     }
 }
 
-Test(zab_follower, an_older_commit_says_nothing_new)
+Test(zab_follower, older_commit_is_ignored)
 {
     begin();
     leader_sends_records(f, PEER_PROPOSE, 5, Z(5, 1), 2);
@@ -129,9 +129,9 @@ Test(zab_follower, a_commit_of_a_later_epoch_breaks_the_link)
     fixture_finish(f);
 }
 
-/* ZOOKEEPER-4394: every position of proposals and commits around NEW_LEADER
- * and UP_TO_DATE. */
-Test(zab_follower, commits_before_up_to_date_are_kept_in_mind)
+/* Covers every position of proposals and commits relative to NEW_LEADER and
+ * UP_TO_DATE (ZOOKEEPER-4394). */
+Test(zab_follower, commits_during_sync_are_delivered_after_up_to_date)
 {
     fixture_init_follower(f, 0);
     run_to_sync(f, 5);
@@ -156,9 +156,9 @@ Test(zab_follower, commits_before_up_to_date_are_kept_in_mind)
     fixture_finish(f);
 }
 
-/* ZOOKEEPER-4685: they move the leader's window, and count from the taking-up
- * on; the first that counts is ACK_NEW_LEADER's. */
-Test(zab_follower, acks_leave_before_the_epoch_is_taken_up_too)
+/* Early ACKs advance the leader's send window, but count toward a quorum only
+ * from ACK_NEW_LEADER onward (ZOOKEEPER-4685). */
+Test(zab_follower, proposals_are_acknowledged_before_new_leader_too)
 {
     fixture_init_follower(f, 0);
     run_to_sync(f, 5);
@@ -175,7 +175,7 @@ Test(zab_follower, acks_leave_before_the_epoch_is_taken_up_too)
     fixture_finish(f);
 }
 
-Test(zab_follower, an_observer_delivers_what_it_is_informed_of)
+Test(zab_follower, observer_delivers_informed_transactions_once_durable)
 {
     fixture_init_observer(f);
     run_to_following(f, 5);
@@ -188,7 +188,7 @@ Test(zab_follower, an_observer_delivers_what_it_is_informed_of)
     fixture_finish(f);
 }
 
-Test(zab_follower, what_is_logged_and_not_committed_is_not_delivered_at_start)
+Test(zab_follower, uncommitted_records_are_not_delivered_at_startup)
 {
     begin();
     leader_sends_records(f, PEER_PROPOSE, 5, Z(5, 1), 3);

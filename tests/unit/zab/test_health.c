@@ -87,7 +87,7 @@ static void finish(void)
     net_finish(&net);
 }
 
-Test(zab_health, the_estimate_includes_the_current_sync)
+Test(zab_health, latency_estimate_includes_the_sync_in_progress)
 {
     unsigned id = start(1, 1);
     const struct zab *zab = net.servers[id].zab;
@@ -110,7 +110,7 @@ Test(zab_health, the_estimate_includes_the_current_sync)
     finish();
 }
 
-Test(zab_health, a_disk_hangs_sooner_if_another_disk_is_fast)
+Test(zab_health, disk_is_declared_hung_sooner_if_another_disk_is_fast)
 {
     unsigned follower = start(3, 1) % 3 + 1;
     const struct zab *zab = net.servers[follower].zab;
@@ -209,7 +209,7 @@ Test(zab_health, the_leader_stays_if_all_disks_freeze_after_the_acks)
     finish();
 }
 
-Test(zab_health, the_leader_stays_if_its_disk_is_the_last_to_thaw)
+Test(zab_health, the_leader_stays_if_its_disk_is_the_last_to_recover)
 {
     unsigned leader = start(3, 1);
 
@@ -224,7 +224,7 @@ Test(zab_health, the_leader_stays_if_its_disk_is_the_last_to_thaw)
     finish();
 }
 
-Test(zab_health, the_leader_hands_over_if_only_the_other_disks_thaw)
+Test(zab_health, the_leader_hands_over_if_only_the_other_disks_recover)
 {
     unsigned old = start(3, 1);
 
@@ -344,7 +344,7 @@ static zxid_t crash_after_proposal(unsigned leader, unsigned follower)
     return zxid;
 }
 
-Test(zab_health, a_full_server_with_the_longest_log_wins_and_hands_over)
+Test(zab_health, longest_log_wins_despite_a_full_disk_and_hands_over)
 {
     for (unsigned seed = 0; seed < SEEDS; seed++) {
         unsigned old = start(5, seed), low = old % 5 + 1;

@@ -1,7 +1,7 @@
-/* Whatever the others say, on whichever link, in whichever phase: it is an
- * answer or it costs its link. A CHECK would end the process; invariants are
- * looked at after each step. Half of what they say is what is waited for, so
- * that every phase is come to. */
+/* Sends arbitrary messages on every link and in every phase. Each message must
+ * either be handled or close its link. A failed CHECK would abort the process,
+ * and invariants are checked after each step. About half of the messages are
+ * the expected ones, so that every phase is reached. */
 #include <criterion/criterion.h>
 #include <string.h>
 
@@ -11,7 +11,7 @@
 #include "tests/support/fake_disk.h"
 #include "zab/zab.h"
 
-#define MEMBERS 5 /* the last one observes */
+#define MEMBERS 5 /* The last member is an observer. */
 #define STEPS 4000
 #define PAYLOADS_MAX 4
 
@@ -21,14 +21,14 @@ struct child_list {
     struct member members[MEMBERS];
     struct zab *zab;
     struct fake_disk *disk;
-    struct peer_msg told; /* as our leader */
+    struct peer_msg told; /* The last message from the simulated leader. */
     bool damaged;
-    bool led; /* the others lead, each for itself */
-    /* What was said last, by member index and link. */
+    bool led; /* Each of the other servers claims to be the leader. */
+    /* The last message that the server sent, by member index and link. */
     struct peer_msg said[MEMBERS][PEER_LINKS_COUNT];
-    uint64_t asked;    /* numbers of barriers */
-    uint64_t leader;   /* by ZAB_CONNECT */
-    unsigned steps[4]; /* by enum zab_role */
+    uint64_t asked;    /* The number of the last barrier. */
+    uint64_t leader;   /* The target of ZAB_CONNECT. */
+    unsigned steps[4]; /* Indexed by enum zab_role. */
 };
 
 static struct child_list child_list;
@@ -77,7 +77,7 @@ static void keep(struct zab_effect *effect)
             }
             break;
         case ZAB_FATAL:
-            /* Somebody has promised the last one that there is. */
+            /* A server has promised the maximum epoch. */
             cr_assert_str_eq(effect->why,
                              "cannot start a new epoch: the maximum epoch "
                              "number has been reached");
@@ -206,7 +206,7 @@ static uint64_t some_number(uint64_t near)
     return below(4) == 0 ? below(5) : near - below(2) + below(2);
 }
 
-/* The fields of whichever type. */
+/* Fills the type-specific fields of a message with random values. */
 static void fill(struct peer_msg *msg, const struct peer_msg *said,
                  zxid_t *ends)
 {
@@ -266,7 +266,7 @@ static void give(uint64_t id, enum peer_link link, struct peer_msg *msg)
     if (msg->type == PEER_PROPOSE || msg->type == PEER_INFORM) {
         msg->payloads_count = 1 + (uint32_t)below(PAYLOADS_MAX);
         if (msg->payloads_count - 1 > UINT32_MAX - zxid_counter(msg->zxid)) {
-            return; /* no frame says so */
+            return; /* No frame can encode this message. */
         }
     } else if (msg->type == PEER_SNAP_CHUNK) {
         msg->payloads_count = 1;
@@ -300,7 +300,7 @@ static void say_anything(uint64_t id, enum peer_link link)
     give(id, link, &msg);
 }
 
-/* An honest learner's answer to the last message. */
+/* Sends a correct learner's reply to the server's last message. */
 static void answer_leader(uint64_t id)
 {
     const struct peer_msg *said = &c->said[id - 1][PEER_LINK_LEARNER];
@@ -342,7 +342,7 @@ static void answer_leader(uint64_t id)
     give(id, PEER_LINK_LEARNER, &msg);
 }
 
-/* And an honest leader, to the last that we said to it. */
+/* Sends a correct leader's reply to the server's last message. */
 static void answer_learner(uint64_t id)
 {
     const struct peer_msg *said = &c->said[id - 1][PEER_LINK_LEADER];
@@ -354,7 +354,7 @@ static void answer_learner(uint64_t id)
         msg.type = PEER_NEW_EPOCH;
         msg.epoch = said->epoch + 1;
     } else if (said->type == PEER_FOLLOWER_INFO) {
-        return; /* until it has promised */
+        return; /* Wait for ACK_EPOCH. */
     } else if (said->type == PEER_ACK_EPOCH && !syncing) {
         msg.type = below(3) == 0 ? PEER_SYNC_SNAP : PEER_SYNC_DIFF;
         msg.zxid += below(2) * 2 * (msg.type == PEER_SYNC_SNAP);
@@ -379,7 +379,7 @@ static void answer_learner(uint64_t id)
     give(id, PEER_LINK_LEADER, &msg);
 }
 
-/* All want the same one, or one leads. */
+/* Votes for the server under test or, if `led` is set, claims to lead. */
 static void vote(uint64_t id)
 {
     const struct peer_msg *said = &c->said[id - 1][PEER_LINK_ELECTION];
@@ -512,7 +512,7 @@ static void run(uint64_t seed, uint64_t self)
     c->leader = 0;
 }
 
-Test(zab_hostile, a_voter_goes_on_whatever_it_is_told)
+Test(zab_hostile, voter_survives_random_peer_messages)
 {
     for (uint64_t seed = 1; seed <= 1000; seed++) {
         run(seed, 1);
@@ -521,7 +521,7 @@ Test(zab_hostile, a_voter_goes_on_whatever_it_is_told)
     cr_assert(c->steps[ZAB_FOLLOWING] > 10000);
 }
 
-Test(zab_hostile, an_observer_goes_on_whatever_it_is_told)
+Test(zab_hostile, observer_survives_random_peer_messages)
 {
     for (uint64_t seed = 1; seed <= 200; seed++) {
         run(seed, MEMBERS);

@@ -1,5 +1,5 @@
-/* Broadcast, and whether it still leads. Our history is 3.1 .. 3.5, the epoch
- * is 4. */
+/* Tests the broadcast phase and when a leader steps down. The leader's history
+ * is 3.1 to 3.5, and its epoch is 4. */
 #include <criterion/criterion.h>
 
 #include "base/prng.h"
@@ -13,7 +13,7 @@ static void lead(struct fixture *f, unsigned voters, unsigned observers,
     fixture_lead(f, learners);
 }
 
-Test(zab_leader, commits_what_a_quorum_and_our_own_disk_have)
+Test(zab_leader, commit_requires_a_quorum_and_the_leaders_own_disk)
 {
     struct fixture f;
 
@@ -22,7 +22,8 @@ Test(zab_leader, commits_what_a_quorum_and_our_own_disk_have)
     peer_ack(&f, 2, Z(4, 1));
     peer_ack(&f, 3, Z(4, 1));
     peer_ack(&f, 4, Z(4, 1));
-    cr_assert_eq(zab_committed(f.zab), Z(3, 5)); /* not on ours */
+    /* The leader has not stored it yet. */
+    cr_assert_eq(zab_committed(f.zab), Z(3, 5));
     fixture_write_all(&f);
     cr_assert_eq(zab_committed(f.zab), Z(4, 1));
     fixture_propose(&f, 10);
@@ -30,7 +31,7 @@ Test(zab_leader, commits_what_a_quorum_and_our_own_disk_have)
     fixture_write_all(&f);
     peer_ack(&f, 2, Z(4, 3));
     cr_assert_eq(zab_committed(f.zab), Z(4, 1));
-    peer_ack(&f, 3, Z(4, 2)); /* what the third of five has */
+    peer_ack(&f, 3, Z(4, 2)); /* Three of five servers now have 4.2. */
     cr_assert_eq(zab_committed(f.zab), Z(4, 2));
     fixture_finish(&f);
 }
@@ -54,7 +55,7 @@ Test(zab_leader, waits_for_its_own_disk_only_when_others_have_acknowledged)
     fixture_finish(&f);
 }
 
-Test(zab_leader, says_the_same_to_many_once)
+Test(zab_leader, one_send_effect_addresses_all_followers_or_observers)
 {
     struct fixture f;
     const struct fixture_event *event;
@@ -80,7 +81,7 @@ Test(zab_leader, says_the_same_to_many_once)
     fixture_finish(&f);
 }
 
-Test(zab_leader, observers_count_for_nothing)
+Test(zab_leader, observer_cannot_acknowledge_an_uncommitted_proposal)
 {
     struct fixture f;
 
@@ -89,15 +90,15 @@ Test(zab_leader, observers_count_for_nothing)
     fixture_write_all(&f);
     peer_ack(&f, 4, Z(3, 5));
     cr_assert_null(fixture_sent(&f, PEER_PROPOSE, 4));
-    peer_ack(&f, 4, Z(4, 1)); /* it cannot have it */
+    peer_ack(&f, 4, Z(4, 1)); /* The observer cannot have this proposal. */
     cr_assert_not_null(fixture_dropped(&f, 4));
     cr_assert_eq(zab_committed(f.zab), Z(3, 5));
     fixture_finish(&f);
 }
 
-/* Zab's phase 3 begins with a quorum that has taken the epoch up; what was
- * there before is committed by that and by nothing else. */
-Test(zab_leader, an_older_epoch_is_not_committed_by_counting)
+/* Phase 3 of ZAB begins when a quorum has acknowledged NEW_LEADER. Only that
+ * quorum commits the initial history. */
+Test(zab_leader, initial_history_is_committed_only_by_ack_new_leader)
 {
     struct fixture f;
     struct learner_history has = {
@@ -114,7 +115,7 @@ Test(zab_leader, an_older_epoch_is_not_committed_by_counting)
     peer_ack_epoch(&f, 2, &has);
     fixture_read_all(&f);
     fixture_write_all(&f);
-    peer_ack(&f, 2, Z(3, 5)); /* a quorum has it on disk */
+    peer_ack(&f, 2, Z(3, 5)); /* A quorum has stored 3.5. */
     cr_assert_eq(zab_committed(f.zab), 0);
     cr_assert_eq(fixture_find(&f, ZAB_DELIVER, 0), SIZE_MAX);
     peer_ack_new_leader(&f, 2, Z(3, 5));
@@ -123,7 +124,7 @@ Test(zab_leader, an_older_epoch_is_not_committed_by_counting)
     fixture_finish(&f);
 }
 
-Test(zab_leader, proposes_when_its_history_is_delivered)
+Test(zab_leader, proposes_only_after_its_history_is_delivered)
 {
     struct fixture f;
     struct learner_history has;
@@ -146,8 +147,8 @@ Test(zab_leader, proposes_when_its_history_is_delivered)
     fixture_finish(&f);
 }
 
-/* A (4, 0) stands in nobody's history. */
-Test(zab_leader, an_ack_of_what_is_no_zxid_commits_nothing)
+/* No history contains the zxid 4.0. */
+Test(zab_leader, ack_of_a_nonexistent_zxid_commits_nothing)
 {
     struct fixture f;
 
@@ -161,7 +162,7 @@ Test(zab_leader, an_ack_of_what_is_no_zxid_commits_nothing)
     fixture_finish(&f);
 }
 
-Test(zab_leader, an_ack_that_falls_back_changes_nothing)
+Test(zab_leader, ack_of_an_older_zxid_is_ignored)
 {
     struct fixture f;
 
@@ -175,8 +176,8 @@ Test(zab_leader, an_ack_that_falls_back_changes_nothing)
     fixture_finish(&f);
 }
 
-/* Its disk may be another one when it comes back. */
-Test(zab_leader, acks_of_a_lost_link_are_lost)
+/* The learner may return with a different disk. */
+Test(zab_leader, acks_of_a_disconnected_learner_no_longer_count)
 {
     struct fixture f;
 
@@ -192,7 +193,7 @@ Test(zab_leader, acks_of_a_lost_link_are_lost)
 
 /* ---- liveness */
 
-Test(zab_leader, steps_down_when_no_quorum_is_heard)
+Test(zab_leader, steps_down_when_a_quorum_stops_responding)
 {
     struct fixture f;
 
@@ -210,7 +211,7 @@ Test(zab_leader, steps_down_when_no_quorum_is_heard)
     fixture_finish(&f);
 }
 
-Test(zab_leader, stays_as_long_as_a_quorum_is_heard)
+Test(zab_leader, keeps_leading_while_a_quorum_responds)
 {
     struct fixture f;
 
@@ -256,9 +257,9 @@ Test(zab_leader, a_synchronization_without_progress_is_dropped)
     fixture_finish(&f);
 }
 
-/* They would be copied for ever: nobody confirms a leader that lost its quorum.
- */
-Test(zab_leader, steps_down_when_only_recovering_ones_are_left)
+/* Otherwise, they would synchronize forever, because no quorum can confirm the
+ * leader. */
+Test(zab_leader, steps_down_if_only_recovering_followers_remain)
 {
     static const struct learner_history recovering = {0};
     struct fixture f;
@@ -277,8 +278,7 @@ Test(zab_leader, steps_down_when_only_recovering_ones_are_left)
     fixture_finish(&f);
 }
 
-/* A leader that is elected but gets nowhere makes room. */
-Test(zab_leader, what_does_not_begin_ends)
+Test(zab_leader, stalled_discovery_times_out_into_a_new_election)
 {
     struct fixture f;
 
@@ -295,7 +295,7 @@ Test(zab_leader, what_does_not_begin_ends)
     fixture_finish(&f);
 }
 
-Test(zab_leader, nobody_comes_and_it_looks_again_soon)
+Test(zab_leader, steps_down_soon_if_no_learner_connects)
 {
     struct fixture f;
 
@@ -314,18 +314,21 @@ Test(zab_leader, steps_down_for_a_later_epoch)
     struct fixture f;
 
     lead(&f, 3, 0, BIT(2));
-    peer_vote(&f, 3, PEER_FOLLOWING, 5, 2); /* one that only follows */
+    /* Only a follower reports epoch 5. */
+    peer_vote(&f, 3, PEER_FOLLOWING, 5, 2);
     peer_vote(&f, 2, PEER_FOLLOWING, 4, 1);
     fixture_heartbeats(&f, 1, BIT(2));
     cr_assert(fixture_in_phase(&f, "leading"));
-    peer_vote(&f, 2, PEER_LEADING, 5, 2); /* and the one it follows */
+    /* Now its leader reports epoch 5 too. */
+    peer_vote(&f, 2, PEER_LEADING, 5, 2);
     fixture_heartbeats(&f, 1, BIT(2));
     cr_assert_neq(strcmp(zab_phase_name(f.zab), "leading"), 0);
     cr_assert_eq(fixture_mark(&f, ZAB_MARK_OUTVOTED), 1);
     fixture_finish(&f);
 
     lead(&f, 5, 0, BIT(2) | BIT(3));
-    peer_vote(&f, 5, PEER_ESTABLISHED, 4, 5); /* not later than ours */
+    /* This epoch is not later than ours. */
+    peer_vote(&f, 5, PEER_ESTABLISHED, 4, 5);
     fixture_heartbeats(&f, 1, BIT(2));
     cr_assert(fixture_in_phase(&f, "leading"));
     peer_vote(&f, 5, PEER_ESTABLISHED, 5, 5);
@@ -334,7 +337,7 @@ Test(zab_leader, steps_down_for_a_later_epoch)
     fixture_finish(&f);
 }
 
-Test(zab_leader, an_idle_link_has_a_heartbeat)
+Test(zab_leader, sends_heartbeats_on_idle_links)
 {
     struct fixture f;
 
@@ -349,13 +352,14 @@ Test(zab_leader, an_idle_link_has_a_heartbeat)
     fixture_propose(&f, 10);
     fixture_clear(&f);
     fixture_heartbeats(&f, 4, BIT(2) | BIT(4));
-    cr_assert_null(fixture_sent(&f, PEER_PING, 2)); /* it was spoken to */
+    /* It has just received a proposal. */
+    cr_assert_null(fixture_sent(&f, PEER_PING, 2));
     cr_assert_not_null(fixture_sent(&f, PEER_PING, 4));
     fixture_finish(&f);
 }
 
 /* Other messages are not enough: a learner that sends no PONG gets a PING. */
-Test(zab_leader, a_learner_that_only_listens_is_asked)
+Test(zab_leader, learner_without_pongs_is_pinged_even_on_a_busy_link)
 {
     struct fixture f;
 
@@ -368,7 +372,7 @@ Test(zab_leader, a_learner_that_only_listens_is_asked)
     fixture_finish(&f);
 }
 
-Test(zab_leader, heartbeats_begin_with_the_link)
+Test(zab_leader, heartbeats_start_as_soon_as_a_learner_connects)
 {
     struct fixture f;
 
@@ -381,14 +385,14 @@ Test(zab_leader, heartbeats_begin_with_the_link)
     peer_follower_info(&f, 2, 3);
     fixture_tick(&f, 5);
     cr_assert_eq(fixture_sent(&f, PEER_PING, 2)->msg.epoch, 4);
-    peer_pong(&f, 2, 0); /* of the one before NEW_EPOCH */
+    peer_pong(&f, 2, 0); /* This answers the PING that preceded NEW_EPOCH. */
     cr_assert_null(fixture_dropped(&f, 2));
     fixture_finish(&f);
 }
 
-/* ---- the ends of an epoch and of a leadership */
+/* ---- The end of an epoch and of leadership */
 
-Test(zab_leader, the_counters_end_is_an_epoch_in_place)
+Test(zab_leader, counter_exhaustion_starts_a_new_epoch_without_election)
 {
     struct fixture f;
     struct learner_history has;
@@ -417,15 +421,16 @@ Test(zab_leader, the_counters_end_is_an_epoch_in_place)
     cr_assert_eq(fixture_propose(&f, 10), Z(5, 1));
     cr_assert_eq(zab_epoch(f.zab), 5);
     cr_assert_eq(fixture_sent(&f, PEER_PROPOSE, 2)->msg.epoch, 5);
-    peer_ack_epoch(&f, 3, &has); /* the slowest goes on, too */
+    peer_ack_epoch(&f, 3, &has); /* The slowest follower continues too. */
     cr_assert_eq(fixture_sent(&f, PEER_PROPOSE, 3)->msg.zxid, Z(5, 1));
     cr_assert_eq(fixture_sent(&f, PEER_NEW_LEADER, 3)->msg.zxid, Z(5, 1));
     cr_assert_null(fixture_dropped(&f, 3));
     fixture_finish(&f);
 }
 
-/* It counts votes by its own files, which may name few members. */
-Test(zab_leader, hands_over_to_no_server_that_waits_for_a_record_of_members)
+/* A joining server counts votes by its own configuration, which may list only
+ * some of the members. */
+Test(zab_leader, joining_server_is_not_chosen_as_successor)
 {
     struct fixture f;
 
@@ -438,7 +443,7 @@ Test(zab_leader, hands_over_to_no_server_that_waits_for_a_record_of_members)
     fixture_finish(&f);
 }
 
-Test(zab_leader, resigns_when_all_is_delivered)
+Test(zab_leader, resigns_only_after_all_proposals_are_delivered)
 {
     struct fixture f;
 
@@ -456,7 +461,7 @@ Test(zab_leader, resigns_when_all_is_delivered)
                  BIT(1) | BIT(2) | BIT(3) | BIT(5));
     cr_assert_lt(fixture_find_sent(&f, PEER_COMMIT, 3, 0),
                  fixture_find_sent(&f, PEER_RESIGN, 3, 0));
-    /* They hang up when they have heard it, not we. */
+    /* The learners close their links after RESIGN. The leader does not. */
     for (uint64_t id = 2; id <= 6; id++) {
         cr_assert_null(fixture_dropped(&f, id));
     }
@@ -468,11 +473,12 @@ Test(zab_leader, resigns_when_all_is_delivered)
     cr_assert_eq(fixture_mark(&f, ZAB_MARK_RESIGNED), 1);
     cr_assert(fixture_in_phase(&f, "election"));
     fixture_tick(&f, 20);
-    cr_assert(fixture_in_phase(&f, "election")); /* never again */
+    /* A resigned server does not lead again. */
+    cr_assert(fixture_in_phase(&f, "election"));
     fixture_finish(&f);
 }
 
-Test(zab_leader, who_resigns_does_not_wait_for_ever)
+Test(zab_leader, resignation_times_out_if_a_learner_stays_connected)
 {
     struct fixture f;
 
@@ -490,8 +496,8 @@ Test(zab_leader, who_resigns_does_not_wait_for_ever)
     fixture_finish(&f);
 }
 
-/* Another one was elected by those that we wait for. */
-Test(zab_leader, who_does_not_lead_yet_gives_way_to_one_that_does)
+/* The servers that this leader is waiting for have elected another leader. */
+Test(zab_leader, unestablished_leader_yields_to_an_established_one)
 {
     struct fixture f;
 
@@ -499,7 +505,7 @@ Test(zab_leader, who_does_not_lead_yet_gives_way_to_one_that_does)
     fixture_add_epoch(&f, 3, 5);
     fixture_elect(&f);
     cr_assert(fixture_in_phase(&f, "discovery"));
-    /* Of an epoch that we had taken up: frozen, perhaps, or on its way down. */
+    /* A leader of our old current epoch may be frozen or about to step down. */
     peer_vote(&f, 3, PEER_ESTABLISHED, 3, 3);
     fixture_tick(&f, 1);
     cr_assert(fixture_in_phase(&f, "discovery"));
@@ -513,7 +519,7 @@ Test(zab_leader, who_does_not_lead_yet_gives_way_to_one_that_does)
     fixture_finish(&f);
 }
 
-Test(zab_leader, resigns_at_once_when_it_does_not_lead_yet)
+Test(zab_leader, resigns_immediately_during_discovery)
 {
     struct fixture f;
 
@@ -525,9 +531,9 @@ Test(zab_leader, resigns_at_once_when_it_does_not_lead_yet)
     fixture_finish(&f);
 }
 
-/* Nothing but answers to what was said moves a leader: whatever a learner says
- * in whichever order, only its own link is lost. */
-Test(zab_leader, no_message_of_a_learner_ends_it)
+/* Only replies to the leader's own messages affect the leader. Any other
+ * message from a learner, in any order, at most closes that learner's link. */
+Test(zab_leader, random_learner_messages_cause_no_crash_or_commit)
 {
     static const enum peer_msg_type types[] = {
         PEER_FOLLOWER_INFO, PEER_ACK_EPOCH, PEER_SNAP_ACK, PEER_ACK_NEW_LEADER,

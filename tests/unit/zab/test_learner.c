@@ -22,7 +22,7 @@ static void hear_resign(uint32_t epoch, uint64_t successor)
                                        .resign = {.successor = successor}});
 }
 
-Test(zab_learner, asks_its_leader_when_the_link_is_up)
+Test(zab_learner, sends_follower_info_when_the_leader_link_opens)
 {
     const struct peer_msg *info;
 
@@ -39,7 +39,7 @@ Test(zab_learner, asks_its_leader_when_the_link_is_up)
     fixture_finish(f);
 }
 
-Test(zab_learner, looks_elsewhere_when_the_dial_comes_to_nothing)
+Test(zab_learner, starts_an_election_if_the_connection_fails)
 {
     fixture_init_follower(f, 0);
     run_to_connect(f);
@@ -48,7 +48,7 @@ Test(zab_learner, looks_elsewhere_when_the_dial_comes_to_nothing)
     fixture_finish(f);
 }
 
-Test(zab_learner, looks_elsewhere_when_nobody_answers_the_dial)
+Test(zab_learner, starts_an_election_if_the_connection_times_out)
 {
     fixture_init_follower(f, 0);
     run_to_connect(f);
@@ -59,7 +59,7 @@ Test(zab_learner, looks_elsewhere_when_nobody_answers_the_dial)
     fixture_finish(f);
 }
 
-Test(zab_learner, a_promise_leaves_when_it_is_durable)
+Test(zab_learner, ack_epoch_is_sent_only_after_the_epoch_is_durable)
 {
     const struct peer_msg *ack;
 
@@ -83,7 +83,7 @@ Test(zab_learner, a_promise_leaves_when_it_is_durable)
     fixture_finish(f);
 }
 
-Test(zab_learner, an_epoch_counts_once_in_a_life)
+Test(zab_learner, repeated_ack_epoch_is_uncounted_even_after_a_restart)
 {
     fixture_init_follower(f, 3);
     run_to_ack_epoch(f, 5);
@@ -99,9 +99,9 @@ Test(zab_learner, an_epoch_counts_once_in_a_life)
     fixture_finish(f);
 }
 
-/* The promise is asked of the disk, the link is lost: the promise may be
- * durable at any time, so it is not made again. */
-Test(zab_learner, a_promise_on_its_way_to_the_disk_is_not_made_twice)
+/* The link is lost while the promise is being written. The promise may become
+ * durable at any time, so the learner must not make it again. */
+Test(zab_learner, epoch_that_is_being_stored_is_not_promised_twice)
 {
     fixture_init_follower(f, 0);
     run_to_follower_info(f);
@@ -116,7 +116,7 @@ Test(zab_learner, a_promise_on_its_way_to_the_disk_is_not_made_twice)
     fixture_finish(f);
 }
 
-Test(zab_learner, an_epoch_below_the_promise_is_refused)
+Test(zab_learner, epoch_below_the_accepted_epoch_is_refused)
 {
     fixture_init_follower(f, 0);
     run_to_ack_epoch(f, 5);
@@ -130,8 +130,7 @@ Test(zab_learner, an_epoch_below_the_promise_is_refused)
     fixture_finish(f);
 }
 
-Test(zab_learner,
-     a_recovering_server_promises_nothing_and_takes_the_cluster_over)
+Test(zab_learner, recovering_server_stores_the_cluster_id_but_no_epoch)
 {
     const struct peer_msg *ack;
 
@@ -150,7 +149,7 @@ Test(zab_learner,
     fixture_finish(f);
 }
 
-Test(zab_learner, what_a_recovering_server_has_cannot_be_built_on)
+Test(zab_learner, partial_log_of_a_recovering_server_is_not_reused)
 {
     fixture_init_recovering(f);
     run_to_ack_epoch(f, 5);
@@ -164,7 +163,7 @@ Test(zab_learner, what_a_recovering_server_has_cannot_be_built_on)
     fixture_finish(f);
 }
 
-Test(zab_learner, an_observer_promises_nothing)
+Test(zab_learner, observer_neither_stores_nor_promises_a_new_epoch)
 {
     fixture_init_observer(f);
     run_to_ack_epoch(f, 5);
@@ -187,7 +186,7 @@ Test(zab_learner, an_observer_stores_the_epoch_before_the_history)
     fixture_finish(f);
 }
 
-Test(zab_learner, another_cluster_is_refused)
+Test(zab_learner, leader_of_another_ensemble_is_refused)
 {
     fixture_init_follower(f, 3);
     run_to_follower_info(f);
@@ -198,7 +197,7 @@ Test(zab_learner, another_cluster_is_refused)
     fixture_finish(f);
 }
 
-Test(zab_learner, a_higher_epoch_of_the_same_leader_is_promised_anew)
+Test(zab_learner, higher_epoch_from_the_same_leader_is_accepted)
 {
     fixture_init_follower(f, 0);
     run_to_ack_epoch(f, 5);
@@ -210,7 +209,7 @@ Test(zab_learner, a_higher_epoch_of_the_same_leader_is_promised_anew)
     fixture_finish(f);
 }
 
-Test(zab_learner, an_epoch_is_taken_up_behind_the_whole_log)
+Test(zab_learner, current_epoch_is_stored_only_after_the_whole_log)
 {
     fixture_init_follower(f, 1);
     run_to_sync(f, 5);
@@ -229,7 +228,7 @@ Test(zab_learner, an_epoch_is_taken_up_behind_the_whole_log)
     fixture_finish(f);
 }
 
-Test(zab_learner, a_history_that_ends_elsewhere_is_not_taken_up)
+Test(zab_learner, new_leader_with_a_mismatched_zxid_closes_the_link)
 {
     fixture_init_follower(f, 3);
     run_to_sync(f, 5);
@@ -241,7 +240,7 @@ Test(zab_learner, a_history_that_ends_elsewhere_is_not_taken_up)
     fixture_finish(f);
 }
 
-Test(zab_learner, serves_when_it_has_delivered_what_was_committed)
+Test(zab_learner, serves_only_after_delivering_the_committed_history)
 {
     fixture_init_follower(f, 3);
     run_to_ack_new_leader(f, 5);
@@ -258,7 +257,7 @@ Test(zab_learner, serves_when_it_has_delivered_what_was_committed)
     fixture_finish(f);
 }
 
-Test(zab_learner, an_observer_observes)
+Test(zab_learner, synchronized_observer_enters_the_observing_role)
 {
     fixture_init_observer(f);
     run_to_following(f, 5);
@@ -267,7 +266,7 @@ Test(zab_learner, an_observer_observes)
     fixture_finish(f);
 }
 
-Test(zab_learner, up_to_date_before_the_epoch_is_taken_up_breaks_the_link)
+Test(zab_learner, up_to_date_before_ack_new_leader_closes_the_link)
 {
     fixture_init_follower(f, 0);
     run_to_sync(f, 5);
@@ -277,7 +276,7 @@ Test(zab_learner, up_to_date_before_the_epoch_is_taken_up_breaks_the_link)
     fixture_finish(f);
 }
 
-Test(zab_learner, an_epoch_in_place_does_not_change_the_role)
+Test(zab_learner, keeps_following_when_its_leader_changes_the_epoch)
 {
     fixture_init_follower(f, 3);
     run_to_following(f, 5);
@@ -311,7 +310,7 @@ Test(zab_learner, a_ping_is_answered_at_once_with_its_number)
     fixture_finish(f);
 }
 
-Test(zab_learner, looks_elsewhere_when_its_leader_is_silent)
+Test(zab_learner, starts_an_election_if_the_leader_is_silent)
 {
     fixture_init_follower(f, 0);
     run_to_following(f, 5);
@@ -326,7 +325,7 @@ Test(zab_learner, looks_elsewhere_when_its_leader_is_silent)
     fixture_finish(f);
 }
 
-Test(zab_learner, looks_elsewhere_when_synchronization_stands_still)
+Test(zab_learner, starts_an_election_if_synchronization_stalls)
 {
     fixture_init_follower(f, 0);
     run_to_sync(f, 5);
@@ -355,7 +354,7 @@ Test(zab_learner, the_successor_begins_discovery_at_once)
     fixture_finish(f);
 }
 
-Test(zab_learner, the_others_dial_the_successor)
+Test(zab_learner, connects_to_the_successor_named_in_resign)
 {
     fixture_init_follower(f, 3);
     run_to_following(f, 5);
@@ -432,7 +431,7 @@ Test(zab_learner, the_wait_for_the_successor_times_out)
     fixture_finish(f);
 }
 
-Test(zab_learner, an_impossible_successor_means_an_election)
+Test(zab_learner, invalid_successor_causes_an_election)
 {
     static const uint64_t impossible[] = {0, 4, 99};
 
@@ -445,8 +444,8 @@ Test(zab_learner, an_impossible_successor_means_an_election)
     }
 }
 
-/* It has another tree for us. */
-Test(zab_learner, a_leader_may_succeed_itself)
+/* The leader has a different tree for its learners. */
+Test(zab_learner, reconnects_if_the_leader_names_itself_as_successor)
 {
     fixture_init_follower(f, 3);
     run_to_following(f, 5);
@@ -455,7 +454,7 @@ Test(zab_learner, a_leader_may_succeed_itself)
     fixture_finish(f);
 }
 
-Test(zab_learner, who_may_not_lead_is_no_successor)
+Test(zab_learner, observer_refuses_to_be_the_successor)
 {
     fixture_init_observer(f);
     run_to_following(f, 5);
@@ -464,7 +463,7 @@ Test(zab_learner, who_may_not_lead_is_no_successor)
     fixture_finish(f);
 }
 
-Test(zab_learner, who_waits_for_a_record_of_members_is_no_successor)
+Test(zab_learner, joining_server_refuses_to_be_the_successor)
 {
     fixture_init_follower(f, 3);
     fixture_crash(f);
@@ -477,7 +476,7 @@ Test(zab_learner, who_waits_for_a_record_of_members_is_no_successor)
     fixture_finish(f);
 }
 
-/* Up to the last chunk, with this number of durable ops. */
+/* Receives a complete snapshot and completes `durable` disk operations. */
 static void receive_snapshot(unsigned durable)
 {
     fixture_init_follower(f, 3);
@@ -489,8 +488,8 @@ static void receive_snapshot(unsigned durable)
     }
 }
 
-/* It would lead, or have its history cut, while the tree is being loaded. */
-Test(zab_learner, in_the_middle_of_a_snapshot_nobody_is_a_successor)
+/* Otherwise, it would lead or have its log truncated while the tree loads. */
+Test(zab_learner, refuses_to_be_the_successor_while_loading_a_snapshot)
 {
     receive_snapshot(3);
     cr_assert_eq(zab_last_logged_zxid(f->zab), zxid_make(4, 7));
@@ -502,8 +501,9 @@ Test(zab_learner, in_the_middle_of_a_snapshot_nobody_is_a_successor)
     fixture_finish(f);
 }
 
-/* It would promise an epoch without storing it, and log what is of it. */
-Test(zab_learner, in_the_middle_of_a_snapshot_a_successor_is_not_dialled)
+/* Otherwise, it would promise an epoch without storing it, and then log records
+ * of that epoch. */
+Test(zab_learner, does_not_join_the_successor_while_storing_a_snapshot)
 {
     receive_snapshot(2);
     cr_assert_eq(zab_last_logged_zxid(f->zab), zxid_make(2, 3));
@@ -514,8 +514,8 @@ Test(zab_learner, in_the_middle_of_a_snapshot_a_successor_is_not_dialled)
     fixture_finish(f);
 }
 
-/* Its disk need not read what it has just written. */
-Test(zab_learner, without_a_history_the_tree_is_built_from_the_chunks)
+/* This avoids reading back the data that has just been written. */
+Test(zab_learner, empty_server_builds_its_tree_directly_from_the_chunks)
 {
     fixture_init_follower(f, 0);
     run_to_ack_epoch(f, 5);
@@ -531,7 +531,7 @@ Test(zab_learner, without_a_history_the_tree_is_built_from_the_chunks)
     fixture_finish(f);
 }
 
-Test(zab_learner, what_was_received_of_a_tree_is_dropped_with_the_link)
+Test(zab_learner, partial_tree_is_discarded_when_the_link_is_lost)
 {
     fixture_init_follower(f, 0);
     run_to_ack_epoch(f, 5);
@@ -545,7 +545,7 @@ Test(zab_learner, what_was_received_of_a_tree_is_dropped_with_the_link)
     fixture_finish(f);
 }
 
-Test(zab_learner, a_diverged_server_is_recovering_and_asks_for_a_whole_copy)
+Test(zab_learner, diverged_server_stops_voting_and_requests_a_snapshot)
 {
     fixture_init_follower(f, 3);
     run_to_following(f, 5);
@@ -579,7 +579,7 @@ Test(zab_learner, a_message_of_another_epoch_breaks_the_link)
     }
 }
 
-Test(zab_learner, what_only_learners_say_breaks_the_link)
+Test(zab_learner, unexpected_message_type_closes_the_link)
 {
     static const enum peer_msg_type types[] = {
         PEER_VOTE,           PEER_FOLLOWER_INFO, PEER_ACK_EPOCH, PEER_SNAP_ACK,
@@ -594,9 +594,9 @@ Test(zab_learner, what_only_learners_say_breaks_the_link)
     }
 }
 
-/* Whatever a leader sends, in whatever order, is at most the end of its link:
- * a CHECK would end the process. */
-Test(zab_learner, nothing_that_a_leader_says_ends_the_server)
+/* Any message from the leader, in any order, may at most close the link. A
+ * failed CHECK would abort the process. */
+Test(zab_learner, random_leader_messages_do_not_crash_the_learner)
 {
     for (uint64_t seed = 1; seed <= 60; seed++) {
         struct prng prng;
@@ -610,8 +610,8 @@ Test(zab_learner, nothing_that_a_leader_says_ends_the_server)
         for (unsigned i = 0; i < 3000; i++) {
             uint32_t epoch = 3 + (uint32_t)prng_below(&prng, 3) / 2;
             zxid_t logged = zab_last_logged_zxid(f->zab);
-            /* One after the other: compilers differ in the order of
-             * arguments. */
+            /* Generate the random numbers in separate statements, because
+             * compilers evaluate arguments in different orders. */
             uint64_t drawn = prng_below(&prng, 5);
             zxid_t zxid = prng_below(&prng, 3) == 0
                               ? Z(drawn, prng_below(&prng, 5))
@@ -619,7 +619,8 @@ Test(zab_learner, nothing_that_a_leader_says_ends_the_server)
 
             fixture_clear(f);
             if (fixture_in_phase(f, "election")) {
-                fixture_settle(f); /* it waits for what its own disk does */
+                /* The election waits for pending disk work. */
+                fixture_settle(f);
                 run_to_follower_info(f);
             }
             switch (prng_below(&prng, 12)) {

@@ -1,5 +1,5 @@
-/* Links as the driver keeps them, and what has no place on them; the number
- * for all that a server's state is. */
+/* Tests link events from the driver, unexpected messages, and the hash of a
+ * server's state. */
 #include <criterion/criterion.h>
 
 #include "tests/support/zab_text.h"
@@ -23,7 +23,7 @@ static void expect_nothing(void)
     fixture_clear(&f);
 }
 
-Test(zab_links, what_comes_over_no_link_is_nothing)
+Test(zab_links, events_on_an_unopened_link_are_ignored)
 {
     fixture_init_follower(&f, 3);
     fixture_clear(&f);
@@ -37,8 +37,8 @@ Test(zab_links, what_comes_over_no_link_is_nothing)
     fixture_finish(&f);
 }
 
-/* Of a dial that was given up, or never made. */
-Test(zab_links, a_link_to_a_leader_that_is_not_ours_is_none)
+/* The connection attempt was abandoned or never made. */
+Test(zab_links, unrequested_leader_link_is_ignored)
 {
     fixture_init_follower(&f, 3);
     fixture_clear(&f);
@@ -53,19 +53,20 @@ Test(zab_links, a_link_to_a_leader_that_is_not_ours_is_none)
     fixture_finish(&f);
 }
 
-Test(zab_links, a_dial_that_comes_to_nothing_is_the_end_of_the_attempt)
+Test(zab_links, failed_connection_to_the_leader_starts_an_election)
 {
     fixture_init_follower(&f, 3);
     run_to_connect(&f);
     fixture_clear(&f);
-    fixture_link(&f, PEER_LINK_LEADER, 2, false); /* another one's */
+    /* Server 2 is not the leader. */
+    fixture_link(&f, PEER_LINK_LEADER, 2, false);
     cr_assert(fixture_in_phase(&f, "connecting"));
     fixture_link(&f, PEER_LINK_LEADER, FIXTURE_LEADER_ID, false);
     fixture_expect_looking(&f);
     fixture_finish(&f);
 }
 
-Test(zab_links, up_again_is_another_link)
+Test(zab_links, second_link_up_event_invalidates_the_leader_link)
 {
     fixture_init_follower(&f, 3);
     run_to_following(&f, 3);
@@ -75,19 +76,18 @@ Test(zab_links, up_again_is_another_link)
     cr_assert_eq(zab_role(f.zab), ZAB_LOOKING);
     cr_assert_not(zab_peer_synced(f.zab, FIXTURE_LEADER_ID));
     fixture_expect_looking(&f);
-    /* And what is still said on either is nothing. */
+    /* Later messages on the old or the new link are ignored. */
     fixture_clear(&f);
     leader_sends_type(&f, PEER_PING, 3, 0);
     expect_nothing();
     fixture_finish(&f);
 }
 
-/* The leader that we are to follow does not follow us. */
-Test(zab_links, who_asks_a_follower_is_let_go)
+Test(zab_links, follower_disconnects_learners_that_try_to_join_it)
 {
     fixture_init_follower(&f, 3);
     fixture_link(&f, PEER_LINK_LEARNER, 2, true);
-    learner_says(2, PEER_FOLLOWER_INFO); /* kept */
+    learner_says(2, PEER_FOLLOWER_INFO); /* The link is kept for now. */
     cr_assert_null(fixture_last(&f, ZAB_DROP_PEER));
     run_to_connect(&f);
     cr_assert_str_eq(fixture_last(&f, ZAB_DROP_PEER)->why,
@@ -101,7 +101,7 @@ Test(zab_links, who_asks_a_follower_is_let_go)
     fixture_finish(&f);
 }
 
-Test(zab_links, what_only_a_leader_is_told_has_no_place_elsewhere)
+Test(zab_links, non_leader_closes_a_learner_link_on_unexpected_messages)
 {
     static const enum peer_msg_type types[] = {
         PEER_ACK_EPOCH, PEER_SNAP_ACK, PEER_ACK_NEW_LEADER,
@@ -115,14 +115,14 @@ Test(zab_links, what_only_a_leader_is_told_has_no_place_elsewhere)
         learner_says(2, types[i]);
         cr_assert_eq(f.events_count, 1);
         cr_assert_eq(fixture_last(&f, ZAB_DROP_PEER)->link, PEER_LINK_LEARNER);
-        learner_says(2, types[i]); /* its link is gone */
+        learner_says(2, types[i]); /* The link is already closed. */
         cr_assert_eq(f.events_count, 1);
     }
     fixture_finish(&f);
 }
 
-/* What replica/ has to say of a link. */
-Test(zab_links, broken_is_dropped_once)
+/* replica/ reports the protocol errors that it finds on a link. */
+Test(zab_links, protocol_error_closes_the_link_only_once)
 {
     struct zab_input input = {.type = ZAB_IN_PROTOCOL_ERROR,
                               .link = PEER_LINK_LEADER,
@@ -143,8 +143,8 @@ Test(zab_links, broken_is_dropped_once)
     fixture_finish(&f);
 }
 
-/* Time alone is no other state, but for what is waited for. */
-Test(zab_links, the_state_hash_is_of_what_matters)
+/* The passage of time changes the state only while the server is waiting. */
+Test(zab_links, state_hash_changes_only_with_relevant_state)
 {
     struct fixture a, b;
     uint64_t before;
@@ -155,7 +155,7 @@ Test(zab_links, the_state_hash_is_of_what_matters)
     before = zab_state_hash(a.zab);
     fixture_serve(&b);
     for (unsigned i = 0; i < 10; i++) {
-        fixture_barrier(&b, i + 1); /* done at once */
+        fixture_barrier(&b, i + 1); /* It completes immediately. */
     }
     cr_assert_eq(before, zab_state_hash(b.zab));
     for (unsigned i = 0; i < 100; i++) {

@@ -1,6 +1,5 @@
-/* Members that change (docs/internals/zab.md#members). Server 1 leads; our
- * history is 3.1
- * .. 3.5, the epoch is 4. */
+/* Tests membership changes (docs/internals/zab.md#members). Server 1 leads in
+ * epoch 4, and its history is 3.1 to 3.5. */
 #include <criterion/criterion.h>
 
 #include "tests/unit/zab/fixture_leader.h"
@@ -23,7 +22,7 @@ static void tear_down(void)
 
 TestSuite(zab_members, .fini = tear_down);
 
-/* peer_sends() with a record of its own, as peer_follower_info() says none. */
+/* Sends a FOLLOWER_INFO with a data ID, which peer_follower_info() omits. */
 static void ask(uint64_t id, uint32_t accepted, uint32_t current, uint64_t data)
 {
     peer_sends(&f, id,
@@ -40,9 +39,9 @@ static void join(uint64_t id)
     ask(id, 3, 3, 0);
 }
 
-/* {1,2,3} to {1,4,5}: with one record, 4 and 5 would elect by the new list and
- * 2 and 3 by the old one. */
-Test(zab_members, joint_needs_a_quorum_of_each_list)
+/* The voters change from {1,2,3} to {1,4,5}. With a single record, 4 and 5
+ * could elect a leader by the new list, and 2 and 3 by the old list. */
+Test(zab_members, joint_record_needs_a_quorum_of_both_member_lists)
 {
     zxid_t joint;
 
@@ -63,7 +62,7 @@ Test(zab_members, joint_needs_a_quorum_of_each_list)
     cr_assert_not(zab_can_change_members(f.zab));
 }
 
-Test(zab_members, final_counts_the_new_ones_alone)
+Test(zab_members, final_record_needs_only_a_quorum_of_the_new_members)
 {
     zxid_t zxid;
 
@@ -87,7 +86,7 @@ Test(zab_members, final_counts_the_new_ones_alone)
     cr_assert_eq(zab_members(f.zab).zxid, zxid);
 }
 
-Test(zab_members, a_leader_without_a_vote_commits_that_and_resigns)
+Test(zab_members, removed_leader_commits_its_removal_and_resigns)
 {
     uint64_t old = BIT(1) | BIT(2) | BIT(3), now = BIT(2) | BIT(3);
     const struct fixture_event *resign;
@@ -97,7 +96,8 @@ Test(zab_members, a_leader_without_a_vote_commits_that_and_resigns)
     zxid = fixture_propose_members(&f, old, now, 0);
     fixture_write_all(&f);
     peer_ack(&f, 2, zxid);
-    cr_assert_lt(zab_committed(f.zab), zxid); /* it is not one of two */
+    /* The leader is not in the new list. */
+    cr_assert_lt(zab_committed(f.zab), zxid);
     peer_ack(&f, 3, zxid);
     zxid = fixture_propose_members(&f, 0, now, 0);
     fixture_write_all(&f);
@@ -115,7 +115,7 @@ Test(zab_members, a_leader_without_a_vote_commits_that_and_resigns)
 }
 
 /* A former voter may have promised a later epoch. */
-Test(zab_members, later_promises_of_observers_count)
+Test(zab_members, demoted_voter_with_a_higher_epoch_forces_a_new_epoch)
 {
     zxid_t zxid;
 
@@ -132,9 +132,10 @@ Test(zab_members, later_promises_of_observers_count)
     cr_assert_eq(fixture_sent(&f, PEER_NEW_EPOCH, 4)->msg.epoch, 10);
 }
 
-/* {1,2,4} with observer 3 to {2,3,5}: 3 may have acknowledged what 2 committed,
- * and lost it with its disk. */
-Test(zab_members, a_blank_observer_waits_for_a_round)
+/* Suppose that {1,2,4} with observer 3 has changed to {2,3,5}. Server 3 may
+ * have acknowledged a transaction that server 2 committed, and then lost its
+ * disk. */
+Test(zab_members, empty_observer_gets_new_leader_only_after_a_ping_round)
 {
     struct learner_history has = {.whole = true};
     uint64_t round;
@@ -155,7 +156,7 @@ Test(zab_members, a_blank_observer_waits_for_a_round)
 
 /* Without the second voter, a record could be committed only for as long as the
  * oracle allows it. */
-Test(zab_members, the_second_of_two_voters_does_not_wait_for_a_record)
+Test(zab_members, empty_second_voter_syncs_without_a_membership_record)
 {
     struct store_members record = {Z(3, 5),
                                    fixture_members(0, BIT(1) | BIT(2), 0)};
@@ -213,7 +214,7 @@ static struct store_members encode_record(const struct members *members)
     return record;
 }
 
-Test(zab_members, another_machine_under_a_members_number_has_no_vote)
+Test(zab_members, server_with_the_wrong_data_id_is_not_a_voter)
 {
     struct member now[] = {{.id = 1, .weight = 1},
                            {.id = 2, .weight = 1, .data = 22},
@@ -241,7 +242,7 @@ Test(zab_members, another_machine_under_a_members_number_has_no_vote)
     cr_assert_lt(zab_committed(f.zab), zxid);
 }
 
-Test(zab_members, a_guest_gets_a_slot_and_leaves_it)
+Test(zab_members, non_member_holds_a_slot_only_while_connected)
 {
     lead(3, 0, BIT(2));
     cr_assert_eq(zab_member_index(f.zab, 9), SIZE_MAX);
@@ -254,7 +255,7 @@ Test(zab_members, a_guest_gets_a_slot_and_leaves_it)
     cr_assert_eq(zab_slots_count(f.zab), 3);
 }
 
-Test(zab_members, are_counted_by_the_log_at_a_start)
+Test(zab_members, membership_record_overrides_the_config_at_startup)
 {
     struct store_members found = {.zxid = Z(3, 4),
                                   .payload = fixture_members(0, BIT(1), 0)};
@@ -269,7 +270,7 @@ Test(zab_members, are_counted_by_the_log_at_a_start)
     cr_assert_eq(zab_members(f.zab).zxid, Z(3, 4));
 }
 
-Test(zab_members, of_a_record_never_found_an_ensemble)
+Test(zab_members, empty_joining_server_never_starts_a_new_ensemble)
 {
     fixture_init_leader(&f, 1, 0);
     f.config.members_of_record = f.config.joins = true;
@@ -280,8 +281,9 @@ Test(zab_members, of_a_record_never_found_an_ensemble)
     cr_assert(fixture_in_phase(&f, "election"));
 }
 
-/* Two new machines whose files name three of five members must not lead. */
-Test(zab_members, a_joining_server_never_leads_by_its_own_list)
+/* Two new machines that are configured with three of five members must not
+ * lead. */
+Test(zab_members, joining_server_is_not_elected_by_its_configured_voters)
 {
     fixture_init_leader(&f, 3, 0);
     fixture_add_epoch(&f, 3, 5);
@@ -291,9 +293,9 @@ Test(zab_members, a_joining_server_never_leads_by_its_own_list)
     cr_assert(fixture_in_phase(&f, "election"));
 }
 
-/* Its files name itself alone. It has copied from the others, and no record of
- * members yet. */
-Test(zab_members, who_joins_never_leads_by_its_own_vote)
+/* The server's configuration lists only the server itself. It has copied data
+ * from the ensemble, but no membership record yet. */
+Test(zab_members, joining_server_never_elects_itself)
 {
     fixture_init_leader(&f, 1, 0);
     fixture_add_epoch(&f, 3, 5);
@@ -303,7 +305,7 @@ Test(zab_members, who_joins_never_leads_by_its_own_vote)
     cr_assert(fixture_in_phase(&f, "election"));
 }
 
-Test(zab_members, a_standalone_server_leads_whatever_its_files_say)
+Test(zab_members, standalone_server_leads_even_if_configured_to_join)
 {
     fixture_init_leader(&f, 1, 0);
     fixture_add_epoch(&f, 3, 5);
@@ -313,9 +315,9 @@ Test(zab_members, a_standalone_server_leads_whatever_its_files_say)
     cr_assert(fixture_in_phase(&f, "discovery"));
 }
 
-/* Its files are older than the first record, and of its copy it has the
- * beginning. */
-Test(zab_members, who_copied_from_others_founds_no_ensemble)
+/* The server's configuration predates the first membership record, and its
+ * synchronization has only just begun. */
+Test(zab_members, partly_synced_server_does_not_start_a_new_ensemble)
 {
     fixture_init_leader(&f, 1, 0);
     f.durable.epoch_accepted = 4;
@@ -326,7 +328,7 @@ Test(zab_members, who_copied_from_others_founds_no_ensemble)
     cr_assert(fixture_in_phase(&f, "election"));
 }
 
-Test(zab_members, a_leader_that_the_oracle_leaves_alone_needs_every_append)
+Test(zab_members, lone_leader_with_an_oracle_cannot_defer_append_results)
 {
     lead(2, 0, BIT(2));
     fixture_oracle(&f, true);
@@ -335,7 +337,7 @@ Test(zab_members, a_leader_that_the_oracle_leaves_alone_needs_every_append)
     cr_assert_not(zab_can_defer_append_results(f.zab));
 }
 
-Test(zab_members, one_of_two_goes_on_if_the_oracle_says_so)
+Test(zab_members, one_of_two_voters_commits_alone_if_the_oracle_allows)
 {
     zxid_t zxid;
 
@@ -348,7 +350,7 @@ Test(zab_members, one_of_two_goes_on_if_the_oracle_says_so)
     fixture_tick(&f, 100);
     cr_assert_eq(zab_committed(f.zab), zxid);
     cr_assert(fixture_in_phase(&f, "leading"));
-    /* Its votes are needed again. */
+    /* The second voter's ACKs are needed again once it has rejoined. */
     fixture_join(&f, 2);
     zxid = fixture_propose(&f, 10);
     fixture_write_all(&f);

@@ -1,6 +1,6 @@
-/* Ensembles of one to five voters, with and without observers, under drawn
- * schedules: what holds of every effect is looked at in net_effects.c; here,
- * that an ensemble goes on when it can. */
+/* Runs ensembles of one to five voters, with and without observers, under
+ * random schedules. net_effects.c checks the safety of every effect. These
+ * tests check that an ensemble makes progress whenever it can. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
@@ -8,8 +8,8 @@
 #include "tests/unit/zab/fault_schedule.h"
 
 #define SEEDS 400
-#define STORMS 40  /* and a calm behind every other */
-#define EVENTS 300 /* of a storm */
+#define STORMS 40  /* Fault rounds. About half begin with a repair. */
+#define EVENTS 300 /* Events per round. */
 
 Test(zab_net, an_empty_ensemble_elects_a_leader_and_serves)
 {
@@ -30,7 +30,7 @@ Test(zab_net, an_empty_ensemble_elects_a_leader_and_serves)
     }
 }
 
-Test(zab_net, a_minority_serves_nobody_and_the_others_go_on)
+Test(zab_net, isolated_leader_stops_serving_and_the_rest_continue)
 {
     struct net net;
     unsigned old;
@@ -74,7 +74,7 @@ Test(zab_net, nothing_is_lost_when_all_lose_power_at_once)
     net_finish(&net);
 }
 
-Test(zab_net, an_epoch_can_be_left_out)
+Test(zab_net, raising_the_epoch_skips_epochs_and_keeps_the_leader)
 {
     struct net net;
     unsigned leader;
@@ -87,19 +87,19 @@ Test(zab_net, an_epoch_can_be_left_out)
     net_run_until(&net, net_all_serve, 20);
     cr_assert_eq(net_leader(&net), leader);
     cr_assert_eq(zxid_epoch(net_propose(&net, leader)), 71);
-    net_raise(&net, leader, 70); /* it is above */
+    net_raise(&net, leader, 70); /* The epoch is already higher. */
     net_run_until(&net, net_all_equal, 20);
     cr_assert_eq(zxid_epoch(net_propose(&net, leader)), 71);
     net_finish(&net);
 }
 
-/* Whatever happened: connected and left alone they settle, and go on. */
+/* Repairs all faults and checks that the servers converge and make progress. */
 static void heal(struct net *net)
 {
     faults_repair(net);
     net_run_until(net, net_all_equal, 500);
     for (unsigned i = 0; i < 3; i++) {
-        net_run_until(net, net_all_serve, 100); /* an epoch may end here */
+        net_run_until(net, net_all_serve, 100); /* An epoch may end here. */
         cr_assert_neq(net_propose(net, net_leader(net)), 0);
     }
     net_run_until(net, net_all_serve, 100);
@@ -146,23 +146,23 @@ static void run_seeds(uint64_t from, uint64_t to)
     }
 }
 
-/* The seeds are split, so that they run beside each other. */
-Test(zab_net, drawn_schedules_agree_and_recover_1)
+/* The seeds are split across several tests, which can run in parallel. */
+Test(zab_net, ensemble_stays_consistent_and_recovers_from_random_faults_1)
 {
     run_seeds(1, SEEDS / 4);
 }
 
-Test(zab_net, drawn_schedules_agree_and_recover_2)
+Test(zab_net, ensemble_stays_consistent_and_recovers_from_random_faults_2)
 {
     run_seeds(SEEDS / 4 + 1, SEEDS / 2);
 }
 
-Test(zab_net, drawn_schedules_agree_and_recover_3)
+Test(zab_net, ensemble_stays_consistent_and_recovers_from_random_faults_3)
 {
     run_seeds(SEEDS / 2 + 1, SEEDS / 4 * 3);
 }
 
-Test(zab_net, drawn_schedules_agree_and_recover_4)
+Test(zab_net, ensemble_stays_consistent_and_recovers_from_random_faults_4)
 {
     run_seeds(SEEDS / 4 * 3 + 1, SEEDS);
 }

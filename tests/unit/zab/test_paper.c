@@ -1,9 +1,11 @@
-/* The paper's protocol (Junqueira, Reed, Serafini: Zab, DSN 2011, section IV),
- * step by step: each test is one step and looks at everything that happened in
- * some drawn, stormy runs, or makes it happen by hand. The steps are told in
- * our words and with our messages: CEPOCH is FOLLOWER_INFO, ACK-E is ACK_EPOCH,
- * the history of NEWLEADER goes before NEW_LEADER as records, and the commit of
- * phase 2 is UP_TO_DATE. Its properties: test_paper_order.c. */
+/* Tests the protocol of the ZAB paper (Junqueira, Reed and Serafini, DSN 2011,
+ * section IV). Each test covers one step, and either examines all events of
+ * several runs with random faults or sets up the situation directly.
+ *
+ * The steps are described with Corral's messages: CEPOCH is FOLLOWER_INFO,
+ * ACK-E is ACK_EPOCH, the history in NEWLEADER is sent as records before
+ * NEW_LEADER, and the commit of phase 2 is UP_TO_DATE. test_paper_order.c tests
+ * the paper's properties. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,14 +24,15 @@ static bool is_sync(const struct net_event *e)
             e->type == PEER_SYNC_SNAP);
 }
 
-/* Of the records in a message. */
+/* Returns the zxid of the last record in a message. */
 static zxid_t last_of(const struct net_event *e)
 {
     return e->zxid + e->payloads_count - 1;
 }
 
-/* l.2.1: the leader proposes itself, with the initial history, to those that
- * have promised: NEW_LEADER names the end of what it has sent. */
+/* l.2.1: The leader proposes itself and the initial history to the followers
+ * that have promised the epoch. NEW_LEADER carries the last zxid that was
+ * sent. */
 static size_t l21(const struct net *net)
 {
     static uint32_t promised[MAX][MAX];
@@ -57,14 +60,14 @@ static size_t l21(const struct net *net)
     return tried;
 }
 
-Test(zab_paper, step_l_2_1_new_leader_goes_to_who_promised_behind_the_history)
+Test(zab_paper, step_l_2_1_new_leader_follows_ack_epoch_and_the_history)
 {
     faults_check_property(l21, 200);
 }
 
-/* f.2.1: a follower that has promised the epoch accepts the whole history and
- * takes the epoch up, in one: the epoch is on its disk behind the history, and
- * only then it acknowledges. */
+/* f.2.1: A follower that has promised the epoch accepts the whole history and
+ * makes the epoch current, as one step. It stores the epoch after the history,
+ * and only then acknowledges NEW_LEADER. */
 static size_t f21(const struct net *net)
 {
     zxid_t end[MAX] = {0};
@@ -89,7 +92,7 @@ static size_t f21(const struct net *net)
     return tried;
 }
 
-Test(zab_paper, step_f_2_1_the_epoch_is_taken_up_with_the_whole_history)
+Test(zab_paper, step_f_2_1_ack_new_leader_implies_a_durable_history)
 {
     faults_check_property(f21, 200);
 }
@@ -110,7 +113,7 @@ static void finish(struct net *net)
     free(net);
 }
 
-Test(zab_paper, step_f_2_1_no_acknowledgement_leaves_before_the_disk_has_it)
+Test(zab_paper, step_f_2_1_ack_new_leader_waits_for_a_stalled_disk)
 {
     struct net *net = serving(4, 3);
     unsigned leader = net_leader(net), late = leader == 1 ? 2 : 1;
@@ -124,7 +127,7 @@ Test(zab_paper, step_f_2_1_no_acknowledgement_leaves_before_the_disk_has_it)
     for (unsigned id = 1; id <= 3; id++) {
         net_hold(net, id, late, true);
     }
-    net_run(net, 1); /* it boots, and does not know of a leader yet */
+    net_run(net, 1); /* The server starts, but knows of no leader yet. */
     net_join_all(net);
     net_forget_events(net);
     net->servers[late].disk_held = true;
@@ -139,7 +142,7 @@ Test(zab_paper, step_f_2_1_no_acknowledgement_leaves_before_the_disk_has_it)
     finish(net);
 }
 
-/* Which learner has made which leader's epoch current, as the leader knows. */
+/* Records the epoch that each learner has confirmed with ACK_NEW_LEADER. */
 static void note_taken_up(uint32_t taken_up[MAX][MAX],
                           const struct net_event *e)
 {
@@ -172,8 +175,8 @@ static bool is_taken_up(const struct net *net, uint32_t taken_up[MAX][MAX],
     return is_quorum(net, quorum);
 }
 
-/* l.2.2: with the acknowledgements of a quorum the leader commits the initial
- * history, and phase 3 begins. */
+/* l.2.2: When a quorum has acknowledged NEW_LEADER, the leader commits the
+ * initial history, and phase 3 begins. */
 static size_t l22(const struct net *net)
 {
     static uint32_t taken_up[MAX][MAX];
@@ -195,13 +198,13 @@ static size_t l22(const struct net *net)
     return tried;
 }
 
-Test(zab_paper, step_l_2_2_a_quorum_takes_the_epoch_up_before_it_begins)
+Test(zab_paper, step_l_2_2_epoch_begins_after_a_quorum_acks_new_leader)
 {
     faults_check_property(l22, 200);
 }
 
-/* f.2.2: a follower delivers the initial history when the leader commits it,
- * not before; what it knew to be committed may go on. */
+/* f.2.2: A follower delivers the initial history only when the leader commits
+ * it. Until then, it may deliver only what it already knew to be committed. */
 static size_t f22(const struct net *net)
 {
     zxid_t known[MAX] = {0};
@@ -236,8 +239,8 @@ Test(zab_paper, step_f_2_2_the_initial_history_is_delivered_when_committed)
 
 /* ---- Phase 3, broadcast */
 
-/* l.3.1: proposals are of the leader's epoch, in rising order, and go to each
- * follower in that order without a gap. */
+/* l.3.1: Proposals belong to the leader's epoch and have increasing zxids. Each
+ * follower is sent them in that order, without gaps. */
 static size_t l31(const struct net *net)
 {
     static zxid_t sent[MAX][MAX];
@@ -267,13 +270,13 @@ static size_t l31(const struct net *net)
     return tried;
 }
 
-Test(zab_paper, step_l_3_1_proposals_are_sent_in_order_and_of_the_epoch)
+Test(zab_paper, step_l_3_1_proposals_are_ordered_and_in_the_leaders_epoch)
 {
     faults_check_property(l31, 1000);
 }
 
-/* l.3.2: what a quorum has acknowledged, the leader itself being in it with its
- * disk, is committed; nothing else. */
+/* l.3.2: A proposal is committed only when a quorum has acknowledged it. The
+ * quorum must include the leader's own disk. */
 static size_t l32(const struct net *net)
 {
     static zxid_t acked[MAX][MAX];
@@ -290,7 +293,7 @@ static size_t l32(const struct net *net)
         if (e->what == NET_DIED) {
             memset(counts[a], 0, sizeof(counts[a]));
         } else if (e->what == NET_CLOSED && e->link == PEER_LINK_LEARNER) {
-            continue; /* its disk has what it acknowledged */
+            continue; /* The learner's disk still has what it acknowledged. */
         } else if (e->what == NET_HEARD && e->type == PEER_ACK_NEW_LEADER) {
             counts[a][b] = true;
             acked[a][b] = e->zxid;
@@ -312,13 +315,13 @@ static size_t l32(const struct net *net)
     return tried;
 }
 
-Test(zab_paper, step_l_3_2_what_a_quorum_acknowledged_is_committed)
+Test(zab_paper, step_l_3_2_commit_requires_acks_from_a_quorum)
 {
     faults_check_property(l32, 1000);
 }
 
-/* f.3.1: the leader is ready, that is proposes, when the initial history is
- * committed and it has delivered all of it. */
+/* f.3.1: The leader is ready to propose when the initial history is committed
+ * and the leader has delivered all of it. */
 static size_t f31(const struct net *net)
 {
     static uint32_t taken_up[MAX][MAX];
@@ -338,17 +341,17 @@ static size_t f31(const struct net *net)
     return tried;
 }
 
-Test(zab_paper, step_f_3_1_a_leader_is_ready_with_the_initial_history_delivered)
+Test(zab_paper, step_f_3_1_leader_delivers_its_history_before_proposing)
 {
     faults_check_property(f31, 50);
 }
 
-/* f.3.2: a follower accepts proposals in the order in which they come, each
- * behind all before it. */
+/* f.3.2: A follower accepts proposals in the order of their arrival, each after
+ * all earlier proposals. */
 static size_t f32(const struct net *net)
 {
     zxid_t heard[MAX] = {0}, acked[MAX] = {0};
-    bool closed[MAX] = {false}; /* what still comes then is nothing */
+    bool closed[MAX] = {false}; /* Messages after a close are ignored. */
     size_t tried = 0;
 
     for (size_t i = 0; i < net->events_count; i++) {
@@ -382,8 +385,8 @@ Test(zab_paper, step_f_3_2_proposals_are_accepted_in_the_order_they_come)
     faults_check_property(f32, 1000);
 }
 
-/* f.3.3: a follower delivers what its leader has committed, behind all that
- * comes before it. */
+/* f.3.3: A follower delivers a transaction after its leader has committed it,
+ * and after all earlier transactions. */
 static size_t f33(const struct net *net)
 {
     zxid_t committed[MAX] = {0};
@@ -410,14 +413,14 @@ static size_t f33(const struct net *net)
     return tried;
 }
 
-Test(zab_paper, step_f_3_3_what_the_leader_committed_is_delivered)
+Test(zab_paper, step_f_3_3_follower_delivers_only_committed_transactions)
 {
     faults_check_property(f33, 1000);
 }
 
-/* l.3.3: a server that asks to follow while the leader broadcasts gets the
- * current epoch, and the history up to then. */
-Test(zab_paper, step_l_3_3_a_latecomer_is_told_the_epoch_and_its_history)
+/* l.3.3: A server that joins during the broadcast phase receives the current
+ * epoch and the history up to that point. */
+Test(zab_paper, step_l_3_3_late_follower_receives_the_epoch_and_history)
 {
     struct net *net = serving(5, 3);
     unsigned leader = net_leader(net), late = leader == 1 ? 2 : 1;
@@ -444,9 +447,9 @@ Test(zab_paper, step_l_3_3_a_latecomer_is_told_the_epoch_and_its_history)
     finish(net);
 }
 
-/* l.3.4: when a late learner has acknowledged, it gets what is committed, and
- * counts in quorums. */
-Test(zab_paper, step_l_3_4_a_latecomer_counts_when_it_has_acknowledged)
+/* l.3.4: When a late follower has acknowledged NEW_LEADER, it receives the
+ * commit and counts toward quorums. */
+Test(zab_paper, step_l_3_4_late_follower_counts_toward_the_quorum)
 {
     struct net *net = serving(6, 3);
     unsigned leader = net_leader(net), late = leader == 1 ? 2 : 1;
@@ -481,7 +484,7 @@ static size_t f11(const struct net *net)
         const struct net_event *e = &net->events[i];
 
         if (e->what == NET_SAID && e->type == PEER_FOLLOWER_INFO) {
-            /* Above it when a promise is on its way to the disk. */
+            /* The epoch is higher while a promise is still being written. */
             cr_assert_geq(e->epoch, e->accepted);
             tried++;
         }
@@ -489,7 +492,7 @@ static size_t f11(const struct net *net)
     return tried;
 }
 
-Test(zab_paper, step_f_1_1_a_follower_tells_its_last_promise)
+Test(zab_paper, step_f_1_1_follower_info_reports_the_accepted_epoch)
 {
     faults_check_property(f11, 500);
 }
@@ -499,7 +502,8 @@ struct completion {
     uint32_t epoch;
 };
 
-/* What a leader has heard of its followers, by leader and follower. */
+/* Records the FOLLOWER_INFO that each leader has received from each
+ * follower. */
 static void note_asked(struct completion asked[MAX][MAX],
                        const struct net_event *e)
 {
@@ -514,12 +518,12 @@ static void note_asked(struct completion asked[MAX][MAX],
     } else if (e->what == NET_HEARD && e->type == PEER_FOLLOWER_INFO) {
         *one = (struct completion){true, e->voting, e->epoch};
     } else if (e->what == NET_HEARD && e->type == PEER_ACK_NEW_LEADER) {
-        one->votes = true; /* whole from here on */
+        one->votes = true; /* The follower now has complete data. */
     }
 }
 
-/* l.1.1: with a quorum of CEPOCH, its own among them, a prospective leader
- * proposes an epoch later than all that those have promised. */
+/* l.1.1: When a prospective leader has CEPOCH from a quorum that includes
+ * itself, it proposes an epoch later than any that this quorum has promised. */
 static size_t l11(const struct net *net)
 {
     static struct completion asked[MAX][MAX];
@@ -555,13 +559,13 @@ static size_t l11(const struct net *net)
     return tried;
 }
 
-Test(zab_paper, step_l_1_1_a_new_epoch_is_above_the_promises_of_a_quorum)
+Test(zab_paper, step_l_1_1_new_epoch_exceeds_a_quorums_accepted_epochs)
 {
     faults_check_property(l11, 100);
 }
 
-/* f.1.2: a follower that promised less makes its promise of the epoch, and only
- * then acknowledges it, with its current epoch and its history. */
+/* f.1.2: A follower with a lower accepted epoch stores the new epoch, and only
+ * then acknowledges it with its current epoch and its history. */
 static size_t f12(const struct net *net)
 {
     uint32_t offered[MAX] = {0}, before[MAX] = {0};
@@ -587,12 +591,12 @@ static size_t f12(const struct net *net)
     return tried;
 }
 
-Test(zab_paper, step_f_1_2_a_later_epoch_is_promised_then_acknowledged)
+Test(zab_paper, step_f_1_2_higher_epoch_is_stored_before_ack_epoch)
 {
     faults_check_property(f12, 100);
 }
 
-Test(zab_paper, step_f_1_2_no_promise_leaves_before_the_disk_has_it)
+Test(zab_paper, step_f_1_2_ack_epoch_waits_for_a_stalled_disk)
 {
     struct net *net = serving(3, 3);
     unsigned old = net_leader(net);
@@ -631,9 +635,10 @@ static void note_promised(struct promised promised[MAX][MAX],
     }
 }
 
-/* l.1.2: with the promises of a quorum the initial history is that of the one
- * with the latest (current epoch, last zxid): here always the leader itself,
- * which steps down when another has more. */
+/* l.1.2: When a quorum has promised, the initial history is that of the server
+ * with the highest (current epoch, last zxid). In Corral, this is always the
+ * leader, because the leader steps down if another server has a newer
+ * history. */
 static size_t l12(const struct net *net)
 {
     static struct promised promised[MAX][MAX];

@@ -1,14 +1,14 @@
-/* What the paper (Zab, DSN 2011, section III) demands of what is delivered,
- * property by property, over what happened in some drawn, stormy runs. Its
- * broadcasts are our proposals, its primaries our leaders, one for each epoch;
- * a zxid stands for the transaction that was proposed with it. */
+/* Checks the delivery properties of the ZAB paper (DSN 2011, section III)
+ * against the events of several runs with random faults. The paper's broadcasts
+ * are Corral's proposals, and its primaries are Corral's leaders, one per
+ * epoch. A zxid stands for the transaction that was proposed with it. */
 #include <criterion/criterion.h>
 #include <string.h>
 
 #include "tests/unit/zab/fault_schedule.h"
 #include "zab/proposal_cache.h"
 
-/* The zxid at each place, from the first server that delivered there. */
+/* The zxid at each position, according to the first server to deliver it. */
 static zxid_t places[NET_VALUES_MAX];
 
 static zxid_t before(const struct net_event *e)
@@ -23,7 +23,8 @@ static void note_place(const struct net_event *e)
     }
 }
 
-/* Integrity: what some process delivers, some process has broadcast before. */
+/* Integrity: If a process delivers a transaction, some process has broadcast
+ * that transaction. */
 static size_t integrity(const struct net *net)
 {
     size_t tried = 0;
@@ -45,7 +46,7 @@ static size_t integrity(const struct net *net)
     return tried;
 }
 
-Test(zab_paper, integrity_what_is_delivered_was_proposed)
+Test(zab_paper, integrity_only_proposed_transactions_are_delivered)
 {
     faults_check_property(integrity, 1000);
 }
@@ -69,13 +70,13 @@ static size_t total_order(const struct net *net)
     return tried;
 }
 
-Test(zab_paper, total_order_all_deliver_in_one_order)
+Test(zab_paper, total_order_all_servers_deliver_in_the_same_order)
 {
     faults_check_property(total_order, 1000);
 }
 
-/* Agreement: when one process delivers a and another b, then the first delivers
- * b, or the second a: of two histories one is the beginning of the other. */
+/* Agreement: If one process delivers a and another delivers b, then the first
+ * delivers b or the second delivers a. One history is a prefix of the other. */
 static size_t agreement(const struct net *net)
 {
     size_t tried = 0;
@@ -95,13 +96,13 @@ static size_t agreement(const struct net *net)
     return tried;
 }
 
-Test(zab_paper, agreement_of_two_histories_one_begins_the_other)
+Test(zab_paper, agreement_one_history_is_a_prefix_of_the_other)
 {
     faults_check_property(agreement, 1000);
 }
 
-/* Local primary order: what one primary broadcasts is delivered in the order in
- * which it did, and nothing of it without all before it. */
+/* Local primary order: The transactions of one primary are delivered in the
+ * order in which it broadcast them, without gaps. */
 static size_t local_primary_order(const struct net *net)
 {
     size_t tried = 0;
@@ -123,13 +124,13 @@ static size_t local_primary_order(const struct net *net)
     return tried;
 }
 
-Test(zab_paper, local_primary_order_an_epoch_is_delivered_from_its_beginning)
+Test(zab_paper, local_primary_order_an_epoch_is_delivered_without_gaps)
 {
     faults_check_property(local_primary_order, 1000);
 }
 
-/* Global primary order: what an earlier primary has broadcast is delivered
- * before what a later one has, or never. */
+/* Global primary order: A transaction of an earlier primary is delivered before
+ * those of a later primary, or not at all. */
 static size_t global_primary_order(const struct net *net)
 {
     size_t tried = 0;
@@ -152,8 +153,8 @@ Test(zab_paper, global_primary_order_epochs_are_delivered_in_order)
     faults_check_property(global_primary_order, 100);
 }
 
-/* Primary integrity: a primary has delivered, before it broadcasts, whatever of
- * earlier primaries anyone ever delivers. */
+/* Primary integrity: Before a primary broadcasts, it has delivered every
+ * transaction of earlier primaries that any process ever delivers. */
 static size_t primary_integrity(const struct net *net)
 {
     size_t tried = 0;
@@ -178,13 +179,13 @@ static size_t primary_integrity(const struct net *net)
     return tried;
 }
 
-Test(zab_paper, primary_integrity_a_leader_has_delivered_all_before_its_epoch)
+Test(zab_paper, primary_integrity_leader_delivers_earlier_epochs_first)
 {
     faults_check_property(primary_integrity, 1000);
 }
 
-/* What the proof of it rests on: the initial history of an epoch holds all that
- * was ever delivered before the epoch. */
+/* The proof of primary integrity relies on this: the initial history of an
+ * epoch contains every transaction that was delivered before that epoch. */
 static size_t leader_has_all(const struct net *net)
 {
     zxid_t delivered = 0;
@@ -203,13 +204,13 @@ static size_t leader_has_all(const struct net *net)
     return tried;
 }
 
-Test(zab_paper, the_history_of_a_leader_holds_all_that_was_delivered)
+Test(zab_paper, new_leader_has_every_delivered_transaction)
 {
     faults_check_property(leader_has_all, 50);
 }
 
-/* An epoch has one primary: of its promises and its takings-up a quorum each is
- * needed, and nobody gives either twice. */
+/* An epoch has only one primary, because it needs ACK_EPOCH and ACK_NEW_LEADER
+ * from a quorum, and no server grants either of them twice. */
 static size_t one_leader(const struct net *net)
 {
     static unsigned leaders[NET_EPOCHS_MAX];

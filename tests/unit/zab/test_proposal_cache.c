@@ -1,4 +1,4 @@
-/* The end of our history in memory. */
+/* Tests the proposal cache, which keeps the latest proposals in memory. */
 #include <criterion/criterion.h>
 
 #include "zab/proposal_cache.h"
@@ -34,7 +34,7 @@ static zxid_t next_after(uint32_t epoch, uint32_t counter)
     return index == SIZE_MAX ? 0 : proposal_cache_at(&history, index)->zxid;
 }
 
-Test(zab_history, after_a_zxid_comes_the_next_or_a_later_epochs_first)
+Test(zab_history, next_zxid_increments_the_counter_or_starts_an_epoch)
 {
     zxid_t last = zxid_make(3, 7);
 
@@ -53,7 +53,7 @@ Test(zab_history, after_a_zxid_comes_the_next_or_a_later_epochs_first)
         zxid_directly_follows(zxid_make(3, UINT32_MAX), zxid_make(4, 0)));
 }
 
-Test(zab_history, finds_what_follows_over_epochs)
+Test(zab_history, lookup_finds_the_next_proposal_across_epochs)
 {
     proposal_cache_init(&history, zxid_make(1, 4));
     fill(1, 5, 7);
@@ -66,8 +66,9 @@ Test(zab_history, finds_what_follows_over_epochs)
     proposal_cache_deinit(&history);
 }
 
-/* Neither what is the last, nor what is none of ours, nor what was before. */
-Test(zab_history, what_does_not_stand_in_it_is_followed_by_nothing)
+/* Covers the last zxid, zxids outside the history, and zxids before the
+ * cache. */
+Test(zab_history, lookup_after_an_unknown_or_last_zxid_finds_nothing)
 {
     proposal_cache_init(&history, zxid_make(1, 4));
     cr_assert_eq(next_after(1, 4), 0);
@@ -82,9 +83,9 @@ Test(zab_history, what_does_not_stand_in_it_is_followed_by_nothing)
     proposal_cache_deinit(&history);
 }
 
-/* After (1.7) anything of a later epoch could come: that it is 4.1 must be
- * known, not guessed (a hole there would be lost writes). */
-Test(zab_history, the_first_of_an_epoch_is_not_taken_for_the_next)
+/* The first zxid of a later epoch could follow any zxid. The cache must know
+ * its actual predecessor, because a wrong guess would skip writes. */
+Test(zab_history, lookup_does_not_skip_trimmed_records_to_a_new_epoch)
 {
     proposal_cache_init(&history, zxid_make(1, 0));
     fill(1, 1, 9);
@@ -96,12 +97,12 @@ Test(zab_history, the_first_of_an_epoch_is_not_taken_for_the_next)
     proposal_cache_deinit(&history);
 }
 
-Test(zab_history, grows_as_a_circle_and_keeps_its_order)
+Test(zab_history, ring_buffer_keeps_its_order_while_growing)
 {
     proposal_cache_init(&history, 0);
     for (uint32_t i = 1; i <= 1000; i++) {
         append(1, i, 10);
-        /* A quarter stays: the circle turns while it grows. */
+        /* Keep a quarter, so that the ring wraps around while it grows. */
         proposal_cache_trim(&history, zxid_make(1, i - i / 4), 0);
         cr_assert_eq(history.count, i / 4);
         cr_assert_eq(history.capacity & (history.capacity - 1), 0);
@@ -114,7 +115,7 @@ Test(zab_history, grows_as_a_circle_and_keeps_its_order)
     proposal_cache_deinit(&history);
 }
 
-Test(zab_history, keeps_what_is_delivered_while_it_fits)
+Test(zab_history, trim_evicts_only_delivered_proposals_over_the_limit)
 {
     proposal_cache_init(&history, 0);
     fill(1, 1, 10);
@@ -124,14 +125,14 @@ Test(zab_history, keeps_what_is_delivered_while_it_fits)
     cr_assert_eq(history.count, 7);
     cr_assert_eq(next_after(1, 2), 0);
     cr_assert_eq(next_after(1, 3), zxid_make(1, 4));
-    /* And what is not delivered, whether it fits or not. */
+    /* Undelivered proposals are kept even if they exceed the limit. */
     proposal_cache_trim(&history, zxid_make(1, 6), 0);
     cr_assert_eq(history.count, 4);
     cr_assert_eq(proposal_cache_at(&history, 0)->zxid, zxid_make(1, 7));
     proposal_cache_deinit(&history);
 }
 
-Test(zab_history, truncated_it_goes_on_from_there)
+Test(zab_history, appends_continue_from_the_truncation_point)
 {
     proposal_cache_init(&history, 0);
     fill(1, 1, 10);
@@ -145,8 +146,7 @@ Test(zab_history, truncated_it_goes_on_from_there)
     proposal_cache_deinit(&history);
 }
 
-/* Down to what memory no longer has. */
-Test(zab_history, truncated_below_its_beginning_it_is_empty)
+Test(zab_history, truncation_before_the_first_entry_empties_the_cache)
 {
     proposal_cache_init(&history, 0);
     fill(1, 1, 10);
@@ -159,7 +159,7 @@ Test(zab_history, truncated_below_its_beginning_it_is_empty)
     proposal_cache_deinit(&history);
 }
 
-Test(zab_history, bytes_between)
+Test(zab_history, range_bytes_sums_the_payloads_between_two_zxids)
 {
     proposal_cache_init(&history, 0);
     fill(1, 1, 10);
@@ -184,7 +184,7 @@ Test(zab_history, bytes_between)
     proposal_cache_deinit(&history);
 }
 
-Test(zab_history, reset_forgets_all)
+Test(zab_history, reset_empties_the_cache_and_sets_the_last_zxid)
 {
     proposal_cache_init(&history, 0);
     fill(1, 1, 10);

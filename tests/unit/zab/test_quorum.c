@@ -1,4 +1,4 @@
-/* Tests of what a quorum is. */
+/* Tests the quorum rules. */
 #include <criterion/criterion.h>
 
 #include "base/prng.h"
@@ -15,7 +15,7 @@ static struct quorum of(unsigned voters, unsigned observers)
     return quorum;
 }
 
-Test(zab_quorum, half_is_not_enough)
+Test(zab_quorum, half_of_the_voters_is_not_a_quorum)
 {
     struct quorum one = of(1, 0), four = of(4, 0), five = of(5, 0);
 
@@ -37,7 +37,7 @@ Test(zab_quorum, observers_do_not_count)
     cr_assert_eq(quorum_highest_acked(&quorum, acked), 0);
 }
 
-Test(zab_quorum, committed_is_what_the_quorums_slowest_has)
+Test(zab_quorum, commit_point_is_the_highest_zxid_acked_by_a_quorum)
 {
     struct quorum one = of(1, 0), three = of(3, 0), four = of(4, 0);
     zxid_t a1[1] = {7}, a3[3] = {7, 3, 5}, a4[4] = {9, 2, 4, 8};
@@ -49,7 +49,7 @@ Test(zab_quorum, committed_is_what_the_quorums_slowest_has)
     cr_assert_eq(quorum_highest_acked(&three, same), 4);
 }
 
-Test(zab_quorum, weights_decide)
+Test(zab_quorum, quorum_is_a_majority_of_the_total_weight)
 {
     struct quorum quorum;
     zxid_t acked[3] = {3, 8, 8};
@@ -63,10 +63,10 @@ Test(zab_quorum, weights_decide)
     cr_assert_eq(quorum_highest_acked(&quorum, acked), 3);
 }
 
-Test(zab_quorum, a_change_needs_both_lists)
+Test(zab_quorum, joint_quorum_needs_a_majority_of_both_lists)
 {
     struct quorum quorum;
-    /* {0,1,2} to {0,3,4} */
+    /* The voters change from {0,1,2} to {0,3,4}. */
     zxid_t acked[5] = {9, 5, 2, 7, 8};
 
     quorum = (struct quorum){0};
@@ -80,7 +80,7 @@ Test(zab_quorum, a_change_needs_both_lists)
     cr_assert_eq(quorum_highest_acked(&quorum, acked), 5);
 }
 
-Test(zab_quorum, other_data_under_a_members_number_do_not_count)
+Test(zab_quorum, excluded_voter_does_not_count)
 {
     struct quorum quorum = of(3, 0);
 
@@ -90,11 +90,12 @@ Test(zab_quorum, other_data_under_a_members_number_do_not_count)
     cr_assert_eq(quorum_voters(&quorum), 0x3);
 }
 
-Test(zab_quorum, most_groups_by_most_of_their_weight)
+Test(zab_quorum, hierarchical_quorum_needs_a_majority_in_most_groups)
 {
     struct quorum quorum;
 
-    /* Three groups of three; the last has no weight, as in ZooKeeper. */
+    /* There are three groups of three. As in ZooKeeper, the last group is
+     * ignored because it has no weight. */
     quorum = (struct quorum){0};
     for (size_t i = 0; i < 9; i++) {
         quorum_add(&quorum.now, i, i < 6 ? 1 : 0, (uint32_t)i / 3);
@@ -104,7 +105,7 @@ Test(zab_quorum, most_groups_by_most_of_their_weight)
     cr_assert(quorum_reached(&quorum, 0x1b));
 }
 
-Test(zab_quorum, one_of_two_if_the_oracle_says_so)
+Test(zab_quorum, oracle_makes_one_of_two_voters_a_quorum)
 {
     struct quorum two = of(2, 1), three = of(3, 0);
 

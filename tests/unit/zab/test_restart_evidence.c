@@ -1,7 +1,7 @@
 /* Checks when the exit of a voter is evidence that ends the restart wait. */
 #include "tests/unit/zab/restart_fixture.h"
 
-Test(zab_restart_wait, a_silent_voter_leaves_no_evidence)
+Test(zab_restart_wait, exit_of_a_partitioned_voter_does_not_end_the_wait)
 {
     begin(3);
     stop(third);
@@ -13,7 +13,7 @@ Test(zab_restart_wait, a_silent_voter_leaves_no_evidence)
     finish();
 }
 
-Test(zab_restart_wait, a_voter_that_gave_up_on_its_peer_leaves_no_evidence)
+Test(zab_restart_wait, exit_after_a_peer_timeout_does_not_end_the_wait)
 {
     begin(3);
     stop(third);
@@ -44,7 +44,7 @@ Test(zab_restart_wait, a_lagging_follower_does_not_end_the_wait)
 
 /* The leader has good evidence at first. It is then partitioned or paused for
  * so long that the other voters stop waiting for it. */
-Test(zab_restart_wait, evidence_expires_before_the_other_voters_stop_waiting)
+Test(zab_restart_wait, exit_evidence_expires_before_peers_stop_waiting)
 {
     for (unsigned variant = 0; variant < 3; variant++) {
         struct zab_input late = {.type = ZAB_IN_TICK,
@@ -81,7 +81,7 @@ Test(zab_restart_wait, evidence_expires_before_the_other_voters_stop_waiting)
 }
 
 /* Server 5 has evidence about server 1, with server 2 as the other witness. */
-Test(zab_restart_wait, evidence_does_not_apply_to_a_later_epoch)
+Test(zab_restart_wait, exit_evidence_does_not_apply_to_a_later_epoch)
 {
     begin(5);
     cr_assert_eq(leader, 5);
@@ -107,7 +107,7 @@ Test(zab_restart_wait, evidence_does_not_apply_to_a_later_epoch)
 }
 
 /* Server 4 sees server 1 exit, but does not see it rejoin through server 5. */
-Test(zab_restart_wait, evidence_does_not_apply_after_the_voter_has_rejoined)
+Test(zab_restart_wait, exit_evidence_is_invalid_once_the_voter_rejoins)
 {
     begin(5);
     cr_assert_eq(leader, 5);
@@ -137,7 +137,7 @@ Test(zab_restart_wait, evidence_does_not_apply_after_the_voter_has_rejoined)
     finish();
 }
 
-Test(zab_restart_wait, evidence_lasts_while_the_restarted_voter_loads_its_data)
+Test(zab_restart_wait, exit_evidence_lasts_while_the_voter_loads_data)
 {
     begin(3);
     stop(third);
@@ -152,7 +152,7 @@ Test(zab_restart_wait, evidence_lasts_while_the_restarted_voter_loads_its_data)
 
 /* A voter with a stalled disk names no candidate either, but its wait is
  * already running. */
-Test(zab_restart_wait, evidence_expires_while_the_restarted_voter_abstains)
+Test(zab_restart_wait, exit_evidence_expires_while_the_voter_abstains)
 {
     begin(3);
     stop(third);
@@ -168,7 +168,7 @@ Test(zab_restart_wait, evidence_expires_while_the_restarted_voter_abstains)
 
 /* The leader is the only witness of two of five voters. After a restart, these
  * voters can form a quorum with the two others and do not wait for it. */
-Test(zab_restart_wait, an_exit_with_too_few_witnesses_is_no_evidence)
+Test(zab_restart_wait, exit_with_too_few_witnesses_does_not_end_the_wait)
 {
     unsigned fourth, fifth;
 

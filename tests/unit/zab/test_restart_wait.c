@@ -6,7 +6,7 @@
 #include "base/array_size.h"
 #include "tests/unit/zab/restart_fixture.h"
 
-Test(zab_restart_wait, an_old_disk_does_not_outvote_a_late_voter)
+Test(zab_restart_wait, voter_with_a_stale_disk_waits_for_the_absent_voter)
 {
     begin(3);
     stop(third);
@@ -86,7 +86,7 @@ Test(zab_restart_wait, a_restart_with_one_voter_down_does_not_wait)
     }
 }
 
-Test(zab_restart_wait, a_voter_whose_disk_hangs_is_as_good_as_down)
+Test(zab_restart_wait, voter_with_a_hung_disk_does_not_delay_a_restart)
 {
     begin(3);
     net.servers[third].disk_held = true;
@@ -103,7 +103,7 @@ Test(zab_restart_wait, a_voter_whose_disk_hangs_is_as_good_as_down)
     finish();
 }
 
-Test(zab_restart_wait, a_voter_that_kept_running_repairs_an_old_disk)
+Test(zab_restart_wait, running_voter_resyncs_a_voter_with_a_stale_disk)
 {
     begin(3);
     stop(third);
@@ -225,7 +225,7 @@ static uint32_t begin_epoch_of_server_5(void)
 
 /* Server 1 forgets its promise. Server 2 remembers its own promise and votes
  * for server 4, but server 4 receives nothing from server 2 after that vote. */
-Test(zab_restart_wait, a_vote_without_a_promise_does_not_end_discovery)
+Test(zab_restart_wait, vote_without_ack_epoch_does_not_allow_epoch_reuse)
 {
     uint32_t used;
 
@@ -253,7 +253,7 @@ Test(zab_restart_wait, a_vote_without_a_promise_does_not_end_discovery)
     finish();
 }
 
-Test(zab_restart_wait, a_voter_that_is_loading_its_data_is_absent)
+Test(zab_restart_wait, voter_that_is_loading_its_data_counts_as_absent)
 {
     begin(3);
     stop_all();
@@ -266,7 +266,7 @@ Test(zab_restart_wait, a_voter_that_is_loading_its_data_is_absent)
 
 /* A vote does not bind a voter, and does not report the epochs that the voter
  * has promised. */
-Test(zab_restart_wait, a_voter_that_votes_but_does_not_promise_is_absent)
+Test(zab_restart_wait, voter_that_sends_no_ack_epoch_counts_as_absent)
 {
     begin(3);
     stop_all();
@@ -286,7 +286,7 @@ Test(zab_restart_wait, a_voter_that_votes_but_does_not_promise_is_absent)
 
 /* After its promise, server 1 could have elected another leader together with
  * server 2, before the disk of server 2 reverted. */
-Test(zab_restart_wait, a_voter_that_does_not_confirm_its_promise_is_absent)
+Test(zab_restart_wait, voter_silent_after_ack_epoch_counts_as_absent)
 {
     begin(3);
     stop_all();
@@ -323,7 +323,7 @@ Test(zab_restart_wait, a_voter_joins_a_leader_that_does_not_need_it)
     finish();
 }
 
-Test(zab_restart_wait, a_confirmed_voter_keeps_the_leader_while_it_synchronizes)
+Test(zab_restart_wait, leader_stays_while_a_restarted_voter_synchronizes)
 {
     uint32_t epoch;
 

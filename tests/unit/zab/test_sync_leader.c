@@ -1,5 +1,5 @@
-/* What a leader sends to make a learner's history its own. Ours: 2.1 .. 2.3,
- * then 3.1 .. 3.5, all on disk and none in memory; the epoch we lead is 4. */
+/* Tests how a leader synchronizes a learner. The leader's history is 2.1 to 2.3
+ * and 3.1 to 3.5, all on disk and none in memory. The leader's epoch is 4. */
 #include <criterion/criterion.h>
 
 #include "tests/unit/zab/fixture_leader.h"
@@ -11,7 +11,7 @@ static void init(struct fixture *f, unsigned voters, unsigned observers)
     fixture_add_epoch(f, 3, 5);
 }
 
-/* Our checkpoint is 3.2, and the log begins behind it. */
+/* Stores a checkpoint at 3.2 and purges the log up to that zxid. */
 static void purge(struct fixture *f)
 {
     fixture_compact(f, Z(3, 2));
@@ -36,7 +36,8 @@ static struct learner_history history(zxid_t checkpoint, zxid_t end_2,
     return has;
 }
 
-/* Server 3 comes to the leader with this; what it is sent first. */
+/* Connects server 3 with the given history. Returns the leader's first message
+ * after ACK_EPOCH, or NULL. */
 static const struct fixture_event *come(struct fixture *f,
                                         const struct learner_history *has)
 {
@@ -66,7 +67,7 @@ static void expect_first(const struct learner_history *has,
     fixture_finish(&f);
 }
 
-Test(zab_sync_leader, the_common_point_is_where_both_still_agree)
+Test(zab_sync_leader, diff_or_trunc_starts_at_the_last_common_zxid)
 {
     struct learner_history has = history(0, Z(2, 3), Z(3, 5));
 
@@ -79,13 +80,13 @@ Test(zab_sync_leader, the_common_point_is_where_both_still_agree)
     expect_first(&has, PEER_SYNC_TRUNC, Z(2, 3));
     has = history(0, Z(2, 2), 0);
     expect_first(&has, PEER_SYNC_DIFF, Z(2, 2));
-    /* An epoch that only it knows of. */
+    /* Only the learner has records of this epoch. */
     has = history(0, Z(2, 2), Z(3, 5));
     has.ends[1] = has.last = Z(1, 0) + Z(4, 9);
     expect_first(&has, PEER_SYNC_TRUNC, Z(2, 2));
 }
 
-Test(zab_sync_leader, without_a_common_epoch_it_is_the_checkpoint)
+Test(zab_sync_leader, sync_starts_at_the_checkpoint_if_no_epoch_is_shared)
 {
     struct learner_history has = history(Z(3, 2), 0, 0);
 
@@ -93,11 +94,11 @@ Test(zab_sync_leader, without_a_common_epoch_it_is_the_checkpoint)
     has.ends[0] = has.last = Z(5, 1);
     has.ends_count = 1;
     expect_first(&has, PEER_SYNC_TRUNC, Z(3, 2));
-    has = history(0, 0, 0); /* empty */
+    has = history(0, 0, 0); /* The learner has no data. */
     expect_first(&has, PEER_SYNC_DIFF, 0);
 }
 
-Test(zab_sync_leader, what_cannot_be_built_on_is_replaced)
+Test(zab_sync_leader, learner_with_unusable_data_receives_a_snapshot)
 {
     struct learner_history has = history(0, Z(2, 3), Z(3, 5));
     struct fixture f;
@@ -114,8 +115,9 @@ Test(zab_sync_leader, what_cannot_be_built_on_is_replaced)
     fixture_finish(&f);
 }
 
-/* Below its own checkpoint, below our log, a checkpoint that is not ours. */
-Test(zab_sync_leader, what_lies_too_far_back_is_replaced)
+/* The common zxid precedes the learner's checkpoint or the leader's log, or the
+ * learner's checkpoint is not in the leader's history. */
+Test(zab_sync_leader, snapshot_is_used_if_diff_and_trunc_are_impossible)
 {
     struct learner_history all[] = {
         history(Z(2, 4), Z(2, 5), 0),
@@ -136,8 +138,8 @@ Test(zab_sync_leader, what_lies_too_far_back_is_replaced)
     }
 }
 
-/* Another one may still come with a later history. */
-Test(zab_sync_leader, nobody_is_cut_before_the_quorum)
+/* Another server with a newer history may still connect. */
+Test(zab_sync_leader, trunc_is_not_sent_before_a_quorum_acks_the_epoch)
 {
     struct fixture f;
     struct learner_history has = history(0, Z(2, 7), 0);
@@ -158,7 +160,7 @@ Test(zab_sync_leader, nobody_is_cut_before_the_quorum)
     fixture_finish(&f);
 }
 
-Test(zab_sync_leader, history_comes_from_the_log_epoch_by_epoch)
+Test(zab_sync_leader, diff_from_the_log_uses_one_message_per_epoch)
 {
     struct fixture f;
     struct learner_history has = history(0, Z(2, 1), 0);
@@ -181,7 +183,7 @@ Test(zab_sync_leader, history_comes_from_the_log_epoch_by_epoch)
     fixture_finish(&f);
 }
 
-Test(zab_sync_leader, what_is_in_memory_needs_no_disk)
+Test(zab_sync_leader, diff_from_the_proposal_cache_needs_no_disk_reads)
 {
     struct fixture f;
     struct learner_history has;
@@ -200,7 +202,7 @@ Test(zab_sync_leader, what_is_in_memory_needs_no_disk)
     fixture_finish(&f);
 }
 
-Test(zab_sync_leader, the_log_comes_in_pieces_that_are_acknowledged)
+Test(zab_sync_leader, diff_from_the_log_is_flow_controlled_by_acks)
 {
     struct fixture f;
     struct learner_history has = history(0, Z(2, 3), 0);
@@ -232,7 +234,7 @@ Test(zab_sync_leader, the_log_comes_in_pieces_that_are_acknowledged)
     fixture_finish(&f);
 }
 
-Test(zab_sync_leader, memory_comes_as_far_as_the_window_reaches)
+Test(zab_sync_leader, diff_from_the_cache_is_limited_by_the_send_window)
 {
     struct fixture f;
     struct learner_history has;
@@ -245,7 +247,7 @@ Test(zab_sync_leader, memory_comes_as_far_as_the_window_reaches)
     has = fixture_history(&f);
     (void)come(&f, &has);
     cr_assert_eq(fixture_sent_count(&f, PEER_PROPOSE, 3), 2);
-    fixture_propose(&f, 10); /* not before what it lacks */
+    fixture_propose(&f, 10); /* It must wait behind the missing proposals. */
     cr_assert_eq(fixture_sent_count(&f, PEER_PROPOSE, 3), 2);
     peer_ack(&f, 3, Z(4, 2));
     cr_assert_eq(fixture_sent(&f, PEER_PROPOSE, 3)->msg.zxid, Z(4, 4));
@@ -253,8 +255,7 @@ Test(zab_sync_leader, memory_comes_as_far_as_the_window_reaches)
     fixture_finish(&f);
 }
 
-/* However large one is, it fits an empty window. */
-Test(zab_sync_leader, one_always_fits)
+Test(zab_sync_leader, oversized_proposal_is_sent_if_the_window_is_empty)
 {
     struct fixture f;
     struct learner_history has;
@@ -271,7 +272,7 @@ Test(zab_sync_leader, one_always_fits)
     fixture_finish(&f);
 }
 
-/* Four of them would be up to 256 MB for each learner. */
+/* Four such chunks would take up to 256 MB for each learner. */
 Test(zab_sync_leader, chunks_with_long_records_are_sent_one_by_one)
 {
     struct fixture f;
@@ -292,7 +293,7 @@ Test(zab_sync_leader, chunks_with_long_records_are_sent_one_by_one)
     fixture_finish(&f);
 }
 
-Test(zab_sync_leader, a_snapshot_is_sent_four_chunks_ahead)
+Test(zab_sync_leader, at_most_four_snapshot_chunks_are_unacknowledged)
 {
     struct fixture f;
     struct learner_history has = history(0, 0, 0);
@@ -326,7 +327,7 @@ Test(zab_sync_leader, a_snapshot_is_sent_four_chunks_ahead)
     fixture_finish(&f);
 }
 
-Test(zab_sync_leader, a_snapshot_that_is_broken_off_is_closed)
+Test(zab_sync_leader, interrupted_snapshot_closes_its_reader)
 {
     struct fixture f;
     struct learner_history has = history(0, 0, 0);
@@ -342,15 +343,15 @@ Test(zab_sync_leader, a_snapshot_that_is_broken_off_is_closed)
     cr_assert_eq(fixture_mark(&f, ZAB_MARK_SNAP_INTERRUPTED), 1);
     cr_assert_eq(fixture_pending_reads(&f), 1);
     fixture_clear(&f);
-    fixture_read(&f); /* an answer for nobody */
+    fixture_read(&f); /* The result is discarded. */
     cr_assert_eq(f.events_count, 0);
-    (void)come(&f, &has); /* anew */
+    (void)come(&f, &has); /* The snapshot starts over. */
     fixture_read(&f);
     cr_assert_eq(fixture_sent(&f, PEER_SNAP_CHUNK, 3)->msg.snap.number, 1);
     fixture_finish(&f);
 }
 
-Test(zab_sync_leader, an_answer_for_a_lost_link_is_nothing)
+Test(zab_sync_leader, log_read_for_a_closed_link_is_discarded)
 {
     struct fixture f;
     struct learner_history has = history(0, Z(2, 1), 0);
@@ -358,15 +359,16 @@ Test(zab_sync_leader, an_answer_for_a_lost_link_is_nothing)
     init(&f, 3, 0);
     fixture_lead(&f, BIT(2));
     (void)come(&f, &has);
-    peer_connect(&f, 3, true); /* another one now */
+    peer_connect(&f, 3, true); /* A new link replaces the old one. */
     fixture_clear(&f);
     fixture_read(&f);
     cr_assert_eq(f.events_count, 0);
     fixture_finish(&f);
 }
 
-/* 3.1 .. 3.5 are in the log; the checkpoint at 3.4 has this number of records.
- * Returns the first message to a learner that has 2.3. */
+/* Returns the first message to a learner whose log ends at `has_3`, or at 2.3
+ * if that is 0. The leader's log has 3.1 to 3.5, and its checkpoint at 3.4 has
+ * the given number of records. */
 static enum peer_msg_type first_of_small_tree(uint32_t missing_min,
                                               uint64_t records, zxid_t has_3)
 {
@@ -406,7 +408,7 @@ Test(zab_sync_leader, a_small_tree_is_sent_instead_of_a_long_log)
 
 /* The disk has purged more than zab knows: the learner gets a snapshot when it
  * connects again. */
-Test(zab_sync_leader, behind_the_log_is_dropped_and_then_replaced)
+Test(zab_sync_leader, purged_diff_drops_the_learner_then_uses_a_snapshot)
 {
     struct fixture f;
     struct learner_history has = history(0, Z(2, 1), 0);
@@ -422,9 +424,9 @@ Test(zab_sync_leader, behind_the_log_is_dropped_and_then_replaced)
     fixture_finish(&f);
 }
 
-/* After ZAB_IN_PURGED the learner gets a snapshot at once. Records behind it
- * are still read from the log. */
-Test(zab_sync_leader, what_was_purged_is_not_promised)
+/* After ZAB_IN_PURGED, the learner gets a snapshot immediately. Records after
+ * the purged zxid are still read from the log. */
+Test(zab_sync_leader, diff_is_not_offered_for_purged_records)
 {
     struct fixture f;
     struct learner_history has = history(0, Z(2, 1), 0);
@@ -452,7 +454,7 @@ Test(zab_sync_leader, what_was_purged_is_not_promised)
     fixture_finish(&f);
 }
 
-Test(zab_sync_leader, serves_only_when_a_quorum_has_taken_it_up)
+Test(zab_sync_leader, serves_only_after_a_quorum_acks_new_leader)
 {
     struct fixture f;
     struct learner_history has;
@@ -470,7 +472,7 @@ Test(zab_sync_leader, serves_only_when_a_quorum_has_taken_it_up)
     }
     peer_ack_new_leader(&f, 2, Z(3, 5));
     peer_ack_new_leader(&f, 3, Z(3, 5));
-    cr_assert(fixture_in_phase(&f, "sync")); /* ours is not durable */
+    cr_assert(fixture_in_phase(&f, "sync")); /* Our epoch is not durable yet. */
     cr_assert_null(fixture_sent(&f, PEER_UP_TO_DATE, 2));
     fixture_write_all(&f);
     cr_assert(fixture_in_phase(&f, "leading"));
@@ -483,7 +485,7 @@ Test(zab_sync_leader, serves_only_when_a_quorum_has_taken_it_up)
     fixture_finish(&f);
 }
 
-Test(zab_sync_leader, taking_up_acknowledges)
+Test(zab_sync_leader, ack_new_leader_also_acknowledges_proposals)
 {
     struct fixture f;
     struct learner_history has;
@@ -498,14 +500,14 @@ Test(zab_sync_leader, taking_up_acknowledges)
     peer_follower_info(&f, 4, 3);
     has = fixture_history(&f);
     peer_ack_epoch(&f, 4, &has);
-    peer_ack(&f, 4, Z(4, 1)); /* its disk has it, in no epoch of ours */
+    peer_ack(&f, 4, Z(4, 1)); /* This ACK precedes ACK_NEW_LEADER. */
     cr_assert_eq(zab_committed(f.zab), Z(3, 5));
     peer_ack_new_leader(&f, 4, Z(4, 1));
     cr_assert_eq(zab_committed(f.zab), Z(4, 1));
     fixture_finish(&f);
 }
 
-Test(zab_sync_leader, proposals_go_on_behind_new_leader)
+Test(zab_sync_leader, broadcast_reaches_a_learner_before_ack_new_leader)
 {
     struct fixture f;
     struct learner_history has;
@@ -525,7 +527,7 @@ Test(zab_sync_leader, proposals_go_on_behind_new_leader)
     fixture_finish(&f);
 }
 
-Test(zab_sync_leader, a_recovering_voter_counts_when_it_has_a_whole_copy)
+Test(zab_sync_leader, recovering_voter_counts_only_after_ack_new_leader)
 {
     struct fixture f;
     struct learner_history has = {.whole = true};
@@ -542,18 +544,19 @@ Test(zab_sync_leader, a_recovering_voter_counts_when_it_has_a_whole_copy)
     peer_ack(&f, 4, Z(4, 1));
     cr_assert_eq(zab_committed(f.zab), Z(3, 5));
     fixture_tick(&f, 1);
-    peer_pong(&f, 2, 2); /* the first round was the discovery's */
+    peer_pong(&f, 2, 2); /* Discovery has used the first round. */
     peer_pong(&f, 3, 2);
     peer_ack_new_leader(&f, 4, Z(4, 1));
     cr_assert_eq(zab_committed(f.zab), Z(4, 1));
     fixture_finish(&f);
 }
 
-/* In the epoch's own quorum it counts nothing, whatever it says. And it takes
- * the epoch up when a quorum is known to have followed us after it came: what
- * it acknowledged in another life may have been committed by a later leader,
- * whose quorum without it is none. */
-Test(zab_sync_leader, a_recovering_voter_establishes_nobody)
+/* A recovering voter never counts toward the quorum that establishes an epoch,
+ * whatever it claims. It receives NEW_LEADER only after a quorum has confirmed
+ * the leader since the voter connected. Otherwise, a later leader might have
+ * committed a transaction that the voter acknowledged before losing its data,
+ * and that leader's quorum depends on the voter. */
+Test(zab_sync_leader, recovering_voter_cannot_help_establish_a_leader)
 {
     struct fixture f;
     struct learner_history recovering = {.counted = true, .whole = true};
@@ -574,7 +577,7 @@ Test(zab_sync_leader, a_recovering_voter_establishes_nobody)
     cr_assert_null(fixture_sent(&f, PEER_NEW_LEADER, 3));
     peer_ack_new_leader(&f, 2, Z(3, 5));
     cr_assert(fixture_in_phase(&f, "leading"));
-    /* The round of the discovery has said so already. */
+    /* The PING round of discovery has already confirmed the leader. */
     cr_assert_not_null(fixture_sent(&f, PEER_NEW_LEADER, 3));
     peer_connect(&f, 3, false);
     fixture_clear(&f);
@@ -584,14 +587,14 @@ Test(zab_sync_leader, a_recovering_voter_establishes_nobody)
     fixture_read_all(&f);
     fixture_tick(&f, 3);
     cr_assert_null(fixture_sent(&f, PEER_NEW_LEADER, 3));
-    peer_pong(&f, 3, 0); /* its own answer says nothing */
+    peer_pong(&f, 3, 0); /* The recovering voter's own reply proves nothing. */
     cr_assert_null(fixture_sent(&f, PEER_NEW_LEADER, 3));
     peer_pong(&f, 2, 2);
     cr_assert_not_null(fixture_sent(&f, PEER_NEW_LEADER, 3));
     fixture_finish(&f);
 }
 
-Test(zab_sync_leader, a_slow_learner_holds_nobody_up_and_catches_up)
+Test(zab_sync_leader, slow_learner_does_not_block_commits_and_catches_up)
 {
     struct fixture f;
     zxid_t last = 0;
@@ -608,7 +611,7 @@ Test(zab_sync_leader, a_slow_learner_holds_nobody_up_and_catches_up)
     cr_assert_eq(fixture_sent_count(&f, PEER_PROPOSE, 2), 6);
     cr_assert_eq(fixture_sent_count(&f, PEER_PROPOSE, 3), 4);
     cr_assert_geq(fixture_mark(&f, ZAB_MARK_LEARNER_SLOW), 1);
-    /* No commit of what it was not sent. */
+    /* The learner gets no COMMIT for proposals that it has not been sent. */
     cr_assert_eq(fixture_sent(&f, PEER_COMMIT, 3)->msg.zxid, Z(4, 4));
     peer_ack(&f, 3, Z(4, 4));
     cr_assert_eq(fixture_sent_count(&f, PEER_PROPOSE, 3), 6);
@@ -616,8 +619,8 @@ Test(zab_sync_leader, a_slow_learner_holds_nobody_up_and_catches_up)
     fixture_finish(&f);
 }
 
-/* It lives, but its disk hangs: our log must not grow for ever. */
-Test(zab_sync_leader, what_a_stuck_learner_lacks_is_kept_for_a_while)
+/* The learner responds, but its disk hangs. The log must not grow forever. */
+Test(zab_sync_leader, stuck_learner_delays_purging_only_temporarily)
 {
     struct fixture f;
 
@@ -641,7 +644,7 @@ Test(zab_sync_leader, what_a_stuck_learner_lacks_is_kept_for_a_while)
     fixture_finish(&f);
 }
 
-Test(zab_sync_leader, a_slow_learner_goes_on_from_the_log)
+Test(zab_sync_leader, slow_learner_catches_up_from_the_log)
 {
     struct fixture f;
     zxid_t last = 0;
@@ -669,7 +672,7 @@ Test(zab_sync_leader, a_slow_learner_goes_on_from_the_log)
     cr_assert_eq(fixture_sent(&f, PEER_PROPOSE, 3)->msg.zxid, last);
     cr_assert_eq(fixture_sent(&f, PEER_COMMIT, 3)->msg.zxid, last);
     cr_assert_null(fixture_dropped(&f, 3));
-    fixture_propose(&f, 10); /* and then with the others */
+    fixture_propose(&f, 10); /* The learner is back in the normal broadcast. */
     cr_assert_eq(fixture_sent(&f, PEER_PROPOSE, 3)->peers, BIT(1) | BIT(2));
     fixture_finish(&f);
 }
@@ -694,7 +697,7 @@ static void expect_drop(bool taken_up, const struct peer_msg *msg)
     fixture_finish(&f);
 }
 
-Test(zab_sync_leader, what_breaks_the_protocol_loses_its_link)
+Test(zab_sync_leader, protocol_violation_closes_the_learner_link)
 {
     struct peer_msg msg = {.type = PEER_ACK_NEW_LEADER, .epoch = 4};
 
@@ -703,7 +706,7 @@ Test(zab_sync_leader, what_breaks_the_protocol_loses_its_link)
     msg.zxid = Z(3, 4);
     expect_drop(false, &msg);
     msg.zxid = Z(3, 5);
-    expect_drop(true, &msg); /* twice */
+    expect_drop(true, &msg); /* This is a duplicate. */
     msg.epoch = 3;
     expect_drop(false, &msg);
     msg = (struct peer_msg){.type = PEER_SNAP_ACK, .epoch = 4};
@@ -723,8 +726,8 @@ Test(zab_sync_leader, what_breaks_the_protocol_loses_its_link)
     expect_drop(true, &msg);
 }
 
-/* A damaged log of our own is our end, not the learner's. */
-Test(zab_sync_leader, a_log_that_cannot_be_read_is_damage)
+/* Corruption of the leader's log is fatal for the leader, not the learner. */
+Test(zab_sync_leader, gap_in_the_leaders_log_is_reported_as_corruption)
 {
     struct fixture f;
     struct learner_history has = history(0, Z(2, 1), 0);

@@ -8,7 +8,8 @@
 static struct fixture fixture;
 static struct fixture *const f = &fixture;
 
-/* Five of its own, of which two are known to be committed. */
+/* Runs a follower up to ACK_EPOCH for epoch 5. Its log has 2.1 to 2.5 and 3.1
+ * to 3.3, and is known to be committed up to 3.1. */
 static void begin_with_log(void)
 {
     fixture_init_follower(f, 5);
@@ -29,7 +30,7 @@ static void receive_snapshot(zxid_t zxid, uint32_t chunks)
     }
 }
 
-Test(zab_sync_learner, a_diff_from_its_last_zxid_goes_on_from_there)
+Test(zab_sync_learner, diff_appends_after_the_last_local_zxid)
 {
     begin_with_log();
     leader_sends_type(f, PEER_SYNC_DIFF, 5, Z(3, 3));
@@ -42,8 +43,8 @@ Test(zab_sync_learner, a_diff_from_its_last_zxid_goes_on_from_there)
     fixture_finish(f);
 }
 
-/* Its log begins with the epoch, and the tree is of the one before. */
-Test(zab_sync_learner, it_feeds_before_the_first_record_of_its_log_is_committed)
+/* The log begins in epoch 5, and the tree is from the previous epoch. */
+Test(zab_sync_learner, observer_master_starts_with_an_uncommitted_log)
 {
     struct zab *feed;
 
@@ -67,7 +68,7 @@ Test(zab_sync_learner, it_feeds_before_the_first_record_of_its_log_is_committed)
     fixture_finish(f);
 }
 
-Test(zab_sync_learner, a_diff_from_elsewhere_breaks_the_link)
+Test(zab_sync_learner, diff_with_a_mismatched_zxid_closes_the_link)
 {
     begin_with_log();
     leader_sends_type(f, PEER_SYNC_DIFF, 5, Z(3, 2));
@@ -76,8 +77,9 @@ Test(zab_sync_learner, a_diff_from_elsewhere_breaks_the_link)
     fixture_finish(f);
 }
 
-/* ZOOKEEPER-1154: to the last common one, no more and no less. */
-Test(zab_sync_learner, trunc_cuts_behind_the_common_point)
+/* The log must be truncated exactly to the last common zxid
+ * (ZOOKEEPER-1154). */
+Test(zab_sync_learner, trunc_removes_the_records_after_the_common_zxid)
 {
     begin_with_log();
     leader_sends_type(f, PEER_SYNC_TRUNC, 5, Z(3, 2));
@@ -91,7 +93,7 @@ Test(zab_sync_learner, trunc_cuts_behind_the_common_point)
     fixture_finish(f);
 }
 
-Test(zab_sync_learner, what_was_cut_is_not_acknowledged_when_it_is_stored)
+Test(zab_sync_learner, truncated_records_are_not_acknowledged)
 {
     fixture_init_follower(f, 0);
     run_to_following(f, 3);
@@ -103,13 +105,14 @@ Test(zab_sync_learner, what_was_cut_is_not_acknowledged_when_it_is_stored)
            fixture_message(f, PEER_ACK_EPOCH)->epoch != 5) {
         cr_assert(fixture_disk_step(f));
     }
-    leader_sends_records(f, PEER_PROPOSE, 5, Z(3, 4), 1); /* out of place */
+    /* This PROPOSE is unexpected. */
+    leader_sends_records(f, PEER_PROPOSE, 5, Z(3, 4), 1);
     fixture_expect_looking(f);
     run_to_ack_epoch(f, 6);
     fixture_clear(f);
     leader_sends_type(f, PEER_SYNC_TRUNC, 6, Z(3, 1));
     leader_sends_records(f, PEER_PROPOSE, 6, Z(4, 1), 1);
-    fixture_disk_step(f); /* the truncation */
+    fixture_disk_step(f); /* Complete the truncation. */
     cr_assert_null(fixture_message(f, PEER_ACK));
     fixture_disk_step(f);
     cr_assert_eq(fixture_message(f, PEER_ACK)->zxid, Z(4, 1));
@@ -156,7 +159,7 @@ Test(zab_sync_learner, lost_transactions_are_quarantined_once)
     fixture_finish(f);
 }
 
-Test(zab_sync_learner, trunc_to_what_it_does_not_have_breaks_the_link)
+Test(zab_sync_learner, trunc_to_an_invalid_zxid_closes_the_link)
 {
     static const zxid_t wrong[] = {Z(3, 3), Z(3, 4), Z(2, 6), Z(4, 1)};
 
@@ -169,7 +172,7 @@ Test(zab_sync_learner, trunc_to_what_it_does_not_have_breaks_the_link)
     }
 }
 
-Test(zab_sync_learner, synchronization_waits_for_the_promise)
+Test(zab_sync_learner, diff_before_ack_epoch_closes_the_link)
 {
     fixture_init_follower(f, 3);
     run_to_follower_info(f);
@@ -179,7 +182,7 @@ Test(zab_sync_learner, synchronization_waits_for_the_promise)
     fixture_finish(f);
 }
 
-Test(zab_sync_learner, synchronization_begins_once)
+Test(zab_sync_learner, second_diff_closes_the_link)
 {
     fixture_init_follower(f, 3);
     run_to_sync(f, 5);
@@ -188,7 +191,7 @@ Test(zab_sync_learner, synchronization_begins_once)
     fixture_finish(f);
 }
 
-Test(zab_sync_learner, a_snapshot_takes_the_place_of_the_history)
+Test(zab_sync_learner, snapshot_replaces_the_tree_and_the_log)
 {
     begin_with_log();
     receive_snapshot(Z(4, 7), 3);
@@ -217,16 +220,16 @@ Test(zab_sync_learner, each_chunk_is_acknowledged_when_it_is_durable)
     begin_with_log();
     receive_snapshot(Z(4, 7), 2);
     cr_assert_null(fixture_message(f, PEER_SNAP_ACK));
-    fixture_disk_step(f); /* begin */
+    fixture_disk_step(f); /* Complete SNAP_BEGIN. */
     cr_assert_null(fixture_message(f, PEER_SNAP_ACK));
     fixture_disk_step(f);
     cr_assert_eq(fixture_message(f, PEER_SNAP_ACK)->snap.number, 1);
     fixture_finish(f);
 }
 
-/* ZOOKEEPER-3104: what is proposed while a snapshot is on its way follows it
- * without gap or overlap. */
-Test(zab_sync_learner, what_follows_a_snapshot_waits_until_it_is_installed)
+/* Proposals made during a snapshot transfer must follow the snapshot without a
+ * gap or an overlap (ZOOKEEPER-3104). */
+Test(zab_sync_learner, proposals_wait_until_the_snapshot_is_installed)
 {
     begin_with_log();
     receive_snapshot(Z(4, 7), 1);
@@ -246,7 +249,7 @@ Test(zab_sync_learner, what_follows_a_snapshot_waits_until_it_is_installed)
     fixture_finish(f);
 }
 
-Test(zab_sync_learner, new_leader_behind_a_snapshot_must_end_what_follows_it)
+Test(zab_sync_learner, new_leader_after_a_snapshot_must_match_last_zxid)
 {
     begin_with_log();
     receive_snapshot(Z(4, 7), 1);
@@ -257,7 +260,7 @@ Test(zab_sync_learner, new_leader_behind_a_snapshot_must_end_what_follows_it)
     fixture_finish(f);
 }
 
-Test(zab_sync_learner, a_hole_behind_a_snapshot_breaks_the_link)
+Test(zab_sync_learner, gap_after_a_snapshot_closes_the_link)
 {
     begin_with_log();
     receive_snapshot(Z(4, 7), 1);
@@ -267,7 +270,7 @@ Test(zab_sync_learner, a_hole_behind_a_snapshot_breaks_the_link)
 }
 
 /* ZOOKEEPER-3642, ZOOKEEPER-2872. */
-Test(zab_sync_learner, an_interrupted_snapshot_leaves_all_as_it_was)
+Test(zab_sync_learner, interrupted_snapshot_leaves_the_log_unchanged)
 {
     begin_with_log();
     leader_sends_type(f, PEER_SYNC_SNAP, 5, Z(4, 7));
@@ -287,7 +290,7 @@ Test(zab_sync_learner, an_interrupted_snapshot_leaves_all_as_it_was)
     fixture_finish(f);
 }
 
-Test(zab_sync_learner, results_of_an_older_snapshot_are_nobodys)
+Test(zab_sync_learner, results_of_an_abandoned_snapshot_are_ignored)
 {
     begin_with_log();
     leader_sends_type(f, PEER_SYNC_SNAP, 5, Z(4, 7));
@@ -295,12 +298,12 @@ Test(zab_sync_learner, results_of_an_older_snapshot_are_nobodys)
     leader_sends_chunk(f, 5, 2, false);
     fixture_link(f, PEER_LINK_LEADER, FIXTURE_LEADER_ID, false);
     run_to_follower_info(f);
-    leader_sends_new_epoch(f, 5); /* promised already: no disk is waited for */
+    leader_sends_new_epoch(f, 5); /* Epoch 5 is already stored. */
     fixture_clear(f);
     receive_snapshot(Z(4, 8), 1);
     fixture_disk_step(f);
     fixture_disk_step(f);
-    fixture_disk_step(f); /* all of the first one */
+    fixture_disk_step(f); /* This completes the first snapshot's operations. */
     cr_assert_null(fixture_message(f, PEER_SNAP_ACK));
     fixture_settle(f);
     cr_assert_eq(fixture_sent_count(f, PEER_SNAP_ACK, 0), 1);
@@ -308,9 +311,9 @@ Test(zab_sync_learner, results_of_an_older_snapshot_are_nobodys)
     fixture_finish(f);
 }
 
-/* Between SNAP_END and its result the disk may have either history: no vote, no
- * promise, and no message that depends on it. */
-Test(zab_sync_learner, a_link_lost_at_the_end_of_a_snapshot_waits_for_it)
+/* Between SNAP_END and its result, the disk may hold either history. The server
+ * must not vote, promise or send anything that depends on its history. */
+Test(zab_sync_learner, complete_snapshot_is_installed_despite_a_lost_link)
 {
     begin_with_log();
     receive_snapshot(Z(4, 7), 1);
@@ -329,7 +332,7 @@ Test(zab_sync_learner, a_link_lost_at_the_end_of_a_snapshot_waits_for_it)
     fixture_finish(f);
 }
 
-Test(zab_sync_learner, chunks_come_in_order_and_not_too_many)
+Test(zab_sync_learner, out_of_order_or_excess_chunks_close_the_link)
 {
     begin_with_log();
     leader_sends_type(f, PEER_SYNC_SNAP, 5, Z(4, 7));
@@ -365,7 +368,7 @@ Test(zab_sync_learner, a_snapshot_older_than_the_tree_leads_to_a_quarantine)
     fixture_finish(f);
 }
 
-Test(zab_sync_learner, a_requested_snapshot_does_not_prove_a_loss)
+Test(zab_sync_learner, stale_snapshot_request_does_not_cause_a_quarantine)
 {
     fixture_init_recovering(f);
     run_to_ack_epoch(f, 5);
@@ -403,7 +406,7 @@ static void receive_snapshot_older_than_checkpoint(void)
     receive_snapshot(Z(4, 2), 1);
 }
 
-Test(zab_sync_learner, a_checkpoint_without_a_log_is_quarantined)
+Test(zab_sync_learner, older_snapshot_quarantines_a_logless_checkpoint)
 {
     receive_snapshot_older_than_checkpoint();
     cr_assert(fixture_op(f, STORE_SNAP_BEGIN)->lost_txns);
@@ -501,7 +504,8 @@ Test(zab_sync_learner, an_older_snapshot_invalidates_the_latest_checkpoint)
     fixture_finish(f);
 }
 
-/* It would lead in an epoch below its own history's. */
+/* Otherwise, the server could lead in an epoch below that of its own
+ * history. */
 Test(zab_sync_learner, a_snapshot_of_a_later_epoch_breaks_the_link)
 {
     begin_with_log();
@@ -511,7 +515,7 @@ Test(zab_sync_learner, a_snapshot_of_a_later_epoch_breaks_the_link)
     fixture_finish(f);
 }
 
-Test(zab_sync_learner, a_diverged_server_takes_an_older_one)
+Test(zab_sync_learner, diverged_server_accepts_an_older_snapshot)
 {
     fixture_init_follower(f, 5);
     run_to_following(f, 3);
@@ -530,7 +534,7 @@ Test(zab_sync_learner, a_diverged_server_takes_an_older_one)
     fixture_finish(f);
 }
 
-Test(zab_sync_learner, a_leader_without_a_checkpoint_sends_an_empty_one)
+Test(zab_sync_learner, empty_snapshot_resets_the_history)
 {
     fixture_init_follower(f, 5);
     run_to_following(f, 3);
@@ -550,7 +554,7 @@ Test(zab_sync_learner, a_leader_without_a_checkpoint_sends_an_empty_one)
     fixture_finish(f);
 }
 
-Test(zab_sync_learner, chunks_that_hold_no_records_mean_another_leader)
+Test(zab_sync_learner, malformed_snapshot_chunk_starts_an_election)
 {
     struct blob *payload;
     struct peer_msg msg = {.type = PEER_SNAP_CHUNK,

@@ -1,5 +1,5 @@
-/* Leader: how an observer comes to have our history. It is sent only what is
- * committed, and counts in no quorum. */
+/* Tests how a leader synchronizes an observer. An observer receives only
+ * committed transactions and never counts toward a quorum. */
 #include <criterion/criterion.h>
 
 #include "tests/unit/zab/fixture_leader.h"
@@ -11,7 +11,7 @@ static void init(struct fixture *f)
     fixture_add_epoch(f, 3, 5);
 }
 
-Test(zab_sync_observer, an_observer_is_sent_what_is_committed)
+Test(zab_sync_observer, observer_receives_only_committed_transactions)
 {
     struct fixture f;
 
@@ -33,8 +33,9 @@ Test(zab_sync_observer, an_observer_is_sent_what_is_committed)
     fixture_finish(&f);
 }
 
-/* It would serve without what moved a session that it still has. */
-Test(zab_sync_observer, an_observer_serves_with_the_whole_initial_history)
+/* Otherwise, the observer could serve without the transaction that moved a
+ * session that it still holds. */
+Test(zab_sync_observer, new_leader_waits_for_the_whole_initial_history)
 {
     struct fixture f;
     struct learner_history same;
@@ -54,7 +55,7 @@ Test(zab_sync_observer, an_observer_serves_with_the_whole_initial_history)
     }
     fixture_write_all(&f);
     peer_ack_epoch(&f, 2, &same);
-    peer_ack_epoch(&f, 4, &less); /* the rest may not be committed */
+    peer_ack_epoch(&f, 4, &less); /* The rest may not be committed. */
     fixture_write_all(&f);
     fixture_read_all(&f);
     cr_assert_not_null(fixture_sent(&f, PEER_NEW_LEADER, 2));
@@ -67,8 +68,8 @@ Test(zab_sync_observer, an_observer_serves_with_the_whole_initial_history)
     fixture_finish(&f);
 }
 
-/* Between NEW_LEADER and UP_TO_DATE more is committed. */
-Test(zab_sync_observer, an_observer_misses_nothing_while_it_takes_up)
+/* Another transaction is committed between NEW_LEADER and UP_TO_DATE. */
+Test(zab_sync_observer, commits_during_sync_are_sent_after_up_to_date)
 {
     struct fixture f;
     struct learner_history has;

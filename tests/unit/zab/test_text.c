@@ -14,7 +14,7 @@ static void expect_input(const struct zab_input *input, const char *expected)
     cr_assert_eq(len, strlen(expected));
 }
 
-Test(zab_text, inputs)
+Test(zab_text, inputs_are_formatted_as_text)
 {
     struct peer_msg message = {.type = PEER_ACK, .epoch = 2};
 
@@ -50,7 +50,7 @@ Test(zab_text, inputs)
     expect_input(&(struct zab_input){.type = ZAB_IN_DIVERGED}, "diverged");
 }
 
-Test(zab_text, results_of_the_disk)
+Test(zab_text, disk_results_are_formatted_as_text)
 {
     struct store_result read = {.type = STORE_READ_LOG, .seq = 9};
     struct store_result end = {.type = STORE_SNAP_END, .seq = 4};
@@ -67,8 +67,7 @@ Test(zab_text, results_of_the_disk)
                  "snap-end seq=4");
 }
 
-/* Each with its reason, which is for people. */
-Test(zab_text, effects_on_links)
+Test(zab_text, link_effects_are_formatted_as_text)
 {
     struct zab_effect effect = {.type = ZAB_SEND, .peers = 5};
     char text[96];
@@ -101,7 +100,7 @@ Test(zab_text, effects_show_no_payload)
     blob_unref(effect.deliver.payload);
 }
 
-Test(zab_text, stays_within_its_room)
+Test(zab_text, output_is_truncated_to_the_buffer_size)
 {
     struct zab_effect effect = {
         .type = ZAB_FATAL, .why = "because", .damage = true};

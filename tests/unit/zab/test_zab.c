@@ -76,8 +76,8 @@ Test(zab_zab, leads_only_when_its_epoch_is_durable)
     fixture_finish(&f);
 }
 
-/* Further ticks while the disk is slow ask for nothing twice. */
-Test(zab_zab, ticks_change_nothing_while_it_waits)
+/* Further ticks must not repeat a request while the disk is slow. */
+Test(zab_zab, ticks_cause_no_effects_while_loading_or_idle)
 {
     struct fixture f;
 
@@ -116,8 +116,8 @@ Test(zab_zab, a_crash_loses_only_what_was_not_stored)
     fixture_finish(&f);
 }
 
-/* A start that crashes anywhere never uses an epoch again that was promised,
- * and keeps the cluster id. */
+/* Wherever a start crashes, the server never reuses a promised epoch and keeps
+ * its cluster ID. */
 Test(zab_zab, the_epoch_rises_at_every_start)
 {
     struct fixture f;
@@ -144,12 +144,12 @@ Test(zab_zab, the_epoch_rises_at_every_start)
         f.config.entropy[0]++;
     }
     cr_assert_eq(before, 8);
-    /* The first promise made it; later starts keep it. */
+    /* The ID was created with the first promise, and later starts keep it. */
     cr_assert_eq(disk_model_durable(f.disk)->cluster_id[0], 0xac);
     fixture_finish(&f);
 }
 
-Test(zab_zab, the_window_stops_proposals_until_something_is_delivered)
+Test(zab_zab, full_window_blocks_proposals_until_one_is_delivered)
 {
     struct fixture f;
 
@@ -162,7 +162,7 @@ Test(zab_zab, the_window_stops_proposals_until_something_is_delivered)
     }
     cr_assert(zab_window_full(f.zab));
     cr_assert_not(zab_can_propose(f.zab));
-    fixture_barrier(&f, 1); /* takes no room */
+    fixture_barrier(&f, 1); /* A barrier needs no window capacity. */
     fixture_write(&f, 1);
     cr_assert(zab_can_propose(f.zab));
     (void)fixture_propose(&f, 1);
@@ -172,8 +172,7 @@ Test(zab_zab, the_window_stops_proposals_until_something_is_delivered)
     fixture_finish(&f);
 }
 
-/* One number acknowledges all before it; an old one again says nothing new. */
-Test(zab_zab, stored_is_cumulative)
+Test(zab_zab, one_stored_notification_covers_all_earlier_writes)
 {
     struct fixture f;
 
@@ -190,7 +189,7 @@ Test(zab_zab, stored_is_cumulative)
     fixture_finish(&f);
 }
 
-Test(zab_zab, the_epoch_changes_in_place_near_the_counters_end)
+Test(zab_zab, counter_exhaustion_starts_a_new_epoch_without_election)
 {
     struct fixture f;
 
@@ -229,7 +228,7 @@ Test(zab_zab, the_epoch_changes_in_place_near_the_counters_end)
     cr_assert_eq(fixture_propose(&f, 1), zxid_make(2, 1));
     fixture_settle(&f);
     fixture_crash(&f);
-    fixture_serve(&f); /* the log over both epochs has no gap */
+    fixture_serve(&f); /* The log has no gap between the two epochs. */
     cr_assert_eq(f.delivered, zxid_make(2, 1));
     cr_assert_eq(zab_epoch(f.zab), 3);
     fixture_finish(&f);
