@@ -1,4 +1,4 @@
-/* A tree under test, and short ways to change it. */
+/* A tree under test, with helper functions that modify it. */
 #include "fixture.h"
 
 #include <criterion/criterion.h>
@@ -328,7 +328,7 @@ void assert_same_tree(const struct world *left, const struct world *right)
 {
     const struct znode *root = tree_find(left->tree, text("/"));
     struct arena *arena = arena_create(4096);
-    size_t count = 1; /* the root counts twice */
+    size_t count = 1; /* tree_count() counts the root twice. */
 
     cr_assert_eq(tree_count(left->tree), tree_count(right->tree));
     for (const struct znode *a = root; a != NULL;

@@ -1,5 +1,6 @@
-/* A tree under test, and short ways to change it. Each apply_... is one txn
- * with the next zxid; its result stays in world->result until the next. */
+/* A tree under test, with helper functions that modify it. Each apply_*()
+ * function applies one transaction with the next zxid. Its result remains in
+ * world->result until the next transaction. */
 #ifndef CORRAL_TESTS_ZNODE_FIXTURE_H
 #define CORRAL_TESTS_ZNODE_FIXTURE_H
 
@@ -11,13 +12,13 @@ struct world {
     zxid_t zxid;
     int64_t time_ms;
     struct apply_result result;
-    size_t slices; /* calls that the last txn took */
+    size_t slices; /* The number of calls that the last transaction needed. */
 };
 
 void world_init(struct world *world, uint64_t hash_seed);
 void world_finish(struct world *world);
 
-struct slice text(const char *text); /* NULL: absent */
+struct slice text(const char *text); /* NULL yields an absent slice. */
 const struct znode *find(const struct world *world, const char *path);
 struct zk_stat stat_of(const struct world *world, const char *path);
 bool stat_equal(const struct zk_stat *a, const struct zk_stat *b);
@@ -38,17 +39,17 @@ void apply_set_acl(struct world *world, const char *path,
 void apply_close(struct world *world, uint64_t session_id);
 void apply_multi(struct world *world, const struct txn *ops, size_t count);
 
-/* What is on disk: records by path. */
+/* A simulated checkpoint, which stores records by path. */
 struct disk;
 struct disk *disk_create(void);
 void disk_destroy(struct disk *disk);
 size_t disk_count(const struct disk *disk);
-/* Moves the tree's changes there, max records at a time. */
+/* Moves the tree's changed records to the disk, `max` records at a time. */
 void disk_take(struct disk *disk, struct world *world, size_t max);
-/* A whole load, in key order, into a tree that may hold anything. */
+/* Loads all records in key order, replacing the tree's previous contents. */
 void disk_load(struct disk *disk, struct world *world);
 
-/* Every field of every node, in both directions. */
+/* Asserts that both trees have the same znodes with the same fields. */
 void assert_same_tree(const struct world *left, const struct world *right);
 
 #endif

@@ -1,4 +1,4 @@
-/* A leader under test: proposed transactions over a tree. */
+/* A leader under test, which prepares transactions against a tree. */
 #include "leader.h"
 
 #include <criterion/criterion.h>

@@ -1,5 +1,5 @@
-/* A leader under test: prep over a tree, and the txns that it proposed and
- * nobody has committed yet. */
+/* A leader under test. It consists of a tree, the request preparation state,
+ * and the transactions that have been proposed but not yet committed. */
 #ifndef CORRAL_TESTS_ZNODE_LEADER_H
 #define CORRAL_TESTS_ZNODE_LEADER_H
 
@@ -12,28 +12,29 @@ enum { FLIGHTS_MAX = 4096 };
 struct leader {
     struct world world;
     struct prep *prep;
-    struct arena *arena; /* of what was asked last */
+    struct arena *arena; /* Holds the data of the last request. */
     struct prep_context context;
     struct txn txn;
     size_t failed_index;
-    zxid_t proposed; /* the last one */
+    zxid_t proposed; /* The last proposed zxid. */
     struct buf flights[FLIGHTS_MAX];
     size_t flights_first, flights_count;
 };
 
-/* Session 7, no ids, limits out of the way. */
+/* Creates a leader for the unauthenticated session 7, with generous limits. */
 struct leader *leader_create(void);
 void leader_destroy(struct leader *leader);
 
 enum zk_code ask(struct leader *leader, const struct client_request *request);
 void ask_close(struct leader *leader, uint64_t session_id);
 enum zk_code ask_container(struct leader *leader, const char *path);
-/* Commits the oldest, at most count of them. */
+/* Commits at most `count` of the oldest proposals. */
 void deliver(struct leader *leader, size_t count);
 void deliver_all(struct leader *leader);
 void abandon(struct leader *leader);
 
-/* Requests; what they point to is static or the caller's. */
+/* These functions build requests, which point to static or caller-owned
+ * data. */
 struct client_request make_create(const char *path, int32_t flags);
 struct client_request make_create_ttl(const char *path, int32_t flags,
                                       int64_t ttl_ms);
@@ -45,7 +46,7 @@ struct client_request make_set_acl(const char *path, const struct zk_acl *acl,
 struct client_request make_check(const char *path, int32_t version);
 struct client_request make_multi(const struct client_request *ops,
                                  size_t count);
-/* make_create() and make_delete(), asked. */
+/* These functions submit a request from make_create() or make_delete(). */
 enum zk_code ask_create(struct leader *leader, const char *path, int32_t flags);
 enum zk_code ask_delete(struct leader *leader, const char *path);
 struct zk_acl make_acl(int32_t perms, const char *scheme, const char *id);

@@ -41,12 +41,12 @@ static enum zk_code fix_one(const char *scheme, const char *id)
     return fix_with(0, scheme, id);
 }
 
-Test(znode_acl, an_empty_list_is_open)
+Test(znode_acl, empty_acl_allows_everything)
 {
     cr_assert(acl_allows(NULL, 0, ZK_PERM_ADMIN, NULL, 0));
 }
 
-Test(znode_acl, world_needs_no_proof_but_the_bit)
+Test(znode_acl, world_anyone_grants_only_the_listed_permissions)
 {
     struct zk_acl read_all = make_acl(ZK_PERM_READ, "world", "anyone");
 
@@ -56,7 +56,7 @@ Test(znode_acl, world_needs_no_proof_but_the_bit)
     cr_assert_not(acl_allows(&read_all, 1, ZK_PERM_READ, NULL, 0));
 }
 
-Test(znode_acl, ids_of_the_same_scheme_are_compared_as_a_whole)
+Test(znode_acl, scheme_and_id_must_match_exactly)
 {
     struct zk_acl acl = make_acl(ZK_PERM_ALL, "digest", "u:hash");
 
@@ -65,14 +65,14 @@ Test(znode_acl, ids_of_the_same_scheme_are_compared_as_a_whole)
     cr_assert_not(allows(acl, ZK_PERM_WRITE, make_auth("ip", "u:hash")));
 }
 
-Test(znode_acl, super_may_everything)
+Test(znode_acl, superuser_bypasses_the_acl)
 {
     struct zk_acl acl = make_acl(0, "digest", "u:hash");
 
     cr_assert(allows(acl, ZK_PERM_ADMIN, make_auth("super", "")));
 }
 
-Test(znode_acl, any_entry_may_grant)
+Test(znode_acl, any_matching_entry_can_grant_a_permission)
 {
     struct zk_acl acl[] = {make_acl(ZK_PERM_READ, "world", "anyone"),
                            make_acl(ZK_PERM_WRITE, "digest", "u:h")};
@@ -99,7 +99,7 @@ Test(znode_acl, addresses_match_by_prefix)
     cr_assert(ip_allows("::ffff:10.0.0.0/104", "10.1.1.1"));
 }
 
-Test(znode_acl, unused_ids_of_the_author_take_no_memory)
+Test(znode_acl, unused_auth_ids_take_no_memory_in_the_normalized_acl)
 {
     struct zk_auth auth[100];
     const struct acl_author author = {auth, 100, 0};
@@ -140,7 +140,7 @@ Test(znode_acl, invalid_lists_are_refused)
     cr_assert_eq(fix_one("auth", ""), ZK_INVALID_ACL);
 }
 
-Test(znode_acl, digest_ids_have_two_parts_as_java_splits)
+Test(znode_acl, digest_id_needs_two_parts_by_java_split_rules)
 {
     cr_assert_eq(fix_one("digest", "u:h"), ZK_OK);
     cr_assert_eq(fix_one("digest", ":h"), ZK_OK);
@@ -154,8 +154,8 @@ Test(znode_acl, digest_ids_have_two_parts_as_java_splits)
     cr_assert_eq(fix_one("digest", "a::c"), ZK_INVALID_ACL);
 }
 
-/* What ZooKeeper's KerberosName takes. */
-Test(znode_acl, sasl_ids_are_principals)
+/* The valid IDs are those that ZooKeeper's KerberosName accepts. */
+Test(znode_acl, sasl_id_must_be_a_valid_kerberos_principal)
 {
     static const char *const good[] = {"bob", "bob@A", "svc/host@A", "a/b/c",
                                        "",    "@A",    "bob@",       "/h@A"};
@@ -170,8 +170,9 @@ Test(znode_acl, sasl_ids_are_principals)
     }
 }
 
-/* What Java's X500Principal takes, so that typing errors are found. */
-Test(znode_acl, x509_ids_are_subjects)
+/* The valid IDs are those that Java's X500Principal accepts. The check exists
+ * to catch typing errors. */
+Test(znode_acl, x509_id_must_be_a_valid_distinguished_name)
 {
     static const char *const good[] = {
         "CN=bob",
@@ -203,7 +204,7 @@ Test(znode_acl, x509_ids_are_subjects)
                  ZK_OK);
 }
 
-Test(znode_acl, the_sasl_user_super_may_what_others_of_sasl_may)
+Test(znode_acl, sasl_user_super_matches_every_sasl_entry)
 {
     struct zk_auth super = make_auth("sasl", "super");
 
@@ -217,7 +218,7 @@ Test(znode_acl, the_sasl_user_super_may_what_others_of_sasl_may)
                          make_auth("digest", "super")));
 }
 
-Test(znode_acl, ip_ids_are_addresses_with_bits)
+Test(znode_acl, ip_id_must_be_an_address_with_an_optional_prefix_length)
 {
     cr_assert_eq(fix_one("ip", "10.0.0.1"), ZK_OK);
     cr_assert_eq(fix_one("ip", "10.0.0.1/32"), ZK_OK);
@@ -234,7 +235,7 @@ Test(znode_acl, ip_ids_are_addresses_with_bits)
     cr_assert_eq(fix_one("ip", NULL), ZK_INVALID_ACL);
 }
 
-Test(znode_acl, auth_becomes_what_was_proved)
+Test(znode_acl, auth_scheme_expands_to_the_authenticated_ids)
 {
     struct arena *arena = arena_create(1024);
     struct zk_auth auth[] = {
@@ -267,7 +268,7 @@ Test(znode_acl, auth_becomes_what_was_proved)
     arena_destroy(arena);
 }
 
-Test(znode_acl, duplicates_go_and_the_first_stays)
+Test(znode_acl, duplicate_entries_are_removed_keeping_the_first)
 {
     struct arena *arena = arena_create(1024);
     struct zk_acl acl[] = {
@@ -285,7 +286,7 @@ Test(znode_acl, duplicates_go_and_the_first_stays)
     arena_destroy(arena);
 }
 
-Test(znode_acl, a_thousand_entries_are_the_limit)
+Test(znode_acl, acl_is_limited_to_1000_entries)
 {
     struct arena *arena = arena_create(1024);
     struct zk_acl *acl = MEM_ARRAY(struct zk_acl, 1001);
@@ -334,7 +335,7 @@ Test(znode_acl, masking_hides_hashes_and_nothing_else)
     arena_destroy(arena);
 }
 
-Test(znode_acl, the_index_agrees_with_the_list)
+Test(znode_acl, indexed_check_agrees_with_the_linear_check)
 {
     static const char *const ids[][2] = {
         {"world", "anyone"},   {"world", "other"},

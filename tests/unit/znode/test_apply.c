@@ -27,7 +27,7 @@ static void assert_event(size_t at, enum zk_event_type type, const char *path)
     cr_assert(slice_equal_text(world.result.events[at].path, path));
 }
 
-Test(znode_apply, create_sets_the_stat_and_touches_the_parent_as_zookeeper)
+Test(znode_apply, create_sets_the_stat_and_updates_the_parent)
 {
     struct zk_stat before;
     struct zk_stat stat;
@@ -120,7 +120,7 @@ Test(znode_apply, the_visible_cversion_is_the_low_half_of_a_64_bit_counter)
                  (int32_t)(uint32_t)(2 * UINT64_C(0x123456789a) - 1));
 }
 
-Test(znode_apply, set_data_changes_version_mzxid_mtime_and_nothing_above)
+Test(znode_apply, set_data_updates_version_mzxid_mtime_but_not_the_parent)
 {
     struct zk_stat parent;
     struct zk_stat before;
@@ -148,7 +148,7 @@ Test(znode_apply, set_data_changes_version_mzxid_mtime_and_nothing_above)
     assert_event(0, ZK_EVENT_DATA_CHANGED, "/a/b");
 }
 
-Test(znode_apply, set_acl_changes_the_aversion_alone_and_tells_nobody)
+Test(znode_apply, set_acl_changes_only_aversion_and_fires_no_event)
 {
     struct zk_acl acl[2] = {
         {ZK_PERM_READ, {text("digest"), text("u:x")}},
@@ -178,7 +178,7 @@ Test(znode_apply, set_acl_changes_the_aversion_alone_and_tells_nobody)
     cr_assert_eq(count, 0);
 }
 
-Test(znode_apply, a_deletions_event_has_the_acl_of_before)
+Test(znode_apply, delete_event_carries_the_acl_of_the_deleted_znode)
 {
     struct zk_acl acl = {ZK_PERM_READ, {text("digest"), text("u:x")}};
     const struct zk_acl *list;
@@ -194,7 +194,7 @@ Test(znode_apply, a_deletions_event_has_the_acl_of_before)
     cr_assert(slice_equal_text(list->id.id, "anyone"), "of the parent");
 }
 
-Test(znode_apply, only_sessions_show_as_owners)
+Test(znode_apply, ephemeral_owner_is_zero_for_container_and_ttl_znodes)
 {
     apply_create(&world, "/c", "", ZK_OWNER_CONTAINER);
     apply_create(&world, "/t", "", zk_owner_from_ttl(1000));
@@ -206,7 +206,7 @@ Test(znode_apply, only_sessions_show_as_owners)
     cr_assert_eq(znode_owner(find(&world, "/t")), zk_owner_from_ttl(1000));
 }
 
-Test(znode_apply, a_multi_is_one_zxid_and_tells_all_in_order)
+Test(znode_apply, multi_uses_one_zxid_and_fires_events_in_order)
 {
     struct txn ops[5];
     zxid_t before;
@@ -274,7 +274,7 @@ Test(znode_apply, closing_a_session_deletes_its_ephemerals_oldest_first)
     cr_assert_eq(world.result.events_count, 0);
 }
 
-Test(znode_apply, big_work_goes_in_slices_and_gives_the_same)
+Test(znode_apply, large_multi_and_session_close_are_applied_in_steps)
 {
     enum { COUNT = 20000 };
     struct txn *ops = MEM_ARRAY(struct txn, COUNT);
@@ -307,7 +307,7 @@ Test(znode_apply, big_work_goes_in_slices_and_gives_the_same)
     mem_free(ops);
 }
 
-Test(znode_apply, acl_ids_are_shared_and_used_again)
+Test(znode_apply, acl_ids_are_shared_and_reused)
 {
     uint32_t ids_max = 0;
 

@@ -20,7 +20,7 @@ static void teardown(void)
 
 TestSuite(znode_container, .init = setup, .fini = teardown);
 
-/* "path path ..." of what may go */
+/* Returns the space-separated paths of the znodes that are due for deletion. */
 static const char *due(int64_t wall_ms, int64_t never_used_ms, size_t max)
 {
     static char list[256];
@@ -38,7 +38,7 @@ static const char *due(int64_t wall_ms, int64_t never_used_ms, size_t max)
     return list;
 }
 
-Test(znode_container, a_container_may_go_when_its_last_child_went)
+Test(znode_container, container_expires_when_its_last_child_is_deleted)
 {
     apply_create(&world, "/c", "", ZK_OWNER_CONTAINER);
     cr_assert_str_eq(due(INT64_MAX, 0, 9), "", "never used");
@@ -58,7 +58,7 @@ Test(znode_container, a_container_may_go_when_its_last_child_went)
     cr_assert_str_eq(due(0, 0, 9), "");
 }
 
-Test(znode_container, one_never_used_may_go_when_it_is_old_enough)
+Test(znode_container, never_used_container_expires_after_the_timeout)
 {
     world.time_ms = 1000;
     apply_create(&world, "/c", "", ZK_OWNER_CONTAINER);
@@ -72,7 +72,7 @@ Test(znode_container, one_never_used_may_go_when_it_is_old_enough)
     cr_assert_str_eq(due(2101, 100, 9), "/c");
 }
 
-Test(znode_container, a_ttl_node_may_go_when_untouched_and_childless)
+Test(znode_container, ttl_znode_expires_if_unmodified_and_childless)
 {
     world.time_ms = 1000;
     apply_create(&world, "/t", "", zk_owner_from_ttl(50));
@@ -93,7 +93,7 @@ Test(znode_container, a_ttl_node_may_go_when_untouched_and_childless)
     cr_assert_str_eq(due(INT64_MAX, 0, 9), "/t /max");
 }
 
-Test(znode_container, the_longest_due_come_first_and_the_rest_waits)
+Test(znode_container, expired_znodes_are_listed_in_order_up_to_a_limit)
 {
     apply_create(&world, "/c", "", ZK_OWNER_CONTAINER);
     apply_create(&world, "/c/x", "", 0);
@@ -109,7 +109,7 @@ Test(znode_container, the_longest_due_come_first_and_the_rest_waits)
     cr_assert_str_eq(due(1000, 0, 99), "/c");
 }
 
-Test(znode_container, a_load_finds_them_again)
+Test(znode_container, expiry_candidates_are_rebuilt_after_a_load)
 {
     struct disk *disk = disk_create();
 
@@ -129,8 +129,8 @@ Test(znode_container, a_load_finds_them_again)
     disk_destroy(disk);
 }
 
-/* Deadlines against a plain array, in random order of changes. */
-Test(znode_container, many_stay_in_order_through_random_changes)
+/* Compares the deadlines with those in a plain array. */
+Test(znode_container, expiry_order_stays_correct_under_random_changes)
 {
     enum { COUNT = 200 };
     int64_t deadline[COUNT] = {0};

@@ -1,4 +1,4 @@
-/* Walks over trees that change between the steps. */
+/* Tests traversals of a tree that changes between the steps. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
@@ -57,7 +57,7 @@ Test(znode_cursor, visits_a_subtree_in_preorder)
     tree_cursor_close(&cursor);
 }
 
-Test(znode_cursor, leaves_out_what_is_not_wanted)
+Test(znode_cursor, skipped_subtree_is_not_visited)
 {
     struct tree_cursor cursor;
     struct buf paths = {0};
@@ -77,7 +77,7 @@ Test(znode_cursor, leaves_out_what_is_not_wanted)
     tree_cursor_close(&cursor);
 }
 
-Test(znode_cursor, deletions_move_it_on)
+Test(znode_cursor, advances_when_its_next_znode_is_deleted)
 {
     struct tree_cursor cursor;
     struct buf paths = {0};
@@ -88,9 +88,9 @@ Test(znode_cursor, deletions_move_it_on)
     apply_create(&world, "/b", "", 0);
     tree_cursor_open(world.tree, &cursor, find(&world, "/a"));
     walk(&cursor, 2, &paths);
-    apply_delete(&world, "/a/x/1"); /* the next one */
+    apply_delete(&world, "/a/x/1"); /* This is the cursor's next znode. */
     apply_delete(&world, "/a/x");
-    cr_assert_null(cursor.next); /* not /b */
+    cr_assert_null(cursor.next); /* The cursor does not move on to /b. */
     apply_delete(&world, "/a");
     walk(&cursor, 100, &paths);
     cr_assert_not(cursor.lost);
@@ -98,7 +98,7 @@ Test(znode_cursor, deletions_move_it_on)
     tree_cursor_close(&cursor);
 }
 
-Test(znode_cursor, is_lost_with_its_tree)
+Test(znode_cursor, unfinished_cursor_is_invalidated_by_a_tree_reload)
 {
     struct tree_cursor cursor, complete;
     struct buf paths = {0};
@@ -120,7 +120,7 @@ Test(znode_cursor, is_lost_with_its_tree)
 
 enum { NODES = 200, OPS = 600 };
 
-/* A node by its number: below the node with a third of it. */
+/* Builds the path of a numbered znode. The parent of znode n is znode n / 3. */
 static void path_of(unsigned number, char path[64])
 {
     char parent[64] = "";
@@ -133,7 +133,7 @@ static void path_of(unsigned number, char path[64])
 
 struct model {
     bool exists[NODES];
-    bool stays[NODES]; /* since the walk has begun */
+    bool stays[NODES]; /* The znode has existed since the traversal began. */
     int children[NODES];
     int seen[NODES];
 };
@@ -195,7 +195,7 @@ static void check_walk(uint64_t seed)
     tree_cursor_close(&cursor);
 }
 
-Test(znode_cursor, sees_each_node_that_stays_exactly_once)
+Test(znode_cursor, visits_each_surviving_znode_exactly_once)
 {
     for (uint64_t seed = 1; seed <= 100; seed += test_step()) {
         check_walk(seed);

@@ -1,4 +1,4 @@
-/* Digests are on disk: what they are may never change. */
+/* Digests are stored on disk, so the hash function must never change. */
 #include <criterion/criterion.h>
 
 #include "base/hash.h"
@@ -6,7 +6,7 @@
 
 #define LENGTHS 65
 
-Test(znode_digest, is_the_same_for_all_time)
+Test(znode_digest, hash_function_matches_its_golden_value)
 {
     uint8_t bytes[LENGTHS];
     uint64_t digest = 0;

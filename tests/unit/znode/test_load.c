@@ -32,7 +32,7 @@ static int load(const char *path, uint64_t owner, uint64_t sequence)
     return tree_load(world.tree, &record);
 }
 
-Test(znode_load, refuses_what_makes_no_tree)
+Test(znode_load, records_that_form_no_valid_tree_are_rejected)
 {
     tree_load_begin(world.tree);
     cr_assert_eq(load("/", 0, 3), 0);
@@ -58,7 +58,7 @@ Test(znode_load, refuses_what_makes_no_tree)
     cr_assert_eq(tree_dirty_count(world.tree), 2, "quota and config");
 }
 
-Test(znode_load, forgets_the_old_tree_and_frees_it_in_slices)
+Test(znode_load, replaces_the_old_tree_and_frees_it_incrementally)
 {
     struct world fresh;
     char path[32];
@@ -83,7 +83,7 @@ Test(znode_load, forgets_the_old_tree_and_frees_it_in_slices)
     world_finish(&fresh);
 }
 
-Test(znode_load, ephemerals_are_oldest_first_again)
+Test(znode_load, ephemerals_are_in_creation_order_after_a_load)
 {
     struct disk *disk = disk_create();
     const struct znode *node = NULL;
@@ -102,7 +102,7 @@ Test(znode_load, ephemerals_are_oldest_first_again)
     disk_destroy(disk);
 }
 
-Test(znode_load, what_never_reached_the_disk_leaves_no_delete)
+Test(znode_load, deleting_an_uncheckpointed_znode_writes_no_tombstone)
 {
     struct disk *disk = disk_create();
     struct buf list = {0};
@@ -126,8 +126,8 @@ Test(znode_load, what_never_reached_the_disk_leaves_no_delete)
     disk_destroy(disk);
 }
 
-/* Their paths are written level by level. */
-Test(znode_load, deep_nodes_are_taken_a_few_at_a_time)
+/* The path of a deep znode is written one level at a time, which is costly. */
+Test(znode_load, deep_znodes_are_checkpointed_in_bounded_batches)
 {
     char path[2 * 1000 + 1];
     struct buf list = {0};
@@ -146,7 +146,7 @@ Test(znode_load, deep_nodes_are_taken_a_few_at_a_time)
     buf_deinit(&list);
 }
 
-Test(znode_load, the_digest_sees_every_field_and_no_order)
+Test(znode_load, digest_depends_on_content_but_not_on_creation_order)
 {
     struct world other;
     struct zk_acl acl = {ZK_PERM_ALL, {text("world"), text("anyone")}};
@@ -157,7 +157,7 @@ Test(znode_load, the_digest_sees_every_field_and_no_order)
     apply_create(&world, "/a", "1", 0);
     cr_assert_neq(tree_digest(world.tree), tree_digest(other.tree));
     apply_create(&world, "/b", "2", 0);
-    /* The same two nodes the other way round. */
+    /* Create the same two znodes in the opposite order. */
     other.zxid = world.zxid - 1;
     apply_create(&other, "/b", "2", 0);
     other.zxid = world.zxid - 2;

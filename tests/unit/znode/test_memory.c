@@ -41,7 +41,7 @@ static size_t resident_kb(void)
     return kb;
 }
 
-Test(znode_memory, a_node_with_100_bytes_takes_at_most_300)
+Test(znode_memory, znode_with_100_bytes_of_data_uses_at_most_300_bytes)
 {
     enum { COUNT = 200000 };
     struct world world;
@@ -76,15 +76,15 @@ Test(znode_memory, a_node_with_100_bytes_takes_at_most_300)
     world_finish(&world);
 }
 
-/* Although nodes behind them are still there, and writes go on. */
-Test(znode_memory, that_of_deleted_nodes_goes_back_to_the_system)
+/* The memory is released although newer znodes remain and writes continue. */
+Test(znode_memory, memory_of_deleted_znodes_is_returned_to_the_system)
 {
     enum { PARENTS = 10, COUNT = 10000 };
     struct world world;
     char data[101], path[32];
     size_t empty_kb, full_kb;
 
-    (void)mallopt(M_MMAP_THRESHOLD, 1024 * 1024); /* as server/main.c */
+    (void)mallopt(M_MMAP_THRESHOLD, 1024 * 1024); /* See server/main.c. */
     memset(data, 'x', 100);
     data[100] = '\0';
     world_init(&world, 1);

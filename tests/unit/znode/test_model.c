@@ -1,5 +1,5 @@
-/* Random operations against a model that is too simple to be wrong, with
- * checkpoints now and then and loads of what they wrote. */
+/* Compares random operations with a very simple model. Occasionally takes a
+ * checkpoint and loads it. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
@@ -16,7 +16,7 @@ struct model_node {
     char data[DATA_MAX_LEN + 1];
     bool null;
     uint64_t owner, sequence;
-    struct zk_stat stat; /* but for cversion, num_children */
+    struct zk_stat stat; /* Excludes cversion and num_children. */
     int acl;
 };
 
@@ -252,7 +252,7 @@ static void run_seed(uint64_t seed)
     mem_free(run.model);
 }
 
-Test(znode_model, random_operations_and_reloads_give_the_models_tree)
+Test(znode_model, tree_matches_the_model_under_random_ops_and_reloads)
 {
     for (uint64_t seed = 1; seed <= 8; seed += test_step()) {
         run_seed(seed);

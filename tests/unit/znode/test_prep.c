@@ -1,4 +1,5 @@
-/* Which code wins, and what the txn says. */
+/* Tests which error code takes precedence, and the contents of the prepared
+ * transactions. */
 #include <criterion/criterion.h>
 
 #include "leader.h"
@@ -32,7 +33,8 @@ static enum zk_code ask_flags(enum zk_op op, int32_t flags, int64_t ttl_ms)
     return ask(leader, &request);
 }
 
-/* Everything may be done below "/open"; "/shut" is for u:1 only. */
+/* Creates "/open", which is open to everyone, and "/shut", which only u:1 can
+ * access. */
 static void make_nodes(void)
 {
     struct zk_acl shut = make_acl(ZK_PERM_ALL, "digest", "u:1");
@@ -44,7 +46,7 @@ static void make_nodes(void)
     deliver_all(leader);
 }
 
-Test(znode_prep, a_txn_says_who_asked_and_what)
+Test(znode_prep, txn_records_the_origin_and_type_of_the_request)
 {
     struct client_request request = make_create("/a", 0);
 
@@ -63,7 +65,7 @@ Test(znode_prep, a_txn_says_who_asked_and_what)
     cr_assert_eq(leader->failed_index, SIZE_MAX);
 }
 
-Test(znode_prep, flags_and_opcodes_of_create)
+Test(znode_prep, create_flags_and_opcode_determine_the_znode_type)
 {
     struct {
         enum zk_op op;
@@ -108,8 +110,8 @@ Test(znode_prep, flags_and_opcodes_of_create)
     }
 }
 
-/* As ZooKeeper 3.9. */
-Test(znode_prep, flags_and_opcodes_of_create_inside_a_multi)
+/* The expected results match ZooKeeper 3.9. */
+Test(znode_prep, create_flags_in_a_multi_are_handled_as_in_zookeeper)
 {
     static const struct {
         enum zk_op op;
@@ -157,7 +159,7 @@ Test(znode_prep, flags_and_opcodes_of_create_inside_a_multi)
     }
 }
 
-Test(znode_prep, a_sequential_container_has_a_number)
+Test(znode_prep, sequential_container_gets_a_sequence_number)
 {
     struct client_request request =
         make_create("/c-", ZK_PERSISTENT_SEQUENTIAL);
@@ -169,7 +171,7 @@ Test(znode_prep, a_sequential_container_has_a_number)
     cr_assert_eq(leader->txn.create.ephemeral_owner, ZK_OWNER_CONTAINER);
 }
 
-Test(znode_prep, without_ttl_nodes_they_are_unimplemented)
+Test(znode_prep, ttl_create_is_unimplemented_if_ttl_nodes_are_disabled)
 {
     leader->context.ttl_nodes = false;
     cr_assert_eq(ask_flags(ZK_OP_CREATE_TTL, 5, 10), ZK_UNIMPLEMENTED);
@@ -179,14 +181,15 @@ Test(znode_prep, without_ttl_nodes_they_are_unimplemented)
     cr_assert_eq(ask_flags(ZK_OP_CREATE, 4, 0), ZK_OK);
 }
 
-Test(znode_prep, create_checks_in_zookeepers_order)
+Test(znode_prep, create_errors_have_the_same_precedence_as_in_zookeeper)
 {
     struct zk_acl invalid = make_acl(31, "sasl", "x");
     struct client_request request;
 
     make_nodes();
     cr_assert_eq(ask_create(leader, "/open/e", ZK_EPHEMERAL), ZK_OK);
-    /* Path without a slash before its ACL, the ACL before the parent. */
+    /* A missing slash is reported first, then a bad ACL, then a missing
+     * parent. */
     request = make_create("noslash", 0);
     request.create.acl = &invalid;
     cr_assert_eq(ask(leader, &request), ZK_BAD_ARGUMENTS);
@@ -195,25 +198,25 @@ Test(znode_prep, create_checks_in_zookeepers_order)
     cr_assert_eq(ask(leader, &request), ZK_INVALID_ACL);
     request.create.acl_count = 0;
     cr_assert_eq(ask(leader, &request), ZK_INVALID_ACL);
-    /* The parent, then its ACL, before the whole path is looked at. */
+    /* The parent and its ACL are checked before the full path is validated. */
     cr_assert_eq(ask_create(leader, "/none/x//", 0), ZK_NO_NODE);
     cr_assert_eq(ask_create(leader, "/shut/\x01", 0), ZK_NO_AUTH);
     cr_assert_eq(ask_create(leader, "/open/\x01", 0), ZK_BAD_ARGUMENTS);
     cr_assert_eq(ask_create(leader, "/open/", 0), ZK_BAD_ARGUMENTS);
     cr_assert_eq(ask_create(leader, "/", 0), ZK_NODE_EXISTS);
-    /* That it is there, before what the parent is. */
+    /* Existence is checked before the type of the parent. */
     cr_assert_eq(ask_create(leader, "/open", 0), ZK_NODE_EXISTS);
     cr_assert_eq(ask_create(leader, "/open/e/x", 0),
                  ZK_NO_CHILDREN_FOR_EPHEMERALS);
-    /* A closing session's ephemeral before anything but its flags. */
+    /* A closing session's ephemeral is rejected right after the flag check. */
     leader->context.session_closing = true;
     cr_assert_eq(ask_create(leader, "noslash", ZK_EPHEMERAL),
                  ZK_SESSION_EXPIRED);
     cr_assert_eq(ask_create(leader, "/open/p", 0), ZK_OK);
 }
 
-/* As the Java server stumbles. */
-Test(znode_prep, absent_paths_are_refused)
+/* The error codes match the way in which the Java server fails. */
+Test(znode_prep, null_paths_are_rejected)
 {
     cr_assert_eq(ask_create(leader, NULL, 0), ZK_MARSHALLING_ERROR);
     cr_assert_eq(ask_one(make_delete(NULL, -1)), ZK_MARSHALLING_ERROR);
@@ -260,7 +263,7 @@ Test(znode_prep, sequence_numbers_go_past_31_bits)
     cr_assert(slice_equal(leader->txn.create.path, text("/s/n2147483648")));
 }
 
-Test(znode_prep, delete_checks_in_zookeepers_order)
+Test(znode_prep, delete_errors_have_the_same_precedence_as_in_zookeeper)
 {
     make_nodes();
     cr_assert_eq(ask_delete(leader, "noslash"), ZK_BAD_ARGUMENTS);
@@ -285,7 +288,7 @@ Test(znode_prep, delete_checks_in_zookeepers_order)
     cr_assert_eq(ask_delete(leader, "/shut"), ZK_OK);
 }
 
-Test(znode_prep, set_data_checks_in_zookeepers_order)
+Test(znode_prep, set_data_errors_have_the_same_precedence_as_in_zookeeper)
 {
     make_nodes();
     cr_assert_eq(ask_one(make_set("/open/", "d", -1)), ZK_BAD_ARGUMENTS);
@@ -300,7 +303,7 @@ Test(znode_prep, set_data_checks_in_zookeepers_order)
     cr_assert_eq(leader->txn.set_data.version, 3);
 }
 
-Test(znode_prep, set_acl_changes_who_may_at_once)
+Test(znode_prep, pending_set_acl_applies_to_later_requests)
 {
     struct zk_acl mine = make_acl(ZK_PERM_ALL, "digest", "u:1");
     struct zk_acl invalid = make_acl(31, "sasl", "x");
@@ -348,7 +351,7 @@ Test(znode_prep, versions_skip_minus_one)
     cr_assert_eq(leader->txn.set_data.version, INT32_MIN);
 }
 
-Test(znode_prep, the_configuration_is_for_super_only)
+Test(znode_prep, only_the_superuser_can_write_zookeeper_config)
 {
     struct zk_auth super = make_auth("super", "");
 
@@ -375,7 +378,7 @@ Test(znode_prep, no_read_or_unknown_op_becomes_a_txn)
                  ZK_RECONFIG_DISABLED);
 }
 
-Test(znode_prep, a_txn_over_the_limit_changes_nothing)
+Test(znode_prep, oversized_txn_is_rejected_without_pending_changes)
 {
     struct client_request parts[2];
     char *data = mem_alloc(2001);
@@ -397,7 +400,7 @@ Test(znode_prep, a_txn_over_the_limit_changes_nothing)
     mem_free(data);
 }
 
-Test(znode_prep, the_limit_is_the_encoded_size_to_the_byte)
+Test(znode_prep, size_limit_applies_to_the_exact_encoded_size)
 {
     struct client_request request = make_create("/a", 0);
     size_t size;
@@ -427,7 +430,7 @@ Test(znode_prep, ephemerals_of_a_session_are_limited)
     cr_assert_eq(ask_create(leader, "/e", ZK_EPHEMERAL), ZK_QUOTA_EXCEEDED);
 }
 
-/* In flight, too, and in a multi. */
+/* Uncommitted creates and the creates in a multi count toward the limit. */
 Test(znode_prep, children_of_a_parent_are_limited)
 {
     const struct client_request ops[] = {make_create("/p/d", 0),
@@ -463,7 +466,7 @@ Test(znode_prep, children_of_a_closing_session_do_not_count_toward_the_limit)
     cr_assert_eq(ask_create(leader, "/p/b", 0), ZK_QUOTA_EXCEEDED);
 }
 
-Test(znode_prep, the_length_of_a_list_is_limited)
+Test(znode_prep, total_bytes_of_a_child_list_are_limited)
 {
     cr_assert_eq(ask_create(leader, "/p", 0), ZK_OK);
     leader->context.children_bytes_max = 20;
@@ -478,7 +481,7 @@ Test(znode_prep, the_length_of_a_list_is_limited)
     cr_assert_eq(ask_create(leader, "/p/x", 0), ZK_QUOTA_EXCEEDED);
 }
 
-Test(znode_prep, the_length_of_a_list_includes_the_changes_in_flight)
+Test(znode_prep, child_list_byte_limit_includes_pending_changes)
 {
     cr_assert_eq(ask_create(leader, "/p", 0), ZK_OK);
     leader->context.children_bytes_max = 20;
@@ -492,7 +495,7 @@ Test(znode_prep, the_length_of_a_list_includes_the_changes_in_flight)
     cr_assert_eq(ask_create(leader, "/p/x", 0), ZK_OK);
 }
 
-Test(znode_prep, session_txns_carry_what_they_need)
+Test(znode_prep, session_txns_contain_the_id_timeout_and_password)
 {
     static const uint8_t password[16] = "0123456789abcde";
 

@@ -115,7 +115,7 @@ Test(znode_prep_keeper, invalid_and_system_paths_are_rejected)
     cr_expect_eq(ask_op(ZK_OP_TRY_REMOVE, "/", -1), ZK_BAD_ARGUMENTS);
 }
 
-Test(znode_prep_keeper, check_not_exists_accepts_another_version)
+Test(znode_prep_keeper, check_not_exists_passes_if_the_version_differs)
 {
     create("/a");
     cr_expect_eq(ask_op(ZK_OP_CHECK_NOT_EXISTS, "/b/c", -1), ZK_OK);

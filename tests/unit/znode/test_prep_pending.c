@@ -1,4 +1,4 @@
-/* What later requests see of what is in flight. */
+/* Tests how later requests see the changes of uncommitted proposals. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
@@ -29,7 +29,7 @@ static enum zk_code create_as(uint64_t session_id, const char *path)
     return ask_create(leader, path, ZK_EPHEMERAL);
 }
 
-Test(znode_prep_pending, requests_see_those_before_them)
+Test(znode_prep_pending, requests_see_earlier_uncommitted_changes)
 {
     cr_assert_eq(ask_create(leader, "/a", 0), ZK_OK);
     cr_assert_eq(ask_create(leader, "/a", 0), ZK_NODE_EXISTS);
@@ -43,7 +43,7 @@ Test(znode_prep_pending, requests_see_those_before_them)
     cr_assert_null(find(&leader->world, "/a"));
 }
 
-Test(znode_prep_pending, a_node_made_anew_begins_anew)
+Test(znode_prep_pending, recreated_znode_resets_its_version_and_sequence)
 {
     cr_assert_eq(ask_create(leader, "/a", 0), ZK_OK);
     cr_assert_eq(ask_one(make_set("/a", "", 0)), ZK_OK);
@@ -57,7 +57,7 @@ Test(znode_prep_pending, a_node_made_anew_begins_anew)
     deliver_all(leader);
 }
 
-Test(znode_prep_pending, a_refused_request_leaves_nothing)
+Test(znode_prep_pending, rejected_request_leaves_no_pending_change)
 {
     cr_assert_eq(ask_create(leader, "/a/b", 0), ZK_NO_NODE);
     cr_assert_eq(ask_delete(leader, "/a"), ZK_NO_NODE);
@@ -65,10 +65,10 @@ Test(znode_prep_pending, a_refused_request_leaves_nothing)
     cr_assert_eq(prep_pending_count(leader->prep), 0);
 }
 
-Test(znode_prep_pending, entries_go_as_they_are_committed)
+Test(znode_prep_pending, pending_changes_are_removed_when_committed)
 {
     cr_assert_eq(ask_create(leader, "/a", 0), ZK_OK);
-    cr_assert_eq(prep_pending_count(leader->prep), 2); /* "/" too */
+    cr_assert_eq(prep_pending_count(leader->prep), 2); /* This includes "/". */
     cr_assert_eq(ask_create(leader, "/b", 0), ZK_OK);
     cr_assert_eq(prep_pending_count(leader->prep), 3);
     deliver(leader, 1);
@@ -77,7 +77,7 @@ Test(znode_prep_pending, entries_go_as_they_are_committed)
     cr_assert_eq(prep_pending_count(leader->prep), 0);
 }
 
-Test(znode_prep_pending, lost_leadership_forgets_all)
+Test(znode_prep_pending, losing_leadership_discards_all_pending_changes)
 {
     cr_assert_eq(ask_create(leader, "/a", 0), ZK_OK);
     deliver_all(leader);
@@ -119,7 +119,7 @@ static enum zk_code check_stat(zxid_t czxid, int32_t version, int32_t aversion)
     return ask_one(make_multi(&part, 1));
 }
 
-Test(znode_prep_pending, check_stat_sees_a_node_that_is_created_again)
+Test(znode_prep_pending, check_stat_detects_a_recreated_znode)
 {
     zxid_t first, second;
 
@@ -162,7 +162,7 @@ Test(znode_prep_pending, check_stat_sees_data_and_acls_in_flight)
     cr_assert_eq(check_stat(0, 0, 0), ZK_NO_AUTH);
 }
 
-Test(znode_prep_pending, a_failed_multi_puts_back_what_was_in_flight)
+Test(znode_prep_pending, failed_multi_restores_the_earlier_pending_state)
 {
     struct zk_acl mine = make_acl(ZK_PERM_ALL, "digest", "u:1");
     struct client_request parts[] = {
@@ -186,13 +186,13 @@ Test(znode_prep_pending, a_failed_multi_puts_back_what_was_in_flight)
     deliver_all(leader);
 }
 
-Test(znode_prep_pending, an_empty_multi_is_fine)
+Test(znode_prep_pending, empty_multi_succeeds)
 {
     cr_assert_eq(ask_one(make_multi(NULL, 0)), ZK_OK);
     deliver_all(leader);
 }
 
-Test(znode_prep_pending, nothing_else_hides_in_a_multi)
+Test(znode_prep_pending, unsupported_operations_in_a_multi_are_rejected)
 {
     static const enum zk_op ops[] = {ZK_OP_CLOSE_SESSION, ZK_OP_MULTI,
                                      ZK_OP_GET_DATA, ZK_OP_CREATE_SESSION};
@@ -205,7 +205,7 @@ Test(znode_prep_pending, nothing_else_hides_in_a_multi)
     }
 }
 
-Test(znode_prep_pending, a_close_takes_committed_and_pending_ephemerals)
+Test(znode_prep_pending, close_deletes_committed_and_pending_ephemerals)
 {
     cr_assert_eq(ask_create(leader, "/a", 0), ZK_OK);
     cr_assert_eq(create_as(7, "/a/old"), ZK_OK);
@@ -220,7 +220,7 @@ Test(znode_prep_pending, a_close_takes_committed_and_pending_ephemerals)
     cr_assert_null(find(&leader->world, "/a"));
 }
 
-Test(znode_prep_pending, other_children_keep_the_parent)
+Test(znode_prep_pending, parent_is_not_empty_until_all_owners_have_closed)
 {
     cr_assert_eq(ask_create(leader, "/a", 0), ZK_OK);
     cr_assert_eq(create_as(7, "/a/seven"), ZK_OK);
@@ -233,7 +233,7 @@ Test(znode_prep_pending, other_children_keep_the_parent)
     deliver_all(leader);
 }
 
-Test(znode_prep_pending, a_path_may_be_taken_as_soon_as_its_owner_closes)
+Test(znode_prep_pending, ephemeral_path_is_free_once_a_close_is_proposed)
 {
     cr_assert_eq(ask_create(leader, "/a", 0), ZK_OK);
     cr_assert_eq(create_as(7, "/a/lock"), ZK_OK);
@@ -242,14 +242,14 @@ Test(znode_prep_pending, a_path_may_be_taken_as_soon_as_its_owner_closes)
     ask_close(leader, 7);
     cr_assert_eq(create_as(8, "/a/lock"), ZK_OK);
     cr_assert_eq(ask_delete(leader, "/a"), ZK_NOT_EMPTY);
-    deliver(leader, 1); /* the close */
+    deliver(leader, 1); /* Commit the close. */
     cr_assert_null(find(&leader->world, "/a/lock"));
     cr_assert_eq(ask_delete(leader, "/a"), ZK_NOT_EMPTY);
     deliver_all(leader);
     cr_assert_eq(znode_owner(find(&leader->world, "/a/lock")), 8);
 }
 
-Test(znode_prep_pending, a_closing_session_makes_no_ephemerals)
+Test(znode_prep_pending, closing_session_cannot_create_ephemerals)
 {
     ask_close(leader, 7);
     cr_assert_eq(create_as(7, "/e"), ZK_SESSION_EXPIRED);
@@ -260,7 +260,7 @@ Test(znode_prep_pending, a_closing_session_makes_no_ephemerals)
     cr_assert_eq(create_as(0, "/e"), ZK_SESSION_EXPIRED);
 }
 
-Test(znode_prep_pending, a_close_costs_no_entry_for_what_the_tree_has)
+Test(znode_prep_pending, close_adds_no_entries_for_committed_ephemerals)
 {
     cr_assert_eq(ask_create(leader, "/a", 0), ZK_OK);
     for (int i = 0; i < 3000; i++) {
@@ -274,7 +274,7 @@ Test(znode_prep_pending, a_close_costs_no_entry_for_what_the_tree_has)
     deliver_all(leader);
 }
 
-Test(znode_prep_pending, containers_go_when_they_are_empty_again)
+Test(znode_prep_pending, container_is_deleted_only_if_used_and_empty)
 {
     cr_assert_eq(ask_container(leader, "/c"), ZK_NO_NODE);
     cr_assert_eq(ask_create(leader, "/c", ZK_CONTAINER), ZK_OK);
@@ -293,7 +293,7 @@ Test(znode_prep_pending, containers_go_when_they_are_empty_again)
     deliver_all(leader);
 }
 
-Test(znode_prep_pending, unused_containers_go_by_age_when_told)
+Test(znode_prep_pending, unused_container_is_deleted_after_the_timeout)
 {
     leader->context.container_never_used_ms = 100;
     cr_assert_eq(ask_create(leader, "/c", ZK_CONTAINER), ZK_OK);
@@ -310,7 +310,7 @@ Test(znode_prep_pending, unused_containers_go_by_age_when_told)
     cr_assert_eq(ask_container(leader, "/c"), ZK_BAD_VERSION);
 }
 
-Test(znode_prep_pending, ttl_nodes_touched_since_stay)
+Test(znode_prep_pending, modifying_a_ttl_znode_postpones_its_deletion)
 {
     cr_assert_eq(ask_one(make_create_ttl("/t", ZK_PERSISTENT_TTL, 50)), ZK_OK);
     deliver_all(leader);

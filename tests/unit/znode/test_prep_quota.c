@@ -1,4 +1,4 @@
-/* A leader keeps subtrees within their limits. */
+/* Tests how the leader enforces quotas on subtrees. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
@@ -39,7 +39,7 @@ static void make(const char *path, const char *data)
     deliver_all(leader);
 }
 
-/* /q has ten bytes. */
+/* Creates /q with ten bytes of data, and sets a quota on it. */
 static void make_quota(const char *limits)
 {
     make("/q", "0123456789");
@@ -57,7 +57,7 @@ static size_t create_many(size_t count)
     return made;
 }
 
-Test(znode_prep_quota, creates_in_flight_count)
+Test(znode_prep_quota, pending_creates_count_toward_the_quota)
 {
     make_quota("countHardLimit=3");
     cr_expect_eq(create_many(300), 2);
@@ -70,7 +70,7 @@ Test(znode_prep_quota, creates_in_flight_count)
     cr_expect_eq(create_many(1), 1);
 }
 
-Test(znode_prep_quota, deletes_in_flight_make_room)
+Test(znode_prep_quota, pending_deletes_release_quota)
 {
     make_quota("countHardLimit=2");
     make("/q/a", "");
@@ -162,7 +162,7 @@ Test(znode_prep_quota, requests_wait_for_a_close_that_deletes_a_quota)
     cr_expect(prep_can_accept_request(leader->prep));
 }
 
-Test(znode_prep_quota, what_was_refused_or_abandoned_does_not_count)
+Test(znode_prep_quota, rejected_and_abandoned_requests_use_no_quota)
 {
     struct client_request parts[] = {create("/q/a", ""), make_check("/no", 0)};
 
@@ -175,7 +175,7 @@ Test(znode_prep_quota, what_was_refused_or_abandoned_does_not_count)
     cr_expect_eq(ask_one(create("/q/b", "0123456789")), ZK_OK);
 }
 
-Test(znode_prep_quota, a_multi_is_refused_whole_at_the_part_that_passes_it)
+Test(znode_prep_quota, multi_fails_at_the_op_that_exceeds_the_quota)
 {
     static struct client_request parts[500];
 
@@ -188,7 +188,7 @@ Test(znode_prep_quota, a_multi_is_refused_whole_at_the_part_that_passes_it)
     cr_expect_eq(create_many(3), 2);
 }
 
-Test(znode_prep_quota, a_multi_counts_by_its_net_result)
+Test(znode_prep_quota, multi_is_charged_by_its_net_change)
 {
     struct client_request parts[] = {create("/q/new", "12345"),
                                      make_delete("/q/old", -1)};
@@ -206,7 +206,7 @@ Test(znode_prep_quota, a_multi_counts_by_its_net_result)
     cr_expect_eq(ask_one(make_multi(parts, 2)), ZK_OK);
 }
 
-Test(znode_prep_quota, what_does_not_grow_passes_above_the_limit)
+Test(znode_prep_quota, writes_that_add_no_usage_succeed_over_the_quota)
 {
     make_quota("byteHardLimit=5");
     cr_expect_eq(ask_one(make_set("/q", "987654321x", -1)), ZK_OK);
@@ -215,7 +215,7 @@ Test(znode_prep_quota, what_does_not_grow_passes_above_the_limit)
     cr_expect_eq(ask_one(create("/q/empty", "")), ZK_OK);
 }
 
-Test(znode_prep_quota, an_inner_limit_does_not_hide_the_outer_one)
+Test(znode_prep_quota, outer_quota_applies_despite_a_larger_inner_quota)
 {
     make_quota("countHardLimit=3");
     make("/q/in", "");
@@ -226,7 +226,7 @@ Test(znode_prep_quota, an_inner_limit_does_not_hide_the_outer_one)
     cr_expect(slice_equal_text(leader->context.quota_path, "/q"));
 }
 
-Test(znode_prep_quota, soft_limits_are_reported_and_let_through)
+Test(znode_prep_quota, soft_limit_is_reported_but_not_enforced)
 {
     make_quota("count=1,bytes=11=;byteHardLimit=12");
     cr_expect_eq(ask_one(make_set("/q", "01234567890", -1)), ZK_OK);
@@ -240,7 +240,7 @@ Test(znode_prep_quota, soft_limits_are_reported_and_let_through)
     cr_expect(slice_is_absent(leader->context.quota_path));
 }
 
-Test(znode_prep_quota, requests_wait_for_a_limit_in_flight)
+Test(znode_prep_quota, requests_wait_for_a_pending_quota_change)
 {
     make_quota("countHardLimit=100");
     cr_assert_eq(create_many(1), 1);
@@ -256,7 +256,7 @@ Test(znode_prep_quota, requests_wait_for_a_limit_in_flight)
     cr_expect(prep_can_accept_request(leader->prep));
 }
 
-Test(znode_prep_quota, a_limit_may_end_with_its_session_before_later_writes)
+Test(znode_prep_quota, ephemeral_quota_can_vanish_under_pending_writes)
 {
     struct client_request limits = create(LIMITS, "countHardLimit=5");
 
@@ -275,7 +275,7 @@ Test(znode_prep_quota, a_limit_may_end_with_its_session_before_later_writes)
     deliver_all(leader);
 }
 
-Test(znode_prep_quota, once_administrators_are_named_limits_are_theirs)
+Test(znode_prep_quota, only_configured_administrators_can_change_quotas)
 {
     struct zk_auth ops = make_auth("digest", "ops:1");
 

@@ -1,6 +1,7 @@
-/* Random requests with up to k proposals in flight give the codes and the tree
- * of a model that carries out one request after the other, at once, with loops
- * over an array. Now and then leadership is lost with all in flight. */
+/* Sends random requests with up to k proposals in flight. The result codes and
+ * the tree must match a simple array-based model that executes each request
+ * immediately. Occasionally, leadership is lost along with all proposals in
+ * flight. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
@@ -31,7 +32,7 @@ struct model_node {
 struct model {
     struct model_node nodes[NODES_MAX];
     size_t count;
-    uint64_t sessions[SESSIONS]; /* the living */
+    uint64_t sessions[SESSIONS]; /* The open sessions. */
 };
 
 /* The session that sends a request, and whether it is open. */
@@ -44,22 +45,24 @@ struct asker {
 struct run {
     struct leader *leader;
     struct prng prng;
-    struct model *ahead;             /* all that was asked */
-    struct model *committed;         /* all that is in the tree */
-    struct model *in_flight[MODELS]; /* after each proposal */
+    struct model *ahead;             /* The state after all requests. */
+    struct model *committed;         /* The state of the committed tree. */
+    struct model *in_flight[MODELS]; /* The state after each proposal. */
     size_t first, count;
     uint64_t sessions_made;
     struct asker asker;
     struct zk_auth auth[3];
     char paths[PARTS_MAX][NAME_MAX_LEN];
     int64_t time_ms;
-    bool crowded; /* few paths, many ephemerals and closes */
+    bool crowded; /* Use few paths, with many ephemerals and session closes. */
 };
 
-/* Open, all to "a", read and write to "b", all to "auth". */
+/* The ACLs are: open, all permissions for "a", read and write for "b", and all
+ * permissions for "auth". */
 static struct zk_acl acls[4];
 
-/* An ACL in the model: 0 is open, else what "a" may and << 8 what "b" may. */
+/* Encodes an ACL for the model. 0 means open. Otherwise, the low byte holds the
+ * permissions of "a", and the next byte holds those of "b". */
 static int acl_code(const struct zk_acl *acl, size_t count, unsigned users)
 {
     int code = 0;
@@ -322,7 +325,7 @@ static uint64_t below(struct run *run, uint64_t bound)
     return prng_below(&run->prng, bound);
 }
 
-/* Mostly a node that is there, or one below it. */
+/* Picks a path, usually that of an existing znode or a child of one. */
 static void random_path(struct run *run, char *path)
 {
     static const char *const few[] = {"/p", "/p", "/p/a", "/p/b", "/p/c"};
@@ -568,21 +571,21 @@ static void random_run(uint64_t seed, size_t in_flight_max, bool crowded)
     mem_free(run);
 }
 
-Test(znode_prep_random, one_in_flight_gives_what_the_model_gives)
+Test(znode_prep_random, matches_the_model_with_one_proposal_in_flight)
 {
     for (uint64_t seed = 1; seed <= 4; seed++) {
         random_run(seed, 1, seed % 2 == 0);
     }
 }
 
-Test(znode_prep_random, many_in_flight_give_what_the_model_gives)
+Test(znode_prep_random, matches_the_model_with_many_proposals_in_flight)
 {
     for (uint64_t seed = 1; seed <= 12; seed++) {
         random_run(seed, seed % 2 == 0 ? 8 : MODELS - 1, false);
     }
 }
 
-Test(znode_prep_random, ephemerals_of_closing_sessions_are_gone_at_once)
+Test(znode_prep_random, matches_the_model_with_frequent_session_closes)
 {
     for (uint64_t seed = 1; seed <= 24; seed++) {
         random_run(seed, seed % 2 == 0 ? 8 : MODELS - 1, true);

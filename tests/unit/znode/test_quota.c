@@ -63,7 +63,7 @@ static enum zk_code check(const char *path, int64_t count, int64_t bytes)
     return refused ? ZK_QUOTA_EXCEEDED : ZK_OK;
 }
 
-Test(znode_quota, usage_is_counted_and_kept_current_without_a_version)
+Test(znode_quota, stats_znode_tracks_usage_without_changing_its_version)
 {
     struct zk_stat before;
     struct zk_stat after;
@@ -95,7 +95,7 @@ Test(znode_quota, usage_is_counted_and_kept_current_without_a_version)
     cr_assert(data_is(&world, "/zookeeper/quota/a" STATS, "count=2,bytes=8"));
 }
 
-Test(znode_quota, a_path_that_is_not_there_yet_counts_from_nothing)
+Test(znode_quota, quota_on_a_missing_path_starts_at_zero_usage)
 {
     set_quota("/late", "count=2,bytes=-1");
     cr_assert(
@@ -105,7 +105,7 @@ Test(znode_quota, a_path_that_is_not_there_yet_counts_from_nothing)
         data_is(&world, "/zookeeper/quota/late" STATS, "count=1,bytes=3"));
 }
 
-Test(znode_quota, every_account_counts_its_whole_subtree)
+Test(znode_quota, nested_quotas_each_count_their_whole_subtree)
 {
     apply_create(&world, "/a", "", 0);
     apply_create(&world, "/a/b", "", 0);
@@ -123,7 +123,7 @@ Test(znode_quota, every_account_counts_its_whole_subtree)
     cr_assert_eq(check("/a/b/d", 98, 0), ZK_QUOTA_EXCEEDED, "of /a");
 }
 
-Test(znode_quota, limits_follow_their_node)
+Test(znode_quota, changes_to_the_limits_znode_take_effect)
 {
     apply_create(&world, "/a", "", 0);
     set_quota("/a", "count=-1,bytes=-1=;countHardLimit=1");
@@ -140,7 +140,7 @@ Test(znode_quota, limits_follow_their_node)
     cr_assert(data_is(&world, "/zookeeper/quota/a" STATS, "count=2,bytes=1"));
 }
 
-Test(znode_quota, the_root_and_the_system_part_have_none)
+Test(znode_quota, root_and_zookeeper_subtree_cannot_have_quotas)
 {
     apply_create(&world, "/zookeeper/quota" STATS, "mine", 0);
     apply_create(&world, "/zookeeper/quota" LIMITS, "countHardLimit=0", 0);
@@ -153,7 +153,7 @@ Test(znode_quota, the_root_and_the_system_part_have_none)
     cr_assert_eq(check("/zookeeper/x", 1, 1), ZK_OK);
 }
 
-Test(znode_quota, counting_a_big_subtree_goes_in_slices)
+Test(znode_quota, large_subtree_is_counted_incrementally)
 {
     char path[32];
 
@@ -171,7 +171,7 @@ Test(znode_quota, counting_a_big_subtree_goes_in_slices)
                       "count=50001,bytes=100000"));
 }
 
-Test(znode_quota, a_multi_that_makes_a_quota_and_goes_on_counts_right)
+Test(znode_quota, quota_created_inside_a_multi_counts_all_its_ops)
 {
     struct txn ops[4];
 
@@ -185,7 +185,7 @@ Test(znode_quota, a_multi_that_makes_a_quota_and_goes_on_counts_right)
     cr_assert(data_is(&world, "/zookeeper/quota/a" STATS, "count=2,bytes=4"));
 }
 
-Test(znode_quota, a_load_counts_anew_and_the_digest_does_not_mind)
+Test(znode_quota, load_recounts_usage_and_preserves_the_digest)
 {
     struct disk *disk = disk_create();
     struct world loaded;
@@ -207,8 +207,8 @@ Test(znode_quota, a_load_counts_anew_and_the_digest_does_not_mind)
     disk_destroy(disk);
 }
 
-/* Accounts above others, beside others, and of a path that is not there. */
-Test(znode_quota, a_load_counts_nested_accounts)
+/* Covers nested quotas, sibling quotas and a quota on a missing path. */
+Test(znode_quota, load_recounts_nested_quotas)
 {
     static const char *const rows[][2] = {
         {"/a", "count=6,bytes=21"},    {"/a/b", "count=4,bytes=18"},
@@ -244,7 +244,8 @@ Test(znode_quota, a_load_counts_nested_accounts)
     disk_destroy(disk);
 }
 
-/* The least CPU time of some sets below this many nested accounts. */
+/* Returns the lowest CPU time of a batch of writes below `depth` nested
+ * quotas. */
 static int64_t cost_below(int depth)
 {
     static char path[4 * 2000 + 64], place[4 * 2000 + 64];
@@ -282,8 +283,8 @@ static int64_t cost_below(int depth)
     return least_us;
 }
 
-/* And not by its square: that would be 16 times. */
-Test(znode_quota, a_write_costs_by_the_number_of_accounts_above)
+/* A quadratic cost would grow by a factor of 16. */
+Test(znode_quota, write_cost_is_linear_in_the_number_of_nested_quotas)
 {
     int64_t few_us = cost_below(500), many_us = cost_below(2000);
 
@@ -325,7 +326,7 @@ Test(znode_quota, limits_are_read_as_zookeeper_reads_them)
     quota_limits_parse(text(NULL), &(struct quota_limits){0});
 }
 
-Test(znode_quota, numbers_near_the_end_of_64_bits_do_not_wrap)
+Test(znode_quota, usage_near_the_int64_limits_does_not_overflow)
 {
     apply_create(&world, "/a", "12345", 0);
     set_quota("/a", "count=9223372036854775807,bytes=1=;"
@@ -335,7 +336,7 @@ Test(znode_quota, numbers_near_the_end_of_64_bits_do_not_wrap)
     cr_assert_eq(check("/a", INT64_MAX, 0), ZK_QUOTA_EXCEEDED);
 }
 
-Test(znode_quota, all_are_listed_with_the_limits_that_hold)
+Test(znode_quota, quota_list_reports_usage_and_effective_limits)
 {
     static const struct {
         const char *path;

@@ -1,5 +1,6 @@
-/* A snapshot is written, node by node, while the tree changes. With the
- * transactions since it began it must become exactly that tree. */
+/* Writes a snapshot one znode at a time while the tree changes. Replaying the
+ * transactions since the start of the snapshot must reproduce the tree
+ * exactly. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
@@ -12,7 +13,7 @@
 #include "tests/support/step.h"
 
 enum {
-    PATHS = 14, /* two names, three levels */
+    PATHS = 14, /* Two names on each of three levels. */
     CHANGES_MAX = 4000,
     GONE_MAX = PATHS,
     SESSIONS = 2,
@@ -22,7 +23,7 @@ enum {
 struct change {
     zxid_t zxid;
     struct txn txn;
-    const char *gone[GONE_MAX]; /* a closed session's ephemerals */
+    const char *gone[GONE_MAX]; /* The ephemerals of a closed session. */
     size_t gone_count;
 };
 
@@ -83,7 +84,8 @@ static bool draw_create(struct run *run, const char *path, struct txn *txn)
     return true;
 }
 
-/* What the tree allows; false: nothing this time. */
+/* Generates a random valid transaction. Returns false if this try found
+ * none. */
 static bool draw_txn(struct run *run, struct change *change)
 {
     const char *path = paths[draw(run, PATHS)];
@@ -130,8 +132,8 @@ static void change(struct run *run, size_t count)
     }
 }
 
-/* As ZooKeeper does it: a node and the names of its children are copied at one
- * moment, each child at a later one. */
+/* Writes a subtree as ZooKeeper does: a znode and the names of its children are
+ * copied together, and each child is copied at a later time. */
 static void write_node(struct run *run, const char *path)
 {
     const struct znode *node = find(&run->world, path);
@@ -185,7 +187,7 @@ static void replay(const struct run *run, struct world *copy, size_t from)
     }
 }
 
-Test(znode_replay, a_fuzzy_snapshot_and_the_log_make_the_exact_tree)
+Test(znode_replay, fuzzy_snapshot_plus_log_reproduces_the_exact_tree)
 {
     size_t fuzzy = 0;
 
@@ -214,7 +216,7 @@ Test(znode_replay, a_fuzzy_snapshot_and_the_log_make_the_exact_tree)
 }
 
 /* ZooKeeper 3.3 did not log the parent's counter. */
-Test(znode_replay, a_create_without_a_counter_counts_one)
+Test(znode_replay, create_without_a_parent_counter_increments_it_by_one)
 {
     struct world world;
     struct txn txn;
@@ -229,7 +231,7 @@ Test(znode_replay, a_create_without_a_counter_counts_one)
     world_finish(&world);
 }
 
-Test(znode_replay, the_built_in_nodes_stay)
+Test(znode_replay, built_in_znodes_are_not_deleted_or_duplicated)
 {
     struct world world;
     struct txn txn = txn_delete("/zookeeper");
@@ -244,7 +246,7 @@ Test(znode_replay, the_built_in_nodes_stay)
     world_finish(&world);
 }
 
-Test(znode_replay, every_kind_of_transaction_is_known)
+Test(znode_replay, every_transaction_type_replays_without_a_crash)
 {
     struct world world;
     size_t count;

@@ -20,7 +20,7 @@ static void teardown(void)
 
 TestSuite(znode_tree, .init = setup, .fini = teardown);
 
-Test(znode_tree, a_fresh_one_looks_like_zookeepers)
+Test(znode_tree, new_tree_has_the_same_built_in_znodes_as_zookeeper)
 {
     struct {
         const char *path;
@@ -54,7 +54,7 @@ Test(znode_tree, a_fresh_one_looks_like_zookeepers)
     }
 }
 
-Test(znode_tree, finds_only_what_is_there)
+Test(znode_tree, lookup_finds_only_existing_paths)
 {
     const char *missing[] = {"",     "a",       "//",  "/a/",         "/ab",
                              "/a/b", "/a//b",   "//a", "/zookeeperx", "/a/c/",
@@ -79,7 +79,7 @@ Test(znode_tree, finds_only_what_is_there)
         slice_equal_text(znode_path(find(&world, "/"), world.arena), "/"));
 }
 
-Test(znode_tree, keeps_data_of_every_size_through_changes_of_size)
+Test(znode_tree, data_and_size_accounting_stay_correct_when_resized)
 {
     static const size_t sizes[] = {0,    1,    11,   12,      13,  14,  100,
                                    1023, 1024, 1025, 1000000, 0,   200, 2000,
@@ -151,7 +151,7 @@ Test(znode_tree, walks_children_and_descendants_each_once)
     cr_assert_null(znode_walk_next(find(&world, "/a/0"), find(&world, "/a/0")));
 }
 
-Test(znode_tree, survives_children_going_in_any_order)
+Test(znode_tree, children_can_be_deleted_in_any_order)
 {
     const char *orders[] = {"abc", "acb", "bac", "bca", "cab", "cba"};
 
@@ -177,8 +177,8 @@ Test(znode_tree, survives_children_going_in_any_order)
     cr_assert_eq(stat_of(&world, "/p").cversion, 36);
 }
 
-/* Of every size, through a load, and with nothing left behind. */
-Test(znode_tree, a_list_is_long_once)
+/* Checks every list size, a load from a checkpoint, and the final cleanup. */
+Test(znode_tree, long_child_list_is_reported_only_once)
 {
     struct world world, again;
     struct disk *disk = disk_create();

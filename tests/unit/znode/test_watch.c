@@ -52,13 +52,15 @@ static const char *fire(enum zk_event_type type, const char *path)
     return list;
 }
 
-Test(znode_watch, each_kind_fires_on_its_events_alone)
+Test(znode_watch, each_watch_type_fires_only_for_its_event_types)
 {
     struct {
         enum zk_event_type type;
         const char *at, *below;
     } rows[] = {
-        /* 1 data, 2 child, 3 persistent, 4 recursive: at /a, at /a/b/c */
+        /* Connections 1 to 4 have a data, child, persistent and recursive
+         * watch. The columns list the receivers of an event at /a and at
+         * /a/b/c. */
         {ZK_EVENT_CREATED, "1 3 4", "4"},
         {ZK_EVENT_DELETED, "1 2 3 4", "4"},
         {ZK_EVENT_DATA_CHANGED, "1 3 4", "4"},
@@ -81,7 +83,7 @@ Test(znode_watch, each_kind_fires_on_its_events_alone)
     cr_assert_eq(watch_count_for_conn(table, 3), 1);
 }
 
-Test(znode_watch, one_shot_watches_are_used_up_and_others_are_not)
+Test(znode_watch, one_shot_watches_fire_once_and_persistent_ones_remain)
 {
     add(WATCH_DATA, "/a", 1);
     add(WATCH_CHILD, "/a", 2);
@@ -96,7 +98,7 @@ Test(znode_watch, one_shot_watches_are_used_up_and_others_are_not)
     cr_assert_str_eq(fire(ZK_EVENT_CREATED, "/x"), "4");
 }
 
-Test(znode_watch, a_connection_with_many_is_told_once)
+Test(znode_watch, connection_with_several_matching_watches_gets_one_event)
 {
     add(WATCH_PERSISTENT_RECURSIVE, "/", 7);
     add(WATCH_PERSISTENT_RECURSIVE, "/a", 7);
@@ -113,7 +115,7 @@ Test(znode_watch, a_connection_with_many_is_told_once)
     cr_assert_str_eq(fire(ZK_EVENT_CREATED, "/a/b"), "7 9");
 }
 
-Test(znode_watch, adding_again_is_one_watch)
+Test(znode_watch, adding_a_watch_again_creates_no_duplicate)
 {
     for (int i = 0; i < 3; i++) {
         add(WATCH_DATA, "/a", 1);
@@ -123,7 +125,7 @@ Test(znode_watch, adding_again_is_one_watch)
     cr_assert_eq(watch_count_data_watches(table), 1, "one pair");
 }
 
-Test(znode_watch, kinds_are_removed_and_asked_for_apart)
+Test(znode_watch, watch_types_are_checked_and_removed_independently)
 {
     enum zk_watcher_type types[] = {ZK_WATCHER_DATA, ZK_WATCHER_CHILDREN,
                                     ZK_WATCHER_PERSISTENT,
@@ -152,7 +154,7 @@ Test(znode_watch, kinds_are_removed_and_asked_for_apart)
     }
 }
 
-Test(znode_watch, counts_are_zookeepers)
+Test(znode_watch, watches_are_counted_as_in_zookeeper)
 {
     add(WATCH_DATA, "/a", 1);
     add(WATCH_PERSISTENT_RECURSIVE, "/a", 1);
@@ -179,7 +181,7 @@ Test(znode_watch, counts_are_zookeepers)
     cr_assert_eq(watch_count(table), 3);
 }
 
-Test(znode_watch, any_bytes_are_a_path_to_be_watched)
+Test(znode_watch, invalid_paths_can_be_watched)
 {
     add(WATCH_DATA, "no slash", 1);
     add(WATCH_CHILD, "", 1);
@@ -188,7 +190,7 @@ Test(znode_watch, any_bytes_are_a_path_to_be_watched)
     cr_assert_eq(watch_count_for_conn(table, 1), 2);
 }
 
-Test(znode_watch, ten_thousand_of_one_path_are_told_in_order)
+Test(znode_watch, many_watchers_of_a_path_are_notified_in_ordered_batches)
 {
     uint64_t at = 0;
     size_t calls = 0;
@@ -219,7 +221,7 @@ Test(znode_watch, ten_thousand_of_one_path_are_told_in_order)
     cr_assert_str_eq(fire(ZK_EVENT_DATA_CHANGED, "/a"), "");
 }
 
-Test(znode_watch, a_closed_connections_go_in_slices)
+Test(znode_watch, watches_of_a_closed_connection_are_removed_in_batches)
 {
     char path[32];
     int slices = 1;
@@ -239,7 +241,7 @@ Test(znode_watch, a_closed_connections_go_in_slices)
     cr_assert_str_eq(fire(ZK_EVENT_DELETED, "/n/7"), "6");
 }
 
-Test(znode_watch, walks_show_each_pair_of_the_data_table_once)
+Test(znode_watch, iteration_lists_each_path_and_connection_pair_once)
 {
     enum { PATHS = 50, CONNS = 20 };
     int seen[2][PATHS][CONNS] = {0};
@@ -257,7 +259,7 @@ Test(znode_watch, walks_show_each_pair_of_the_data_table_once)
         add(kind, path, 1 + c);
         expected[p][c] |= kind != WATCH_CHILD;
     }
-    cr_assert(watch_remove_conn(table, 1 + 7, SIZE_MAX)); /* leaves gaps */
+    cr_assert(watch_remove_conn(table, 1 + 7, SIZE_MAX)); /* Leave gaps. */
     for (int p = 0; p < PATHS; p++) {
         expected[p][7] = 0;
     }
@@ -285,8 +287,8 @@ Test(znode_watch, walks_show_each_pair_of_the_data_table_once)
     }
 }
 
-/* Against plain flags, in random order. */
-Test(znode_watch, random_changes_keep_all_tables_right)
+/* Compares the table with an array of flags. */
+Test(znode_watch, table_matches_a_model_under_random_changes)
 {
     enum { PATHS = 6, CONNS = 5, KINDS = 4 };
     static const char *paths[PATHS] = {"/",    "/a",     "/a/b",
@@ -348,7 +350,7 @@ Test(znode_watch, random_changes_keep_all_tables_right)
     }
 }
 
-Test(znode_watch, a_deep_path_tells_all_above)
+Test(znode_watch, deep_path_fires_the_recursive_watches_of_all_ancestors)
 {
     enum { DEPTH = 2000 };
     static char path[2 * DEPTH + 1];
@@ -361,7 +363,8 @@ Test(znode_watch, a_deep_path_tells_all_above)
                   slice_make(path, 2 * i + 2), i + 1);
     }
     add(WATCH_PERSISTENT_RECURSIVE, "/", DEPTH + 1);
-    add(WATCH_PERSISTENT_RECURSIVE, "", DEPTH + 2); /* above nothing */
+    /* This path is not an ancestor. */
+    add(WATCH_PERSISTENT_RECURSIVE, "", DEPTH + 2);
     add(WATCH_PERSISTENT_RECURSIVE, "/a/", DEPTH + 3);
     cr_assert_eq(watch_fire(table, ZK_EVENT_DATA_CHANGED,
                             slice_make(path, 2 * DEPTH), &more, arena, &conns),
@@ -371,8 +374,8 @@ Test(znode_watch, a_deep_path_tells_all_above)
     cr_assert_eq(conns[DEPTH], DEPTH + 1);
 }
 
-/* A path counts once, for one of the connections that watch it. */
-Test(znode_watch, bytes_are_those_of_connections_that_are_there)
+/* Each path is charged once, to one of the connections that watch it. */
+Test(znode_watch, memory_accounting_counts_only_open_connections)
 {
     size_t one;
 
@@ -387,7 +390,8 @@ Test(znode_watch, bytes_are_those_of_connections_that_are_there)
     watch_mark_conn_closed(table, 1);
     cr_assert_eq(watch_bytes(table), watch_conn_bytes(table, 2));
     cr_assert(watch_remove_conn(table, 1, 100));
-    cr_assert_gt(watch_conn_bytes(table, 2), one); /* both paths are its own */
+    /* Both paths are now charged to connection 2. */
+    cr_assert_gt(watch_conn_bytes(table, 2), one);
     cr_assert_eq(watch_bytes(table), watch_conn_bytes(table, 2));
     cr_assert(watch_remove_conn(table, 2, 100));
     cr_assert_eq(watch_bytes(table), 0);
