@@ -35,12 +35,13 @@ ACLS = [zkwire.OPEN_ACL] * 3 + [[(31, 'digest', hashed(ANN))],
                                 [(2, 'world', 'anyone')]]
 WRITES = 120
 
-# By path: data, stat, ACL.
+# Maps each path to the znode's data, stat and ACL.
 Tree = Dict[bytes, Tuple[Optional[bytes], Dict[str, int], Any]]
 
 
 def walk(wire: h.Wire, top: bytes) -> Tuple[Optional[int], Tree]:
-    """All that gets tell, and its zxid; None if that changed meanwhile."""
+    """Reads a subtree with ordinary requests, and returns the zxid of the
+    replies and the subtree. The zxid is None if it changed during the walk."""
     tree: Tree = {}
     zxids = set()
     paths = [top]
@@ -67,7 +68,8 @@ def expect_same(told: Dict[bytes, Any], real: Dict[bytes, Any],
 
 
 class Follower:
-    """It keeps the versions and the data of its nodes."""
+    """A change feed subscriber that keeps the versions and the data of the
+    znodes in its subtree."""
 
     def __init__(self, login: str, path: str) -> None:
         self.login, self.path = login, path
@@ -79,7 +81,7 @@ class Follower:
         return data, stat['czxid'], stat['mzxid'], stat['aversion']
 
     def apply(self, wire: h.Wire, answer: h.Fields) -> bool:
-        """False: it has to read anew."""
+        """Applies a reply. Returns false if the subtree must be reloaded."""
         for entry in answer['entries']:
             path = entry['path']
             if entry['kind'] in (h.DELETED, h.EXPIRED, h.GONE):
@@ -157,7 +159,8 @@ class Run:
 
     @contextlib.contextmanager
     def writing(self, may_fail: bool = False) -> Iterator[None]:
-        """The body runs while the second half of the writes is on its way."""
+        """Sends random writes. The body of the with statement runs while the
+        second half of the writes is in flight."""
         source = '127.0.0.%d' % self.random.randint(2, 200)
         name = 'user%d' % self.random.randrange(1000)
         member = self.random.choice([m for m in self.ensemble.servers
@@ -186,7 +189,7 @@ class Run:
                 self.times[zxid] = body['stat']['mtime']
 
     def write(self) -> None:
-        """The service must take them. Keeps the tree after them."""
+        """Makes writes that must not fail, and records the resulting tree."""
         with self.writing():
             pass
         with h.Wire(self.ensemble.leader().address, SUPER) as wire:
@@ -217,10 +220,11 @@ class Run:
         for member in members:
             self.disks[member].power_cut(
                 self.random.choice(['all', 'random']), self.random)
-        self.damaged += members  # nothing in history/ is synced
+        self.damaged += members  # Files in history/ are never synced.
 
     def little_space(self) -> None:
-        """It is enough for the service, if the history gives way."""
+        """Leaves so little free space that the server can keep serving only if
+        it gives up its history."""
         member = self.any()
         self.disks[member].free_bytes(3 << 20)
         with h.Wire(member.address) as wire:
@@ -259,7 +263,8 @@ class Run:
         wait_for(takes_writes, 'writes to be taken again', 60)
 
     def copy(self) -> None:
-        """An operator has emptied the directory, or all but history/."""
+        """Simulates an operator who empties the data directory, either
+        completely or except for history/."""
         member = self.any()
         member.kill()
         self.disks[member].power_cut('none', self.random)
@@ -296,7 +301,8 @@ class Run:
         member.corral('leader', 'move', str(member.id))
 
     def damage(self, pattern: str) -> None:
-        """The file is replaced: the store's own may be a link to it."""
+        """Corrupts or removes a history file. The file is replaced instead of
+        modified, because it may be a hard link to one of the store's files."""
         member = self.any()
         stopped = self.random.random() < .5
         if stopped:
@@ -328,7 +334,7 @@ class Run:
                 'segment': lambda: self.damage('log.*'),
                 'base': lambda: self.damage('*/[bd]*.*')}
 
-    # ---- questions
+    # ---- queries
 
     def check_state(self, member: Member, wire: h.Wire, zxid: int) -> None:
         answer = wire.query(h.STATE, '/', zxid=zxid, depth=h.ALL,

@@ -1,7 +1,8 @@
-"""Faults that change the members while everything else goes on: they leave and
-come back, lose their votes, are replaced, or lead because they shall. By
-`corral member`, whose commands may fail when the network is cut; then the
-members are put in order when it is whole again."""
+"""Faults that change the ensemble's membership while the workload runs.
+
+Servers are removed and added again, demoted, replaced, or made the leader. The
+faults use `corral member`, whose commands may fail during a partition. In that
+case, the membership is restored after the network has healed."""
 
 import subprocess
 import time
@@ -12,8 +13,8 @@ from harness.programs import CORRAL
 SUPER = 'super:D/InIHSb7yEEbrWz8b9l71RjZJU='  # of "super:test"
 CONFIG = 'DigestAuthenticationProvider.superDigest=%s\n' % SUPER
 STEP_S = 0.05
-WAIT_S = 15        # of a command amid faults
-WAIT_BACK_S = 120  # of one when all is mended
+WAIT_S = 15        # the timeout of a command during the faults
+WAIT_BACK_S = 120  # the timeout of a command after all faults have ended
 
 
 def line(node: Any) -> str:
@@ -24,8 +25,8 @@ def line(node: Any) -> str:
 
 
 class Members:
-    """Part of the nemesis. away: indices of nodes that may be no member, or
-    have no vote, by our doing."""
+    """A mixin of the nemesis. away contains the indices of the servers that
+    these faults may have removed or demoted."""
 
     cluster: Any
     may_lose: Any
@@ -44,15 +45,16 @@ class Members:
             stderr=subprocess.STDOUT, text=True)
 
     def members_begin(self) -> None:
-        """Before the first change all must be there to say that they can read
-        it. Later ones are possible while somebody is down."""
+        """Finishes the upgrade. Before the first membership change, all
+        servers must be running to confirm that they support such changes.
+        Later changes are possible while a server is down."""
         process = self.command(WAIT_BACK_S, ['upgrade', 'finish'])
         said = process.communicate(timeout=2 * WAIT_BACK_S)[0]
         if process.returncode != 0:
             self.finding('the members cannot change: %s' % said)
 
     def ask(self, *words: str) -> Generator[float, None, bool]:
-        """Gives whether it was done, to `yield from`."""
+        """Runs a corral command. Returns true to `yield from` on success."""
         process = self.command(WAIT_S, list(words))
         while process.poll() is None:
             yield STEP_S
@@ -71,7 +73,7 @@ class Members:
             self.away.discard(node.index)
 
     def do_leaves(self, fault: Any, node: Any) -> Iterator[float]:
-        """Its data stay, or it comes back without."""
+        """Removes a server, and adds it again with or without its data."""
         self.go(node)
         gone = yield from self.ask('member', 'remove', str(node.id))
         how = fault.random.choice(['on', 'off', 'emptied'])
@@ -104,11 +106,12 @@ class Members:
         yield from self.come(node)
 
     def do_leads(self, fault: Any, node: Any) -> Iterator[float]:
-        """Refused of an observer, or of one that is away."""
+        """Transfers leadership to a server. The request is rejected if the
+        server is an observer, or has been removed or demoted."""
         yield from self.ask('leader', 'move', str(node.id))
 
     def members_back(self) -> None:
-        """All is mended: everybody becomes a member again."""
+        """Adds every removed or demoted server again after the faults."""
         for index in sorted(self.away):
             node = self.cluster.nodes[index]
             began = time.monotonic()

@@ -1,7 +1,8 @@
-"""recipes.py --guard: each worker runs under corral guard, beside a job that
-has called setsid. Workers, jobs, keepers and guards are killed, and a guard
-that has ended is started again, as a service manager does. No other worker may
-get the lock of a dead one while its job lives."""
+"""recipes.py --guard: each worker runs under corral guard, together with a job
+that has called setsid. The test kills workers, jobs, reaper processes
+("keepers") and guards. Like a service manager, it restarts a guard that has
+exited. No other worker may acquire a dead worker's lock while the dead
+worker's job is still running."""
 
 import contextlib
 import os
@@ -18,22 +19,23 @@ from harness.programs import CORRAL
 from recipes_run import STEP_S, STOP_S, Run, Worker, now_us
 
 TIMEOUTS_MS = (4000, 4000, 1200)
-PAUSE_S = 0.3  # from one kill of a holder to the next, at most
-JOB_S = 0.2    # that it outlives its worker, at most
-# Those that are killed at once.
+PAUSE_S = 0.3  # the longest time between two kills of a holder
+JOB_S = 0.2    # the longest time by which a job outlives its worker
+# Each entry lists the processes that are killed together.
 VICTIMS = ('worker', 'worker', 'worker', 'worker job', 'keeper worker',
            'guard', 'guard worker', 'guard keeper worker',
            'guard keeper worker job')
-# It ends with this program at the latest.
+# The job exits when this program does, at the latest.
 JOB = ['setsid', 'tail', '--pid=%d' % os.getpid(), '-f', '/dev/null']
-# The same for each life, or a guard would refuse that of another.
+# The command must be the same after every restart, because a guard refuses to
+# take over the processes of a different command.
 TREE = """$JOB >/dev/null &
 echo $LIFE $PPID $$ $! >>"$0"
 exec "$@" --hosts "$CORRAL_SERVERS" --life $LIFE --seed $SEED"""
 
 
 class Process:
-    """One that need not be our child."""
+    """A handle for a process that need not be a child of this program."""
 
     def __init__(self, pid: int) -> None:
         self.fd = -1
@@ -54,8 +56,9 @@ class Process:
 
 
 class GuardedWorker(Worker):
-    """process is its guard. One that finds the tree of the guard before it
-    alive starts no worker, so not each life has one."""
+    """A worker whose process attribute is its guard. A guard starts no worker
+    if the previous guard's process tree is still running, so not every restart
+    creates a new worker."""
 
     def __init__(self, run: 'GuardedRun', number: int) -> None:
         super().__init__(run, number)
@@ -152,7 +155,7 @@ class GuardedWorker(Worker):
         self.note('x-resume')
 
     def reap(self) -> bool:
-        """Whether the guard has ended."""
+        """Returns true if the guard has exited."""
         self.find_tree()
         if self.has('job') and not self.has('worker'):
             if self.job_ends is None:
@@ -189,7 +192,7 @@ class GuardedRun(Run):
         return bool(super().begin_worker(fault))
 
     def strike_holder(self) -> None:
-        """Again and again, beside the other faults."""
+        """Kills the current holder repeatedly, alongside the other faults."""
         if time.monotonic() > self.strikes_end:
             return
         for worker in self.living():

@@ -62,28 +62,28 @@ def test_holders_of_different_locks_may_overlap() -> None:
                                       hold(1, 20, 2000, 1, lock=1))), [])
 
 
-def test_a_decreasing_token_is_rejected() -> None:
+def test_a_decreasing_fencing_token_is_rejected() -> None:
     assert check.check_holders(history(hold(0, 10, 20, 2), hold(1, 30, 40, 1)))
 
 
-def test_the_margin_is_a_fraction_of_the_timeout() -> None:
+def test_lock_loss_margin_is_a_fraction_of_the_session_timeout() -> None:
     equal([loss.margin for loss in check.read_losses(handover(7000))], [0.5])
     equal(margin_findings(handover(6000)), 0)
     equal(margin_findings(handover(5999)), 1)
 
 
-def test_a_report_after_the_successors_start_is_rejected() -> None:
+def test_lock_loss_reported_after_the_next_grant_is_rejected() -> None:
     equal(margin_findings(handover(5001), required=0), 0)
     equal(margin_findings(handover(4999), required=0), 1)
 
 
-def test_a_surviving_session_needs_the_same_margin() -> None:
+def test_late_loss_report_is_rejected_even_if_the_session_survives() -> None:
     rows = handover(5200, event(5100, 0, 'state', lock=0, state='connected'))
     assert check.read_losses(rows)[0].survived
     equal(margin_findings(rows), 1)
 
 
-def test_only_a_pause_of_the_holder_excuses_a_late_report() -> None:
+def test_only_a_pause_of_the_holder_excuses_a_late_lock_loss_report() -> None:
     def paused(worker: int, start_ms: int, end_ms: int) -> int:
         return margin_findings(handover(
             4000, event(start_ms, worker, 'x-pause'),
@@ -107,14 +107,14 @@ def test_a_resumed_holder_must_not_claim_the_lock() -> None:
     assert check.check_holders(handover(4000, resume, look(4991, 0, True)))
 
 
-def test_a_loss_without_a_callback_is_rejected() -> None:
+def test_lock_loss_without_a_callback_is_rejected() -> None:
     rows = hold(0, 10, 20, 1) + look(30, 0, False) + \
         event(2000, 0, 'ask', lock=0, n=2)
     equal(check.check_losses_are_reported(history(rows, lost(31, 0))), [])
     assert check.check_losses_are_reported(history(rows))
 
 
-def test_any_loss_during_leader_kills_is_rejected() -> None:
+def test_any_lock_loss_during_leader_kills_is_rejected() -> None:
     equal(check.check_nothing_is_lost(hold(0, 10, 20, 1)), [])
     assert check.check_nothing_is_lost(handover(9000))
     assert check.check_nothing_is_lost(
@@ -129,7 +129,7 @@ def departure_findings(*more: List[Row]) -> int:
         event(5000, 1, 'saw', change='left', name='w0', data=''), *more)))
 
 
-def test_a_member_must_know_of_its_departure_first() -> None:
+def test_group_member_must_learn_of_its_removal_before_watchers_do() -> None:
     equal(departure_findings(), 1)
     equal(departure_findings(event(5001, 0, 'standing', code=LOST)), 1)
     equal(departure_findings(event(4999, 0, 'standing', code=LOST)), 0)
