@@ -1,6 +1,6 @@
-"""A person in front of the console: Chromium, driven by what is on the page.
-
-Everything is waited for with a deadline; nothing sleeps for a fixed time."""
+"""Simulates a user of the web console by controlling Chromium through the
+elements of the page. Every wait has a deadline, and there are no fixed
+sleeps."""
 
 import contextlib
 import json
@@ -48,8 +48,8 @@ class Browser:
 
     def until(self, look: Callable[[], Optional[T]], what: str,
               deadline_s: float = DEADLINE_S) -> T:
-        """What look gives, once that is true; an element may be replaced
-        while it is looked at."""
+        """Polls look() until it returns a true value, and returns that value.
+        Retries if the page replaces an element while look() is using it."""
         wait: Any = WebDriverWait(self.driver, deadline_s, 0.05, MOVING)
         try:
             found: T = wait.until(lambda _: look())
@@ -59,7 +59,8 @@ class Browser:
                 what, self.text(), self.complaints())) from error
 
     def find(self, selector: str, text: str = '') -> WebElement:
-        """The first shown element of a CSS selector whose text has this."""
+        """Waits for a visible element that matches a CSS selector and contains
+        the text, and returns the first such element."""
         def look() -> Optional[WebElement]:
             for one in self.driver.find_elements(By.CSS_SELECTOR, selector):
                 if one.is_displayed() and text in self.text(one):
@@ -76,7 +77,7 @@ class Browser:
         self.until(press, 'a click on %s "%s"' % (selector, text))
 
     def choose(self, text: str, place: str = '.actions') -> None:
-        """An action of a menu."""
+        """Opens a menu and selects the action with this text."""
         self.click(place + ' .menu-place > button')
         self.click(place + ' .menu button', text)
 
@@ -89,7 +90,7 @@ class Browser:
         self.driver.switch_to.active_element.send_keys(*keys)
 
     def see(self, pattern: str, selector: str = 'body') -> str:
-        """Waits until the text of an element has this."""
+        """Waits until the text of an element matches the pattern."""
         def look() -> Optional[str]:
             found = re.search(pattern, self.text(self.find(selector)))
             return found[0] if found else None
@@ -97,7 +98,8 @@ class Browser:
         return self.until(look, pattern)
 
     def text(self, element: Optional[WebElement] = None) -> str:
-        """As it is shown; the first part of it, as it may be a megabyte."""
+        """Returns the displayed text, truncated because it may be 1 MB
+        long."""
         text: str = self.driver.execute_script(
             'return (arguments[0] ?? document.body).innerText.slice(0, 9999)',
             element)
@@ -119,8 +121,9 @@ class Browser:
         self.see('^%s$' % path.rpartition('/')[2], '.node h1')
 
     def complaints(self) -> List[str]:
-        """What the browser says of the page: scripts that fail, what the
-        content security policy refused. Refused requests are answers."""
+        """Returns the errors that the browser has logged, such as script
+        failures and violations of the content security policy. HTTP error
+        responses are omitted, because they are normal replies."""
         lines: List[Dict[str, Any]] = self.driver.get_log('browser')
         return [json.dumps(line) for line in lines
                 if line['level'] == 'SEVERE' and

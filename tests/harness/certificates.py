@@ -1,4 +1,4 @@
-"""Certificates for tests, made by the command openssl, and SASL users."""
+"""Creates certificates (with the openssl command) and SASL users for tests."""
 
 import os
 import subprocess
@@ -15,12 +15,12 @@ def openssl(*args: str) -> None:
 
 
 class Authority:
-    """Signs certificates, which it puts into a directory of the caller's, each
-    with its key in one PEM file."""
+    """A certificate authority (CA) that writes each certificate, together with
+    its key, to a PEM file in the caller's directory."""
 
     def __init__(self, directory: str, name: str = 'authority') -> None:
         self.directory = directory
-        self.file = self.path(name + '.crt')  # its certificate alone
+        self.file = self.path(name + '.crt')  # the certificate without the key
         self.key = self.path(name + '.key')
         openssl('req', '-x509', '-newkey', 'ec', '-pkeyopt',
                 'ec_paramgen_curve:P-256', '-nodes', '-keyout', self.key,
@@ -31,8 +31,9 @@ class Authority:
 
     def issue(self, name: str, subject: str = '',
               san: str = 'DNS:localhost,IP:127.0.0.1', days: int = 2) -> str:
-        """Gives the file NAME.pem. subject: as "/O=acme/CN=bob"; without it,
-        the CN is the name. days: less than 0 for one that has expired."""
+        """Issues a certificate, and returns the path of NAME.pem. The subject
+        has the form "/O=acme/CN=bob" and defaults to "/CN=NAME". If days is
+        negative, the certificate has already expired."""
         request, key, made, options = [
             self.path(name + end) for end in ('.csr', '.key', '.crt', '.ext')]
         openssl('req', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256',
@@ -51,8 +52,8 @@ class Authority:
 
 
 def between_servers(directory: str, hosts: Iterable[str]) -> str:
-    """Lines of a zoo.cfg for TLS and a shared secret between the servers at
-    these addresses. Their files go into a new directory."""
+    """Returns the zoo.cfg lines that enable TLS and a shared secret between
+    the servers at these addresses. Creates the directory for their files."""
     os.mkdir(directory)
     authority = Authority(directory)
     san = ','.join('IP:' + host for host in sorted(set(hosts)))

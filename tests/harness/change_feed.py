@@ -37,7 +37,7 @@ def once(cli: Cli, *words: str) -> List[Event]:
 
 
 def end_sessions(hosts: str, but: Kazoo) -> None:
-    """Of the clients that have no login."""
+    """Closes all sessions except those of the superuser and of `but`."""
     root = operator(hosts)
     ids = [row['session'] for row in root.json('sessions')
            if 'super' not in json.dumps(row) and

@@ -1,4 +1,4 @@
-"""corral web under test: the HTTP API and the console for some ensemble."""
+"""Runs corral web, which serves the HTTP API and the console, for a test."""
 
 import contextlib
 import http.client
@@ -34,10 +34,10 @@ class Answer(NamedTuple):
 
 
 class Api:
-    """Calls by HTTP, each on a connection of its own."""
+    """An HTTP client that opens a new connection for each request."""
 
     def __init__(self, host: str, port: int, source: str = '') -> None:
-        """source: the address that calls come from."""
+        """source is the local address from which requests are sent."""
         self.host, self.port, self.source = host, port, source
 
     @property
@@ -46,7 +46,8 @@ class Api:
 
     def open(self, method: str, path: str, body: Union[str, bytes] = b'',
              **headers: str) -> http.client.HTTPResponse:
-        """Headers as If_Match='"1"'."""
+        """Sends a request. Pass headers as keywords, such as
+        If_Match='"1"'."""
         link = http.client.HTTPConnection(
             self.host, self.port, timeout=60,
             source_address=(self.source, 0) if self.source else None)
@@ -62,7 +63,7 @@ class Api:
 
     def events(self, path: str,
                **headers: str) -> Generator[Tuple[str, Any], None, None]:
-        """(event, data) of a stream, without comments."""
+        """Yields (event, data) for each server-sent event. Skips comments."""
         with self.open('GET', path, **headers) as stream:
             assert stream.status == 200, stream.read()
             name = ''
@@ -80,7 +81,7 @@ def ask(port: int, path: str, method: str = 'GET',
 
 
 class Web(Api):
-    """arguments: of corral web, as "--servers", "127.0.0.1:2181"."""
+    """Runs corral web with arguments such as "--servers", "127.0.0.1:2181"."""
 
     def __init__(self, *arguments: str) -> None:
         self.process = subprocess.Popen(

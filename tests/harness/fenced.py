@@ -1,4 +1,5 @@
-"""What the tests of fences share: the superuser, a team and a stranger."""
+"""Shared fixtures for the tests of subtree ACLs (fences): the superuser, a
+team that owns a subtree, and an outsider."""
 
 import base64
 import hashlib
@@ -12,13 +13,13 @@ SUPER, SHOP, STRANGER = 'super:test', 'shop:secret', 'bob:other'
 
 
 def hashed(login: str) -> str:
-    """As ACLs name the user."""
+    """Returns the digest ID by which an ACL refers to USER:PASSWORD."""
     return '%s:%s' % (login.partition(':')[0], base64.b64encode(
         hashlib.sha1(login.encode()).digest()).decode())
 
 
 def basic(login: str) -> Dict[str, str]:
-    """The header of an HTTP call."""
+    """Returns the header for HTTP basic authentication."""
     return {'Authorization':
             'Basic ' + base64.b64encode(login.encode()).decode()}
 
@@ -28,8 +29,8 @@ SHOP_ACL = 'digest:%s:cdrwa' % SHOP
 
 
 class Team:
-    """Three servers with a fence at /shop, and a quota there that is far
-    away. config: more lines of each zoo.cfg."""
+    """Three servers with a subtree ACL and a generous quota on /shop. config
+    contains additional lines for each zoo.cfg."""
 
     def __init__(self, config: str = '', acl: str = SHOP_ACL) -> None:
         self.servers = Ensemble(config=SUPER_CONFIG + config)
@@ -55,7 +56,7 @@ class Team:
         self.root('quota', 'set', '/shop', '-N', '100000', '-B', '100000000')
 
     def fill(self, spare_nodes: int = 0, spare_bytes: int = 0) -> None:
-        """Lowers the limits to what is used."""
+        """Lowers the quota to the current usage plus the spare amounts."""
         self.root('sync')
         quota, = self.root.json('quota', 'list', '/shop')
         self.root('quota', 'set', '/shop',
@@ -63,8 +64,8 @@ class Team:
                   '-B', str(quota['used_bytes'] + spare_bytes))
 
     def failovers(self) -> Iterator[int]:
-        """Each server is dead for one round, the leader first. So each client
-        loses its server at least once."""
+        """Kills each server for one iteration, starting with the leader, so
+        that every client loses its server at least once."""
         first = self.servers.leader()
         for i, server in enumerate(sorted(self.servers.servers,
                                           key=lambda one: one is not first)):
@@ -75,7 +76,8 @@ class Team:
             server.start().wait_serving()
 
     def check_fence(self) -> None:
-        """It has refused nobody but a stranger, who tries now."""
+        """Sends a request as an outsider, and checks that the subtree ACL has
+        denied no other client."""
         stranger = Cli(self.hosts, CORRAL_AUTH='digest:' + STRANGER)
         stranger('ls', '/shop', status=6)
         fence, = self.root.json('fence', 'list')

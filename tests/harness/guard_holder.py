@@ -1,14 +1,15 @@
 #!/usr/bin/python3
-"""A program that knows nothing of the guard: it holds an ephemeral node until
-it is told something else, or killed.
+"""An application that is unaware of the guard. It holds an ephemeral znode
+until its input ends or it is killed.
 
     guard_holder.py PATH
 
-Prints "held PID SESSION", or "exists" if somebody has the node. Takes lines of
-stdin:
-    ask     prints "mine" if the node is there and belongs to the session
-    exec    executes itself in place, and goes on with the session
-    daemon  the same in a child without its parent"""
+Prints "held PID SESSION", or "exists" if the znode already exists. Then reads
+these commands from the standard input, one per line:
+
+    ask     prints "mine" if the znode exists and belongs to the session
+    exec    executes this program again in place, and resumes the session
+    daemon  does the same in a child process, whose parent exits"""
 
 import os
 import sys
@@ -26,7 +27,7 @@ def say(*words: object) -> None:
 
 
 def go_on(zk: KazooClient, argv: List[str]) -> None:
-    """As a new program, which closes the connection."""
+    """Executes this program again, which closes the session's connection."""
     session, password = zk.client_id
     os.environ[SESSION] = '%d %s' % (session, password.hex())
     os.execv(sys.executable, [sys.executable] + argv)
@@ -50,7 +51,8 @@ def main() -> None:
             os._exit(3)
     say('held', os.getpid(), zk.client_id[0])
     while True:
-        # Not sys.stdin, which would read ahead of the next program.
+        # Avoid sys.stdin, whose buffer would consume input that is meant for
+        # the program after an exec.
         line = b''
         while not line.endswith(b'\n'):
             byte = os.read(0, 1)

@@ -1,8 +1,8 @@
-"""What the tests of the guard, of commands under locks and of libcorral's
-state_file share.
+"""Shared code for the tests of the guard, of commands that run under locks,
+and of libcorral's state_file option.
 
-The sessions have a time-out of 40 s, and their nodes must be gone within 20 s;
-the tests print when they were."""
+The sessions have a timeout of 40 s, and their znodes must be deleted within 20
+s. The tests print how long the deletion took."""
 
 import contextlib
 import os
@@ -24,7 +24,7 @@ Self = TypeVar('Self')
 
 
 class Program:
-    """One whose standard input and output are ours."""
+    """A child process whose standard streams are connected to the test."""
 
     def __init__(self, *words: str, env: Optional[Dict[str, str]] = None,
                  **more: Any) -> None:
@@ -45,7 +45,7 @@ class Program:
         self.process.stdin.flush()
 
     def held(self) -> int:
-        """Of a holder: its pid. session is the one it has."""
+        """Reads a holder's "held" line, sets session, and returns the PID."""
         name, pid, session = self.line().split()
         equal(name, 'held')
         self.session = int(session)
@@ -68,7 +68,7 @@ class Program:
         return self.process.stderr.read().decode()
 
     def kill(self) -> None:
-        """Also what it has started."""
+        """Kills the process and the holders that it has started."""
         end_hard(self.process)
         for pid in self.others:
             with contextlib.suppress(ProcessLookupError):
@@ -82,7 +82,7 @@ class Program:
 
 
 class Guard(Program):
-    """corral guard with a command."""
+    """Runs a command under corral guard."""
 
     def __init__(self, hosts: str, state: str, *command: str,
                  options: Any = (), prefix: Any = (), **more: Any) -> None:
@@ -91,10 +91,10 @@ class Guard(Program):
 
 
 class Client(Program):
-    """guarded_client.c; the corral in its PATH is ours."""
+    """Runs guarded_client.c with the corral under test first in its PATH."""
 
     def __init__(self, hosts: str, path: str, **options: str) -> None:
-        self.mark = str(uuid.uuid4())  # of all that it starts
+        self.mark = str(uuid.uuid4())  # marks all descendant processes
         super().__init__(
             built_test('guarded-client'), hosts, path,
             *('%s=%s' % option for option in options.items()),
@@ -125,7 +125,7 @@ def wait_gone(s: Any, path: str, what: str) -> None:
 
 
 def saved(state: str) -> Dict[str, List[str]]:
-    """The words of its lines by their first one."""
+    """Parses a state file, and groups its lines by their first word."""
     found: Dict[str, List[str]] = {}
     with open(state) as lines:
         for line in lines:
@@ -139,7 +139,7 @@ def process_ids(state: str) -> List[int]:
 
 
 def children(pid: int, name: str) -> List[int]:
-    """Those with this name in ps."""
+    """Returns the PIDs of the child processes that have this name in ps."""
     def name_of(child: str) -> str:
         with open('/proc/%s/comm' % child) as comm:
             return comm.read().strip()

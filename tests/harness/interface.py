@@ -111,7 +111,7 @@ GET /commands/connections
 GET /commands/server_stats
 GET /commands/configuration
 GET /commands/leader'''
-# Each situation, and a command that meets it.
+# Maps each situation to a command that causes it.
 SITUATIONS = {
     'success': 'exists /s', 'other-failure': 'counter /s',
     'usage': 'get', 'no-node': 'get /missing', 'node-exists': 'create /s',
@@ -239,7 +239,8 @@ class Build:
             method, target = name.split()
             path, _, parameter = target.partition('?')
             plain = self.api(method, '%s?%s=1' % (path, UNKNOWN))
-            if path.startswith('/commands/'):  # an unknown one is no 404
+            # Unknown commands do not return 404.
+            if path.startswith('/commands/'):
                 return plain.body != self.api(
                     method, '/commands/' + UNKNOWN).body.replace(
                         UNKNOWN.encode(), path.split('/')[2].encode())

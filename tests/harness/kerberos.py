@@ -1,5 +1,6 @@
-"""A Kerberos realm on the loopback for one test: its own KDC with a fresh
-database, its keytabs, and the environment in which programs find it."""
+"""A Kerberos realm on the loopback interface for one test. The realm has its
+own KDC with a new database, keytabs, and the environment variables through
+which programs find it."""
 
 import os
 import shutil
@@ -17,7 +18,7 @@ REALM = 'TEST.LOCAL'
 TOOLS = ('kdb5_util', 'kadmin.local', 'krb5kdc', 'kinit')
 PATH = os.environ.get('PATH', '') + ':/usr/sbin:/sbin'
 
-# Names are not looked up: localhost stays localhost.
+# DNS lookups are disabled, so that "localhost" is not canonicalized.
 KRB5_CONF = '''[libdefaults]
  default_realm = %(realm)s
  dns_lookup_kdc = false
@@ -40,7 +41,7 @@ KDC_CONF = '''[kdcdefaults]
   supported_enctypes = aes256-cts:normal
  }
 '''
-# Of 16 bytes, once in a process.
+# The library leaks 16 bytes once per process.
 LEAKS = 'leak:libgssapi_krb5\n'
 
 
@@ -85,7 +86,7 @@ class Realm:
                                Path(log.name).read_text(errors='replace'))
 
     def keytab(self, *principals: str) -> str:
-        """A file with the keys of new principals."""
+        """Creates principals, and returns the path of a keytab for them."""
         path = os.path.join(self.dir, principals[0].replace('/', '-') +
                             '.keytab')
         for principal in principals:
@@ -96,7 +97,8 @@ class Realm:
         return path
 
     def log_in(self, principal: str, keytab: str) -> None:
-        """Its ticket is in the environment's cache."""
+        """Stores a ticket for the principal in the cache that env
+        specifies."""
         self.run('kinit', '-k', '-t', keytab, principal)
 
     def __enter__(self) -> 'Realm':

@@ -1,4 +1,4 @@
-"""Java libraries and programs from Maven's registry."""
+"""Downloads Java libraries and programs from the Maven repository."""
 
 import os
 import subprocess
@@ -19,9 +19,9 @@ def dependency(name: str) -> str:
 
 
 def jars(directory: str, *names: str) -> str:
-    """Copies the jars of names (GROUP:ARTIFACT:VERSION[:CLASSIFIER]) and all
-    that they need into a folder of directory. Returns it, or '' if Maven
-    fails."""
+    """Copies the jars of names (GROUP:ARTIFACT:VERSION[:CLASSIFIER]) and their
+    dependencies into a subdirectory of directory. Returns that subdirectory,
+    or '' if Maven fails."""
     os.makedirs(directory, exist_ok=True)
     pom = os.path.join(directory, 'pom.xml')
     with open(pom, 'w') as out:

@@ -1,5 +1,5 @@
-"""A ZooKeeper ensemble that runs, and one of Corral's that is to take its
-place, for tests and tests/bench/migrate.py.
+"""A running ZooKeeper ensemble and the Corral ensemble that will replace it,
+for the tests and tests/bench/migrate.py.
 
     with Migration() as m:
         m.old.start().wait_serving()
@@ -24,9 +24,10 @@ SESSION_S = 15.0
 
 
 class Migration:
-    """old_config, new_config: lines of all zoo.cfg of that side. args: of
-    ZooKeeper's JVMs. clients_move: Corral's servers have ports of their own,
-    else those that ZooKeeper's have."""
+    """old_config and new_config are added to every zoo.cfg of ZooKeeper and of
+    Corral, respectively. args is passed to ZooKeeper's JVMs. If clients_move
+    is true, Corral's servers have their own client ports. Otherwise, they take
+    over ZooKeeper's ports."""
 
     def __init__(self, old_config: str = '', new_config: str = '',
                  args: Any = (), clients_move: bool = True,
@@ -48,7 +49,7 @@ class Migration:
 
     @property
     def hosts(self) -> str:
-        """Of both: a client finds who serves."""
+        """Lists both ensembles, so that a client finds the serving one."""
         return ','.join(sorted(set((self.old.hosts + ',' + self.new.hosts)
                                    .split(','))))
 
@@ -62,7 +63,8 @@ class Migration:
                 out.write('%d\n' % member.pid)
 
     def state(self, member: Any) -> Dict[str, Any]:
-        """What the server says of its move; {} while it does not answer."""
+        """Returns the server's migration status, or {} if it is
+        unreachable."""
         url = 'http://127.0.0.1:%d/commands/migrate' % self.admin[member.id]
         try:
             with urllib.request.urlopen(url, timeout=5) as answer:
@@ -72,14 +74,14 @@ class Migration:
             return {}
 
     def follow(self) -> None:
-        """Starts Corral's servers, which open no port for clients yet."""
+        """Starts Corral's servers, which do not open client ports yet."""
         for member in self.new.servers:
             member.start()
         self.wait_following()
 
     def wait_following(self, members: Optional[List[Any]] = None,
                        deadline_s: float = 60.0) -> None:
-        """Until they have all that ZooKeeper's leader has."""
+        """Waits until the servers have caught up with ZooKeeper's leader."""
         def done() -> bool:
             zxid = int(self.old.leader().info().get('Zxid', '0'), 16)
             if zxid & 0xffffffff == 0:  # a new epoch without transactions
@@ -100,8 +102,9 @@ class Migration:
             raise
 
     def by_shell(self, shell: str = 'sh') -> List[str]:
-        """The options for ZooKeeper's machines, which are all this one. What
-        starts a server leaves a mark. What stops one reads its stdin."""
+        """Returns the options for controlling ZooKeeper's servers, which all
+        run on this machine. The start command only creates a marker file. The
+        stop command consumes its standard input."""
         place = os.path.join(self.old.directory, '{id}')
         return ['--run', shell, '--zoo-cfg', os.path.join(place, 'zoo.cfg'),
                 '--stop', 'cat; kill $(cat %s/pid)' % place,
@@ -114,7 +117,8 @@ class Migration:
         return done.stdout
 
     def finish_by_hand(self) -> str:
-        """Does what the command says; at first not all of it."""
+        """Follows the manual instructions of corral migrate finish, but omits
+        one step at first."""
         process = subprocess.Popen(
             [CORRAL, 'migrate', 'finish',
              self.pages, '--copies',
@@ -149,10 +153,11 @@ class Migration:
 
 
 class Client(Background):
-    """Holds an ephemeral and a place at a lock, watches a node and writes.
-    acked: what its servers have acknowledged."""
+    """A client that owns an ephemeral znode, contends for a lock, watches a
+    znode and writes. acked lists the acknowledged writes."""
 
-    # Whoever has the lock in the ensemble takes the one here.
+    # The holder of a ZooKeeper lock also takes the matching local lock, which
+    # detects overlapping holders.
     held: Dict[str, threading.Lock] = {}
     turns = 0
 
@@ -179,7 +184,7 @@ class Client(Background):
             held.release()
 
     def write(self) -> None:
-        """Creates a node; one whose answer was lost may be there."""
+        """Creates a znode, which may already exist if a reply was lost."""
         path = '/writes/%d-%d' % (self.number, len(self.acked))
         self.zk.retry(self.create, path)
         self.acked.append(path)
@@ -197,7 +202,7 @@ class Client(Background):
 
 
 def fill(zk: Any) -> None:
-    """What is there before Corral comes."""
+    """Creates the data that exists before the migration."""
     for path in ('/ephemerals', '/writes', '/lock', '/kinds'):
         zk.create(path, b'')
     zk.create('/watched', b'old')

@@ -10,7 +10,7 @@ DEADLINE_S = 60.0
 
 
 class Manager:
-    """The socket that NOTIFY_SOCKET names, and what came through it."""
+    """Listens on the socket in NOTIFY_SOCKET, and collects notifications."""
 
     def __init__(self, watchdog_us: int = 0) -> None:
         self.place = tempfile.TemporaryDirectory(prefix='corral-notify-')
@@ -23,7 +23,8 @@ class Manager:
         self.lines: List[str] = []
 
     def wait_for(self, beginning: str) -> str:
-        """The next line that begins so; those before it are forgotten."""
+        """Returns the next line with this prefix, and discards earlier
+        lines."""
         end = time.monotonic() + DEADLINE_S
         passed = []
         while True:

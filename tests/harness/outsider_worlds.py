@@ -1,5 +1,6 @@
-"""The fixture of the isolation tests: an ensemble with a fence, two
-worlds that differ only behind it, and those who ask in each way."""
+"""The fixture of the isolation tests: an ensemble with a subtree ACL (fence),
+two data sets ("worlds") that differ only inside the protected subtree, and a
+client for each interface."""
 
 import contextlib
 import json
@@ -18,9 +19,9 @@ from harness.ensemble import Ensemble
 from harness.fenced import basic, hashed
 
 ABOVE = '/teams'
-BELL = ABOVE + '/bell'  # open to all: its event ends a watch
+BELL = ABOVE + '/bell'  # Anybody can read it. Its event ends a watch.
 FENCED = ABOVE + '/shop'
-# Nodes of the full world whose names outsiders guess.
+# Znodes of the full world whose names the outsiders guess.
 HERE = FENCED + '/here'
 CLOSED = HERE + '/closed'
 LOCK, QUEUE, COUNTER = (FENCED + name for name in ('/lock', '/q', '/counter'))
@@ -29,10 +30,11 @@ QUOTA = '/zookeeper/quota' + FENCED
 LIMITS = QUOTA + '/zookeeper_limits'
 FENCES = '/zookeeper/fences'
 FENCE = FENCES + '/' + FENCED.replace('/', '%2F')
-# In all other names and all data behind the fence, and in no question.
+# This word appears in all other names and in all data inside the protected
+# subtree, but in none of the outsiders' requests.
 SECRET = 'secret'
 
-# Logins by digest.
+# Credentials for the digest scheme.
 ANONYMOUS, OTHER_TEAM, ADMINISTRATOR = '', 'blog:pw', 'ops:pw'
 INSIDER, SUPER = 'shop:pw', 'super:pw'
 
@@ -57,14 +59,15 @@ def create(path: str, data: str = SECRET, **fields: Any) -> Part:
 
 
 class Client:
-    """A session on the wire. It keeps its events."""
+    """A session that uses the wire protocol and records its watch events."""
 
     def __init__(self, server: Any, login: str) -> None:
         self.link = zkwire.open_session(server.address, login)
         self.events: List[Any] = []
 
     def send(self, op: str, body: bytes) -> Tuple[int, bytes]:
-        """The error and the body of the reply; error 1: closed."""
+        """Returns the error code and the body of the reply. The code is 1 if
+        the server has closed the connection."""
         self.link.send(zkwire.frame(
             zkwire.i32(1) + zkwire.i32(OPCODES[op]) + body))
         while (frame := self.link.read_frame()) is not None:
@@ -76,7 +79,7 @@ class Client:
         return 1, b''
 
     def ask(self, op: str, **fields: Any) -> Any:
-        """The reply's error, or its fields."""
+        """Returns the reply's error code, or its fields on success."""
         error, body = self.send(op, zkwire.body_of(op, **fields))
         return error or zkwire.parse_body(op, zkwire.Reader(body))
 
@@ -97,9 +100,10 @@ class Client:
 
 
 class World:
-    """A leader and a follower. In the empty world nothing is behind the fence
-    but its top node. In the full one there are nodes with data, versions and
-    ACLs, a lock, ephemerals, watches, a quota and another fence."""
+    """A leader and a follower. In the empty world, the protected subtree
+    consists only of its root. In the full world, it contains znodes with data,
+    versions and ACLs, a lock, ephemeral znodes, watches, a quota and a nested
+    subtree ACL."""
 
     def __init__(self) -> None:
         self.ensemble = Ensemble(servers=2, config=(
@@ -114,8 +118,8 @@ class World:
             self.apis[server] = Api(server.host, port)
         self.full = False
         self.residents: List[Client] = []
-        self.built: Dict[str, Any] = {}  # as build() left them
-        self.known: Dict[str, Any] = {}  # behind the fence, as we left them
+        self.built: Dict[str, Any] = {}  # all znodes after build()
+        self.known: Dict[str, Any] = {}  # the expected protected znodes
 
     def start(self) -> None:
         self.ensemble.start().wait_serving()
@@ -127,9 +131,9 @@ class World:
                           create(QUOTA, '')])
 
     def nodes(self) -> Dict[str, Any]:
-        """The stat of each node but the root."""
+        """Returns the stat of every znode except the root."""
         found = self.super.ask('find', path='/')
-        if not isinstance(found, dict):  # a restore has ended all sessions
+        if not isinstance(found, dict):  # A restore has closed all sessions.
             self.super.close()
             self.ensemble.wait_serving()
             self.super = Client(self.servers[0], SUPER)
@@ -166,7 +170,7 @@ class World:
             resident.must('addWatch', path=FENCED + '/' + SECRET, mode=1)
 
     def build(self, full: bool) -> None:
-        """Makes one of the worlds, unless it stands untouched."""
+        """Builds one of the worlds, unless it already exists unmodified."""
         nodes = self.nodes()
         if full == self.full and nodes == self.built:
             return
@@ -187,8 +191,8 @@ class World:
         self.settle()
 
     def settle(self) -> None:
-        """Takes what is behind the fence as ours, and lets the follower see
-        it."""
+        """Records the protected znodes as the expected state, and waits until
+        the follower has caught up."""
         self.known = self.behind_fence(self.nodes())
         self.residents[1].must('sync', path='/')
 
@@ -196,10 +200,10 @@ class World:
         return self.behind_fence(self.nodes()) != self.known
 
     def stir(self) -> None:
-        """Changes nodes behind the fence, in each world others. Then changes
-        BELL."""
+        """Changes protected znodes, differently in each world, and then
+        changes BELL."""
         if self.is_changed():
-            return  # the caller's check will find it so
+            return  # The caller's check will report the change.
         parts: List[Part] = [create(HERE), ('delete', {'path': HERE})]
         if self.full:
             parts = [create(HERE + '/new'),
@@ -220,7 +224,7 @@ class World:
 
 
 class Asker(NamedTuple):
-    """Somebody at one server."""
+    """A client that sends requests to one server with given credentials."""
     world: World
     server: Any
     login: str

@@ -1,7 +1,8 @@
-"""A proxy between a client and one server, whose connections a test cuts.
+"""A proxy between a client and one server, with which a test can break
+connections.
 
-Each thread closes its own sockets: where one is closed under another thread's
-call, that call may find the next socket with the same number."""
+Each thread closes its own sockets. If a socket were closed during another
+thread's call, that call could use a new socket with the same descriptor."""
 
 import select
 import socket
@@ -12,11 +13,13 @@ Pair = Tuple[socket.socket, socket.socket]
 
 
 class Proxy:
-    """cut_after(n, way): the connection breaks when n more bytes have gone
-    that way ("up" to the server, "down" to the client) and arrived; each time
-    is one of `cuts`; again: after so many more that way the next one does.
-    cut(): all break now. refuse(): so do new ones. hold():
-    what the client says goes nowhere. allow() ends both."""
+    """cut_after(n, way) breaks the connection after n more bytes have been
+    delivered in one direction ("up" to the server, or "down" to the client).
+    If again is given, the next connection breaks after that many further bytes
+    in the same direction. The attribute cuts counts the breaks.
+
+    cut() breaks all connections now, and refuse() also breaks new ones. hold()
+    discards what the client sends. allow() ends both refuse() and hold()."""
 
     def __init__(self, target: Tuple[str, int]) -> None:
         self.target = target
@@ -35,7 +38,7 @@ class Proxy:
 
     def cut_after(self, count: Optional[int], way: str,
                   again: Optional[int] = None) -> None:
-        """None: never."""
+        """A count of None cancels the break."""
         with self.lock:
             self.left[way] = count
             self.again = again
@@ -115,7 +118,7 @@ class Proxy:
             server.close()
 
     def _pass(self, data: bytes, sink: socket.socket, way: str) -> bool:
-        """False: that was the last."""
+        """Forwards data. Returns false if the connection must now break."""
         with self.lock:
             left = self.left[way]
             cut = left is not None and left <= len(data)

@@ -1,8 +1,8 @@
-"""What the tests of libcorral's queues, barriers, members, counters and caches
-share: each runs with Corral and with Apache ZooKeeper, with kazoo as the other
-party where it has the same layout.
+"""Shared code for the tests of libcorral's queues, barriers, group membership,
+counters and caches. Each test runs against Corral and Apache ZooKeeper. If
+kazoo's recipe has the same layout, kazoo acts as the other participant.
 
-SERVERS: "corral", "apache" or both with a comma (the default)."""
+Set SERVERS to "corral", "apache" or "corral,apache" (the default)."""
 
 import contextlib
 import os
@@ -19,13 +19,13 @@ from harness.programs import built_test
 from harness.proxy import Proxy
 from harness.recipe_agent import Agent
 
-TIMEOUT_MS = 4000  # of sessions whose end a test waits for
-PATIENT_MS = 30000  # of all others: a machine may stand still for seconds
+TIMEOUT_MS = 4000  # for sessions that a test expects to expire
+PATIENT_MS = 30000  # for other sessions, as a machine can stall for seconds
 OK = 'CORRAL_OK'
 TIMEOUT = 'CORRAL_OPERATION_TIMEOUT'
 
 Address = Tuple[str, int]
-Arm = Callable[[], None]  # of cut_everywhere()
+Arm = Callable[[], None]  # See cut_everywhere().
 
 
 def check(condition: object, what: str) -> None:
@@ -39,7 +39,7 @@ def kinds() -> List[str]:
 
 
 def on_each(test: Callable[[Address, Kazoo, str], None]) -> Callable[[], None]:
-    """Runs it with each kind of server, started once for all tests."""
+    """Runs a test against each kind of server. All tests share the servers."""
     def run() -> None:
         for kind in kinds():
             address = claim_servers.servers(kind).address
@@ -59,7 +59,7 @@ def agent(address: Address, timeout_ms: int = PATIENT_MS) -> Agent:
 @contextlib.contextmanager
 def proxied(address: Address, timeout_ms: int = PATIENT_MS
             ) -> Iterator[Tuple[Agent, Proxy]]:
-    """An agent behind a proxy."""
+    """Yields an agent that connects through a proxy, and that proxy."""
     proxy = Proxy(address)
     try:
         with Agent(proxy.hosts, timeout_ms) as a:
@@ -70,9 +70,10 @@ def proxied(address: Address, timeout_ms: int = PATIENT_MS
 
 def cut_everywhere(address: Address, do: Callable[[Agent, Arm], None],
                    step: int = 7) -> None:
-    """Calls do(agent, arm) again and again, each time with a new client, whose
-    connection is cut after 1, 1 + step, ... bytes that it sends, then that it
-    receives, behind the call of arm(), until it is done before the cut."""
+    """Calls do(agent, arm) repeatedly, each time with a new client. The
+    client's connection is cut 1, 1 + step, ... bytes after the call of arm(),
+    until do() finishes before the cut. The first series counts the bytes that
+    the client sends, and the second counts the bytes that it receives."""
     cuts = 0
     for way in ('up', 'down'):
         count = 1
@@ -88,7 +89,7 @@ def cut_everywhere(address: Address, do: Callable[[Agent, Arm], None],
 
 
 def children(zk: Kazoo, path: str) -> List[str]:
-    """Sorted; none where there is no such node."""
+    """Returns the sorted children, or [] if the znode does not exist."""
     try:
         return sorted(zk.get_children(path))
     except kazoo.exceptions.NoNodeError:
@@ -103,7 +104,7 @@ def run_program(name: str, *words: str) -> str:
 
 
 def pressed(name: str) -> Callable[[], None]:
-    """A test of tests/client/contention.c."""
+    """Returns a test that runs one case of tests/client/contention.c."""
     @on_each
     def test(address: Address, zk: Kazoo, path: str) -> None:
         run_program('client-pressed', '%s:%d' % address, name)
@@ -111,8 +112,8 @@ def pressed(name: str) -> Callable[[], None]:
 
 
 def picture(told: List[List[str]]) -> Dict[str, str]:
-    """What a user who believes what it is told has in mind; checks the
-    order."""
+    """Returns the tree that an application would build from these events, and
+    checks that their order is valid."""
     nodes: Dict[str, str] = {}
     for change, path, *data in told:
         if change == 'added':

@@ -1,5 +1,5 @@
-"""A reverse proxy before an HTTP server, as nginx is by default: the server
-sees the proxy's own Host header, and its pages stand below a path."""
+"""A reverse proxy that behaves like nginx with its default settings. It
+replaces the client's Host header, and serves the pages below a path prefix."""
 
 import http.client
 import threading
@@ -21,7 +21,7 @@ class WebProxy:
                 try:
                     self.pass_on(link)
                 except (OSError, http.client.HTTPException):
-                    pass  # one of both has left
+                    pass  # The client or the server has disconnected.
                 finally:
                     link.close()
 
